@@ -8,7 +8,7 @@ test('invalid migrations are refused with advice before any connection', () => {
   promise.catch(() => undefined);
   const wrong: [unknown, string][] = [
     [{ migrations: promise }, 'schema.migrations is a promise: write await migrationsFromFolder'],
-    [{ migrations: 'migrations' }, 'schema.migrations must be what defineMigrations returns'],
+    [{ migrations: 'migrations' }, 'schema.migrations must be the result of defineMigrations'],
     [{ migrations: [promise] }, 'is a promise'],
     [{ migration: [] }, 'schema.migrations must be'],
     [{ migrations: null }, 'schema.migrations must be'],
@@ -27,8 +27,8 @@ test('invalid migrations are refused with advice before any connection', () => {
 test('unknown options are refused by name, since they would have no effect', async () => {
   const migrations = defineMigrations({ entries: [] });
   const wrong: [object, string][] = [
-    [{ release: 2 }, 'schema.release must be a text, not 2'],
-    [{ release: null }, 'schema.release must be a text, not null'],
+    [{ release: 2 }, 'schema.release must be a string, not 2'],
+    [{ release: null }, 'schema.release must be a string, not null'],
     [{ mode: 'auto' }, `schema.mode must be 'coordinate' or 'wait' or 'require', not "auto"`],
     [{ hooks: { onReady: true } }, 'schema.hooks.onReady must be a function, not true'],
     [{ policy: { finalize: true } }, "schema.policy.finalize must be 'auto' or 'manual', not true"],

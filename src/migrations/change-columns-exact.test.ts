@@ -80,14 +80,18 @@ const REFUSALS: Readonly<Record<string, readonly [string, string, string]>> = {
   'a default': [
     ITEM.replace('real', 'real default 5'),
     CENTS,
-    'the default has no successor: add "default 500.0"',
+    'to keep the old default, add "default 500.0"',
   ],
   'a default that is not constant': [
     'create table event (at text default current_timestamp)',
     "event.at to second integer default (unixepoch()) set second = unixepoch(at), at = datetime(second, 'unixepoch')",
     'Cannot add a column with non-constant default',
   ],
-  'a CHECK': [ITEM.replace('real', 'real check (price > 0)'), CENTS, 'the CHECK of price'],
+  'a CHECK': [
+    ITEM.replace('real', 'real check (price > 0)'),
+    CENTS,
+    'the CHECK constraint of price',
+  ],
   'a CHECK on two columns': [
     ITEM.replace('note text', 'note text, check (price > 0 or note is not null)'),
     CENTS,
@@ -101,7 +105,7 @@ const REFUSALS: Readonly<Record<string, readonly [string, string, string]>> = {
   'an index': [
     `${ITEM}; create unique index by_price on item (price)`,
     `item.price to cents integer indexed ${SETS}`,
-    'the index by_price has no successor: add "unique"',
+    'the index by_price would be lost: add "unique"',
   ],
   'a unique index with another column': [
     `${ITEM}; create unique index pair on item (note, price)`,
@@ -111,12 +115,12 @@ const REFUSALS: Readonly<Record<string, readonly [string, string, string]>> = {
   'a view': [
     `${ITEM}; create view cheap as select id from item where price < 1`,
     CENTS,
-    'the view cheap uses price and has no successor',
+    'the view cheap uses price, which would be dropped',
   ],
   'a trigger of another table': [
     `${ITEM}; create table sale (id); create trigger sold after insert on sale begin update item set price = 0; end`,
     CENTS,
-    'the trigger sold uses price and has no successor',
+    'the trigger sold uses price, which would be dropped',
   ],
   'a foreign key of another table': [
     `${ITEM}; create unique index by_price on item (price); create table offer (at references item (price))`,
@@ -131,13 +135,13 @@ const REFUSALS: Readonly<Record<string, readonly [string, string, string]>> = {
   'an expression that reads its own side': [
     ITEM,
     'item.price to cents integer set cents = round(price), price = price',
-    'the expression for price reads price',
+    'the expression for price must not read price',
   ],
   'a typo': [ITEM, CENTS.replace('round(price', 'round("prize"'), 'no such column: "prize"'],
   'a constant for a unique column': [
     'create table user (email text unique); insert into user values (null)',
     "user.email to email text not null set email = ''",
-    'could no longer write NULL twice',
+    'could no longer write NULL to more than one row',
   ],
 };
 
@@ -425,14 +429,14 @@ describe('while a change is open', () => {
   test.each([
     [
       [expand('0003', 'create trigger t after insert on item begin select new.cents; end')],
-      /0003 cannot be applied while 0002 is changing item: the trigger t uses cents/,
+      /0003 cannot be applied while 0002 is changing columns of item: the trigger t uses cents/,
     ],
     [
       changeColumns(
         '0003',
         'item.cents to mills integer set mills = cents * 10, cents = mills / 10',
       ),
-      /the earlier change 0002 is not complete/,
+      /the earlier column change 0002 is not complete/,
     ],
   ])('a migration that would make it inexact is refused (%#)', async (later, reason) => {
     await story(70, async (world) => {

@@ -191,14 +191,16 @@ test('an invalid column change is refused with advice on how to write it', () =>
       return String(error);
     }
   };
-  expect(refusal('user.name')).toContain('write TABLE.COLUMN to NEW_COLUMN TYPE');
-  expect(refusal('name to title')).toContain('write TABLE.COLUMN to NEW_COLUMN TYPE');
+  expect(refusal('user.name')).toContain('must have the form TABLE.COLUMN to NEW_COLUMN TYPE');
+  expect(refusal('name to title')).toContain('must have the form TABLE.COLUMN to NEW_COLUMN TYPE');
   expect(refusal('user.price to cents integer set cents = price * 100')).toContain(
-    'say what price is: … set price = EXPRESSION',
+    'add "price = EXPRESSION" to the "set" clause',
   );
-  expect(refusal("user.name to title text default 'x'")).toContain('behind title may stand a type');
+  expect(refusal("user.name to title text default 'x'")).toContain(
+    'title may only be followed by a type',
+  );
   expect(refusal('user.age to age integer set age = 1')).toContain('can only become NOT NULL');
-  expect(refusal('user.age to age integer')).toContain('say what age is');
+  expect(refusal('user.age to age integer')).toContain('the expression that computes age is missing');
 });
 
 test('a rename that states another type than the column has is refused before anything changes', async () => {
@@ -207,7 +209,7 @@ test('a rename that states another type than the column has is refused before an
     const told = { table, change: 'user.full_name to name text' };
     const copy = new Copy(world, 'a', releases(told)[1]);
     await expect(copy.schema.ready()).rejects.toThrow(
-      /write behind name what user.full_name is: 'varchar\(20\) not null'/,
+      /define name exactly as user.full_name is defined: 'varchar\(20\) not null'/,
     );
   });
 });

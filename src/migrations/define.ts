@@ -107,8 +107,10 @@ export class Migrations {
     const entries = declared.filter((entry) => entry.step !== 'task');
     this.tasks = placed(declared);
     const tasks = new Map(this.tasks.map(({ task }) => [task.name, task]));
-    for (const { name } of entries) if (tasks.has(name)) throw twice(name);
-    if (tasks.size < this.tasks.length) throw twice('one of its tasks');
+    for (const { name } of entries) {
+      if (tasks.has(name)) throw bad(`the name ${name} is used for both a migration and a task`);
+    }
+    if (tasks.size < this.tasks.length) throw bad('two tasks have the same name');
     const snapshot = base?.snapshot;
     const all = snapshot === undefined ? entries : [snapshot, ...entries];
     this.#steps = new Map(all.map((step) => [step.name, step]));
@@ -141,7 +143,10 @@ export class Migrations {
   baseAt(name: string, release?: string): Omit<SquashedHistory, 'snapshot'> {
     const { entries, base } = this.#options;
     const last = entries.map((each) => each.name).indexOf(nameResolver(entries)(name));
-    if (last < 0) throw bad(`no history ends with ${name}`);
+    if (last < 0)
+      throw bad(
+        `migrations cannot be squashed up to ${name}, because the list has no migration with that name`,
+      );
     const squashed = entries.slice(0, last + 1);
     const endOf = (variant: Variant): HistoryEnd => {
       const options = {
@@ -235,7 +240,10 @@ export class Migrations {
 function historyEnd(program: Program, lastName: string): HistoryEnd {
   const { entries, base } = program.manifest;
   const chain = program.chain(program.max);
-  if (program.max === 0 || chain === undefined) throw bad(`no history ends with ${lastName}`);
+  if (program.max === 0 || chain === undefined)
+    throw bad(
+      `migrations cannot be squashed up to ${lastName}: the squashed part needs at least one migration that is not of kind contract`,
+    );
   const own = entries.filter((entry) => !inLine(entry)).map((each) => [each.name, each.checksum]);
   return {
     version: program.max,
@@ -300,10 +308,6 @@ function placed(entries: MigrationsOptions['entries']): PlacedTask[] {
   return tasks;
 }
 
-function twice(name: string): QuorateError {
-  return bad(`the name of ${name} is given to a task as well`);
-}
-
 function bad(what: string): QuorateError {
   return new QuorateError('BAD_MIGRATIONS', what);
 }
@@ -321,13 +325,16 @@ function entryOf(
   const waitsFor = needed.map(({ name: task, once }) => ({ name: task, once }));
   const kind = step.kind ?? 'breaking';
   const isBatch = step.step === 'batch';
-  if (isBatch && kind !== 'data') throw bad(`${name} is a backfill: its kind is data`);
-  if (!isBatch && kind === 'data') throw bad(`${name} is of kind data: use batchMigration`);
+  if (isBatch && kind !== 'data') throw bad(`${name} is a backfill, so its kind must be data`);
+  if (!isBatch && kind === 'data')
+    throw bad(
+      `${name} has the kind data, which is only for backfills: declare it with batchMigration`,
+    );
   if (step.step === 'sql' && step.sql === '') {
-    throw bad(`${name} is empty: write its statements, or delete it`);
+    throw bad(`migration ${name} is empty: write its statements, or delete it`);
   }
   if (step.soakMs !== undefined && kind !== 'contract') {
-    throw bad(`${name} has soakMs, but is no contract`);
+    throw bad(`${name} sets soakMs, which is only allowed for a migration of kind contract`);
   }
   const checksum = checksumOf(step);
   return { name, kind, checksum, after, tasks: waitsFor.length === 0 ? undefined : waitsFor };

@@ -47,7 +47,7 @@ test('with a breaking migration, restarted copies wait for the old ones, and it 
       const [status] = await waiting.schema.status();
       expect(status).toMatchObject({ version: 1, pending: [{ blockedBy: blockers }] });
       const write = waiting.database.execute(WRITE, [], { timeoutMs: 500 });
-      await expect(write).rejects.toThrow(/at version 1, but this build needs version 2/);
+      await expect(write).rejects.toThrow(/at schema version 1, but this build needs version 2/);
       for (const { database } of copies.slice(i + 1)) await database.execute(WRITE);
     }
     await restart(2);

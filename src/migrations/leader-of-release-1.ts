@@ -23,7 +23,9 @@ export async function refuseToForgetProgress(
   if (!(await isOfRelease1(database, options))) return;
   const exist = await database.first(TABLES_EXIST, [], options);
   if (!exist || !(await database.first(BEGUN, [namespace, name], options))) return;
-  throw blocked(`forgets with a repair how far ${name} is, and would change rows a second time`);
+  throw blocked(
+    `would discard the progress of the backfill ${name} on repair, and change rows a second time`,
+  );
 }
 
 /**
@@ -38,7 +40,7 @@ export async function refuseToGoOnInTheMiddle(
   if (!(await isOfRelease1(database))) return;
   const { checksum = '' } = program.entry(name) ?? {};
   if ((await database.first(CORRECTED, [namespace, name, checksum])) === undefined) return;
-  throw blocked(`would let ${name} go on in the middle, although its text was corrected`);
+  throw blocked(`would resume the backfill ${name} midway, although its SQL was edited`);
 }
 
 /** Whether the leader runs Quorate release 1, detected by sending a `presence` request, which that release rejects. */
@@ -48,6 +50,8 @@ async function isOfRelease1(database: AnyDatabase, options?: CallOptions): Promi
 }
 
 function blocked(why: string): QuorateError {
-  const message = `the leader is of release 1, which ${why}: upgrade that node first, or let a newer one lead (quorate cluster transfer)`;
+  const message =
+    `the leader runs an old version of Quorate, which ${why}: upgrade that node first, ` +
+    'or move leadership to an upgraded node (quorate cluster transfer)';
   return new QuorateError('MIGRATION_BLOCKED', message);
 }

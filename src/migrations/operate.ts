@@ -37,7 +37,10 @@ export async function operate(
 ): Promise<void> {
   const { action, namespace, value } = decision;
   if (value === '' && !WITHOUT_VALUE.has(action)) {
-    throw new QuorateError('INVALID_ARGUMENT', `${action} needs to be told what: see --help`);
+    throw new QuorateError(
+      'INVALID_ARGUMENT',
+      `the action ${action} needs an argument: see quorate migrate ${action} --help`,
+    );
   }
   if (action === 'repair') await refuseToForgetProgress(database, namespace, value, options);
   await new SchemaClient(schemaAccess(database)).ask({ op: 'control', ...decision }, options);

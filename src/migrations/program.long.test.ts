@@ -110,8 +110,8 @@ test('a program waits for its triggers and views while an operator holds them, o
     await copy.schema.ready();
     expect(await copy.database.query('select * from v')).toEqual([]);
     expect(copy.events.filter(({ kind }) => kind === 'waiting')).toMatchObject([
-      { reason: expect.stringMatching(/an operator holds all migrations \(lunch\)/) },
-      { reason: expect.stringMatching(/wait for the leader/) },
+      { reason: expect.stringMatching(/an operator has put all migrations on hold \(lunch\)/) },
+      { reason: expect.stringMatching(/cannot apply repeatable SQL/) },
     ]);
   }));
 
@@ -190,7 +190,7 @@ test('a waiting program can see who blocks it, and can hold, exclude and release
     const write = old.database.execute('insert into a (y) values (1)');
     await expect(write).rejects.toMatchObject({ code: 'SCHEMA_FENCED' });
     await until(world, 'the news', () => fenced.length > 0);
-    expect(fenced[0]).toMatch(/0002 was applied .* and breaks this build/);
+    expect(fenced[0]).toMatch(/0002 was applied .* and is incompatible with this build/);
     expect(old.count('fenced')).toBe(1);
     const metrics = await old.schema.metrics();
     expect(metrics).toMatch(/quorate_schema_fenced_total 1\n/);
@@ -371,8 +371,8 @@ test('a listener that throws or rejects causes an event for the others, and does
   const told = heard.map((event) =>
     event.kind === 'hook' ? `${event.hook} ${event.error?.message}` : event.kind,
   );
-  const first = 'listener of serving: its own problem';
-  const second = 'listener of serving: and its own';
+  const first = 'a listener of the schema event "serving" threw an error: its own problem';
+  const second = 'a listener of the schema event "serving" threw an error: and its own';
   expect(told.filter((kind) => kind === 'serving').length).toBe(2);
   expect(told.filter((text) => text === `listener ${first}`).length).toBe(2);
   expect(told.filter((text) => text === `listener ${second}`).length).toBe(2);
@@ -402,8 +402,8 @@ test('throwing listeners of a database handle do not stop the others, and migrat
     expect(heard).toContain('registered');
     expect([...failed]).toEqual(
       expect.arrayContaining([
-        'listener listener of committed: in onEvent',
-        'listener listener of registered: in on; later; in onEvent',
+        'listener a listener of the schema event "committed" threw an error: in onEvent',
+        'listener a listener of the schema event "registered" threw an error: in on; later; in onEvent',
       ]),
     );
   }));

@@ -93,7 +93,9 @@ describe('rebuildTable', () => {
       copy: {},
     });
     expect(misfit.result.code).toBe('MIGRATION_FAILED');
-    expect(misfit.result.answer.message).toMatch(/index orders_gone does not fit .* "drops"/);
+    expect(misfit.result.answer.message).toMatch(
+      /index orders_gone cannot be recreated .* "drops"/,
+    );
     const losing: RebuildOptions = {
       ...REBUILD,
       copy: { qty: 'qty', primary_note: null },
@@ -109,10 +111,10 @@ describe('rebuildTable', () => {
   });
 
   it.each([
-    ['create view orders as select 1', /begins with create table/],
-    ['create table other (id)', /makes the table Orders/],
+    ['create view orders as select 1', /must start with CREATE TABLE/],
+    ['create table other (id)', /must create the table Orders/],
     ['create table orders as select 1', /columns in parentheses/],
-    ['create table orders (id); drop table line', /one statement/],
+    ['create table orders (id); drop table line', /a single statement/],
   ])('refuses %s', (create, message) => {
     expect(() => rebuildTable('x', { ...REBUILD, create })).toThrow(message);
   });

@@ -44,7 +44,7 @@ export function rebuildTable(name: string, options: RebuildOptions): SqlStep {
   const shape = shapeOf(name, table, create);
   for (const column of Object.keys(copy)) {
     if (shape.columns.some((each) => sameName(each, column))) continue;
-    throw bad(name, `"copy" names ${column}, which is no column of the new table`);
+    throw bad(name, `the option "copy" names ${column}, which is not a column of the new table`);
   }
   const expressions = shape.columns.map((column) => {
     const own = Object.keys(copy).find((each) => sameName(each, column));
@@ -53,7 +53,7 @@ export function rebuildTable(name: string, options: RebuildOptions): SqlStep {
     return { column, expression: own === undefined ? from : (copy[own] ?? null) };
   });
   const copied = expressions.filter(({ expression }) => expression !== null);
-  if (copied.length === 0) throw bad(name, 'no column would be copied');
+  if (copied.length === 0) throw bad(name, 'no column would be copied from the old table');
   const old = quoteIdentifier(table);
   const fresh = quoteIdentifier(`${table}${TEMPORARY}`);
   const statements = [
@@ -98,16 +98,20 @@ interface Shape {
 
 function shapeOf(name: string, table: string, create: string): Shape {
   const [only, ...more] = splitStatements(create);
-  if (only === undefined || more.length > 0) throw bad(name, '"create" is one statement');
+  if (only === undefined || more.length > 0)
+    throw bad(name, 'the option "create" must be a single statement');
   const statement = trimmed(only);
   const words = wordsOf(statement);
   const at = isAt(words, 2, 'if', 'not', 'exists') ? 5 : 2;
   const named = words[at];
   if (!isAt(words, 0, 'create', 'table') || named === undefined) {
-    throw bad(name, '"create" begins with create table');
+    throw bad(name, 'the option "create" must start with CREATE TABLE');
   }
   if (!sameName(named.written, table) || !isAt(words, at + 1, '(')) {
-    throw bad(name, `"create" makes the table ${table}, with its columns in parentheses`);
+    throw bad(
+      name,
+      `the option "create" must create the table ${table}, with its columns in parentheses`,
+    );
   }
   // Generated columns cannot be written.
   const columns = partsIn(words, at + 1).filter((part) => {
@@ -127,5 +131,5 @@ function trimmed(statement: string): string {
 }
 
 function bad(name: string, what: string): QuorateError {
-  return new QuorateError('BAD_MIGRATIONS', `${name} cannot build its table anew: ${what}`);
+  return new QuorateError('BAD_MIGRATIONS', `${name} cannot rebuild its table: ${what}`);
 }

@@ -118,18 +118,18 @@ test.each([
   [
     'create view v as select (select name from user) as r from (select 1 as name)',
     NAME.sql,
-    /view v uses the new name/,
+    /view v already uses the new name/,
   ],
   ["create virtual table f using fts5 (full_name, content='user')", NAME.sql, /virtual table f/],
   [
     'select 1',
     `${NAME.sql}; create virtual table f using fts5 (name, content='user')`,
-    /virtual table f reads a new name/,
+    /virtual table f reads a renamed table or column/,
   ],
   [
     'select 1',
     'alter table user rename to p; alter table p rename nick to n; alter table p rename to q; alter table q rename full_name to nick',
-    /the name nick now means/,
+    /the old name nick now belongs to another/,
   ],
 ])('after %s, the rename %s waits like a breaking migration', async (setup, rename, reason) => {
   await story(54, async (world) => {
@@ -207,7 +207,7 @@ test('a later migration that takes the old name waits only for the release that 
     const two = await started(world, 'two', list(USER, NAME));
     const reuse = expand('0003_reuse', "alter table user add column full_name default 'new'");
     const [three, why] = await blocked(world, list(USER, NAME, reuse));
-    expect(why).toMatch(/could no longer use the names from before 0002_name/);
+    expect(why).toMatch(/could no longer use the table and column names from before 0002_name/);
     await one.database.close();
     await three.schema.ready();
     expect(await users(two)).toEqual([{ id: 1, name: 'Ada', nick: 'a', full_name: 'new' }]);
@@ -229,7 +229,9 @@ test.each([
       const index = expand('0003_index', `create index near on ${on}`);
       const one = await started(world, 'one', list(doc));
       const [two, why] = await blocked(world, list(doc, renamed, index));
-      expect(why).toMatch(/before 0002_rename: the vector index near uses a new name/);
+      expect(why).toMatch(
+        /before 0002_rename: the vector index near uses a renamed table or column/,
+      );
       await one.database.close();
       await two.schema.ready();
     });
@@ -247,7 +249,9 @@ test.each([
       const index = expand('0003_index', `create virtual table search using fts5 (${columns})`);
       const one = await started(world, 'one', list(USER));
       const [two, why] = await blocked(world, list(USER, renamed, index));
-      expect(why).toMatch(/before 0002_rename: the virtual table search reads a new name/);
+      expect(why).toMatch(
+        /before 0002_rename: the virtual table search reads a renamed table or column/,
+      );
       await one.database.close();
       await two.schema.ready();
     });
@@ -279,7 +283,7 @@ test('a later rename to the old name waits too, and feeds keep the two columns a
     const two = await started(world, 'two', list(USER, NAME));
     const reuse = expand('0003_reuse', 'alter table user rename nick to full_name');
     const [three, why] = await blocked(world, list(USER, NAME, reuse));
-    expect(why).toMatch(/before 0002_name: the name full_name now means something else/);
+    expect(why).toMatch(/before 0002_name: the old name full_name now belongs to another/);
     await one.database.close();
     await three.schema.ready();
     await three.database.execute("update user set full_name = 'c'");
@@ -315,7 +319,7 @@ test('the statements of an older release are checked with its names', async () =
     const moved = expand('0002_person', 'alter table user rename to person');
     const age = expand('0003_age', 'alter table person add column age');
     const [, why] = await blocked(world, list(USER, moved, age));
-    expect(why).toMatch(/0003_age waits.*table user has 4 columns/s);
+    expect(why).toMatch(/0003_age cannot be applied yet.*table user has 4 columns/s);
   });
 });
 

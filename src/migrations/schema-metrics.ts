@@ -65,18 +65,62 @@ export class SchemaMeter {
       statuses.map((status) => ({ labels: { namespace: status.namespace }, value: value(status) }));
     const total = (value: number): Sample[] => [{ value }];
     const samples: readonly (readonly [name: string, help: string, samples: Sample[]])[] = [
-      ['version', 'Applied migrations.', of(({ version }) => version)],
-      ['floor', 'Number of the newest breaking migration.', of(({ floor }) => floor)],
-      ['pending', 'Migrations that come next.', of(({ pending }) => pending.length)],
-      ['participants', 'Programs that take part, by state.', statuses.flatMap(participantsOf)],
-      ['backfill_rows', 'Rows that current backfills have changed.', statuses.flatMap(backfillsOf)],
-      ['backfill_remaining', 'Rows that current backfills have before them.', remaining],
-      ['serving', 'Whether this program may use the database.', total(counts.serving ? 1 : 0)],
-      ['blocked_seconds_total', 'Time that migrations have waited.', total(blockedSeconds)],
-      ['migrations_total', 'Migrations of this program.', total(counts.migrations)],
-      ['migration_seconds_total', 'Time that they took.', total(counts.migrationSeconds)],
-      ['migrations_failed_total', 'Those that failed.', total(counts.failed)],
-      ['fenced_total', 'How often this program was fenced.', total(counts.fenced)],
+      [
+        'version',
+        'Schema version: the number of applied migrations, not counting contract migrations.',
+        of(({ version }) => version),
+      ],
+      [
+        'floor',
+        'Schema version of the newest applied migration that locks out older code.',
+        of(({ floor }) => floor),
+      ],
+      ['pending', 'Number of migrations that are due next.', of(({ pending }) => pending.length)],
+      [
+        'participants',
+        'Number of application instances that have registered their migrations, by state.',
+        statuses.flatMap(participantsOf),
+      ],
+      [
+        'backfill_rows',
+        'Number of rows that each running backfill has changed so far.',
+        statuses.flatMap(backfillsOf),
+      ],
+      [
+        'backfill_remaining',
+        'Number of rows that each running backfill still has to scan, counted up to 100000.',
+        remaining,
+      ],
+      [
+        'serving',
+        '1 if this instance may use the database, otherwise 0.',
+        total(counts.serving ? 1 : 0),
+      ],
+      [
+        'blocked_seconds_total',
+        'Total time for which migrations of this instance were blocked, in seconds.',
+        total(blockedSeconds),
+      ],
+      [
+        'migrations_total',
+        'Number of migrations that this instance has applied.',
+        total(counts.migrations),
+      ],
+      [
+        'migration_seconds_total',
+        'Total duration of the migrations that this instance has applied, in seconds.',
+        total(counts.migrationSeconds),
+      ],
+      [
+        'migrations_failed_total',
+        'Number of migration failures that this instance has reported.',
+        total(counts.failed),
+      ],
+      [
+        'fenced_total',
+        'Number of times that this instance was locked out because the schema no longer matched its code.',
+        total(counts.fenced),
+      ],
     ];
     const families = Object.fromEntries(
       samples.map(([name, help, own]) => [`quorate_schema_${name}`, [help, own]] as const),

@@ -125,11 +125,11 @@ test('a squashed build without a snapshot does not start an empty database, and 
 test('the values in a base are checked, and change the digest', () => {
   const base = R3.baseAt('0003');
   expect(base).toMatchObject({ version: 2, contracts: { '0003': expect.any(String) } });
-  expect(() => R3.baseAt('nothing')).toThrow(/no history ends/);
+  expect(() => R3.baseAt('nothing')).toThrow(/cannot be squashed up to nothing/);
   const of = (contracts: Record<string, string>) =>
     new Program({ namespace: 'app', entries: [], base: { ...base, contracts } });
-  expect(() => of({ c: 'no checksum' })).toThrow(/no checksum/);
+  expect(() => of({ c: 'no checksum' })).toThrow(/no valid checksum/);
   expect(of({}).digest).not.toBe(of(base.contracts ?? {}).digest);
   const twice = { base: { ...base, snapshot: LAST }, entries: [LAST] };
-  expect(() => defineMigrations(twice)).toThrow(/0004 occurs twice/);
+  expect(() => defineMigrations(twice)).toThrow(/0004 is used twice/);
 });

@@ -49,7 +49,7 @@ export async function undoNewest(
   const { namespace } = migrations;
   const newest = (await historyOf(database, namespace)).at(-1);
   if (newest === undefined) {
-    const why = `no migration of '${namespace}' is applied in the database ${database.name}`;
+    const why = `there is nothing to undo: no migration of namespace '${namespace}' is applied in the database ${database.name}`;
     throw new QuorateError('UNDO_REFUSED', why);
   }
   const { name, seq } = newest;
@@ -68,14 +68,14 @@ function statementsFor(
   if (step?.step === 'batch') throw changedRows(name);
   const text = applied ?? (step?.step === 'sql' ? step.sql : undefined);
   if (text === undefined) {
-    const why = `the text with which ${name} was applied is not known: give what takes it back (--sql)`;
+    const why = `the SQL with which ${name} was applied is not recorded: pass the statements that undo it with --sql`;
     throw new QuorateError('UNDO_REFUSED', why);
   }
   const { undoing, lost } = undoingOf(text);
   const [first] = lost;
   if (first === undefined && undoing.length === 0) throw changedRows(name);
   if (first === undefined) return undoing.join(';\n');
-  const why = `nothing brings back what ${name} has dropped or changed with "${first.slice(0, 80)}": give what makes it again (--sql)`;
+  const why = `the statement "${first.slice(0, 80)}" of ${name} cannot be undone automatically: pass the statements that undo the migration with --sql`;
   throw new QuorateError('UNDO_REFUSED', why);
 }
 
@@ -83,7 +83,7 @@ function statementsFor(
 function changedRows(name: string): QuorateError {
   return new QuorateError(
     'UNDO_REFUSED',
-    `${name} has changed rows and nothing else, and would change them a second time when it is applied anew: ` +
-      "give what takes that back (--sql), or --sql '' if it may run twice",
+    `${name} only changed rows, which cannot be undone automatically, so applying it again would change them twice: ` +
+      "pass the statements that undo it with --sql, or --sql '' if it is safe to run twice",
   );
 }

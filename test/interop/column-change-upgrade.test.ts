@@ -72,7 +72,7 @@ it('finishes the column changes of an earlier version, and begins its own when a
     });
     expect(await old.column(OBJECTS)).toEqual(['item']);
   };
-  await waitsFor('0002 waits for the leader');
+  await waitsFor('0002 is waiting for the leader');
   await run(1);
   await eventually('the upgraded member leads', async () => {
     if ((await old.client.cluster.leader())?.address === servers[1]) return true;
@@ -80,7 +80,7 @@ it('finishes the column changes of an earlier version, and begins its own when a
     await run(0, join(release, 'bin/quorate.js'));
     return undefined;
   });
-  await waitsFor(`0002 waits for ${servers[0]}`);
+  await waitsFor(`0002 is waiting for ${servers[0]}`);
   await run(0);
   await fresh.schema?.ready();
 

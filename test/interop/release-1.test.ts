@@ -185,7 +185,7 @@ describe('beside nodes and clients of release 1', () => {
       if (event.kind === 'blocked') blocked.push(event.error.message);
     });
     await eventually('that it waits', async () => blocked.length > 0 || undefined);
-    expect(blocked[0]).toMatch(/would let 0002_n go on in the middle/);
+    expect(blocked[0]).toMatch(/would resume the backfill 0002_n midway/);
     const written = await numbers();
     expect(written).toMatch(/^1(,1)*$/);
     await node.stop();

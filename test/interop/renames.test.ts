@@ -92,7 +92,7 @@ it('a rename waits until all members serve old names, and a downgraded node refu
     );
   await waitsWith(/older code would break: upgrade it/);
   await lead(old, servers[1]);
-  await waitsWith(new RegExp(`${servers[0]} cannot serve the old names`));
+  await waitsWith(new RegExp(`cannot keep the old names available on ${servers[0]}`));
   await old.execute("insert into user (full_name) values ('Bob')");
 
   await first.stop();

@@ -81,7 +81,7 @@ it('the newest migration is changed and tried again; a branch is left by taking 
   expect(await application('select title from item')).toEqual([{ title: 'aa' }]);
   expect(await quorate(['migrate', 'redo', ...at])).toMatchObject({
     code: 1,
-    stderr: expect.stringContaining('UNDO_REFUSED: 0003_twice has changed rows and nothing else'),
+    stderr: expect.stringContaining('UNDO_REFUSED: 0003_twice only changed rows'),
   });
   const back = ['--sql', "update item set title = 'a'"];
   expect(await quorateInProcess(['migrate', 'undo', ...at, ...back])).toMatchObject({ code: 0 });

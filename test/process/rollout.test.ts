@@ -65,7 +65,9 @@ it('a release that breaks older code goes through, unless it would fail: then ol
   const failing = release('2', unique);
   const { replaced, why } = await service.rollOut(failing);
   expect(replaced).toBe(1);
-  expect(why).toMatch(/^503 app: .*it would fail: leave older copies running.*UNIQUE constraint/);
+  expect(why).toMatch(
+    /^503 app: .*would fail, so keep the older instances running.*UNIQUE constraint/,
+  );
   expect([service.fewest, service.failures]).toEqual([2, []]);
 
   const breaking = '-- quorate: kind=breaking\nalter table user drop column old;';

@@ -159,8 +159,8 @@ describe('migrations applied by another tool are adopted', () => {
       const options = { from: 'knex', table };
       expect(await adopt(world, many, options)).toMatchObject({ outcome: 'adopted', table });
       expect(await adopt(world, many, options)).toMatchObject({ outcome: 'already' });
-      await expect(adopt(world, many, { table })).rejects.toThrow(/name the tool too/);
-      await expect(adopt(world, many, { at: '1044_m' })).rejects.toThrow(/of 40 migrations/);
+      await expect(adopt(world, many, { table })).rejects.toThrow(/also needs the option "from"/);
+      await expect(adopt(world, many, { at: '1044_m' })).rejects.toThrow(/has 40 applied migrations/);
       const database = world.client('looker').database('app');
       expect(
         await database.query('select action, value, reason from __quorate_schema_audit'),
@@ -231,15 +231,15 @@ describe('an unsuitable history is refused, and nothing is recorded', () => {
       'a file is missing',
       `${kysely}; insert into kysely_migration values ('000_lost', '1')`,
       'HISTORY_MISMATCH',
-      /000_lost is applied and not among/,
+      /000_lost is applied, but is missing from/,
     ],
     [
       'there is a gap',
       `${kysely}; insert into kysely_migration values ('001_user', '1'), ('003_tag', '2')`,
       'HISTORY_MISMATCH',
-      /002_note is not applied, and 003_tag after it is/,
+      /002_note is not applied, but the later migration 003_tag is/,
     ],
-    ['nothing was applied', kysely, 'HISTORY_NOT_FOUND', /kysely has applied nothing/],
+    ['nothing was applied', kysely, 'HISTORY_NOT_FOUND', /kysely has not applied any migration/],
     [
       'a run was killed',
       `${kysely}; create table kysely_migration_lock (id text, is_locked int); insert into kysely_migration_lock values ('l', 1)`,
@@ -274,13 +274,13 @@ describe('an unsuitable history is refused, and nothing is recorded', () => {
       'Flyway has applied none of these',
       `${FLYWAY}; insert into flyway_schema_history values (1, '0.9', 'BASELINE', '<< Flyway Baseline >>', null, 1)`,
       'HISTORY_NOT_FOUND',
-      /begins with the first/,
+      /no baseline is needed/,
     ],
     [
       "a table of the name is not the tool's",
       'create table knex_migrations (who text); create table schema_migrations (version text)',
       'HISTORY_NOT_FOUND',
-      /none of these tables/,
+      /no history table of another migration tool/,
     ],
   ])('%s', async (_name, sql, code, text) => {
     await refusing(sql, async (database) => {
@@ -304,7 +304,7 @@ describe('an unsuitable history is refused, and nothing is recorded', () => {
       "update _prisma_migrations set checksum = 'other' where finished_at is not null",
       /20260101000000_user was edited/,
     ],
-    ['prisma', 'update _prisma_migrations set finished_at = null', /20260101000000_user was begun/],
+    ['prisma', 'update _prisma_migrations set finished_at = null', /20260101000000_user was started but did not finish/],
   ])('%s: %s', async (tool, change, text) => {
     const directory = `${FIXTURES}/${tool}`;
     const migrations = await migrationsFromFolder(`${directory}/migrations`);

@@ -56,17 +56,25 @@ export function whyChangeWaits(migration: string, presence: Presence): string | 
 
 /** Returns the message for a column change that waits for `members` to be upgraded. */
 export function upgradeFirst(migration: string, members: string): string {
-  return `${migration} waits for ${members}, which is not known to run a version of Quorate that changes columns exactly: upgrade or start all members`;
+  return (
+    `${migration} is waiting for ${members}, which may run a version of Quorate that is too old for column changes: ` +
+    'make sure that all members are upgraded and running'
+  );
 }
 
 const FORM =
-  'write TABLE.COLUMN to NEW_COLUMN TYPE, as in "user.full_name to name text not null", and if the values differ, how each column follows from the other: "item.price to cents integer set cents = round(price * 100), price = cents / 100.0"';
-const SAME_NAME = `a column that keeps its name can only become NOT NULL, as in "user.email to email text not null set email = ''"; for another type give it another name, or rebuild the table (rebuildTable)`;
+  'the change must have the form TABLE.COLUMN to NEW_COLUMN TYPE, as in "user.full_name to name text not null". ' +
+  'If the values differ, add a "set" clause that computes each column from the other: ' +
+  '"item.price to cents integer set cents = round(price * 100), price = cents / 100.0"';
+const SAME_NAME =
+  'a column that keeps its name can only become NOT NULL, ' +
+  `as in "user.email to email text not null set email = ''". To change its type, give the column a new name, ` +
+  'or rebuild the table (rebuildTable)';
 
 /** Parses the line that describes a column change. Throws BAD_MIGRATIONS, with the name of `migration`. */
 export function parseColumnChange(migration: string, line: string): ColumnChange {
   const bad = (what: string): QuorateError =>
-    new QuorateError('BAD_MIGRATIONS', `${migration} cannot change its columns: ${what}`);
+    new QuorateError('BAD_MIGRATIONS', `${migration} has an invalid column change: ${what}`);
   const words = wordsOf(line);
   const to = find(words, ['to']);
   const set = setClauseAt(words);
@@ -91,7 +99,10 @@ export function parseColumnChange(migration: string, line: string): ColumnChange
   const isOneForOne = old.length === 1 && fresh.length === 1;
   if (isOneForOne && !keepsName && set === words.length) return { ...parts, kind: 'rename' };
   const lacking = [...old, ...names].find((column) => !values.has(column.toLowerCase()));
-  if (lacking !== undefined) throw bad(`say what ${lacking} is: … set ${lacking} = EXPRESSION`);
+  if (lacking !== undefined)
+    throw bad(
+      `the expression that computes ${lacking} is missing: add "${lacking} = EXPRESSION" to the "set" clause`,
+    );
   if (!keepsName) return { ...parts, kind: 'replace' };
   if (!isOneForOne || values.size > 1 || !fresh[0].isRequired) throw bad(SAME_NAME);
   return { ...parts, kind: 'require' };

@@ -49,16 +49,18 @@ function judged(
 }
 
 test('new code waits for older copies only after its migrations succeeded on a copy of the data', () => {
-  expect(judged()).toBe('not-ready: 2 is being tried on a copy of the data');
-  expect(judged({}, PASSED)).toMatch(/^waiting: 2 waits for 10.0.0.2:9000 \(release old\)/);
+  expect(judged()).toBe('not-ready: a dry run of migration 2 is in progress on a copy of the data');
+  expect(judged({}, PASSED)).toMatch(/^waiting: 2 is waiting for 10.0.0.2:9000 \(release old\)/);
   expect(judged({}, { ...PASSED, outcome: 'unknown', text: 'too large' })).toMatch(/^waiting/);
-  expect(judged({}, FAILED)).toMatch(/^not-ready: 2: it would fail.*UNIQUE constraint failed$/);
+  expect(judged({}, FAILED)).toMatch(
+    /^not-ready: 2: the migration would fail.*UNIQUE constraint failed$/,
+  );
 });
 
 test('new code is not ready if anything other than older copies delays its migration', () => {
   const holds = { controls: new Map([['hold', 'Friday']]) };
   expect(judged(holds, PASSED)).toMatch(
-    /^not-ready: .*an operator holds all migrations \(Friday\)/,
+    /^not-ready: .*an operator has put all migrations on hold \(Friday\)/,
   );
   expect(judged({ tables: { isDrifted: true } }, PASSED)).toMatch(/^not-ready: .*accept-drift/);
   const unknown: KnownMember = { id: '3', address: '10.0.0.3:9000', make: 'unknown' };
@@ -67,7 +69,7 @@ test('new code is not ready if anything other than older copies delays its migra
 
 test('a C node counts as an older copy of the application', () => {
   const c: KnownMember = { id: '3', address: '10.0.0.3:9000', make: 'c' };
-  expect(judged({}, PASSED, { members: [...MEMBERS, c] })).toMatch(/^waiting: .*is a C node/);
+  expect(judged({}, PASSED, { members: [...MEMBERS, c] })).toMatch(/^waiting: .*runs C dqlite/);
 });
 
 test('a migration waits only for older copies if they alone have not done its task', () => {
@@ -85,9 +87,9 @@ test('a migration waits only for older copies if they alone have not done its ta
 test('an unblocked migration is reported as being applied, with the rows that its backfill has done', () => {
   const code = program(ONE, entry('2', 'data'));
   const job = { attempts: 0, error: '', done: 7, texts: undefined, trials: {}, isOnlyText: true };
-  expect(judged({}, undefined, { code })).toBe('not-ready: 2 is being applied');
+  expect(judged({}, undefined, { code })).toBe('not-ready: migration 2 is being applied');
   expect(judged({ jobs: new Map([['2', job]]) }, undefined, { code })).toBe(
-    'not-ready: 2 is being applied: 7 rows so far',
+    'not-ready: migration 2 is being applied: 7 rows so far',
   );
   expect(judged({}, undefined, { code: OLD })).toBe('serving: ');
 });

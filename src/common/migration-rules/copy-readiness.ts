@@ -27,16 +27,20 @@ export function schemaReadiness(
   const { state, jobs } = situation;
   if (state.version >= program.min) return SERVING;
   const name = nextInLine(program, state)?.name;
-  if (name === undefined) return notReady('the database is too old for this build');
+  if (name === undefined)
+    return notReady('the database schema is too old for this build of the application');
   const { older, others } = nextWaits(program, situation, presence);
   const [other] = others;
   if (other !== undefined) return notReady(waitText(other));
   const [end] = older;
   if (end === undefined) {
     const { done = 0 } = jobs.get(name) ?? {};
-    return notReady(`${name} is being applied${done === 0 ? '' : `: ${done} rows so far`}`);
+    return notReady(
+      `migration ${name} is being applied${done === 0 ? '' : `: ${done} rows so far`}`,
+    );
   }
-  if (trial === undefined) return notReady(`${name} is being tried on a copy of the data`);
+  if (trial === undefined)
+    return notReady(`a dry run of migration ${name} is in progress on a copy of the data`);
   if (trial.outcome === 'failed') return notReady(`${name}: ${failedTrial(trial)}`);
   return { state: 'waiting', reason: waitText(end) };
 }

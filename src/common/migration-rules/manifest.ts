@@ -132,7 +132,8 @@ export class Program {
       this.#ordinals.set(this.snapshot.name, this.base);
     }
     for (const entry of manifest.entries) {
-      if (this.#byName.has(entry.name)) throw bad(manifest, `${entry.name} occurs twice`);
+      if (this.#byName.has(entry.name))
+        throw bad(manifest, `the migration name ${entry.name} is used twice`);
       this.#byName.set(entry.name, entry);
       if (!inLine(entry)) {
         this.#before.set(entry.name, this.base + this.#chains.length - 1);
@@ -144,7 +145,10 @@ export class Program {
     const { servesFrom } = manifest;
     const min = servesFrom === undefined ? this.max : this.#ordinals.get(servesFrom);
     if (min === undefined) {
-      throw bad(manifest, `servesFrom names ${servesFrom}, which is missing or a contract`);
+      throw bad(
+        manifest,
+        `servesFrom names ${servesFrom}, which is not in the list or is a contract migration`,
+      );
     }
     this.min = min;
     for (const entry of manifest.entries) {
@@ -156,14 +160,16 @@ export class Program {
 
   /** Returns why a migration's prerequisites (`after` and `tasks`) are invalid; undefined if they are valid. */
   #badWait({ name, kind, after, tasks = [] }: ManifestEntry): string | undefined {
-    if (after !== undefined && kind !== 'contract') return 'has "after", but is no contract';
+    if (after !== undefined && kind !== 'contract')
+      return 'names other migrations in "after", which only a migration of kind contract may do';
     for (const other of after ?? []) {
-      if (!this.#byName.has(other)) return `names ${other} in "after", which is unknown`;
+      if (!this.#byName.has(other))
+        return `names ${other} in "after", but there is no migration or task with that name`;
       if (other === name) return 'names itself in "after"';
     }
     const mayWait = kind === 'contract' || kind === 'breaking';
     return tasks.length > 0 && !mayWait
-      ? 'has tasks, so it must be contract or breaking'
+      ? 'waits for tasks, so its kind must be contract or breaking'
       : undefined;
   }
 
@@ -234,30 +240,42 @@ function canonicalBase({ version, chain, contracts = {}, release, snapshot }: Ba
 
 function check(manifest: Manifest): void {
   const { namespace, entries, base } = manifest;
-  if (!NAMESPACE.test(namespace)) throw bad(manifest, 'this is not a valid namespace');
-  if (entries.length > ENTRIES_MAX) throw bad(manifest, `more than ${ENTRIES_MAX} migrations`);
+  if (!NAMESPACE.test(namespace))
+    throw bad(
+      manifest,
+      'a namespace must start with a letter, and consist of at most 64 letters, digits and the characters _ . : -',
+    );
+  if (entries.length > ENTRIES_MAX)
+    throw bad(manifest, `the list has more than ${ENTRIES_MAX} migrations`);
   if (base !== undefined) {
     const right =
       Number.isSafeInteger(base.version) && base.version > 0 && CHECKSUM.test(base.chain);
-    if (!right) throw bad(manifest, 'its base needs a version above 0 and a chain');
+    if (!right)
+      throw bad(
+        manifest,
+        'the option "base" needs a version above 0 and a valid chain hash: use the object that baseAt() returns',
+      );
   }
   const { contracts = {}, snapshot } = base ?? {};
   const before: ManifestEntry[] = Object.entries(contracts).map(([name, checksum]) => {
     return { name, kind: 'contract', checksum };
   });
   if (snapshot !== undefined) before.push({ ...snapshot, kind: 'breaking' });
-  if (before.length > ENTRIES_MAX) throw bad(manifest, `more than ${ENTRIES_MAX} contracts`);
+  if (before.length > ENTRIES_MAX)
+    throw bad(manifest, `the option "base" lists more than ${ENTRIES_MAX} contract migrations`);
   for (const { name, kind, checksum } of [...before, ...entries]) {
     if (name === '' || name.length > NAME_CHARACTERS_MAX || /[\p{Cc}]/u.test(name)) {
       const why = `a migration needs a name of 1 to ${NAME_CHARACTERS_MAX} printable characters`;
       throw bad(manifest, why);
     }
-    if (!MIGRATION_KINDS.includes(kind)) throw bad(manifest, `${name} has an unknown kind`);
-    if (!CHECKSUM.test(checksum)) throw bad(manifest, `${name} has no checksum`);
+    if (!MIGRATION_KINDS.includes(kind))
+      throw bad(manifest, `${name} has an unknown kind: use one of ${MIGRATION_KINDS.join(', ')}`);
+    if (!CHECKSUM.test(checksum))
+      throw bad(manifest, `${name} has no valid checksum (64 hexadecimal digits)`);
   }
 }
 
 function bad({ namespace }: Manifest, what: string): QuorateError {
-  const why = `the migrations of '${namespace}' cannot be used: ${what}`;
+  const why = `the migrations of namespace '${namespace}' are invalid: ${what}`;
   return new QuorateError('BAD_MIGRATIONS', why);
 }

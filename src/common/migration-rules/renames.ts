@@ -16,9 +16,13 @@ export function whyRenameBreaks(
 ): string | undefined {
   if (breaks?.isBreaking === true) return breaks.why;
   const contract = renames?.after.find((name) => !Object.hasOwn(contracts, name));
-  if (contract !== undefined) return `${contract} uses the old names and is not applied yet`;
+  if (contract !== undefined)
+    return `the earlier migration ${contract} uses the old names and is not applied yet`;
   if (unable.length === 0) return undefined;
-  return `${unable.join(', ')} cannot serve the old names, or has not said that it can: it runs an earlier version or C dqlite, or was not reached`;
+  return (
+    `the rename cannot keep the old names available on ${unable.join(', ')}, ` +
+    'which runs C dqlite or an earlier version of Quorate, or has not been reached'
+  );
 }
 
 /**

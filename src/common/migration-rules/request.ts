@@ -80,7 +80,7 @@ export function stallLimit({ stallMs }: { readonly stallMs?: number | undefined 
 
 /** Returns the message for a migration that exceeded its `stallLimit`. */
 export function stallText(name: string, limitMs: number): string {
-  return `${name} blocked all writers for more than ${limitMs} ms and was rolled back: do it in batches, or allow more (stallMs)`;
+  return `${name} blocked all writers for more than ${limitMs} ms and was rolled back: do the work in batches, or raise the migration's stallMs`;
 }
 
 /**
@@ -120,7 +120,7 @@ const PROGRAMS: Shape<readonly Program[]> = (value, name) => {
   const programs = listOf(PROGRAM)(value, name);
   const namespaces = new Set(programs.map(({ manifest }) => manifest.namespace));
   if (programs.length > 0 && namespaces.size === programs.length) return programs;
-  throw badRequest('it names no migrations, or a namespace twice');
+  throw badRequest('it contains no list of migrations, or two lists for the same namespace');
 };
 
 const TOLD = { sql: text(1, STATEMENT_MAX), ageMs: count };
@@ -284,6 +284,6 @@ export function parseDeclaration(json: string): Readonly<Record<string, string>>
 }
 
 function badRequest(what: string): QuorateError {
-  const message = `the request about the schema cannot be read: ${what}`;
+  const message = `the migration request is invalid: ${what}`;
   return new QuorateError('SCHEMA_BAD_REQUEST', message);
 }

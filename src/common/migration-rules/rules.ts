@@ -54,16 +54,17 @@ function epochGap(program: Program, state: SchemaState, history: History): Unfit
   if (state.version < program.base) {
     const last = history.at(state.version);
     const message =
-      `the database is at version ${state.version}${last === undefined ? '' : ` (${last.name}, applied ${origin(last)})`}, ` +
-      `and this build needs at least version ${program.base}: deploy ${inBetween(program)} first`;
+      'the database is at schema version ' +
+      `${state.version}${last === undefined ? '' : ` (${last.name}, applied ${origin(last)})`}, ` +
+      `but this build no longer contains the migrations up to version ${program.base}: deploy ${inBetween(program)} first`;
     return { code, message };
   }
   const { contracts = {} } = program.manifest.base ?? {};
   const open = Object.keys(contracts).find((name) => !Object.hasOwn(state.contracts, name));
   if (open === undefined) return undefined;
   const message =
-    `${open} is not applied yet, and this build no longer contains it. ` +
-    `Deploy ${inBetween(program)}, and wait until it has applied it (quorate migrate status)`;
+    `${open} is not applied yet, and this build no longer contains it. Deploy ${inBetween(program)} first, ` +
+    'and wait until that release has applied the migration (quorate migrate status)';
   return { code, message };
 }
 
@@ -104,32 +105,35 @@ function firstDifference(program: Program, common: number, history: History): Un
     return { code: 'SCHEMA_DIVERGED', message };
   }
   const message =
-    `the database and this build have different histories up to version ${program.base}: its chain there is ` +
-    `${history.at(program.base)?.chain ?? 'not known'}; if only comments or white space were changed before the list was squashed, use this chain in base`;
+    `the database and this build have different migration histories up to version ${program.base}. ` +
+    `The database's chain hash at that version is ${history.at(program.base)?.chain ?? 'not known'}. ` +
+    'If only comments or whitespace were changed before the migrations were squashed, use this hash as base.chain';
   return { code: 'SCHEMA_DIVERGED', message };
 }
 
 /** Returns advice on how to fix the program's list of migrations so that it matches the history again. */
 function wayBack(program: Program, own: ManifestEntry, applied: AppliedMigration): string {
-  if (own.checksum === applied.checksum) return `it was renamed; call it ${applied.name} again`;
+  if (own.checksum === applied.checksum)
+    return `the migration was renamed, so rename it back to ${applied.name}`;
   return program.entry(applied.name) === undefined
     ? `restore ${applied.name} before ${own.name}`
-    : `move ${applied.name} back to its place before ${own.name}`;
+    : `move ${applied.name} back to its original position before ${own.name}`;
 }
 
 function different(name: string, own: string, recorded: string, applied?: AppliedMigration): Unfit {
   const message =
     `${name} was changed after it was applied${applied === undefined ? '' : ` ${origin(applied)}`}: ` +
-    `its checksum is ${own} in this build and ${recorded} in the database. Restore the applied text; or, in development, run quorate migrate redo; or, if the new text has the same effect ` +
-    `and is in all builds, run quorate migrate rerecord ${name}`;
+    `its checksum is ${own} in this build and ${recorded} in the database. Restore the original migration. ` +
+    'In development, you can instead apply it again (quorate migrate redo). ' +
+    `If the edited migration has the same effect and all builds contain it, accept it with quorate migrate rerecord ${name}`;
   return { code: 'SCHEMA_DIVERGED', message };
 }
 
 /** Returns the error for a migration inserted before applied ones, as by a late merge. It would never be applied. */
 function insertedBefore(own: ManifestEntry, applied: AppliedMigration): Unfit {
   const message =
-    `${own.name} comes before ${applied.name}, which was applied ${origin(applied)} without it: ` +
-    'new migrations go to the end of the list, so move it behind all applied ones';
+    `${own.name} is not applied, but is listed before ${applied.name}, which was applied ${origin(applied)}: ` +
+    'move the new migration to the end of the list, after all applied ones';
   return { code: 'MIGRATION_OUT_OF_ORDER', message };
 }
 
@@ -141,7 +145,9 @@ function relabelled(program: Program, state: SchemaState, history: History): Unf
   const next = nextInLine(program, state);
   const applied = next === undefined ? undefined : history.named(next.name);
   if (next === undefined || applied === undefined || applied.version > 0) return undefined;
-  const message = `${next.name} was applied as a contract ${origin(applied)}, but is ${next.kind} in this build: make it a contract again`;
+  const message =
+    `${next.name} was applied as a contract migration ${origin(applied)}, ` +
+    `but its kind is ${next.kind} in this build: change its kind back to contract`;
   return { code: 'SCHEMA_DIVERGED', message };
 }
 
@@ -149,13 +155,15 @@ function tooNew(program: Program, state: SchemaState, history: History): Unfit |
   const because = (what: string, applied: AppliedMigration | undefined): Unfit => {
     const release = applied?.release ? `release ${applied.release}` : 'the release that applied it';
     const fact = applied ? `${applied.name} was applied ${origin(applied)}` : `${what} was applied`;
-    const message = `${fact} and breaks this build, which knows migrations up to ${program.max}: deploy ${release} or a newer one`;
+    const message = `${fact} and is incompatible with this build, which knows migrations only up to version ${program.max}: deploy ${release} or a newer one`;
     return { code: 'SCHEMA_TOO_NEW', message };
   };
   if (state.floor > program.max)
     return because(`migration ${state.floor}`, history.at(state.floor));
   const name = Object.keys(state.contracts).find((each) => program.contract(each) === undefined);
-  return name === undefined ? undefined : because(`contract ${name}`, history.contract(name));
+  return name === undefined
+    ? undefined
+    : because(`contract migration ${name}`, history.contract(name));
 }
 
 function tooOld(program: Program, state: SchemaState): Unfit | undefined {
@@ -163,8 +171,8 @@ function tooOld(program: Program, state: SchemaState): Unfit | undefined {
   const missing = neededNext(program, state);
   const advice = missing
     ? `apply ${missing} next`
-    : `its list starts after version ${program.base}, so deploy an intermediate release first`;
-  const message = `the database is at version ${state.version}, but this build needs version ${program.min}: ${advice}`;
+    : `this build no longer contains the migrations up to version ${program.base}, so deploy an intermediate release first`;
+  const message = `the database is at schema version ${state.version}, but this build needs version ${program.min}: ${advice}`;
   return { code: 'SCHEMA_TOO_OLD', message };
 }
 
@@ -177,7 +185,7 @@ export function neededNext(program: Program, { version }: SchemaState): string |
 /** Says who applied a migration, when, and with which release. */
 function origin({ by, release, finishedMs }: AppliedMigration): string {
   const time = finishedMs > 0 ? `at ${new Date(finishedMs).toISOString()} ` : '';
-  return `${time}by ${by || 'somebody'}${release === '' ? '' : ` of release ${release}`}`;
+  return `${time}by ${by || 'an unknown instance'}${release === '' ? '' : ` of release ${release}`}`;
 }
 
 /**

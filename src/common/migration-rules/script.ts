@@ -121,7 +121,7 @@ export function refusalIn(keyword: string): string | undefined {
     return `${keyword} is not allowed: a migration always runs as one transaction`;
   }
   return /^(?:ATTACH|DETACH|VACUUM)$/.test(keyword)
-    ? `${keyword} cannot run in a transaction`
+    ? `${keyword} is not allowed in a migration, because it cannot run inside a transaction`
     : undefined;
 }
 

@@ -24,9 +24,9 @@ const MINUTE_MS = 60 * SECOND_MS;
 /** Says which release sends which statement, and why it does not work after the migration. */
 export function brokenText(migration: string, broken: readonly BrokenStatement[]): string {
   const told = broken.slice(0, STATEMENTS_SHOWN).map(({ sql, release, by, ageMs, reason }) => {
-    const who = release === '' ? 'an older copy' : `release ${release}`;
+    const who = release === '' ? 'an older instance' : `release ${release}`;
     const text = sql.length > CHARACTERS_SHOWN ? `${sql.slice(0, CHARACTERS_SHOWN)}…` : sql;
-    return `${who} runs \`${text}\` (last seen ${agoText(ageMs)} on ${by}); after ${migration} ${reason}`;
+    return `${who} runs \`${text}\` (last seen ${agoText(ageMs)} on ${by}); after ${migration}, ${reason}`;
   });
   const more = broken.length - told.length;
   return told.join('; ') + (more > 0 ? `; and ${more} more` : '');

@@ -169,7 +169,10 @@ export function knownProgram(digest: string, body: string): Program {
   const known = programs.get(digest);
   if (known !== undefined) return known;
   const program = parseManifest(body);
-  assert(program.digest === digest, 'a stored manifest has another digest');
+  assert(
+    program.digest === digest,
+    'a stored list of migrations must match the digest under which it is stored',
+  );
   if (programs.size >= PROGRAMS_MAX) programs.clear();
   programs.set(digest, program);
   return program;

@@ -61,7 +61,7 @@ test('only a silent node can be excluded; a silent client no longer counts', () 
   expect(brief(after(20_000))).toEqual(['older-code [2,c] exclude 2']);
   expect(brief(after(61_000))).toEqual(['older-code [2] exclude 2']);
   expect(after(61_000).map(waitText)).toEqual([
-    '3 waits for 10.0.0.2:9000 (release 1.0.0): older code would break: upgrade it, or exclude the copy if it is gone for good: quorate migrate exclude 2',
+    '3 is waiting for 10.0.0.2:9000 (release 1.0.0): instances that run older code would break: upgrade them, or exclude an instance that is gone for good. Suggested command: quorate migrate exclude 2',
   ]);
 });
 
@@ -98,7 +98,7 @@ test('a member with an unknown program blocks what breaks older code, unless it 
   const [wait] = waitsOf(upgraded, DROP, presence(members));
   expect(wait?.obstacle).toBe('member');
   expect(wait?.why).toMatch(
-    /^10\.0\.0\.4:9000 was never reached .* start it, or remove it from the cluster/,
+    /^10\.0\.0\.4:9000 has never been reached .* start that node, or remove it from the cluster/,
   );
   expect(waitsOf(upgraded, ADD, presence(members))).toEqual([]);
   const excluded = [participant('4', { state: 'excluded' })];
@@ -124,9 +124,9 @@ test('a wait for older code states the downtime that the trial run measured', ()
     const jobs = new Map(job && [['3', { ...job, trials: { [OLD.digest]: trial(outageMs) } }]]);
     return waitsOf({ ...before, jobs }, DROP, presence())[0]?.why;
   };
-  const before = 'older code would break: upgrade it';
+  const before = 'instances that run older code would break: upgrade them';
   const after = (time: string) =>
-    `${before} (after the last older copy has ended, no copy serves for about ${time})`;
+    `${before} (expect about ${time} of downtime after the last older instance stops)`;
   expect([why(), why(1), why(2_100), why(100_000)]).toEqual([
     before,
     after('1 s'),

@@ -256,7 +256,7 @@ export function trialOf({ participants, jobs }: Situation, name: string): Trial 
 
 /** Returns the message for a migration that failed in its trial run on a copy of the data. */
 export function failedTrial({ text }: Trial): string {
-  return `it would fail: leave older copies running, and correct the data or the migration. The error on a copy of the data: ${text}`;
+  return `the migration would fail, so keep the older instances running, and fix the data or the migration. Its dry run reported: ${text}`;
 }
 
 /** Describes the downtime expected while a migration runs. Rounded coarsely, since the estimate varies each time. */
@@ -264,7 +264,7 @@ function outageText({ outageMs }: Partial<Trial> = {}): string {
   if (outageMs === undefined) return '';
   const seconds = Math.ceil(outageMs / 1000);
   const time = seconds > 90 ? `${Math.ceil(seconds / 60)} min` : `${seconds} s`;
-  return ` (after the last older copy has ended, no copy serves for about ${time})`;
+  return ` (expect about ${time} of downtime after the last older instance stops)`;
 }
 
 /**
@@ -296,30 +296,32 @@ export function waitsOf(
       migration: name,
       obstacle,
       participants: late,
-      why: gone.length === 0 ? why : `${why}, or exclude the copy if it is gone for good`,
+      why: gone.length === 0 ? why : `${why}, or exclude an instance that is gone for good`,
       commands: [...commands, ...gone.map(({ id }) => ['exclude', id])],
     });
   };
   const hold = controls.get('hold');
   if (hold !== undefined) {
     const reason = hold === '' ? '' : ` (${hold})`;
-    add('hold', `an operator holds all migrations${reason}`, [['release']]);
+    add('hold', `an operator has put all migrations on hold${reason}`, [['release']]);
   }
   const mayBreak = controls.get('finalized') === '*' || mayBreakOlderCode(situation, entry);
   if (hasBarrier(entry) && controls.get('finalize-policy') === 'manual' && !mayBreak) {
-    const why = 'it breaks older code, which an operator must allow';
+    const why = 'the migration breaks older code, so an operator must approve it';
     add('finalize', why, [['release', name]]);
   }
   const { attempts, error, replaced, late, breaks } = attemptsAt(jobs.get(name), entry);
   if (replaced) {
-    const why = 'a newer build has another text of it: deploy that build';
-    add('repair', `${why}, or repair it to return to this text`, [['repair', name]]);
+    const why = 'a newer build contains an edited version of this migration: deploy that build';
+    add('repair', `${why}, or repair the migration to go back to this version`, [['repair', name]]);
   } else if (attempts >= attemptsMax) {
-    const why = `it failed ${attempts} times and is not tried again automatically. The last error: ${error}`;
+    const why = `the migration failed ${attempts} times and will not be retried automatically. The last error: ${error}`;
     add('repair', why, [['repair', name]]);
   } else if (late !== undefined && isAhead(late.again, presence.nowMs)) {
     const at = new Date(late.again).toISOString();
-    add('pause', `it took too long and is tried again at ${at}: ${error}`, [['repair', name]]);
+    add('pause', `the migration took too long and will be retried at ${at}: ${error}`, [
+      ['repair', name],
+    ]);
   }
   if (hasBarrier(entry) && !isPermitted(situation, 'override-fence', entry)) {
     for (const [id, make] of presence.unfenced) {
@@ -339,7 +341,7 @@ export function waitsOf(
     const reason = cause === undefined ? '' : ` (${cause})`;
     if (trial?.outcome === 'failed') add('older-code', failedTrial(trial), [], older, false);
     else {
-      const why = `older code would break${reason}: upgrade it${outageText(trial)}`;
+      const why = `instances that run older code would break${reason}: upgrade them${outageText(trial)}`;
       add('older-code', why, [], older);
     }
   }
@@ -348,7 +350,7 @@ export function waitsOf(
       (each) => task.nodes.includes(each.id) && counts(each, presence),
     );
     if (missing.length === 0 && task.nodes.length > 0) continue;
-    const why = `the task ${task.name} must be done first; its programs report why it fails (event task)`;
+    const why = `the task ${task.name} has not finished yet (instances report its errors in "task" events): wait for it`;
     add('task', why, [], missing);
   }
   if (tables.isDrifted) add('drift', DRIFTED, [['accept-drift']]);
@@ -356,14 +358,16 @@ export function waitsOf(
 }
 
 export const DRIFTED =
-  'the schema was changed outside of migrations: undo that change, or accept it';
+  'the schema was changed outside of migrations: undo that change, or accept it with accept-drift';
 
 const IS_C =
-  'is a C node, which would let older code continue: replace it with a Quorate node, or override this';
+  'runs C dqlite, which cannot lock out the older code that this migration breaks: replace it with a Quorate node, or override this check';
 const MAY_BE_C = {
-  silent: 'does not identify itself, and may be a C node, which would let older code continue',
+  silent:
+    'does not report which software it runs. It may be C dqlite, which cannot lock out the older code that this migration breaks',
   unknown:
-    'was never reached by the leader, and may be a C node, which would let older code continue: start it, or remove it from the cluster if it is gone for good',
+    'has never been reached by the leader. It may run C dqlite, ' +
+    'which cannot lock out the older code that this migration breaks: start that node, or remove it from the cluster if it is gone for good',
 };
 
 /** Whether a retry time is in the future. A time beyond the longest pause comes from a wrong clock, and is ignored. */
@@ -374,11 +378,11 @@ function isAhead(time: number, nowMs: number | undefined): boolean {
 /** Returns one sentence that says why a migration waits, with the commands that would let it proceed. */
 export function waitText({ migration, participants, why, commands }: Wait): string {
   const who = participants.map(({ id, address = id, release, knows }) => {
-    return `${address} (${release === '' ? `knows up to ${knows}` : `release ${release}`})`;
+    return `${address} (${release === '' ? `knows migrations up to version ${knows}` : `release ${release}`})`;
   });
   const lines = commands.map((words) => `quorate migrate ${words.join(' ')}`);
   const names = who.length === 0 ? '' : ` for ${who.join(', ')}`;
-  return `${migration} waits${names}: ${why}${lines.length === 0 ? '' : `: ${lines.join(', ')}`}`;
+  return `${migration} is waiting${names}: ${why}${lines.length === 0 ? '' : `. Suggested command: ${lines.join(', ')}`}`;
 }
 
 /** Returns the unresponsive nodes that delay migrations. Silent clients are left out: they stop counting by timeout. */

@@ -65,7 +65,9 @@ export async function adoptHistory(
       if (found.migrations.every((name) => recorded.has(name))) {
         return { outcome: 'already', namespace, ...found };
       }
-      const why = `'${namespace}' has a history already, of ${recorded.size} migrations: another one is taken over only where there is none`;
+      const why =
+        `namespace '${namespace}' already has ${recorded.size} applied migrations: ` +
+        'the history of another tool can only be imported while no migration is applied';
       throw new QuorateError('BASELINE_REFUSED', why);
     }
     if (dryRun) return { outcome: 'would-adopt', namespace, ...found };
@@ -103,7 +105,10 @@ function upTo({ namespace, program }: Migrations, at: string): Found {
   const names = program.manifest.entries.map(({ name }) => name);
   const last = names.indexOf(at);
   if (last < 0) {
-    throw new QuorateError('MIGRATION_UNKNOWN', `there is no migration ${at} in '${namespace}'`);
+    throw new QuorateError(
+      'MIGRATION_UNKNOWN',
+      `there is no migration ${at} in namespace '${namespace}'`,
+    );
   }
   return { migrations: names.slice(0, last + 1), notes: [] };
 }

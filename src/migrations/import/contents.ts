@@ -21,9 +21,17 @@ export interface Contents {
 /** Lists a directory and its subdirectories. Throws MIGRATION_FOLDER. */
 export async function contentsOf(files: MigrationFiles, directory: string): Promise<Contents> {
   const all = await files.list(directory).catch((cause: unknown) => {
-    throw folderError(directory, 'no such directory, or no access; correct the path', cause);
+    throw folderError(
+      directory,
+      'the directory does not exist or cannot be read; check the path and its permissions',
+      cause,
+    );
   });
-  if (all.length > FILES_MAX) throw folderError(directory, `holds more than ${FILES_MAX} files`);
+  if (all.length > FILES_MAX)
+    throw folderError(
+      directory,
+      `the directory contains more than ${FILES_MAX} files, which is the limit for migrations`,
+    );
   const names = visible(all);
   const directories = new Map<string, readonly string[]>();
   for (const name of names) {

@@ -12,7 +12,10 @@ async function checkPrisma({ files, directory }: Contents): Promise<void> {
   const { source, text } = await readText(files, `${directory}/${PRISMA_LOCK}`);
   const provider = /^\s*provider\s*=\s*"([^"]*)"/m.exec(text)?.[1];
   if (provider === 'sqlite') return;
-  throw folderError(source, `the provider is ${provider ?? 'unknown'}; only sqlite can be read`);
+  throw folderError(
+    source,
+    `these Prisma migrations are for the provider ${provider ?? 'unknown'}; only sqlite is supported`,
+  );
 }
 
 type DirectoryFormat = 'prisma' | 'drizzle-v1' | 'diesel';
@@ -23,8 +26,8 @@ function numberIn(directory: string, name: string, format: DirectoryFormat): rea
   const number = isTimed && !TIMED.test(name) ? undefined : numberOf(name);
   if (number !== undefined) return number;
   const why = isTimed
-    ? `no directory of drizzle-kit, whose names begin with 14 digits; if Prisma made it, restore ${PRISMA_LOCK}`
-    : "no number is at its beginning; name it like '0001_name', or move it elsewhere";
+    ? `the name of a drizzle-kit migration directory must start with 14 digits; if Prisma created this one, restore ${PRISMA_LOCK}`
+    : "the directory name does not start with a number; name it like '0001_name', or move it out of the migrations directory";
   throw folderError(`${directory}/${name}`, why);
 }
 

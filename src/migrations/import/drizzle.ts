@@ -28,7 +28,8 @@ export async function placesInJournal(contents: Contents): Promise<PlacedFile[]>
   const tags = new Set(entries.map(({ tag }) => `${tag}.sql`));
   const stray = texts.find((name) => !tags.has(name));
   if (stray !== undefined) {
-    const why = 'not in the journal; move it elsewhere, or generate it again';
+    const why =
+      "the file is not listed in Drizzle's journal; move it out of the migrations directory, or generate it again with drizzle-kit";
     throw folderError(`${directory}/${stray}`, why);
   }
   return entries.map(({ tag, when }) => ({ name: tag, file: `${tag}.sql`, when }));
@@ -51,10 +52,14 @@ export function withoutBreakpoints(sql: string): string {
 
 function journalEntries(path: string, json: string): Shaped<typeof ENTRY>[] {
   const unreadable = (_?: string, cause?: unknown) =>
-    folderError(path, 'not a journal of drizzle-kit; restore it from version control', cause);
+    folderError(
+      path,
+      'the file is not a valid drizzle-kit journal; restore it from version control',
+      cause,
+    );
   const { dialect } = readJson(json, (value) => Object(value), unreadable);
   if (!DIALECTS.includes(dialect)) {
-    const why = `the dialect is ${printable(String(dialect))}; only sqlite can be read`;
+    const why = `these Drizzle migrations are for the dialect ${printable(String(dialect))}; only sqlite is supported`;
     throw folderError(path, why);
   }
   const { entries } = readJson(json, objectOf({ entries: listOf(ENTRY) }), unreadable);
@@ -66,7 +71,7 @@ function journalEntries(path: string, json: string): Shaped<typeof ENTRY>[] {
   for (const [at, { idx, tag }] of sorted.entries()) {
     const before = sorted[at - 1];
     if (before?.idx === idx || seen.has(tag)) {
-      const what = `stand twice in ${printable(path)}; drop the newer one and generate it again`;
+      const what = `have the same index or name in ${printable(path)}; drop the newer migration and generate it again`;
       throw duplicate(before?.idx === idx ? before.tag : tag, tag, what);
     }
     seen.add(tag);

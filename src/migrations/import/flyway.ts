@@ -30,8 +30,9 @@ export function flywayPlaces(directory: string, paths: readonly string[]): Place
       repeatable.push({ name: again, file, named: kind, isRepeatable: true });
     } else if (name === undefined || digits === undefined) {
       const why = CALLBACK.test(base)
-        ? 'a callback of Flyway is not run; make it a hook (docs/migrations-reference.md), and move the file elsewhere'
-        : "not a name of Flyway; name it like 'V1__name.sql', or move it elsewhere";
+        ? 'Flyway callbacks are not supported; turn this one into a hook (docs/migrations-reference.md), ' +
+          'and move the file out of the migrations directory'
+        : "this is not a Flyway file name; name the file like 'V1__name.sql', or move it out of the migrations directory";
       throw folderError(`${directory}/${file}`, why);
     } else {
       const number = flywayVersion(digits);
@@ -46,7 +47,7 @@ export function flywayPlaces(directory: string, paths: readonly string[]): Place
   for (const file of undo.values()) {
     if (places.some(({ back }) => back === file)) continue;
     const why =
-      'it undoes a version that has no file: restore that; or, if it is a migration of refinery, let its name begin with V';
+      'this undo script has no matching V file; restore that file, or, if this is a refinery migration, rename it to start with V';
     throw folderError(`${directory}/${file}`, why);
   }
   return [...repeatable, ...places];
@@ -59,11 +60,13 @@ export async function refuseSettings(files: MigrationFiles, script: FolderText):
   const settings = new TextDecoder().decode(bytes);
   const condition = settingOf(settings, 'shouldExecute');
   if (condition !== undefined && condition.toLowerCase() !== 'true') {
-    const why = `Flyway does not always run it, since ${source}.conf says shouldExecute=${condition}; move it elsewhere, or take out that setting`;
+    const why =
+      `conditional Flyway migrations are not supported, and ${source}.conf sets shouldExecute=${condition}; ` +
+      'remove that setting, or move the file out of the migrations directory';
     throw folderError(source, why);
   }
   if (settingOf(settings, 'placeholderReplacement')?.toLowerCase() !== 'false') {
-    const kept = `placeholderReplacement=false into ${source}.conf, as for Flyway`;
+    const kept = `placeholderReplacement=false in ${source}.conf, as you would for Flyway`;
     refusePlaceholder(script, kept);
   }
 }

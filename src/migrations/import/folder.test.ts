@@ -216,91 +216,115 @@ test('directories of Prisma Migrate and drizzle-kit 1', async () => {
 });
 
 test.each<[string, Tree, string]>([
-  ['no directory', {}, 'MIGRATION_FOLDER: m: no such directory'],
-  ['nothing in it', { 'm/README.md': '' }, 'MIGRATION_FOLDER: m: no migration is in it'],
-  ['no number', { 'm/1_a.sql': '', 'm/b.sql': '' }, 'MIGRATION_FOLDER: m/b.sql: no number'],
+  ['no directory', {}, 'MIGRATION_FOLDER: m: the directory does not exist'],
+  [
+    'nothing in it',
+    { 'm/README.md': '' },
+    'MIGRATION_FOLDER: m: the directory contains no migration',
+  ],
+  [
+    'no number',
+    { 'm/1_a.sql': '', 'm/b.sql': '' },
+    'MIGRATION_FOLDER: m/b.sql: the file name does not start with a number',
+  ],
   [
     'not UTF-8',
     { 'm/1_a.sql': Uint8Array.of(0x2d, 0x2d, 0x0a, 0xe9) },
-    'MIGRATION_FOLDER: m/1_a.sql: not UTF-8 in line 2',
+    'MIGRATION_FOLDER: m/1_a.sql: the file is not valid UTF-8 in line 2',
   ],
   ['one number', { 'm/1_a.sql': '', 'm/01_b.sql': '' }, 'MIGRATION_DUPLICATE: '],
   [
     'a gap',
     { 'm/1_a.sql': '', 'm/3_b.sql': '' },
-    'MIGRATION_GAP: before 3_b.sql number 2 is missing',
+    'MIGRATION_GAP: migration number 2 is missing before 3_b.sql',
   ],
   ['no way up', { 'm/1_a.up.sql': '', 'm/2_b.down.sql': '' }, 'MIGRATION_FOLDER: m/2_b.down.sql: '],
-  ['no kind', { 'm/1_a.sql': '-- quorate: kind=x' }, "MIGRATION_FOLDER: m/1_a.sql: 'x' is no kind"],
+  [
+    'no kind',
+    { 'm/1_a.sql': '-- quorate: kind=x' },
+    "MIGRATION_FOLDER: m/1_a.sql: 'x' is not a migration kind",
+  ],
   [
     'two kinds',
     { 'm/1_a.data.sql': '-- quorate: kind=expand' },
-    'MIGRATION_FOLDER: m/1_a.data.sql: its name says data and its header expand',
+    'MIGRATION_FOLDER: m/1_a.data.sql: the file name gives the kind data, but the header gives the kind expand',
   ],
-  ['modules', { 'm/1_a.ts': '' }, 'MIGRATION_FOLDER: m/1_a.ts: a program cannot be read'],
-  ['a module', { 'm/1_a.sql': '', 'm/2_b.go': '' }, 'MIGRATION_FOLDER: m/2_b.go: a program'],
+  ['modules', { 'm/1_a.ts': '' }, 'MIGRATION_FOLDER: m/1_a.ts: a source code file cannot be read'],
+  [
+    'a module',
+    { 'm/1_a.sql': '', 'm/2_b.go': '' },
+    'MIGRATION_FOLDER: m/2_b.go: a source code file',
+  ],
   ['Flyway: one version', { 'm/V1__a.sql': '', 'm/V1.0__b.sql': '' }, 'MIGRATION_DUPLICATE: '],
   [
     'Flyway: a stranger',
     { 'm/V1__a.sql': '', 'm/b.sql': '' },
-    'MIGRATION_FOLDER: m/b.sql: not a name',
+    'MIGRATION_FOLDER: m/b.sql: this is not a Flyway file name',
   ],
   [
     'goose: open end',
     { 'm/1_a.sql': '-- +goose Up\n-- +goose StatementBegin\nselect 1;' },
-    "MIGRATION_FOLDER: m/1_a.sql: 'StatementBegin' lacks",
+    "MIGRATION_FOLDER: m/1_a.sql: '+goose StatementBegin' has no matching",
   ],
   [
     'goose: variables',
     { 'm/1_a.sql': '-- +goose Up\n-- +goose ENVSUB ON' },
-    "MIGRATION_FOLDER: m/1_a.sql: the marker '+goose envsub on'",
+    "MIGRATION_FOLDER: m/1_a.sql: the annotation '+goose envsub on'",
   ],
   [
     'goose: text before',
     { 'm/1_a.sql': 'select 1;\n-- +goose Up' },
-    'MIGRATION_FOLDER: m/1_a.sql: begins',
+    'MIGRATION_FOLDER: m/1_a.sql: the file has SQL before',
   ],
   [
     'goose: later file',
     { 'm/1_a.sql': '-- +goose Up', 'm/2_b.sql': 'x' },
     'MIGRATION_FOLDER: m/2_b.sql: ',
   ],
-  ['journal: gone', { 'm/meta/x': '', 'm/0_a.sql': '' }, 'MIGRATION_FOLDER: m: meta/_journal.json'],
+  [
+    'journal: gone',
+    { 'm/meta/x': '', 'm/0_a.sql': '' },
+    "MIGRATION_FOLDER: m: Drizzle's meta/_journal.json",
+  ],
   [
     'journal: cut',
     { 'm/meta/_journal.json': '{"ent' },
-    'MIGRATION_FOLDER: m/meta/_journal.json: not a',
+    'MIGRATION_FOLDER: m/meta/_journal.json: the file is not a valid',
   ],
   [
     'journal: a path',
     { 'm/meta/_journal.json': JOURNAL([{ idx: 0, when: 1, tag: '../x' }]) },
-    'MIGRATION_FOLDER: m/meta/_journal.json: not a journal',
+    'MIGRATION_FOLDER: m/meta/_journal.json: the file is not a valid drizzle-kit journal',
   ],
   [
     'journal: another dialect',
     { 'm/meta/_journal.json': JOURNAL([], 'mysql') },
-    'MIGRATION_FOLDER: m/meta/_journal.json: the dialect is mysql',
+    'MIGRATION_FOLDER: m/meta/_journal.json: these Drizzle migrations are for the dialect mysql',
   ],
-  ['journal: empty', { 'm/meta/_journal.json': JOURNAL([]) }, 'MIGRATION_FOLDER: m: no migration'],
+  [
+    'journal: empty',
+    { 'm/meta/_journal.json': JOURNAL([]) },
+    'MIGRATION_FOLDER: m: the directory contains no migration',
+  ],
   [
     'journal: one number twice',
     { 'm/meta/_journal.json': JOURNAL(['a', 'b'].map((tag) => ({ idx: 0, when: 1, tag }))) },
-    'MIGRATION_DUPLICATE: a and b stand twice',
+    'MIGRATION_DUPLICATE: a and b have the same index or name',
   ],
   [
     'journal: a name twice',
     { 'm/meta/_journal.json': JOURNAL([0, 1].map((idx) => ({ idx, when: 1, tag: 'a' }))) },
-    'MIGRATION_DUPLICATE: a and a stand twice',
+    'MIGRATION_DUPLICATE: a and a have the same index or name',
   ],
   [
     'journal: a file beside it',
     { 'm/meta/_journal.json': JOURNAL([]), 'm/0_a.sql': '' },
-    'MIGRATION_FOLDER: m/0_a.sql: not in the journal',
+    'MIGRATION_FOLDER: m/0_a.sql: the file is not listed in Drizzle',
   ],
   [
     'Prisma: another database',
     { 'm/migration_lock.toml': 'provider = "mysql"', 'm/20260101000000_a/migration.sql': '' },
-    'MIGRATION_FOLDER: m/migration_lock.toml: the provider is mysql',
+    'MIGRATION_FOLDER: m/migration_lock.toml: these Prisma migrations are for the provider mysql',
   ],
   [
     'Prisma: no file',
@@ -381,7 +405,7 @@ test.each([
   ['-- down we go', `-- up\n${UP}\n-- down we go\n${DOWN}`],
 ])('a comment that may begin a down section is refused with its line: %s', async (said, text) => {
   const line = text.split('\n').indexOf(said) + 1;
-  const start = `MIGRATION_FOLDER: m/1_a.sql: line ${line} says '${said}'`;
+  const start = `MIGRATION_FOLDER: m/1_a.sql: it is unclear whether the comment '${said}' in line ${line}`;
   expect((await failure({ 'm/1_a.sql': text })).slice(0, start.length)).toBe(start);
 });
 
@@ -446,18 +470,18 @@ test.each<[string, Tree, string]>([
   [
     'Notepad',
     { 'm/1_a.sql': '', 'm/2_b.sql.txt': '' },
-    "m/2_b.sql.txt: would be left out, since its name does not end with '.sql'",
+    "m/2_b.sql.txt: this file would be skipped, because its name does not end with '.sql'",
   ],
-  ['no ending', { 'm/1_a.sql': '', 'm/2_b': '' }, 'm/2_b: would be left out'],
+  ['no ending', { 'm/1_a.sql': '', 'm/2_b': '' }, 'm/2_b: this file would be skipped'],
   [
     'a directory',
     { 'm/1_a.sql': '', 'm/2026/q1/2_b.sql': '' },
-    'm/2026/q1/2_b.sql: would be left out in a directory of its own',
+    'm/2026/q1/2_b.sql: this migration would be skipped, because it is in a subdirectory',
   ],
   [
     'Prisma beside files',
     { 'm/1_a.sql': '', 'm/2_b/migration.sql': '' },
-    'm/2_b/migration.sql: would be left out',
+    'm/2_b/migration.sql: this migration would be skipped',
   ],
   [
     'a file beside directories',
@@ -466,15 +490,19 @@ test.each<[string, Tree, string]>([
       'm/0_init/migration.sql': '',
       'm/2_b.sql': '',
     },
-    'm/2_b.sql: would be left out',
+    'm/2_b.sql: this file would be skipped',
   ],
-  ['Rails', { 'm/20260101000000_a.rb': '' }, 'm/20260101000000_a.rb: a program'],
-  ['Flyway in Java', { 'm/V1__a.sql': '', 'm/V2__b.java': '' }, 'm/V2__b.java: a program'],
-  ['Flyway: one underline', { 'm/V1_a.sql': '' }, 'm/V1_a.sql: not a name of Flyway, which has'],
+  ['Rails', { 'm/20260101000000_a.rb': '' }, 'm/20260101000000_a.rb: a source code file'],
+  ['Flyway in Java', { 'm/V1__a.sql': '', 'm/V2__b.java': '' }, 'm/V2__b.java: a source code file'],
+  [
+    'Flyway: one underline',
+    { 'm/V1_a.sql': '' },
+    'm/V1_a.sql: a Flyway file name needs a capital letter',
+  ],
   [
     'Flyway: a callback',
     { 'm/V1__a.sql': '', 'm/afterMigrate.sql': '' },
-    'm/afterMigrate.sql: a callback of Flyway',
+    'm/afterMigrate.sql: Flyway callbacks are not supported',
   ],
   [
     'Flyway: a placeholder',
@@ -494,33 +522,33 @@ test.each<[string, Tree, string]>([
   [
     'Flyway: a script that is not run',
     { 'm/V1__a.sql': '', 'm/V2__b.sql': '', 'm/V2__b.sql.conf': 'shouldExecute=false' },
-    'm/V2__b.sql: Flyway does not always run it',
+    'm/V2__b.sql: conditional Flyway migrations are not supported',
   ],
   [
     'Flyway: a script that is run under a condition',
     { 'm/V1__a.sql': '', 'm/R__b.sql': '', 'm/R__b.sql.conf': '# x\nshouldExecute = a==b\n' },
-    'm/R__b.sql: Flyway does not always run it',
+    'm/R__b.sql: conditional Flyway migrations are not supported',
   ],
   [
     'refinery',
     { 'm/V1__a.sql': '', 'm/U2__b.sql': '' },
-    'm/U2__b.sql: it undoes a version that has no file',
+    'm/U2__b.sql: this undo script has no matching V file',
   ],
   [
     'Liquibase',
     { 'm/1_a.sql': '', 'm/db.changelog-master.xml': '' },
-    'm/db.changelog-master.xml: a changelog of Liquibase',
+    'm/db.changelog-master.xml: Liquibase changelogs',
   ],
-  ['Sqitch', { 'm/sqitch.plan': '', 'm/deploy/a.sql': '' }, 'm: a project of Sqitch'],
+  ['Sqitch', { 'm/sqitch.plan': '', 'm/deploy/a.sql': '' }, 'm: Sqitch plans are not supported'],
   [
     'Atlas: a checkpoint',
     { 'm/1_a.sql': UP, 'm/2.sql': `-- atlas:checkpoint\n${UP}` },
-    'm/2.sql: a checkpoint of Atlas',
+    'm/2.sql: this Atlas checkpoint',
   ],
   [
     'the directory above',
     { 'm/schema.prisma': '', 'm/migrations/0_init/migration.sql': '' },
-    'm: no migration is in it, but in m/migrations: give that path',
+    'm: the directory contains no migration, but m/migrations does; use that path',
   ],
   [
     'one date',
@@ -530,7 +558,7 @@ test.each<[string, Tree, string]>([
   [
     'only the way back',
     { 'm/001.undo.a.sql': '' },
-    'm/001.undo.a.sql: the file with the way up is missing',
+    'm/001.undo.a.sql: this down migration has no matching up migration',
   ],
 ])('an unusable file is refused, and the error names it: %s', async (_, tree, start) => {
   const text = (await failure(tree)).replace(/^\w+: /, '');
@@ -542,19 +570,19 @@ test.each([
   ['--changeset a:1 labels:x', ''],
   ['--changeset a:1 dbms:!h2,!oracle', ''],
   ['--changeset a:1 dbms:"h2, sqlite" labels:x', ''],
-  ['--changeset a:1 dbms:!sqlite', 'line 2 makes'],
-  ['--changeset a:1 dbms:"!h2, !sqlite"', 'line 2 makes'],
-  ['--changeset a:1 dbms:mysql', "line 2 makes a changeset depend on '--changeset a:1 dbms:mysql'"],
-  ['--changeset a:1 ignore:true', 'line 2 makes'],
-  ['--preconditions onFail:MARK_RAN', 'line 2 makes'],
-  ['--changeset a:1 context:test', 'line 2 makes'],
-  ['--changeset a:1 contextFilter:"test or dev"', 'line 2 makes'],
-  ['--changeset a:1 runAlways:true', 'line 2 has a changeset that Liquibase runs at every'],
+  ['--changeset a:1 dbms:!sqlite', 'line 2 has the changeset condition'],
+  ['--changeset a:1 dbms:"!h2, !sqlite"', 'line 2 has the changeset condition'],
+  ['--changeset a:1 dbms:mysql', "line 2 has the changeset condition '--changeset a:1 dbms:mysql'"],
+  ['--changeset a:1 ignore:true', 'line 2 has the changeset condition'],
+  ['--preconditions onFail:MARK_RAN', 'line 2 has the changeset condition'],
+  ['--changeset a:1 context:test', 'line 2 has the changeset condition'],
+  ['--changeset a:1 contextFilter:"test or dev"', 'line 2 has the changeset condition'],
+  ['--changeset a:1 runAlways:true', 'line 2 has a changeset that Liquibase runs on every'],
   ['--changeset a:1 runOnChange:true runAlways:false', ''],
-  ['--changeset a:1\n--ignoreLines:start', 'line 3 begins lines that Liquibase leaves out'],
-  ['--changeset a:1\n--ignoreLines:1', 'line 3 begins lines that Liquibase leaves out'],
-  ['-- no changeset', 'there are statements before the first changeset'],
-  ['select 2;\n--changeset a:1', 'there are statements before the first changeset'],
+  ['--changeset a:1\n--ignoreLines:start', 'line 3 has ignoreLines'],
+  ['--changeset a:1\n--ignoreLines:1', 'line 3 has ignoreLines'],
+  ['-- no changeset', 'the file has statements before the first changeset'],
+  ['select 2;\n--changeset a:1', 'the file has statements before the first changeset'],
   ['--property name:x value:1\n-- a note\n--changeset a:1', ''],
   [`--changeset a:1\nselect '\${x}';`, `line 3 has the placeholder \${x}`],
   [`--changeset a:1\n-- \${x}`, ''],
@@ -590,6 +618,6 @@ test('texts in UTF-16, and lines that end with CR alone', async () => {
   }
   await expect(fold({ 'm/1_a.sql': 'create table a (x);\0' })).rejects.toMatchObject({
     code: 'MIGRATION_FOLDER',
-    message: expect.stringContaining('m/1_a.sql: it holds a NUL character'),
+    message: expect.stringContaining('m/1_a.sql: the file contains a NUL character'),
   });
 });

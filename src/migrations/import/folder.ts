@@ -46,14 +46,15 @@ export async function readFolder(
   }
   await refuseLeftOut(contents, [...migrations, ...repeatable]);
   if (migrations.length + repeatable.length === 0) {
-    throw folderError(directory, `no migration is in it in the layout of ${format}`);
+    throw folderError(directory, `the directory contains no migration in the ${format} format`);
   }
   const [, ...later] = migrations;
   const checkpoint = later.find(({ text }) => CHECKPOINT.test(text));
   if (checkpoint === undefined) return { format, migrations, repeatable };
   throw folderError(
     checkpoint.source,
-    'a checkpoint of Atlas makes again what the files before it make; move it elsewhere, or those',
+    'this Atlas checkpoint would recreate what the earlier files create; ' +
+      'move either the checkpoint or the earlier files out of the migrations directory',
   );
 }
 
@@ -63,13 +64,13 @@ async function recognised(contents: Contents): Promise<FolderFormat> {
   if (names.includes('sqitch.plan')) {
     throw folderError(
       directory,
-      "a project of Sqitch, whose plan cannot be read; copy its deploy scripts in the plan's order to files like '0001_name.sql'",
+      "Sqitch plans are not supported; copy the deploy scripts, in the order of the plan, to files named like '0001_name.sql'",
     );
   }
   const meta = directories.get('meta');
   if (meta?.includes('_journal.json')) return 'drizzle';
   if (meta !== undefined && texts.length > 0) {
-    throw folderError(directory, 'meta/_journal.json is missing; restore it');
+    throw folderError(directory, "Drizzle's meta/_journal.json is missing; restore it");
   }
   if (texts.length === 0) {
     const inside = [...directories.values()];
@@ -90,10 +91,16 @@ async function refuseEmpty(contents: Contents): Promise<never> {
     const found = await firstMigration(files, `${directory}/${name}`);
     if (found === undefined) continue;
     const path = found.replace(/(?:\/[^/]+\/(?:migration|up)\.sql|\/[^/]+)$/, '');
-    throw folderError(directory, `no migration is in it, but in ${path}: give that path`);
+    throw folderError(
+      directory,
+      `the directory contains no migration, but ${path} does; use that path`,
+    );
   }
   await refuseLeftOut(contents, []);
-  throw folderError(directory, "no migration is in it; its files are named like '0001_name.sql'");
+  throw folderError(
+    directory,
+    "the directory contains no migration; migration files are named like '0001_name.sql'",
+  );
 }
 
 async function placesIn(

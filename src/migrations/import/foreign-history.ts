@@ -114,7 +114,8 @@ export async function readHistory(
   table?: string,
 ): Promise<ForeignHistory> {
   if (table !== undefined && wanted === 'auto') {
-    const why = 'a table alone does not say whose it is: name the tool too';
+    const why =
+      'the option "table" also needs the option "from", which names the migration tool that owns the table';
     throw new QuorateError('INVALID_ARGUMENT', why);
   }
   const candidates = HISTORY_TOOLS.filter((tool) => wanted === 'auto' || tool === wanted).map(
@@ -127,7 +128,9 @@ export async function readHistory(
   const [source, other] = found;
   if (source === undefined) throw notFound(candidates);
   if (other !== undefined) {
-    const why = `there are histories of ${found.map(({ tool }) => tool).join(' and ')}: say which one holds (from)`;
+    const why =
+      `the database has migration histories of ${found.map(({ tool }) => tool).join(' and ')}: ` +
+      'choose the tool with --from (in code, the option "from")';
     throw new QuorateError('HISTORY_AMBIGUOUS', why);
   }
   await refuseLocked(database, source);
@@ -135,12 +138,12 @@ export async function readHistory(
   const from = `from ${quoteIdentifier(name)} order by ${order}`;
   const rows = await database.query(`select * ${from} limit ${ROWS_MAX + 1}`);
   if (rows.length > ROWS_MAX) {
-    const why = `${printable(name)} has more than ${ROWS_MAX} rows`;
+    const why = `the history table ${printable(name)} has more than ${ROWS_MAX} rows, which is too many to import`;
     throw new QuorateError('HISTORY_MISMATCH', why);
   }
   const applied = read(rows);
   if (applied.length > 0) return { tool, table: name, applied };
-  const why = `${printable(name)} is empty: ${tool} has applied nothing`;
+  const why = `the history table ${printable(name)} is empty: ${tool} has not applied any migration`;
   throw new QuorateError('HISTORY_NOT_FOUND', why);
 }
 
@@ -154,12 +157,13 @@ async function refuseLocked(database: AnyDatabase, source: Candidate): Promise<v
   const name = `${table}_lock`;
   if (!hasLock || !(await hasColumns(database, name, 'is_locked'))) return;
   const held = await database.query(`select 1 from ${quoteIdentifier(name)} where is_locked <> 0`);
-  if (held.length > 0) throw dirty(tool, 'a run is under way, or was killed (its lock is held)');
+  if (held.length > 0)
+    throw dirty(tool, 'its migration lock is held, so a run is in progress or was killed');
 }
 
 function readDrizzle(rows: readonly Row[]): ForeignMigration[] {
   return rows.map(({ hash, created_at: when, name }) => ({
-    label: typeof name === 'string' ? name : `the one of ${when}`,
+    label: typeof name === 'string' ? name : `the migration with the timestamp ${when}`,
     // Drizzle 1.0 and later store the migration's name. Older versions store only its hash and creation time.
     name: typeof name === 'string' ? name : undefined,
     when: Number(when),
@@ -175,7 +179,7 @@ function readPrisma(rows: readonly Row[]): ForeignMigration[] {
   const standing = rows.filter((row) => row.rolled_back_at === null);
   const unfinished = standing.find((row) => row.finished_at === null);
   if (unfinished !== undefined) {
-    throw dirty('prisma', `${text(unfinished.migration_name)} was begun and did not finish`);
+    throw dirty('prisma', `${text(unfinished.migration_name)} was started but did not finish`);
   }
   return standing.map(({ migration_name: name, checksum }) => ({
     label: text(name),
@@ -224,11 +228,14 @@ function text(value: unknown): string {
 }
 
 function notFound(candidates: readonly Candidate[]): QuorateError {
-  const why = `none of these tables is in the database: ${candidates.map(({ table }) => printable(table)).join(', ')}; where no tool has kept a history, say which migration its schema is at (at)`;
+  const why =
+    'the database has no history table of another migration tool (looked for ' +
+    `${candidates.map(({ table }) => printable(table)).join(', ')}); if there never was one, ` +
+    'name the last migration that the schema includes with --at (in code, the option "at")';
   return new QuorateError('HISTORY_NOT_FOUND', why);
 }
 
 function dirty(tool: HistoryTool, what: string): QuorateError {
-  const why = `${tool}: ${printable(what)}; bring it to an end with that tool first, so that it is clear what the database holds`;
+  const why = `${tool}: ${printable(what)}; finish or repair that run with ${tool} first, so that its history matches the schema`;
   return new QuorateError('HISTORY_DIRTY', why);
 }

@@ -20,24 +20,28 @@ export function gooseUp(source: string, text: string): string {
       case undefined: {
         const lines = statement ?? part;
         if (lines !== undefined) lines.push(line);
-        else if (!/^\s*(--.*)?$/.test(line)) throw bad("begins before '-- +goose Up'; move it");
+        else if (!/^\s*(--.*)?$/.test(line))
+          throw bad("the file has SQL before '-- +goose Up'; move the SQL below that line");
         break;
       }
       case 'up':
       case 'down':
-        if (parts.has(marker)) throw bad(`has '+goose ${marker}' twice`);
+        if (parts.has(marker))
+          throw bad(`the file has the annotation '+goose ${marker}' twice; remove one`);
         if (statement !== undefined) throw bad(UNENDED);
         part = [];
         parts.set(marker, part);
         break;
       case 'statementbegin':
         if (part === undefined || statement !== undefined)
-          throw bad("'StatementBegin' stands at a wrong place");
+          throw bad(
+            "'+goose StatementBegin' must be inside the Up or Down section, and cannot be nested",
+          );
         statement = [];
         break;
       case 'statementend':
         if (part === undefined || statement === undefined)
-          throw bad("'StatementEnd' lacks its 'StatementBegin'");
+          throw bad("'+goose StatementEnd' has no matching 'StatementBegin'");
         // goose treats the lines from StatementBegin to StatementEnd as one statement, so add a missing semicolon.
         part.push(...statement, ...(isComplete(statement.join('\n')) ? [] : [';']));
         statement = undefined;
@@ -48,13 +52,13 @@ export function gooseUp(source: string, text: string): string {
       case 'envsub off':
         break;
       default:
-        throw bad(`the marker '+goose ${marker}' cannot be honoured; take it out`);
+        throw bad(`the annotation '+goose ${marker}' is not supported; remove it`);
     }
   }
   if (statement !== undefined) throw bad(UNENDED);
   const up = parts.get('up')?.join('\n').trim();
-  if (up === undefined) throw bad("lacks the line '-- +goose Up'");
+  if (up === undefined) throw bad("the file has no line '-- +goose Up'");
   return up === '' ? '' : `${up}\n`;
 }
 
-const UNENDED = "'StatementBegin' lacks its 'StatementEnd'";
+const UNENDED = "'+goose StatementBegin' has no matching 'StatementEnd'";

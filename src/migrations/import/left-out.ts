@@ -28,7 +28,9 @@ export async function refuseLeftOut(
       if (entered.has(name) || BACK.test(name)) continue;
       const inside = await firstMigration(files, path);
       if (inside === undefined) continue;
-      const why = `would be left out in a directory of its own; move it beside the others, or '${name}' elsewhere`;
+      const why =
+        'this migration would be skipped, because it is in a subdirectory; move it next to the other migrations, ' +
+        `or move '${name}' out of the migrations directory`;
       throw folderError(inside, why);
     }
     const why = whyLeftOut(name, inDirectories, stems.has(stemOf(name)));
@@ -39,18 +41,21 @@ export async function refuseLeftOut(
 /** Returns the error text for a skipped file, if any. `hasTwin`: an imported file differs only in its extension. */
 function whyLeftOut(name: string, inDirectories: boolean, hasTwin: boolean): string | undefined {
   if (CHANGELOG.test(name)) {
-    return "a changelog of Liquibase cannot be read; write its changes as SQL, in files like '0001_name.sql'";
+    return "Liquibase changelogs in XML, YAML or JSON are not supported; write the changes as SQL, in files named like '0001_name.sql'";
   }
   if (!MIGRATION_NAME.test(name) || (SQL_FILE.test(name) && !inDirectories)) return undefined;
   if (SQL_FILE.test(name)) {
-    return 'would be left out, since the others have a directory each; give it one, or move it elsewhere';
+    return (
+      'this file would be skipped, because each of the other migrations has its own directory; give it one too, ' +
+      'or move it out of the migrations directory'
+    );
   }
   if (PROGRAM.test(name)) {
-    return 'a program cannot be read as a migration; declare it with codeMigration, or write it as SQL';
+    return 'a source code file cannot be read as an SQL migration; declare the migration with codeMigration, or rewrite it as SQL';
   }
   // Ignore documents, and files such as `0001_a.sql.bak` beside `0001_a.sql`, which are probably editor backups.
   if (DOCUMENT.test(name) || hasTwin) return undefined;
-  return "would be left out, since its name does not end with '.sql'; correct that, or move it elsewhere";
+  return "this file would be skipped, because its name does not end with '.sql'; rename it, or move it out of the migrations directory";
 }
 
 /** Returns the name before '.sql', or before the last extension. */

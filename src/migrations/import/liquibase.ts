@@ -32,7 +32,7 @@ export function refuseOtherRuns(file: FolderText): void {
   if (splitStatements(before).length > 0) {
     throw folderError(
       source,
-      'there are statements before the first changeset, which Liquibase does not run; take them out, or write a changeset above them',
+      'the file has statements before the first changeset, which Liquibase does not run; remove them, or add a changeset line above them',
     );
   }
   refusePlaceholder(file, "'$' || '{…}'");
@@ -40,12 +40,13 @@ export function refuseOtherRuns(file: FolderText): void {
 
 function whyNotRun(line: string): string | undefined {
   if (CONDITION.test(line) || isOfOthers(line)) {
-    return `makes a changeset depend on '${line.trim()}', which is not looked at; take out the changeset or the condition`;
+    return `has the changeset condition '${line.trim()}', which Quorate does not evaluate; remove the changeset or the condition`;
   }
   if (REPEATED.test(line)) {
-    return "has a changeset that Liquibase runs at every update; move it to a file like 'name.repeatable.sql'";
+    return "has a changeset that Liquibase runs on every update (runAlways); move it to a file named like 'name.repeatable.sql'";
   }
-  if (IGNORED_LINES.test(line)) return 'begins lines that Liquibase leaves out; delete them';
+  if (IGNORED_LINES.test(line))
+    return 'has ignoreLines, which Quorate does not support; delete the lines that Liquibase ignores';
   return undefined;
 }
 

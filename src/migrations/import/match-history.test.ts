@@ -35,7 +35,9 @@ test('a recreated journal of Drizzle: the digest of the file identifies it', () 
   expect(match('drizzle', ...applied)).toEqual({ names: NAMES.slice(0, 2), notes: [] });
   expect(match('drizzle', { when: 1, name: 'V1__user', digest: 'user' }).names).toHaveLength(1);
   expect(() => match('drizzle', { when: 1, name: 'V1__user', digest: 'lost' })).toThrow(/edited/);
-  expect(() => match('drizzle', { when: 1, digest: 'lost' })).toThrow(/it is applied and not/);
+  expect(() => match('drizzle', { when: 1, digest: 'lost' })).toThrow(
+    /it is applied, but is missing/,
+  );
   expect(() => match('drizzle', { when: 100, digest: 'lost' })).toThrow(/V1__user was edited/);
 });
 
@@ -45,7 +47,9 @@ test('versions are numbers with parts, and a checksum of Flyway counts if there 
     NAMES,
   );
   expect(() => match('flyway', first, { version: '2', crc32: 7 })).toThrow(/V2__note was edited/);
-  expect(() => match('flyway', { version: '2' })).toThrow(/V1__user is not applied, and V2__note/);
+  expect(() => match('flyway', { version: '2' })).toThrow(
+    /V1__user is not applied, but the later migration V2__note/,
+  );
   expect(match('golang-migrate', { version: '2', andBefore: true }).names).toHaveLength(2);
 });
 
@@ -58,12 +62,14 @@ test.each([
 });
 
 test('a baseline that is not a version includes nothing', () => {
-  expect(() => match('flyway', { version: '1; 2', isBaseline: true })).toThrow(/nothing to take/);
+  expect(() => match('flyway', { version: '1; 2', isBaseline: true })).toThrow(
+    /no baseline is needed/,
+  );
 });
 
 test('migrations that the tool applied out of order yield a note, as long as none is missing', () => {
   expect(match('kysely', { name: 'V2__note' }, { name: 'V1__user.ts' })).toEqual({
     names: NAMES.slice(0, 2),
-    notes: ['V1__user was applied after V2__note; the list says before'],
+    notes: ['V1__user was applied after V2__note, although it is listed before it'],
   });
 });

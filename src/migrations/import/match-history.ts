@@ -40,7 +40,7 @@ export function matchHistory(history: ForeignHistory, migrations: Migrations): H
     const place = placeOf(history, each, known);
     if (place < highest) {
       notes.push(
-        `${known[place].name} was applied after ${known[highest].name}; the list says before`,
+        `${known[place].name} was applied after ${known[highest].name}, although it is listed before it`,
       );
     }
     highest = Math.max(highest, place);
@@ -48,11 +48,15 @@ export function matchHistory(history: ForeignHistory, migrations: Migrations): H
   }
   const missing = known.findIndex((_, i) => i <= highest && !places.has(i));
   if (missing >= 0) {
-    const why = `${known[missing].name} is not applied, and ${known[highest].name} after it is; apply it with ${history.tool}, or take it out of the list`;
+    const why =
+      `${known[missing].name} is not applied, but the later migration ${known[highest].name} is; ` +
+      `apply the skipped migration with ${history.tool}, or remove it from the list`;
     throw mismatch(history, why);
   }
   if (highest >= 0) return { names: known.slice(0, highest + 1).map(({ name }) => name), notes };
-  const why = `${history.tool} has applied none of these migrations: there is nothing to take over, the first copy begins with the first`;
+  const why =
+    `${history.tool} has not applied any of these migrations, so no baseline is needed: ` +
+    'the application will apply all of them when it starts';
   throw new QuorateError('HISTORY_NOT_FOUND', why);
 }
 
@@ -66,7 +70,7 @@ function placeOf(history: ForeignHistory, each: ForeignMigration, known: readonl
   const again =
     each.when === undefined ? -1 : known.findIndex(({ origin }) => hasDigest(each.digest, origin));
   if (again >= 0) return again;
-  const why = `${each.label} is applied and not among the migrations; restore its file under the name that it had`;
+  const why = `${each.label} is applied, but is missing from the migrations; restore its file under the original name`;
   throw mismatch(history, why);
 }
 
@@ -100,7 +104,9 @@ function refuseEdited(
   const byCrc = crc32 !== undefined && flywayChecksum !== undefined && crc32 !== flywayChecksum;
   if (!bySha && !byCrc) return;
   const [theirs, ours] = bySha ? [digest, fileDigest] : [crc32, flywayChecksum];
-  const why = `the file of ${name} was edited after it was applied (checksum ${ours}, recorded ${theirs}); restore it, and make a new migration of the change`;
+  const why =
+    `the file of ${name} was edited after it was applied (checksum ${ours}, recorded ${theirs}); restore the file, ` +
+    'and put the change into a new migration';
   throw mismatch(history, why);
 }
 

@@ -39,7 +39,10 @@ export function numberedPlaces({ directory, texts }: Contents, gaps: boolean): P
     return { ...each, back };
   });
   for (const file of downs.values()) {
-    throw folderError(`${directory}/${file}`, 'the file with the way up is missing; restore it');
+    throw folderError(
+      `${directory}/${file}`,
+      'this down migration has no matching up migration; restore that file',
+    );
   }
   return places;
 }
@@ -61,8 +64,9 @@ function upOf(stem: string, stems: ReadonlySet<string>): string | undefined {
 
 function whyUnnumbered(file: string): string {
   if (/^[vur]\d*_/i.test(file)) {
-    return "not a name of Flyway, which has a capital letter and two underlines: name it like 'V1__name.sql', or like '0001_name.sql'";
+    return "a Flyway file name needs a capital letter and two underscores; name the file like 'V1__name.sql', or like '0001_name.sql'";
   }
-  if (/^\d/.test(file)) return 'its number has more than 20 digits; give it a shorter one';
-  return "no number is at its beginning; name it like '0001_name.sql', or move it elsewhere";
+  if (/^\d/.test(file))
+    return 'the number in the file name has more than 20 digits; use a shorter one';
+  return "the file name does not start with a number; name the file like '0001_name.sql', or move it out of the migrations directory";
 }

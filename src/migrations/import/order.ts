@@ -30,7 +30,7 @@ export function inOrder<T extends Numbered>(all: readonly T[]): T[] {
     throw duplicate(
       before.file,
       each.file,
-      `have the same ${each.number.length > 2 ? 'date; write the time behind it' : 'number; give the newer one the next'}`,
+      `have the same ${each.number.length > 2 ? 'date; add the time of day to their names' : 'number; give the newer migration the next free number'}`,
     );
   }
   return sorted;
@@ -42,7 +42,9 @@ export function refuseGaps(sorted: readonly Numbered[]): void {
     const [before, now] = [sorted[at - 1]?.number[0], number[0]];
     if (before === undefined || now === undefined || now === before + 1n) continue;
     if (number.length > 1 || String(now).length >= TIME_DIGITS) continue;
-    const why = `before ${printable(file)} number ${before + 1n} is missing: add the file, or give migrationsFromFolder { gaps: true } if there never was one`;
+    const why =
+      `migration number ${before + 1n} is missing before ${printable(file)}: add the file, or, if there never was one, ` +
+      'allow gaps with --gaps (in migrationsFromFolder, { gaps: true })';
     throw new QuorateError('MIGRATION_GAP', why);
   }
 }

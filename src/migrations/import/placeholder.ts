@@ -16,7 +16,9 @@ export function refusePlaceholder({ source, text }: FolderText, kept: string): v
       (kind === 'illegal' ? /^\$\{[^}\n]*\}/ : /\$\{[^}\n]*\}/).exec(piece) ?? [];
     if (placeholder === undefined) continue;
     const line = text.slice(0, start).split('\n').length;
-    const why = `line ${line} has the placeholder ${placeholder}; write its value there, or, if it is meant as it stands, ${kept}`;
+    const why =
+      `line ${line} has the placeholder ${placeholder}, which Quorate does not substitute; replace it with its value, ` +
+      `or, if it is meant literally, write ${kept}`;
     throw folderError(source, why);
   }
 }

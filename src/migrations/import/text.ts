@@ -12,7 +12,7 @@ export function folderError(path: string, what: string, cause?: unknown): Quorat
 /** Throws MIGRATION_FOLDER if the file cannot be read. */
 export function readBytes(files: MigrationFiles, path: string): Promise<Uint8Array> {
   return files.read(path).catch((cause: unknown) => {
-    throw folderError(path, 'the file cannot be read; restore it or correct its access', cause);
+    throw folderError(path, 'the file cannot be read; restore it, or check its permissions', cause);
   });
 }
 
@@ -20,12 +20,15 @@ export function readBytes(files: MigrationFiles, path: string): Promise<Uint8Arr
 export async function readText(files: MigrationFiles, source: string): Promise<FolderText> {
   const bytes = await readBytes(files, source);
   if (bytes.length > FILE_BYTES_MAX) {
-    throw folderError(source, `larger than ${FILE_BYTES_MAX} bytes; split the migration`);
+    throw folderError(
+      source,
+      `the file is larger than ${FILE_BYTES_MAX} bytes; split the migration`,
+    );
   }
   const text = normalised(decoded(source, bytes));
   // SQLite would stop reading the text at a NUL character.
   if (text.includes('\0')) {
-    throw folderError(source, 'it holds a NUL character, so it is no text; save the file in UTF-8');
+    throw folderError(source, 'the file contains a NUL character; save it as UTF-8 text');
   }
   return { source, text, fileDigest: digestOf(bytes), lineEndDigests: lineEndDigests(text) };
 }
@@ -54,7 +57,7 @@ function decoded(source: string, bytes: Uint8Array): string {
     const lines = new TextDecoder().decode(bytes).split('\n');
     const broken = lines.findIndex((line) => line.includes('\ufffd'));
     const place = broken < 0 ? '' : ` in line ${broken + 1}`;
-    const why = `not ${encoding.toUpperCase()}${place}; save the file in UTF-8`;
+    const why = `the file is not valid ${encoding.toUpperCase()}${place}; save it as UTF-8`;
     throw folderError(source, why, cause);
   }
 }

@@ -41,7 +41,9 @@ export function withoutWayBack(source: string, text: string): string {
   const doubtful = prose ?? (paired ? undefined : backs.find(({ certain }) => !certain));
   if (doubtful !== undefined && hasStatements(text.slice(doubtful.start))) {
     const line = text.slice(0, doubtful.start).split('\n').length;
-    const why = `line ${line} says '${doubtful.text}', and statements follow: write '-- Up' above the way up and '-- Down' above the way back, or another comment if they are none`;
+    const why =
+      `it is unclear whether the comment '${doubtful.text}' in line ${line} starts a down migration: ` +
+      "mark the two sections with '-- Up' and '-- Down', or reword the comment if the statements below it should run";
     throw folderError(source, why);
   }
   const marks = all.filter(({ way }) => way !== 'prose');

@@ -16,9 +16,9 @@ const FAILURES: Readonly<Record<string, keyof typeof FIXES>> = {
   MIGRATION_TOO_LARGE: 'S4',
 };
 const FIXES = {
-  V1: 'drop or change it in the same migration',
-  S4: 'do it in batches (batchMigration)',
-  C3: 'correct the data in a migration before',
+  V1: 'drop or update the broken view, trigger or foreign key in the same migration',
+  S4: 'do the work in batches (batchMigration)',
+  C3: 'fix the data in an earlier migration',
 };
 
 /**
@@ -29,8 +29,8 @@ export function dryRunFindings(report: DryRunReport): LintFinding[] {
   const findings = report.migrations.flatMap(findingsOf);
   if (report.late === undefined || report.late.length === 0) return findings;
   const contracts = report.migrations.filter(({ kind }) => kind === 'contract');
-  const text = `it makes a difference whether it comes before or after later migrations: ${report.late.slice(0, 4).join('; ')}`;
-  const fix = 'name in `after` the migrations that must come before it';
+  const text = `the result depends on whether this contract migration runs before or after the later migrations: ${report.late.slice(0, 4).join('; ')}`;
+  const fix = 'list the migrations that must run before this one in its option `after`';
   return [...findings, ...contracts.map(({ name }) => finding('O4', 'error', name, text, fix))];
 }
 
@@ -47,28 +47,49 @@ function findingsOf(migration: MigrationDryRun): LintFinding[] {
   const { broken = [] } = migration;
   const findings: LintFinding[] = [];
   if (broken.length > 0) {
-    const text = `it waits until older code is gone: ${brokenText(name, broken)}`;
-    const fix = 'change these statements one release before, and it runs beside that release';
+    const text = `the migration will wait until the older instances have stopped: ${brokenText(name, broken)}`;
+    const fix =
+      'change these statements in an earlier release, so that the migration can be applied while that release is running';
     findings.push(about('O6', 'warn', text, fix));
   }
   // An applied migration has a message if it does not let older code keep the names of a rename.
   if (message !== '') {
-    const fix = 'nothing, if a pause between the releases is acceptable, or that code is gone';
-    findings.push(about('O6', 'warn', `it waits until older code is gone: ${message}`, fix));
+    const fix =
+      'no action is needed if you accept downtime between the releases, or if the older instances have already stopped';
+    findings.push(
+      about(
+        'O6',
+        'warn',
+        `the migration will wait until the older instances have stopped: ${message}`,
+        fix,
+      ),
+    );
   }
   const largest = Math.ceil(entryPages / Math.max(1, batches));
   if (stallMs > stallLimitMs) {
-    const text = `writers would wait ${stallMs} ms, and at most ${stallLimitMs} ms are allowed`;
-    findings.push(about('S3', 'error', text, 'do it in batches, or allow more (stallMs)'));
+    const text = `the migration would block writers for ${stallMs} ms, but the limit is ${stallLimitMs} ms`;
+    findings.push(
+      about('S3', 'error', text, "do the work in batches, or raise the migration's stallMs"),
+    );
   }
   if (largest * PAGE_SIZE_BYTES > LIMITS.singleEntryBytes * ENTRY_PART) {
-    const text = `it changes ${largest * PAGE_SIZE_BYTES} bytes, of at most ${LIMITS.singleEntryBytes} while a member runs an older version or C dqlite`;
-    findings.push(about('S4', 'warn', text, 'do it in batches: the data may grow'));
+    const text =
+      `the migration changes ${largest * PAGE_SIZE_BYTES} bytes in one transaction; ` +
+      `the limit is ${LIMITS.singleEntryBytes} bytes while a member runs C dqlite or an older version of Quorate`;
+    findings.push(
+      about(
+        'S4',
+        'warn',
+        text,
+        'do the work in batches, because the data may grow beyond the limit',
+      ),
+    );
   }
   if (batches === 0 && entryPages > LARGE_PAGES) {
     const index = migration.changes.some((line) => /^index .* added$/.test(line));
-    const text = `it writes ${entryPages} pages`;
-    const fix = 'run it when few write; where it changes rows, do that in batches';
+    const text = `the migration writes ${entryPages} pages in one transaction`;
+    const fix =
+      'apply the migration when write traffic is low; if it changes rows, do that in batches';
     findings.push(about(index ? 'S2' : 'S1', 'warn', text, fix));
   }
   return findings;

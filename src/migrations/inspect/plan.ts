@@ -147,7 +147,10 @@ async function pretend(
     const options = { ...call, pretend: true };
     const [report] = (await client.register(participant, [migrations], options)).namespaces;
     if (report !== undefined) return report;
-    throw new QuorateError('PROTOCOL', 'an answer about the schema has another form than expected');
+    throw new QuorateError(
+      'PROTOCOL',
+      "the leader's response to a migration request has an unexpected format",
+    );
   } catch (error) {
     if (error instanceof QuorateError && REFUSED.has(error.code)) return error;
     throw error;
@@ -230,7 +233,8 @@ function historyFindings(migrations: Migrations, code: string, text: string): Li
   // The error has no field for the offending migration, so take the first migration name in its message.
   const named = text.split(' ').find((word) => migrations.program.entry(word) !== undefined);
   const migration = named ?? migrations.namespace;
-  const fix = 'put back what was applied; add what is new at the end';
+  const fix =
+    'restore the applied migrations as they were, and add new migrations at the end of the list';
   if (code === 'MIGRATION_OUT_OF_ORDER') return [finding('O1', 'error', migration, text, fix)];
   return code === 'SCHEMA_DIVERGED' ? [finding('O2', 'error', migration, text, fix)] : [];
 }
@@ -254,5 +258,5 @@ export async function dryRunOf(
   // The report's fields are not validated, because newer Quorate releases only add fields to it.
   const report: DryRunReport | null = JSON.parse(answer);
   if (Array.isArray(report?.migrations)) return report;
-  throw new QuorateError('PROTOCOL', 'an answer about a dry run has another form than expected');
+  throw new QuorateError('PROTOCOL', "the node's response to a dry run has an unexpected format");
 }

@@ -54,7 +54,10 @@ async function tried(
 ): Promise<Pick<Precheck, 'outcome' | 'detail'>> {
   const [query, ...more] = splitStatements(sql);
   if (query === undefined || more.length > 0 || !QUERIES.has(firstKeyword(query))) {
-    return { outcome: 'unknown', detail: 'only SELECT, VALUES and WITH are tried beforehand' };
+    return {
+      outcome: 'unknown',
+      detail: 'only a single SELECT, VALUES or WITH query can be checked in advance',
+    };
   }
   try {
     const text = `select * from (${query.replace(/;\s*$/, '')}\n) limit ${ROWS_SHOWN + 1}`;

@@ -96,7 +96,7 @@ test('preflight tells a refused build which migration is the reason, who applied
       entries: [ONE, sqlMigration('0001_hotfix', 'create table h (x)', { kind: 'expand' }), TWO],
     });
     expect(await ask(inserted)).toMatch(
-      /^MIGRATION_OUT_OF_ORDER: 0001_hotfix comes before 0002_b, .* move it behind/,
+      /^MIGRATION_OUT_OF_ORDER: 0001_hotfix .* listed before 0002_b, .* to the end of the list/,
     );
     const late = new Copy(world, 'late', inserted);
     await expect(late.schema.ready()).rejects.toMatchObject({ code: 'MIGRATION_OUT_OF_ORDER' });

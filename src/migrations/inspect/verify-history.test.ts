@@ -37,10 +37,22 @@ test('an unchanged history is sound, even if it begins in the middle', () => {
 });
 
 test.each<[string, (rows: HistoryRow[]) => HistoryRow[]]>([
-  ['does not follow', ([one, ...rest]) => [{ ...one, name: 'other' } as HistoryRow, ...rest]],
-  ['does not follow', ([one, ...rest]) => [{ ...one, checksum: '0' } as HistoryRow, ...rest]],
-  ['has number 1 after 2', ([one, two, ...rest]) => [two, one, ...rest] as HistoryRow[]],
-  ['ends at 1, and the database says 2', ([one]) => [one] as HistoryRow[]],
+  [
+    'does not match the migrations before it',
+    ([one, ...rest]) => [{ ...one, name: 'other' } as HistoryRow, ...rest],
+  ],
+  [
+    'does not match the migrations before it',
+    ([one, ...rest]) => [{ ...one, checksum: '0' } as HistoryRow, ...rest],
+  ],
+  [
+    'has version 1, but follows version 2',
+    ([one, two, ...rest]) => [two, one, ...rest] as HistoryRow[],
+  ],
+  [
+    'ends at version 1, does not match the recorded schema state (version 2)',
+    ([one]) => [one] as HistoryRow[],
+  ],
 ])('broken: %s', (text, change) => {
   const { rows, state } = history();
   expect(brokenHistory(change(rows), state).join()).toContain(text);
@@ -70,11 +82,13 @@ test('edited, renamed, inserted and moved migrations are found; migrations known
   const { rows } = history();
   const found = (entries: ReturnType<typeof other>) =>
     differences(defineMigrations({ entries }), rows).map(({ text }) => text);
-  expect(found(other('1', '3', 'c'))).toEqual(['number 2 was applied as 2 and is declared as 3']);
+  expect(found(other('1', '3', 'c'))).toEqual([
+    'migration 2 was applied as 2, but is declared as 3',
+  ]);
   expect(found(other('0', '1', '2'))).toHaveLength(2);
   expect(found(other('2'))).toEqual([
-    'number 1 was applied as 1 and is declared as 2',
-    '2 was applied as number 2 and has moved since',
+    'migration 1 was applied as 1, but is declared as 2',
+    '2 was applied as migration 2, but now has another position in the list',
   ]);
   expect(found(other('1'))).toEqual([]);
   const edited = [sqlMigration('1', 'create table a (y)', { kind: 'expand' })];

@@ -17,16 +17,20 @@ export function brokenHistory(
     // The previous hash is unknown for the first row if the history starts above version 1 (squashed migrations).
     const known = before?.chain ?? (row.version === 1 ? EMPTY_CHAIN : undefined);
     if (before !== undefined && row.version !== before.version + 1) {
-      problems.push(`${row.name} has number ${row.version} after ${before.version}`);
+      problems.push(
+        `the history has a gap: ${row.name} has version ${row.version}, but follows version ${before.version}`,
+      );
     }
     if (known !== undefined && chainOf(known, row) !== row.chain) {
-      problems.push(`the link of ${row.name} does not follow from what is before it`);
+      problems.push(`the chain hash of ${row.name} does not match the migrations before it`);
     }
     before = row;
   }
   const end = before ?? { version: 0, chain: state.chain };
   if (end.version !== state.version || end.chain !== state.chain) {
-    problems.push(`the history ends at ${end.version}, and the database says ${state.version}`);
+    problems.push(
+      `the history, which ends at version ${end.version}, does not match the recorded schema state (version ${state.version})`,
+    );
   }
   return problems;
 }
@@ -47,11 +51,15 @@ export function differences(
   return rows.flatMap(({ version, name, checksum }) => {
     const own = version > 0 ? program.at(version) : program.entry(name);
     if (own !== undefined && own.name !== name) {
-      return { text: `number ${version} was applied as ${name} and is declared as ${own.name}` };
+      return {
+        text: `migration ${version} was applied as ${name}, but is declared as ${own.name}`,
+      };
     }
     const place = program.ordinal(name);
     if (own === undefined && place !== undefined && place !== version) {
-      return { text: `${name} was applied as number ${version} and has moved since` };
+      return {
+        text: `${name} was applied as migration ${version}, but now has another position in the list`,
+      };
     }
     // The migration that replaces squashed old ones (`snapshot`) is not in the list, so read its checksum directly.
     const declared = own?.checksum ?? (place === version ? program.snapshot?.checksum : checksum);

@@ -72,7 +72,9 @@ async function inTables(tx: Transaction<PlainRow>, wanted: Wanted): Promise<Find
     applied.push(ns);
     if (wanted.namespace !== undefined && wanted.namespace !== ns) continue;
     const broken = brokenHistory(own, tables.of(ns).state);
-    findings.push(finding('history', ns, broken, `${own.length} migrations, each follows`));
+    findings.push(
+      finding('history', ns, broken, `the history of ${own.length} migrations is intact`),
+    );
     const declared = wanted.migrations.find(({ namespace }) => namespace === ns);
     if (declared === undefined) continue;
     const different = differences(declared, own);
@@ -84,7 +86,9 @@ async function inTables(tx: Transaction<PlainRow>, wanted: Wanted): Promise<Find
   // Report which nodes have finished each task declared with `nodeTask`. Unfinished tasks are not recorded.
   for (const ns of tables.namespaces) {
     for (const [name, nodes] of tables.of(ns).tasks) {
-      findings.push(finding('tasks', ns, [], `${name} was done on ${[...nodes].join(', ')}`));
+      findings.push(
+        finding('tasks', ns, [], `task ${name} has finished on ${[...nodes].join(', ')}`),
+      );
     }
   }
   return findings;
@@ -99,7 +103,7 @@ function missing(applied: readonly string[], { migrations, namespace }: Wanted):
   const found =
     applied.length === 0
       ? 'in this database'
-      : `of it; the database has those of ${applied.join(', ')}`;
+      : `in this namespace; the database has migrations in ${applied.join(', ')}`;
   const text = `no migration is applied ${found}`;
   const absent = expected.filter((each) => !applied.includes(each));
   const subjects = migrations.length === 0 && applied.length === 0 ? [namespace ?? ''] : absent;
@@ -110,8 +114,8 @@ function missing(applied: readonly string[], { migrations, namespace }: Wanted):
 function declaredText(migrations: Migrations, applied: readonly HistoryRow[]): string {
   const names = new Set(applied.map(({ name }) => name));
   const open = migrations.program.manifest.entries.filter(({ name }) => !names.has(name));
-  if (open.length === 0) return 'those declared are those applied';
-  return `as they were applied; still to come: ${shown(open.map(({ name }) => name))}`;
+  if (open.length === 0) return 'the declared migrations match the applied ones';
+  return `the applied migrations are unchanged; pending: ${shown(open.map(({ name }) => name))}`;
 }
 
 function finding(
@@ -133,7 +137,13 @@ function shown(problems: readonly string[]): string {
 function drift({ isDrifted }: SchemaTables): Finding {
   const problems = isDrifted ? [DRIFTED] : [];
   const commands = isDrifted ? [['accept-drift']] : [];
-  return finding('drift', '', problems, 'the schema is as the migrations left it', commands);
+  return finding(
+    'drift',
+    '',
+    problems,
+    'the schema was not changed outside of migrations',
+    commands,
+  );
 }
 
 async function foreignKeys(ask: Ask): Promise<Finding> {
@@ -141,15 +151,15 @@ async function foreignKeys(ask: Ask): Promise<Finding> {
     'select "table" as child, parent, count(*) as n from pragma_foreign_key_check group by 1, 2',
   );
   const problems = rows.map(
-    ({ child, parent, n }) => `${n} rows of ${child} point to no ${parent}`,
+    ({ child, parent, n }) => `${n} rows of ${child} refer to a missing row of ${parent}`,
   );
-  return finding('foreign-keys', '', problems, 'every foreign key points somewhere');
+  return finding('foreign-keys', '', problems, 'no foreign key is violated');
 }
 
 async function integrity(ask: Ask): Promise<Finding> {
   const rows = await ask('pragma integrity_check');
   const problems = rows.map(({ integrity_check: text }) => String(text)).filter((t) => t !== 'ok');
-  return finding('integrity', '', problems, 'the pages are sound');
+  return finding('integrity', '', problems, 'integrity_check found no corruption');
 }
 
 async function nodeFinding(
@@ -164,10 +174,15 @@ async function nodeFinding(
     const there = { ...call, consistency: 'local', readFrom: address } as const;
     const at = await database.query(VERSIONS, [], there).catch(() => []);
     const versions = at.map(({ ns, version }) => `${ns} ${version}`).join(', ');
-    const text = `applied ${applied} of ${commit}${versions === '' ? '' : `, version ${versions}`}`;
+    const text = `has applied ${applied} of ${commit} committed log entries${versions === '' ? '' : `, schema version ${versions}`}`;
     return finding('nodes', subject, [], text);
   } catch (error) {
     if (!(error instanceof QuorateError)) throw error;
-    return finding('nodes', subject, [`does not answer: ${error.code}: ${error.message}`], '');
+    return finding(
+      'nodes',
+      subject,
+      [`the node does not respond: ${error.code}: ${error.message}`],
+      '',
+    );
   }
 }

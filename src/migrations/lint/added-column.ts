@@ -18,11 +18,11 @@ export function unaddable(
   if (has('as', '(')) return has('stored') ? 'cannot be STORED when it is added' : undefined;
   const at = find(definition, ['default']);
   const value = at < 0 ? null : literalAt(definition, at + 1);
-  if (value === undefined) return 'has a default that is computed';
-  if (value === null) return has('not', 'null') ? 'must not be NULL and has no default' : undefined;
-  if (has('references') && !foreignKeysOff) return 'refers to a table and has a default';
+  if (value === undefined) return 'has a default that is not constant';
+  if (value === null) return has('not', 'null') ? 'is NOT NULL and has no default' : undefined;
+  if (has('references') && !foreignKeysOff) return 'has both a foreign key and a default';
   return keepsCheck(column, definition) === false
-    ? `has the default ${String(value)}, which its CHECK refuses`
+    ? `has the default ${String(value)}, which its CHECK constraint rejects`
     : undefined;
 }
 

@@ -61,22 +61,28 @@ test.each([
   ['insert into a values (1)', /adds rows to a/],
   ['update a set x = 1', /changes rows of a/],
   ['with c as (select 1) delete from a', /deletes rows of a/],
-  ['create unique index i on a(x)', /rows to a that are not unique/],
+  ['create unique index i on a(x)', /rows to a that violate the new unique index/],
   [
     'create trigger t after insert on a begin select 1; end',
-    /a trigger runs when older code writes to a/,
+    /the new trigger fires when older code writes to a/,
   ],
   ['create table b (a references a(id))', /b refers to a without ON DELETE/],
   ['alter table b add a integer references a(id)', /b\.a refers to a without ON DELETE/],
   // Rows that older code writes would be refused.
-  ['alter table a add b integer not null', /column a\.b must not be NULL and has no default/],
-  ['alter table a add b integer check (x > 0)', /a\.b has a CHECK that rows of older code/],
+  ['alter table a add b integer not null', /column a\.b is NOT NULL and has no default/],
+  [
+    'alter table a add b integer check (x > 0)',
+    /a\.b has a CHECK constraint that may reject rows that older code/,
+  ],
   ['alter table a add b integer check (coalesce(b, 0) > 0)', /a\.b has a CHECK/],
   ["alter table a add b text default 'b' check (b > 'c')", /a\.b has a CHECK/],
-  ["alter table a add b text as (x ->> 'b')", /a\.b is computed from what older code writes/],
-  ['alter table a add b text as (lower(x)) not null', /a\.b is computed/],
-  ["create index i on a(json_extract(x, '$.b'))", /expression of i may refuse/],
-  ["create index i on a(x) where y -> 'b' = 1", /expression of i may refuse/],
+  [
+    "alter table a add b text as (x ->> 'b')",
+    /a\.b is a generated column that may reject values that older code writes/,
+  ],
+  ['alter table a add b text as (lower(x)) not null', /a\.b is a generated column/],
+  ["create index i on a(json_extract(x, '$.b'))", /expression of the index i may fail/],
+  ["create index i on a(x) where y -> 'b' = 1", /expression of the index i may fail/],
   // Rows that it deletes or changes could not go.
   [
     'create table c (x integer not null references a(id) on delete set null)',
@@ -87,13 +93,16 @@ test.each([
     /SET NULL from a column that is NOT NULL/,
   ],
   ['create table c (x default 1 references a(id) on delete set default)', /ON DELETE SET DEFAULT/],
-  ['create table c (x references a(email) on delete cascade)', /by email: older code could not/],
+  [
+    'create table c (x references a(email) on delete cascade)',
+    /by the column email: older code's writes to a could fail/,
+  ],
   // The table may exist already, and older code may use it.
   ['create table if not exists a (x); delete from a', /deletes rows of a/],
-  ['create table if not exists a (x); create unique index i on a(x)', /rows to a that are not/],
+  ['create table if not exists a (x); create unique index i on a(x)', /rows to a that violate/],
   ['drop index i', /drops i/],
-  ['drop view v', /not certain what DROP does/],
-  ['vacuum', /not certain what VACUUM does/],
+  ['drop view v', /effect of its DROP statement on older code is unknown/],
+  ['vacuum', /effect of its VACUUM statement on older code is unknown/],
 ])('breaking, with the reason against expand: %s', (sql, reason) => {
   expect(judgedKind(sql)).toEqual({ kind: 'breaking', reason: expect.stringMatching(reason) });
 });

@@ -98,7 +98,9 @@ function effectOf(words: readonly Word[], own: Set<string>, keepsNames: boolean)
     case 'create-view':
       return { adds: `view ${change.name}` };
     case 'other':
-      return { doubt: `it is not certain what ${first.toUpperCase()} does to older code` };
+      return {
+        doubt: `the effect of its ${first.toUpperCase()} statement on older code is unknown`,
+      };
     default:
       if (own.has(change.table)) return {};
       if (keepsNames && (change.kind === 'rename-table' || change.kind === 'rename-column'))
@@ -123,9 +125,10 @@ function doubtOfObject(
   words: readonly Word[],
 ): string | undefined {
   const { object, name, table } = change;
-  if (object === 'trigger') return `a trigger runs when older code writes to ${table}`;
-  if (object === 'unique index') return `older code may write rows to ${table} that are not unique`;
+  if (object === 'trigger') return `the new trigger fires when older code writes to ${table}`;
+  if (object === 'unique index')
+    return `older code may write rows to ${table} that violate the new unique index`;
   const { end } = nameAt(words, find(words, ['on']) + 1);
   if (!mayFail(words.slice(end))) return undefined;
-  return `the expression of ${name} may refuse what older code writes to ${table}`;
+  return `the expression of the index ${name} may fail for values that older code writes to ${table}`;
 }

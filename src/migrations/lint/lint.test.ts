@@ -279,13 +279,16 @@ describe('the effect of earlier migrations', () => {
 });
 
 it.each([
-  ['integer not null default 0 check (n > 0)', /has the default 0, which its CHECK refuses/],
+  [
+    'integer not null default 0 check (n > 0)',
+    /has the default 0, which its CHECK constraint rejects/,
+  ],
   ["text default 'new' check (n in ('open', 'done'))", /has the default new, which its CHECK/],
   ['integer default -1 check (n between 0 and 9)', /has the default -1/],
-  ['text default current_timestamp', /has a default that is computed/],
-  ["text default (datetime('now'))", /computed/],
+  ['text default current_timestamp', /has a default that is not constant/],
+  ["text default (datetime('now'))", /not constant/],
   ['integer unique', /cannot be UNIQUE/],
-  ['integer default 1 references p(id) on delete cascade', /refers to a table and has a default/],
+  ['integer default 1 references p(id) on delete cascade', /has both a foreign key and a default/],
   ['integer default 1 check (n > 0 and n <> 3)', undefined],
   ['integer check (n > 0)', undefined],
   ['text default "Open" check (n in (\'Open\'))', undefined],
@@ -309,11 +312,17 @@ it('O3: one finding for all migrations without a kind', () => {
     {
       code: 'O3',
       migration: '3',
-      text: expect.stringMatching(/^it counts as breaking, as 2 before it: /),
+      text: expect.stringMatching(
+        /^the migration counts as breaking \(and so do 2 earlier ones\): /,
+      ),
     },
   ]);
   expect(lintMigrations(migrations, { only: new Set(['2']) })).toMatchObject([
-    { code: 'O3', migration: '2', text: expect.stringMatching(/^it counts as breaking: /) },
+    {
+      code: 'O3',
+      migration: '2',
+      text: expect.stringMatching(/^the migration counts as breaking: /),
+    },
   ]);
 });
 

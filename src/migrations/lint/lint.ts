@@ -47,8 +47,9 @@ function isOrdered(step: Step | undefined): boolean {
 }
 
 function outOfOrder(migration: string, before: string): LintFinding {
-  const text = `it stands behind ${before}, whose number is not lower`;
-  const fix = 'give it the next number: what is new stands at the end of the list';
+  const text = `the migration is listed after ${before}, but does not have a higher number`;
+  const fix =
+    'give the migration the next free number, and keep new migrations at the end of the list';
   return finding('O1', 'error', migration, text, fix);
 }
 
@@ -58,8 +59,9 @@ function isBlankText(sql: string): boolean {
 }
 
 function empty(migration: string): LintFinding {
-  const fix = 'write it before the migration is applied: afterwards it cannot be changed';
-  return finding('O5', 'warn', migration, 'it has no statement', fix);
+  const fix =
+    'write the statements before the migration is applied, because it cannot be edited afterwards';
+  return finding('O5', 'warn', migration, 'the migration has no statements', fix);
 }
 
 /**
@@ -71,13 +73,13 @@ function withoutKind(steps: readonly Step[]): LintFinding[] {
   if (last === undefined) return [];
   const { name, origin } = last;
   const judged = last.step === 'sql' && origin === undefined ? judgedKind(last.sql) : undefined;
-  const because = origin?.doubt === undefined ? '' : `, since ${origin.doubt}`;
-  const before = steps.length === 1 ? '' : `, as ${steps.length - 1} before it`;
+  const because = origin?.doubt === undefined ? '' : `. It is breaking because ${origin.doubt}`;
+  const before = steps.length === 1 ? '' : ` (and so do ${steps.length - 1} earlier ones)`;
   const fix =
     judged?.kind === 'expand'
-      ? `say kind: 'expand', since ${judged.reason}`
-      : "if older code survives it, say kind: 'expand'";
-  const text = `it counts as breaking${before}: older code must be gone before it is applied, and no copy serves in between${because}`;
+      ? `set kind: 'expand' for this migration, since ${judged.reason}`
+      : "if older code keeps working after this migration, set kind: 'expand'";
+  const text = `the migration counts as breaking${before}: all older instances must stop before it is applied, which causes downtime${because}`;
   return [finding('O3', 'warn', name, text, origin === undefined ? fix : adviceFor(last))];
 }
 
@@ -86,11 +88,11 @@ const REQUIRES = /^alter\s+table\s+(\S+)\s+alter\s+(?:column\s+)?(\S+)\s+set\s+n
 /** Returns advice for the author of a migration file that counts as breaking. */
 function adviceFor(step: Step): string {
   const sql = step.step === 'sql' ? step.sql : '';
-  const instead = 'write this line in place of the statement, and copies of both releases serve:';
+  const instead = 'to avoid the downtime, replace the statement with this line:';
   for (const statement of splitStatements(sql)) {
     const { kind } = changeOf(wordsOf(statement));
     if (kind === 'rename-column') {
-      return 'in a file of its own that reuses no name, a rename is applied at once, and both releases serve';
+      return 'to avoid the downtime, put the rename into a file of its own that does not reuse the old name';
     }
     const [, table, column] = REQUIRES.exec(statement) ?? [];
     if (column !== undefined) {
@@ -98,6 +100,6 @@ function adviceFor(step: Step): string {
     }
   }
   return sql !== '' && onlyDrops(sql)
-    ? 'if only older code used that, write -- quorate: kind=contract, and new copies serve at once'
-    : 'if older code survives it, write -- quorate: kind=expand';
+    ? 'if only older code uses what is dropped, add -- quorate: kind=contract, so that new instances can serve immediately'
+    : 'if older code keeps working after this migration, add -- quorate: kind=expand';
 }

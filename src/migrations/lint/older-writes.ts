@@ -29,7 +29,7 @@ export function refusesRows(column: string, definition: readonly Word[]): string
   if (computed >= 0) {
     const isBound = check >= 0 || find(definition, ['not', 'null']) >= 0;
     return isBound || mayFail(definition.slice(computed + 1))
-      ? 'is computed from what older code writes, and may refuse it'
+      ? 'is a generated column that may reject values that older code writes'
       : undefined;
   }
   if (check < 0) return undefined;
@@ -37,7 +37,7 @@ export function refusesRows(column: string, definition: readonly Word[]): string
     find(definition, ['default']) < 0
       ? isNullWithColumn(column, definition, check + 2)
       : keepsCheck(column, definition) === true;
-  return passes ? undefined : 'has a CHECK that rows of older code may not keep';
+  return passes ? undefined : 'has a CHECK constraint that may reject rows that older code inserts';
 }
 
 /** Whether the CHECK at `start` is NULL, and so passes, if its column is NULL. */
@@ -82,7 +82,7 @@ function mustBeSet(column: readonly Word[]): boolean {
 
 function deletion(part: readonly Word[], at: number, isRequired: boolean): string | undefined {
   const action = find(part, ['on', 'delete'], at);
-  const cannot = 'older code could not delete rows there that are referred to';
+  const cannot = 'older code could no longer delete the referenced rows';
   if (action >= 0 && isAt(part, action + 2, 'cascade')) return undefined;
   if (action < 0 || !isAt(part, action + 2, 'set')) return `without ON DELETE: ${cannot}`;
   if (isAt(part, action + 3, 'default')) return `with ON DELETE SET DEFAULT: ${cannot}`;
@@ -98,5 +98,5 @@ function deletion(part: readonly Word[], at: number, isRequired: boolean): strin
 function naturalKey(parent: string, columns: readonly Word[]): string | undefined {
   const other = columns.find(({ text }) => !text.endsWith('id'))?.text;
   if (other === undefined) return undefined;
-  return `by ${other}: older code could not write to ${parent} if that changes or is not unique`;
+  return `by the column ${other}: older code's writes to ${parent} could fail if that column changes or is not unique`;
 }

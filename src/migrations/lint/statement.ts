@@ -14,7 +14,7 @@ export function statementRemarks(words: readonly Word[]): Remark[] {
 function transactionRemarks(words: readonly Word[]): Remark[] {
   const first = words[0]?.kind === 'word' ? words[0].text : '';
   if (first === 'vacuum') {
-    const fix = 'take it out: it cannot run in a migration';
+    const fix = 'remove the statement, because VACUUM cannot run in a migration';
     return [{ code: 'S5', level: 'error', text: 'VACUUM rewrites the whole database', fix }];
   }
   const at = isAt(words, 2, '.') ? 3 : 1;
@@ -25,7 +25,9 @@ function transactionRemarks(words: readonly Word[]): Remark[] {
       ? pragmaRefusal(words[at]?.text ?? '', argument)
       : refusalIn(first.toUpperCase());
   if (refusal === undefined) return [];
-  return [{ code: 'T2', level: 'error', text: refusal, fix: 'take it out' }];
+  return [
+    { code: 'T2', level: 'error', text: refusal, fix: 'remove the statement from the migration' },
+  ];
 }
 
 const DEFINING = new Set(['create', 'alter', 'drop', 'insert', 'replace', 'update', 'delete']);
@@ -35,22 +37,33 @@ function nameRemarks(words: readonly Word[]): Remark[] {
   const isName = ({ kind }: Word): boolean => kind === 'word' || kind === 'quoted';
   const reserved = words.find((word) => isName(word) && word.text.startsWith(RESERVED_PREFIX));
   if (reserved !== undefined && DEFINING.has(words[0]?.text ?? '')) {
-    const fix = `take another name: those that begin with ${RESERVED_PREFIX} are refused`;
-    const text = `${reserved.text} is a name of the engine`;
+    const fix = `choose a name that does not start with ${RESERVED_PREFIX}`;
+    const text = `the name ${reserved.text} is reserved for Quorate's internal tables`;
     remarks.push({ code: 'V3', level: 'error', text, fix });
   }
   const catalogue = words.find((word) => isName(word) && CATALOGUES.has(word.text));
   if (catalogue !== undefined) {
-    const fix = 'write down what is to be done: what it finds may be different in another database';
-    remarks.push({ code: 'N2', level: 'warn', text: `it looks at ${catalogue.text}`, fix });
+    const fix =
+      'name the objects explicitly, because the query may find different ones in another database';
+    remarks.push({
+      code: 'N2',
+      level: 'warn',
+      text: `the statement reads ${catalogue.text}, so its effect depends on the database`,
+      fix,
+    });
   }
   // Warn of a "double-quoted" string that SQLite could take for a column name. Times and paths cannot be mistaken.
   const quoted = words.find(
     (word, at) => word.doubleQuoted && /^\w+$/.test(word.text) && isText(words, at),
   );
   if (quoted !== undefined) {
-    const text = `"${quoted.text}" is a text only as long as no column has that name`;
-    remarks.push({ code: 'V2', level: 'warn', text, fix: "write texts in single quotes: '…'" });
+    const text = `SQLite treats "${quoted.text}" as a string only as long as no column has that name`;
+    remarks.push({
+      code: 'V2',
+      level: 'warn',
+      text,
+      fix: "write string literals in single quotes: '…'",
+    });
   }
   return remarks;
 }
@@ -77,7 +90,7 @@ function valueRemarks(words: readonly Word[]): Remark[] {
   const copies = isAt(words, 0, 'create', 'table') && find(words, ['as', 'select']) >= 0;
   if (!changes && !copies) return [];
   if (find(words, ['limit']) < 0 || find(words, ['order', 'by']) >= 0) return [];
-  const text = 'which rows LIMIT takes is not certain without ORDER BY';
-  const fix = 'say the order, so that the dry run and the real run do the same';
+  const text = 'LIMIT without ORDER BY does not always select the same rows';
+  const fix = 'add ORDER BY, so that the dry run and the real run select the same rows';
   return [{ code: 'N1', level: 'warn', text, fix }];
 }

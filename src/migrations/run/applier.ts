@@ -193,7 +193,7 @@ function codeFailure(name: string, error: unknown): QuorateError {
   if (isElsewhere(error) || error.message.startsWith(name)) return error;
   // The server ends the transaction if the code sends nothing for too long, or takes too long altogether.
   if (ENDED.has(error.code)) {
-    const why = `${name}: ${error.message}: let its code send the next statement sooner, or allow longer pauses (idleMs)`;
+    const why = `${name}: ${error.message}: make the migration's function send its next statement sooner, or raise the migration's idleMs`;
     return new QuorateError('MIGRATION_STALL', why, { cause: error });
   }
   const details = { rawCode: error.rawCode, extendedCode: error.extendedCode, cause: error };

@@ -49,5 +49,7 @@ export class BackgroundJobs {
 function asFailure(key: string, error: unknown): QuorateError {
   if (error instanceof QuorateError) return error;
   const message = messageOf(error);
-  return new QuorateError('HOOK_FAILED', `${key}: ${message}; it is run again`, { cause: error });
+  return new QuorateError('HOOK_FAILED', `${key}: ${message}; the hook or task will be retried`, {
+    cause: error,
+  });
 }

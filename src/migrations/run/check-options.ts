@@ -37,7 +37,7 @@ const OPTIONS: OptionRules<SchemaOptions> = {
   // Accept any value here, because `openSchema` validates `migrations` itself, with a more helpful error message.
   migrations: ANYTHING,
   mode: oneWord('coordinate', 'wait', 'require'),
-  release: ['a text', (value) => typeof value === 'string'],
+  release: ['a string', (value) => typeof value === 'string'],
   databases: [
     "a pattern with *, such as 'customer-*'",
     (value) => typeof value === 'string' && value.includes('*'),

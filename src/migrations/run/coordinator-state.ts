@@ -110,7 +110,9 @@ export const NEW_ROUND: Round = {
   isPoked: false,
 };
 
-export const NOT_STARTED = notReady('it has not looked at its migrations yet');
+export const NOT_STARTED = notReady(
+  'the instance has not checked its migrations against the database yet',
+);
 
 export function initialState(
   mode: CoordinatorState['mode'],

@@ -136,7 +136,11 @@ export class Coordinator {
     const refuse = (): void => {
       signal?.throwIfAborted();
       if (this.refusal !== undefined) throw this.refusal;
-      if (this.#closed) throw new QuorateError('CLOSED', 'the schema is closed');
+      if (this.#closed)
+        throw new QuorateError(
+          'CLOSED',
+          'database.schema has been closed, so this call cannot wait for migrations',
+        );
     };
     refuse();
     const { clock, pauses } = this.#options;

@@ -34,8 +34,8 @@ test('a waiting copy reports that its migration will fail, before the last older
 
     await old.database.execute("update user set email = 'b@x' where id = 2");
     await until(world, 'another trial', () => states() === 'waiting,waiting');
-    expect(reason()).toMatch(/0002_email waits for old/);
-    await until(world, 'the time', () => reason().includes('no copy serves for about 1 s'));
+    expect(reason()).toMatch(/0002_email is waiting for old/);
+    await until(world, 'the time', () => reason().includes('expect about 1 s of downtime'));
     await old.schema.close();
     await until(world, 'the end of the old copy', () => states() === 'serving,serving');
   }));

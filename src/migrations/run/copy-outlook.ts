@@ -43,7 +43,8 @@ export class CopyOutlook {
   async look(migrations: readonly Migrations[]): Promise<Readiness> {
     const { observer, clock, closing } = this.#program;
     const sight = await readTables(observer, { ...CALL, signal: closing.signal });
-    if (sight === undefined) return notReady('its migrations are not registered yet');
+    if (sight === undefined)
+      return notReady('the instance has not registered its migrations with the leader yet');
     const { tables, presence } = sight;
     const nowMs = presence.nowMs ?? clock.wallMs();
     const parts = migrations.map((list) => {
@@ -116,7 +117,7 @@ function foundIn({ migrations }: DryRunReport): Found {
       return { outcome, text: message.startsWith(name) ? message : `${name}: ${message}` };
     }
     if (stallMs > stallLimitMs) {
-      const text = `${name} keeps writers waiting for ${stallMs} ms, and may for ${stallLimitMs} ms (stallMs)`;
+      const text = `${name} blocks writers for ${stallMs} ms, but its limit is ${stallLimitMs} ms (stallMs)`;
       return { outcome: 'failed', text };
     }
   }

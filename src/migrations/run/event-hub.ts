@@ -50,7 +50,7 @@ export class EventHub {
   #failed(event: SchemaEvent, error: unknown): void {
     // Avoid a loop: a listener's failure while it handles another listener failure is not reported.
     if (event.kind === 'hook' && event.hook === 'listener') return;
-    const text = `listener of ${event.kind}: ${messageOf(error)}`;
+    const text = `a listener of the schema event "${event.kind}" threw an error: ${messageOf(error)}`;
     const failure = new QuorateError('HOOK_FAILED', text, { cause: error });
     if (!this.#warned.has(text) && this.#warned.size < WARNINGS_MAX) {
       this.#warned.add(text);

@@ -93,7 +93,7 @@ export async function followTemplate(
     const followed = await migrate(template, platform, observer, goal);
     if (followed.error !== undefined || hasOlderReleases(await marksOf(observer, signal), goal))
       return followed;
-    const why = 'the new leader does not know the template of this database yet';
+    const why = 'the new leader does not know yet which template database this database follows';
     return { ...followed, error: new QuorateError('MIGRATION_BLOCKED', why, { retryable: true }) };
   } finally {
     await observer.close();
@@ -169,7 +169,10 @@ async function migrate(
     mode: repeats ? 'coordinate' : 'wait',
     repeatsAtOnce: repeats,
     history: new RecordedHistory(observer),
-    outlook: { look: () => Promise.resolve(notReady('it follows a template')) },
+    outlook: {
+      look: () =>
+        Promise.resolve(notReady('the database is being migrated to match its template database')),
+    },
     onEvent: (event: SchemaEvent) => {
       if (event.kind === 'blocked' || event.kind === 'failed') obstacle = event.error;
       else if (event.kind === 'waiting') {

@@ -48,7 +48,7 @@ test('a task runs once on each node, and again after a crash in the middle, whil
       error: {
         code: 'MIGRATION_BLOCKED',
         message: expect.stringMatching(
-          `waits for node-${ids[1]}:.*: the task 0002_cache must be done`,
+          `is waiting for node-${ids[1]}:.*: the task 0002_cache has not finished`,
         ),
       },
     });
@@ -211,7 +211,10 @@ test('code that was too slow is rolled back and tried again any number of times;
   }));
 
 test.each([
-  [[TABLE, nodeTask('0001', { once: 'node', run: () => undefined })], /given to a task/],
+  [
+    [TABLE, nodeTask('0001', { once: 'node', run: () => undefined })],
+    /both a migration and a task/,
+  ],
   [
     [
       nodeTask('t', { once: 'node', run: () => undefined }),
@@ -219,7 +222,10 @@ test.each([
     ],
     /must be contract or breaking/,
   ],
-  [[sqlMigration('1', 'x', { kind: 'expand', soakMs: 1 })], /soakMs, but is no contract/],
+  [
+    [sqlMigration('1', 'x', { kind: 'expand', soakMs: 1 })],
+    /soakMs, which is only allowed for a migration of kind contract/,
+  ],
 ])('meaningless options are refused: %#', (entries, message) => {
   expect(() => defineMigrations({ entries })).toThrow(message);
 });

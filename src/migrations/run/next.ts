@@ -32,7 +32,8 @@ const REPEATABLE = 'repeatable';
 
 const OLD_LEADER = new QuorateError(
   'MIGRATION_BLOCKED',
-  'triggers and views wait for the leader, whose release cannot make them again: upgrade that node, or let a newer one lead (quorate cluster transfer)',
+  'the leader runs a version of Quorate that cannot apply repeatable SQL (triggers and views): upgrade that node, ' +
+    'or move leadership to an upgraded node (quorate cluster transfer)',
   { retryable: true },
 );
 
@@ -74,20 +75,29 @@ function take(draft: Draft, input: Answer | Notice): void {
       onRegistered(draft, input.registered);
       break;
     case 'compared':
-      assert(task.kind === 'compare', 'no comparison was asked for');
+      assert(
+        task.kind === 'compare',
+        'a comparison result arrived, but the current task is not a comparison',
+      );
       if (input.lists !== undefined) {
         set(draft, { lists: input.lists, task: { kind: 'register', isCompared: true } });
       } else if (task.outcome instanceof QuorateError) refuse(draft, task.outcome);
       else accept(draft, task.outcome);
       break;
     case 'migrated':
-      assert(task.kind === 'migrate', 'no migration was asked for');
+      assert(
+        task.kind === 'migrate',
+        'a migration result arrived, but the current task is not a migration',
+      );
       if (input.by === 'self') set(draft, { applied: [...applied, keyOf(task)] });
       if (input.by !== 'postponed') succeed(draft, task);
       migrateNext(draft);
       break;
     case 'repeated':
-      assert(task.kind === 'repeat', 'no repeatable SQL was asked for');
+      assert(
+        task.kind === 'repeat',
+        'a result of repeatable SQL arrived, but the current task is not repeatable SQL',
+      );
       succeed(draft, task);
       repeatNext(draft);
       break;
@@ -114,7 +124,7 @@ function take(draft: Draft, input: Answer | Notice): void {
       break;
     case 'progress':
       if (readinessOf(draft.state).state === 'serving') break;
-      show(draft, notReady(`${input.name} is being applied: ${input.done} rows so far`));
+      show(draft, notReady(`migration ${input.name} is being applied: ${input.done} rows so far`));
       break;
     case 'poked':
       setRound(draft, { isPoked: true });
@@ -125,7 +135,10 @@ function take(draft: Draft, input: Answer | Notice): void {
 
 function onRegistered(draft: Draft, registered: Registered): void {
   const { task } = draft.state;
-  assert(task.kind === 'register', 'no registration was asked for');
+  assert(
+    task.kind === 'register',
+    'a registration result arrived, but the current task is not a registration',
+  );
   const before = reportsOf(draft.state);
   const hasNews = registered.namespaces.some(({ generation }, i) => {
     return generation > 0 && before[i]?.generation !== generation;
@@ -163,7 +176,7 @@ function migrateNext(draft: Draft): void {
   const task = dequeue(draft);
   if (task?.kind === 'migrate') {
     if (readinessOf(draft.state) !== NOT_STARTED) return;
-    show(draft, notReady(`${task.step.name} is being applied`));
+    show(draft, notReady(`migration ${task.step.name} is being applied`));
   } else if (draft.state.round.hasMigrated) {
     // An applied migration may have unblocked further ones.
     set(draft, { task: { kind: 'register', isCompared: false } });
@@ -196,7 +209,7 @@ function holdRenameBehind(draft: Draft, contract: MigrateTask, cause: QuorateErr
   });
   if (rename === undefined) return;
   const { name } = rename.step;
-  const why = `${name} waits for ${contract.step.name}, which uses the old names. ${cause.message}`;
+  const why = `${name} is waiting for ${contract.step.name}, which uses the names from before the rename. ${cause.message}`;
   const problem = { namespace, name, error: new QuorateError(cause.code, why, { cause }) };
   setRound(draft, {
     queue: queue.filter((each) => each !== rename),

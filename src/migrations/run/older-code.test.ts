@@ -33,7 +33,7 @@ test('a migration waits for older code whose statements would fail, and the stat
       { migration: '0002_phone', obstacle: 'older-code', participants: [{ id: 'old' }] },
     ]);
     expect(waits[0]?.why).toMatch(
-      /^older code would break \(release release-of-1 runs `insert into user values \(null, ''\)` \(last seen \d+ s ago on old\); after 0002_phone it fails: table user has 3 columns but 2 values were supplied\): upgrade it(?: \(after the last older copy has ended, no copy serves for about \d+ s\))?$/,
+      /^instances that run older code would break \(release release-of-1 runs `insert into user values \(null, ''\)` \(last seen \d+ s ago on old\); after 0002_phone, the statement fails: table user has 3 columns but 2 values were supplied\): upgrade them(?: \(expect about \d+ s of downtime after the last older instance stops\))?$/,
     );
     await world.sleep(TOLD_MS);
     // The migration is not tried again and again, and the old release continues to serve.

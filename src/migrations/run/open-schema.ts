@@ -97,7 +97,9 @@ export function openSchema(
 function refuseTasks(migrations: readonly Migrations[]): void {
   const [first] = migrations.flatMap(({ tasks }) => tasks);
   if (first === undefined) return;
-  const why = `schema.databases: the task ${first.task.name} cannot run for each database. Make it a migration, or run it with forEachDatabase`;
+  const why =
+    'the option schema.databases cannot be combined with tasks, ' +
+    `because the task ${first.task.name} would not run for each database. Turn it into a migration, or run it with forEachDatabase`;
   throw new QuorateError('INVALID_ARGUMENT', why);
 }
 
@@ -107,6 +109,6 @@ function defined(declared: DeclaredMigrations): Migrations {
     'BAD_MIGRATIONS',
     isPromise(declared)
       ? 'schema.migrations is a promise: write await migrationsFromFolder(…)'
-      : 'schema.migrations must be what defineMigrations returns, or await migrationsFromFolder(…)',
+      : 'schema.migrations must be the result of defineMigrations(…) or of await migrationsFromFolder(…)',
   );
 }

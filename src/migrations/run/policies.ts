@@ -66,7 +66,7 @@ export class Policies {
       [namespace, permissionKey('finalized', name), name],
     );
     if (finalized !== undefined) return;
-    const why = `${name} waits until ${new Date(until).toISOString()}, as its soakMs says: quorate migrate finalize ${name} ends that`;
+    const why = `${name} is delayed by its soakMs until ${new Date(until).toISOString()}: to apply it now, run quorate migrate release ${name}`;
     throw new QuorateError('MIGRATION_HELD', why);
   }
 

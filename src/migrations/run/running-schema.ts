@@ -40,7 +40,8 @@ export function runningSchema(
     const only = migrations.length === 1 ? migrations[0]?.namespace : undefined;
     const namespace = decision.namespace ?? only;
     if (namespace === undefined) {
-      const why = 'this program has several namespaces: say which one is meant';
+      const why =
+        'the application declares migrations in several namespaces: choose one with the option "namespace"';
       throw new QuorateError('INVALID_ARGUMENT', why);
     }
     const { reason = '' } = decision;
@@ -128,7 +129,9 @@ function listsWith(migrations: readonly Migrations[], { to, namespace }: SchemaG
     .filter((each) => namespace === undefined || each.namespace === namespace)
     .filter(({ program }) => to === undefined || program.entry(to) !== undefined);
   if (found.length > 0) return found;
-  const why = `this program has no migration ${to ?? ''} in ${namespace ?? 'any namespace'}`;
+  const why =
+    `the application declares no ${to === undefined ? 'migrations' : `migration ${to}`} in ` +
+    `${namespace === undefined ? 'any namespace' : `namespace '${namespace}'`}`;
   throw new QuorateError('MIGRATION_UNKNOWN', why);
 }
 

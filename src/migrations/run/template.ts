@@ -99,12 +99,14 @@ export class RunningTemplate implements Template {
   get readiness(): Readiness {
     if (!this.#hasOlderInstances || !this.#applies) return SERVING;
     if (this.#passed === undefined || this.#passed !== this.#goal) {
-      return notReady(`${this.#pattern} is being migrated${this.#progress}`);
+      return notReady(
+        `the databases that match ${this.#pattern} are being migrated${this.#progress}`,
+      );
     }
     const [first, ...others] = this.#unusable();
     if (first === undefined) return SERVING;
     const more = others.length === 0 ? '' : ` (and ${others.length} more databases)`;
-    return notReady(`${first[0]} cannot be migrated${more}: ${first[1].error.message}`);
+    return notReady(`database ${first[0]} cannot be migrated${more}: ${first[1].error.message}`);
   }
 
   #unusable(): (readonly [string, Failure])[] {
@@ -217,7 +219,9 @@ export class RunningTemplate implements Template {
       return;
     const { code, message } = failure.error;
     if (code === 'DATABASE_NOT_FOUND') return;
-    this.#platform.warn?.(new QuorateError(code, `${name} cannot be migrated: ${message}`));
+    this.#platform.warn?.(
+      new QuorateError(code, `database ${name} cannot be migrated: ${message}`),
+    );
   }
 
   /** Resolves when the work on all databases has ended. Call it after `program.closing` is aborted. */

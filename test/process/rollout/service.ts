@@ -13,7 +13,7 @@ const REQUEST_MS = 5_000;
 const PRE_STOP_MS = 200;
 const READY_MS = 200_000;
 /** What waiting does not help against. */
-const FINAL = /failed|was changed after it was applied|breaks this build/;
+const FINAL = /failed|was changed after it was applied|is incompatible with this build/;
 /** A migration that has failed is tried again within this time. */
 const STAYS_MS = 5_000;
 const REQUESTS_EVERY_MS = 50;

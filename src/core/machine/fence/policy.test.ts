@@ -120,7 +120,7 @@ describe('edited history', () => {
       // It does not shut out copies that serve.
       const stopped = cluster.control('rerecord', value);
       expect(stopped.code).toBe('MIGRATION_BLOCKED');
-      expect(stopped.answer.message).toContain('Put that text back in the new build');
+      expect(stopped.answer.message).toContain('restore the original migration in the new build');
       expect(cluster.use(release, 'insert into t values (1)')).toBe('done');
       expect(cluster.control('exclude', '1').code).toBe('done');
       expect(cluster.control('rerecord', value).code).toBe('done');
@@ -168,7 +168,9 @@ describe('edited history', () => {
     const hotfix: Step = { name: '0001_hotfix', kind: 'expand', sql: 'create table h(a)' };
     const merged = cluster.register('2', new Release(ONE, hotfix, TWO, DROP));
     expect(merged.code).toBe('MIGRATION_OUT_OF_ORDER');
-    expect(merged.answer.message).toMatch(/0001_hotfix comes before 0002.*move it behind/);
+    expect(merged.answer.message).toMatch(
+      /0001_hotfix .* listed before 0002.*to the end of the list/,
+    );
     const renumbered = new Release(ONE, TWO, DROP, { ...hotfix, name: '0004_hotfix' });
     expect(cluster.register('2', renumbered).code).toBe('done');
     expect(cluster.migrate(renumbered, '0004_hotfix').code).toBe('done');
@@ -249,7 +251,7 @@ describe('a program that declares an applied migration with another kind', () =>
     const { cluster, next, registered } = relabelled('contract', 'expand');
     expect(registered.code).toBe('SCHEMA_DIVERGED');
     expect(registered.answer.message).toMatch(
-      /^0002 was applied as a contract .* make it a contract/,
+      /^0002 was applied as a contract .* change its kind back to contract/,
     );
     expect(cluster.migrate(next, '0002').code).not.toBe('done');
     expect(cluster.look('select a from t')).toBe(2);

@@ -16,7 +16,7 @@ const ROWS_MAX = 100_000;
 /** Lower bound of the keys in a backfill's first batch, if they are numbers. For text keys it is the empty text. */
 const BEFORE_NUMBERS = Number.NEGATIVE_INFINITY;
 /** Key values that a backfill cannot reach: key ranges exclude their lower bound, and nothing sorts before these. */
-const UNREACHABLE_KEYS = { 'is null': 'NULL', "= ''": 'the empty text' };
+const UNREACHABLE_KEYS = { 'is null': 'NULL', "= ''": 'an empty string' };
 
 export interface BatchReport {
   /** True if the backfill is complete and verified. Its migration then counts as applied. */
@@ -64,7 +64,9 @@ export function runBackfill(
   // Rows still need the backfill. If rows with higher keys were inserted meanwhile, continue with those first.
   if (range?.isLast === false) return continueAt({ after: range.upto, done, batches });
   if (done > 0) return continueAt(BEGINNING);
-  const why = `${name}: ${left} rows remain after all keys were processed, and its step changes none of them`;
+  const why =
+    `${name}: the backfill has processed all keys, but its verify query still counts ${left} rows, ` +
+    'and its statement changes none of them: fix the statement or the verify query';
   throw new QuorateError('BACKFILL_INCOMPLETE', why);
 }
 
@@ -123,7 +125,7 @@ export function runStep(
   } catch (error) {
     const from = after === BEFORE_NUMBERS || after === '' ? '' : `after ${formatLiteral(after)} `;
     const keys = `keys ${from}up to ${formatLiteral(upto)}`;
-    throw statementFailure(error, `${name}: its step failed for ${keys}`, step);
+    throw statementFailure(error, `${name}: the backfill statement failed for ${keys}`, step);
   }
   check?.();
   return count;
@@ -152,11 +154,11 @@ function resume(
   if (read?.length === 0 || mayBeginAnew) return { progress: BEGINNING, changed, writes };
   const why =
     read === undefined
-      ? 'it may change them a second time'
-      : `it reads ${read.join(', ')}, which was written there`;
+      ? 'restarting it may change those rows a second time'
+      : `its new SQL reads ${read.join(', ')}, which the backfill writes`;
   const message =
-    `${name} was corrected after its earlier text had changed rows of ${table}, and ${why}: ` +
-    `correct those rows, then restart it from the first key: quorate migrate repair ${name}`;
+    `${name} was edited after the backfill had already changed rows of ${table}, and ${why}: fix those rows, ` +
+    `then restart the backfill from the first key: quorate migrate repair ${name}`;
   throw new QuorateError('MIGRATION_STUCK', message);
 }
 
@@ -179,8 +181,8 @@ function refuseKeys(sql: SchemaSql, name: string, { table, key }: BatchSpecifica
   for (const [condition, what] of Object.entries(UNREACHABLE_KEYS)) {
     if (!sql.has(`select 1 from ${from} where ${column} ${condition} limit 1`)) continue;
     const why =
-      `${name}: a row of ${table} has ${what} in ${key}, which a backfill cannot reach: name ` +
-      'another key, for example the primary key';
+      `${name}: a row of ${table} has ${what} in the key column ${key}, so the backfill cannot reach that row: ` +
+      'choose another key, such as the primary key';
     throw new QuorateError('BACKFILL_INCOMPLETE', why);
   }
 }

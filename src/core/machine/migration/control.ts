@@ -24,7 +24,7 @@ export function control(
   const set = (key: string, to: string): void => store.putControl(key, to, decided);
   const setPolicy = (scope: string, key: string, allowed: readonly string[]): void => {
     if (!allowed.includes(value)) {
-      const why = `${action} is one of ${allowed.join(', ')}, not ${JSON.stringify(value)}`;
+      const why = `${action} must be one of ${allowed.join(', ')}, not ${JSON.stringify(value)}`;
       throw new QuorateError('SCHEMA_BAD_REQUEST', why);
     }
     new SchemaStore(sql, scope).putControl(key, value, decided);
@@ -83,17 +83,15 @@ export function control(
 function refuseUnknown(store: SchemaStore, name: string): void {
   if (store.knows(name)) return;
   const why =
-    `there is no migration ${JSON.stringify(name)} in '${store.namespace}': it is neither applied ` +
-    'nor registered by a program';
+    `there is no migration ${JSON.stringify(name)} in namespace '${store.namespace}': it has not been applied, ` +
+    'and no instance has declared it';
   throw new QuorateError('MIGRATION_UNKNOWN', why);
 }
 
 function admit(store: SchemaStore, id: string, included: boolean): void {
   const { sql, namespace } = store;
   if (!store.participants().some((each) => each.id === id)) {
-    const why =
-      `no participant ${JSON.stringify(id)} is registered in '${namespace}': quorate migrate status ` +
-      'lists them';
+    const why = `no instance ${JSON.stringify(id)} is registered in namespace '${namespace}': to list the instances, run quorate migrate status`;
     throw new QuorateError('PARTICIPANT_NOT_FOUND', why);
   }
   const state = included ? 'active' : 'excluded';
@@ -110,13 +108,16 @@ export function baseline(
   const program = store.registered(manifest);
   const { version: applied, contracts } = store.state();
   if (applied > 0 || Object.keys(contracts).length > 0) {
-    const why = `'${namespace}' is at version ${applied}: a baseline is only possible in a namespace without a history`;
+    const why = `namespace '${namespace}' is already at schema version ${applied}: a baseline can only be recorded while no migration is applied`;
     throw new QuorateError('BASELINE_REFUSED', why);
   }
   const { entries } = program.manifest;
   const last = entries.findIndex((entry) => entry.name === name);
   if (last < 0) {
-    throw new QuorateError('MIGRATION_UNKNOWN', `there is no migration ${name} in '${namespace}'`);
+    throw new QuorateError(
+      'MIGRATION_UNKNOWN',
+      `there is no migration ${name} in namespace '${namespace}'`,
+    );
   }
   const author = { run: 'baseline', by, release: '' };
   const times = { startedMs: nowMs, finishedMs: nowMs, before: schemaFingerprint(sql) };

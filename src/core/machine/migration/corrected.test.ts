@@ -108,7 +108,9 @@ describe('the progress of a backfill belongs to its text', () => {
     for (let i = 0; i < 3; i++) expect(story.run(wrong)).toBe('MIGRATION_FAILED');
     const { code, answer } = story.cluster.batch(story.release, wrong);
     expect(code).toBe('MIGRATION_STUCK');
-    expect(answer.message).toMatch(/0002: its step failed for keys after 4 up to 5: CHECK/);
+    expect(answer.message).toMatch(
+      /0002: the backfill statement failed for keys after 4 up to 5: CHECK/,
+    );
     expect(story.cents).toBe('100,200,300,400');
   });
 
@@ -132,7 +134,9 @@ describe('the progress of a backfill belongs to its text', () => {
     story.cluster.batch(story.release, right);
     const late = story.cluster.batch(before, wrong);
     expect(late.code).toBe('MIGRATION_STUCK');
-    expect(late.answer.message).toContain('a newer build has another text of it');
+    expect(late.answer.message).toContain(
+      'a newer build contains an edited version of this migration',
+    );
     expect(story.run(right)).toBe('done');
     expect(story.cents).toBe('1,2,3,4,500');
   });

@@ -277,8 +277,8 @@ describe('a contract migration that may run early or late', () => {
     const stage = new Stage(contract, later);
     stage.more = { '0002': { mayLoseRows: ['post'] } };
     expect(stage.dryRun().late).toEqual([
-      'only if it comes early: old: 1 rows',
-      'only if it comes late: old: 2 rows',
+      'only if the contract migration runs first: old: 1 rows',
+      'only if the contract migration runs last: old: 2 rows',
     ]);
     expect(stage.float('0002', ['0003']).dryRun().late).toBeUndefined();
   });

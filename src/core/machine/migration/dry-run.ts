@@ -156,13 +156,16 @@ class OrderedDryRun {
     return program.manifest.entries
       .filter(({ name }) => !tried.has(name) && !Object.hasOwn(contracts, name))
       .filter(({ name }) => (program.ordinal(name) ?? Number.POSITIVE_INFINITY) > version)
-      .map((entry) => skipped(entry, `${last.name} comes before it`));
+      .map((entry) => skipped(entry, `the earlier migration ${last.name} failed or was skipped`));
   }
 
   *#migration(entry: ManifestEntry, before: RowCounts): Generator<undefined, MigrationDryRun> {
     const step = this.#request.steps.findLast(({ name }) => name === entry.name);
     if (step === undefined) {
-      return skipped(entry, 'it is code, which runs in the program: try it on a restored copy');
+      return skipped(
+        entry,
+        'a dry run cannot execute a migration that is a function: test it on a restored backup',
+      );
     }
     const shape = schemaShape(this.#sql);
     const violationsBefore = this.#violations();
@@ -254,14 +257,14 @@ class OrderedDryRun {
   #failure(error: unknown): Pick<MigrationDryRun, 'code' | 'message'> {
     if (this.#copy.memory.isExhausted) {
       const why =
-        `the migrations change more than ${this.#bytesMax} bytes, the limit of a dry run (${limitNamed('rehearsalBytes')}): ` +
-        'raise it, or try them on a restored backup';
+        `the migrations change more than ${this.#bytesMax} bytes, ` +
+        `the limit of a dry run (${limitNamed('rehearsalBytes')}): raise the limit, or test the migrations on a restored backup`;
       throw new QuorateError('REHEARSAL_TOO_LARGE', why);
     }
     const { code, message, rawCode, retryable } = failureOf(error);
     if (rawCode === SQLITE.INTERRUPT || retryable) throw error;
     if (!this.connection.tooLarge) return { code, message };
-    const why = 'it exceeds the size limit of a transaction: do it in batches';
+    const why = 'the migration exceeds the size limit of a transaction: do the work in batches';
     return { code: 'MIGRATION_TOO_LARGE', message: why };
   }
 
@@ -309,7 +312,11 @@ function canFloat(tried: readonly MigrationDryRun[]): boolean {
 function differences(early: readonly string[], late: readonly string[]): string[] {
   const [first, second] = [new Set(early), new Set(late)];
   return [
-    ...early.filter((line) => !second.has(line)).map((line) => `only if it comes early: ${line}`),
-    ...late.filter((line) => !first.has(line)).map((line) => `only if it comes late: ${line}`),
+    ...early
+      .filter((line) => !second.has(line))
+      .map((line) => `only if the contract migration runs first: ${line}`),
+    ...late
+      .filter((line) => !first.has(line))
+      .map((line) => `only if the contract migration runs last: ${line}`),
   ];
 }

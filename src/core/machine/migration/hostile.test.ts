@@ -171,7 +171,7 @@ describe('foreign keys', () => {
     cluster.register('1', next);
     const ends = steps.map(({ name }) => cluster.migrate(next, name));
     expect(ends.map(({ code }) => code)).toEqual(['done', 'done', 'FK_VIOLATION']);
-    expect(ends[2].answer.message).toMatch(/points nowhere: e row 3 → q$/);
+    expect(ends[2].answer.message).toMatch(/violate a foreign key: e row 3 → q$/);
   });
 
   it('a reference to a dropped table is reported, with or without rows', () => {
@@ -281,7 +281,9 @@ it('a migration that took too long is not given up: it is retried after pauses, 
     expect(late.code).toBe('MIGRATION_STALL');
     const early = cluster.migrate(release, '0001');
     expect(early.code).toBe('MIGRATION_HELD');
-    expect(early.answer.message).toMatch(/too long and is tried again at .*allow more \(stallMs\)/);
+    expect(early.answer.message).toMatch(
+      /too long and will be retried at .*raise the migration's stallMs/,
+    );
     clock.advance(5_000 * 2 ** attempt);
   }
   expect(cluster.migrate(release, '0001').code).toBe('done');

@@ -56,7 +56,7 @@ describe('keys that a backfill cannot reach', () => {
 
   it.each([
     ['NULL', "insert into t(id) values (null), (null), (null), ('a')"],
-    ['the empty text', "insert into t(id) values (''), ('a')"],
+    ['an empty string', "insert into t(id) values (''), ('a')"],
   ])('%s is refused', (what, rows) => {
     const at = backfill(`create table t(id text, b); ${rows}`, { run });
     const refused = at.run();
@@ -147,7 +147,7 @@ describe('references to a table whose rows are deleted', () => {
     for (const action of ['set null', 'set default']) {
       const refused = remade(action, emptied + BACK);
       expect(refused).toMatchObject({ code: 'ROWCOUNT_TRIPWIRE', kept: 2 });
-      expect(refused.message).toMatch(/^at of node refers to domain in 2 rows and would in 0/);
+      expect(refused.message).toMatch(/^ON DELETE .* node\.at refers to domain from 2 to 0/);
     }
     const replaced = "replace into domain values (1, 'A')";
     expect(remade('set null', replaced)).toMatchObject({ code: 'ROWCOUNT_TRIPWIRE', kept: 2 });

@@ -165,7 +165,7 @@ describe('the barrier', () => {
     const cluster = upgraded();
     const blocked = cluster.migrate(R2, DROP.name);
     expect(blocked.code).toBe('MIGRATION_BLOCKED');
-    expect(blocked.answer.message).toMatch(/waits for 2 \(release of-2\)/);
+    expect(blocked.answer.message).toMatch(/is waiting for 2 \(release of-2\)/);
     cluster.register('2', R2);
     expect(cluster.migrate(R2, DROP.name, { mayLoseRows: [] }).code).toBe('done');
     expect(cluster.register('3', R1).code).toBe('SCHEMA_TOO_NEW');
@@ -203,7 +203,7 @@ describe('the barrier', () => {
       cluster.world.send({ kind: 'members', members: [...members('1'), { ...member, make }] });
       const { code, answer } = cluster.migrate(R2, DROP.name);
       expect(code).toBe(expected[make]);
-      expect(answer.message).toMatch(/ waits: .*10\.0\.0\.3:9000.* C node/);
+      expect(answer.message).toMatch(/ is waiting: .*10\.0\.0\.3:9000.* C dqlite/);
     }
     cluster.control('override', DROP.name);
     cluster.control('override', ONE.name);

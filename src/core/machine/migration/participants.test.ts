@@ -42,7 +42,7 @@ describe('names of participants', () => {
     cluster.register('2', NEW);
     const blocked = cluster.migrate(NEW, DROP.name);
     expect(blocked.code).toBe('MIGRATION_BLOCKED');
-    expect(blocked.answer.message).toMatch(/waits for 10\.0\.0\.1:9000 \(.*c \(/);
+    expect(blocked.answer.message).toMatch(/is waiting for 10\.0\.0\.1:9000 \(.*c \(/);
   });
 
   it('a node that has become a member takes its name from a client', () => {
@@ -157,7 +157,9 @@ describe('participants that join, leave and return', () => {
     expect(cluster.migrate(NEWEST, NEXT.name).code).toBe('done');
     expect(cluster.use(OLD, 'insert into t(id, a) values (1, 1)')).toBe('done');
     const blocked = cluster.migrate(NEW, DROP.name);
-    expect(blocked.answer.message).toMatch(/waits for 10\.0\.0\.1:9000 \(.*10\.0\.0\.3:9000 \(/);
+    expect(blocked.answer.message).toMatch(
+      /is waiting for 10\.0\.0\.1:9000 \(.*10\.0\.0\.3:9000 \(/,
+    );
     cluster.register('1', NEW);
     cluster.control('exclude', '3');
     expect(cluster.migrate(NEW, DROP.name).code).toBe('done');
@@ -180,7 +182,7 @@ describe('participants that join, leave and return', () => {
       jumpMs = years * 365 * 24 * 3600 * 1000;
       expect(cluster.register('2', NEW, `boot-${years}`).code).toBe('done');
       const blocked = cluster.migrate(NEW, DROP.name);
-      expect(blocked.answer.message).toMatch(/waits for 10\.0\.0\.1:9000 \(.*c \(/);
+      expect(blocked.answer.message).toMatch(/is waiting for 10\.0\.0\.1:9000 \(.*c \(/);
     }
     cluster.register('1', NEW);
     cluster.enter(client('c'), NEW);

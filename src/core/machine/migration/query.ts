@@ -14,10 +14,11 @@ const ROWS_MAX = 1000;
  * apply a migration without recording it. Throws MIGRATION_INVALID.
  */
 export function queryRows(sql: SchemaSql, query: string): Value[][] {
-  const problem = 'only queries can check a migration';
+  const problem = "a migration's check must be a single read-only query";
   return foreign(sql, query, QUERIES, problem, (statement) => {
     if (!statement.readonly || !statement.hasColumns) throw invalid(problem, query);
-    if (statement.parameterCount > 0) throw invalid('a check takes no values', query);
+    if (statement.parameterCount > 0)
+      throw invalid("a migration's check query cannot have parameters", query);
     const rows: Value[][] = [];
     while (rows.length < ROWS_MAX && statement.step()) rows.push(rowOf(statement));
     return rows;
@@ -26,13 +27,13 @@ export function queryRows(sql: SchemaSql, query: string): Value[][] {
 
 /** Runs a backfill's statement for one key range, and returns the changed row count. Throws MIGRATION_INVALID. */
 export function changeRows(sql: SchemaSql, step: string, after: Value, upto: Value): number {
-  const problem = 'the step of a backfill is one statement that changes rows';
+  const problem = 'a backfill must be a single statement that changes rows';
   foreign(sql, step, CHANGES, problem, (statement) => {
     if (statement.readonly) throw invalid(problem, step);
     for (const [i, parameter] of statement.parameterNames.entries()) {
       const name = parameter.slice(1);
       if (name !== 'after' && name !== 'upto') {
-        throw invalid('the step of a backfill has the parameters :after and :upto only', step);
+        throw invalid('a backfill statement can have only the parameters :after and :upto', step);
       }
       statement.bind(i + 1, name === 'after' ? after : upto);
     }
@@ -66,7 +67,7 @@ function foreign<T>(
 
 function invalid(problem: string, text: string): QuorateError {
   const snippet = text.replace(/\s+/g, ' ').trim().slice(0, 80);
-  return new QuorateError('MIGRATION_INVALID', `${problem}, not: ${snippet || 'nothing'}`);
+  return new QuorateError('MIGRATION_INVALID', `${problem}; found: ${snippet || 'no statement'}`);
 }
 
 const SNIPPET_CHARACTERS = 120;
@@ -87,5 +88,9 @@ export function statementFailure(
   const snippet = statement.replace(/\s+/g, ' ').trim().slice(0, SNIPPET_CHARACTERS);
   const { message, rawCode, extendedCode, offset } = error;
   const details = { rawCode, extendedCode, offset, statementIndex, cause: error };
-  return new QuorateError(code, `${place}: ${message}; it begins: ${snippet}`, details);
+  return new QuorateError(
+    code,
+    `${place}: ${message}; the statement begins with: ${snippet}`,
+    details,
+  );
 }

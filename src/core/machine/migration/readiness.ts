@@ -48,7 +48,7 @@ export function readiness(
   checkOrder(program, state, entry);
   // An earlier contract may drop an index or a view of the old columns, so a column change ends only after those.
   const [first = entry] = changeOfStep({ store, entry }, 'drop') ? pending(program, state) : [];
-  if (first.name !== entry.name) throw outOfOrder(entry, `${first.name} comes first`);
+  if (first.name !== entry.name) throw outOfOrder(entry, `${first.name} must be applied first`);
   const [wait] = waitsOf(store.situation(), entry, presence, attemptsMax);
   if (wait === undefined) return 'ready';
   throw new QuorateError(CODES[wait.obstacle], waitText(wait));
@@ -58,12 +58,15 @@ export function readiness(
 function checkOrder(program: Program, state: SchemaState, entry: ManifestEntry): void {
   const ordinal = program.ordinal(entry.name);
   if (ordinal !== undefined && nextInLine(program, state)?.name !== entry.name) {
-    const why = `it is number ${ordinal}, and the database is at version ${state.version}`;
+    const why = `it is migration number ${ordinal}, but the database is at schema version ${state.version}`;
     throw outOfOrder(entry, why);
   }
   if (ordinal !== undefined || isDue(program, state, entry)) return;
   const missing = program.needed(entry).find((name) => !isApplied(program, state, name));
-  throw outOfOrder(entry, `${missing ?? 'the snapshot'} comes first`);
+  throw outOfOrder(
+    entry,
+    `${missing ?? 'the snapshot of the squashed migrations'} must be applied first`,
+  );
 }
 
 function outOfOrder(entry: ManifestEntry, why: string): QuorateError {

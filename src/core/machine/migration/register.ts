@@ -91,7 +91,7 @@ export function programUpTo(sql: SchemaSql, name: string): Program {
     where exists (select 1 from json_each(body, '$.entries') where json_extract(value, '$.name') = ${name})
     order by (select max(seen_ms) from __quorate_schema_member where manifest = digest) desc limit 1`;
   if (found === undefined) {
-    const why = `no program that has registered here has a migration ${JSON.stringify(name)}`;
+    const why = `no instance has declared a migration named ${JSON.stringify(name)} in this database`;
     throw new QuorateError('SCHEMA_TOO_OLD', why, { retryable: true });
   }
   const { servesFrom: _, entries, ...rest } = knownProgram(text(found[0]), text(found[1])).manifest;
@@ -109,9 +109,7 @@ function checkName(
   const isMember = members?.has(id) === true;
   const taken = kind === 'node' ? known === 'client' && !isMember : known === 'node' || isMember;
   if (!taken) return;
-  const why =
-    `${JSON.stringify(id)} is the name of a ${kind === 'node' ? 'client' : 'node'}: a ${kind} needs ` +
-    'a name of its own';
+  const why = `the id ${JSON.stringify(id)} already belongs to a ${kind === 'node' ? 'client' : 'node'}: give this ${kind} a different id`;
   throw new QuorateError('PARTICIPANT_CONFLICT', why);
 }
 

@@ -17,14 +17,15 @@ export function rerecord(store: SchemaStore, value: string, presence: Presence):
   const name = value.slice(0, Math.max(0, at));
   const checksum = value.slice(at + 1);
   if (name === '' || !/^[0-9a-f]{64}$/.test(checksum)) {
-    const why =
-      'rerecord takes NAME=CHECKSUM with 64 digits, as the message of SCHEMA_DIVERGED gives it, not ' +
-      `${JSON.stringify(value)}`;
+    const why = `rerecord needs NAME=CHECKSUM, with the 64-digit checksum from the SCHEMA_DIVERGED error, not ${JSON.stringify(value)}`;
     throw new QuorateError('SCHEMA_BAD_REQUEST', why);
   }
   const applied = store.named(name);
   if (applied === undefined) {
-    throw new QuorateError('MIGRATION_UNKNOWN', `${name} is not applied in '${store.namespace}'`);
+    throw new QuorateError(
+      'MIGRATION_UNKNOWN',
+      `migration ${name} is not applied in namespace '${store.namespace}'`,
+    );
   }
   const { participants, programs } = store.situation();
   const isRefused = (program: Program | undefined): boolean => {
@@ -40,9 +41,9 @@ export function rerecord(store: SchemaStore, value: string, presence: Presence):
     const names = running.map(({ id, release }) => (release === '' ? id : `${id} (${release})`));
     const commands = running.map(({ id }) => `quorate migrate exclude ${id}`);
     const why =
-      `${running.length} copies run with the text of ${name} that was applied, and would be refused at once: ` +
-      `${names.join(', ')}. Put that text back in the new build, and nobody has to stop. ` +
-      `Otherwise stop them first, or let them be refused: ${commands.join(', ')}`;
+      `${running.length} running instances have the original version of ${name} and would be locked out immediately: ` +
+      `${names.join(', ')}. To keep them running, restore the original migration in the new build. ` +
+      `Otherwise stop them first, or exclude them: ${commands.join(', ')}`;
     throw new QuorateError('MIGRATION_BLOCKED', why);
   }
   const { sequence, version } = applied;
@@ -78,7 +79,7 @@ function put({ sql }: SchemaStore, sequence: number, checksum: string, chain: st
 
 function unlinked(version: number): QuorateError {
   const why =
-    `migration ${version} cannot be recorded anew, because the history before it is not in the ` +
-    'database: put its text back';
+    `the checksum of migration ${version} cannot be replaced, ` +
+    'because the database does not have the history before it: restore the original migration';
   return new QuorateError('SCHEMA_BAD_REQUEST', why);
 }

@@ -39,8 +39,8 @@ export function countAllRows(
       const found = now.get(lowered) ?? now.get(renames?.get(lowered) ?? lowered);
       const after = found === undefined ? 0 : countRows(sql, found);
       if (after === undefined || after >= count) continue;
-      const fate = found === undefined ? 'would be gone' : `would have ${after}`;
-      const why = `table ${table} had ${count} rows and ${fate}: if that is meant, name it in mayLoseRows`;
+      const fate = found === undefined ? 'would be dropped' : `would have ${after}`;
+      const why = `table ${table} had ${count} rows and ${fate} after the migration: if that is intended, list the table in mayLoseRows`;
       throw new QuorateError('ROWCOUNT_TRIPWIRE', why);
     }
   };

@@ -36,7 +36,7 @@ export function watchSafety(
     if (script?.definesSchema === false) return;
     for (const [name, reason] of brokenObjects(sql)) {
       if (brokenBefore.has(name)) continue;
-      const why = `the migration leaves ${name} that cannot be used any more: ${reason}`;
+      const why = `after the migration, the ${name} would no longer work: ${reason}`;
       throw new QuorateError('DANGLING_OBJECT', why);
     }
   };
@@ -51,7 +51,7 @@ export function runChecks(
   for (const check of checks) {
     const rows = queryRows(sql, check.sql);
     if (passes(rows)) continue;
-    const why = `${check.message || `the check ${when} the migration did not pass`}: ${evidence(rows)}`;
+    const why = `${check.message || `a check query ${when} the migration failed`}: ${evidence(rows)}`;
     throw new QuorateError(when === 'before' ? 'PRECHECK_FAILED' : 'POSTCHECK_FAILED', why);
   }
 }
@@ -105,7 +105,7 @@ function watchViolations(sql: SchemaSql, renames: SchemaScript['renames'] = new 
     });
     if (added.length === 0) return;
     const shown = added.slice(0, EVIDENCE_ROWS).join('; ');
-    const why = `the migration leaves rows whose foreign key points nowhere: ${shown}`;
+    const why = `after the migration, these rows would violate a foreign key: ${shown}`;
     throw new QuorateError('FK_VIOLATION', why);
   };
 }
@@ -181,9 +181,9 @@ function countReferences(
       const after = sql.count(query);
       if (after >= before) continue;
       const why =
-        `${column} of ${child} refers to ${parent} in ${before} rows and would in ${after}, ` +
-        `because of ON DELETE ${action}: PRAGMA foreign_keys = OFF in the migration keeps the references; ` +
-        `if the loss is meant, name ${parent} in mayLoseRows`;
+        `ON DELETE ${action} would reduce the rows in which ${child}.${column} refers to ${parent} from ${before} ` +
+        `to ${after}: to keep the references, add PRAGMA foreign_keys = OFF to the migration; if the loss is intended, ` +
+        `list ${parent} in mayLoseRows`;
       throw new QuorateError('ROWCOUNT_TRIPWIRE', why);
     }
   };

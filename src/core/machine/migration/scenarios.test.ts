@@ -141,7 +141,7 @@ describe('races', () => {
     const cluster = upgrading();
     const blocked = cluster.migrate(NEW, DROP.name);
     expect(blocked.code).toBe('MIGRATION_BLOCKED');
-    expect(blocked.answer.message).toMatch(/waits for 10\.0\.0\.1:9000 \(/);
+    expect(blocked.answer.message).toMatch(/is waiting for 10\.0\.0\.1:9000 \(/);
     cluster.world.send({ kind: 'members', members: members('2') });
     expect(cluster.migrate(NEW, DROP.name).code).toBe('done');
   });

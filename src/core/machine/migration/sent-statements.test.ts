@@ -78,37 +78,37 @@ const BREAKING: readonly (readonly [statement: string, migration: string, reason
   [
     'select * from customer c join purchase p on c.id = p.customer_id',
     'alter table purchase add column name text',
-    'it returns a second column name',
+    'the statement returns a second column named name',
   ],
   [
     'select id from customer where exists (select 1 from purchase where customer_id = customer.id and city = ?)',
     'alter table purchase add column city text',
-    'city in it now means the column purchase.city',
+    'the name city in the statement refers to the new column purchase.city',
   ],
   [
     'select count(*) from purchase natural join archive',
     'alter table purchase add column year integer; alter table archive add column year integer',
-    'its NATURAL JOIN now compares year, too',
+    "the statement's NATURAL JOIN also compares year",
   ],
   [
     'replace into customer (id, name, email) values (?, ?, ?)',
     'alter table customer add column phone text',
-    'it replaces whole rows, and so empties customer.phone',
+    'the statement replaces whole rows, which clears the new column customer.phone',
   ],
   [
     'insert or replace into customer (id, name, email, city) values (?, ?, ?, ?)',
     'create table address (id integer primary key, customer_id integer references customer (id) on delete cascade)',
-    'it replaces rows of customer, to which address refers (ON DELETE CASCADE)',
+    'the statement replaces rows of customer, to which address refers (ON DELETE CASCADE)',
   ],
   [
     'insert or replace into purchase (id, customer_id, status, total) values (?, ?, ?, ?)',
     'create unique index one_open on purchase (customer_id, status)',
-    'it removes rows of purchase that have the same customer_id, status',
+    'the statement deletes rows of purchase that have the same customer_id, status',
   ],
   [
     'delete from customer where id = ?',
     'create table invoice (id integer primary key, customer_id integer references customer (id))',
-    'rows of invoice refer to customer (ON DELETE NO ACTION)',
+    'the statement deletes rows of customer, to which invoice refers (ON DELETE NO ACTION)',
   ],
   [
     'insert into purchase (customer_id, status) values (?, ?)',
@@ -117,7 +117,7 @@ const BREAKING: readonly (readonly [statement: string, migration: string, reason
       'id integer primary key, customer_id integer, status text, total real not null',
       'id, customer_id, status, total',
     ),
-    'it gives no value for purchase.total, which must not be NULL',
+    'the statement gives no value for purchase.total, which must not be NULL',
   ],
   [
     'update customer set email = ? where id = ?',
@@ -126,7 +126,7 @@ const BREAKING: readonly (readonly [statement: string, migration: string, reason
       'id integer primary key, name text, email text not null, city text',
       'id, name, email, city',
     ),
-    'customer.email, which it sets, must not be NULL any more',
+    'customer.email, which the statement updates, must no longer be NULL',
   ],
   [
     'select id, name from customer where city = ?',
@@ -146,12 +146,12 @@ const BREAKING: readonly (readonly [statement: string, migration: string, reason
   [
     'select * from open_purchase',
     "drop view open_purchase; create view open_purchase as select id from purchase where status = 'open'",
-    'it no longer returns customer_id',
+    'the statement no longer returns the column customer_id',
   ],
   [
     "insert into purchase (customer_id, status, total) values (?, 'open', ?)",
     `create trigger check_total before insert on purchase when new.total is null begin select raise(abort, 'no total'); end`,
-    'the trigger check_total, which is new, may refuse it',
+    'the new trigger check_total may reject the statement',
   ],
   [
     'update purchase set status = ? where id = ?',
@@ -160,17 +160,17 @@ const BREAKING: readonly (readonly [statement: string, migration: string, reason
       "id integer primary key, customer_id integer, status text check (status in ('open', 'paid')), total real",
       'id, customer_id, status, total',
     ),
-    "purchase may refuse it with the new CHECK (status in ('open', 'paid'))",
+    "the new constraint CHECK (status in ('open', 'paid')) on purchase may reject the statement",
   ],
   [
     'select count(*) from open_purchase',
     "drop view open_purchase; create view open_purchase as select id, customer_id from purchase where status = 'Open'",
-    'it reads the view open_purchase, which has another query now',
+    'the statement reads the view open_purchase, whose query has changed',
   ],
   [
     'update purchase set total = ?',
     'alter table purchase add column discount real default 0 check (discount <= total)',
-    'the new CHECK (discount <= total)',
+    'the new constraint CHECK (discount <= total)',
   ],
 ];
 
@@ -236,7 +236,9 @@ test.each(["state in ('new')", "state in ('new', 'done') and state <> 'new'"])(
   'a CHECK that becomes %s is new',
   (check) => {
     const migration = rebuilt('task', `state text check (${check})`, 'state');
-    expect(judged('insert into task (state) values (?)', migration)).toContain('the new CHECK');
+    expect(judged('insert into task (state) values (?)', migration)).toContain(
+      'the new constraint CHECK',
+    );
   },
 );
 

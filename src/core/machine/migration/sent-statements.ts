@@ -51,7 +51,7 @@ function compare(change: SchemaChange, compiled: ReadonlyMap<string, Compiled>):
   for (const [statement, before] of compiled) {
     const after = compile(change.sql.connection, statement);
     if (typeof after === 'string') {
-      reasons.set(statement, `it fails: ${after}`);
+      reasons.set(statement, `the statement fails: ${after}`);
       continue;
     }
     const comparison = {

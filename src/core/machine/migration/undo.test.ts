@@ -99,7 +99,9 @@ it('nothing is taken back that is not the newest, or would leave another schema'
   const cluster = developed(ONE, TWO);
   const schema = rows(cluster, 'select sql from sqlite_schema order by name');
   expect(undo(cluster, ONE.name, 'drop table a').answer.message).toMatch(/newest one is 0002_b/);
-  expect(undo(cluster, TWO.name, 'drop table a').answer.message).toMatch(/the one before 0002_b/);
+  expect(undo(cluster, TWO.name, 'drop table a').answer.message).toMatch(
+    /the schema from before 0002_b/,
+  );
   expect(undo(cluster, TWO.name, 'commit; drop table b').code).toBe('SQLITE_ERROR');
   expect(undo(cluster, TWO.name, 'delete from __quorate_schema_history').code).not.toBe('done');
   expect(rows(cluster, 'select sql from sqlite_schema order by name')).toEqual(schema);

@@ -22,23 +22,27 @@ export function undo(
         order by seq desc limit 1`
     : undefined;
   if (newest?.[1] !== name) {
-    const last = newest === undefined ? 'none is applied' : `the newest one is ${newest[1]}`;
-    throw refused(`${name} is not the newest migration of '${namespace}': ${last}`);
+    const last =
+      newest === undefined ? 'no migration is applied' : `the newest one is ${newest[1]}`;
+    throw refused(`${name} is not the newest migration of namespace '${namespace}': ${last}`);
   }
   if (memberCount !== 1) {
-    const why = `the cluster has ${memberCount ?? 'unknown'} members: a migration can only be undone on a single node`;
+    const why = `the cluster has ${memberCount ?? 'an unknown number of'} members, but a migration can only be undone on a single node`;
     throw refused(why);
   }
   const running = store.participants().find(({ id, state }) => state === 'active' && isRunning(id));
   if (running !== undefined) {
-    const why = `${running.kind} ${running.id} is still running and would apply it again: stop that program first`;
+    const why = `${running.kind} ${running.id} is still running and would apply the migration again: stop that application first`;
     throw refused(why);
   }
   const [sequence = null, , number, before] = newest;
   const version = Number(number);
   const state = store.state();
   const chain = version === 0 ? state.chain : store.chainBefore(version);
-  if (chain === undefined) throw refused(`${name} replaced migrations that are no longer known`);
+  if (chain === undefined)
+    throw refused(
+      `${name} cannot be undone, because the database does not have the history of the squashed migrations before it`,
+    );
   const script = schemaScript(text);
   const held = loseRows ? undefined : countHeldData(sql, script);
   sql.asUser((connection) => {
@@ -46,11 +50,11 @@ export function undo(
   });
   const lost = held?.();
   if (lost !== undefined) {
-    const why = `${lost}, which would be lost with ${name}: if that is intended, use --lose-rows`;
+    const why = `${lost}, and undoing ${name} would discard that data: if that is intended, use --lose-rows`;
     throw refused(why);
   }
   if (schemaFingerprint(sql) !== before) {
-    const why = `the schema would differ from the one before ${name}: pass all statements that undo it (--sql)`;
+    const why = `the undo would not restore the schema from before ${name}: pass all statements that undo the migration with --sql`;
     throw refused(why);
   }
   sql.rows`delete from __quorate_schema_history where seq = ${sequence}`;

@@ -105,8 +105,12 @@ describe('plain clients and migrations', () => {
     await register('1', NEW);
     expect(await (await plain(declared(NEW))).query(READ)).toMatchObject(failed(/0002/));
     await migrate(NEW, TWO.name, BREAK);
-    expect(await old.exec(WRITE)).toMatchObject(failed(/0002 was applied .*breaks this build/));
-    expect(await old.query(READ)).toMatchObject(failed(/^SCHEMA_FENCED: .*breaks this build/));
+    expect(await old.exec(WRITE)).toMatchObject(
+      failed(/0002 was applied .*is incompatible with this build/),
+    );
+    expect(await old.query(READ)).toMatchObject(
+      failed(/^SCHEMA_FENCED: .*is incompatible with this build/),
+    );
     expect(await (await plain(declared(NEW))).exec(WRITE)).toMatchObject({ type: 'result' });
     expect(await (await plain('f'.repeat(32))).exec(WRITE)).toMatchObject(failed(/register/));
   });
@@ -127,7 +131,7 @@ describe('plain clients and migrations', () => {
     const next = new Program({ namespace: 'app', entries: [ONE, TWO, drop] });
     await register('1', next);
     await expect(migrate(next, drop.name, DROP)).rejects.toThrow(
-      /0003 waits for billing \(release 1\.4\.0\): older code would break/,
+      /0003 is waiting for billing \(release 1\.4\.0\): instances that run older code would break/,
     );
     // A build for pending migrations is recognized, but does not serve yet.
     expect(await knows('billing', drop.name)).toMatchObject(failed(/^SCHEMA_TOO_OLD: .*0003/));

@@ -57,7 +57,7 @@ export function compareDefinitions(sql: SchemaSql, change: NamedChange): Compari
   }
   const checked = old.find(({ hasCheck }) => hasCheck);
   if (checked !== undefined && !change.fresh.some(({ hasCheck }) => hasCheck)) {
-    const why = `the CHECK of ${checked.name} (${checked.sql}) has no successor: add "check (…)" to the definition of ${change.fresh[0].name}`;
+    const why = `the CHECK constraint of ${checked.name} (${checked.sql}) would be lost: add "check (…)" to the definition of ${change.fresh[0].name}`;
     throw refusal(change, why);
   }
   return tentatively(sql, () => {
@@ -89,8 +89,8 @@ function createProbe(sql: SchemaSql, change: NamedChange, all: readonly ColumnDe
       if (!isSqlError(error)) throw error;
       const why =
         `the definition of ${name} (${definition}) does not work while one release omits the column: ${error.message}. ` +
-        'A default must be constant and cannot be combined with a foreign key. A CHECK may use only its own ' +
-        `column, and must accept the default, or NULL if there is none. Otherwise ${REBUILD}`;
+        'A default must be constant and cannot be combined with a foreign key. ' +
+        `A CHECK constraint may use only its own column, and must accept the default, or NULL if there is none. Otherwise ${REBUILD}`;
       throw refusal(change, why);
     }
   }
@@ -118,7 +118,7 @@ function checkForeignKeys(sql: SchemaSql, change: NamedChange): void {
       .filter(([, action]) => action !== 'NO ACTION')
       .map(([event, action]) => ` on ${event} ${action.toLowerCase()}`);
     const clause = `references ${parent} (${target})${actions.join('')}`;
-    const why = `the foreign key of ${column} has no successor: add "${clause}" to the definition of ${change.fresh[0].name}`;
+    const why = `the foreign key of ${column} would be lost: add "${clause}" to the definition of ${change.fresh[0].name}`;
     throw refusal(change, why);
   }
 }
@@ -142,7 +142,7 @@ function checkExpressions(sql: SchemaSql, change: NamedChange): void {
       }
       const own = side.find((each) => read.some((name) => sameName(name, each)));
       if (own === undefined) continue;
-      const why = `the expression for ${column} reads ${own}: compute the new columns from the old ones, and the old ones from the new`;
+      const why = `the expression for ${column} must not read ${own}: compute the new columns from the old ones, and the old columns from the new ones`;
       throw refusal(change, why);
     }
   }
@@ -163,7 +163,7 @@ function checkDefaults(
     );
     const remedy =
       hasOldDefault && !change.old.includes(name)
-        ? `the default has no successor: add "default ${computed}" to the definition of ${name}`
+        ? `to keep the old default, add "default ${computed}" to the definition of ${name}`
         : 'make the defaults and the expressions agree';
     const why = `in a row inserted without these columns, ${name} would be ${own} by its default but ${computed} by its expression; ${remedy}`;
     throw refusal(change, why);

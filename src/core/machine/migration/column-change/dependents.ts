@@ -19,7 +19,7 @@ interface Index {
 export function inexactDependent(sql: SchemaSql, change: OpenChange): string | undefined {
   for (const { type, name, table, column } of columnUses(sql, change, changedColumns(change))) {
     if (name.startsWith(CHANGE_PREFIX)) {
-      return `an expression of another open column change reads ${column}`;
+      return `the expression of another column change that is still in progress reads ${column}`;
     }
     if (type === 'trigger' && sameName(table, change.table)) {
       return `the trigger ${name} uses ${column}, and would see an outdated value when the other release writes`;
@@ -49,7 +49,7 @@ function constantInUniqueIndex(sql: SchemaSql, change: OpenChange): string | und
     if (isSqlError(error)) return undefined;
     throw error;
   }
-  return `${column} is unique, so the older code could no longer write NULL twice if that becomes ${value}`;
+  return `${column} is unique, so older code could no longer write NULL to more than one row once NULL is replaced by ${value}`;
 }
 
 /** A unique index is safe if the other release's INSERT puts NULL into it, and its UPDATE leaves the entry as it is. */
@@ -80,7 +80,7 @@ export function replacedIndexes(sql: SchemaSql, change: OpenChange): readonly st
     }
     if (!successors.some(({ isUnique }) => isUnique || !index.isUnique)) {
       const word = index.isUnique ? 'unique' : 'indexed';
-      const why = `the index ${use.name} has no successor: add "${word}" to the definition of ${fresh[0]}, or ${DROP_FIRST}`;
+      const why = `the index ${use.name} would be lost: add "${word}" to the definition of ${fresh[0]}, or ${DROP_FIRST}`;
       throw refusal(change, why);
     }
     replaced.add(use.name);
@@ -88,14 +88,14 @@ export function replacedIndexes(sql: SchemaSql, change: OpenChange): readonly st
   return [...replaced];
 }
 
-const DROP_FIRST = 'drop it in a migration of kind contract before this one';
+const DROP_FIRST = 'drop it in an earlier migration of kind contract';
 
 function withoutSuccessor({ type, name, column }: ColumnUse): string {
   if (type === 'table' || type === 'definition') {
     const what = type === 'table' ? `the table ${name}` : `"${name}"`;
-    return `${what} refers to ${column} and has no successor; ${REBUILD}`;
+    return `${what} refers to ${column}, which would be dropped; ${REBUILD}`;
   }
-  return `the ${type} ${name} uses ${column} and has no successor: ${DROP_FIRST}, and create its successor in a later one`;
+  return `the ${type} ${name} uses ${column}, which would be dropped: ${DROP_FIRST}, and create a replacement in a later migration`;
 }
 
 function indexOf(sql: SchemaSql, table: string, name: string): Index {

@@ -57,7 +57,7 @@ export function beginChange({ store, program, entry }: Applying, line: string): 
     const obstacle = inexactDependent(sql, change);
     // A column that becomes NOT NULL is never written by the change if it has no NULL and nobody writes one.
     if (obstacle !== undefined && (isReplaced || isShared || hasUnfilledRows(sql, change))) {
-      throw refusal(change, `${obstacle}; remove that obstacle first, or ${REBUILD}`);
+      throw refusal(change, `${obstacle}; remove that dependency first, or ${REBUILD}`);
     }
     if (isReplaced && isNextToDrop) replacedIndexes(sql, change);
     execute(sql, [
@@ -75,7 +75,9 @@ function refuseOverlap(change: NamedChange, open: readonly OpenChange[]): void {
     return sameName(other.table, change.table) && changedColumns(other).some(isOld);
   });
   if (earlier === undefined) return;
-  const why = `the earlier change ${earlier.migration} is not complete: stop the older instances that it waits for, then repair this migration`;
+  const why =
+    `the earlier column change ${earlier.migration} is not complete: ` +
+    'stop the older instances that it is waiting for, then repair this migration';
   throw refusal(change, why);
 }
 
@@ -149,7 +151,9 @@ function checkStillExact(store: SchemaStore, change: OpenChange, migration: stri
     () => missingColumn(sql, change) ?? (isWritten ? inexactDependent(sql, change) : undefined),
   );
   if (obstacle === undefined) return;
-  const why = `${migration} cannot be applied while ${change.migration} is changing ${change.table}: ${obstacle}; apply it after ${change.migration}.drop, for example with kind contract`;
+  const why =
+    `${migration} cannot be applied while ${change.migration} is changing columns of ${change.table}: ${obstacle}; ` +
+    `apply it after ${change.migration}.drop, for example by giving it the kind contract`;
   throw new QuorateError('PRECHECK_FAILED', why);
 }
 

@@ -12,13 +12,13 @@ export function changedResult({ before, after }: Comparison): string | undefined
   const names = new Set(before.columns);
   const known = after.columns.filter((name) => names.has(name));
   const missing = before.columns.find((name) => !known.includes(name));
-  if (missing !== undefined) return `it no longer returns ${missing}`;
+  if (missing !== undefined) return `the statement no longer returns the column ${missing}`;
   if (known.length > before.columns.length) {
     const twice = known.find((name) => count(known, name) > count(before.columns, name));
-    return `it returns a second column ${twice}`;
+    return `the statement returns a second column named ${twice}`;
   }
   const isSame = known.every((name, i) => name === before.columns[i]);
-  return isSame ? undefined : 'it returns its columns in another order';
+  return isSame ? undefined : 'the statement returns its columns in a different order';
 }
 
 function count(names: readonly string[], name: string): number {
@@ -42,8 +42,8 @@ export function capturedNames(change: SchemaChange, comparisons: readonly Compar
       if (suspects.length === 0) continue;
       for (const { statement, words } of dependOnName(change, table, column, suspects)) {
         const reason = words.has('natural')
-          ? `its NATURAL JOIN now compares ${column}, too`
-          : `${column} in it now means the column ${table}.${column}`;
+          ? `the statement's NATURAL JOIN also compares ${column}`
+          : `the name ${column} in the statement refers to the new column ${table}.${column}`;
         reasons.set(statement, reason);
       }
     }

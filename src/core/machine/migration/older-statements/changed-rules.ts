@@ -63,7 +63,7 @@ function refusingTrigger(
     name.startsWith(CHANGE_PREFIX) || (old !== undefined && definition.includes(CHANGE_PREFIX));
   const raises = wordsOf(definition).some((_, at, words) => isAt(words, at, 'raise', '('));
   if (isOfChange || !raises) return [];
-  const reason = `the trigger ${name}, which is ${old === undefined ? 'new' : 'changed'}, may refuse it (RAISE)`;
+  const reason = `the ${old === undefined ? 'new' : 'changed'} trigger ${name} may reject the statement with RAISE`;
   return [{ reason, concerns: ({ after }) => after.sources.has(name) }];
 }
 
@@ -87,7 +87,10 @@ function newChecks(
       inserts.has(table) ||
       [...(updates.get(table) ?? [])].some((column) => isComputed || used.includes(column));
     const text = definition.slice(check[0].start, check.at(-1)?.end);
-    return { reason: `${table} may refuse it with the new CHECK (${text})`, concerns };
+    return {
+      reason: `the new constraint CHECK (${text}) on ${table} may reject the statement`,
+      concerns,
+    };
   });
 }
 
@@ -135,6 +138,6 @@ function otherQuery({ sql }: SchemaChange, { name }: SchemaObject, old: SchemaOb
     // One of the two queries does not compile, so they are not the same.
     refusalIn(error);
   }
-  const reason = `it reads the view ${name}, which has another query now`;
+  const reason = `the statement reads the view ${name}, whose query has changed`;
   return [{ reason, concerns: ({ before }) => before.sources.has(name) }];
 }

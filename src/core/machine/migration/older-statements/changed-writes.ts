@@ -128,13 +128,13 @@ function newNotNull(write: Write, { before, after }: SchemaChange): string | und
     const name = `${table}.${column}`;
     const mayOmit = !isDirect || inserted?.has(column) === false;
     if (inserts && mayOmit && rule === 'required') {
-      return `it gives no value for ${name}, which must not be NULL`;
+      return `the statement gives no value for ${name}, which must not be NULL`;
     }
     if (was !== 'nullable') continue;
     if (inserts && inserted?.has(column) !== false) {
-      return `${name}, which it writes, must not be NULL any more`;
+      return `${name}, which the statement inserts, must no longer be NULL`;
     }
-    if (updated.has(column)) return `${name}, which it sets, must not be NULL any more`;
+    if (updated.has(column)) return `${name}, which the statement updates, must no longer be NULL`;
   }
   return undefined;
 }
@@ -145,7 +145,7 @@ function emptiedColumn(write: Write, { before, after }: SchemaChange): string | 
   const lost = addedColumns(table, before, after).find((column) => {
     return !maintained.has(column) && !after.tables.get(table)?.columns.get(column)?.isGenerated;
   });
-  return lost && `it replaces whole rows, and so empties ${table}.${lost}`;
+  return lost && `the statement replaces whole rows, which clears the new column ${table}.${lost}`;
 }
 
 function newUniqueKey(write: Write, { before, after }: SchemaChange): string | undefined {
@@ -167,8 +167,8 @@ function newUniqueKey(write: Write, { before, after }: SchemaChange): string | u
   if (key === undefined) return undefined;
   const columns = key.columns.join(', ');
   return replaces
-    ? `it removes rows of ${table} that have the same ${columns}`
-    : `${table} refuses a second row with the same ${columns}`;
+    ? `the statement deletes rows of ${table} that have the same ${columns}, because of a new unique constraint`
+    : `a new unique constraint on ${table} rejects a second row with the same ${columns}`;
 }
 
 /** A foreign key that the migration has added, or whose actions it has changed. */
@@ -240,14 +240,14 @@ function foreignKeyEffect(write: Write, changed: ChangedForeignKey): string | un
   const isRestored = inserts && onDelete === 'NO ACTION' && changed.isToOnlyKey;
   const replaces = write.replaces && !isRestored;
   if (inserts && replaces && onDelete !== old?.onDelete) {
-    return `it replaces rows of ${table}, to which ${child} refers (ON DELETE ${onDelete})`;
+    return `the statement replaces rows of ${table}, to which ${child} refers (ON DELETE ${onDelete})`;
   }
   if ((deletes || replaces) && matters(onDelete, old?.onDelete)) {
     return onDelete === 'CASCADE'
-      ? `it now removes rows of ${child}, too`
-      : `rows of ${child} refer to ${table} (ON DELETE ${onDelete})`;
+      ? `the statement also deletes rows of ${child} (ON DELETE CASCADE)`
+      : `the statement deletes rows of ${table}, to which ${child} refers (ON DELETE ${onDelete})`;
   }
   const column = to.find((each) => updated.has(each));
   if (column === undefined || !matters(onUpdate, old?.onUpdate)) return undefined;
-  return `it sets ${table}.${column}, to which ${child} refers (ON UPDATE ${onUpdate})`;
+  return `the statement updates ${table}.${column}, to which ${child} refers (ON UPDATE ${onUpdate})`;
 }

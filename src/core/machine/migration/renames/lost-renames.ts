@@ -59,15 +59,18 @@ function whyNotUndone(sql: SchemaSql, undone: readonly Rename[]): string | undef
       // A later rename may have taken an old name. Feeds and callers that declare nothing cannot tell which is meant.
       const renames = renamesBetween(namedTables(sql), tables);
       const reused = renames?.find((each) => isReused(each, [...tables.values()]));
-      if (reused !== undefined) return `the name ${reused.from} now means something else`;
+      if (reused !== undefined)
+        return `the old name ${reused.from} now belongs to another table or column`;
       // Vectors are checked and searched by the stored definition, whose new names older code does not have.
       const index = firstChanged(indexes, vectorIndexWords(sql));
-      if (index !== undefined) return `the vector index ${index} uses a new name`;
+      if (index !== undefined) return `the vector index ${index} uses a renamed table or column`;
       const unreadable = whyUnreadable(sql, columns);
       if (unreadable !== undefined) return unreadable;
       redoRenames(sql, undone);
       const object = firstChanged(before, programWords(sql));
-      return object && `${object} uses an old name for something else`;
+      return (
+        object && `${object} uses the old name of a renamed table or column for something else`
+      );
     });
   } catch (error) {
     if (!isSqlError(error)) throw error;

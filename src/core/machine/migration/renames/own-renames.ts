@@ -32,19 +32,20 @@ export function watchOwnRenames(
   const changedByUndoing = (): string | undefined => {
     const [words, columns] = [programWords(sql), derivedColumns(sql)];
     for (const [object, before] of wordsBefore) {
-      if (words.get(object) !== before) return `${object} uses the new name for something else`;
+      if (words.get(object) !== before)
+        return `${object} already uses the new name for something else`;
     }
     for (const [name, before = []] of columnsBefore) {
       const lacking = before.find((column) => !columns.get(name)?.includes(column));
-      if (lacking !== undefined) return `${name} would not have its column ${lacking} any more`;
+      if (lacking !== undefined) return `${name} would no longer have its column ${lacking}`;
     }
     return undefined;
   };
   return () => {
-    if (script.legacyAlterTable) return { refusal: 'it sets PRAGMA legacy_alter_table' };
+    if (script.legacyAlterTable) return { refusal: 'the migration sets PRAGMA legacy_alter_table' };
     const tables = namedTables(sql);
     const renames = renamesBetween(tablesBefore, tables);
-    if (renames === undefined) return { refusal: 'it drops a table or column' };
+    if (renames === undefined) return { refusal: 'the migration drops a table or column' };
     if (earlierClient !== undefined && renames.some(({ table }) => table === undefined)) {
       return {
         refusal: `${earlierClient} uses an earlier version of Quorate, whose change feeds do not follow a renamed table`,
@@ -55,7 +56,7 @@ export function watchOwnRenames(
     try {
       const refusal =
         renames.map((each) => refusalOf(sql, each, [...tables.values()])).find(Boolean) ??
-        (broken && `the virtual table ${broken} reads the old name, and must be created again`) ??
+        (broken && `the virtual table ${broken} reads the old name, and must be recreated`) ??
         withOldNames(sql, renames, () => changedByUndoing() ?? whyUnreadable(sql, columnsAfter));
       return refusal === undefined ? { renames } : { refusal };
     } catch (error) {
@@ -72,7 +73,8 @@ function refusalOf(
 ): string | undefined {
   const { table, from, to } = rename;
   // A caller that declares nothing, or a node of an earlier version, would silently get the wrong data.
-  if (isReused(rename, tables)) return `the name ${from} now means something else`;
+  if (isReused(rename, tables))
+    return `the old name ${from} now belongs to another table or column`;
   const definitions = sql.texts`select sql from main.sqlite_schema
     where tbl_name = ${table ?? to} and type in ('table', 'index') and sql is not null`;
   const hasVectorIndex = definitions.some(([definition]) => {

@@ -73,7 +73,12 @@ export class RenameWatch {
           return withOldNames(sql, [...this.#own, ...undone], findBroken);
         } catch (error) {
           if (!isSqlError(error)) throw error;
-          return [{ ...sent[0], reason: `would lose the names that it uses: ${error.message}` }];
+          return [
+            {
+              ...sent[0],
+              reason: `the old table and column names that the statement uses are no longer available: ${error.message}`,
+            },
+          ];
         }
       };
     });
@@ -95,7 +100,7 @@ export class RenameWatch {
     for (const { namespace, version } of found?.lost ?? []) {
       const own = new SchemaStore(store.sql, namespace);
       if (own.state().floor >= version) continue;
-      const why = `it could no longer use the names from before ${own.at(version)?.name}: ${found?.why}`;
+      const why = `older instances could no longer use the table and column names from before ${own.at(version)?.name}: ${found?.why}`;
       beforeLockOut?.({ namespace, version, why, isBreaking: false });
       own.putState({ floor: version });
     }
@@ -111,7 +116,7 @@ export class RenameWatch {
       return entry;
     }
     const version = program.ordinal(entry.name) ?? 0;
-    const why = `it cannot keep the old names, because ${found.refusal}`;
+    const why = `older instances cannot keep using the old names, because ${found.refusal}`;
     beforeLockOut?.({ namespace: store.namespace, version, why, isBreaking: true });
     return { ...entry, kind: 'breaking' };
   }

@@ -103,7 +103,7 @@ export function firstUnreadable(before: DerivedColumns, after: DerivedColumns): 
 /** Call this while renames are undone. SQLite renames nothing in the arguments of a virtual table, such as `content=`. */
 export function whyUnreadable(sql: SchemaSql, withNewNames: DerivedColumns): string | undefined {
   const name = firstUnreadable(withNewNames, derivedColumns(sql));
-  return name && `the virtual table ${name} reads a new name`;
+  return name && `the virtual table ${name} reads a renamed table or column`;
 }
 
 /** Undoes renames in the open transaction. Throws SQLite's error if that is impossible. */
