@@ -200,7 +200,9 @@ test('an invalid column change is refused with advice on how to write it', () =>
     'title may only be followed by a type',
   );
   expect(refusal('user.age to age integer set age = 1')).toContain('can only become NOT NULL');
-  expect(refusal('user.age to age integer')).toContain('the expression that computes age is missing');
+  expect(refusal('user.age to age integer')).toContain(
+    'the expression that computes age is missing',
+  );
 });
 
 test('a rename that states another type than the column has is refused before anything changes', async () => {

@@ -34,15 +34,21 @@ afterAll(async () => {
 it('shows what it would do, does it once, and the next migration follows', async () => {
   const names = ['20260101000000_user', '20260201000000_email'];
   const lines = (verb: string) =>
-    ['app, by _prisma_migrations:', ...names.map((name) => `  ${name} ${verb}`)].join('\n');
+    [
+      'app, according to the table _prisma_migrations:',
+      ...names.map((name) => `  ${name} ${verb}`),
+    ].join('\n');
   const baseline = ['baseline', '--from', 'prisma', '--reason', 'we move'];
   expect(await migrate(...baseline, '--dry-run')).toEqual({
     code: 0,
-    said: lines('would count as applied'),
+    said: lines('would be recorded as applied'),
   });
   const named = await migrate('baseline', '--at', names[0], '--dry-run');
   expect(named.said).toContain(`app, up to ${names[0]} (--at):`);
-  expect(await migrate(...baseline)).toEqual({ code: 0, said: lines('now counts as applied') });
+  expect(await migrate(...baseline)).toEqual({
+    code: 0,
+    said: lines('is now recorded as applied'),
+  });
   const again = await migrate('baseline', '--from', 'auto', '--json');
   expect(JSON.parse(again.said)).toEqual({
     outcome: 'already',

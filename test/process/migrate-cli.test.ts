@@ -69,7 +69,7 @@ it('up applies what it may, names the program that blocks the rest, and ends onc
   ]);
 
   const left = migrate('up', '-m', folder(3), '--release', '2.0.0');
-  await left.says('older code would break: upgrade it');
+  await left.says('older code would break: upgrade them');
   expect(left.stdout).toContain('0002_name is applied');
   // The first word may be the leader's refusal. It is healthy, so nobody is told to exclude it.
   await left.says(`for ${nodes[1]?.address} (release 1.0.0)\n`);
@@ -84,7 +84,7 @@ it('up applies what it may, names the program that blocks the rest, and ends onc
   await waits.says('older code would break');
   expect(await blocked).toMatchObject({
     code: 3,
-    stdout: expect.stringContaining('0003_drop waits'),
+    stdout: expect.stringContaining('0003_drop is waiting'),
   });
   const address = nodes[1]?.address ?? '';
   expect((await answer('exclude', address, '--reason', 'gone')).code).toBe(0);
@@ -112,7 +112,7 @@ it('a mistyped name or database makes the command fail', async () => {
   expect(idle).toMatchObject({ code: 0, stderr: expect.stringContaining('nothing to repair') });
   const typo = await answer('verify', '-n', 'apt');
   expect(typo.code).toBe(4);
-  expect(typo.stdout).toMatch(/BAD │ history .* no migration is applied .* those of app/);
+  expect(typo.stdout).toMatch(/BAD │ history .* no migration is applied .* has migrations in app/);
   const at = ['-s', servers, '-d', 'other'];
   const elsewhere = await Program.quorate(['migrate', 'verify', ...at]).finish();
   expect(elsewhere.code).toBe(4);

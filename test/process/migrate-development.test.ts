@@ -59,7 +59,7 @@ it('the newest migration is changed and tried again; a branch is left by taking 
   const redone = await quorate(['migrate', 'redo', ...at]);
   expect(redone).toMatchObject({
     code: 0,
-    stdout: expect.stringMatching(/0002_name is taken back\n(.*\n)*done: /),
+    stdout: expect.stringMatching(/0002_name was undone\n(.*\n)*done: /),
   });
   expect(await application('select * from item')).toEqual([{ id: 1, title: 'a', name: null }]);
 
@@ -67,12 +67,12 @@ it('the newest migration is changed and tried again; a branch is left by taking 
   write('0002_name.expand.sql', 'alter table item add column name text,');
   expect(await quorateInProcess(['migrate', 'redo', ...at])).toMatchObject({
     code: 4,
-    stdout: expect.stringContaining('0002_name is taken back'),
+    stdout: expect.stringContaining('0002_name was undone'),
   });
   write('0002_name.expand.sql', 'alter table item add column name text');
   expect(await quorateInProcess(['migrate', 'redo', ...at])).toMatchObject({
     code: 0,
-    stdout: expect.not.stringContaining('taken back'),
+    stdout: expect.not.stringContaining('was undone'),
   });
   expect(await application('select * from item')).toEqual([{ id: 1, title: 'a', name: null }]);
 
@@ -90,7 +90,7 @@ it('the newest migration is changed and tried again; a branch is left by taking 
   // The other branch has another number 2; the text of this one is in the database.
   rmSync(join(folder, '0002_name.expand.sql'));
   write('0002_price.expand.sql', 'alter table item add column price integer');
-  expect((await quorate(['migrate', 'undo', ...at])).stdout).toBe('0002_name is taken back\n');
+  expect((await quorate(['migrate', 'undo', ...at])).stdout).toBe('0002_name was undone\n');
   expect(await application('select * from item')).toEqual([{ id: 1, title: 'a', price: null }]);
 });
 

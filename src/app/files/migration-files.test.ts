@@ -101,11 +101,11 @@ test('a header can express the same options as a program', async () => {
 test.each([
   [
     'mayLooseRows=a',
-    /header says 'mayLooseRows=a', which is no option; there are kind, mayLoseRows/,
+    /header has the unknown option 'mayLooseRows=a'; the options are kind, mayLoseRows/,
   ],
-  ['expand', /header says 'expand', which is no option/],
-  ['stallMs=30s', /'30s' is no number for stallMs/],
-  ['kind=expand\n-- quorate: kind=contract', /says kind twice/],
+  ['expand', /header has the unknown option 'expand'/],
+  ['stallMs=30s', /stallMs needs a whole number, .* not '30s'/],
+  ['kind=expand\n-- quorate: kind=contract', /sets the option kind twice/],
 ])('an unreadable header is refused: %s', async (line, text) => {
   const directory = folder({ '1_a.sql': `-- quorate: ${line}\nselect 1;` });
   await expect(migrationsFromFolder(directory)).rejects.toMatchObject({
@@ -168,7 +168,7 @@ test('a module in a subdirectory is refused, because it would be left out', asyn
   mkdirSync(join(directory, '2026'));
   writeFileSync(join(directory, '2026', '2_b.mjs'), '');
   await expect(migrationsFromFolder(directory)).rejects.toMatchObject({
-    message: expect.stringContaining('2026/2_b.mjs: would be left out'),
+    message: expect.stringContaining('2026/2_b.mjs: this migration would be skipped'),
   });
 });
 
@@ -177,14 +177,14 @@ test.each([
     'a class of MikroORM',
     { '1_a.mjs': 'export class A { up() { this.addSql("x"); } }' },
     'MIGRATION_FOLDER',
-    /the `up` of A takes no argument/,
+    /the method `up` of A takes no argument/,
   ],
   ['no up', { '1_a.mjs': 'export const down = 1;' }, 'MIGRATION_FOLDER', /exports no function/],
   [
     'a kind',
     { '1_a.mjs': 'export const kind = "data"; export function up() {}' },
     'MIGRATION_FOLDER',
-    /its kind is data/,
+    /exports the kind data/,
   ],
   ['broken', { '1_a.mjs': 'export function {' }, 'MIGRATION_FOLDER', /cannot be loaded/],
   [
@@ -223,7 +223,7 @@ test('a directory that cannot be a history is refused with advice', async () => 
   expect(await migrationsFromFolder(plain)).toMatchObject({ repeatable: 'select 2;', length: 1 });
   await expect(migrationsFromFolder(join(root, 'absent'))).rejects.toMatchObject({
     code: 'MIGRATION_FOLDER',
-    message: expect.stringContaining('no such directory'),
+    message: expect.stringContaining('the directory does not exist'),
   });
   const gap = folder({ '1_a.sql': 'select 1;', '3_b.sql': 'select 1;' });
   await expect(migrationsFromFolder(gap)).rejects.toMatchObject({ code: 'MIGRATION_GAP' });

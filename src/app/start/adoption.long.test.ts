@@ -159,8 +159,10 @@ describe('migrations applied by another tool are adopted', () => {
       const options = { from: 'knex', table };
       expect(await adopt(world, many, options)).toMatchObject({ outcome: 'adopted', table });
       expect(await adopt(world, many, options)).toMatchObject({ outcome: 'already' });
-      await expect(adopt(world, many, { table })).rejects.toThrow(/also needs the option "from"/);
-      await expect(adopt(world, many, { at: '1044_m' })).rejects.toThrow(/has 40 applied migrations/);
+      await expect(adopt(world, many, { table })).rejects.toThrow(/also needs the option `from`/);
+      await expect(adopt(world, many, { at: '1044_m' })).rejects.toThrow(
+        /has 40 applied migrations/,
+      );
       const database = world.client('looker').database('app');
       expect(
         await database.query('select action, value, reason from __quorate_schema_audit'),
@@ -304,7 +306,11 @@ describe('an unsuitable history is refused, and nothing is recorded', () => {
       "update _prisma_migrations set checksum = 'other' where finished_at is not null",
       /20260101000000_user was edited/,
     ],
-    ['prisma', 'update _prisma_migrations set finished_at = null', /20260101000000_user was started but did not finish/],
+    [
+      'prisma',
+      'update _prisma_migrations set finished_at = null',
+      /20260101000000_user was started but did not finish/,
+    ],
   ])('%s: %s', async (tool, change, text) => {
     const directory = `${FIXTURES}/${tool}`;
     const migrations = await migrationsFromFolder(`${directory}/migrations`);

@@ -7,20 +7,22 @@ import { oneDeclared, SOURCE_OPTIONS } from './source.ts';
 
 export const baselineCommand: Command = {
   name: 'baseline',
-  summary: 'record the migrations that another tool has applied; nothing is executed',
+  summary: 'record the migrations that another tool has applied, without running them',
   usage:
     'quorate migrate baseline -m PATH [--from TOOL | --at NAME] -s HOST:PORT,… -d DATABASE [options]',
   description: [
-    'Reads the history that another tool keeps in the database, compares it with the migrations of --migrations, and records as applied what that tool has applied.',
-    'Refuses when a migration is missing, was edited since, failed, or has a gap before it. To be run once, before the first copy of the new build starts.',
-  ].join('\n'),
+    'Reads the history table of another migration tool, compares it with --migrations, ' +
+      'and records the migrations that the tool has applied as applied in Quorate. Run it once, ' +
+      'before the first instance of the new build starts.',
+    'The command fails if an applied migration is missing, was edited afterwards, has failed, or follows one that was skipped.',
+  ].join('\n\n'),
   options: {
     ...COMMON_OPTIONS,
     ...SOURCE_OPTIONS,
-    '--from TOOL': `whose history: ${HISTORY_TOOLS.join(', ')} (default: the one that is there)`,
-    '--table NAME': "with --from: the tool's table, where it has another name than usual",
-    '--at NAME': 'read no history: the schema is the one after this migration',
-    '--dry-run': 'only say what would be recorded',
+    '--from TOOL': `the tool whose history is read: ${HISTORY_TOOLS.join(', ')}; default: the one whose table exists`,
+    '--table NAME': "with --from: the name of the tool's history table, if it is not the default",
+    '--at NAME': 'instead of reading a history, record all migrations up to this one as applied',
+    '--dry-run': 'only show what would be recorded',
     ...REASON_OPTION,
   },
   examples: [
@@ -35,11 +37,11 @@ async function runBaseline(input: CommandInput): Promise<number> {
   const given = input.choice('from', [...HISTORY_TOOLS, 'auto']);
   const [from, at] = [given === 'auto' ? undefined : given, input.text('at')];
   if (from !== undefined && at !== undefined) {
-    throw new UsageError('--from reads a history, --at reads none: give one of them');
+    throw new UsageError('--from and --at cannot be combined: give one of them');
   }
   const table = input.text('table');
   if (table !== undefined && from === undefined) {
-    throw new UsageError('--table alone does not say whose it is: give --from too');
+    throw new UsageError('--table does not say which tool owns the table: give --from too');
   }
   const migrations = await oneDeclared(input);
   return await withOwnDatabase(input, async (database) => {
@@ -52,14 +54,15 @@ async function runBaseline(input: CommandInput): Promise<number> {
 }
 
 const VERB = {
-  adopted: 'now counts as applied',
-  already: 'counts as applied already',
-  'would-adopt': 'would count as applied',
+  adopted: 'is now recorded as applied',
+  already: 'was already recorded as applied',
+  'would-adopt': 'would be recorded as applied',
 } as const;
 
 function adoptionLines(adoption: Adoption): string[] {
   const { outcome, namespace, table, migrations, notes } = adoption;
-  const source = table === undefined ? `up to ${migrations.at(-1)} (--at)` : `by ${table}`;
+  const source =
+    table === undefined ? `up to ${migrations.at(-1)} (--at)` : `according to the table ${table}`;
   return [
     `${namespace}, ${source}:`,
     ...migrations.map((name) => `  ${name} ${VERB[outcome]}`),

@@ -38,23 +38,26 @@ const BEHIND_MAX = 1000;
 export const checkCommand: Command = {
   name: 'check',
   summary:
-    'check migrations before they are deployed; with --dry-run try them on a copy of the live data',
+    'check migrations before you deploy them, optionally with a dry run on a copy of the live data',
   usage:
     "quorate migrate check -m PATH [-s HOST:PORT,… -d DATABASE|'PATTERN' [--dry-run]] [options]",
   description: [
-    'Without --servers it looks at the texts alone: what destroys, breaks older code, or cannot run. With a database it also tells whether this build could serve,',
-    'what it would apply, and who would be waited for. With --dry-run one node applies all of it to a private copy of its data: what changes, what fails,',
-    'and for how long writers would wait. Nothing is written. docs/migrations-reference.md explains the findings.',
-    'With a pattern it checks each database that matches, and groups those with the same result. The worst result decides.',
-    'Exit codes: 0 nothing stands against it, 3 it would wait for somebody, 4 it would be refused or a finding is an error.',
-  ].join('\n'),
+    'Without --servers, checks only the SQL, for statements that lose data, break older code or cannot run. ' +
+      'With a database, also reports whether this build could serve, which migrations it would apply, and which instances they would wait for.',
+    'With --dry-run, one node applies the pending migrations to a private copy of its data, ' +
+      'and reports what changes, what fails, and how long writers would be blocked.',
+    'The database is not modified. docs/migrations-reference.md explains the findings.',
+    'With a pattern, checks every matching database and groups those with the same result. The worst result determines the exit code.',
+    'Exit codes: 0 if the build is ready to deploy, 3 if a migration would have to wait, ' +
+      '4 if the build would be refused, a migration would fail or a finding is an error.',
+  ].join('\n\n'),
   options: {
     ...SOURCE_OPTIONS,
     ...COMMON_OPTIONS,
     '--since NAME':
-      'without a server: report only migrations after this one, or changed since this git reference',
-    '--dry-run': 'try it on a copy of the live data',
-    '--on HOST:PORT': 'the node for --dry-run; default: a follower',
+      'without --servers: report only the migrations after this one, or those changed since this git reference',
+    '--dry-run': 'apply the pending migrations to a private copy of the live data',
+    '--on HOST:PORT': 'the node that does the dry run; default: a follower',
     ...timeoutOption('10m'),
   },
   examples: [
@@ -129,7 +132,9 @@ function checkEach(input: CommandInput, migrations: readonly Migrations[]): Prom
       ...(plan.rehearsal?.migrations ?? []).flatMap(({ name, outcome, message }) =>
         outcome === 'applied'
           ? []
-          : printable(`  ${name} ${outcome === 'failed' ? 'FAILS' : 'is not tried'}: ${message}`),
+          : printable(
+              `  ${name} ${outcome === 'failed' ? 'FAILS' : 'was skipped in the dry run'}: ${message}`,
+            ),
       ),
     ]);
     return { json: plansJson(plans, where), lines, code: checkExit(plans) };
@@ -149,8 +154,8 @@ export function checkExit(plans: readonly Pick<MigrationPlan, 'ok' | 'verdict'>[
 }
 
 const VERDICTS = {
-  fine: 'this build would serve',
-  waits: 'this build would wait',
+  fine: 'this build would be able to serve',
+  waits: 'this build would wait for a blocked migration',
   refused: 'this build would be REFUSED',
 } as const;
 
@@ -162,22 +167,25 @@ export function planLines(plan: MigrationPlan, where: Where): readonly string[] 
     ...(verdict === 'refused'
       ? [printable(`${code}: ${withWhere(reason, namespace, where)}`)]
       : []),
-    ...(names === '' ? [] : [printable(`it would apply: ${names}`)]),
+    ...(names === '' ? [] : [printable(`migrations to apply: ${names}`)]),
     ...plan.waits.flatMap((wait) => waitLines(wait, where)),
     ...plan.checks.flatMap(checkLines),
     ...(rehearsal === undefined ? [] : dryRunLines(rehearsal)),
     ...findingLines(plan.findings),
   ];
   return [
-    printable(`${namespace}: ${at}${VERDICTS[verdict]}${canServe ? ', at once' : ''}`),
+    printable(`${namespace}: ${at}${VERDICTS[verdict]}${canServe ? ' immediately' : ''}`),
     ...lines.map((line) => `  ${line}`),
   ];
 }
 
 function checkLines({ migration, check: text, outcome, detail, isNext }: Precheck): string[] {
   if (outcome === 'passed') return [];
-  if (outcome === 'unknown') return [printable(`${migration}: not checked: ${text}: ${detail}`)];
-  const later = isNext ? '' : ' (now; migrations come before it)';
+  if (outcome === 'unknown')
+    return [printable(`${migration}: a check could not be run in advance: ${text}: ${detail}`)];
+  const later = isNext
+    ? ''
+    : ' (on the current data, which earlier pending migrations may still change)';
   return [printable(`${migration} would FAIL its check${later}: ${text}: ${detail}`)];
 }
 

@@ -7,10 +7,15 @@ import { CONNECTION_OPTIONS, connectionOf, withDatabase } from '../connection.ts
 import { runEach } from '../each.ts';
 
 /** The options that name the cluster and the database, shared by the `quorate migrate` commands that connect. */
-export const DATABASE_OPTIONS = { ...CONNECTION_OPTIONS, '-d, --database NAME': 'the database' };
+export const DATABASE_OPTIONS = {
+  ...CONNECTION_OPTIONS,
+  '-d, --database NAME': 'the name of the database',
+};
 
 export const NAMESPACE_OPTION = { '-n, --namespace NAME': '' };
-export const REASON_OPTION = { '--reason TEXT': 'the reason, which is stored with your name' };
+export const REASON_OPTION = {
+  '--reason TEXT': 'why you are doing this; stored in the audit log with your user name',
+};
 
 /** Declares --timeout. `fallback` tells the user what applies without it. */
 export function timeoutOption(fallback: string): Options {

@@ -25,28 +25,32 @@ const POLICIES = ['undeclared', 'ddl', 'finalize'] as const;
 export const decisionCommands: readonly Command[] = [
   decisionCommand(
     `hold [${BREAKING}]`,
-    `delay all migrations, or those that break older code (${BREAKING}), until they are released`,
+    `pause all migrations until you release them; with "${BREAKING}", only those that break older code`,
     ([what = '']) => (what === BREAKING ? ['finalize-policy', 'manual'] : ['hold', what]),
   ),
   decisionCommand(
     `release [${BREAKING}|MIGRATION]`,
-    'end the hold; or allow one migration to break older code',
+    'end a hold, or allow one migration to break older code',
     ([what = '']) => {
       if (what === BREAKING) return ['finalize-policy', 'auto'];
       return what === '' ? ['release', ''] : ['finalize', what];
     },
   ),
-  plainCommand('exclude', 'COPY', 'stop waiting for this copy; it is fenced if it returns'),
-  plainCommand('repair', 'MIGRATION', 'try a failed migration again now'),
+  plainCommand(
+    'exclude',
+    'INSTANCE',
+    'stop waiting for an instance; it is locked out if it returns with incompatible code',
+  ),
+  plainCommand('repair', 'MIGRATION', 'retry a failed migration now'),
   decisionCommand(
     'rerecord MIGRATION -m PATH',
-    'record the current text of an applied migration; nothing is executed',
+    'accept an edit of an applied migration by recording its new checksum, without running it',
     async ([name = ''], input) => ['rerecord', await withChecksum(name, input)],
   ),
-  plainCommand('accept-drift', '', 'accept changes that were made without a migration'),
+  plainCommand('accept-drift', '', 'accept schema changes that were made outside of migrations'),
   decisionCommand(
     'policy undeclared allow|read-only|refuse, or ddl allow|migrations-only',
-    'what sessions without migrations may do, such as shells; whether only migrations may change the schema',
+    'restrict clients that declare no migrations, such as the shell (undeclared), or schema changes outside of migrations (ddl)',
     ([name = '', value = '']) => {
       const policy = POLICIES.find((each) => each === name);
       if (policy !== undefined) return [`${policy}-policy`, value];
@@ -57,14 +61,18 @@ export const decisionCommands: readonly Command[] = [
 
 /** Commands that --help does not list: old names and rarely needed ones. Error messages suggest them where needed. */
 export const unseenDecisionCommands: readonly Command[] = [
-  plainCommand('include', 'COPY', 'wait for an excluded copy again'),
+  plainCommand('include', 'INSTANCE', 'make migrations wait for an excluded instance again'),
   plainCommand(
     'override',
     'MIGRATION',
-    'apply a migration beside a C node, which does not keep older code away',
+    'apply a migration although a member runs C dqlite, which cannot lock out older code',
   ),
   plainCommand('finalize', 'MIGRATION', 'the same as release MIGRATION'),
-  plainCommand('finalize-policy', 'manual|auto', 'the same as hold breaking, release breaking'),
+  plainCommand(
+    'finalize-policy',
+    'manual|auto',
+    'the same as "hold breaking" (manual) or "release breaking" (auto)',
+  ),
   plainCommand('undeclared-policy', 'allow|read-only|refuse', 'the same as policy undeclared'),
   plainCommand('ddl-policy', 'allow|migrations-only', 'the same as policy ddl'),
 ];
@@ -95,7 +103,7 @@ async function withChecksum(name: string, input: CommandInput): Promise<string> 
     const entry = program.entry(name);
     if (entry !== undefined) return `${name}=${entry.checksum}`;
   }
-  throw new UsageError(`no migration is named "${printable(name)}" in --migrations`);
+  throw new UsageError(`--migrations contains no migration named "${printable(name)}"`);
 }
 
 async function decide([action, word]: Choice, input: CommandInput): Promise<number> {
@@ -105,7 +113,8 @@ async function decide([action, word]: Choice, input: CommandInput): Promise<numb
     const decision = { action, namespace, value, ...decisionOf(input) };
     const wasIdle = action === 'repair' && !(await hasBegun(database, namespace, value));
     await operate(database, decision);
-    if (wasIdle) console.error(printable(`${value} had not failed: there was nothing to repair`));
+    if (wasIdle)
+      console.error(printable(`migration ${value} had not failed, so there was nothing to repair`));
     if (OF_NAMESPACE.has(action)) await warnOfNamespace(database, namespace);
     console.log(input.has('json') ? JSON.stringify(decision) : `${action} ${value}`.trim());
     return 0;
@@ -151,6 +160,6 @@ async function warnOfNamespace(database: ClusterDatabase, namespace: string): Pr
   });
   if (known === undefined || known.some((status) => status.namespace === namespace)) return;
   const names = known.map((status) => status.namespace).join(', ') || 'none';
-  const text = `nobody has registered migrations of the namespace ${namespace} here`;
-  console.error(printable(`${text} (known: ${names})`));
+  const text = `no instance has registered migrations in the namespace ${namespace} of this database`;
+  console.error(printable(`${text} (known namespaces: ${names})`));
 }

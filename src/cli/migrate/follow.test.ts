@@ -64,9 +64,9 @@ test('at a timeout, the exit code depends on what was waited for', async () => {
   const blocked = await followed([{ ...NOTHING, waits: [wait('older-code')] }], { timeoutMs: 20 });
   expect(blocked.end).toBe('blocked');
   expect(blocked.lines).toEqual([
-    '2 waits: why',
+    '2 is waiting: why',
     '  $ quorate migrate exclude 3 -s a:1 -d app',
-    'the time is over, and somebody is waited for',
+    'timed out while a migration was still blocked',
   ]);
   expect(endAtTimeout({ ...NOTHING, waits: [wait('hold'), wait('repair')] })).toBe('failed');
   expect(endAtTimeout({ ...NOTHING, refusals: new Map([['2', 'waits for 3']]) })).toBe('blocked');
@@ -77,7 +77,9 @@ test('an interruption is not a timeout, and a database that does not answer is a
   const lost = new QuorateError('NO_LEADER', 'no leader');
   const found = await followed([lost, lost, { ...NOTHING, end: 'reached' }]);
   expect(found).toMatchObject({ end: 'reached', looks: 3 });
-  expect(found.lines[0]).toBe('the database cannot be asked: NO_LEADER: no leader');
+  expect(found.lines[0]).toBe(
+    'cannot read the migration status from the database: NO_LEADER: no leader',
+  );
   expect((await followed([NOTHING], { timeoutMs: 60_000, abortAt: 2 })).end).toBe('interrupted');
   await expect(followed([new TypeError('a defect')])).rejects.toThrow('a defect');
 });

@@ -19,7 +19,8 @@ export const EXIT: Readonly<Record<End, number>> = {
 };
 
 export const EXIT_TEXT =
-  'Exit codes: 0 the migrations are applied, 2 --timeout has passed, 3 a migration is still blocked, 4 one failed or was refused; 1 and 2 also as for every command.';
+  'Exit codes: 0 if the migrations are applied, 1 for a general error, ' +
+  '2 if --timeout has expired or the command line is invalid, 3 if a migration is still blocked, 4 if a migration failed or was refused.';
 
 /** Result of one poll of the migration state. `end` is set if polling should stop. */
 export interface Step extends Look {
@@ -89,7 +90,9 @@ async function lookOnce(
     // An invalid database name is rethrown, because polling again cannot fix it.
     if (!(error instanceof QuorateError) || error.code === 'DATABASE_NAME') throw error;
     const { code, message } = error;
-    const text = printable(`the database cannot be asked: ${code}: ${message}`);
+    const text = printable(
+      `cannot read the migration status from the database: ${code}: ${message}`,
+    );
     view.board({ lines: [text], progress: [] }, { event: 'unreachable', code, message });
     return undefined;
   }
@@ -97,8 +100,8 @@ async function lookOnce(
 
 const TEXTS: Readonly<Record<End, string>> = {
   reached: 'done: the requested migrations are applied',
-  timeout: 'the time is over',
-  blocked: 'the time is over, and somebody is waited for',
+  timeout: 'timed out before the migrations were applied',
+  blocked: 'timed out while a migration was still blocked',
   failed: 'failed',
   interrupted: 'interrupted',
 };

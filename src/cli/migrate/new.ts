@@ -18,17 +18,19 @@ const KINDS = ['expand', 'contract', 'breaking'];
 
 export const newCommand: Command = {
   name: 'new',
-  summary: 'create the file of the next migration',
+  summary: 'create a new migration file',
   usage: 'quorate migrate new NAME -m DIRECTORY [options]',
   description:
-    'Writes a file with the next number, in the layout that the directory has; makes the directory when there is none. Nothing is ever overwritten. As long as it has no statements, it is refused and not applied.',
+    'Writes a file with the next number, in the format that the directory already uses. ' +
+    'Creates the directory if necessary, and never overwrites a file. If you give neither --sql nor --change, ' +
+    'write the statements into the file before you use the directory.',
   options: {
-    '-m, --migrations DIRECTORY': 'directory of the migrations',
+    '-m, --migrations DIRECTORY': 'the migrations directory',
     ...FOLDER_OPTIONS,
-    '--kind KIND': `${KINDS.join(', ')}; default: what its statements are`,
-    '--sql TEXT': 'its statements',
+    '--kind KIND': `${KINDS.join(', ')}; default: inferred from the statements`,
+    '--sql TEXT': 'the SQL statements of the migration',
     '--change TEXT':
-      'columns that get another type or shape while older instances run; a rename needs only --sql',
+      'change the type or shape of columns while older instances are running; for a rename, use --sql',
     '--json': 'print JSON',
   },
   examples: [
@@ -44,11 +46,11 @@ export const newCommand: Command = {
 async function runNew(input: CommandInput): Promise<number> {
   const [name = ''] = input.positionals;
   if (!/[\p{L}\p{N}]/u.test(name))
-    throw new UsageError('name the migration, for example add_email');
+    throw new UsageError('give the migration a name, for example add_email');
   const kind = input.text('kind');
   const sql = input.text('sql');
   if (sql !== undefined && splitStatements(sql).length === 0) {
-    throw new UsageError('--sql has no statement');
+    throw new UsageError('--sql contains no statement');
   }
   if (kind !== undefined && !KINDS.includes(kind)) {
     throw new UsageError(
@@ -59,7 +61,7 @@ async function runNew(input: CommandInput): Promise<number> {
   if (change !== undefined) {
     if (sql !== undefined || kind !== undefined) {
       throw new UsageError(
-        '--change stands for statements and their kinds: leave out --sql and --kind',
+        '--change generates its own statements and kinds, so it cannot be combined with --sql or --kind',
       );
     }
     changeColumns(name, change);
@@ -68,9 +70,12 @@ async function runNew(input: CommandInput): Promise<number> {
   const names = await namesIn(directory);
   const wanted = formatOf(input) ?? (await formatIn(directory, names, input.has('gaps')));
   if (!isNewFormat(wanted)) {
-    const owner = `${printable(directory)} is a directory of ${wanted}, whose journal only its own tool can keep (drizzle-kit generate)`;
-    const reason = wanted === 'modules' ? 'modules are made by their own tool' : owner;
-    const why = `${reason}; this command writes ${NEW_FORMATS.join(', ')}`;
+    const owner = `${printable(directory)} has the format ${wanted}, so new migrations must be created with drizzle-kit generate`;
+    const reason =
+      wanted === 'modules'
+        ? 'migrations that are JavaScript modules must be created with their own tool'
+        : owner;
+    const why = `${reason}; this command supports the formats ${NEW_FORMATS.join(', ')}`;
     throw new QuorateError('MIGRATION_FOLDER', why);
   }
   const file = newFile(wanted, names, { name, kind, sql, change, nowMs: Date.now() });
@@ -118,7 +123,7 @@ export async function writeNewFile(directory: string, { path, text }: NewFile): 
     return file;
   } catch (cause) {
     const exists = codeOf(cause) === 'EEXIST';
-    const what = exists ? 'is there already; it is left as it is' : 'cannot be written';
+    const what = exists ? 'already exists, and was not overwritten' : 'cannot be written';
     throw unusable(file, what, cause);
   }
 }

@@ -9,24 +9,27 @@ import { upCommand } from './up.ts';
 
 const OPTIONS = {
   ...DATABASE_OPTIONS,
-  '--dir D': 'instead of --servers: data directory of a stopped node',
+  '--dir D': 'the data directory of a stopped node, instead of --servers',
   ...KEY_FILE_OPTION,
   ...SOURCE_OPTIONS,
   ...NAMESPACE_OPTION,
-  '--sql TEXT': 'statements that undo the migration, if they do not follow from its text',
-  '--lose-rows': 'also remove tables and columns that it created if they contain data',
+  '--sql TEXT': 'the statements that undo the migration, if they cannot be derived from its SQL',
+  '--lose-rows': 'drop the tables and columns that the migration created even if they contain data',
 } as const;
 
 const RULES = [
-  'For development. What the migration has created goes; rows that it has changed stay. Refused, and nothing is changed, when rows would go that were written',
-  'since, when the schema would not be the one before it, when the cluster has other members, or when a program takes part. An application with its database inside is stopped, and named by --dir.',
+  'For development only. Removes what the newest migration created, but does not restore rows that it changed. ' +
+    'If the application embeds its node, stop it and pass its data directory with --dir.',
+  'The command changes nothing and fails if data would be lost (see --lose-rows), ' +
+    'if the earlier schema would not be restored exactly, if the cluster has other members, ' +
+    'or if an application that declares migrations is running.',
 ];
 
 export const undoCommand: Command = {
   name: 'undo',
   summary: 'for development: undo the newest migration',
   usage: 'quorate migrate undo -m PATH (--dir D | -s HOST:PORT) -d DATABASE [options]',
-  description: RULES.join('\n'),
+  description: RULES.join('\n\n'),
   options: OPTIONS,
   examples: ['quorate migrate undo -m migrations --dir data/1 -d app'],
   words: 0,
@@ -35,12 +38,14 @@ export const undoCommand: Command = {
 
 export const redoCommand: Command = {
   name: 'redo',
-  summary: 'for development: undo the newest migration, and apply its current text',
+  summary: 'for development: undo the newest migration, and apply its edited version',
   usage: 'quorate migrate redo -m PATH (--dir D | -s HOST:PORT) -d DATABASE [options]',
   description: [
     ...RULES,
-    'Then all that is pending is applied; exit codes as those of quorate migrate up. A migration that failed before it was applied is only applied.',
-  ].join('\n'),
+    'After the undo, all pending migrations are applied. ' +
+      'If the newest applied migration is unchanged and later ones are pending, for example because one failed, ' +
+      'nothing is undone. The exit codes are those of quorate migrate up.',
+  ].join('\n\n'),
   options: { ...OPTIONS, ...TIMEOUT_OPTION },
   examples: [
     'quorate migrate redo -m migrations --dir data/1 -d app',
@@ -63,7 +68,7 @@ async function undo(input: CommandInput): Promise<number> {
     const sql = input.text('sql');
     const loseRows = input.has('lose-rows');
     const name = await undoNewest(database, migrations, { sql, loseRows });
-    console.log(printable(`${name} is taken back`));
+    console.log(printable(`${name} was undone`));
     return 0;
   });
 }
@@ -77,13 +82,14 @@ async function withServer(
   if (dir === undefined) {
     if (input.has('servers')) return await run(input);
     throw new UsageError(
-      'say where the database is: --dir names the data directory of an application that is stopped, --servers a node that runs',
+      'pass either --dir or --servers: --dir names the data directory of a stopped application, and --servers the address of a running node',
     );
   }
-  if (input.has('servers')) throw new UsageError('--dir and --servers exclude each other');
+  if (input.has('servers')) throw new UsageError('--dir and --servers cannot be combined');
   const encryptionKey = keyFileOf(input);
   const address = await directoryAddress(dir, encryptionKey);
-  if (address === undefined) throw new UsageError(`${printable(dir)} has no data of a node`);
+  if (address === undefined)
+    throw new UsageError(`${printable(dir)} is not the data directory of a node`);
   const node = await startNode({ dir, address, encryptionKey, tls: tlsOf(input) });
   try {
     await node.ready({ timeoutMs: READY_MS });

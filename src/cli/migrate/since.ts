@@ -38,7 +38,7 @@ async function changedFiles(directory: string, since: string): Promise<ReadonlyS
     return new Set(`${changed}${added}`.split('\0').map((file) => resolve(directory, file)));
   } catch {
     throw new UsageError(
-      `--since ${since}: there is no such migration, and no such git reference of ${directory}`,
+      `--since ${since} is neither the name of a migration nor a git reference in the repository of ${directory}`,
     );
   }
 }

@@ -36,15 +36,23 @@ test('a module may export several namespaces of migrations, and a directory hold
 });
 
 test.each([
-  ['none.mjs', 'export const other = 1;', 'exports no `migrations`'],
-  ['list.mjs', 'export const migrations = [];', 'exports no `migrations`'],
-  ['part.mjs', 'export default [defineMigrations({ entries: [] }), 1];', 'exports no `migrations`'],
+  ['none.mjs', 'export const other = 1;', 'must export the result of defineMigrations'],
+  ['list.mjs', 'export const migrations = [];', 'must export the result of defineMigrations'],
+  [
+    'part.mjs',
+    'export default [defineMigrations({ entries: [] }), 1];',
+    'must export the result of defineMigrations',
+  ],
   [
     'twice.mjs',
     'const one = defineMigrations({ entries: [] }); export default [one, one];',
     'the namespace app twice',
   ],
-  ['copy.mjs', "export default { namespace: 'app', program: {} };", 'another copy of Quorate'],
+  [
+    'copy.mjs',
+    "export default { namespace: 'app', program: {} };",
+    'a different installation of Quorate',
+  ],
   ['throws.mjs', "throw new Error('its own');", 'cannot be loaded: its own'],
   ['text.txt', '', 'neither a directory nor a module'],
 ])('%s is refused', async (name, text, message) => {

@@ -7,8 +7,8 @@ import { type CommandInput, UsageError } from '../command.ts';
 const FORMATS = [...FOLDER_FORMATS, 'modules'] as const;
 
 export const FOLDER_OPTIONS = {
-  '--format NAME': `layout of the directory: ${FORMATS.join(', ')}`,
-  '--gaps': 'allow gaps between the numbers in the directory',
+  '--format NAME': `the format of the migrations directory: ${FORMATS.join(', ')}`,
+  '--gaps': 'allow gaps in the numbering of the migration files',
 };
 export const SOURCE_OPTIONS = {
   '-m, --migrations PATH': 'a directory of migrations, or a module that exports `migrations`',
@@ -31,14 +31,16 @@ export async function declaredMigrations(input: CommandInput): Promise<readonly 
   const own = all.filter((each) => namespace === undefined || each.namespace === namespace);
   if (own.length > 0) return own;
   const names = all.map((each) => each.namespace).join(', ');
-  throw new UsageError(`${printable(path)} has no namespace "${namespace}", only ${names}`);
+  throw new UsageError(
+    `${printable(path)} has no migrations in the namespace "${namespace}", only in ${names}`,
+  );
 }
 
 /** Loads --migrations for a command that handles one namespace (set of migrations). Throws UsageError for several. */
 export async function oneDeclared(input: CommandInput): Promise<Migrations> {
   const [migrations, other] = await declaredMigrations(input);
   if (migrations !== undefined && other === undefined) return migrations;
-  throw new UsageError('say which namespace (-n) of these migrations is meant');
+  throw new UsageError('--migrations contains several namespaces: choose one with -n');
 }
 
 export function formatOf(input: CommandInput): FolderFormat | 'modules' | undefined {
@@ -57,11 +59,13 @@ async function migrationsOfModule(path: string): Promise<readonly Migrations[]> 
   const list: readonly unknown[] = Array.isArray(value) ? value : [value];
   if (list.some(isForeign)) {
     throw bad(
-      'was made with another copy of Quorate than this program: run the one of the project, for example with npx quorate',
+      'uses a different installation of Quorate than this command: run the one that your project has installed, for example with npx quorate',
     );
   }
   if (list.length === 0 || !list.every((each) => each instanceof Migrations)) {
-    throw bad('exports no `migrations` (or default) that defineMigrations has made');
+    throw bad(
+      'must export the result of defineMigrations as `migrations` or as its default export',
+    );
   }
   const names = list.map(({ namespace }) => namespace);
   const twice = names.find((name, at) => names.indexOf(name) !== at);

@@ -16,14 +16,16 @@ import { follow } from './follow.ts';
 
 export const statusCommand: Command = {
   name: 'status',
-  summary: 'show what is applied, what comes next, and what it waits for',
+  summary: 'show the applied and pending migrations, and what they are waiting for',
   usage: "quorate migrate status -s HOST:PORT,… -d DATABASE|'PATTERN' [options]",
   description:
-    'Shows every namespace, or one: who takes part, what has failed, what comes next and what it waits for, with the command that would end the wait.\nWith a pattern it groups the databases that are in the same state.',
+    'For each namespace, or only the one given with -n, shows the registered instances, ' +
+    'the applied and failed migrations, and the next migration. If that migration is blocked, ' +
+    'shows why and suggests a command that unblocks it.\n\nWith a pattern, groups the databases that are in the same state.',
   options: {
     ...COMMON_OPTIONS,
-    '--local': 'use the data of the first server, even without a leader',
-    '-w, --watch': 'show it again whenever it changes',
+    '--local': "read from the first server's own replica, which works without a leader",
+    '-w, --watch': 'keep running, and show the status whenever it changes',
   },
   examples: [
     'quorate migrate status -s 127.0.0.1:9001 -d app',
@@ -94,7 +96,7 @@ function summary({ statuses, waits, failures = [] }: Look, where: Where): readon
 function text({ statuses, waits, failures }: Look, where: Where, namespace?: string): string {
   if (statuses.length === 0) {
     const which = namespace === undefined ? '' : ` of the namespace ${namespace}`;
-    return printable(`no program has registered migrations${which} here`);
+    return printable(`no instance has registered migrations${which} in this database`);
   }
   return statuses.map((status) => statusText(status, waits, where, failures)).join('\n');
 }

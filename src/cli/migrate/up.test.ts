@@ -12,6 +12,6 @@ test('up refuses a folder of modules before it connects, and says where to run i
   const values = { migrations: MODULES, servers: '127.0.0.1:1', database: 'app', timeout: '1' };
   const input = new CommandInput(values, [], upCommand.options);
   await expect(async () => upCommand.run(input)).rejects.toThrow(
-    /2026_01_01_user is a module that wants a handle .* migrationsFromFolder\(directory, \{ handle \}\)/,
+    /2026_01_01_user needs a query builder, .* migrationsFromFolder\(directory, \{ handle \}\)/,
   );
 });

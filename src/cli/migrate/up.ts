@@ -35,26 +35,31 @@ const LINES_TOLD = 3;
 
 export const upCommand: Command = {
   name: 'up',
-  summary: 'apply migrations, and wait for whatever delays them',
+  summary: 'apply pending migrations, and wait for any that are blocked',
   usage: "quorate migrate up -m PATH -s HOST:PORT,… -d DATABASE|'PATTERN' [options]",
   description: [
-    'Takes part like a copy of the application that knows these migrations: applies what may be applied, and waits for the rest while it says who is',
-    'waited for and which command would help. Ctrl-C leaves in order, at any time. Old copies that run on keep what breaks them from being applied.',
-    "A pattern means all databases that it matches: '*', or 'customer-*'. Those that fail do not keep the others from it; then the exit code is 1.",
+    'Registers like an instance of the application that declares these migrations, ' +
+      'and applies each one as soon as it is allowed to. While a migration is blocked, ' +
+      'shows what it is waiting for and which command would unblock it.',
+    'A migration that breaks older code is not applied while older instances are running. ' +
+      'You can stop the command safely with Ctrl-C at any time.',
+    "A pattern, such as '*' or 'customer-*', selects all matching databases. If some of them fail, " +
+      'the others are still migrated, and the exit code is 1.',
     EXIT_TEXT,
-  ].join('\n'),
+  ].join('\n\n'),
   options: {
     ...COMMON_OPTIONS,
     ...SOURCE_OPTIONS,
-    '--to NAME': 'up to this migration; default: all',
-    '--phase expand|all': 'expand: only migrations that older code survives; default: all',
-    '--release TEXT': 'name of the release, for the history',
+    '--to NAME': 'apply the migrations up to and including this one; default: all',
+    '--phase expand|all':
+      'with expand, apply only migrations that keep older code working; default: all',
+    '--release TEXT': 'the release name to record in the migration history',
     ...TIMEOUT_OPTION,
   },
   examples: [
     'quorate migrate up -m migrations -s 127.0.0.1:9001 -d app',
-    "quorate migrate up -m migrations -s 127.0.0.1:9001 -d 'customer-*' --timeout 60",
-    'quorate migrate up -m dist/migrations.js -s 127.0.0.1:9001 -d app --phase expand --timeout 60',
+    "quorate migrate up -m migrations -s 127.0.0.1:9001 -d 'customer-*' --timeout 60s",
+    'quorate migrate up -m dist/migrations.js -s 127.0.0.1:9001 -d app --phase expand --timeout 60s',
   ],
   words: 0,
   run: runUp,
@@ -112,7 +117,8 @@ function refuseWithoutHandle(migrations: Migrations): void {
     const step = migrations.step(name);
     if (step?.step !== 'code' || step.withoutHandle !== true) continue;
     throw new UsageError(
-      `${printable(name)} is a module that wants a handle of its query builder, which the command line has not: run it in the program, with migrationsFromFolder(directory, { handle }), or name a module that exports such \`migrations\``,
+      `${printable(name)} needs a query builder, which the command line cannot provide: apply it from the application, ` +
+        'with migrationsFromFolder(directory, { handle }), or pass -m a module that exports the result of that call as `migrations`',
     );
   }
 }
@@ -122,9 +128,11 @@ function leadingTo(goal: Goal, declared: readonly Migrations[]): readonly Migrat
   const { to } = goal;
   if (to === undefined) return declared;
   const wanted = declared.filter((each) => each.step(to) !== undefined);
-  if (wanted.length === 0) throw new UsageError(`no migration is named "${to}" in --migrations`);
+  if (wanted.length === 0) throw new UsageError(`--migrations contains no migration named "${to}"`);
   if (wanted.every((each) => allowedNames(each, goal).has(to))) return wanted;
-  throw new UsageError(`"${to}" breaks older code, so it is not in the phase expand`);
+  throw new UsageError(
+    `"${to}" breaks older code, so --phase expand cannot apply it: use --phase all`,
+  );
 }
 
 function goalOf(input: CommandInput): Goal {
@@ -203,7 +211,7 @@ class Up {
     if (this.#failed) return { ...look, end: 'failed' };
     const [barred] = states.flatMap((each) => each?.barred ?? []);
     if (barred !== undefined) {
-      const text = `${barred} comes before it and is not in the phase expand: say --phase all`;
+      const text = `the earlier migration ${barred} breaks older code, so --phase expand cannot apply it: use --phase all`;
       return { ...look, end: 'blocked', text };
     }
     return states.every((each) => each?.reached) ? { ...look, end: 'reached' } : look;

@@ -25,13 +25,14 @@ const EXIT_BAD = 4;
 
 export const verifyCommand: Command = {
   name: 'verify',
-  summary: 'check that the database is as its migrations made it',
+  summary: 'check that the database matches its migrations and is intact',
   usage: "quorate migrate verify [-m PATH] -s HOST:PORT,… -d DATABASE|'PATTERN' [options]",
   description: [
-    'Looks at the chain of the history, the checksums of --migrations, changes past the migrations, foreign keys, the pages (integrity_check: it reads',
-    'all of them, on the leader), tasks, and how far each node is. Changes nothing.',
-    'Exit codes: 0 all is well, 4 something is wrong.',
-  ].join('\n'),
+    'Checks the migration history, the checksums of --migrations, schema changes made outside of migrations, ' +
+      'and foreign keys. Also runs integrity_check, which reads the whole database on the leader.',
+    "Lists the finished tasks and each node's progress. The database is not modified.",
+    'Exit codes: 0 if all checks pass, 4 if one fails.',
+  ].join('\n\n'),
   options: { ...COMMON_OPTIONS, ...SOURCE_OPTIONS, ...timeoutOption(`${TIMEOUT_MS / 60_000}m`) },
   examples: ['quorate migrate verify -m migrations -s 127.0.0.1:9001 -d app'],
   words: 0,
@@ -74,7 +75,7 @@ export function verifyText(findings: readonly Finding[], where: Where): string {
     each.subject,
     each.text,
   ]);
-  const table = formatTable(['', 'check', 'of', 'found'], rows, { mode: 'table' });
+  const table = formatTable(['', 'check', 'subject', 'result'], rows, { mode: 'table' });
   const commands = findings.flatMap((finding) => lines(finding, where));
   return [table, ...commands.map((line) => printable(`$ ${line}`))].join('\n');
 }

@@ -21,14 +21,16 @@ import { declaredMigrations, SOURCE_OPTIONS } from './source.ts';
 
 export const waitCommand: Command = {
   name: 'wait',
-  summary: 'wait until other programs have applied migrations',
+  summary: 'wait until other instances have applied migrations',
   usage: 'quorate migrate wait [--to N|--ready|--finalized] -s HOST:PORT,… -d DATABASE [options]',
   description: EXIT_TEXT,
   options: {
     ...COMMON_OPTIONS,
-    '--to N': 'until this version, or the migration of this name',
-    '--ready': 'until code with these --migrations can serve',
-    '--finalized': 'the default: until all are applied, contracts too',
+    '--to N':
+      'wait until this schema version is reached, or the migration with this name is applied',
+    '--ready': 'wait until a build with these --migrations can serve',
+    '--finalized':
+      'wait until all migrations, including contract migrations, are applied (default)',
     ...SOURCE_OPTIONS,
     ...TIMEOUT_OPTION,
   },

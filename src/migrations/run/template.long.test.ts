@@ -193,7 +193,9 @@ test('tasks are refused, since they would run for the template alone', async () 
   await story(46, async (world) => {
     const task = nodeTask('0002_cache', { once: 'cluster', run: () => Promise.resolve() });
     const migrations = defineMigrations({ entries: [NOTE, task] });
-    expect(() => new Service(world, 'old', migrations)).toThrow('the task 0002_cache would not run');
+    expect(() => new Service(world, 'old', migrations)).toThrow(
+      'the task 0002_cache would not run',
+    );
   });
 });
 

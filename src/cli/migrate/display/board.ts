@@ -23,16 +23,18 @@ export function boardOf(
   const pending = statuses.flatMap((status) => status.pending);
   const failures = pending
     .filter(({ name, error }) => error !== '' && !explained.has(name))
-    .map(({ name, error }) => printable(`${name} failed and is tried again: ${error}`));
+    .map(({ name, error }) => printable(`${name} failed and will be retried: ${error}`));
   const refused = [...refusals]
     .filter(([name]) => !explained.has(name))
     // Prefix the migration's name, unless the leader's error message already begins with it.
-    .map(([name, why]) => printable(why.startsWith(name) ? why : `${name} waits: ${why}`));
+    .map(([name, why]) => printable(why.startsWith(name) ? why : `${name} is waiting: ${why}`));
   const progress = pending
     .filter(({ done }) => done > 0)
     .map(({ name, done, leftBehind = false }) => {
-      const end = leftBehind ? '; it goes on when a copy runs that knows it' : '';
-      return printable(`${name}: ${done} rows done${end}`);
+      const end = leftBehind
+        ? '; the backfill resumes when an instance that declares it is running'
+        : '';
+      return printable(`${name}: ${done} rows backfilled${end}`);
     });
   const waiting = waits.flatMap((wait) => waitLines(wait, where));
   return { lines: [...statuses.map(headline), ...waiting, ...failures, ...refused], progress };

@@ -11,20 +11,22 @@ export function eventText(event: SchemaEvent, where: Where): string | undefined 
 function textOf(event: SchemaEvent, where: Where): string | undefined {
   switch (event.kind) {
     case 'started':
-      return `${event.name} begins`;
+      return `${event.name} has started`;
     case 'committed':
       return `${event.name} is applied: ${event.pages} pages, ${event.ms} ms`;
     case 'superseded':
-      return `${event.name} was applied by somebody else meanwhile`;
+      return `${event.name} was applied by another instance in the meantime`;
     case 'failed':
       return `${event.name} failed: ${event.error.code}: ${withWhere(event.error.message, event.namespace, where)}`;
     case 'refused':
       return `refused: ${event.error.code}: ${withWhere(event.error.message, 'app', where)}`;
     case 'waiting':
       // Hide SCHEMA_TOO_OLD: it only says that a migration is not applied yet, and this command is about to apply it.
-      return event.code === 'SCHEMA_TOO_OLD' ? undefined : `waits: ${event.code}: ${event.reason}`;
+      return event.code === 'SCHEMA_TOO_OLD'
+        ? undefined
+        : `waiting: ${event.code}: ${event.reason}`;
     case 'excluded':
-      return `${event.participant} is excluded by the policy on who lags behind or is absent`;
+      return `instance ${event.participant} was excluded by the "lagging" or "absent" policy, so migrations no longer wait for it`;
     case 'task':
       return event.error
         ? failedText(`task ${event.name}`, event.error)

@@ -57,15 +57,15 @@ test('the report of a dry run is readable, and contains no control characters', 
   const skipped: Tried = { ...APPLIED, name: '0004_z', outcome: 'skipped', message: 'it is code' };
   const lines = dryRunLines({ ...REPORT, migrations: [APPLIED, failed, skipped] });
   expect(lines).toEqual([
-    'dry run on a copy as of log index 7; waiting of writers reckoned with 20 MB/s',
-    '  0002_x (breaking): 3 pages, 12288 bytes, 2 ms, writers wait about 2 ms',
+    'dry run on a copy of the data at log index 7; the time that writers are blocked assumes replication at 20 MB/s',
+    '  0002_x (breaking): 3 pages, 12288 bytes, 2 ms, blocks writers for about 2 ms',
     '    table t dropped',
-    '    rows of t: 2 → gone',
-    '    rows whose foreign key points nowhere: 0 → 1',
-    '    fingerprint abababababababab',
+    '    rows of t: 2 → dropped',
+    '    rows that violate a foreign key: 0 → 1',
+    '    schema fingerprint abababababababab',
     expect.stringMatching(/^ {2}0003_y \(breaking\): FAILS with MIGRATION_FAILED: no /),
-    '  0004_z (breaking): left out of the dry run: it is code',
+    '  0004_z (breaking): skipped in the dry run: it is code',
   ]);
   expect(lines.join('')).not.toContain('\u001b');
-  expect(dryRunLines({ ...REPORT, migrations: [] })).toEqual(['dry run: nothing is pending']);
+  expect(dryRunLines({ ...REPORT, migrations: [] })).toEqual(['dry run: no migration is pending']);
 });

@@ -13,16 +13,16 @@ export function findingLines(findings: readonly LintFinding[]): readonly string[
 }
 
 export function dryRunLines({ migrations, index, bytesPerMs }: DryRun): readonly string[] {
-  if (migrations.length === 0) return ['dry run: nothing is pending'];
+  if (migrations.length === 0) return ['dry run: no migration is pending'];
   return [
-    `dry run on a copy as of log index ${index}; waiting of writers reckoned with ${bytesPerMs / 1000} MB/s`,
+    `dry run on a copy of the data at log index ${index}; the time that writers are blocked assumes replication at ${bytesPerMs / 1000} MB/s`,
     ...migrations.flatMap((each) => triedLines(each).map((line) => printable(`  ${line}`))),
   ];
 }
 
 function triedLines(tried: Tried): readonly string[] {
   const { name, kind, outcome, code, message } = tried;
-  if (outcome === 'skipped') return [`${name} (${kind}): left out of the dry run: ${message}`];
+  if (outcome === 'skipped') return [`${name} (${kind}): skipped in the dry run: ${message}`];
   if (outcome === 'failed') return [`${name} (${kind}): FAILS with ${code}: ${message}`];
   const { entryPages, entryBytes, ms, stallMs, batches, changedRows } = tried;
   const backfill = batches === 0 ? '' : `, ${changedRows} rows in ${batches} batches`;
@@ -30,14 +30,15 @@ function triedLines(tried: Tried): readonly string[] {
   const violations =
     violationsBefore === violationsAfter
       ? []
-      : [`  rows whose foreign key points nowhere: ${violationsBefore} → ${violationsAfter}`];
+      : [`  rows that violate a foreign key: ${violationsBefore} → ${violationsAfter}`];
   return [
-    `${name} (${kind}): ${entryPages} pages, ${entryBytes} bytes, ${Math.ceil(ms)} ms, writers wait about ${stallMs} ms${backfill}`,
+    `${name} (${kind}): ${entryPages} pages, ${entryBytes} bytes, ${Math.ceil(ms)} ms, blocks writers for about ${stallMs} ms${backfill}`,
     ...tried.changes.map((line) => `  ${line}`),
     ...tried.rows.map(
-      ({ table, before, after }) => `  rows of ${table}: ${before ?? 'none'} → ${after ?? 'gone'}`,
+      ({ table, before, after }) =>
+        `  rows of ${table}: ${before ?? 'new table'} → ${after ?? 'dropped'}`,
     ),
     ...violations,
-    `  fingerprint ${fingerprint.slice(0, 16)}`,
+    `  schema fingerprint ${fingerprint.slice(0, 16)}`,
   ];
 }

@@ -37,7 +37,7 @@ export function statusText(
       Object.entries(controls).map(([key, value]) => printable(`  ${key} ${value}`.trimEnd())),
     ),
     '',
-    copies.length === 0 ? 'no copy takes part now' : copyTable(copies),
+    copies.length === 0 ? 'no instance of the application is registered' : copyTable(copies),
     ...board.progress,
     ...lines,
     ...failures
@@ -66,13 +66,13 @@ function copyTable(copies: readonly ParticipantStatus[]): string {
     heardText(each),
     stateText(each),
   ]);
-  return formatTable(['copy', 'release', 'heard', 'state'], rows, { mode: 'table' });
+  return formatTable(['instance', 'release', 'last contact', 'state'], rows, { mode: 'table' });
 }
 
 /** Describes what a copy of the application is doing or waiting for, as far as that is known. */
 function stateText(participant: ParticipantStatus): string {
   const { state, waitsFor } = participant;
   if (state !== 'active') return state;
-  if (isSilent(participant)) return 'silent';
-  return waitsFor === undefined ? 'can serve' : `waits for ${waitsFor}`;
+  if (isSilent(participant)) return 'not responding';
+  return waitsFor === undefined ? 'can serve' : `waiting for ${waitsFor}`;
 }

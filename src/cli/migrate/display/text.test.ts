@@ -83,7 +83,7 @@ test.each([
 
 test('a blocked migration names the copies that block it, and the command that would unblock it', () => {
   expect(waitLines(WAIT, WHERE)).toEqual([
-    '0005_drop waits: their code would break',
+    '0005_drop is waiting: their code would break',
     '  for node 3 (release 1.0.0)',
     '  $ quorate migrate exclude 3 -s a:1,b:2 -d app',
   ]);
@@ -95,7 +95,7 @@ test('a blocked migration names the copies that block it, and the command that w
   });
   const gone = { ...OLD, release: '', address: '127.0.0.1:9003', silentMs: 400_000 };
   expect(waitLines({ ...WAIT, participants: [gone] }, WHERE)[1]).toBe(
-    '  for 127.0.0.1:9003 (knows up to 3, silent for 6 min)',
+    '  for 127.0.0.1:9003 (knows migrations up to version 3, no contact for 6 min)',
   );
   const many = Array.from({ length: 25 }, (_, i) => ({ ...OLD, id: String(i) }));
   expect(waitLines({ ...WAIT, participants: many, commands: [] }, WHERE)).toHaveLength(22);
@@ -112,15 +112,15 @@ test('the live display and the status show how to unblock each waiting migration
     lines: [
       'app: version 4 of 5, next: 0004_fill, 0005_drop',
       ...waitLines(WAIT, WHERE),
-      '0006_x waits: a client of which the tables know nothing',
+      '0006_x is waiting: a client of which the tables know nothing',
     ],
-    progress: ['0004_fill: 12 rows done'],
+    progress: ['0004_fill: 12 rows backfilled'],
   });
   const text = statusText(STATUS, [WAIT, { ...WAIT, namespace: 'other', why: 'elsewhere' }], WHERE);
   for (const line of waitLines(WAIT, WHERE)) expect(text).toContain(line);
   expect(text).not.toContain('elsewhere');
   expect(text).toContain('next: 0004_fill, 0005_drop (backfill)');
-  expect(text).toContain('0004_fill: 12 rows done');
+  expect(text).toContain('0004_fill: 12 rows backfilled');
 });
 
 test('the status has a line for each copy: its version, when it was last heard, and what it waits for', () => {
@@ -134,9 +134,9 @@ test('the status has a line for each copy: its version, when it was last heard, 
   const lines = text.split('\n').filter((line) => line.includes('1.0.0'));
   const cells = lines.map((line) => line.split('│').map((cell) => cell.trim()));
   expect(cells.map((row) => row.slice(1, 5).join(' | '))).toEqual([
-    '127.0.0.1:9001 | 1.0.0 | now | waits for 0005_x',
-    '127.0.0.1:9002 | 1.0.0 | not for 2 min | silent',
-    '127.0.0.1:9003 | 1.0.0 | not for 25 hours | excluded',
+    '127.0.0.1:9001 | 1.0.0 | now | waiting for 0005_x',
+    '127.0.0.1:9002 | 1.0.0 | none for 2 min | not responding',
+    '127.0.0.1:9003 | 1.0.0 | none for 25 hours | excluded',
     'client job | 1.0.0 | unknown | can serve',
   ]);
 });
@@ -187,9 +187,9 @@ test('check: the worst namespace determines the exit code', () => {
   expect(checkExit([fine, waits])).toBe(3);
   expect(checkExit([refused, waits])).toBe(4);
   expect(planLines(fine, WHERE).slice(0, 3)).toEqual([
-    'app: version 4, this build would serve',
-    '  it would apply: 0005_drop (contract)',
-    '  0005_drop waits: their code would break',
+    'app: version 4, this build would be able to serve',
+    '  migrations to apply: 0005_drop (contract)',
+    '  0005_drop is waiting: their code would break',
   ]);
   const about = { migration: '0005_drop', check: 'no rows', isNext: true, detail: '(1)' };
   const findings = [
@@ -202,7 +202,7 @@ test('check: the worst namespace determines the exit code', () => {
   ] as const;
   expect(planLines({ ...fine, waits: [], findings, checks }, WHERE).slice(2)).toEqual([
     '  0005_drop would FAIL its check: no rows: (1)',
-    '  0005_drop: not checked: no rows: (1)',
+    '  0005_drop: a check could not be run in advance: no rows: (1)',
     '  error D2 0005_drop, statement 1: drops',
     '    no',
   ]);

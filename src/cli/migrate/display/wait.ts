@@ -14,7 +14,7 @@ const SHOWN = 20;
 export function waitLines(wait: Wait, where: Where): readonly string[] {
   const { migration, namespace, why, participants, commands } = wait;
   return [
-    printable(`${migration} waits: ${why}`),
+    printable(`${migration} is waiting: ${why}`),
     ...participants.slice(0, SHOWN).map((each) => printable(`  for ${participantText(each)}`)),
     ...(participants.length > SHOWN ? [`  and ${participants.length - SHOWN} more`] : []),
     ...commands
@@ -31,9 +31,9 @@ export function waitJson(wait: Wait, where: Where): object {
 
 function participantText(participant: ParticipantStatus): string {
   const { release, knows } = participant;
-  const code = release === '' ? `knows up to ${knows}` : `release ${release}`;
+  const code = release === '' ? `knows migrations up to version ${knows}` : `release ${release}`;
   const silence = isSilent(participant)
-    ? `, silent for ${roughDuration(participant.silentMs ?? 0)}`
+    ? `, no contact for ${roughDuration(participant.silentMs ?? 0)}`
     : '';
   return `${participantName(participant)} (${code}${silence})`;
 }
@@ -43,7 +43,7 @@ export function heardText(participant: ParticipantStatus): string {
   const { silentMs } = participant;
   if (silentMs === undefined) return 'unknown';
   // Show how long it has been silent, not since when: a new leader does not know the time of the last contact.
-  return isSilent(participant) ? `not for ${roughDuration(silentMs)}` : 'now';
+  return isSilent(participant) ? `none for ${roughDuration(silentMs)}` : 'now';
 }
 
 /** Returns a time in UTC, to the second; '' for 0. */
