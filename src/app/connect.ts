@@ -8,7 +8,7 @@ import type {
   PlainRows,
 } from '../client/public.ts';
 import { checkOption, type OptionRule } from '../common/base/index.ts';
-import { openNetwork, programName } from '../common/platform/index.ts';
+import { openNetwork, processName } from '../common/platform/index.ts';
 import type { TlsOptions } from '../common/platform/public.ts';
 import { openSchema } from '../migrations/index.ts';
 import { backupDestination } from './files/backup-destination.ts';
@@ -104,7 +104,7 @@ function useClient({ servers, tls }: Pick<ConnectOptions, 'servers' | 'tls'>): S
     network: openNetwork(tls),
     backupDestination,
     restore: restoreOnDemand,
-    who: programName(),
+    who: processName(),
   });
   const created = { target, client, templates, users: 0 };
   sharedClients.add(created);

@@ -1,4 +1,4 @@
-import { sendRestore, wholeDatabase } from '../client/index.ts';
+import { databaseHandleOf, sendRestore } from '../client/index.ts';
 import type { Database, DatabaseRestoreOptions, DatabaseRestoreResult } from '../client/public.ts';
 import { QuorateError } from '../common/base/index.ts';
 import { RESTORE_STEP_PAGES } from '../common/wire/index.ts';
@@ -49,7 +49,7 @@ export async function restoreFromSource(
     const isSuspect = isChecked && backup === undefined && content === file;
     const approval = isSuspect ? refuseDamage(file.path, check.signal) : undefined;
     approval?.catch(() => undefined);
-    const restored = await sendRestore(wholeDatabase(client), {
+    const restored = await sendRestore(databaseHandleOf(client), {
       database: as ?? name,
       source: content,
       approval,

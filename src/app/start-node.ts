@@ -13,7 +13,7 @@ import {
   backgroundClock,
   LiveCredentials,
   openNetwork,
-  programName,
+  processName,
   SystemRandom,
   systemClock,
   TcpNetwork,
@@ -200,7 +200,7 @@ class RunningNode implements QuorateNode {
       random: new SystemRandom(),
       servers: options.join ?? [],
       keepsAlive: !options.temporary,
-      who: programName(),
+      who: processName(),
       inProcess: handle.inProcess,
       localServer: { address: handle.address, dial: () => Promise.resolve(handle.dial()) },
     };

@@ -1,5 +1,5 @@
 import type { Clock, Deadlines, Network, QuorateError, Random } from '../common/base/index.ts';
-import type { FilePlace } from './backup/file.ts';
+import type { FileLocation } from './backup/file.ts';
 import type { LogWatcher } from './coordination/log-watcher.ts';
 import type { LocalPages } from './in-process/local-reader.ts';
 import type { InProcessNode } from './in-process/node.ts';
@@ -37,7 +37,7 @@ export interface ClientOptions {
   /** The open templates. Clients of one cluster in one process may share the set. Default: one of its own. */
   readonly templates?: Set<Template> | undefined;
   /** Resolves the path given to `Database.backup`. Returns a function that opens the target directory. */
-  readonly backupDestination?: ((path: string) => () => Promise<FilePlace>) | undefined;
+  readonly backupDestination?: ((path: string) => () => Promise<FileLocation>) | undefined;
   /** Reads a source and sends it, for `Database.restore`. */
   readonly restore?:
     | ((

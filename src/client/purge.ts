@@ -5,10 +5,10 @@ import {
   messageOf,
   QuorateError,
 } from '../common/base/index.ts';
-import { wholeDatabase } from './access.ts';
+import { databaseHandleOf } from './access.ts';
 import { pause } from './call.ts';
 import { ClusterHandle } from './cluster.ts';
-import { mayPass } from './coordination/tables.ts';
+import { isTransient } from './coordination/tables.ts';
 import { invalidArgument } from './errors.ts';
 import type { CallOptions, Cluster, Database } from './types.ts';
 
@@ -120,7 +120,7 @@ class Purge {
    * restart, a scrub would remove them everywhere, and no database could be restored past that gap.
    */
   async #awaitBackupLog(): Promise<void> {
-    const { clock } = wholeDatabase(this.#database).context;
+    const { clock } = databaseHandleOf(this.#database).context;
     const until = clock.now() + BACKUP_LOG_MS;
     while (clock.now() < until && (await this.#isBackupLogInterrupted())) {
       this.#options.onWaiting?.(['no member is archiving the log to the backup destination yet']);
@@ -199,7 +199,7 @@ class Purge {
       try {
         return await call();
       } catch (error) {
-        if (!mayPass(error)) throw error;
+        if (!isTransient(error)) throw error;
         this.#options.onWaiting?.([`the cluster does not answer (${messageOf(error)})`]);
         await this.#pause(POLL_MS);
       }
@@ -207,7 +207,7 @@ class Purge {
   }
 
   async #pause(delayMs: number): Promise<void> {
-    await pause(wholeDatabase(this.#database).context.clock, delayMs);
+    await pause(databaseHandleOf(this.#database).context.clock, delayMs);
     if (this.#options.signal?.aborted) throw new QuorateError('ABORTED', 'the purge was aborted');
   }
 }

@@ -1,9 +1,9 @@
 import {
   type Change,
   type Database,
+  isTransient,
   jsonValue,
   logRows,
-  mayPass,
   type PlainRow,
   type RowChange,
 } from '../client/index.ts';
@@ -74,7 +74,7 @@ function askToRetry(exchange: Exchange, error: unknown): boolean {
 }
 
 function isTemporary(error: unknown): error is QuorateError {
-  return error instanceof QuorateError && (mayPass(error) || error.code === 'CLOSED');
+  return error instanceof QuorateError && (isTransient(error) || error.code === 'CLOSED');
 }
 
 /** There is no empty line, which would end an event without an id and so could make the client forget its position. */

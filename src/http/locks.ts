@@ -1,4 +1,4 @@
-import { type Database, heldLocks, wholeDatabase } from '../client/index.ts';
+import { type Database, databaseHandleOf, heldLocks } from '../client/index.ts';
 import { type HttpContext, withDatabase } from './context.ts';
 import type { Exchange } from './exchange.ts';
 import { HttpError } from './http-error.ts';
@@ -16,9 +16,9 @@ type Answer = (database: Database, token: number, exchange: Exchange) => Promise
 const ANSWERS: Readonly<Record<string, Answer>> = {
   GET: async (database) => ({ locks: await heldLocks(database) }),
   POST: (database, _, exchange) => take(database, exchange),
-  'PUT token': async (database, token) => held(await wholeDatabase(database).locks.renew(token)),
+  'PUT token': async (database, token) => held(await databaseHandleOf(database).locks.renew(token)),
   'DELETE token': async (database, token) =>
-    held(await wholeDatabase(database).locks.release(token)),
+    held(await databaseHandleOf(database).locks.release(token)),
 };
 
 /** `/quorate/locks`: locks over HTTP. A token identifies the holder, so requests may go to different nodes. */
@@ -47,7 +47,7 @@ async function take(database: Database, exchange: Exchange): Promise<object> {
     ? question.text('holder')
     : `an HTTP client at ${exchange.client}`;
   return await exchange.whileWaiting(async (signal) => {
-    const leases = wholeDatabase(database).locks;
+    const leases = databaseHandleOf(database).locks;
     const token = await leases.take(question.text('name'), { timeoutMs, signal, who });
     // Release the lock if the client has disconnected, since nobody else knows its token.
     if (exchange.aborted) await leases.release(token);

@@ -1,4 +1,4 @@
-import { type CallOptions, type Database, wholeDatabase } from '../../../src/client/index.ts';
+import { type CallOptions, type Database, databaseHandleOf } from '../../../src/client/index.ts';
 import { QuorateError, randomBelow } from '../../../src/common/base/index.ts';
 import { Violation } from '../invariants/violation.ts';
 import { expectQuorateError } from './expected-errors.ts';
@@ -93,7 +93,7 @@ export class Copies implements Workload {
 
   /** Reads a database, and narrows its possible contents to the one that was seen. */
   async #verify(database: Database, tracked: Tracked, options?: CallOptions): Promise<void> {
-    const own = wholeDatabase(database).observer(tracked.name);
+    const own = databaseHandleOf(database).observer(tracked.name);
     const row = await own
       .first(LOOK, [], options)
       .catch(unlessMissing)
@@ -125,7 +125,7 @@ async function outcomeOf(
   name: string,
   write: (own: Database) => Promise<unknown>,
 ): Promise<Written['outcome']> {
-  const own = wholeDatabase(database).observer(name);
+  const own = databaseHandleOf(database).observer(name);
   try {
     await write(own);
     return 'committed';

@@ -218,7 +218,7 @@ class HostedTransaction implements LocalTransaction {
     this.#fork.end(isAccepted);
   }
 
-  keepTurn(): boolean {
+  keepWriteLock(): boolean {
     return this.#fork.keepTurn();
   }
 }

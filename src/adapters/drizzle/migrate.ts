@@ -35,7 +35,7 @@ export async function migrate(
   }
   await former?.close();
   await takeOver(database, migrations, migrationsTable);
-  const schema = schemaAccess(database).takePart({ ...options, migrations });
+  const schema = schemaAccess(database).joinMigrations({ ...options, migrations });
   opened.set(database, schema);
   await schema.ready();
 }

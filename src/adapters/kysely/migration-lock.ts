@@ -1,5 +1,10 @@
 import type { MigrationLockOptions } from 'kysely';
-import { type Lock, mayPass, type Transactional, wholeDatabase } from '../../client/index.ts';
+import {
+  databaseHandleOf,
+  isTransient,
+  type Lock,
+  type Transactional,
+} from '../../client/index.ts';
 import { onAbort, QuorateError, withResolvers } from '../../common/base/index.ts';
 import { quoteIdentifier } from '../../common/sql/index.ts';
 
@@ -8,7 +13,7 @@ const EXPIRY_MS = 15_000;
 /** Interval at which the migrating instance updates its row in Kysely's lock table, to show that it is alive. */
 const RENEW_MS = 3_000;
 
-type DatabaseHandle = ReturnType<typeof wholeDatabase>;
+type DatabaseHandle = ReturnType<typeof databaseHandleOf>;
 
 /** The lock of Kysely's Migrator. It is built on `Database.lock`, and is held until `release`. */
 export interface MigrationLock {
@@ -22,7 +27,7 @@ export async function takeMigrationLock(
   handle: Transactional,
   options: MigrationLockOptions,
 ): Promise<MigrationLock> {
-  const database = wholeDatabase(handle);
+  const database = databaseHandleOf(handle);
   const taken = withResolvers<Lock | undefined>();
   const released = withResolvers<void>();
   const hold = async (lock?: Lock): Promise<void> => {
@@ -85,7 +90,7 @@ async function takeRow(
       isTaken = (await database.execute(take, [lockRowId, Number(row?.n ?? 0)])).rowsAffected === 1;
     } catch (error) {
       // Retry after a temporary error: the update may have timed out behind a long transaction of the lock's owner.
-      if (!mayPass(error)) throw error;
+      if (!isTransient(error)) throw error;
     }
   }
   const { clock } = database.context;

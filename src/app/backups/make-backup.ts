@@ -1,7 +1,7 @@
 import { stat, statfs } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { type Client, type FilePlace, wholeDatabase } from '../../client/index.ts';
+import { type Client, databaseHandleOf, type FileLocation } from '../../client/index.ts';
 import { type Logger, QuorateError } from '../../common/base/index.ts';
 import { systemClock } from '../../common/platform/index.ts';
 import type { NodeStatus } from '../../core/node/index.ts';
@@ -151,14 +151,14 @@ export function savedDatabases({ databases }: Pick<NodeStatus, 'databases'>): re
 async function copyUnlessDeleted(
   { client, node }: BackupParts,
   name: string,
-  place: FilePlace,
+  place: FileLocation,
   signal: AbortSignal,
 ): Promise<boolean> {
   const database = client.database(name);
   try {
     // Copy from this node only, since another node may be ahead of the log index that the manifest will record. No read
     // index is requested: this node has already applied the entry that began the backup, and C dqlite offers none.
-    await wholeDatabase(database).copyFrom(node.address, place, signal);
+    await databaseHandleOf(database).copyFrom(node.address, place, signal);
     return true;
   } catch (error) {
     if (error instanceof QuorateError && error.code === 'DATABASE_NOT_FOUND') return false;

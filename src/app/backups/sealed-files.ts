@@ -1,6 +1,6 @@
 import { writeFile } from 'node:fs/promises';
 import { basename, join } from 'node:path';
-import type { FilePlace } from '../../client/index.ts';
+import type { FileLocation } from '../../client/index.ts';
 import { DiskLayer, PAGE_SIZE_BYTES, QuorateError } from '../../common/base/index.ts';
 import {
   BLOCK_BYTES,
@@ -57,13 +57,13 @@ class SyncedLater extends DiskLayer {
 }
 
 /**
- * Returns a function that gives the `FilePlace` for writing a named file into `directory`, encrypted if there is a key.
+ * Returns a function that gives the `FileLocation` for writing a named file into `directory`, encrypted if there is a key.
  * Nobody else may write to the directory, and the caller must sync it to make the file names durable.
  */
 export async function placesIn(
   directory: string,
   encryptionKey: string | undefined,
-): Promise<(name: string) => FilePlace> {
+): Promise<(name: string) => FileLocation> {
   const plain = new SyncedLater(await openDisk(directory));
   const disk =
     encryptionKey === undefined ? plain : new EncryptedDisk(plain, parseFileKeys(encryptionKey));

@@ -1,6 +1,6 @@
 import { link, lstat } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
-import type { FilePlace } from '../../client/index.ts';
+import type { FileLocation } from '../../client/index.ts';
 import { codeOf, DiskError, ignore, messageOf, QuorateError } from '../../common/base/index.ts';
 import { openDisk, removeFile, renamePath } from '../../common/platform/index.ts';
 
@@ -11,7 +11,7 @@ const WITHOUT_LINKS: ReadonlySet<string> = new Set(['EPERM', 'ENOTSUP', 'EOPNOTS
  * Returns a function that opens the directory into which a backup file will be written, creating it if needed. A
  * relative `path` is resolved at once, not at that later call. Both functions throw FILE_FAILED.
  */
-export function backupDestination(path: string): () => Promise<FilePlace> {
+export function backupDestination(path: string): () => Promise<FileLocation> {
   if (/[/\\]$/.test(path))
     throw cannotWrite(path, new Error('the path is a directory, not a file'));
   const whole = resolve(path);

@@ -13,7 +13,7 @@ import { connectionLost, NotAnswered } from '../errors.ts';
 import { HANDSHAKE } from '../links/plain-connection.ts';
 import { plainFailure } from '../links/plain-failure.ts';
 import type { BackupOptions } from '../types.ts';
-import { BackupFile, type FilePlace } from './file.ts';
+import { BackupFile, type FileLocation } from './file.ts';
 
 /** The backup fails if the node sends nothing for this long. Pauses to let the local disk catch up do not count. */
 const SILENCE_MS = 30_000;
@@ -32,7 +32,7 @@ export interface BackupSource {
  */
 export async function receiveBackup(
   source: BackupSource,
-  openLocation: () => Promise<FilePlace>,
+  openLocation: () => Promise<FileLocation>,
   call: Call,
   random: Random,
   progress?: BackupOptions['progress'],

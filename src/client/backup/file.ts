@@ -8,7 +8,7 @@ import {
 } from '../../common/base/index.ts';
 
 /** Location of a new file: a directory and a name in it. */
-export interface FilePlace {
+export interface FileLocation {
   readonly disk: Disk;
   readonly name: string;
   /** Whether the directory contains anything with this name, a file or not. */
@@ -40,7 +40,7 @@ interface PageRun {
  * selects a rollback journal, so the backup is a single file that can be read even in a read-only directory.
  */
 export class BackupFile {
-  readonly #location: FilePlace;
+  readonly #location: FileLocation;
   #name: string;
   readonly #file: DiskFile;
   #run: PageRun | undefined;
@@ -50,14 +50,14 @@ export class BackupFile {
   #last: Promise<void> = Promise.resolve();
   #failure: QuorateError | undefined;
 
-  private constructor(location: FilePlace, temporary: string, file: DiskFile) {
+  private constructor(location: FileLocation, temporary: string, file: DiskFile) {
     this.#location = location;
     this.#name = temporary;
     this.#file = file;
   }
 
   /** Creates the file under a temporary name, made unique by `suffix`. Throws FILE_EXISTS, DISK_FULL, FILE_FAILED. */
-  static async create(location: FilePlace, suffix: string): Promise<BackupFile> {
+  static async create(location: FileLocation, suffix: string): Promise<BackupFile> {
     const { disk, name } = location;
     try {
       await refuseExisting(location);
@@ -139,21 +139,21 @@ export class BackupFile {
 }
 
 /** Throws FILE_EXISTS if the backup's file exists, or a leftover WAL or journal that SQLite would apply to it. */
-async function refuseExisting(location: FilePlace): Promise<void> {
+async function refuseExisting(location: FileLocation): Promise<void> {
   const { name } = location;
   for (const taken of [name, `${name}-wal`, `${name}-journal`]) {
     if (await location.isTaken(taken)) throw exists(location, taken);
   }
 }
 
-function exists({ disk }: FilePlace, name: string): QuorateError {
+function exists({ disk }: FileLocation, name: string): QuorateError {
   return new QuorateError(
     'FILE_EXISTS',
     `${name} already exists in ${disk.path}; choose another name for the backup`,
   );
 }
 
-function fileError(error: unknown, { disk, name }: FilePlace): QuorateError {
+function fileError(error: unknown, { disk, name }: FileLocation): QuorateError {
   if (error instanceof QuorateError) return error;
   if (!(error instanceof DiskError)) throw error;
   const isFull = isDiskFull(error);

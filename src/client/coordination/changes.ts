@@ -21,7 +21,7 @@ import {
   tableNames,
   withoutSchema,
 } from './table-names.ts';
-import { mayPass } from './tables.ts';
+import { isTransient } from './tables.ts';
 
 /** Pause in ms before retrying after a node did not answer or was behind. */
 const RETRY_MS = 100;
@@ -237,7 +237,7 @@ export class TableChanges {
       try {
         return await read();
       } catch (error) {
-        if (!(error instanceof QuorateError) || !mayPass(error)) throw asNotSupported(error);
+        if (!(error instanceof QuorateError) || !isTransient(error)) throw asNotSupported(error);
       }
       await this.#pause(signal);
     }

@@ -21,7 +21,7 @@ import type {
   Transaction,
   Transactional,
 } from '../types.ts';
-import { FENCE, mayPass, withTables } from './tables.ts';
+import { FENCE, isTransient, withTables } from './tables.ts';
 
 /** The newest `KEYS_MIN` idempotency keys are always kept, regardless of their age. At most `KEYS_MAX` are kept. */
 const KEYS_MIN = 10_000;
@@ -123,7 +123,7 @@ export async function idempotentWrite(
       return { results: fence === undefined ? results : [FENCE_RESULT, ...results], executedBy };
     } catch (error) {
       if (!(error instanceof QuorateError)) throw error;
-      if (!usesBatch && !mayPass(error)) throw withWriteOutcome(error, unknownAttempt);
+      if (!usesBatch && !isTransient(error)) throw withWriteOutcome(error, unknownAttempt);
       if (error.outcome === 'unknown') unknownAttempt ??= error;
       if (call.ended !== undefined) throw unknownAttempt ?? withWriteOutcome(error, unknownAttempt);
     }

@@ -6,7 +6,7 @@ import type { BatchStatement, CallOptions, Job, JobOptions, Lock } from '../type
 import type { CoordinationDatabase } from './lease.ts';
 import type { Locks } from './lock.ts';
 import { type Schedule, scheduleOf } from './schedule.ts';
-import { mayPass, withTables } from './tables.ts';
+import { isTransient, withTables } from './tables.ts';
 
 /** Pause in ms between two checks of a job's lock while another instance holds it. */
 const LOCK_POLL_MS = 1_000;
@@ -104,7 +104,7 @@ export class ScheduledJob implements Job {
       };
       await this.#database.locks.hold(`once ${this.#name}`, options, run, LOCK_POLL_MS);
     } catch (error) {
-      if (hasCode(error, 'CLOSED') || signal.aborted || mayPass(error)) return LOCK_POLL_MS;
+      if (hasCode(error, 'CLOSED') || signal.aborted || isTransient(error)) return LOCK_POLL_MS;
       if (!isReported) this.#failed(error);
       return hasCode(error, 'LOCK_LOST') ? LOCK_POLL_MS : CLOCK_POLL_MS;
     }
@@ -193,5 +193,5 @@ export class ScheduledJob implements Job {
 }
 
 function ignoreTransient(error: unknown): undefined {
-  if (!mayPass(error)) throw error;
+  if (!isTransient(error)) throw error;
 }

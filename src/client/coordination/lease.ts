@@ -4,7 +4,7 @@ import type { Call } from '../call.ts';
 import { closedError, invalidArgument } from '../errors.ts';
 import type { BatchStatement, CallOptions, Database, LockOptions, ResultSet } from '../types.ts';
 import type { LogWatcher } from './log-watcher.ts';
-import { isMissingInternalTable, mayPass, withTables } from './tables.ts';
+import { isMissingInternalTable, isTransient, withTables } from './tables.ts';
 
 /** Interval in ms between the heartbeats by which a holder renews its lock. */
 export const HEARTBEAT_MS = 3_000;
@@ -230,7 +230,7 @@ export class Leases {
           if (row !== undefined) return Number(row.token);
         }
       } catch (error) {
-        if (!mayPass(error)) throw error;
+        if (!isTransient(error)) throw error;
         call.lastFailure = error;
         call.describeBlocker = undefined;
       }

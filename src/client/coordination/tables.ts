@@ -46,7 +46,7 @@ export function explainOlderLeader(error: unknown): unknown {
 }
 
 /** Whether the error is temporary, so that a retry may succeed: no leader, a lost answer, a timeout or a full queue. */
-export function mayPass(error: unknown): boolean {
+export function isTransient(error: unknown): boolean {
   if (!(error instanceof QuorateError)) return false;
   return error.retryable || error.outcome === 'unknown' || error.code === 'TIMEOUT';
 }

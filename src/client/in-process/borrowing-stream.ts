@@ -414,7 +414,7 @@ export class BorrowingStream implements LinkStream {
     const transaction = this.#detach();
     transaction?.end(false);
     const loan = this.#isStateless && this.#isLeaderLocal ? this.#loan : undefined;
-    if (loan !== undefined && transaction?.keepTurn()) this.#keep(loan);
+    if (loan !== undefined && transaction?.keepWriteLock()) this.#keep(loan);
     if (!this.#isKept) this.#stream.close();
   }
 }

@@ -19,19 +19,19 @@ interface RowBatch {
 }
 
 /** Buffers received rows until they are read. The handshake limits how many unread batches the server may send. */
-export class Arrivals {
+export class RowBuffer {
   readonly #batches: RowBatch[] = [];
   #hasDelivered = false;
   #changed = withResolvers<void>();
   /** Whether nothing more will arrive. */
   isOver = false;
   /** Whether the reader has stopped reading, so that further rows are dropped. */
-  isLeft = false;
+  isAbandoned = false;
 
   readonly #receive: RowsHandler = (_statement, columns, rows, taken) => {
     this.#hasDelivered = true;
     this.#batches.push({ columns, rows, taken });
-    if (this.isLeft) this.leave();
+    if (this.isAbandoned) this.abandon();
     else this.#wake();
   };
 
@@ -66,8 +66,8 @@ export class Arrivals {
   }
 
   /** Discards buffered and future rows, so that the server does not wait for a reader and the statement can finish. */
-  leave(): void {
-    this.isLeft = true;
+  abandon(): void {
+    this.isAbandoned = true;
     for (const { taken } of this.#batches.splice(0)) taken();
     this.end();
   }
@@ -87,7 +87,7 @@ export class RowStream<R extends object> implements AsyncIterableIterator<R> {
   readonly #source: Source;
   readonly #text: StatementText;
   readonly #options: CallOptions;
-  readonly #arrivals = new Arrivals();
+  readonly #buffer = new RowBuffer();
   #call: Call | undefined;
   #form: RowForm = 'indexed';
   #current: readonly R[] = [];
@@ -117,16 +117,16 @@ export class RowStream<R extends object> implements AsyncIterableIterator<R> {
     const options = this.#options;
     const call = source.begin(options, options.timeoutMs ?? Math.max(STREAM_MS, this.#nextMs));
     const statements = [this.#text] as const;
-    const run = source.runOf({ kind: 'statement', statements, ...this.#arrivals.request }, options);
+    const run = source.runOf({ kind: 'statement', statements, ...this.#buffer.request }, options);
     this.#form = run.form;
     source
       .runReported(run, call)
       .catch((error: unknown) => {
-        if (!this.#arrivals.isLeft) this.#error = asQuorateError(error);
+        if (!this.#buffer.isAbandoned) this.#error = asQuorateError(error);
       })
       .finally(() => {
         source.finish(call);
-        this.#arrivals.end();
+        this.#buffer.end();
       });
     return call;
   }
@@ -134,12 +134,12 @@ export class RowStream<R extends object> implements AsyncIterableIterator<R> {
   async next(): Promise<IteratorResult<R, undefined>> {
     for (;;) {
       if (this.#at < this.#current.length) return { done: false, value: this.#current[this.#at++] };
-      const batch = this.#arrivals.shift();
+      const batch = this.#buffer.shift();
       if (batch !== undefined) {
         this.#current = rowsAs<R>(batch.rows.map(rowFactory(batch.columns, this.#form)));
         this.#at = 0;
         batch.taken();
-      } else if (this.#arrivals.isOver) {
+      } else if (this.#buffer.isOver) {
         this.#throwFailure();
         return { done: true, value: undefined };
       } else {
@@ -152,17 +152,17 @@ export class RowStream<R extends object> implements AsyncIterableIterator<R> {
 
   /** Waits for rows or the end. If the stream fails, rejects for all waiting readers. */
   async #nextArrival(call: Call): Promise<void> {
-    const ready = this.#arrivals.ready();
+    const ready = this.#buffer.ready();
     // A timeout or abort is ignored here, since the running request reports the same error to the readers.
     await call.sleep(this.#nextMs, ready).catch(() => undefined);
     const hasOwnLimit = this.#options.timeoutMs !== undefined;
-    if (this.#arrivals.isEmpty && !this.#arrivals.isOver && !hasOwnLimit) {
+    if (this.#buffer.isEmpty && !this.#buffer.isOver && !hasOwnLimit) {
       const text = `the stream received no rows for ${this.#nextMs} ms: for a slow query, pass the option timeoutMs`;
       call.end(new QuorateError('TIMEOUT', text, { retryable: true }));
     }
     await ready;
     this.#arrival = undefined;
-    if (this.#arrivals.isEmpty) this.#throwFailure();
+    if (this.#buffer.isEmpty) this.#throwFailure();
   }
 
   #throwFailure(): void {
@@ -173,8 +173,8 @@ export class RowStream<R extends object> implements AsyncIterableIterator<R> {
 
   /** Called when the reader stops early. A query is cancelled at the server; a write runs on, with its rows dropped. */
   async return(): Promise<IteratorResult<R, undefined>> {
-    const isRunning = !this.#arrivals.isOver;
-    this.#arrivals.leave();
+    const isRunning = !this.#buffer.isOver;
+    this.#buffer.abandon();
     this.#current = [];
     this.#error = undefined;
     if (isRunning && classify(this.#text.sql).isRead) {

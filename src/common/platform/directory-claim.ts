@@ -5,7 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { codeOf, DiskError, type Logger } from '../base/index.ts';
 import { diskError, urgentCall } from './file-call.ts';
 import { holdSocket, isHeld } from './live-socket.ts';
-import { programName } from './program-name.ts';
+import { processName } from './process-name.ts';
 import { clearInterval, performance, setInterval } from './real-timers.ts';
 
 /**
@@ -74,7 +74,7 @@ export class DirectoryClaim {
       holdSocket(path).catch(() => undefined),
     );
     try {
-      await create(join(directory, name), `${programName()}\n`);
+      await create(join(directory, name), `${processName()}\n`);
       claim.#timer = setInterval(
         () => void claim.#renew().catch(() => undefined),
         RENEWAL_MS,

@@ -13,7 +13,7 @@ export { LiveCredentials } from './live-credentials.ts';
 export * from './memory-disk.ts';
 export * from './move-files.ts';
 export * from './page-file-reader.ts';
-export * from './program-name.ts';
+export * from './process-name.ts';
 export * from './random.ts';
 export * from './real-timers.ts';
 export { RetryingDisk } from './retrying-disk.ts';

@@ -1,4 +1,4 @@
-import { Arrivals, type Database } from '../../client/index.ts';
+import { type Database, RowBuffer } from '../../client/index.ts';
 import { failureOf } from './failure.ts';
 import { bound, holds, type Statement, type Step, type StepEnd } from './request.ts';
 import { columnsJson, countersJson, rowJson } from './result-text.ts';
@@ -30,7 +30,7 @@ async function* stepEntries(
   step: number,
   statement: Statement,
 ): AsyncGenerator<string, undefined, undefined> {
-  const arrivals = new Arrivals();
+  const arrivals = new RowBuffer();
   const abort = new AbortController();
   const statements = [bound(statement)];
   // Column types come only with a statement's final result. Rows that arrive earlier get theirs from `typesOf`.
@@ -63,7 +63,7 @@ async function* stepEntries(
   } finally {
     // Cancels the statement if it is still running.
     abort.abort();
-    arrivals.leave();
+    arrivals.abandon();
   }
 }
 
