@@ -1,11 +1,11 @@
 #!/usr/bin/env node
 import { createRequire } from 'node:module';
 
-// An `import` of these would load half of Node.
+// Use `require`, because importing these built-in modules would load much of Node.
 const { existsSync } = createRequire(import.meta.url)('node:fs');
 const { process } = globalThis;
 
-// Whoever reads the output may have enough of it, as `head` does. That ends the program, and needs no stack.
+// If the reader closes the pipe early, as `head` does, exit without a stack trace.
 process.stdout.on('error', () => process.exit(1));
 
 const main = new URL('../dist/app/quorate-cli.js', import.meta.url);
@@ -13,6 +13,6 @@ if (existsSync(main)) {
   const { main: run } = await import(main.href);
   process.exitCode = await run(process.argv.slice(2));
 } else {
-  console.error('quorate: not built yet; run "npm run build" first');
+  console.error('quorate: the package has not been built yet; run "npm run build" first');
   process.exitCode = 1;
 }

@@ -28,12 +28,15 @@ export function backupOf(input: CommandInput): NodeOptions['backup'] {
   const everyMs = input.quantity('backup-every');
   const to = input.text('backup-to');
   if (everyMs === undefined && to === undefined) {
-    input.refuse(BACKUP_OPTIONS, '--backup-every and --backup-to');
+    input.refuse(BACKUP_OPTIONS, 'with --backup-every and --backup-to');
     return undefined;
   }
-  if (everyMs === undefined) throw new UsageError('--backup-to needs --backup-every, such as 1h');
+  if (everyMs === undefined)
+    throw new UsageError('--backup-to needs an interval, such as --backup-every 1h');
   if (to === undefined || to === '') {
-    throw new UsageError('--backup-every needs --backup-to: a directory or s3://BUCKET/PREFIX');
+    throw new UsageError(
+      '--backup-every needs a destination in --backup-to: a directory or s3://BUCKET/PREFIX',
+    );
   }
   return {
     everyMs,

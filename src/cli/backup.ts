@@ -44,13 +44,15 @@ async function runBackup(input: CommandInput): Promise<number> {
     from !== undefined && !input.has('servers')
       ? { servers: [from], tls: tlsOf(input) }
       : connectionOf(input);
-  const [name, place] = input.words(2, 'name the database and the file to write');
-  if (place === '-') throw new UsageError('a backup needs a file, not standard output');
+  const [name, place] = input.words(2, 'specify the database and the file to write');
+  if (place === '-')
+    throw new UsageError('a backup must be written to a file, not to standard output');
   const isDirectory =
     /[/\\]$/.test(place) || statSync(place, { throwIfNoEntry: false })?.isDirectory() === true;
   const source = from === undefined ? {} : ({ readFrom: from, consistency: 'local' } as const);
   if (isPattern(name)) {
-    if (!isDirectory) throw new UsageError(`several databases need a directory: ${place}/`);
+    if (!isDirectory)
+      throw new UsageError(`to back up several databases, specify a directory, such as ${place}/`);
     const options = { ...connection, databases: name };
     return await runEach(input, options, 'saved', async (each, signal) => {
       const file = newFile(place, each.name);
@@ -78,7 +80,7 @@ async function runBackup(input: CommandInput): Promise<number> {
     return await withDatabase({ ...connection, database: name }, save);
   } catch (error) {
     if (!(error instanceof QuorateError) || error.code !== 'FILE_EXISTS') throw error;
-    const hint = 'or name its directory alone, and the file gets a name with the time';
+    const hint = 'or specify only the directory, so that the file gets a timestamped name';
     throw new QuorateError(error.code, `${error.message}, ${hint}`, { cause: error });
   }
 }

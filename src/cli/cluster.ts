@@ -54,7 +54,7 @@ async function runCluster(input: CommandInput): Promise<number> {
   const connection = connectionOf(input);
   const [action, ...words] = input.positionals;
   if (action === undefined || !Object.hasOwn(ACTIONS, action)) {
-    throw new UsageError(`say what to do: ${Object.keys(ACTIONS).join(', ')}`);
+    throw new UsageError(`specify an action: ${Object.keys(ACTIONS).join(', ')}`);
   }
   const [run, count] = ACTIONS[action];
   input.atMostWords(1 + count);
@@ -93,15 +93,15 @@ async function list(cluster: Cluster, _: readonly string[], input: CommandInput)
 
 async function add(cluster: Cluster, [id, address]: readonly string[]): Promise<string> {
   if (id === undefined || address === undefined)
-    throw new UsageError('cluster add needs ID HOST:PORT');
+    throw new UsageError("cluster add needs the new member's ID and HOST:PORT");
   await cluster.add(parseId(id, 'ID'), checkAddress(address, 'the address'));
-  return `added ${id} at ${address} as spare`;
+  return `added member ${id} at ${address} as a spare`;
 }
 
 async function remove(cluster: Cluster, [member]: readonly string[]): Promise<string> {
   const id = await memberId(cluster, member);
   await cluster.remove(id);
-  return `removed ${id}`;
+  return `removed member ${id}`;
 }
 
 async function assign(cluster: Cluster, [member, role]: readonly string[]): Promise<string> {
@@ -110,14 +110,14 @@ async function assign(cluster: Cluster, [member, role]: readonly string[]): Prom
     throw new UsageError('the role must be voter, stand-by or spare');
   }
   await cluster.assign(id, role);
-  return `${id} is now ${role}`;
+  return `member ${id} is now a ${role}`;
 }
 
 async function transfer(cluster: Cluster, [target]: readonly string[]): Promise<string> {
   await cluster.transfer(target === undefined ? undefined : await memberId(cluster, target));
   const leader = await cluster.leader();
   return leader === undefined
-    ? 'transferred; no leader is known yet'
+    ? 'leadership was transferred, but the new leader is not known yet'
     : `the leader is ${leader.id} at ${leader.address}`;
 }
 
@@ -169,7 +169,7 @@ function flatten(value: unknown, prefix = ''): [string, string][] {
 }
 
 async function memberId(cluster: Cluster, text: string | undefined): Promise<NodeId> {
-  if (text === undefined) throw new UsageError('name the member by id or address');
+  if (text === undefined) throw new UsageError('specify the member by its id or address');
   if (!text.includes(':')) return parseId(text, 'the id');
   const members = await cluster.members(LOOK);
   const member = members.find(({ address }) => sameAddress(address, text));

@@ -95,7 +95,9 @@ function parseFailure(error: unknown, names: readonly string[]): string {
   if (told === undefined || name === undefined) return error.message;
   const flags = names.map((known) => `--${known}`);
   const near = nearest(name, flags);
-  return near === undefined ? `${told}; --help lists them` : `${told}; did you mean ${near}?`;
+  return near === undefined
+    ? `${told}; --help lists the options`
+    : `${told}; did you mean ${near}?`;
 }
 
 type Values = Readonly<Record<string, unknown>>;
@@ -124,10 +126,10 @@ export class CommandInput {
     return this.#values[name] !== undefined;
   }
 
-  /** Throws UsageError if any of `options` was given. The message says that the option is for `purpose`. */
-  refuse(options: Options, purpose: string): void {
+  /** Throws UsageError if any of `options` was given. `condition` says when they apply, as in "with --purge". */
+  refuse(options: Options, condition: string): void {
     const name = Object.keys(parseConfig(options)).find((each) => this.has(each));
-    if (name !== undefined) throw new UsageError(`--${name} is for ${purpose}`);
+    if (name !== undefined) throw new UsageError(`--${name} can only be used ${condition}`);
   }
 
   text(name: string): string | undefined {
@@ -192,8 +194,8 @@ export class CommandInput {
   atMostWords(count: number): void {
     const extra = this.positionals[count];
     if (extra === undefined) return;
-    const hint = /:\d+$/.test(extra) ? '; servers follow -s' : '';
-    throw new UsageError(`"${extra}" is one word too many${hint}`);
+    const hint = /:\d+$/.test(extra) ? '; to name a server, use -s HOST:PORT' : '';
+    throw new UsageError(`unexpected argument "${extra}"${hint}`);
   }
 }
 

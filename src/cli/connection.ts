@@ -61,7 +61,9 @@ export function tlsOf(input: CommandInput): TlsFiles | undefined {
   const [cert, key, ca] = [input.text('cert'), input.text('key'), input.text('ca')];
   if (cert === undefined && key === undefined && ca === undefined) return undefined;
   if (cert === undefined || key === undefined) {
-    throw new UsageError('TLS needs both --cert and --key: members and clients show a certificate');
+    throw new UsageError(
+      'TLS needs both --cert and --key, because nodes and clients authenticate with a certificate',
+    );
   }
   // Warn of a world-readable key only on a terminal, because a script may parse stdout and stderr as one stream.
   if (process.stderr.isTTY) warnOfOpenKey(input);
@@ -97,9 +99,9 @@ export function warnOfOpenKey(input: CommandInput, option: 'key' | KeyOption = '
   const mode = statSync(key, { throwIfNoEntry: false })?.mode ?? 0;
   if ((mode & 0o004) === 0) return;
   const file = printable(key);
-  const power = option === 'key' ? 'read and change the whole cluster' : 'all encrypted data';
+  const access = option === 'key' ? 'read and change all data in the cluster' : 'decrypt your data';
   console.error(
-    `quorate: everybody on this computer can read ${file}, and with it ${power}: chmod o-r ${file}`,
+    `quorate: every user on this host can read the key file ${file}, and can use it to ${access}. To restrict access, run: chmod o-r ${file}`,
   );
 }
 

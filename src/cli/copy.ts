@@ -26,8 +26,12 @@ export const copyCommand: Command = {
 
 async function runCopy(input: CommandInput): Promise<number> {
   const connection = connectionOf(input);
-  const [from, to] = input.words(2, 'name the database to copy, and the name of the copy');
-  if (from === to) throw new UsageError('the copy needs another name than the original');
+  const [from, to] = input.words(
+    2,
+    'specify the database to copy, and a name for the new database',
+  );
+  if (from === to)
+    throw new UsageError('the new database must have a different name from the original');
   const replace = input.has('replace');
   return await withDatabase({ ...connection, database: from }, (database) =>
     withRestoreProgress(
@@ -41,7 +45,7 @@ async function runCopy(input: CommandInput): Promise<number> {
         progress.print(input.has('json') ? JSON.stringify(copied) : text);
         return 0;
       },
-      () => 'nothing has changed',
+      () => 'nothing was changed',
     ),
   );
 }

@@ -37,7 +37,7 @@ export const dashboardCommand: Command = {
 
 async function runDashboard(input: CommandInput): Promise<number> {
   const [place = DEFAULT_PORT, ...rest] = input.positionals;
-  if (rest.length > 0) throw new UsageError(`"${rest[0]}" is one word too many`);
+  if (rest.length > 0) throw new UsageError(`unexpected argument "${rest[0]}"`);
   const certificates = certificatesOf(input);
   const page = pageOf(place, certificates === undefined ? 'http' : 'https');
   const token = input.parsed('http-token-file', tokensOf)?.[0];
@@ -53,7 +53,7 @@ async function runDashboard(input: CommandInput): Promise<number> {
 }
 
 const WITHOUT_TOKEN =
-  'quorate: this port accepts only browsers with the certificate of the cluster. To use a token instead, start its node with --http-token-file';
+  "quorate: this HTTP port accepts only browsers that present the cluster's client certificate. To log in with a token instead, start the node with --http-token-file";
 
 /** TLS files for a node's HTTP port. A user who has an access token needs only the CA, and no client certificate. */
 type Certificates = Partial<TlsFiles> & { readonly ca: string };
@@ -82,12 +82,12 @@ async function ticketOf(page: URL, response: IncomingMessage): Promise<string> {
   if (status === 404) {
     throw new QuorateError(
       'NO_DASHBOARD',
-      `${page.origin} serves no dashboard: its node was started with --http-dashboard off, or is older`,
+      `${page.origin} does not serve a dashboard: the node was started with --http-dashboard off, or runs an older release`,
     );
   }
   const answer: { ticket?: unknown; message?: unknown; code?: unknown } = parsed(text);
   if (status === 200 && typeof answer.ticket === 'string') return answer.ticket;
-  const advice = status === 401 ? ': name the file of its tokens with --http-token-file' : '';
+  const advice = status === 401 ? "; pass the node's token file with --http-token-file" : '';
   throw new QuorateError(String(answer.code ?? 'PROTOCOL'), `${answer.message ?? status}${advice}`);
 }
 
@@ -130,7 +130,7 @@ function post(
   return new Promise((resolve, reject) => {
     request.on('response', resolve);
     request.on('error', (cause) => {
-      const message = `no dashboard at ${url.origin} (${cause.message}): name the HTTP port of a node, or start one with quorate start --http ${DEFAULT_PORT}. One with a certificate is asked with the same --cert and --key`;
+      const message = `cannot reach a dashboard at ${url.origin} (${cause.message}). Specify the HTTP port of a running node, or start a node with quorate start --http ${DEFAULT_PORT}. If the node uses TLS, pass the same --cert and --key to this command`;
       reject(new QuorateError('NO_DASHBOARD', message, { cause }));
     });
     request.end('{}');
@@ -147,7 +147,9 @@ function openBrowser(address: string): void {
   const [program, ...args] = OPENERS[process.platform] ?? ['xdg-open'];
   const child = spawn(program, [...args, address], { stdio: 'ignore', detached: true });
   child.on('error', () => {
-    console.error('quorate: there is no browser here: open the address in yours');
+    console.error(
+      'quorate: cannot launch a browser on this host; open the URL in your own browser',
+    );
   });
   child.unref();
 }

@@ -33,7 +33,7 @@ export async function missingDatabase(database: ClusterDatabase): Promise<string
     const near = nearest(database.name, names);
     return printable(
       near === undefined
-        ? `${told}; .databases in the shell lists those that are there`
+        ? `${told}; to list the existing databases, type .databases in the shell`
         : `${told}; did you mean ${near}?`,
     );
   } catch {

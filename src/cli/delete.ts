@@ -19,7 +19,7 @@ const PURGE_OPTIONS: Options = {
     "with --purge: where to look for backups; default: the members' backup destination",
   ...S3_OPTIONS,
 };
-const UNFINISHED = 'the purge is NOT complete. Run the same command again to continue it';
+const UNFINISHED = 'the purge is NOT complete. Run the same command again to resume it';
 
 export const deleteCommand: Command = {
   name: 'delete',
@@ -47,8 +47,8 @@ export const deleteCommand: Command = {
 
 async function runDelete(input: CommandInput): Promise<number> {
   const connection = connectionOf(input);
-  const [name] = input.words(1, 'name the database to delete');
-  if (!input.has('purge')) input.refuse(PURGE_OPTIONS, '--purge');
+  const [name] = input.words(1, 'specify the database to delete');
+  if (!input.has('purge')) input.refuse(PURGE_OPTIONS, 'with --purge');
   const timeoutMs = input.quantity('timeout');
   if (!input.has('yes') && !(await isConfirmed(name))) {
     console.error('nothing was deleted');
@@ -60,7 +60,7 @@ async function runDelete(input: CommandInput): Promise<number> {
   );
   console.log(`deleted ${printable(name)}`);
   console.error(
-    "quorate: its data stays in the members' logs and snapshots for a while, and its tokens stay valid: --purge removes both",
+    "quorate: the deleted data stays in the members' logs and snapshots for a while, and the database's tokens stay valid. To remove both, repeat the command with --purge",
   );
   return 0;
 }
@@ -96,11 +96,13 @@ function purge(
 
 async function isConfirmed(name: string): Promise<boolean> {
   if (!process.stdin.isTTY) {
-    throw new UsageError('there is no terminal for a question: add --yes to delete the database');
+    throw new UsageError(
+      'cannot ask for confirmation, because standard input is not a terminal; add --yes to delete the database',
+    );
   }
   const terminal = createInterface({ input: process.stdin, output: process.stderr });
   try {
-    const question = `Delete ${printable(name)} with all its data, on all members? Type its name: `;
+    const question = `Delete ${printable(name)} with all its data, on all members? Type its name to confirm: `;
     return (await terminal.question(question)) === name;
   } finally {
     terminal.close();

@@ -26,9 +26,10 @@ export const dumpCommand: Command = {
 };
 
 async function runDump(input: CommandInput): Promise<number> {
-  const advice = 'name the data directory, the database and the file to write';
+  const advice = 'specify the data directory, the database and the file to write';
   const [dir, database, file] = input.words(3, advice);
-  if (file === '-') throw new UsageError('a dump needs a file, not standard output');
+  if (file === '-')
+    throw new UsageError('a dump must be written to a file, not to standard output');
   let isSound = true;
   const code = await copyPages(async (signal, progress) => {
     const result = await dumpDatabase({
@@ -55,22 +56,28 @@ function remarks(
 ): string[] {
   const lines: string[] = [];
   if (damage !== undefined)
-    lines.push(`the log is damaged, and what stood behind entry ${index} is missing: ${damage}`);
+    lines.push(
+      `the log is damaged, so the dump lacks everything after log entry ${index}: ${damage}`,
+    );
   if (lost !== undefined) {
-    lines.push(`newer writes may be missing: a part of the log may be lost (${lost})`);
+    lines.push(
+      `the dump may lack recent writes, because part of the log may have been lost (${lost})`,
+    );
   }
   if (index < lastIndex) {
-    lines.push(`left out: entries ${index + 1} to ${lastIndex}, which may not have been committed`);
+    lines.push(
+      `the dump leaves out log entries ${index + 1} to ${lastIndex}, which may not have been committed`,
+    );
   } else if (committed < index) {
     lines.push(
-      `entries ${committed + 1} to ${index} are in it; that a majority had them cannot be proved here (--committed-only leaves them out)`,
+      `the dump includes log entries ${committed + 1} to ${index}, although this data directory cannot prove that they were committed (--committed-only leaves them out)`,
     );
   }
   if (problem === undefined) lines.push('integrity_check: ok');
   else {
     lines.push(
       `integrity_check: ${problem}`,
-      `${file} is as the directory has it; sqlite3 ${file} .recover saves what can be read`,
+      `${file} has the same damage as the database in the data directory. To salvage the readable data, run: sqlite3 ${file} .recover`,
     );
   }
   return lines;

@@ -25,7 +25,7 @@ export async function runEach(
   summary?: () => string,
 ): Promise<number> {
   const line = new ProgressLine();
-  let soFar = 'no database was';
+  let soFar = 'no databases were';
   const progress: EachDatabaseOptions['progress'] = ({ finished, failed, total }) => {
     soFar = `${finished - failed} of ${total} databases were`;
     const failures = failed === 0 ? '' : `, ${failed} failed`;
@@ -50,12 +50,14 @@ export async function runEach(
 function failuresOf(reasons: readonly (readonly [name: string, reason: string])[]): string[] {
   const byReason = new Map<string, string[]>();
   for (const [name, text] of reasons) {
-    const reason = text.replace(/[\w.-]+/g, (word) => (word === name ? 'it' : word));
+    const reason = text.replace(/[\w.-]+/g, (word) => (word === name ? 'DATABASE' : word));
     byReason.set(reason, [...(byReason.get(reason) ?? []), name]);
   }
   const lines = [...byReason].map(([reason, names]) => `${namesText(names)}: ${reason}`);
   const hidden = lines.splice(REASONS_SHOWN).length;
-  return hidden === 0 ? lines : [...lines, `and ${hidden} more reasons: --json has all`];
+  return hidden === 0
+    ? lines
+    : [...lines, `${hidden} more errors are not shown; use --json to see all of them`];
 }
 
 function reasonOf(error: Error): string {

@@ -17,7 +17,7 @@ export const HTTP_OPTIONS: Options = {
 export function httpOf(input: CommandInput): NodeOptions['http'] {
   const address = input.text('http');
   if (address === undefined) {
-    input.refuse(HTTP_OPTIONS, 'the port of --http');
+    input.refuse(HTTP_OPTIONS, 'with --http');
     return undefined;
   }
   return {
@@ -39,6 +39,6 @@ export function tokensOf(file: string): readonly string[] {
 export function parseTokens(text: string, file: string): readonly string[] {
   const tokens = text.split('\n').map((line) => line.trim());
   const found = tokens.filter((token) => token !== '');
-  if (found.length === 0) throw new UsageError(`--http-token-file: ${file} has no token`);
+  if (found.length === 0) throw new UsageError(`--http-token-file: ${file} contains no token`);
   return found;
 }

@@ -26,7 +26,7 @@ export const inspectCommand: Command = {
 };
 
 async function runInspect(input: CommandInput): Promise<number> {
-  const [dir] = input.words(1, 'name one data directory');
+  const [dir] = input.words(1, 'specify exactly one data directory');
   const report = await withProgress(
     (done, total) => `read ${sized(done)} of ${sized(total)}`,
     (progress) => inspectDirectory(dir, progress, keyFileOf(input)),
@@ -49,17 +49,17 @@ function plain({ owner, vote, members, databases, ...rest }: InspectedDirectory)
 
 function textOf(report: InspectedDirectory): string {
   const { directory, ok, owner, usedBy, term, vote, problems, notes } = report;
-  const state = ok ? 'sound' : 'NOT SOUND';
+  const state = ok ? 'intact' : 'NOT INTACT';
   const lines = [`${directory}: ${state}${usedBy === undefined ? '' : `, in use by ${usedBy}`}`];
   for (const problem of problems) lines.push('', problem);
   lines.push('');
   if (owner !== undefined) lines.push(`node ${owner.id} at ${owner.address}`);
   if (report.cluster !== '') lines.push(`cluster ${report.cluster}`);
-  if (term > 0) lines.push(`term ${term}, ${vote === 0n ? 'no vote' : `vote for ${vote}`}`);
+  if (term > 0) lines.push(`term ${term}, ${vote === 0n ? 'no vote' : `voted for node ${vote}`}`);
   lines.push(logLine(report));
   if (report.checkpointIndex > 0) {
     lines.push(
-      `quorate-pages: all data up to entry ${report.checkpointIndex}, with which a start begins`,
+      `quorate-pages: contains all data up to log entry ${report.checkpointIndex}; a restart resumes from there`,
     );
   }
   // Omit the notes on the data files if a node is using them: a write in progress would be reported as a torn write.
@@ -70,9 +70,9 @@ function textOf(report: InspectedDirectory): string {
 function logLine({ firstIndex, lastIndex, lastTerm, committed }: InspectedDirectory): string {
   if (lastIndex === 0) return 'no log';
   const begin =
-    firstIndex > lastIndex ? 'nothing behind the snapshot' : `begins at entry ${firstIndex}`;
+    firstIndex > lastIndex ? 'no entries after the snapshot' : `begins at entry ${firstIndex}`;
   // Print the log's end as TERM:INDEX, which `quorate recover` accepts to find the newest of several nodes' logs.
-  return `log: ${begin}, ends at ${lastTerm}:${lastIndex} (term:entry), surely committed up to ${committed}`;
+  return `log: ${begin}, ends at ${lastTerm}:${lastIndex} (term:entry), known to be committed up to entry ${committed}`;
 }
 
 function tablesOf({ members, databases, segments, snapshots }: InspectedDirectory): string[] {

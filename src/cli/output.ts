@@ -33,7 +33,10 @@ export function writeAll(file: number, name: string, text: string): void {
   try {
     writeFileSync(file, text);
   } catch (error) {
-    throw fileFailure(`${name} is cut off, and of no use`, error);
+    throw fileFailure(
+      `cannot write to ${name}, so the output is incomplete and must not be used`,
+      error,
+    );
   }
 }
 

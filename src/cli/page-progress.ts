@@ -15,7 +15,7 @@ export function copyPages(
     console.log(await withProgress(share, (progress) => run(signal, progress)));
     return 0;
   };
-  return stoppable(copy, () => 'nothing was left behind');
+  return stoppable(copy, () => 'no partial files were left behind');
 }
 
 export function megabytes(pages: number): string {

@@ -9,9 +9,9 @@ const REPEAT_MS = 30_000;
 const STATUS_MS = 5_000;
 
 const HOLDS: Readonly<Record<HoldingBackup['holds'], string>> = {
-  copy: 'has a copy',
-  log: 'may have it in its log',
-  unknown: 'is unfinished or unreadable, and may have it',
+  copy: 'contains the database',
+  log: 'may contain the data in its archived log',
+  unknown: 'is incomplete or unreadable, and may contain the data',
 };
 
 export interface PurgeSettings {
@@ -41,12 +41,14 @@ export async function runPurge(database: ClusterDatabase, settings: PurgeSetting
     },
   });
   if (!isDeleted)
-    say(`there was no database ${name}: it was deleted earlier, or the name is wrong`);
+    say(`database ${name} did not exist: either it was deleted earlier, or the name is wrong`);
   const members = result.members.map(({ address }) => address).sort();
-  say(`purged: no member's directory holds data of ${name} (${members.join(', ')})`);
+  say(
+    `purged: no member's data directory contains data of ${name} any more (${members.join(', ')})`,
+  );
   if (result.sharedTokens.length > 0) {
     say(
-      `these tokens stay, since they also open other databases: ${namesText(result.sharedTokens)}`,
+      `these tokens were not revoked, because they also give access to other databases: ${namesText(result.sharedTokens)}`,
     );
   }
   for (const line of await backupLines(cluster, name, result, settings)) say(line);
@@ -89,7 +91,7 @@ async function backupLines(
   );
   if (places.size === 0) {
     return [
-      'no member reports scheduled backups. Earlier backups and dumps that you have elsewhere still hold the data',
+      'no member reports scheduled backups. Any earlier backups and dumps that you keep elsewhere still contain the deleted data',
     ];
   }
   const lines = [];
@@ -98,18 +100,18 @@ async function backupLines(
       const { place } = await openSource(from, s3);
       // A directory of the same name on this machine may be another one than that of the members.
       if (backups === undefined && newest !== '' && (await place.folder(newest)) === undefined) {
-        throw new Error(`the newest backup, ${newest}, is not there`);
+        throw new Error(`the newest backup, ${newest}, was not found there`);
       }
       const found = await backupsHolding(place, { database, index, newest });
       lines.push(
         found.length === 0
-          ? `no backup in ${from} holds it`
-          : `backups in ${from} that still hold it, until they are removed:`,
+          ? `no backup in ${from} contains the deleted database`
+          : `the deleted data remains in these backups in ${from} until they are removed:`,
       );
       for (const { name, holds } of found) lines.push(`  ${name} ${HOLDS[holds]}`);
     } catch (error) {
       lines.push(
-        `ALL earlier backups in ${from} may still hold it. They cannot be listed from here: ${messageOf(error)}. Repeat the command where they can be read, or with --backups`,
+        `ALL earlier backups in ${from} may still contain the deleted data. They cannot be listed from this host: ${messageOf(error)}. Repeat the command on a host that can read them, or give their location with --backups`,
       );
     }
   }

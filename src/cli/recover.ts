@@ -35,7 +35,8 @@ export const recoverCommand: Command = {
 
 async function runRecover(input: CommandInput): Promise<number> {
   const { positionals } = input;
-  if (positionals.length === 0) throw new UsageError('name the surviving data directories');
+  if (positionals.length === 0)
+    throw new UsageError('specify the data directories of the surviving nodes');
   const plan = await withProgress(
     (done, total) => `read ${Math.floor((100 * done) / Math.max(1, total))} %`,
     (progress) => planRecovery(positionals, input.has('offline'), progress, keyFileOf(input)),
@@ -56,32 +57,35 @@ function describe({ survivors, chosen, member, outside }: RecoveryPlan): string 
     name,
     id?.toString() ?? '',
     `${lastTerm}:${lastIndex}`,
-    id === member.id ? 'newest' : ok ? '' : 'not sound',
+    id === member.id ? 'newest' : ok ? '' : 'not intact',
   ]);
   const table = formatTable(['survivor', 'node', 'log ends at', ''], rows, { mode: 'column' });
   const names = namesText(chosen.databases.map(({ name }) => name)) || 'none';
   const lines = [
     table.trimEnd(),
     '',
-    `1. ${chosen.directory} begins a new cluster, whose only member is ${member.address}.`,
-    `   It has all that its log holds up to entry ${chosen.lastIndex}. Databases: ${names}.`,
-    '   Writes that only lost members had are gone, also if they were acknowledged.',
+    `1. ${chosen.directory} becomes the data directory of a new cluster, whose only member is ${member.address}.`,
+    `   The new cluster keeps all data up to log entry ${chosen.lastIndex}. Databases: ${names}.`,
+    '   Writes that were stored only on the lost members are lost, even if they were acknowledged.',
   ];
   if (outside.length > 0) {
     const addresses = outside.map(({ address }) => address).join(', ');
     lines.push(
-      `2. These members stay outside: ${addresses}.`,
-      '   On their old directories they are not heard any more, and do not lead while they reach this node.',
+      `2. These members are not part of the new cluster: ${addresses}.`,
+      '   If they start with their old data directories, the new cluster ignores them, and they cannot become leader while they can reach this node.',
     );
   }
   for (const { name, id, ok } of survivors) {
     if (ok || id === member.id) continue;
-    lines.push('', `Note: ${name} is not sound, and may have held newer entries: quorate inspect`);
+    lines.push(
+      '',
+      `Note: the data directory of survivor ${name} is not intact, and may have contained newer log entries. Run quorate inspect on it for details.`,
+    );
   }
   for (const problem of chosen.problems) lines.push('', `Note: ${problem}`);
   if (!chosen.ok) {
     lines.push(
-      `See first whether its databases are whole: quorate dump ${chosen.directory} DATABASE FILE`,
+      `Before you recover, check that the databases in this directory are intact: quorate dump ${chosen.directory} DATABASE FILE`,
     );
   }
   return lines.join('\n');
@@ -90,15 +94,17 @@ function describe({ survivors, chosen, member, outside }: RecoveryPlan): string 
 function nextSteps({ chosen, member, outside }: RecoveryPlan): string {
   const lines = [
     '',
-    'Done. Now:',
-    `1. Start ${member.address} with its usual command, and look at the data.`,
+    'Done. Next steps:',
+    `1. Start the node ${member.address} with its usual command, and check the data.`,
   ];
   if (outside.length > 0) {
     lines.push(
-      `2. On the other computers rename the old data directories (mv data data.old), and start the nodes with --join ${member.address}.`,
-      '   They get everything from it. Never start a node on an old directory again.',
+      `2. On the other hosts, rename the old data directories (mv data data.old), and start the nodes with --join ${member.address}.`,
+      '   They copy all data from that node. Never start a node with an old data directory again.',
     );
   }
-  lines.push(`To see what ${chosen.directory} holds now: quorate inspect ${chosen.directory}`);
+  lines.push(
+    `To see what ${chosen.directory} contains now, run: quorate inspect ${chosen.directory}`,
+  );
   return lines.join('\n');
 }

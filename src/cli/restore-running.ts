@@ -35,7 +35,7 @@ export async function restoreIntoCluster(
   const backups = { only, at, s3: s3Of(input), backupKey: keyFileOf(input, 'backup-key-file') };
   const restored: DatabaseRestoreResult[] = [];
   const left = (): string =>
-    restored.length === 0 ? 'nothing has changed' : `${restored.length} databases were restored`;
+    restored.length === 0 ? 'nothing was changed' : `${restored.length} databases were restored`;
   return await withDatabase({ ...connection, database: only[0] }, async (client) => {
     // Find the cluster first, since reading the backups may take long.
     await waitingFor(connection.servers, () => client.cluster.members());
@@ -51,12 +51,17 @@ export async function restoreIntoCluster(
 function optionsOf(input: CommandInput, only: readonly string[]): DatabaseRestoreOptions {
   const as = input.text('as');
   if (as !== undefined && (only.length > 1 || isPattern(only[0]))) {
-    throw new UsageError('--as gives a new name to one database: name exactly one with --only');
+    throw new UsageError(
+      '--as restores a single database under a new name, so --only must name exactly one database',
+    );
   }
   if (as !== undefined && !isNewNameAllowed(as)) {
-    throw new UsageError(`--as: a database name has only letters, digits and . _ -, not "${as}"`);
+    throw new UsageError(
+      `--as: "${as}" is not a valid database name; use only letters, digits, dots, underscores and hyphens`,
+    );
   }
-  if (as === undefined && input.has('replace')) throw new UsageError('--replace is for --as');
+  if (as === undefined && input.has('replace'))
+    throw new UsageError('--replace can only be used with --as');
   if (input.list('table')?.includes('')) throw new UsageError('--table needs the name of a table');
   const replace = as === undefined || input.has('replace');
   return { as, replace, tables: input.list('table'), allowUnusable: input.has('allow-unusable') };
@@ -94,7 +99,7 @@ async function restoreAll(run: RestoreRun, options: DatabaseRestoreOptions): Pro
       if (!isJson) progress.print(described(result));
       for (const { table, rows } of result.dangling) {
         progress.warn(
-          `${result.database}: ${rowCount(rows)} of ${table} with a foreign key to a missing row; PRAGMA foreign_key_check lists them`,
+          `${result.database}: table ${table} has ${rowCount(rows)} whose foreign key refers to a missing row; PRAGMA foreign_key_check lists such rows`,
         );
       }
     } catch (error) {

@@ -24,7 +24,8 @@ import { RUNNING_OPTIONS, type RunningRestore, restoreIntoCluster } from './rest
 
 /** With more databases than this, only their count and total size are printed. */
 const LISTED_MAX = 50;
-const AT_NEEDS_BACKUPS = '--at chooses among the backups of a directory or s3://BUCKET/PREFIX';
+const AT_NEEDS_BACKUPS =
+  '--at needs a backup directory or s3://BUCKET/PREFIX as the source, not a SQLite file';
 
 const NEW_CLUSTER_OPTIONS = {
   '--dir D': 'data directory for the first node; it must be empty or missing',
@@ -86,14 +87,19 @@ export const restoreCommand: Command = {
 
 async function runRestore(input: CommandInput): Promise<number> {
   if (input.has('servers') && !input.has('list')) {
-    input.refuse(NEW_CLUSTER_OPTIONS, 'a new cluster, and -s for one that is running: choose one');
+    input.refuse(
+      NEW_CLUSTER_OPTIONS,
+      'to create a new cluster, not with -s, which restores into a running cluster',
+    );
     return await restoreIntoCluster(input, runningRestoreOf(input));
   }
-  input.refuse(RUNNING_OPTIONS, 'a running cluster: add -s HOST:PORT');
+  input.refuse(RUNNING_OPTIONS, 'to restore into a running cluster; add -s HOST:PORT');
   const [first = '', ...others] = input.positionals;
   const from = isPlace(first) ? first : undefined;
   if (from !== undefined && others.length > 0) {
-    throw new UsageError(`name one place with backups, or databases: DATABASE=FILE`);
+    throw new UsageError(
+      'specify either one backup directory or S3 URL, or SQLite files as DATABASE=FILE',
+    );
   }
   if (input.has('list')) return await showBackups(input, from);
   const at = input.parsed('at', timeOf);
@@ -104,7 +110,7 @@ async function runRestore(input: CommandInput): Promise<number> {
   const except = input.list('except');
   if ((only ?? except) !== undefined && from === undefined) {
     throw new UsageError(
-      `--${only === undefined ? 'except' : 'only'} chooses among the databases of a backup`,
+      `--${only === undefined ? 'except' : 'only'} selects databases from a backup, so it cannot be used with DATABASE=FILE`,
     );
   }
   const dir = input.required('dir');
@@ -134,7 +140,7 @@ async function runRestore(input: CommandInput): Promise<number> {
 function runningRestoreOf(input: CommandInput): RunningRestore {
   const [word] = input.words(
     1,
-    'name one source: a directory or s3://BUCKET/PREFIX with backups, or a SQLite file',
+    'specify exactly one source: a backup directory, s3://BUCKET/PREFIX, or a SQLite file',
   );
   const isNamed = !input.has('only') && !isFileSource(word) && !isPlace(word);
   const [[name, file] = []] = isNamed ? Object.entries(namedFiles([word])) : [];
@@ -142,16 +148,16 @@ function runningRestoreOf(input: CommandInput): RunningRestore {
   const only = name === undefined ? input.list('only') : [name];
   if (only === undefined) {
     throw new UsageError(
-      "say which database to restore with --only DATABASE, or --only '*' for all",
+      "specify the database to restore with --only DATABASE, or restore all with --only '*'",
     );
   }
-  if (isNamed && !isFileSource(from)) throw new UsageError(`there is no file ${from}`);
+  if (isNamed && !isFileSource(from)) throw new UsageError(`the file ${from} does not exist`);
   const at = input.parsed('at', timeOf);
   if (!isFileSource(from)) return { from, only, at };
   if (at !== undefined) throw new UsageError(AT_NEEDS_BACKUPS);
   if (only.length > 1 || isPattern(only[0])) {
     throw new UsageError(
-      `${from} holds one database: give its name with --only, without a pattern`,
+      `${from} contains a single database, so --only must give exactly one name, not a pattern`,
     );
   }
   return { from, only, at };
@@ -166,7 +172,7 @@ function told(
     ...(databases.length > LISTED_MAX
       ? [`${databases.length} databases: ${megabytes(pages)} MB`]
       : databases.map((each) => `${printable(each.name)}: ${megabytes(each.pages)} MB`)),
-    `start the node with its usual options, among them: quorate start --dir ${dir} --address ${address}`,
+    `now start the node with its usual options, including these: quorate start --dir ${dir} --address ${address}`,
   ].join('\n');
 }
 
@@ -176,12 +182,13 @@ function isPlace(positional: string): boolean {
   if (positional === '' || (rest.length > 0 && !/[/\\]/.test(name))) return false;
   if (!isFileSource(positional)) return true;
   throw new UsageError(
-    `${positional} is a file: say which database it is, such as app=${positional}`,
+    `${positional} is a file; specify which database to restore it as, for example app=${positional}`,
   );
 }
 
 async function showBackups(input: CommandInput, from: string | undefined): Promise<number> {
-  if (from === undefined) throw new UsageError('--list needs a directory or s3://BUCKET/PREFIX');
+  if (from === undefined)
+    throw new UsageError('--list needs a backup directory or s3://BUCKET/PREFIX');
   const backups = await listBackups(await openSource(from, s3Of(input)));
   const plain = backups.map((backup) => ({
     ...backup,
@@ -213,7 +220,7 @@ function timeOf(text: string): number {
   const time = Date.parse(moment.replace(' ', 'T'));
   if (!Number.isNaN(time) && isDay(day)) return time;
   throw new UsageError(
-    `--at must be a moment with its zone, such as 2026-12-20T14:00Z or 2026-12-20T15:00+01:00, not "${text}"`,
+    `--at must be a valid date and time with a time zone, such as 2026-12-20T14:00Z or 2026-12-20T15:00+01:00, not "${text}"`,
   );
 }
 
@@ -229,12 +236,12 @@ function namedFiles(positionals: readonly string[]): Record<string, string> {
     const at = positional.indexOf('=');
     const name = positional.slice(0, at);
     const file = positional.slice(at + 1);
-    if (at < 1 || file === '') throw new UsageError(`not DATABASE=FILE: "${positional}"`);
-    if (Object.hasOwn(databases, name)) throw new UsageError(`${name} is named twice`);
+    if (at < 1 || file === '') throw new UsageError(`expected DATABASE=FILE, not "${positional}"`);
+    if (Object.hasOwn(databases, name)) throw new UsageError(`database ${name} is specified twice`);
     databases[name] = file;
   }
   if (positionals.length === 0) {
-    throw new UsageError('name a place with backups, or the databases: DATABASE=FILE');
+    throw new UsageError('specify a backup directory or S3 URL, or SQLite files as DATABASE=FILE');
   }
   return databases;
 }

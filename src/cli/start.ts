@@ -186,10 +186,10 @@ async function runStart(input: CommandInput): Promise<number> {
 
 /** Tells a user who gave no --dir where the data is and how to connect. Uses stderr, since scripts parse stdout. */
 function sayWhere(node: QuorateNode, { dir, http }: NodeOptions): void {
-  console.error(printable(`quorate: its data is in ${resolve(dir)}`));
-  console.error(`quorate: type SQL with: npx quorate shell -s ${node.address} app`);
+  console.error(printable(`quorate: the data directory is ${resolve(dir)}`));
+  console.error(`quorate: to run SQL, use: npx quorate shell -s ${node.address} app`);
   if (http !== undefined && http.dashboard !== 'off') {
-    console.error(`quorate: see it in the browser with: npx quorate dashboard ${http.address}`);
+    console.error(`quorate: to open the dashboard, use: npx quorate dashboard ${http.address}`);
   }
 }
 
@@ -276,12 +276,13 @@ async function placeOf(input: CommandInput): Promise<Place> {
 function checkKeyApart(file: string | undefined, dir: string): void {
   if (file === undefined || dirname(resolve(file)) !== resolve(dir)) return;
   throw new UsageError(
-    `--key-file: ${file} is in the data directory, where it protects nothing: keep it elsewhere, and a copy of it on another machine`,
+    `--key-file: ${file} is inside the data directory, so anyone who gets the disk also gets the key. Store the key file elsewhere, and keep a copy of it on another host`,
   );
 }
 
 function nodeOptions(input: CommandInput, place: Place): NodeOptions {
-  if (input.positionals.length > 0) throw new UsageError(`unexpected "${input.positionals[0]}"`);
+  if (input.positionals.length > 0)
+    throw new UsageError(`unexpected argument "${input.positionals[0]}"`);
   const roles = input.choice('roles', ['auto', 'manual']) ?? 'auto';
   const id = input.parsed('id', parseId);
   return {
@@ -318,7 +319,7 @@ function wantedRoles(input: CommandInput, roles: string): NodeOptions['roles'] {
   const standbys = input.number('standbys', 0, LIMITS.members);
   if (roles !== 'manual') return { voters, standbys };
   if (voters !== undefined || standbys !== undefined) {
-    throw new UsageError('--voters and --standbys are for roles that are given automatically');
+    throw new UsageError('--voters and --standbys cannot be used with --roles manual');
   }
   return 'manual';
 }

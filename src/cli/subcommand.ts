@@ -23,7 +23,7 @@ export function chosen(command: Command, args: readonly string[]): [Command, rea
   const found = subcommands.find(({ name }) => name === word.value);
   if (found === undefined) {
     throw new UsageError(
-      `there is no "${command.name} ${word.value}": say what to do, quorate ${command.name} --help lists it`,
+      `there is no command "${command.name} ${word.value}"; quorate ${command.name} --help lists the actions`,
     );
   }
   return [found, args.toSpliced(word.index, 1)];
@@ -36,6 +36,7 @@ export function commandGroup(group: Omit<Command, 'usage' | 'options' | 'run'>):
     ...group,
     usage: `quorate ${name} ACTION [options]`,
     options: {},
-    run: () => Promise.reject(new UsageError(`say what to do: quorate ${name} --help lists it`)),
+    run: () =>
+      Promise.reject(new UsageError(`specify an action; quorate ${name} --help lists the actions`)),
   };
 }

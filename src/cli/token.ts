@@ -43,7 +43,7 @@ const listCommand: Command = {
           readOnly ? 'read' : 'read and write',
           created.toISOString(),
         ]);
-        const headers = ['name', 'databases', 'may', 'created'];
+        const headers = ['name', 'databases', 'access', 'created'];
         return formatTable(headers, rows, { mode: 'table' }).trimEnd();
       });
     }),
@@ -76,9 +76,12 @@ async function withTokens(
   const connection = connectionOf(input);
   const { positionals } = input;
   if (positionals.length !== words.length) {
-    const wanted = words.length === 0 ? 'no words' : words.join(' and ');
-    const quotes = positionals.length > words.length ? ' (put a pattern in quotes)' : '';
-    throw new UsageError(`it takes ${wanted}, not "${positionals.join(' ')}"${quotes}`);
+    const wanted = words.length === 0 ? 'no arguments' : words.join(' and ');
+    const quotes =
+      positionals.length > words.length
+        ? ' (put a pattern in quotes, so that your shell does not expand it)'
+        : '';
+    throw new UsageError(`this command takes ${wanted}, not "${positionals.join(' ')}"${quotes}`);
   }
   await withDatabase({ ...connection, database: 'main' }, ({ cluster }) =>
     waitingFor(connection.servers, () => run(cluster.tokens, positionals)),

@@ -36,9 +36,15 @@ export function wrapTable(rows: readonly Row[], aligned: readonly Row[] = rows):
   const indent = ' '.repeat(width + 4);
   return rows.flatMap(([term, explanation]) =>
     term.length > width
-      ? [`  ${term}`, ...fill(splitWords(explanation), indent, indent)]
+      ? [...wrapTerm(term), ...fill(splitWords(explanation), indent, indent)]
       : fill(splitWords(explanation), `  ${term.padEnd(width)}  `, indent),
   );
+}
+
+function wrapTerm(term: string): string[] {
+  const indent = ' '.repeat(6);
+  if (term.length + 2 <= WIDTH) return [`  ${term}`];
+  return fill(splitArguments(term, WIDTH - indent.length), '  ', indent);
 }
 
 /** Wraps the usage of a command, which has one line for each form of the command. */

@@ -254,7 +254,9 @@ test('errors about keys say how to fix them', async () => {
   }
   expect((await start('--key-file', join(root, 'lost'))).stderr).toMatch(/cannot read .*lost/);
   cpSync(OLD, join(directory, 'key'));
-  expect((await start('--key-file', join(directory, 'key'))).stderr).toMatch(/protects nothing/);
+  expect((await start('--key-file', join(directory, 'key'))).stderr).toMatch(
+    /is inside the data directory/,
+  );
   expect((await quorate(['inspect', directory])).stderr).toMatch(/is encrypted with key/);
   // Another computer needs the key only.
   const copy = join(root, 'copy');

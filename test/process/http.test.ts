@@ -145,8 +145,8 @@ test('an HTTP port beyond loopback needs a token, a certificate or the option in
   writeFileSync(empty, '\n\n');
   const start = ['start', '--dir', place.dir, '--address', place.address];
   for (const [options, reason] of [
-    [['--http-database', 'x'], '--http-database is for the port of --http'],
-    [['--http', '127.0.0.1:0', '--http-token-file', empty], 'has no token'],
+    [['--http-database', 'x'], '--http-database can only be used with --http'],
+    [['--http', '127.0.0.1:0', '--http-token-file', empty], 'contains no token'],
     [['--http', '127.0.0.1:0', '--http-token-file', `${empty}-none`], 'cannot read'],
     [['--http', 'nowhere'], '--http'],
   ] as const) {

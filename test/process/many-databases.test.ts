@@ -66,7 +66,7 @@ test('one command migrates, checks and saves all databases that match, and names
     await quorateInProcess(['backup', '-s', address, '*', join(root, 'one.sqlite')]),
   ).toMatchObject({
     code: 2,
-    stderr: expect.stringContaining('need a directory'),
+    stderr: expect.stringContaining('specify a directory'),
   });
 });
 
@@ -129,6 +129,6 @@ test('Ctrl-C stops a command on many databases, and leaves no partial file', asy
   );
   const { code, stderr } = await program.stop('SIGINT');
   expect(code).toBe(130);
-  expect(stderr).toContain('stopped; no database was saved');
+  expect(stderr).toContain('stopped; no databases were saved');
   expect(readdirSync(files)).toEqual([]);
 });

@@ -199,7 +199,7 @@ describe('errors say what is wrong and what to do', () => {
     for (const name of later) rmSync(join(copy, name));
     expect((await inspect(copy)).problems[0]).toContain('part of the log may be lost');
     const saved = await quorateInProcess(['dump', copy, 'app', file('cut.sqlite')]);
-    expect(saved.stdout).toContain('newer writes may be missing');
+    expect(saved.stdout).toContain('may lack recent writes');
   });
 
   test('a damaged segment is named, and the data before it can be dumped', async () => {

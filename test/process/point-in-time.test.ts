@@ -195,7 +195,7 @@ test('a restore takes the moment that is asked for, and says what it cannot reac
   });
   expect(await restoreTo(['--at', '2026-12-20 14:00', place], quorate)).toMatchObject({
     code: 2,
-    stderr: expect.stringContaining('a moment with its zone'),
+    stderr: expect.stringContaining('with a time zone'),
   });
 
   // One file of the log is damaged, then missing: what is before it can be had as the text says.

@@ -118,14 +118,14 @@ test('a purge under load survives the death of the leader and of the command, an
   expect(dirs.flatMap(filesWithSecret)).toEqual([]);
   expect(code).toBe(0);
   expect(stdout).toContain(
-    `purged: no member's directory holds data of customer-1 (${servers.toSorted().join(', ')})`,
+    `purged: no member's data directory contains data of customer-1 any more (${servers.toSorted().join(', ')})`,
   );
-  expect(stdout).toContain('also open other databases: prometheus');
+  expect(stdout).toContain('also give access to other databases: prometheus');
   const holding = readdirSync(backups).filter(
     (name) => filesWithSecret(join(backups, name)).length > 0,
   );
   expect(holding).not.toEqual([]);
-  for (const name of holding) expect(stdout).toContain(`  ${name} has a copy\n`);
+  for (const name of holding) expect(stdout).toContain(`  ${name} contains the database\n`);
   expect(await cluster.databases('customer-*')).toEqual(['customer-2']);
   await load.advance();
   await load.stop();

@@ -129,7 +129,7 @@ test('a restore that is interrupted changes nothing, and leaves no files', async
   const failed = otherLoad.failed;
   const args = ['restore', '--only', 'app', '--at', at.toISOString(), backups];
   const { code, stderr } = await interrupt('app', 'SIGINT', args);
-  expect([code, stderr]).toEqual([130, expect.stringContaining('stopped; nothing has changed')]);
+  expect([code, stderr]).toEqual([130, expect.stringContaining('stopped; nothing was changed')]);
   expect(readdirSync(temporary)).toEqual([]);
   expect(await app.first(CUSTOMERS)).toEqual(now);
   await expectNoLoss();

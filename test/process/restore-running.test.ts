@@ -237,7 +237,7 @@ test('the command line restores files and tables, and copies', async () => {
   expect(await node.database('cli-2').query('select id from t')).toEqual([{ id: 1 }]);
   const { said } = await quorate('restore', '--only', 'cli', '--table', 't', file);
   expect(said).toContain('restored table t in cli: 1 row\n');
-  expect(said).toContain('1 row of c with a foreign key to a missing row');
+  expect(said).toContain('table c has 1 row whose foreign key refers to a missing row');
   for (const wrong of [
     [file],
     [backups],

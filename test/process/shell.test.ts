@@ -51,7 +51,9 @@ test.each(["app '.mode csv' '.output cut.csv'", '-m csv app'])(
     const line = `ulimit -f 4; exec "$0" "$1" shell -s ${address} ${args} '${rows}' > standard.csv`;
     const cut = new Program(['bash', '-c', line, process.execPath, PROGRAM], { cwd: root });
     const { code, stderr } = await cut.finish();
-    expect(stderr).toMatch(/FILE_FAILED: (cut\.csv|standard output) is cut off.*EFBIG/);
+    expect(stderr).toMatch(
+      /FILE_FAILED: cannot write to (cut\.csv|standard output), so the output is incomplete.*EFBIG/,
+    );
     expect(code).toBe(1);
   },
 );
@@ -109,7 +111,9 @@ test('DROP TABLE does not take the rows of other tables with it unasked', async 
   );
   expect(refused).toMatchObject({
     code: 1,
-    stderr: expect.stringContaining('DROP_CASCADES: with the parent rows of leaf would be'),
+    stderr: expect.stringContaining(
+      'DROP_CASCADES: dropping the parent would delete or change rows of leaf',
+    ),
   });
   const text = 'drop table leaf; drop table "the parent"; select count(*) from sqlite_schema';
   expect(await shellInProcess(['-m', 'list', 'drops', text])).toEqual({
@@ -161,7 +165,7 @@ test('Ctrl-C ends a shell and says what has become of the data', async () => {
     'with recursive n(i) as (select 1 union all select i + 1 from n) select max(i) from n;';
   for (const [before, told] of [
     ['create table stopped(x);', 'No transaction was open'],
-    ['begin; insert into stopped values(1);', 'The open transaction is rolled back'],
+    ['begin; insert into stopped values(1);', 'The open transaction was rolled back'],
   ] as const) {
     const text = `${before} select 'now'; ${endless}`;
     const program = Program.quorate(['shell', '-s', address, '-m', 'list', 'app'], text);
@@ -235,7 +239,7 @@ test('at the prompt, quit and help work without the dot', async () => {
 
 test('a user who leaves inside a transaction is told that nothing of it is stored', async () => {
   const lines = ['create table typed(x);', 'begin;', 'insert into typed values(1);', 'exit'];
-  expect((await type('left', lines))[1]).toContain('The open transaction is rolled back');
+  expect((await type('left', lines))[1]).toContain('The open transaction was rolled back');
   expect(await shellInProcess(['-m', 'list', 'left', 'select count(*) from typed'])).toMatchObject({
     stdout: '0\n',
   });

@@ -74,7 +74,7 @@ describe('a node in the foreground', () => {
     const { code, stdout, stderr } = await again.stop('SIGTERM');
     expect(code).toBe(0);
     expect(stdout).toContain(` serves on ${address}\n`);
-    expect(stderr).toContain(`its data is in ${join(cwd, 'quorate-data')}\n`);
+    expect(stderr).toContain(`the data directory is ${join(cwd, 'quorate-data')}\n`);
     expect(stderr).toContain(`npx quorate shell -s ${address} app\n`);
   });
 

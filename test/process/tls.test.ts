@@ -100,7 +100,7 @@ test('nodes warn of a key file that every user can read, and other commands do n
   const key = join(root, 'own.key');
   writeFileSync(key, tls.key, { mode: 0o600 });
   const files = ['-c', path('shared.crt'), '-k', key];
-  const warning = 'quorate: everybody on this computer can read';
+  const warning = 'quorate: every user on this host can read';
   const first = await startProgram(join(root, 'key'), files);
   expect(first.program.stderr).not.toContain(warning);
   await first.program.stop();

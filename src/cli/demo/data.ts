@@ -36,9 +36,9 @@ INSERT INTO orders (id, customer, item, cents)
 /** The demo's queries by title. They use joins, window functions, FTS5, JSON and aggregates. */
 export const QUERIES: Readonly<Record<string, string>> = {
   'orders and their value': 'SELECT count(*) AS orders, sum(cents) / 100 AS total FROM orders',
-  'customers with most orders':
+  'customers with the most orders':
     'SELECT name, orders FROM customers ORDER BY orders DESC, id LIMIT 3',
-  'the trigger counted right': `SELECT count(*) AS wrong FROM customers c
+  'customers whose trigger-maintained count is wrong': `SELECT count(*) AS wrong FROM customers c
     WHERE orders <> (SELECT count(*) FROM orders o WHERE o.customer = c.id)`,
   'second-largest order of three customers': `WITH ranked AS (
       SELECT customer, item, cents, row_number() OVER (PARTITION BY customer ORDER BY cents DESC, id) AS rank FROM orders)
@@ -46,7 +46,7 @@ export const QUERIES: Readonly<Record<string, string>> = {
   'full text: red lamps': "SELECT count(*) AS orders FROM items WHERE items MATCH 'red lamp'",
   'items as JSON':
     'SELECT json_group_object(item, n) AS items FROM (SELECT item, count(*) AS n FROM orders GROUP BY item LIMIT 3)',
-  'foreign keys hold': 'SELECT count(*) AS broken FROM pragma_foreign_key_check',
+  'foreign key violations': 'SELECT count(*) AS broken FROM pragma_foreign_key_check',
 };
 
 /** Fills the demo's table `orders` in batches, through all clients concurrently. */

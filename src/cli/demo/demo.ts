@@ -45,7 +45,7 @@ class Demo {
 
   async #startCluster(): Promise<void> {
     heading('Start three nodes');
-    say(`data and logs in ${this.#root}`);
+    say(`data and logs are in ${this.#root}`);
     const ports = await freePorts(3);
     this.#nodes = ports.map((port, i) => new DemoNode(this.#root, `node-${i + 1}`, port));
     const [first, ...others] = this.#nodes;
@@ -56,7 +56,7 @@ class Demo {
   }
 
   async #runQueries(leader: ClusterDatabase): Promise<void> {
-    heading('Ask the nodes in turn, at linearizable');
+    heading('Run linearizable queries on each node in turn');
     const readers = this.#nodes.map(({ address }) => this.#connect({ readFrom: address }));
     const leaderId = (await leader.cluster.leader())?.id;
     for (const [i, [title, sql]] of Object.entries(QUERIES).entries()) {
@@ -84,18 +84,20 @@ class Demo {
     await victim.end('SIGKILL');
     say(`${victim.name} (the leader) is dead`);
     const before = events.lastAcknowledgedAt;
-    await waitUntil('writes to go on', async () => events.lastAcknowledgedAt > before + 50);
+    await waitUntil('writes to resume', async () => events.lastAcknowledgedAt > before + 50);
     await delay(1500);
     stop.abort();
     await load;
-    say(`writing was impossible for ${Math.round(events.longestGapMs)} ms`);
+    say(`writes were unavailable for ${Math.round(events.longestGapMs)} ms`);
     say(`the leader is now ${(await leader.cluster.leader())?.address}`);
     const ms = await this.#return(victim, leader);
-    say(`${victim.name} is back on its old directory after ${ms} ms`);
+    say(
+      `${victim.name} restarted with its old data directory, and was a voter again after ${ms} ms`,
+    );
   }
 
   async #replaceMember(leader: ClusterDatabase): Promise<void> {
-    heading('Remove a member, wipe its disk, let the computer join again');
+    heading('Remove a member, wipe its disk, and let it join again');
     const address = (await leader.cluster.leader())?.address;
     const computer = this.#node((node) => node.address !== address);
     const idOf = async () =>
@@ -107,11 +109,14 @@ class Demo {
     computer.wipe();
     const ms = await this.#return(computer, leader);
     const newId = await idOf();
-    say(`${computer.name} is a voter again as id ${newId} after ${ms} ms`);
+    say(`${computer.name} is a voter again, with the new id ${newId}, after ${ms} ms`);
     const { counters } = await leader.cluster.status(computer.address);
-    say(`snapshots installed there: ${counters.snapshotsInstalled}`);
+    say(`snapshots installed on ${computer.name}: ${counters.snapshotsInstalled}`);
     if (counters.snapshotsInstalled === 0 || newId === id) {
-      throw new QuorateError('DEMO_NODE', 'it did not begin anew with a snapshot');
+      throw new QuorateError(
+        'DEMO_NODE',
+        'the wiped node did not rejoin with a new id and a snapshot',
+      );
     }
   }
 
@@ -133,10 +138,15 @@ class Demo {
   async #finish(findings: readonly string[], keep: boolean): Promise<number> {
     if (findings.length > 0) {
       for (const finding of findings) say(style('red', finding));
-      say(`the directories stay in ${this.#root}`);
+      say(`the data directories were kept in ${this.#root}`);
       return 1;
     }
-    say(style('green', 'nothing was lost, nothing invented, all replicas are equal'));
+    say(
+      style(
+        'green',
+        'nothing was lost, no unexpected rows were stored, and all replicas are identical',
+      ),
+    );
     if (keep) {
       const servers = this.#nodes.map((node) => node.address).join(',');
       heading('The cluster keeps running until Ctrl-C. Open a shell on it with');

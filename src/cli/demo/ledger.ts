@@ -38,8 +38,11 @@ export class Ledger {
     });
     const invented = [...stored].filter((id) => !this.#outcomes.has(id));
     return [
-      ...broken.map(([id, outcome]) => `the write of ${id} was reported as ${outcome}`),
-      ...invented.map((id) => `stored, but never written: ${id}`),
+      ...broken.map(
+        ([id, outcome]) =>
+          `the write of row ${id} was reported as ${outcome}, but the database shows otherwise`,
+      ),
+      ...invented.map((id) => `row ${id} is in the database, but no client wrote it`),
     ];
   }
 }

@@ -50,7 +50,8 @@ async function proveIntegrity({ name, address }: DemoNode, database: string): Pr
   const { rows, executedBy } = await withDatabase(options, check);
   const text = String(rows[0]?.[0]);
   say(`integrity_check on ${name}, executed by node ${executedBy.id}: ${text}`);
-  if (executedBy.address !== address) return [`${name} did not check its own pages`];
+  if (executedBy.address !== address)
+    return [`the integrity check for ${name} ran on a different node`];
   return text === 'ok' ? [] : [`${name}: integrity_check: ${text}`];
 }
 
@@ -70,7 +71,7 @@ async function proveReplicas(
     const isSameIn = (column: number): boolean =>
       rows.every((row) => row[column] === rows[0]?.[column]);
     if (isSameIn(1) || performance.now() > deadline) {
-      say('each replica about itself:');
+      say('checksum of each replica:');
       sayTable(['node', 'index', 'pages', 'sha-256'], rows);
       return isSameIn(1) && isSameIn(2) && isSameIn(3) ? [] : ['the replicas differ'];
     }

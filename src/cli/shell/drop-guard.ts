@@ -21,7 +21,7 @@ export async function checkDrop(connection: Executor, sql: string): Promise<void
   if (hit.length === 0) return;
   throw new QuorateError(
     'DROP_CASCADES',
-    `with ${table} rows of ${hit.join(', ')} would be deleted or changed, which refer to it; to keep them as they are, run PRAGMA foreign_keys = OFF before, ` +
-      `else DELETE FROM ${quoteIdentifier(table)}`,
+    `dropping ${table} would delete or change rows of ${hit.join(', ')}, which refer to it through foreign keys. To keep those rows unchanged, run PRAGMA foreign_keys = OFF first. ` +
+      `To apply the foreign key actions, run DELETE FROM ${quoteIdentifier(table)} first`,
   );
 }

@@ -67,7 +67,7 @@ export function describeError(error: unknown): string {
 /** Returns advice on how to go on after a lost connection or an aborted transaction; '' for other errors. */
 export function nextStep(error: unknown, inTransaction: boolean): string {
   const cause = causeOf(error);
-  if (isConnectionGone(cause)) return 'The next statement begins a new connection.';
+  if (isConnectionGone(cause)) return 'The next statement will open a new connection.';
   const isAborted = cause instanceof QuorateError && cause.code === 'TX_ABORTED';
-  return isAborted && inTransaction ? 'ROLLBACK; ends it.' : '';
+  return isAborted && inTransaction ? 'Run ROLLBACK; to end the aborted transaction.' : '';
 }

@@ -95,7 +95,7 @@ export class Script {
       if (/^ROLLBACK; -- due to errors/.test(line)) {
         throw new QuorateError(
           'TX_ABORTED',
-          'the dump says that it is incomplete ("due to errors"), so nothing of it was stored: repair the database with sqlite3 FILE .recover, and dump that',
+          'the dump is incomplete (it ends with "ROLLBACK; -- due to errors"), so none of it was loaded. Recover the source database with sqlite3 FILE .recover, and load that output instead',
         );
       }
     }

@@ -16,9 +16,10 @@ import { Script, TYPED } from './script.ts';
 import { ShellSession } from './session.ts';
 import { interact } from './terminal.ts';
 
-const NO_COMMIT = 'the input ended inside a transaction, which was rolled back; end it with COMMIT';
+const NO_COMMIT =
+  'the input ended inside a transaction, which was rolled back; to keep its changes, end the transaction with COMMIT';
 const ROLLED_BACK =
-  'the input ended inside a transaction, which was rolled back: nothing of it is stored';
+  'the input ended inside a transaction, which was rolled back, so none of its changes were saved';
 const INTERRUPTED_CODE = 130;
 const USUAL_STATEMENTS: ReadonlySet<StatementKind> = new Set([
   'select',
@@ -77,9 +78,11 @@ async function runShell(input: CommandInput): Promise<number> {
   const [name = 'app', ...rest] = input.positionals;
   // With --servers the database has no default, so that a dump is not loaded into the wrong one.
   const isUnnamed = input.has('servers') && input.positionals.length === 0;
-  if (isUnnamed) throw new UsageError('name the database');
+  if (isUnnamed) throw new UsageError('specify the database to connect to');
   if (rest.length === 0 && looksLikeSql(name)) {
-    throw new UsageError(`the database comes before the SQL: quorate shell app "${name}"`);
+    throw new UsageError(
+      `specify the database before the SQL, for example: quorate shell app "${name}"`,
+    );
   }
   const timeout = input.quantity('timeout') ?? 30_000;
   const mode = shellMode(input.text('mode') ?? 'table');
@@ -96,7 +99,9 @@ async function runShell(input: CommandInput): Promise<number> {
     }
     // Warn if no leader answers. Stay silent in scripts that pass --servers: they may parse stderr along with stdout.
     if (process.stderr.isTTY || !input.has('servers')) {
-      void silence(database).then((why) => why && console.error(`quorate: trying on: ${why}`));
+      void silence(database).then(
+        (why) => why && console.error(`quorate: still trying to reach a leader: ${why}`),
+      );
     }
     return await interruptible(async (signal) => {
       session.signal = signal;
@@ -155,7 +160,7 @@ function tellInterruption(session: ShellSession, error: unknown): void {
   console.error(`Error: ${describeError(error)}`);
   console.error(
     session.inTransaction
-      ? 'The open transaction is rolled back: nothing of it is stored. What was committed before stays.'
-      : 'No transaction was open: what ran before stays in effect.',
+      ? 'The open transaction was rolled back, so none of its changes were saved. Earlier commits remain in effect.'
+      : 'No transaction was open, so the statements that completed before the interruption remain in effect.',
   );
 }

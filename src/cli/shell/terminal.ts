@@ -79,7 +79,7 @@ export async function interact(
   }
   lines.close();
   if (session.inTransaction) {
-    console.error('The open transaction is rolled back: nothing of it is stored.');
+    console.error('The open transaction was rolled back, so none of its changes were saved.');
   }
 }
 

@@ -2,6 +2,7 @@ import { createReadStream } from 'node:fs';
 import { formatTable } from '../../../common/sql/index.ts';
 import { UsageError } from '../../command.ts';
 import { nearest } from '../../nearest.ts';
+import { wrapTable, wrapText } from '../../wrap.ts';
 import { unreadable } from '../errors.ts';
 import { encodingOf } from '../input/encoding.ts';
 import { wordsOf } from '../input/words.ts';
@@ -19,22 +20,23 @@ const ALL_COMMANDS: ShellCommands = {
   ...IMPORT_COMMAND,
   ...DUMP_COMMAND,
   '.read FILE': {
-    help: 'run the statements and commands of a file',
+    help: 'run the statements and commands in a file',
     run: async (session, [path, ...more]) => {
-      if (path === undefined || more.length > 0) throw new UsageError('.read takes a file');
+      if (path === undefined || more.length > 0)
+        throw new UsageError('.read needs exactly one file name');
       const running = new Script(path, session, runCommand).read(createReadStream(path));
       await running.catch((error: unknown) => Promise.reject(unreadable(path, error) ?? error));
     },
   },
   '.encoding [NAME]': {
-    help: 'encoding of the next files, if they are not UTF-8: windows-1252, …',
+    help: 'show or set the encoding of input files that are not UTF-8, such as windows-1252',
     run: (session, [name]) => {
       if (name === undefined) session.output.line(session.encoding ?? 'utf-8');
       else session.encoding = encodingOf(name);
     },
   },
   '.cluster': {
-    help: 'members and roles',
+    help: "list the cluster's members and their roles",
     run: async ({ database, output }) => {
       const members = await database.cluster.members();
       const rows = members.map(({ id, address, role }) => [String(id), address, role]);
@@ -42,18 +44,18 @@ const ALL_COMMANDS: ShellCommands = {
     },
   },
   '.leader': {
-    help: 'the leader',
+    help: 'show the leader',
     run: async ({ database, output }) => {
       const leader = await database.cluster.leader();
       output.line(leader === undefined ? 'no leader is known' : `${leader.id} ${leader.address}`);
     },
   },
   '.help [COMMAND]': {
-    help: 'this list',
+    help: 'list the commands, or explain one',
     run: ({ output }, [name]) => output.line(helpText(name)),
   },
   '.quit [CODE]': {
-    help: 'leave (also .exit and Ctrl-D)',
+    help: 'exit the shell (also .exit and Ctrl-D)',
     run: (session, [code = '']) => {
       session.isOver = true;
       if (/^\d+$/.test(code)) session.exitCode = Number(code) % 256;
@@ -94,16 +96,20 @@ function find(name: string): (typeof COMMANDS)[number] | undefined {
 
 function unknown(name: string): UsageError {
   const near = nearest(name, [...COMMANDS.map((command) => command.name), ...Object.keys(ALIASES)]);
-  const hint = near === undefined ? '.help lists them' : `did you mean ${near}? (.help lists all)`;
+  const hint =
+    near === undefined
+      ? '.help lists the commands'
+      : `did you mean ${near}? (.help lists all commands)`;
   return new UsageError(`there is no command ${name}; ${hint}`);
 }
 
 function helpText(name: string | undefined): string {
   const asked = name === undefined ? undefined : find(name.startsWith('.') ? name : `.${name}`);
-  if (asked !== undefined) return `${asked.usage}\n  ${asked.help}`;
-  const width = Math.max(...COMMANDS.map(({ usage }) => usage.length));
+  if (asked !== undefined) return wrapTable([[asked.usage, asked.help]]).join('\n');
   return [
-    ...COMMANDS.map(({ usage, help }) => `${usage.padEnd(width)}  ${help}`),
-    'Everything else is SQL; a statement ends with a semicolon. BEGIN … COMMIT works over several lines.',
+    ...wrapTable(COMMANDS.map(({ usage, help }) => [usage, help])),
+    ...wrapText(
+      'Everything else is SQL. End each statement with a semicolon. A transaction (BEGIN … COMMIT) can span several lines.',
+    ),
   ].join('\n');
 }

@@ -54,7 +54,8 @@ class Dump {
     this.#line('PRAGMA foreign_keys=OFF;\nBEGIN TRANSACTION;');
     const tables = objects.filter(({ type }) => type === 'table');
     for (const object of tables) {
-      if (OWN.test(object.name)) this.#line(`-- left out: ${object.name}; quorate backup has it`);
+      if (OWN.test(object.name))
+        this.#line(`-- left out: the internal table ${object.name}; quorate backup includes it`);
       else if (/^sqlite_/i.test(object.name)) await this.#statistics(object.name);
       else if (classify(object.sql).target?.type !== 'virtual table')
         await this.#table(object, hasSchema);
@@ -97,7 +98,7 @@ class Dump {
     const table = plainIdentifier(name);
     if (content === 'own') await this.#rows(name, true);
     else if (content === 'other') this.#line(`INSERT INTO ${table}(${table}) VALUES('rebuild');`);
-    else this.#line(`-- left out: ${table}, which keeps no texts (content='')`);
+    else this.#line(`-- left out: ${table}, which is a contentless full-text table (content='')`);
   }
 
   async #rows(name: string, hasRowids = this.#options.has('--preserve-rowids')): Promise<void> {
@@ -166,7 +167,7 @@ function checkDefinition({ type, name, bytes }: SchemaObject): void {
   if (isUtf8(bytes)) return;
   throw new QuorateError(
     'TEXT_UNREADABLE',
-    `the definition of the ${type} ${name} is not UTF-8, so a dump would change it: use quorate backup, or dump the other tables by name`,
+    `the definition of the ${type} ${name} is not valid UTF-8, so a dump would alter it. Use quorate backup, or dump the other tables by name`,
   );
 }
 
@@ -174,7 +175,8 @@ async function dump(session: ShellSession, words: readonly string[]): Promise<vo
   const options = new Set(words.filter((word) => word.startsWith('--')));
   const patterns = words.filter((word) => !word.startsWith('--'));
   const unknown = [...options].find((word) => !OPTIONS.includes(word));
-  if (unknown !== undefined) throw new UsageError(`.dump takes ${USAGE}, not ${unknown}`);
+  if (unknown !== undefined)
+    throw new UsageError(`.dump has no option ${unknown}; usage: .dump ${USAGE}`);
   const connection = await session.connection();
   // Read in one transaction, so that all tables are from the same moment.
   const isOpen = connection.inTransaction;
@@ -203,7 +205,7 @@ async function dump(session: ShellSession, words: readonly string[]): Promise<vo
 
 export const DUMP_COMMAND: ShellCommands = {
   [`.dump ${USAGE}`]: {
-    help: 'the database as SQL, or the tables whose names match a pattern',
+    help: 'print the database as SQL, or only the tables whose names match a pattern',
     run: dump,
   },
 };

@@ -72,26 +72,34 @@ test.each<[string, string | Uint8Array, RegExp]>([
   [
     'Windows-1252',
     Buffer.from(ROWS, 'latin1'),
-    /a file\.csv line 2 is not UTF-8.*1,Zoë,1\.5.*windows-1252/,
+    /a file\.csv line 2 is not valid UTF-8.*1,Zoë,1\.5.*windows-1252/,
   ],
   [
     'a name that no column has',
     'id,name,cost\n1,a,2\n',
-    /line 1 seems to be a header, but cost is not among/,
+    /line 1 looks like a header, but cost cannot be matched/,
   ],
-  ['a header in another language', 'Nr,Bezeichnung,Preis\n1,a,2\n', /line 1 seems to be a header/],
-  ['a cell too many', 'id,name,price\n1,a,b,2\n', /line 2 has 4 cells, and there are 3 columns/],
+  ['a header in another language', 'Nr,Bezeichnung,Preis\n1,a,2\n', /line 1 looks like a header/],
+  ['a cell too many', 'id,name,price\n1,a,b,2\n', /line 2 has 4 cells, but only 3 are expected/],
   [
     'a decimal comma',
     'id;name;price\n1;a;"1.234,5"\n',
-    /line 2: "1\.234,5" for price .*--decimal-comma/,
+    /line 2: "1\.234,5" in column price .*--decimal-comma/,
   ],
-  ['separators of thousands', 'id,name,price\n1,a,"1,234.5"\n', /line 2: "1,234\.5" for price/],
-  ['a typographic minus', 'id,name,price\n1,a,\u22122.5\n', /line 2: "\u22122\.5" for price/],
-  ['a debt in brackets', 'id,name,price\n1,a,(2.5)\n', /line 2: "\(2\.5\)" for price/],
-  ['wide digits', 'id,name,price\n1,a,\uff12\uff0e\uff15\n', /is no number as SQL writes it/],
-  ['a currency', 'id,name,price\n1,a,$2.5\n', /line 2: "\$2\.5" for price .*TEXT/],
-  ['an id that is too long', 'id,name,price\n12345678901234567890,a,1\n', /line 2: 12.*rounded/],
+  [
+    'separators of thousands',
+    'id,name,price\n1,a,"1,234.5"\n',
+    /line 2: "1,234\.5" in column price/,
+  ],
+  ['a typographic minus', 'id,name,price\n1,a,\u22122.5\n', /line 2: "\u22122\.5" in column price/],
+  ['a debt in brackets', 'id,name,price\n1,a,(2.5)\n', /line 2: "\(2\.5\)" in column price/],
+  ['wide digits', 'id,name,price\n1,a,\uff12\uff0e\uff15\n', /is not a number in SQL's format/],
+  ['a currency', 'id,name,price\n1,a,$2.5\n', /line 2: "\$2\.5" in column price .*TEXT/],
+  [
+    'an id that is too long',
+    'id,name,price\n12345678901234567890,a,1\n',
+    /line 2: the value 12.*rounded/,
+  ],
   ['a quote without end', 'id,name,price\n1,"a,2\n3,b,4\n', /a cell begins with a quote/],
   ['a key that is there', 'id,name,price\n1,a,2\n1,b,4\n', /line 3: UNIQUE constraint failed/],
 ])('%s is refused with its line, and nothing is stored', async (_name, content, message) => {
@@ -127,7 +135,7 @@ test.each<[string, string, string]>([
   const script = `create table t(a ${type});\n.import "${path}" t\nselect typeof(a), a from t;`;
   const { text, error } = await world.run(`i${++databases}`, script);
   expect(text.trim()).toBe(stored);
-  expect(/has more digits than a number keeps/.test(error)).toBe(stored === '');
+  expect(/has more digits than SQLite can store/.test(error)).toBe(stored === '');
 });
 
 test('a long text in a column of numbers is read in one pass', async () => {
@@ -178,23 +186,23 @@ test.each<[string, string, RegExp]>([
   [
     'a cell in quotes, then a quote in a text',
     'a\tb\n"x"\t1\n"y" z\t2\n',
-    /line 3, column \d: .*in line 2 quotes/,
+    /line 3, column \d: .*Line 2 shows that this file encloses/,
   ],
   [
     'a quote in a text, then a cell in quotes',
     'a\tb\n"y" z\t1\n"x"\t2\n',
-    /line 3, column \d: "x" is in quotes/,
+    /line 3, column \d: the cell "x" is enclosed in quotes/,
   ],
   [
     'a quote in the last text of a row, then a cell in quotes',
     'a\tb\n1\t"y" z\n2\t"x"\n',
-    /line 3, column \d: "x" is in quotes/,
+    /line 3, column \d: the cell "x" is enclosed in quotes/,
   ],
-  ['quotes that are not doubled', 'a;b\n"y "or" z";1\n', /line 2, column 1: .*Double the quotes/],
+  ['quotes that are not doubled', 'a;b\n"y "or" z";1\n', /line 2, column 1: .*as two quotes/],
   [
     'single quotes in two rows',
     'a\tb\n"x\t1\ny"\t2\n',
-    /line 2, column 1: between two quotes are tabs/,
+    /line 2, column 1: a quoted cell contains both tabs/,
   ],
   ['a quote without end', 'a\tb\n"x\t1\ny\t2\n', /line 2, column 1: a cell begins with a quote/],
 ])('%s: refused, and --no-quotes reads them as texts', async (_name, content, message) => {
@@ -245,14 +253,14 @@ test.each<[string, string, string]>([
   const script = `create table t(a ${type});\n.import "${path}" t\nselect group_concat(quote(a)) from t;`;
   const { text, error } = await world.run(`i${++databases}`, script);
   expect(text.trim()).toBe(stored);
-  expect(/line 2: .*which SQL takes for false/.test(error)).toBe(stored === '');
+  expect(/line 2: .*which SQL treats as false/.test(error)).toBe(stored === '');
 });
 
 test('texts in columns of numbers are stored and reported', async () => {
   const { text } = await load('id,name,price\n1,a,n/a\n2,b,\n3,c,1\n');
   expect(text).toBe('1|a|n/a\n2|b|\n3|c|1.0\n2\n');
   expect(notes).toEqual([
-    `${path}: 2 cells in columns of numbers are stored as texts, the first in line 2: "n/a"; --null TEXT makes NULL of such a text`,
+    `${path}: 2 cells in numeric columns are not numbers, and were stored as strings (first in line 2: "n/a"). To store such a value as NULL, import with --null TEXT`,
   ]);
 });
 
@@ -276,7 +284,7 @@ test('a separator of several characters, which results may have, is refused', as
   writeFileSync(path, 'a,b\n1,12:30\n');
   const script = `.import "${path}" t\n.mode quote\nselect * from t;`;
   const refused = await world.run(`i${++databases}`, `.separator "::"\n${script}`);
-  expect(refused.error).toMatch(/^USAGE: .*"::"; \.mode csv takes that back/);
+  expect(refused.error).toMatch(/^USAGE: .*"::"; type \.mode csv to reset it/);
   const wanted = { text: "'1','12:30'\n", error: '' };
   const again = `.separator "::"\n.mode csv\n${script}`;
   expect(await world.run(`i${databases}`, again)).toEqual(wanted);
@@ -337,7 +345,9 @@ test('a point that may separate thousands is reported', async () => {
 
 test('missing cells become NULL and are reported', async () => {
   expect(await load('id,name,price\n1,a\n2\n')).toEqual({ text: '1|a|\n2||\n0\n', error: '' });
-  expect(notes).toEqual([`${path}: 2 rows have fewer cells than the header: NULL for the rest`]);
+  expect(notes).toEqual([
+    `${path}: 2 rows have fewer cells than the header; the missing values were stored as NULL`,
+  ]);
 });
 
 test('with --null an empty cell is NULL, and an empty text in quotes is not', async () => {
@@ -356,8 +366,8 @@ test.each([10, 9000])('in a file of %i rows, each may refer to a later one', asy
   expect(await world.run(`i${++databases}`, script)).toEqual({ text: `${rows - 1}\n`, error: '' });
   writeFileSync(path, `id,boss\n${lines.join('\n')}${rows + 1}\n`);
   const { error } = await world.run(`i${++databases}`, script);
-  const row = `row ${rows} of person to person`;
-  const line = `line ${rows + 1}: FOREIGN KEY constraint failed: the column boss refers to no row of person`;
+  const row = `row ${rows} of person refers to person`;
+  const line = `line ${rows + 1}: FOREIGN KEY constraint failed: the column boss refers to a row that does not exist in person`;
   expect(error).toContain(line);
   expect(error).toContain('nothing was imported');
   const inside = script.replace('.import', 'begin;\n.import').replace('select', 'commit; select');
@@ -399,7 +409,7 @@ test('a separator at the end of some rows, which may be part of a text, is repor
   const wanted = { text: 'Hello\nWorld\nGood, bye,\n', error: '' };
   expect(await world.run(`i${++databases}`, script)).toEqual(wanted);
   expect(notes).toEqual([
-    `${path}: 1 rows end with a separator that others lack, the first in line 2: it is left out. If it belongs to a text, put the text in quotes`,
+    `${path}: 1 rows end with an extra separator, which was ignored (first in line 2). If the separator is part of a value, enclose that value in quotes`,
   ]);
   // Spreadsheets write the same empty columns in all rows.
   writeFileSync(path, 'name,\nHello,\nWorld,\n');
@@ -409,7 +419,7 @@ test('a separator at the end of some rows, which may be part of a text, is repor
 
 test('a file without rows is reported', async () => {
   for (const content of ['', 'id,name,price\n']) expect((await load(content)).text).toBe('0\n');
-  expect(notes).toEqual([1, 2].map(() => `${path}: there are no rows in it`));
+  expect(notes).toEqual([1, 2].map(() => `${path}: the file contains no data rows`));
 });
 
 test('a missing table is created with the columns of the header', async () => {
@@ -420,7 +430,7 @@ test('a missing table is created with the columns of the header', async () => {
     'CREATE TABLE "item"("id" TEXT, "name" TEXT, "price" TEXT, "name_2" TEXT, "column5" TEXT);\n',
   );
   const titled = await load('Prices,,\nid,name,price\n1,a,2\n', '', '.mode list');
-  expect(titled.error).toMatch(/line 1 has 1 cells and later ones have 3: .*--skip 1/);
+  expect(titled.error).toMatch(/line 1 has 1 cells, but later lines have 3\. .*--skip 1/);
 });
 
 test.skipIf(!hasSqlite3)('stores the same values as the sqlite3 program', async () => {
@@ -449,9 +459,7 @@ test('the encoding can be given with the file, and applies only to that file', a
   expect(
     (await world.run('twice', `.import --encoding latin1 "${path}" one\n${twice}`)).error,
   ).toContain('TEXT_UNREADABLE');
-  expect((await load(latin, '--encoding klingon')).error).toContain(
-    'there is no encoding "klingon"',
-  );
+  expect((await load(latin, '--encoding klingon')).error).toContain('unknown encoding "klingon"');
 });
 
 test.each([
@@ -478,19 +486,19 @@ test.each<[string, string, string]>([
   [
     'a missing parent',
     '9999,n,1,2,1,c',
-    'line 702: FOREIGN KEY constraint failed: the column kind refers to no row of kind',
+    'line 702: FOREIGN KEY constraint failed: the column kind refers to a row that does not exist in kind',
   ],
   [
     'a deferred key',
     '9999,n,1,1,2,c',
-    'line 702: FOREIGN KEY constraint failed: the column owner refers to no row of kind',
+    'line 702: FOREIGN KEY constraint failed: the column owner refers to a row that does not exist in kind',
   ],
   ['ON CONFLICT FAIL', '9999,n699,1,1,1,c', 'line 702: UNIQUE constraint failed: item.name'],
   ['ON CONFLICT ROLLBACK', '9999,n,1,1,1,c699', 'to 703: UNIQUE constraint failed: item.code'],
   [
     'a cell too many',
     '9999,n,1,1,1,c,,more',
-    'line 702 has 8 cells, and there are 6 columns: "more" in column 8',
+    'line 702 has 8 cells, but only 6 are expected: there is no column for "more" in cell 8',
   ],
   ['an open quote', '9999,n,"1', 'line 702, column 3: a cell begins with a quote'],
 ])('an error names the file, line and column: %s', async (_name, bad, message) => {

@@ -46,17 +46,21 @@ function parse(words: readonly string[]): ImportOptions {
     else if (word === '--no-quotes') flags.hasPlainQuotes = true;
     else if (word === '--v') flags.isTold = true;
     else if (word === '--schema') {
-      if (words[++i] !== 'main') throw new UsageError('.import writes into the schema main only');
+      if (words[++i] !== 'main') throw new UsageError('.import supports only --schema main');
     } else if (word !== '--csv') {
-      if (word.startsWith('--')) throw new UsageError(`.import has no option ${word}: ${USAGE}`);
+      if (word.startsWith('--'))
+        throw new UsageError(`.import has no option ${word}; usage: .import ${USAGE}`);
       places.push(word);
     }
   }
   const [path, table] = places;
   if (places.length !== 2 || !Number.isInteger(flags.skipped ?? 0)) {
-    throw new UsageError(`.import takes ${USAGE}`);
+    throw new UsageError(`usage: .import ${USAGE}`);
   }
-  if (path.startsWith('|')) throw new UsageError('the shell starts no programs: name a file');
+  if (path.startsWith('|'))
+    throw new UsageError(
+      '.import cannot read from a command (|), because the shell does not run other programs; specify a file',
+    );
   return { ...flags, path, table };
 }
 
@@ -154,7 +158,7 @@ async function importFile(session: ShellSession, words: readonly string[]): Prom
   const { separator } = session.output.settings;
   if (separator !== undefined && separator.length !== 1) {
     throw new UsageError(
-      `.import needs a separator of one character, and .separator has set "${separator}"; .mode csv takes that back`,
+      `.import needs a single-character separator, but .separator is set to "${separator}"; type .mode csv to reset it`,
     );
   }
   const writer = await storeAtomically(session, options)
@@ -196,7 +200,7 @@ function notImported(error: unknown, path: string): unknown {
 
 export const IMPORT_COMMAND: ShellCommands = {
   [`.import ${USAGE}`]: {
-    help: 'store the rows of a CSV file in a table, which is created if it is missing',
+    help: 'import a CSV file into a table, and create the table if it does not exist',
     run: importFile,
   },
 };

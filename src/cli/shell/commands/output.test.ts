@@ -109,7 +109,9 @@ test('.mode insert writes the name of a table as SQL', async () => {
 
 test('a file that cannot store everything causes an error', async () => {
   const { error } = await world.run('full', '.once /dev/full\nselect 1;\n');
-  expect(error).toMatch(/^FILE_FAILED: \/dev\/full is cut off.*ENOSPC.*\[line 2\]$/);
+  expect(error).toMatch(
+    /^FILE_FAILED: cannot write to \/dev\/full, so the output is incomplete.*ENOSPC.*\[line 2\]$/,
+  );
 });
 
 test('a terminal shows the progress of a script until something is printed', async () => {
@@ -141,14 +143,14 @@ test('names of tables and indexes; for an unknown command a similar one is sugge
   expect((await world.run('names', script)).text).toBe('i\ni\nsqlites|table\nt|table\n');
   const error = async (line: string): Promise<string> => (await world.run('names', line)).error;
   expect(await error('.tabels')).toContain('there is no command .tabels; did you mean .tables?');
-  expect(await error('.frobnicate')).toContain('.help lists them');
+  expect(await error('.frobnicate')).toContain('.help lists the commands');
   expect(await error('.mode grid')).toContain('one of table, csv');
 });
 
 test('.help lists every command', async () => {
   const { text } = await world.run('help', '.help');
   for (const name of ['.import', '.dump', '.read', '.once', '.timer', '.cluster', '.quit']) {
-    expect(text).toContain(`\n${name} `);
+    expect(text).toContain(`\n  ${name} `);
   }
   expect((await world.run('help', '.quit 3\nselect 1;')).text).toBe('');
 });

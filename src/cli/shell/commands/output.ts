@@ -20,7 +20,7 @@ function setMode({ output }: ShellSession, [name, into]: readonly string[]): voi
 function isOn(command: string, word = ''): boolean {
   if (/^(?:on|1|yes|true)$/i.test(word)) return true;
   if (/^(?:off|0|no|false)$/i.test(word)) return false;
-  throw new UsageError(`${command} takes on or off`);
+  throw new UsageError(`${command} needs the argument "on" or "off"`);
 }
 
 function openFile({ output }: ShellSession, words: readonly string[], isOnce: boolean): void {
@@ -28,10 +28,12 @@ function openFile({ output }: ShellSession, words: readonly string[], isOnce: bo
   const [path, ...more] = words.filter((word) => !word.startsWith('--'));
   const unknown = options.find((word) => word !== '--bom' && word !== '--spreadsheet');
   if (unknown !== undefined || more.length > 0 || (path === undefined && isOnce)) {
-    throw new UsageError(`${isOnce ? '.once' : '.output'} takes [--bom] [--spreadsheet] FILE`);
+    throw new UsageError(`usage: ${isOnce ? '.once' : '.output'} [--bom] [--spreadsheet] FILE`);
   }
   if (path?.startsWith('|') === true) {
-    throw new UsageError('the shell starts no programs: write a file, or pipe its standard output');
+    throw new UsageError(
+      'cannot send output to a command (|), because the shell does not run other programs; write to a file, or pipe the standard output of quorate shell',
+    );
   }
   const isForSpreadsheet = options.includes('--spreadsheet');
   const hasMark = isForSpreadsheet || options.includes('--bom');
@@ -41,39 +43,41 @@ function openFile({ output }: ShellSession, words: readonly string[], isOnce: bo
 
 export const OUTPUT_COMMANDS: ShellCommands = {
   '.mode [MODE]': {
-    help: `how results are printed: ${TABLE_MODES.join(', ')}`,
+    help: `show or set the output format: ${TABLE_MODES.join(', ')}`,
     run: setMode,
   },
   '.headers on|off': {
-    help: 'print the names of columns',
+    help: 'whether to print column names',
     run: ({ output }, [word]) => {
       output.settings = { ...output.settings, headers: isOn('.headers', word) };
     },
   },
   '.nullvalue TEXT': {
-    help: 'text for NULL',
+    help: 'set the string that is printed for NULL',
     run: ({ output }, [nullText]) => {
-      if (nullText === undefined) throw new UsageError('.nullvalue takes a text');
+      if (nullText === undefined)
+        throw new UsageError('.nullvalue needs the string to print for NULL');
       output.settings = { ...output.settings, nullText };
     },
   },
   '.separator COLUMN [ROW]': {
-    help: 'separator of values, and of rows, in csv and list',
+    help: 'set the column and row separators of the csv and list formats',
     run: ({ output }, [separator, rowSeparator]) => {
-      if (separator === undefined) throw new UsageError('.separator takes a text, such as ";"');
+      if (separator === undefined)
+        throw new UsageError('.separator needs a column separator, such as ";"');
       output.settings = { ...output.settings, separator, rowSeparator };
     },
   },
   '.output [--bom] [--spreadsheet] [FILE]': {
-    help: 'write results to a file; without one: to standard output again',
+    help: 'write results to FILE; without FILE, write to standard output again',
     run: (session, words) => openFile(session, words, false),
   },
   '.once [--bom] [--spreadsheet] FILE': {
-    help: 'the same for the next result only',
+    help: 'write only the next result to FILE',
     run: (session, words) => openFile(session, words, true),
   },
   '.print TEXT': {
-    help: 'print a text',
+    help: 'print TEXT',
     run: ({ output }, words) => output.line(words.join(' ')),
   },
   '.timer on|off': {

@@ -24,7 +24,7 @@ async function showSchema(session: ShellSession, [name]: readonly string[]): Pro
 
 export const SCHEMA_COMMANDS: ShellCommands = {
   '.tables [PATTERN]': {
-    help: 'names of tables and views',
+    help: 'list tables and views',
     run: async (session, [pattern]) => {
       const found = await session.execute(
         `SELECT name, type FROM sqlite_schema WHERE type IN ('table', 'view') AND name NOT LIKE 'sqlite\\_%' ESCAPE '\\'${matching('name', pattern)} ORDER BY name`,
@@ -35,7 +35,7 @@ export const SCHEMA_COMMANDS: ShellCommands = {
     },
   },
   '.databases': {
-    help: 'names of the databases of the cluster',
+    help: "list the cluster's databases",
     run: async ({ database, output }) => {
       const names = await database.cluster.databases(undefined, { timeoutMs: LEADER_MS });
       const rows = names.map((name) => [name]);
@@ -43,7 +43,7 @@ export const SCHEMA_COMMANDS: ShellCommands = {
     },
   },
   '.indexes [TABLE]': {
-    help: 'names of indexes',
+    help: 'list indexes',
     run: async (session, [table]) => {
       const { rows } = await session.execute(
         `SELECT name FROM sqlite_schema WHERE type = 'index'${matching('tbl_name', table)} ORDER BY name`,
@@ -52,7 +52,7 @@ export const SCHEMA_COMMANDS: ShellCommands = {
     },
   },
   '.schema [TABLE]': {
-    help: 'the statements of the schema',
+    help: 'show the CREATE statements of the schema',
     run: showSchema,
   },
 };

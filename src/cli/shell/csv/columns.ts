@@ -42,7 +42,7 @@ function namedIn(row: CsvRow, columns: readonly TableColumn[]): readonly TableCo
 /**
  * Maps a CSV file to an existing table, from the file's first rows after the `skipped` ones. A header row gives the
  * order of the columns, and rows above it are dropped as captions. Without a header, the cells are in the table's
- * column order. Throws CSV_HEADER if the first row looks like a header but does not match the table's columns.
+ * column order. Throws CSV_HEADER if the first row looks like a header but cannot be matched to the table's columns.
  */
 export function layoutFor(
   columns: readonly TableColumn[],
@@ -90,14 +90,15 @@ function refuseHeader(columns: readonly TableColumn[], [first, second]: readonly
   if (strange.length === names.length && !isTitleOfNumber) return;
   throw new QuorateError(
     'CSV_HEADER',
-    `line ${first.line} seems to be a header, but ${strange.join(', ') || names.join(', ')} is not among the columns ${columns.map(({ name }) => name).join(', ')}: rename it there, add the column to the table, or say --skip 1 to take the cells in the order of the columns; --skip 0 takes this line for data`,
+    `line ${first.line} looks like a header, but ${strange.join(', ') || names.join(', ')} cannot be matched to the table's columns (${columns.map(({ name }) => name).join(', ')}). Correct the header, or add the column to the table. Alternatively, use --skip 1 to ignore this line and import the cells in column order, or --skip 0 to import this line as data`,
   );
 }
 
 /** Takes a new table's columns from the file's first row. Throws CSV_HEADER if that row looks like a caption. */
 export function headerOf(head: readonly CsvRow[], skipped = 0): Layout {
   const begin = head.findIndex(({ isEmpty }, i) => i >= skipped && !isEmpty);
-  if (begin < 0) throw new QuorateError('CSV_HEADER', 'there is no header, and no row');
+  if (begin < 0)
+    throw new QuorateError('CSV_HEADER', 'line 1: the file has neither a header nor any rows');
   const [first, ...rows] = head.slice(begin);
   const names = trimmed(first.cells);
   const widest = rows.reduce((width, { cells }) => Math.max(width, trimmed(cells).length), 0);
@@ -107,7 +108,7 @@ export function headerOf(head: readonly CsvRow[], skipped = 0): Layout {
   if (names.length < widest && isTitle) {
     throw new QuorateError(
       'CSV_HEADER',
-      `line ${first.line} has ${names.length} cells and later ones have ${widest}: if it is a title above the header, leave it out with --skip ${begin + 1}; else create the table first`,
+      `line ${first.line} has ${names.length} cells, but later lines have ${widest}. If that line is a title above the header, skip it with --skip ${begin + 1}; otherwise create the table first`,
     );
   }
   const taken = new Set<string>();

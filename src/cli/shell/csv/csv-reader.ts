@@ -10,7 +10,8 @@ export interface CsvRow {
   readonly emptyTexts: readonly number[];
 }
 
-const PLAIN_QUOTES = '--no-quotes reads all quotes of the file as part of the texts';
+const PLAIN_QUOTES =
+  'If the file does not quote its cells, import it with --no-quotes, which treats every quote as data';
 const ENCLOSED = /^".*"\s*$/s;
 /** Matches a cell's closing quote. Skips `""`, and a quote at the end of the chunk, which may be half of a `""`. */
 const CLOSING = /(?<!")"(?:"")*(?!"|$)/;
@@ -97,7 +98,7 @@ export class CsvReader {
     if (!this.#isOpen) return rows;
     throw this.#wrong(
       this.#line,
-      `a cell begins with a quote and has no closing one; ${PLAIN_QUOTES}`,
+      `a cell begins with a quote, but has no closing quote. ${PLAIN_QUOTES}`,
     );
   }
 
@@ -132,7 +133,7 @@ export class CsvReader {
     if (this.#quotesLine !== undefined && this.#quotes === 'data' && ENCLOSED.test(cell)) {
       throw this.#wrong(
         this.#line,
-        `${cell.slice(0, 40)} is in quotes, and in line ${this.#quotesLine} a quote is part of the text. Double the quotes inside of quoted cells; ${PLAIN_QUOTES}`,
+        `the cell ${cell.slice(0, 40)} is enclosed in quotes, but line ${this.#quotesLine} uses a quote as data. Write a quote inside a quoted cell as two quotes. ${PLAIN_QUOTES}`,
       );
     }
     this.#cells.push(cell);
@@ -162,7 +163,7 @@ export class CsvReader {
     if (this.#separator === '\t' && text.includes('\t') && text.includes('\n')) {
       throw this.#wrong(
         this.#line,
-        `between two quotes are tabs and line breaks, which may be cells and rows; ${PLAIN_QUOTES}. If they are one cell, write the file with commas`,
+        `a quoted cell contains both tabs and line breaks, so it may really be several rows between two stray quotes. ${PLAIN_QUOTES}. If it is a single cell, export the file with commas as separators`,
       );
     }
     this.#hasQuotes = true;
@@ -176,7 +177,7 @@ export class CsvReader {
     if (this.#quotes === 'enclose') {
       throw this.#wrong(
         line,
-        `there is text behind the closing quote of a cell: ${behind.slice(0, 20)}; in line ${this.#quotesLine} quotes enclose a cell. Double the quotes inside of cells; ${PLAIN_QUOTES}`,
+        `unexpected characters after the closing quote of a cell: ${behind.slice(0, 20)}. Line ${this.#quotesLine} shows that this file encloses cells in quotes, so write a quote inside a cell as two quotes. ${PLAIN_QUOTES}`,
       );
     }
     this.#quotes = 'data';
@@ -187,7 +188,7 @@ export class CsvReader {
     if (length <= LIMITS.valueBytes) return;
     throw this.#wrong(
       this.#line,
-      `a quoted cell is longer than a value may be: its closing quote is missing; ${PLAIN_QUOTES}`,
+      `a quoted cell exceeds the maximum size of a value, probably because its closing quote is missing. ${PLAIN_QUOTES}`,
     );
   }
 

@@ -102,8 +102,8 @@ export class RowWriter {
     const width = columns.length;
     const extra = cells.findIndex((cell, i) => i >= width && cell.trim() !== '');
     if (extra >= 0) {
-      const why = `"${cells[extra].slice(0, 40)}" in column ${extra + 1} is one too many. A cell with the separator inside needs quotes`;
-      const found = `line ${line} has ${cells.length} cells, and there are ${width} columns`;
+      const why = `there is no column for "${cells[extra].slice(0, 40)}" in cell ${extra + 1}. If a value contains the separator, enclose it in quotes`;
+      const found = `line ${line} has ${cells.length} cells, but only ${width} are expected`;
       throw new QuorateError('CSV_ROW', `${found}: ${why}`);
     }
     if (cells.length < width) this.#shortRows++;
@@ -130,18 +130,18 @@ export class RowWriter {
     // A trailing separator may belong to the last value, so warn unless the header and all rows end with a separator.
     const isUneven = this.#longRows < this.rows || headerCells <= columns.length;
     const notes = [
-      this.rows === 0 && 'there are no rows in it',
-      leftOut > 0 && `${leftOut} rows above the header were left out`,
-      this.#emptyRows > 0 && `${this.#emptyRows} empty rows were left out`,
+      this.rows === 0 && 'the file contains no data rows',
+      leftOut > 0 && `${leftOut} rows above the header were skipped`,
+      this.#emptyRows > 0 && `${this.#emptyRows} empty rows were skipped`,
       this.#shortRows > 0 &&
-        `${this.#shortRows} rows have fewer cells than the header: NULL for the rest`,
+        `${this.#shortRows} rows have fewer cells than the header; the missing values were stored as NULL`,
       this.#longRows > 0 &&
         isUneven &&
-        `${this.#longRows} rows end with a separator that others lack, the first in line ${this.#firstLongRow}: it is left out. If it belongs to a text, put the text in quotes`,
+        `${this.#longRows} rows end with an extra separator, which was ignored (first in line ${this.#firstLongRow}). If the separator is part of a value, enclose that value in quotes`,
       this.#firstThousands !== undefined &&
-        `${this.#firstThousands} in a column of integers, read with a decimal point: if the point separates thousands, import the file with --decimal-comma`,
+        `${this.#firstThousands} in an integer column, and the point was read as a decimal point. If it is a thousands separator, import the file with --decimal-comma`,
       this.#firstText !== undefined &&
-        `${this.#textsForNumbers} cells in columns of numbers are stored as texts, the first in ${this.#firstText}; --null TEXT makes NULL of such a text`,
+        `${this.#textsForNumbers} cells in numeric columns are not numbers, and were stored as strings (first in ${this.#firstText}). To store such a value as NULL, import with --null TEXT`,
     ];
     return notes.filter((note) => note !== false);
   }
@@ -153,14 +153,14 @@ export class RowWriter {
     if (cell.length > SAFE_DIGITS && isRounded(cell, type)) {
       throw new QuorateError(
         'CSV_ROW',
-        `line ${line}: ${cell} for ${name} has more digits than a number keeps, and would be rounded: a column of the type TEXT keeps them all, one of the type REAL takes it as it comes`,
+        `line ${line}: the value ${cell} in column ${name} has more digits than SQLite can store in a number, and would be rounded. Use a TEXT column to keep all digits, or a REAL column to accept the rounding`,
       );
     }
     if (!STRING_TYPE.test(type) && BLOB.test(cell)) return Buffer.from(cell.slice(2, -1), 'hex');
     if (isTextMadeNumber(cell, type)) {
       throw new QuorateError(
         'CSV_ROW',
-        `line ${line}: the text ${cell} for ${name} would become the number ${Number(cell)}, because SQLite takes the type ${type} for one of numbers: use a column of the type TEXT`,
+        `line ${line}: the string ${cell} in column ${name} would become the number ${Number(cell)}, because SQLite gives the type ${type} numeric affinity. Use a TEXT column instead`,
       );
     }
     if (TEXT_TYPE.test(type)) return cell;
@@ -170,7 +170,7 @@ export class RowWriter {
       if (truth !== 'unclear') return truth ?? this.#textForNumber(cell, type, line);
       throw new QuorateError(
         'CSV_ROW',
-        `line ${line}: "${cell.slice(0, 40)}" for ${name} would be stored as a text, which SQL takes for false: write 1 or 0, TRUE or FALSE, or use a column of the type TEXT`,
+        `line ${line}: "${cell.slice(0, 40)}" in column ${name} would be stored as a string, which SQL treats as false. Write booleans as 1 and 0 or as TRUE and FALSE, or use a TEXT column`,
       );
     }
     if (this.#rules.hasDecimalComma && DECIMAL_COMMA.test(cell)) {
@@ -183,7 +183,7 @@ export class RowWriter {
     }
     throw new QuorateError(
       'CSV_ROW',
-      `line ${line}: "${cell}" for ${name} is no number as SQL writes it, -1234.5, and would be stored as a text: write it so, without separators of thousands and units, or use a column of the type TEXT. --decimal-comma reads 1.234,5`,
+      `line ${line}: "${cell}" in column ${name} is not a number in SQL's format, and would be stored as a string. Write numbers like -1234.5, without thousands separators or units, or use a TEXT column. For numbers like 1.234,5, import with --decimal-comma`,
     );
   }
 

@@ -23,7 +23,7 @@ export function encodingOf(name: string): string {
     return new TextDecoder(name).encoding;
   } catch {
     throw new UsageError(
-      `there is no encoding "${name}"; for example utf-8, utf-16le, windows-1252, macintosh, shift_jis`,
+      `unknown encoding "${name}"; valid encodings include utf-8, utf-16le, windows-1252, macintosh and shift_jis`,
     );
   }
 }
@@ -54,7 +54,10 @@ export async function* decodedText(
       return text;
     } catch {
       if (decoder.encoding === 'utf-8') throw notUtf8(bytes, name, line, column);
-      throw new QuorateError('TEXT_UNREADABLE', `${name} line ${line} is not ${decoder.encoding}`);
+      throw new QuorateError(
+        'TEXT_UNREADABLE',
+        `${name} line ${line} is not valid ${decoder.encoding}`,
+      );
     }
   };
   // Buffer the first chunks until there are enough bytes to detect the encoding.
@@ -83,7 +86,7 @@ function notUtf8(bytes: Uint8Array, name: string, first: number, column: number)
   const shown = new TextDecoder('windows-1252').decode(bad).trim().slice(0, SHOWN_LENGTH);
   return new QuorateError(
     'TEXT_UNREADABLE',
-    `${name} line ${first + at} is not UTF-8 at character ${character}. If this is how it should read: ${shown} — it is Windows-1252: save it as UTF-8, or name the encoding (--encoding windows-1252, in the shell .encoding windows-1252)`,
+    `${name} line ${first + at} is not valid UTF-8 at character ${character}. Read as Windows-1252, the line is "${shown}". If that looks right, pass --encoding windows-1252 (or type .encoding windows-1252 in the shell). Otherwise specify the correct encoding, or save the file as UTF-8`,
   );
 }
 
@@ -91,13 +94,13 @@ function refuseOtherFiles(head: Uint8Array, name: string): void {
   const kind = fileKind(head);
   if (typeof kind === 'object') {
     const command = `${kind.command} ${shellQuoted(name)} | quorate shell …`;
-    const message = `${name} is packed with ${kind.name}: ${command} reads it`;
+    const message = `${name} is compressed with ${kind.name}. To load it, run: ${command}`;
     throw new QuorateError('TEXT_UNREADABLE', message);
   }
   if (kind === 'database') {
     throw new QuorateError(
       'TEXT_UNREADABLE',
-      `${name} is a SQLite database and no text: quorate restore begins a cluster with it, sqlite3 FILE .dump | quorate shell … adds its tables`,
+      `${name} is a SQLite database, not a text file. Load it as a whole with quorate restore, or add its tables to this database with: sqlite3 FILE .dump | quorate shell …`,
     );
   }
 }

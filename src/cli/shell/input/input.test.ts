@@ -54,12 +54,12 @@ test.each<[string, Uint8Array, RegExp]>([
   [
     'gzip',
     gzipSync('select 1;'),
-    /^a\.sql is packed with gzip: gunzip -c 'a\.sql' \| quorate shell/,
+    /^a\.sql is compressed with gzip\. To load it, run: gunzip -c 'a\.sql' \| quorate shell/,
   ],
   [
     'a database',
     Buffer.from('SQLite format 3\0…'),
-    /^a\.sql is a SQLite database .*quorate restore/,
+    /^a\.sql is a SQLite database, .*quorate restore/,
   ],
 ])('%s is refused by its name', async (_name, bytes, message) => {
   await expect(lines(bytes)).rejects.toMatchObject({
@@ -119,6 +119,8 @@ test.each<[string[], string[]]>([
 test('invalid UTF-8 is found at its line and character, also if a chunk ends within a character', async () => {
   const bytes = Buffer.concat([Buffer.from('abcdë\nxy'), Buffer.from('ë z', 'latin1')]);
   for (const size of [5, 8, bytes.length]) {
-    await expect(lines(bytes, size)).rejects.toThrow('a.sql line 2 is not UTF-8 at character 3.');
+    await expect(lines(bytes, size)).rejects.toThrow(
+      'a.sql line 2 is not valid UTF-8 at character 3.',
+    );
   }
 });

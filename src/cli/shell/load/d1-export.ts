@@ -52,7 +52,9 @@ export class D1Export {
     if (this.#latest === undefined || !this.#session.inTransaction) return;
     // If this fails, the connection is gone, and the transaction with it.
     await this.#session.execute('ROLLBACK').catch(() => undefined);
-    console.error('The export was rolled back: nothing of it is stored.');
+    console.error(
+      'Loading the Cloudflare D1 export failed and was rolled back, so none of its data was saved.',
+    );
   }
 }
 

@@ -108,7 +108,9 @@ PRAGMA writable_schema=ON;
 INSERT INTO sqlite_schema(type,name,tbl_name,rootpage,sql)VALUES('table','docs','docs',0,'CREATE VIRTUAL TABLE docs using fts5(a)');
 PRAGMA writable_schema=OFF;
 COMMIT;`;
-  expect((await world.run('bare', dump)).error).toMatch(/has docs without its rows.*\[line 4\]$/);
+  expect((await world.run('bare', dump)).error).toMatch(
+    /table docs, but not its rows.*\[line 4\]$/,
+  );
 });
 
 test('a full-text table without stored texts cannot be restored from a dump', async () => {
@@ -118,7 +120,7 @@ INSERT INTO t_data VALUES(1,X'0101');
 INSERT INTO t_data VALUES(137438953473,X'0000000d0530776f726405020204');
 COMMIT;`;
   const { error } = await world.run('contentless', dump);
-  expect(error).toMatch(/^NOT_SUPPORTED: the full-text table "t" keeps no texts .*\[line 4\]$/);
+  expect(error).toMatch(/^NOT_SUPPORTED: the full-text table "t" is contentless .*\[line 4\]$/);
 });
 
 describe.skipIf(!hasSqlite3)('a database of the sqlite3 program can be loaded', () => {
@@ -153,7 +155,7 @@ test('rows may refer to tables and rows that come later', async () => {
 test('rows with missing references are named at the end, and nothing is stored', async () => {
   const { error } = await world.run('lost', `${BY_NAME}INSERT INTO item VALUES(4,9,1);\nCOMMIT;`);
   expect(error).toMatch(
-    /refer to nothing \(row 4 of item to kind, by the column kind\)\. PRAGMA foreign_keys=OFF;/,
+    /do not exist \(row 4 of item refers to kind through the column kind\)\. .* PRAGMA foreign_keys=OFF;/,
   );
   expect((await world.run('lost', 'select * from item')).error).toContain('no such table');
 });
@@ -203,7 +205,7 @@ SELECT rowid, body FROM ft('good OR world'); SELECT count(*) FROM plain('tables'
 test('a dump that says that it is incomplete is an error', async () => {
   const dump = 'BEGIN TRANSACTION;\nCREATE TABLE t(x);\nROLLBACK; -- due to errors\n';
   expect((await world.run('broken', dump)).error).toMatch(
-    /^TX_ABORTED: the dump says .*\[line 3\]/,
+    /^TX_ABORTED: the dump is incomplete .*\[line 3\]/,
   );
 });
 

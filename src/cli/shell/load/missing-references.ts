@@ -38,7 +38,7 @@ export async function brokenKeys(
 export function describeKey({ columns, parent }: BrokenKey): string {
   const subject =
     columns.length === 1 ? `column ${columns[0]} refers` : `columns ${columns.join(', ')} refer`;
-  return `the ${subject} to no row of ${parent}`;
+  return `the ${subject} to a row that does not exist in ${parent}`;
 }
 
 /** Extends the foreign key error of a failed COMMIT with the first few rows that refer to missing rows. */
@@ -56,11 +56,14 @@ export async function withMissingReferences(
      FROM pragma_foreign_key_check AS broken LIMIT ${TOLD_ROWS}`,
   );
   const told = rows
-    .map((row) => `row ${row.rowid} of ${row.table} to ${row.parent}, by the column ${row.columns}`)
+    .map(
+      (row) =>
+        `row ${row.rowid} of ${row.table} refers to ${row.parent} through the column ${row.columns}`,
+    )
     .join('; ');
   return new QuorateError(
     error.code,
-    `${error.message}: there are rows that refer to nothing (${told}). PRAGMA foreign_keys=OFF; before BEGIN takes them as they are`,
+    `${error.message}: some rows refer to rows that do not exist (${told}). To load them anyway, run PRAGMA foreign_keys=OFF; before BEGIN`,
     { cause: error, outcome: 'rolled-back' },
   );
 }

@@ -114,7 +114,7 @@ async function columnAtFault(
       `SELECT name FROM pragma_table_info(?) WHERE pk = 1 AND type = 'INTEGER' COLLATE NOCASE`,
       [table],
     );
-    return key && `the column ${key.name} is an INTEGER PRIMARY KEY, which takes only integers`;
+    return key && `the column ${key.name} is an INTEGER PRIMARY KEY, which accepts only integers`;
   }
   if (error.message.startsWith('vector')) return await vectorColumns(connection, table);
   if (!isMissingReference(error)) return undefined;

@@ -128,7 +128,7 @@ export class ScriptLoader {
       await this.#runner(statement);
       if (applied !== undefined) {
         console.error(
-          `left out: the history of migrations. Before a program migrates: quorate migrate baseline --at ${applied}`,
+          `The migration history in the dump was not loaded. Before your application applies migrations to this database, run: quorate migrate baseline --at ${applied}`,
         );
       }
     } catch (failure) {

@@ -61,7 +61,7 @@ describe('an export of D1', () => {
     [
       'a missing parent',
       'INSERT INTO "post" VALUES(2,9);',
-      /row 2 of post to person, by the column author/,
+      /row 2 of post refers to person through the column author/,
     ],
     ['a cut statement', 'INSERT INTO "post" VALUES(2,', /incomplete input.*script\.sql line 8/],
   ])('leaves nothing behind after %s', async (_name, last, message) => {
@@ -115,9 +115,17 @@ describe('an error of .read names the file, line and column', () => {
       'the column id is an INTEGER PRIMARY KEY',
       'line 2',
     ],
-    ['INSERT INTO item SELECT 1, 1, 7, 1;', 'the column kind refers to no row of kind', 'line 1'],
+    [
+      'INSERT INTO item SELECT 1, 1, 7, 1;',
+      'the column kind refers to a row that does not exist in kind',
+      'line 1',
+    ],
     [rows("('x',1,1,'c')"), 'datatype mismatch: the column id', 'line 3, column 14'],
-    [rows("(3,7,1,'c')"), 'the column maker refers to no row of kind', 'line 3, column 14'],
+    [
+      rows("(3,7,1,'c')"),
+      'the column maker refers to a row that does not exist in kind',
+      'line 3, column 14',
+    ],
     [`BEGIN; ${rows("(1,1,1,'c')")}`, 'UNIQUE constraint failed: item.id', 'line 3, column 14'],
     [rows("(3,1,1,'a')"), 'UNIQUE constraint failed: item.code', 'line 1'],
     [`BEGIN;\n${[...'abac'].map(single).join('')}SELECT 1;`, 'failed: item.code', 'lines 2 to 5'],

@@ -84,7 +84,7 @@ export class VirtualTables {
     if (bare === '') return statements;
     throw new QuorateError(
       'NOT_SUPPORTED',
-      `the dump has ${bare} without its rows, which are in tables named ${bare}_…: dump the whole database, or these tables too`,
+      `the dump contains the virtual table ${bare}, but not its rows, which are in shadow tables named ${bare}_…. Dump the whole database, or include those tables`,
     );
   }
 
@@ -158,7 +158,7 @@ function searchTable(name: string, columns: readonly string[], create: string): 
       if (suffix === 'data' && content === 'none' && !rows.every((r) => FTS5_OWN_ROWS.test(r))) {
         throw new QuorateError(
           'NOT_SUPPORTED',
-          `the full-text table ${table} keeps no texts (content=''), so nothing can build its index from a dump: quorate restore takes it over from the database file`,
+          `the full-text table ${table} is contentless (content=''), so its index cannot be rebuilt from a dump. Load the database file with quorate restore instead`,
         );
       }
       return [];

@@ -27,7 +27,8 @@ export interface FileOptions {
 /** Throws UsageError unless the text names an output mode. */
 export function shellMode(text: string): TableMode {
   const mode = TABLE_MODES.find((candidate) => candidate === text);
-  if (mode === undefined) throw new UsageError(`the mode must be one of ${TABLE_MODES.join(', ')}`);
+  if (mode === undefined)
+    throw new UsageError(`the output mode must be one of ${TABLE_MODES.join(', ')}, not "${text}"`);
   return mode;
 }
 
