@@ -8,10 +8,10 @@ import {
 } from '../../common/platform/index.ts';
 import {
   type FromMachine,
-  givenAnswer,
   type Published,
   packAnswer,
   type Submit,
+  transferableBuffers,
   unpackRequest,
 } from '../../core/machine/index.ts';
 import { SHARE } from './page-memory.ts';
@@ -31,7 +31,7 @@ export function requestPort<In>(data: SqlThreadData): ThreadPort<FromMachine, In
   return new ThreadPort<FromMachine, In | Submit>(data.port, {
     pack: packAnswer,
     unpack: unpackRequest,
-    gives: givenAnswer,
+    gives: transferableBuffers,
     used: limitGarbage(data.memoryBytes * SHARE.garbage),
   });
 }

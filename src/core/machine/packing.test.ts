@@ -1,8 +1,14 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { logIndex, must } from '../../common/base/index.ts';
-import type { Answer, Submit } from './messages.ts';
-import { givenAnswer, packAnswer, packRequest, unpackAnswer, unpackRequest } from './packing.ts';
+import type { SqlAnswer, Submit } from './messages.ts';
+import {
+  packAnswer,
+  packRequest,
+  transferableBuffers,
+  unpackAnswer,
+  unpackRequest,
+} from './packing.ts';
 
 const count = fc.nat();
 const bytes = fc.uint8Array({ maxLength: 20 });
@@ -31,7 +37,7 @@ const submit: fc.Arbitrary<Submit> = fc.record({
   declaration: fc.string(),
   begun: fc.option(count, { nil: undefined }),
 });
-const answer: fc.Arbitrary<Answer> = fc.record({
+const answer: fc.Arbitrary<SqlAnswer> = fc.record({
   kind: fc.constant('answer'),
   session: count,
   request: count,
@@ -126,7 +132,7 @@ describe('messages that are packed into flat arrays', () => {
 
 test('long batches of rows move to the other thread, short ones and those of others are copied', () => {
   const rows = [new Uint8Array(1_000_000), new Uint8Array(10)];
-  const message = { kind: 'answer', rows } as unknown as Answer;
-  expect(givenAnswer(message)).toEqual([rows[0].buffer]);
-  expect(givenAnswer({ kind: 'fatal', message: '' })).toEqual([]);
+  const message = { kind: 'answer', rows } as unknown as SqlAnswer;
+  expect(transferableBuffers(message)).toEqual([rows[0].buffer]);
+  expect(transferableBuffers({ kind: 'fatal', message: '' })).toEqual([]);
 });

@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, test } from 'vitest';
 import { assert, type LogIndex, logIndex, term } from '../../common/base/index.ts';
-import type { Answer, Observed, ToMachine } from '../machine/index.ts';
+import type { Observed, SqlAnswer, ToMachine } from '../machine/index.ts';
 import type { RaftEvent } from '../raft/index.ts';
 import { type EpochNode, Epochs } from './epochs.ts';
 import { OutcomeTracker } from './outcomes.ts';
@@ -135,7 +135,7 @@ class HeldRequest extends GatedRequest {
     posted.push('an answer');
   }
   wantsConfirmation(): void {}
-  lost(_answers: readonly Answer[], written: Loss | undefined): void {
+  lost(_answers: readonly SqlAnswer[], written: Loss | undefined): void {
     posted.push(`a loss: ${written?.state}`);
   }
 }
@@ -144,7 +144,7 @@ class HeldRequest extends GatedRequest {
 function hold(observed: Observed): void {
   const request = new HeldRequest();
   request.arrivalIndex = logIndex(10);
-  const answer: Answer = {
+  const answer: SqlAnswer = {
     kind: 'answer',
     session: 0,
     request: 1,

@@ -29,13 +29,13 @@ function load(words: Int32Array, at: number): number {
 export class SharedStoreState {
   readonly #words: Int32Array;
   readonly pins: PinTable;
-  readonly turn: SharedWriteLock;
+  readonly writeLock: SharedWriteLock;
 
   constructor({ buffer, number }: SharedStore) {
     const pinsAt = STORES_PER_BUFFER * PUBLISHED_WORDS + number * TABLE_WORDS;
     this.#words = new Int32Array(buffer, number * PUBLISHED_WORDS * 4, PUBLISHED_WORDS);
     this.pins = new PinTable(new Int32Array(buffer, pinsAt * 4, TABLE_WORDS));
-    this.turn = new SharedWriteLock(this.#words.subarray(WRITE_LOCK));
+    this.writeLock = new SharedWriteLock(this.#words.subarray(WRITE_LOCK));
   }
 
   /** Shows a newly committed version to other threads. A sequence lock keeps them from using half-written fields. */

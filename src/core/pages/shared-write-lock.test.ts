@@ -120,7 +120,7 @@ describe('the shared write lock', () => {
   it('shows whether its holder is active', () => {
     const made = newLock();
     const { activity } = made;
-    made.acted();
+    made.recordActivity();
     expect(made.activity).toBe(activity + 1);
   });
 

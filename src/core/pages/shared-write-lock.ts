@@ -84,7 +84,7 @@ export class SharedWriteLock {
     return word === ((number << STATE_BITS) | STATE.busy) && this.#move(word, STATE.idle);
   }
 
-  acted(): void {
+  recordActivity(): void {
     this.#words[ACTIVITY_WORD]++;
   }
 

@@ -3,7 +3,7 @@ import type { LentVersion, TransactionChanges } from '../../../src/common/wire/i
 import { DirectRun, type RunLimit } from '../../../src/core/machine/fork/direct-run.ts';
 import type { Fork } from '../../../src/core/machine/fork/fork.ts';
 import { Forks } from '../../../src/core/machine/fork/forks.ts';
-import type { Answer, Begun, Submit } from '../../../src/core/machine/messages.ts';
+import type { Begun, SqlAnswer, Submit } from '../../../src/core/machine/messages.ts';
 import { rowsOf, sqlite, statementWork, type World } from './world.ts';
 
 const UNLIMITED: RunLimit = { budget: { progress: 1e9, pages: 1e9 } };
@@ -123,9 +123,9 @@ export class ForkClient {
   }
 
   /** Does what the consensus thread does with changes; undefined = the write lock was lost. */
-  install(changes: TransactionChanges, keeps = false): Answer | undefined {
+  install(changes: TransactionChanges, keeps = false): SqlAnswer | undefined {
     const { machine } = this.#world;
-    if (machine.directory.find(DATABASE)?.turn.claim(changes.turn) !== true) return undefined;
+    if (machine.directory.find(DATABASE)?.writeLock.claim(changes.turn) !== true) return undefined;
     return this.#world.install(changes, { session: this.#of.session ?? 0, keeps });
   }
 
@@ -137,9 +137,9 @@ export class ForkClient {
   }
 }
 
-function told({ rows, end }: Pick<Answer, 'rows' | 'end'>): Told {
+function told({ rows, end }: Pick<SqlAnswer, 'rows' | 'end'>): Told {
   if (end?.kind === 'failed') return end.failure.code;
   if (end?.kind !== 'done' || end.results instanceof Uint8Array) throw new Error('no result');
-  const read = rowsOf([{ rows } as Answer])[0] ?? [];
+  const read = rowsOf([{ rows } as SqlAnswer])[0] ?? [];
   return { rows: read, affected: end.results[0].rowsAffected };
 }

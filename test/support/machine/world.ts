@@ -22,10 +22,10 @@ import {
 import { compileSqlite } from '../../../src/core/engine/index.ts';
 import { Machine } from '../../../src/core/machine/machine.ts';
 import type {
-  Answer,
   FromMachine,
-  MemberProgram,
+  MemberSoftware,
   RowFormat,
+  SqlAnswer,
   StatementResult,
   Submit,
   ToMachine,
@@ -152,7 +152,7 @@ const NEVER_SUBMITTED = {
 };
 
 /** Returns the values of all rows of answers in our own format, by statement. */
-export function rowsOf(answers: readonly Answer[]): Value[][][] {
+export function rowsOf(answers: readonly SqlAnswer[]): Value[][][] {
   const statements: Value[][][] = [];
   let reader: ExtensionRowsReader | undefined;
   for (const batch of answers.flatMap((answer) => answer.rows)) {
@@ -188,7 +188,7 @@ export class World {
   epoch = 0;
   #request = 0;
   #seen = 0;
-  readonly answers = new Map<number, Answer[]>();
+  readonly answers = new Map<number, SqlAnswer[]>();
   readonly aborted: number[] = [];
   readonly others: FromMachine[] = [];
 
@@ -302,7 +302,7 @@ export class World {
   install(
     changes: TransactionChanges,
     options: { readonly session: number; readonly keeps: boolean },
-  ): Answer {
+  ): SqlAnswer {
     const { epoch, sequence } = changes;
     const command = must(changes.command, 'a commit without changes');
     const of = { database: 'main.db', epoch, sequence };
@@ -343,7 +343,7 @@ export class World {
     return this.last(request)?.end !== undefined;
   }
 
-  last(request: number): Answer | undefined {
+  last(request: number): SqlAnswer | undefined {
     return this.answers.get(request)?.at(-1);
   }
 
@@ -409,7 +409,7 @@ export function content(world: World): Uint8Array {
 }
 
 /** Members with these ids, all with this release. */
-export function members(...ids: readonly string[]): readonly MemberProgram[] {
+export function members(...ids: readonly string[]): readonly MemberSoftware[] {
   return ids.map((id) => {
     return {
       id,
@@ -447,9 +447,9 @@ export function statementWork(sql: string): Work {
 
 /** A reader beside a machine. The test does the node's part. */
 export class ReaderWorld {
-  readonly port = new TestPort<Answer | { kind: 'fatal'; message: string }, ToReader>();
+  readonly port = new TestPort<SqlAnswer | { kind: 'fatal'; message: string }, ToReader>();
   readonly reader: Reader;
-  readonly answers = new Map<number, Answer[]>();
+  readonly answers = new Map<number, SqlAnswer[]>();
   #request = 0;
   #seen = 0;
 
@@ -498,7 +498,7 @@ export class ReaderWorld {
     return this.submit(statementWork(sql), { format, ...options });
   }
 
-  end(request: number): NonNullable<Answer['end']> {
+  end(request: number): NonNullable<SqlAnswer['end']> {
     const end = this.answers.get(request)?.at(-1)?.end;
     if (end === undefined) throw new Error(`request ${request} is not answered`);
     return end;

@@ -10,12 +10,12 @@ import {
   utf8,
 } from '../../../src/common/base/index.ts';
 import type {
-  Answer,
   FromMachine,
   FromReader,
   Observed,
   RequestEnd,
   SessionState,
+  SqlAnswer,
   Submit,
   ToMachine,
   ToReader,
@@ -311,7 +311,7 @@ function answer(
   observed: Observed,
   end: RequestEnd,
   rows: readonly Uint8Array[] = [],
-): Answer {
+): SqlAnswer {
   const { session, request } = submit;
   return { kind: 'answer', session, request, observed, rows, end, state: IDLE };
 }

@@ -97,13 +97,13 @@ it('a transaction that meets a damaged page is rolled back, and may be repeated 
 
 it('a page that looks damaged after the write lock was lost does not end transactions on this thread', () => {
   const world = started();
-  const { memory, turn } = must(world.machine.directory.find('main.db'));
+  const { memory, writeLock } = must(world.machine.directory.find('main.db'));
   const forks = forksOf(world);
   const client = new ForkClient(world, 5, forks);
   expect(client.begin()).toBe(true);
   const { readPlace } = memory;
   memory.readPlace = () => {
-    turn.revoke();
+    writeLock.revoke();
     throw new DamagedPage('page 2 is damaged');
   };
   expect(query(must(client.fork), 'select * from t7')).toBe('declined');

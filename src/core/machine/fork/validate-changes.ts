@@ -12,7 +12,7 @@ import { LOCK_BYTE_PAGE, pageOneProblem, sizeAfterUpdate } from '../../pages/ind
  * next version of the database. They are checked here because the SQL thread trusts its input (M17). Changes that
  * `commit` directly must also respect the size limit; for the others, the SQL thread checks it at their COMMIT.
  */
-export function fitsLent(
+export function areValidChanges(
   database: string,
   lent: LentVersion | undefined,
   { turn, epoch, sequence, command }: TransactionChanges,

@@ -13,13 +13,13 @@ import { classify } from '../../../common/sql/index.ts';
 import type { LentVersion } from '../../../common/wire/index.ts';
 import type { Connection, SessionCounters, Statement } from '../../engine/index.ts';
 import type {
-  Answer,
   Observed,
   RequestEnd,
   RequestFailure,
   RowFormat,
   RowMode,
   SessionState,
+  SqlAnswer,
   StatementResult,
   Submit,
 } from '../messages.ts';
@@ -216,7 +216,7 @@ export class SqlJob<S extends SqlSession = SqlSession> {
   }
 
   /** Builds an answer with the rows produced since the previous one. `end` is undefined if more answers follow. */
-  answer(observed: Observed, end: RequestEnd | undefined): Answer {
+  answer(observed: Observed, end: RequestEnd | undefined): SqlAnswer {
     const { submit, rows, session, lent } = this;
     this.rows = [];
     return {

@@ -394,7 +394,7 @@ describe('a transaction with a borrowed write lock', () => {
     const { changes } = must(must(first.fork).leave());
     const { epoch, sequence } = changes;
     const database = 'main.db';
-    expect(must(world.machine.directory.find(database)).turn.claim(changes.turn)).toBe(true);
+    expect(must(world.machine.directory.find(database)).writeLock.claim(changes.turn)).toBe(true);
     const of = { database, epoch, sequence };
     world.port.onDrain = () => {
       world.port.onDrain = undefined;

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
 import { LIMITS } from '../../../common/base/index.ts';
-import type { MemberProgram } from '../messages.ts';
+import type { MemberSoftware } from '../messages.ts';
 import { Members } from './members.ts';
 
-function membersBeside(make: MemberProgram['make'], can: Partial<MemberProgram> = {}): Members {
+function membersBeside(make: MemberSoftware['make'], can: Partial<MemberSoftware> = {}): Members {
   const cannot = {
     largeTransactions: false,
     largeDatabases: false,
@@ -24,7 +24,7 @@ function membersBeside(make: MemberProgram['make'], can: Partial<MemberProgram> 
   return members;
 }
 
-function pagesBeside(make: MemberProgram['make'], largeDatabases: boolean): number {
+function pagesBeside(make: MemberSoftware['make'], largeDatabases: boolean): number {
   return membersBeside(make, { largeDatabases }).databasePages;
 }
 

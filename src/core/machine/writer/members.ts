@@ -5,7 +5,7 @@ import {
   ROW_LOG,
   vectorFunction,
 } from '../../../common/sql/index.ts';
-import type { MemberProgram } from '../messages.ts';
+import type { MemberSoftware } from '../messages.ts';
 import { isPlainVectorIndex } from './plain-vector-index.ts';
 
 /** Limit on changed pages awaiting a log entry if there are C dqlite nodes, which keep their log in memory (M13). */
@@ -18,7 +18,7 @@ const UNSEALED_PAGES_WITH_C = 64;
 export class Members {
   readonly #limits: Limits;
   /** The cluster's members and the software that each runs; undefined until the consensus thread has reported them. */
-  all: readonly MemberProgram[] | undefined;
+  all: readonly MemberSoftware[] | undefined;
 
   constructor(limits: Limits) {
     this.#limits = limits;
@@ -37,7 +37,7 @@ export class Members {
     return this.#addressesOf(({ largeTransactions }) => !largeTransactions);
   }
 
-  #addressesOf(isMeant: (member: MemberProgram) => boolean): readonly string[] {
+  #addressesOf(isMeant: (member: MemberSoftware) => boolean): readonly string[] {
     return this.all?.filter(isMeant).map(({ address }) => address) ?? [];
   }
 

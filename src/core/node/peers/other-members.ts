@@ -8,7 +8,7 @@ import {
   type WhoAnswer,
   type WhoQuestion,
 } from '../../../common/wire/index.ts';
-import type { MemberProgram } from '../../machine/index.ts';
+import type { MemberSoftware } from '../../machine/index.ts';
 import type { NodeContext } from '../context.ts';
 import type { MemberMemory } from './member-memory.ts';
 import { askedAt, type PeerAnswer, probePeer } from './probe.ts';
@@ -23,7 +23,7 @@ const SILENCES_OF_C = 3;
 
 interface KnownMember {
   /** 'silent' = accepts connections but never answers, like C nodes before 1.12. It is treated as a C node. */
-  readonly make: MemberProgram['make'];
+  readonly make: MemberSoftware['make'];
   readonly abilities: bigint;
   /** The member's latest full report of its identity and Raft state; undefined = none since this node started. */
   readonly who: WhoAnswer | undefined;
@@ -99,7 +99,7 @@ export class OtherMembers {
     return ['c', 'silent'].includes(this.last(id)?.make ?? 'unknown');
   }
 
-  get programs(): readonly MemberProgram[] {
+  get programs(): readonly MemberSoftware[] {
     return this.#members.map(({ id, address }) => {
       const isSelf = id === this.#node.options.id;
       return {

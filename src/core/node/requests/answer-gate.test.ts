@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, test } from 'vitest';
 import { type LogIndex, logIndex, term } from '../../../common/base/index.ts';
-import type { Answer, Observed, RequestEnd } from '../../machine/index.ts';
+import type { Observed, RequestEnd, SqlAnswer } from '../../machine/index.ts';
 import { OutcomeTracker } from '../outcomes.ts';
 import { Gate, GatedRequest } from './answer-gate.ts';
 import { type Loss, SealTracker } from './seal-tracker.ts';
@@ -19,18 +19,18 @@ class Request extends GatedRequest {
   prove(): void {
     this.confirmed = true;
   }
-  release(answer: Answer, index: LogIndex): void {
+  release(answer: SqlAnswer, index: LogIndex): void {
     this.released.push([answer.end?.kind ?? 'rows', index]);
   }
   wantsConfirmation(): void {
     this.questions++;
   }
-  lost(_answers: readonly Answer[], written: Loss | undefined): void {
+  lost(_answers: readonly SqlAnswer[], written: Loss | undefined): void {
     this.losses.push(written);
   }
 }
 
-function answer(observed: Observed, end: RequestEnd | undefined, bytes = 0): Answer {
+function answer(observed: Observed, end: RequestEnd | undefined, bytes = 0): SqlAnswer {
   return {
     kind: 'answer',
     session: 0,

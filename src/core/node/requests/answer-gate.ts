@@ -1,18 +1,18 @@
 import { assert, IdTable, type LogIndex, logIndex } from '../../../common/base/index.ts';
-import type { Answer } from '../../machine/index.ts';
+import type { SqlAnswer } from '../../machine/index.ts';
 import type { LiveSeal, Loss, SealTracker } from './seal-tracker.ts';
 
 /** Bytes of overhead counted for each held answer, in addition to its rows, against the memory limit. */
 const ANSWER_BYTES = 256;
 
-export function hasWritten({ observed }: Answer): boolean {
+export function hasWritten({ observed }: SqlAnswer): boolean {
   return observed.kind === 'speculative' && observed.wrote;
 }
 
 /** A request whose answers are held back by `Gate` until the data that they saw is committed. */
 export abstract class GatedRequest {
   arrivalIndex: LogIndex = logIndex(0);
-  readonly answers: Answer[] = [];
+  readonly answers: SqlAnswer[] = [];
   /** True if this node was still leader after the request arrived, or if the request needs no such proof. */
   confirmed = false;
   asked = false;
@@ -22,14 +22,14 @@ export abstract class GatedRequest {
   /** Sets `confirmed`, because this node still led after the request had arrived. */
   abstract prove(): void;
   /** Sends an answer. `index` is the log index of the data that the answer saw, or of the request's own write. */
-  abstract release(answer: Answer, index: LogIndex): void;
+  abstract release(answer: SqlAnswer, index: LogIndex): void;
   /** Asks the request to prove that this node still led after its arrival, and then to call `Gate.confirm`. */
   abstract wantsConfirmation(): void;
   /**
    * Called when a request has ended, but leadership was lost or unconfirmed before its answers could be sent. `written`
    * is the outcome of its last write; undefined = it wrote nothing, and may be retried.
    */
-  abstract lost(answers: readonly Answer[], written: Loss | undefined): void;
+  abstract lost(answers: readonly SqlAnswer[], written: Loss | undefined): void;
 }
 
 /**
@@ -56,7 +56,7 @@ export class Gate {
     this.#onFull = onFull;
   }
 
-  add(held: GatedRequest, answer: Answer): void {
+  add(held: GatedRequest, answer: SqlAnswer): void {
     held.answers.push(answer);
     this.#charge(answer, 1);
     if (held.answers.length === 1 || held.isLost) this.#advance(held);
@@ -138,7 +138,7 @@ export class Gate {
     this.#lose(held);
   }
 
-  #wait(held: GatedRequest, answer: Answer): void {
+  #wait(held: GatedRequest, answer: SqlAnswer): void {
     assert(answer.observed.kind === 'speculative');
     const { database, sequence } = answer.observed;
     let bySequence = this.#waiting.get(database);
@@ -166,7 +166,7 @@ export class Gate {
   }
 
   /** Counts an answer as held (1) or no longer held (-1) (N8). */
-  #charge({ rows }: Answer, sign: 1 | -1): void {
+  #charge({ rows }: SqlAnswer, sign: 1 | -1): void {
     let bytes = ANSWER_BYTES;
     for (const batch of rows) bytes += batch.length;
     this.bytes += sign * bytes;

@@ -4,7 +4,12 @@ import { ManualClock } from '../../../../test/support/machine/world.ts';
 import { request } from '../../../../test/support/node/cluster.ts';
 import { logIndex, type Term } from '../../../common/base/index.ts';
 import { NodeRecorder } from '../../../common/metrics/index.ts';
-import type { Answer, SessionMessage, ShortAnswer, StatementResult } from '../../machine/index.ts';
+import type {
+  SessionMessage,
+  ShortAnswer,
+  SqlAnswer,
+  StatementResult,
+} from '../../machine/index.ts';
 import type { NodeRequest, RequestResult, RunningRequest } from '../contract.ts';
 import { OutcomeTracker } from '../outcomes.ts';
 import { IndexWaiters } from '../replica.ts';
@@ -100,8 +105,8 @@ class Hall {
   }
 
   answer(
-    answer: Pick<Answer, 'observed' | 'end'>,
-    state: Answer['state'] = { transaction: 'none', aborted: false, ownConnection: false },
+    answer: Pick<SqlAnswer, 'observed' | 'end'>,
+    state: SqlAnswer['state'] = { transaction: 'none', aborted: false, ownConnection: false },
   ): void {
     const submit = this.posted.findLast(({ kind }) => kind === 'submit');
     if (submit?.kind !== 'submit') throw new Error('nothing was submitted');
@@ -212,7 +217,7 @@ describe('the answer of a statement in a transaction does not leave in time', ()
   function late(
     results: readonly StatementResult[],
     isBegun = true,
-    transaction: Answer['state']['transaction'] = 'write',
+    transaction: SqlAnswer['state']['transaction'] = 'write',
   ) {
     const hall = new Hall();
     let isLost = false;
@@ -347,7 +352,7 @@ describe('a failed write reports its outcome', () => {
       rows: () => undefined,
       end: (result: RequestResult) => void results.push(result),
     };
-    const failing = (code: string, state: Answer['state']): void => {
+    const failing = (code: string, state: SqlAnswer['state']): void => {
       session.submit(request('insert into t values(1)', {}), sink);
       const failure = { ...BUSY, code };
       hall.answer({ observed, end: { kind: 'failed', failure, results: [] } }, state);

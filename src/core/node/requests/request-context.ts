@@ -1,5 +1,5 @@
 import { assert, type Clock, Deadlines, IdTable, type Port } from '../../../common/base/index.ts';
-import type { Answer, Installation, SessionMessage } from '../../machine/index.ts';
+import type { Installation, SessionMessage, SqlAnswer } from '../../machine/index.ts';
 import type { NodeContext } from '../context.ts';
 import type { NodeRequest, RequestFailure, RunningRequest } from '../contract.ts';
 import type { ReadIndex } from '../read-index.ts';
@@ -34,7 +34,7 @@ export interface StartedRequest extends RunningRequest {
   readonly request: NodeRequest;
   readonly done: boolean;
   start(): void;
-  answer(answer: Answer): void;
+  answer(answer: SqlAnswer): void;
   resume(): void;
   stop(): void;
   fail(reason: RequestFailure): void;

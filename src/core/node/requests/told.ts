@@ -1,6 +1,6 @@
 import { isBytes } from '../../../common/base/index.ts';
 import { type RequestRecorder, SLOW_MS } from '../../../common/metrics/index.ts';
-import type { Answer, RequestEnd } from '../../machine/index.ts';
+import type { RequestEnd, SqlAnswer } from '../../machine/index.ts';
 import type { NodeRequest, RequestResult } from '../contract.ts';
 
 /* Functions that inspect requests and answers. */
@@ -13,7 +13,7 @@ export function isOfSeveral(end: RequestEnd): boolean {
 }
 
 /** Whether the answer reports a statement that may have changed something, as opposed to only queries. */
-export function hasEffect({ end }: Answer): boolean {
+export function hasEffect({ end }: SqlAnswer): boolean {
   if (end === undefined || !('results' in end)) return false;
   const { results } = end;
   if (isBytes(results)) return true;
