@@ -2,7 +2,7 @@ import type { LogIndex } from '../common/base/public.ts';
 
 /** Access to S3, or to a server with the same protocol. Missing options come from the environment. */
 export interface S3Options {
-  /** URL of another provider. Default: AWS_ENDPOINT_URL_S3, AWS_ENDPOINT_URL, or Amazon's in `region`. */
+  /** URL of another provider. Default: AWS_ENDPOINT_URL_S3, AWS_ENDPOINT_URL, or Amazon S3 in `region`. */
   readonly endpoint?: string | undefined;
   /** Default: AWS_REGION, AWS_DEFAULT_REGION, or 'us-east-1'. */
   readonly region?: string | undefined;
@@ -19,7 +19,7 @@ export interface CopyOptions {
   /** Aborts the operation. Nothing is changed in that case, unless the error's `outcome` is 'unknown'. */
   readonly signal?: AbortSignal | undefined;
   /**
-   * Called with the number of pages (4096 bytes each) that the leader has so far, and the total number. When both are
+   * Called with the number of pages (4096 bytes each) that the leader has received, and the total number. When both are
    * equal, the commit begins. The count starts again if the leader changes.
    */
   readonly progress?: ((donePages: number, totalPages: number) => void) | undefined;
@@ -58,7 +58,7 @@ export interface CopyResult {
 
 /** Result of `Database.restore`. */
 export interface DatabaseRestoreResult extends CopyResult {
-  /** With the option `tables`: the number of rows of each. */
+  /** With the option `tables`: the number of rows that each restored table has. */
   readonly tables: readonly { readonly table: string; readonly rows: number }[];
   /** With the option `tables`: rows in or referring to these tables that now violate a foreign key. */
   readonly dangling: readonly { readonly table: string; readonly rows: number }[];

@@ -4,7 +4,7 @@ export interface TokenCallOptions {
   readonly timeoutMs?: number | undefined;
 }
 
-/** The rights of a token. */
+/** The permissions of an HTTP access token. */
 export interface TokenOptions {
   /** Name of a database, or a pattern such as `'customer-*'`. `'*'` also gives access to metrics and the dashboard. */
   readonly databases: string;
@@ -12,6 +12,7 @@ export interface TokenOptions {
   readonly readOnly?: boolean | undefined;
 }
 
+/** A stored access token, without its secret. */
 export interface TokenInfo extends Required<TokenOptions> {
   readonly name: string;
   readonly created: Date;

@@ -28,6 +28,7 @@ export interface PendingStatus {
   readonly trial?: Trial | undefined;
 }
 
+/** A migration that has been applied. */
 export interface AppliedStatus {
   readonly name: string;
   readonly kind: string;

@@ -34,7 +34,7 @@ export interface SchemaOptions {
  * reported as an event (`hook`), and the function runs again within seconds. So it must be safe to run it twice.
  */
 export interface SchemaHooks {
-  /** Runs before this instance applies its first migration. While it fails, this instance applies nothing. */
+  /** Runs before this instance applies its first migration. Until it succeeds, no migration is applied here. */
   readonly beforeAll?: SchemaHook | undefined;
   /** Runs when this instance has applied all migrations that it can apply now. */
   readonly afterAll?: SchemaHook | undefined;
@@ -42,6 +42,7 @@ export interface SchemaHooks {
   readonly onReady?: SchemaHook | undefined;
 }
 
+/** One of the functions in `SchemaHooks`. */
 export type SchemaHook = (context: { readonly signal: AbortSignal }) => Promise<void> | void;
 
 /** Policies that decide automatically what would otherwise wait for an operator. */
@@ -149,7 +150,7 @@ export interface Schema extends AsyncDisposable {
   exclude(participant: string, decision?: SchemaDecision): Promise<void>;
   /** Reverses `exclude`, so that migrations wait for this node or client again. */
   include(participant: string, decision?: SchemaDecision): Promise<void>;
-  /** Lets this migration, or all, break older code. This is needed with the policy `finalize: 'manual'`. */
+  /** Allows the named migration, or all migrations, to break older code. Needed with the policy `finalize: 'manual'`. */
   finalize(migration?: string, decision?: SchemaDecision): Promise<void>;
   /** Lets a migration that failed too often be tried again. */
   repair(migration: string, decision?: SchemaDecision): Promise<void>;

@@ -3,6 +3,7 @@ import type { ErrorCode } from './error-codes.ts';
 /** Whether a write took effect, as far as is known. */
 export type Outcome = 'committed' | 'rolled-back' | 'unknown';
 
+/** Optional properties of a new `QuorateError`. */
 export interface QuorateErrorOptions {
   readonly retryable?: boolean | undefined;
   readonly outcome?: Outcome | undefined;

@@ -1,3 +1,4 @@
+/** Severity of a log message. */
 export type LogLevel = 'debug' | 'info' | 'warn' | 'error';
 
 /** Receives what an operator should see. Fields are plain values. */
@@ -7,6 +8,7 @@ export type Logger = (
   fields?: Readonly<Record<string, string | number | bigint | boolean | undefined>>,
 ) => void;
 
+/** One message of a node's log. */
 export interface LogRecord {
   readonly level: LogLevel;
   readonly message: string;

@@ -6,7 +6,7 @@ declare const brand: unique symbol;
 export type LogIndex = number & { readonly [brand]: 'LogIndex' };
 /** Raft term, from 1; 0 = none yet. A safe integer. */
 export type Term = number & { readonly [brand]: 'Term' };
-/** Id of a node: a non-zero unsigned 64-bit integer. 0n = nobody. */
+/** ID of a node: a non-zero unsigned 64-bit integer. 0n means no node. */
 export type NodeId = bigint;
 
 /** Checks a number that becomes a log index. Throws AssertionError unless it is a safe integer ≥ 0. */
@@ -24,7 +24,7 @@ export function term(value: number): Term {
 /** Role of a member: a voter votes and stores the log, a stand-by only stores the log, a spare waits in reserve. */
 export type Role = 'voter' | 'stand-by' | 'spare';
 
-/** A member of a configuration. Clients know the node by its address. */
+/** A member of the cluster, with the address at which clients and other members reach it. */
 export interface Member {
   readonly id: NodeId;
   readonly address: string;
@@ -44,7 +44,7 @@ export interface BackupReport {
   readonly problem: string;
   /** Latest time that a restore can reach, in ms since 1970. Set if this node archives the log beside the backup. */
   readonly loggedTo?: number | undefined;
-  /** The directory or bucket to which this member writes backups. Older releases omit this and the rest. */
+  /** The directory or bucket to which this member writes backups. Older releases omit this and later fields. */
   readonly place?: string | undefined;
   /** Whether this member would archive the log beside the backups; false with `--backup-log off`. */
   readonly keepsLog?: boolean | undefined;
@@ -74,6 +74,7 @@ export function mayFollow({ term, type }: Entry, previousTerm: number): boolean 
   return term >= previousTerm || (type === 'configuration' && term === 1);
 }
 
+/** An SQL value: NULL, an integer or real number, text, or a blob. */
 export type Value = null | number | bigint | string | Uint8Array;
 
 /** Page size of every database, in bytes; fixed by the replicated format (fsm.md §1). */
