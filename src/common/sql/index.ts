@@ -4,6 +4,8 @@ export * from './classify.ts';
 export * from './definition-parts.ts';
 export * from './dropped-table.ts';
 export * from './format-table.ts';
+export * from './insert-probe.ts';
+export { insertTarget } from './insert-target.ts';
 export * from './insert-values.ts';
 export * from './newer-syntax.ts';
 export * from './pragma-refusal.ts';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { insertTarget, statementShape } from './statement-shape.ts';
+import { statementShape } from './statement-shape.ts';
 
 test.each([
   ['select *  from a -- all\n where b = 12.5 and c=:name;', 'select * from a where b = 1 and c=?'],
@@ -28,15 +28,4 @@ test.each([
 test('only statements about rows have a shape', () => {
   const others = ['begin', 'create table a (b)', 'pragma user_version', '', '-- nothing'];
   expect(others.map(statementShape)).toEqual(others.map(() => undefined));
-});
-
-test('an INSERT reports its columns, and whether it replaces rows', () => {
-  const columns = (sql: string) => [...(insertTarget(sql)?.columns ?? ['all'])];
-  expect(columns('insert into "a" ("B", c) values (1, 2)')).toEqual(['b', 'c']);
-  expect(columns('insert into main.a as x (b) select (c) from d')).toEqual(['b']);
-  expect(columns('with d as (select 1) insert into a select * from d')).toEqual(['all']);
-  expect(insertTarget('replace into a values (1)')?.replaces).toBe(true);
-  expect(insertTarget('insert or replace into a values (1)')?.replaces).toBe(true);
-  expect(insertTarget('insert or ignore into a values (1)')?.replaces).toBe(false);
-  expect(insertTarget("select replace(b, 'x', 'y') from a")).toBeUndefined();
 });

@@ -39,27 +39,6 @@ export function statementShape(sql: string): string | undefined {
   return shape.replace(SAME_ROWS, '$1').replace(SAME_ELEMENTS, '$1$2)');
 }
 
-export interface InsertTarget {
-  /** Columns that the INSERT names, in lower case; undefined = it has no column list. */
-  readonly columns: ReadonlySet<string> | undefined;
-  /** Whether the statement removes rows that conflict with the new row. */
-  readonly replaces: boolean;
-}
-
-export function insertTarget(sql: string): InsertTarget | undefined {
-  const words = wordsOf(sql).map(({ text }) => text);
-  const into = words.indexOf('into');
-  const verb = words.lastIndexOf('insert', into);
-  const replaces = words[into - 1] === 'replace';
-  if (into < 0 || (verb < 0 && !replaces)) return undefined;
-  let at = into + 2;
-  if (words[at] === '.') at += 2;
-  if (words[at] === 'as') at += 2;
-  if (words[at] !== '(') return { columns: undefined, replaces };
-  const end = words.indexOf(')', at);
-  return { columns: new Set(words.slice(at + 1, end).filter((word) => word !== ',')), replaces };
-}
-
 /** Returns all names and keywords of a text, in lower case and without quotes. */
 export function wordsIn(sql: string): ReadonlySet<string> {
   return new Set(

@@ -179,15 +179,7 @@ export function ordinaryChange(seed: number, operation: Operation): OrdinaryChan
     const form = pick(FORMS.slice(isNew && isRequire ? 1 : 0));
     // A write-back also sets the other release's columns, to what `SELECT *` gave at some earlier time.
     const stale = [pick(VALUES[type].slice(0, -3)), ...old.slice(1).map(() => pick(SUFFIXES))];
-    // An INSERT that gives the new columns their defaults is taken for one that omits them.
-    const isDefault = ['null', "'none'", '5', '5.0'].includes(value);
-    const writesBack =
-      isShared &&
-      !isRequire &&
-      index !== 'unique' &&
-      !hasKey &&
-      !(isNew && isDefault) &&
-      chance(0.3);
+    const writesBack = isShared && !isRequire && index !== 'unique' && !hasKey && chance(0.3);
     const spell = (columns: readonly string[], given: readonly string[], read: readonly string[]) =>
       form({
         table,

@@ -1,5 +1,6 @@
 import { CHANGE_PREFIX } from '../../../../common/migration-rules/index.ts';
-import { sameName } from '../../../../common/sql/index.ts';
+import { quoteIdentifier, sameName } from '../../../../common/sql/index.ts';
+import { compile, whileCompiling } from '../older-statements/compile.ts';
 import type { SchemaSql } from '../sql.ts';
 import { type ColumnUse, columnUses, isSqlError } from './column-uses.ts';
 import { changedColumns, expressionOf, type OpenChange } from './open-change.ts';
@@ -26,6 +27,9 @@ export function inexactDependent(sql: SchemaSql, change: OpenChange): string | u
     }
     // A column that becomes NOT NULL is written by both releases, so constraints and indexes see what they wrote.
     if (change.kind === 'require') continue;
+    if (type === 'trigger' && insertsAgain(sql, change.table, name)) {
+      return `the trigger ${name} uses ${column}, and an INSERT into ${change.table} fires it and inserts there again`;
+    }
     if (type === 'definition') {
       return `"${name}" in the definition of ${table} uses ${column}, and would see an outdated value when the other release writes`;
     }
@@ -34,6 +38,16 @@ export function inexactDependent(sql: SchemaSql, change: OpenChange): string | u
     }
   }
   return change.kind === 'require' ? constantInUniqueIndex(sql, change) : undefined;
+}
+
+/** The change's triggers know only the columns that the statement itself names, and would take them for the trigger's. */
+function insertsAgain({ connection }: SchemaSql, table: string, trigger: string): boolean {
+  const insert = `replace into ${quoteIdentifier(table)} default values`;
+  const compiled = whileCompiling(connection, () => compile(connection, insert));
+  if (typeof compiled === 'string') return false;
+  return (
+    compiled.indirectInserts.has(table.toLowerCase()) && compiled.sources.has(trigger.toLowerCase())
+  );
 }
 
 /** A unique index accepts any number of NULLs, but only one row with the constant that replaces them. */

@@ -14,7 +14,13 @@ import {
   changeObjectName,
   parseColumnChange,
 } from '../../../../common/migration-rules/index.ts';
-import { quoteIdentifier, quoteText, wordsOf } from '../../../../common/sql/index.ts';
+import {
+  INSERT_PROBE,
+  insertProbeName,
+  quoteIdentifier,
+  quoteText,
+  wordsOf,
+} from '../../../../common/sql/index.ts';
 import type { SchemaSql } from '../sql.ts';
 
 /** What the first step of a column change stores for the later ones. */
@@ -47,6 +53,8 @@ const RECORD: Shape<ChangeRecord> = objectOf({
 export interface OpenChange extends ColumnChange, ChangeRecord {
   /** True until the existing rows are filled. Only the old columns can be written meanwhile. */
   readonly isFilling: boolean;
+  /** True if the change was begun before its view had the columns of `probeSql`. */
+  readonly lacksProbes?: boolean;
 }
 
 /**
@@ -55,6 +63,11 @@ export interface OpenChange extends ColumnChange, ChangeRecord {
  * the newer release, a migration and plain SQLite are all the same writer.
  */
 export const WRITER_COLUMNS = { older: 'is_newer', undeclared: 'is_declared' } as const;
+
+/** Returns the column of a change's view that is NULL in an INSERT which names one of `columns`: the old or the new ones. */
+export function probeSql({ table }: ColumnChange, columns: readonly string[]): string {
+  return quoteIdentifier(insertProbeName(table, columns));
+}
 
 /** Like `changeObjectName`, in quotes. */
 export function objectSql(change: ColumnChange, suffix?: string): string {
@@ -73,8 +86,10 @@ export function expressionOf({ values }: ColumnChange, column: string): string {
 
 /** Returns the statement that stores the record of a change. */
 export function recordSql(change: ColumnChange, record: ChangeRecord): string {
-  const writers = Object.values(WRITER_COLUMNS).map((column) => `1 as ${column}`);
-  return `create view ${objectSql(change)} as select ${quoteText(JSON.stringify(record))} as record, ${writers.join(', ')}`;
+  const sides = change.kind === 'replace' ? [change.old, change.fresh.map(({ name }) => name)] : [];
+  const probes = sides.map((columns) => probeSql(change, columns));
+  const flags = [...Object.values(WRITER_COLUMNS), ...probes].map((column) => `1 as ${column}`);
+  return `create view ${objectSql(change)} as select ${quoteText(JSON.stringify(record))} as record, ${flags.join(', ')}`;
 }
 
 /** Returns the column changes that are open in a database, in a fixed order. */
@@ -86,7 +101,7 @@ export function openChanges(sql: SchemaSql): readonly OpenChange[] {
     const change = changeIn(definition);
     if (change === undefined) return [];
     const isFilling = sql.has`select 1 from sqlite_schema where name = ${changeObjectName(change, 'stale')}`;
-    return { ...change, isFilling };
+    return { ...change, isFilling, lacksProbes: !definition.includes(INSERT_PROBE) };
   });
 }
 

@@ -1,6 +1,12 @@
 import type { ColumnChange } from '../../../../common/migration-rules/index.ts';
-import { quoteIdentifier, quoteText } from '../../../../common/sql/index.ts';
-import { expressionOf, type OpenChange, objectSql, WRITER_COLUMNS } from './open-change.ts';
+import { quoteIdentifier, quoteText, sameName } from '../../../../common/sql/index.ts';
+import {
+  expressionOf,
+  type OpenChange,
+  objectSql,
+  probeSql,
+  WRITER_COLUMNS,
+} from './open-change.ts';
 
 /*
  * The SQL that keeps the old and the new columns of a table in step. It is ordinary SQL, so any SQLite can run it.
@@ -23,6 +29,9 @@ export interface SyncTriggers {
   /** They must fire before the table's own AFTER triggers, which may read the row or end with RAISE(IGNORE). */
   readonly after: readonly string[];
 }
+
+/** The columns of a unique index, each with the collation by which the index compares it. */
+export type UniqueKey = readonly (readonly [column: string, collation: string])[];
 
 /** What is asked of `…_sync`: to compute the new columns, to compute the old ones, or to empty the new ones. */
 type Request = 'to new' | 'to old' | 'reset';
@@ -74,11 +83,12 @@ export function requiredTableSql(change: OpenChange): string {
   return `create table ${objectSql(change, 'required')} (${columns.join(', ')})`;
 }
 
-export function syncTriggers(change: OpenChange): SyncTriggers {
+/** `keys` are the unique indexes of the change's table. */
+export function syncTriggers(change: OpenChange, keys: readonly UniqueKey[]): SyncTriggers {
   if (change.kind === 'require') return { before: [], after: replacingNull(change) };
   if (change.isFilling) return { before: [], after: notingStaleRows(change) };
   return {
-    before: [...refusingNull(change), ...refusingFalseConflicts(change)],
+    before: [...refusingNull(change), ...refusingFalseConflicts(change, keys)],
     after: copyingValues(change),
   };
 }
@@ -104,7 +114,7 @@ function notingStaleRows(change: OpenChange): string[] {
   // An outdated value is removed, because a foreign key or a unique index would still act on it.
   const outdate = `${ask(change, "'reset'")} ${markStale(change)}`;
   const isOlder = writerIs(change, 'older');
-  const onInsert = `${refuse} where not ${omitsNewColumns(change)} and not ${isOlder}; ${outdate}`;
+  const onInsert = `${refuse} where not ${atDefaults(change, 'new.')} and not ${isOlder}; ${outdate}`;
   const isOutdated = `${hasChanged(change.old)} or (${hasChanged(fresh)} and ${isOlder})`;
   // If the older release has also set its own columns, the new ones were reset before this trigger fires.
   const isMeant = `not ${isOlder} or (not ${atDefaults(change, 'new.')} and ${isAsWritten(change, fresh)})`;
@@ -127,7 +137,7 @@ function copyingValues(change: OpenChange): string[] {
   const isOlder = writerIs(change, 'older');
   const [changesOld, changesNew] = [hasChanged(old), hasChanged(fresh)];
   const isNews = `(${changesOld} or ${changesNew}) and ${notSyncing(change)}`;
-  const givesBoth = `not ${omitsNewColumns(change)} and not ${have('new.', old, change.oldDefaults ?? old.map(() => 'null'))}`;
+  const givesBoth = `not ${omitsNewColumns(change)} and not ${omitsOldColumns(change)}`;
   const onInsert = `case when ${insertsOldColumns(change)} then 'to new' else 'to old' end`;
   const newCount = `not ${isOlder} or (not ${changesOld} and ${isAsWritten(change, fresh)})`;
   const oldCount = `${changesOld} and not ${changesNew} and ${notSyncing(change)} and not ${isOlder} and ${isAsWritten(change, old)}`;
@@ -156,25 +166,53 @@ function refuseAmbiguous(change: OpenChange, givesBoth: string): string {
 }
 
 /**
- * SQLite checks a unique index before an outdated value is corrected. If the older release writes back one that another
- * row has by now, OR REPLACE would delete that row, and OR IGNORE would skip the write.
+ * SQLite checks a unique index before an outdated value is corrected. If a release writes back one that another row has
+ * by now, OR REPLACE would delete that row, and OR IGNORE would skip the write.
  */
-function refusingFalseConflicts(change: OpenChange): string[] {
-  const unique = change.fresh
-    .filter(({ index }) => index === 'unique index')
-    .map(({ name }) => name);
-  if (unique.length === 0) return [];
-  const isTaken = unique.map(quoteIdentifier).map((each) => `${each} = new.${each}`);
-  const isSame = change.old.map(quoteIdentifier).map((each) => `${each} is new.${each}`);
-  const conflicts = (row: string): string =>
-    `${writerIs(change, 'older')} and ${notSyncing(change)} and exists (select 1 from ${quoteIdentifier(change.table)}
-    where (${isTaken.join(' or ')}) and rowid <> ${row}.rowid and not (${isSame.join(' and ')}))`;
-  const why = `${change.table}.${unique.join(', ')} is written with an outdated value that another row has: leave that column out, or read the row again`;
-  const refuse = `select raise(abort, ${quoteText(why)});`;
-  return [
-    trigger(change, 'insert_taken', 'before insert', conflicts('new'), refuse),
-    trigger(change, 'update_taken', updateOf(unique, 'before'), conflicts('old'), refuse),
+function refusingFalseConflicts(change: OpenChange, keys: readonly UniqueKey[]): string[] {
+  const { old, table } = change;
+  const fresh = newNames(change);
+  const isOlder = writerIs(change, 'older');
+  const sides = [
+    { suffix: 'taken', own: old, other: fresh, inserts: isOlder, updates: isOlder },
+    {
+      suffix: 'old_taken',
+      own: fresh,
+      other: old,
+      inserts: `not ${insertsOldColumns(change)}`,
+      updates: `not ${isOlder}`,
+    },
   ];
+  return sides.flatMap(({ suffix, own, other, inserts, updates }) => {
+    const isOther = ([column]: UniqueKey[number]): boolean =>
+      other.some((each) => sameName(each, column));
+    const tests = keys.filter((key) => key.every(isOther)).map(hasSameKey);
+    if (tests.length === 0) return [];
+    const isSame = own.map(quoteIdentifier).map((each) => `${each} is new.${each}`);
+    const conflicts = (writer: string, row: string): string =>
+      `${writer} and ${notSyncing(change)} and exists (select 1 from ${quoteIdentifier(table)}
+    where (${tests.join(' or ')}) and rowid <> ${row}.rowid and not (${isSame.join(' and ')}))`;
+    const why = `${table}.${other.join(', ')} is written with an outdated value that another row has: leave that column out, or read the row again`;
+    const refuse = `select raise(abort, ${quoteText(why)});`;
+    // Whoever writes, the old columns count in an UPDATE that sets no new one.
+    return [
+      trigger(change, `insert_${suffix}`, 'before insert', conflicts(inserts, 'new'), refuse),
+      trigger(
+        change,
+        `update_${suffix}`,
+        updateOf(fresh, 'before'),
+        conflicts(updates, 'old'),
+        refuse,
+      ),
+    ];
+  });
+}
+
+function hasSameKey(key: UniqueKey): string {
+  const tests = key
+    .map((names) => names.map(quoteIdentifier))
+    .map(([column, collation]) => `${column} = new.${column} collate ${collation}`);
+  return `(${tests.join(' and ')})`;
 }
 
 /**
@@ -214,11 +252,26 @@ function insertsOldColumns(change: OpenChange): string {
 }
 
 /**
- * Returns a condition that is true if an INSERT has left the new columns at their defaults. It is then treated as one of
- * the old release. That is right for the new release too, since the old and the new defaults are known to correspond.
+ * Returns a condition that is true if an INSERT has omitted the new columns. It is then treated as one of the old
+ * release. That is right for the new release too, since the old and the new defaults are known to correspond.
  */
 function omitsNewColumns(change: OpenChange): string {
-  return atDefaults(change, 'new.');
+  return omits(change, newNames(change), change.defaults);
+}
+
+function omitsOldColumns(change: OpenChange): string {
+  return omits(change, change.old, change.oldDefaults ?? change.old.map(() => 'null'));
+}
+
+/** The probe only knows the statement's own INSERT. For that of a trigger, and in plain SQLite, the values must tell. */
+function omits(
+  change: OpenChange,
+  columns: readonly string[],
+  defaults: readonly string[],
+): string {
+  const haveDefaults = have('new.', columns, defaults);
+  if (change.lacksProbes) return haveDefaults;
+  return `(${haveDefaults} and (select ${probeSql(change, columns)} from ${objectSql(change)}) is not null)`;
 }
 
 /** Returns a condition that is true if the new columns have their defaults. `row` is 'new.' in a trigger, else ''. */

@@ -2,7 +2,7 @@ import { CHANGE_PREFIX, isInternalName } from '../../../../common/migration-rule
 import { find, isAt, quoteIdentifier, sameName, wordsOf } from '../../../../common/sql/index.ts';
 import type { SchemaSql } from '../sql.ts';
 import type { OpenChange } from './open-change.ts';
-import { notSyncing, syncTriggers } from './sync-triggers.ts';
+import { notSyncing, syncTriggers, type UniqueKey } from './sync-triggers.ts';
 
 /**
  * Gives a table the triggers that the open `changes` need, and adds a condition to its own UPDATE triggers so that they
@@ -22,7 +22,7 @@ export function arrangeTriggers(
   const own = present
     .filter(([name]) => !name.startsWith(CHANGE_PREFIX))
     .map(([, definition]) => open.reduce(withCondition, withoutConditions(definition)));
-  const added = open.map(syncTriggers);
+  const added = open.map((change) => syncTriggers(change, uniqueKeys(sql, table)));
   // SQLite fires the newest trigger first. All are created again, which keeps the order among the table's own.
   const wanted = [
     ...added.flatMap(({ before }) => before),
@@ -33,6 +33,15 @@ export function arrangeTriggers(
   if (isRight && present.length === wanted.length) return;
   for (const [name] of present) sql.connection.execute(`drop trigger ${quoteIdentifier(name)}`);
   for (const definition of wanted) sql.connection.execute(definition, 'names-and-texts');
+}
+
+/** A part that is an expression has no name. */
+function uniqueKeys(sql: SchemaSql, table: string): UniqueKey[] {
+  const indexes = sql.texts`select name from pragma_index_list(${table}) where "unique" order by name`;
+  return indexes.map(([index]) => {
+    const parts = sql.texts`select name, coll from pragma_index_xinfo(${index}) where key`;
+    return parts.map(([column, collation]) => [column, collation] as const);
+  });
 }
 
 /** Splits a stored CREATE TRIGGER statement at its WHEN clause. `condition` is undefined if it has none. */
