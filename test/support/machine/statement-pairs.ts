@@ -104,7 +104,10 @@ function newColumn(pick: Choose): Change {
   const [table, known] = pick(Object.entries(OLD_COLUMNS));
   const column = pick(NAMES.filter((name) => !known.includes(name)));
   const isGenerated = pick([false, false, false, false, true]);
-  const rest = isGenerated ? 'as (id + 50)' : pick(['', 'not null default 0']);
+  // Each constraint holds for the existing rows, but not for all values that the statements write.
+  const source = table === 'project' ? 'title' : 'size';
+  const computed = ['(id + 50)', `(${source}) not null`, `(${source}) check (${column} < 8)`];
+  const rest = isGenerated ? `as ${pick(computed)}` : pick(['', 'not null default 0']);
   const migration = `alter table ${table} add column ${column} integer ${rest}`;
   if (isGenerated) return { migration, ...NO_NEW_DATA };
   return {
@@ -139,6 +142,8 @@ function newIndex(pick: Choose): Change {
     'create unique index fresh on ticket (id, subject)',
     'create unique index fresh on total (size) where size > 0',
     'create unique index fresh on project (abs(title))',
+    'alter table ticket add column note as (size + 1); create unique index fresh on ticket (note)',
+    'alter table ticket add column note as (size) references total',
     'alter table total add column note integer; create unique index fresh on total (note)',
   ]);
   return { migration, ...NO_NEW_DATA };

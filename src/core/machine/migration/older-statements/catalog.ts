@@ -1,5 +1,7 @@
 import { isInternalName, namesOf } from '../../../../common/migration-rules/index.ts';
+import { tableDefinitions } from '../column-change/column-uses.ts';
 import type { SchemaSql } from '../sql.ts';
+import { type Formula, formulaOf } from './generated-columns.ts';
 
 /** A table, view, index or trigger. In this file all names are in lower case. */
 export interface SchemaObject {
@@ -16,7 +18,12 @@ export interface Column {
   readonly rule: 'nullable' | 'not null' | 'required';
   /** Whether the column is NULL after an INSERT that does not name it. */
   readonly startsNull: boolean;
-  readonly isGenerated: boolean;
+  /** The SQL of its default; undefined = NULL. */
+  readonly fallback: string | undefined;
+  /** Its part of the CREATE TABLE statement. */
+  readonly definition: string;
+  /** Undefined unless the column is generated. */
+  readonly formula: Formula | undefined;
 }
 
 export interface UniqueKey {
@@ -69,8 +76,13 @@ export function readCatalog(sql: SchemaSql): Catalog {
 function readTable(sql: SchemaSql, table: string): Table {
   const columns = new Map<string, Column>();
   const primaryKey: string[] = [];
-  const rows = sql.rows`select name, "notnull", nullif(lower(dflt_value), 'null'), hidden, pk, upper(type)
+  const rows = sql.rows`select name, "notnull", nullif(dflt_value collate nocase, 'null'), hidden, pk, upper(type)
     from pragma_table_xinfo(${table}) order by pk`;
+  const { text, parts } = tableDefinitions(sql, table);
+  // Table constraints come last, and must not hide a column that is named like their first keyword.
+  const definitions = new Map(
+    parts.slice(0, rows.length).map((words) => [words[0].written.toLowerCase(), words]),
+  );
   for (const [written, notNull, fallback, hidden, position, type] of rows) {
     const name = String(written).toLowerCase();
     const isGenerated = Number(hidden) > 0;
@@ -78,7 +90,14 @@ function readTable(sql: SchemaSql, table: string): Table {
     const isFilled = fallback !== null || isGenerated || isRowid;
     const strictRule = isFilled ? 'not null' : 'required';
     const rule = Number(notNull) === 0 || isRowid ? 'nullable' : strictRule;
-    columns.set(name, { rule, startsNull: !isFilled, isGenerated });
+    const words = definitions.get(name) ?? [];
+    columns.set(name, {
+      rule,
+      startsNull: !isFilled,
+      fallback: fallback === null ? undefined : String(fallback),
+      definition: text.slice(words[0]?.start, words.at(-1)?.end),
+      formula: isGenerated ? formulaOf(name, definitions) : undefined,
+    });
     if (Number(position) > 0) primaryKey.push(name);
   }
   const indexes = sql.texts`select name from pragma_index_list(${table}) where "unique"`;
@@ -130,4 +149,26 @@ export function addedColumns(table: string, before: Catalog, after: Catalog): st
   const known = before.tables.get(table)?.columns;
   const all = after.tables.get(table)?.columns.keys() ?? [];
   return known === undefined ? [] : [...all].filter((column) => !known.has(column));
+}
+
+/** Whether a column is generated, and is new or has another expression. Its constraints are then as good as new. */
+export function hasNewFormula(
+  table: string,
+  column: string,
+  before: Catalog,
+  after: Catalog,
+): boolean {
+  const [old, now] = [before, after].map(
+    ({ tables }) => tables.get(table)?.columns.get(column)?.formula,
+  );
+  return now !== undefined && now.spelling !== old?.spelling;
+}
+
+/** Returns the columns that change if a statement sets `written`: these, and the ones generated from them. */
+export function withGenerated(table: Table | undefined, written: Iterable<string>): Set<string> {
+  const given = [...written];
+  const generated = [...(table?.columns ?? [])].flatMap(([name, { formula }]) => {
+    return given.some((column) => formula?.names.has(column)) ? name : [];
+  });
+  return new Set([...given, ...generated]);
 }

@@ -7,9 +7,19 @@ import {
   wordsOf,
 } from '../../../../common/sql/index.ts';
 import { bytecodeOf } from '../../../engine/index.ts';
-import { addedColumns, type Catalog, type SchemaObject } from './catalog.ts';
+import {
+  addedColumns,
+  type Catalog,
+  hasNewFormula,
+  type SchemaObject,
+  withGenerated,
+} from './catalog.ts';
 import type { Comparison, Reasons, SchemaChange } from './comparison.ts';
 import { inSavepoint, refusalIn } from './compile.ts';
+import { acceptsDefaults } from './default-values.ts';
+import { spelling } from './generated-columns.ts';
+
+const ROWID: ReadonlySet<string> = new Set(['rowid', 'oid', '_rowid_']);
 
 /** A new CHECK, trigger or query of a view, and the statements that it concerns. */
 interface Rule {
@@ -46,13 +56,6 @@ function objectIn({ objects }: Catalog, { type, name }: SchemaObject): SchemaObj
   return objects.find((each) => each.type === type && each.name === name);
 }
 
-/** Returns a text that is equal for two lists of tokens if they differ only in quotes, case and white space. */
-function spelling(words: readonly Word[]): string {
-  return JSON.stringify(
-    words.map(({ kind, written }) => (kind === 'text' ? written : written.toLowerCase())),
-  );
-}
-
 /** A trigger without RAISE only does what the migration asks for, such as keeping a new column up to date. */
 function refusingTrigger(
   { name, definition }: SchemaObject,
@@ -68,25 +71,28 @@ function refusingTrigger(
 }
 
 function newChecks(
-  { before, after }: SchemaChange,
+  change: SchemaChange,
   { name: table, definition }: SchemaObject,
   old: SchemaObject,
 ): Rule[] {
-  const columns = after.tables.get(table)?.columns ?? new Map();
+  const { before, after } = change;
+  const now = after.tables.get(table);
   const added = addedColumns(table, before, after);
   const known = checksOf(old.definition);
   return checksOf(definition).flatMap((check) => {
-    if (known.some((each) => implies(each, check))) return [];
     const used = check
       .map(({ written }) => written.toLowerCase())
-      .filter((word) => columns.has(word));
-    const isComputed = used.some((column) => columns.get(column)?.isGenerated);
-    // Older code leaves a new column at its default.
-    if (!isComputed && used.every((column) => added.includes(column))) return [];
-    const concerns = ({ before: { inserts, updates } }: Comparison): boolean =>
-      inserts.has(table) ||
-      [...(updates.get(table) ?? [])].some((column) => isComputed || used.includes(column));
+      .filter((word) => now?.columns.has(word) || ROWID.has(word));
+    const isRecomputed = used.some((column) => hasNewFormula(table, column, before, after));
+    if (!isRecomputed && known.some((each) => implies(each, check))) return [];
     const text = definition.slice(check[0].start, check.at(-1)?.end);
+    // Older code leaves a new column at its default.
+    const isConstant = !isRecomputed && used.every((column) => added.includes(column));
+    if (isConstant && acceptsDefaults(change, table, used, text)) return [];
+    const concerns = ({ before: { inserts, updates } }: Comparison): boolean => {
+      const changed = withGenerated(now, updates.get(table) ?? []);
+      return inserts.has(table) || used.some((column) => changed.has(column));
+    };
     return {
       reason: `the new constraint CHECK (${text}) on ${table} may reject the statement`,
       concerns,

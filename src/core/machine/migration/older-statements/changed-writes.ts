@@ -1,8 +1,16 @@
 import { insertTarget, quoteIdentifier, sameName } from '../../../../common/sql/index.ts';
 import { type OpenChange, openChanges } from '../column-change/open-change.ts';
-import { addedColumns, type Catalog, type ForeignKey, type UniqueKey } from './catalog.ts';
+import {
+  addedColumns,
+  type Catalog,
+  type ForeignKey,
+  hasNewFormula,
+  type UniqueKey,
+  withGenerated,
+} from './catalog.ts';
 import type { Comparison, Reasons, SchemaChange } from './comparison.ts';
 import { type Compiled, compile, inSavepoint } from './compile.ts';
+import { defaultsLackParent } from './default-values.ts';
 
 /** How a statement writes to one table. What only new triggers write is left out: the migration asks for that. */
 interface Write {
@@ -12,6 +20,7 @@ interface Write {
   readonly inserted: ReadonlySet<string> | undefined;
   /** Whether `inserted` is known. */
   readonly isDirect: boolean;
+  /** The columns that its UPDATE sets, and those generated from them. */
   readonly updated: ReadonlySet<string>;
   readonly deletes: boolean;
   /** Whether it removes rows that conflict with the row that it writes (REPLACE). */
@@ -67,7 +76,7 @@ function writesOf(
       inserts: before.inserts.has(table) && after.inserts.has(table),
       inserted: isDirect ? insertTarget(statement)?.columns : undefined,
       isDirect,
-      updated: new Set(updated),
+      updated: withGenerated(change.after.tables.get(table), updated),
       deletes: before.deletes.has(table) && after.deletes.has(table),
       replaces: replaced.has(table),
       maintained,
@@ -122,10 +131,14 @@ function replacedTables(
 
 function newNotNull(write: Write, { before, after }: SchemaChange): string | undefined {
   const { table, inserts, inserted, isDirect, updated } = write;
-  for (const [column, { rule }] of after.tables.get(table)?.columns ?? []) {
+  for (const [column, { rule, formula }] of after.tables.get(table)?.columns ?? []) {
     const was = before.tables.get(table)?.columns.get(column)?.rule;
-    if (rule === 'nullable' || rule === was) continue;
+    const isNew = rule !== was || hasNewFormula(table, column, before, after);
+    if (rule === 'nullable' || !isNew) continue;
     const name = `${table}.${column}`;
+    if (formula !== undefined && (inserts || updated.has(column))) {
+      return `the statement changes the generated column ${name}, which must not be NULL`;
+    }
     const mayOmit = !isDirect || inserted?.has(column) === false;
     if (inserts && mayOmit && rule === 'required') {
       return `the statement gives no value for ${name}, which must not be NULL`;
@@ -143,7 +156,7 @@ function emptiedColumn(write: Write, { before, after }: SchemaChange): string | 
   const { table, inserts, replaces, maintained } = write;
   if (!inserts || !replaces) return undefined;
   const lost = addedColumns(table, before, after).find((column) => {
-    return !maintained.has(column) && !after.tables.get(table)?.columns.get(column)?.isGenerated;
+    return !maintained.has(column) && !after.tables.get(table)?.columns.get(column)?.formula;
   });
   return lost && `the statement replaces whole rows, which clears the new column ${table}.${lost}`;
 }
@@ -153,8 +166,11 @@ function newUniqueKey(write: Write, { before, after }: SchemaChange): string | u
   const added = addedColumns(table, before, after);
   const known = before.tables.get(table);
   const now = after.tables.get(table);
+  const kept = known?.keys.filter(({ columns }) => {
+    return !columns.some((column) => hasNewFormula(table, column, before, after));
+  });
   const isImplied = ({ parts, plainColumns }: UniqueKey): boolean =>
-    known?.keys.some((old) => old.parts.every((part) => parts.includes(part))) === true ||
+    kept?.some((old) => old.parts.every((part) => parts.includes(part))) === true ||
     (known?.primaryKey.length === 1 && plainColumns.includes(known.primaryKey[0]));
   // A new column that stays NULL exempts the row. If a new trigger fills the column, the migration asks for the key.
   const isExempt = ({ columns, plainColumns }: UniqueKey): boolean =>
@@ -177,23 +193,32 @@ interface ChangedForeignKey {
   readonly old: ForeignKey | undefined;
   /** Whether older code knows the referring columns, and so may have rows that refer to the parent. */
   readonly isOnKnownColumns: boolean;
+  /** Whether an INSERT that names none of the referring columns may violate the key. */
+  readonly rejectsOmission: boolean;
   /** Whether the parent has no other unique key, so that a row which replaces another has the same key. */
   readonly isToOnlyKey: boolean;
 }
 
-function changedForeignKeys({ sql, before, after }: SchemaChange): ChangedForeignKey[] {
+function changedForeignKeys(schemaChange: SchemaChange): ChangedForeignKey[] {
+  const { sql, before, after } = schemaChange;
   const columnChanges = openChanges(sql);
   const identity = ({ child, from, parent, to }: ForeignKey): string =>
     JSON.stringify([child, from, parent, to]);
   const earlier = new Map(before.foreignKeys.map((key) => [identity(key), key]));
   return after.foreignKeys.flatMap((key) => {
-    const old = earlier.get(identity(key));
+    const { child, from } = key;
+    const isRecomputed = from.some((column) => hasNewFormula(child, column, before, after));
+    const old = isRecomputed ? undefined : earlier.get(identity(key));
     if (old?.onDelete === key.onDelete && old.onUpdate === key.onUpdate) return [];
     if (columnChanges.some((change) => isSuccessor(key, change, before))) return [];
+    const isGenerated = from.some(
+      (column) => after.tables.get(child)?.columns.get(column)?.formula,
+    );
     return {
       key,
       old,
-      isOnKnownColumns: hasColumns(before, key),
+      isOnKnownColumns: hasColumns(before, key) || (isGenerated && before.tables.has(child)),
+      rejectsOmission: isGenerated || defaultsLackParent(schemaChange, key),
       isToOnlyKey: isToOnlyKey(after, key),
     };
   });
@@ -226,11 +251,12 @@ function foreignKeyEffect(write: Write, changed: ChangedForeignKey): string | un
   const { table, inserts, inserted, updated, deletes } = write;
   const { key, old, isOnKnownColumns } = changed;
   const { child, from, parent, to, onDelete, onUpdate } = key;
-  if (table === child && old === undefined && isOnKnownColumns) {
+  if (table === child && old === undefined) {
     const isWritten = (column: string): boolean =>
       updated.has(column) || (inserts && inserted?.has(column) !== false);
-    if (from.some(isWritten))
+    if ((isOnKnownColumns && from.some(isWritten)) || (inserts && changed.rejectsOmission)) {
       return `${child}.${from.join(', ')} must now refer to a row of ${parent}`;
+    }
   }
   if (table !== parent) return undefined;
   // Only newer code fills a new table or column. If its foreign key follows the parent, that code expects it to.
