@@ -54,6 +54,8 @@ export interface BrokenCode {
   readonly why: string;
   /** True if a migration that renames cannot keep the old names, and therefore waits like any breaking one. */
   readonly isBreaking?: boolean | undefined;
+  /** True if an older instance did not follow renamed tables then. That may be the only reason, and may pass. */
+  readonly hadEarlierClient?: boolean | undefined;
 }
 
 export const NO_ATTEMPTS: Attempts = { attempts: 0, error: '', replaced: false };

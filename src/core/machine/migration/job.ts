@@ -101,6 +101,11 @@ export class MigrationJob {
     this.#count(-1, { breaks });
   }
 
+  /** Undoes `breaks`, so that the next attempt judges the migration again. */
+  forgetBreaks(): void {
+    this.#putAttempts({ ...this.attempts, breaks: undefined });
+  }
+
   /** Adds 1 to the number of attempts, or subtracts 1 for an attempt that does not count. */
   #count(change: 1 | -1, found: Partial<Attempts>): void {
     const { attempts, late } = this.attempts;

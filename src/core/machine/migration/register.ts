@@ -13,6 +13,7 @@ import {
   waitsOf,
   waitText,
 } from '../../../common/migration-rules/index.ts';
+import { retryAfterEarlierClients } from './renames/lock-out.ts';
 import { dropGoneReleases } from './renames/older-releases.ts';
 import { type SchemaSql, text } from './sql.ts';
 import { SchemaStore } from './store.ts';
@@ -74,6 +75,10 @@ export function register(
   }
   sql.rows`update __quorate_schema_member set x = json_set(x, '$.followsRenames', ${Number(followsRenames)})
     where id = ${participant.id} and x ->> 'followsRenames' is not ${Number(followsRenames)}`;
+  for (const program of manifests) {
+    const store = new SchemaStore(sql, program.manifest.namespace);
+    if (retryAfterEarlierClients(store, program, presence)) changed = true;
+  }
   const declaration = declarationOf(digests);
   if (SchemaStore.declaration(sql, declaration.id) === undefined) {
     sql.put('declaration', { id: declaration.id, body: JSON.stringify(declaration.manifests) });

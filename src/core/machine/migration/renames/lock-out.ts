@@ -6,6 +6,8 @@ import {
   mayBreakOlderCode,
   olderParticipants,
   type Presence,
+  type Program,
+  pending,
   waitsOf,
 } from '../../../../common/migration-rules/index.ts';
 import { SchemaStore } from '../store.ts';
@@ -24,7 +26,8 @@ export function waitForLockOut(
     const waits = waitsOf(situation, breaking, presence, ATTEMPTS_MAX + 1);
     if (waits.every(({ obstacle }) => obstacle === 'drift')) return undefined;
     const manifests = olderParticipants(situation, entry).map(({ manifest }) => manifest);
-    return { manifests: [...new Set(manifests)], why, isBreaking };
+    const hadEarlierClient = findEarlierClient(store, entry, presence) !== undefined;
+    return { manifests: [...new Set(manifests)], why, isBreaking, hadEarlierClient };
   }
   if (mayBreakOlderCode(situation, entry)) return undefined;
   const manifests = new SchemaStore(store.sql, namespace)
@@ -46,4 +49,21 @@ export function findEarlierClient(
   return olderParticipants(store.situation(), entry).find((each) => {
     return earlier.includes(each.id) && counts(each, presence);
   })?.id;
+}
+
+/**
+ * Lets the renames of a program be tried again if they have waited for an earlier client, and none is left. An instance
+ * also looks like one if it has last registered with a leader of an earlier version. Returns whether there was any.
+ */
+export function retryAfterEarlierClients(
+  store: SchemaStore,
+  program: Program,
+  presence: Presence,
+): boolean {
+  const freed = pending(program, store.stateFor(program)).filter((entry) => {
+    const hasWaited = store.job(entry).attempts.breaks?.hadEarlierClient === true;
+    return hasWaited && findEarlierClient(store, entry, presence) === undefined;
+  });
+  for (const entry of freed) store.job(entry).forgetBreaks();
+  return freed.length > 0;
 }
