@@ -50,6 +50,19 @@ test('migrations are loaded from a folder with modules', async () => {
   await node.close();
 });
 `;
+const WITHOUT_VM_MODULES = `
+test('a migration that is an ES module is refused with the flag that Jest needs', async () => {
+  await expect(quorate.migrationsFromFolder('es-modules')).rejects.toMatchObject({
+    code: 'MIGRATION_FOLDER',
+    message: expect.stringMatching(/0001_item.mjs .* NODE_OPTIONS=--experimental-vm-modules$/),
+  });
+});
+`;
+const WITH_VM_MODULES = `
+test('a migration that is an ES module is loaded', async () => {
+  expect(await quorate.migrationsFromFolder('es-modules')).toHaveLength(1);
+});
+`;
 const COMMONJS = `const fs = require('node:fs');
 const { setTimeout: sleep } = require('node:timers/promises');
 const quorate = require('quorate');`;
@@ -63,11 +76,13 @@ const MIGRATION = `exports.up = (tx) => tx.execute('CREATE TABLE item (id INTEGE
 export function checkJest(project, tool) {
   const directory = join(project, 'jest');
   mkdirSync(join(directory, 'migrations'), { recursive: true });
+  mkdirSync(join(directory, 'es-modules'));
   const files = {
     'package.json': '{}',
     'migrations/0001_item.cjs': MIGRATION,
-    'required.test.js': COMMONJS + TESTS,
-    'imported.test.mjs': MODULE + TESTS,
+    'es-modules/0001_item.mjs': 'export function up() {}',
+    'required.test.js': COMMONJS + TESTS + WITHOUT_VM_MODULES,
+    'imported.test.mjs': MODULE + TESTS + WITH_VM_MODULES,
   };
   for (const [name, text] of Object.entries(files)) writeFileSync(join(directory, name), text);
   const jest = (flags, config) => {

@@ -21,7 +21,9 @@ export async function importModule(
         cause,
       );
     }
-    throw refused(`cannot be loaded: ${messageOf(cause)}`, cause);
+    // The reason becomes part of a message of one line, in which line breaks would be shown escaped.
+    const reason = messageOf(cause).trim().replaceAll(/\s+/g, ' ');
+    throw refused(`cannot be loaded: ${reason}`, cause);
   }
 }
 
@@ -29,9 +31,20 @@ async function load(path: string): Promise<Readonly<Record<string, unknown>>> {
   try {
     return await import(pathToFileURL(path).href);
   } catch (error) {
-    // Jest's CommonJS mode has no `import()`, but its `require` compiles the file as it does the tests.
     if (!codeOf(error).startsWith('ERR_VM_DYNAMIC_IMPORT_CALLBACK_MISSING')) throw error;
+    return requireInJest(path);
+  }
+}
+
+/** Jest's CommonJS mode has no `import()`, but its `require` compiles the file as it does the tests. */
+function requireInJest(path: string): Readonly<Record<string, unknown>> {
+  try {
     const exported = nodeModule.createRequire(path)(path);
     return { default: exported, ...exported };
+  } catch (cause) {
+    if (codeOf(cause) !== 'ERR_REQUIRE_ESM') throw cause;
+    const why =
+      'Jest loads ES modules only if you run it with NODE_OPTIONS=--experimental-vm-modules';
+    throw new Error(why, { cause });
   }
 }

@@ -188,6 +188,12 @@ test.each([
   ],
   ['broken', { '1_a.mjs': 'export function {' }, 'MIGRATION_FOLDER', /cannot be loaded/],
   [
+    'an error of several lines',
+    { '1_a.mjs': 'throw new Error("first\\n\\n  second\\n");' },
+    'MIGRATION_FOLDER',
+    /cannot be loaded: first second$/,
+  ],
+  [
     'twice',
     { '1_a.mjs': 'export function up() {}', '1_a.cjs': 'exports.up = () => {};' },
     'MIGRATION_DUPLICATE',

@@ -130,7 +130,7 @@ export async function readHistory(
   if (other !== undefined) {
     const why =
       `the database has migration histories of ${found.map(({ tool }) => tool).join(' and ')}: ` +
-      'choose the tool with --from (in code, the option \`from\`)';
+      'choose the tool with --from (in code, the option `from`)';
     throw new QuorateError('HISTORY_AMBIGUOUS', why);
   }
   await refuseLocked(database, source);
@@ -231,7 +231,7 @@ function notFound(candidates: readonly Candidate[]): QuorateError {
   const why =
     'the database has no history table of another migration tool (looked for ' +
     `${candidates.map(({ table }) => printable(table)).join(', ')}); if there never was one, ` +
-    'name the last migration that the schema includes with --at (in code, the option \`at\`)';
+    'name the last migration that the schema includes with --at (in code, the option `at`)';
   return new QuorateError('HISTORY_NOT_FOUND', why);
 }
 
