@@ -11,11 +11,15 @@ export const memory = [
     profiles,
     patches: [
       [
-        'core/node/peers/own-starts.ts',
+        'core/node/peers/restart-tracker.ts',
         'const history = { ...before, starts, marks: [...before.marks, randomId(random)] };',
         'const history = { ...before, starts, marks: [1n] };',
       ],
-      ['core/node/peers/own-starts.ts', 'const starts = before.starts + 1;', 'const starts = 1;'],
+      [
+        'core/node/peers/restart-tracker.ts',
+        'const starts = before.starts + 1;',
+        'const starts = 1;',
+      ],
     ],
     directed: [file, 'waits for the only member that has the entries it acknowledged'],
   },
@@ -24,7 +28,7 @@ export const memory = [
     rule: 'M19',
     patches: [
       [
-        'core/node/peers/own-starts.ts',
+        'core/node/peers/restart-tracker.ts',
         'contradictedBy: isAlone ? 0n : (stored?.owner ?? 0n),',
         'contradictedBy: 0n,',
       ],
@@ -37,8 +41,8 @@ export const memory = [
     patches: [
       [
         'core/node/node.ts',
-        'const past = { recovered, starts, remembered, cluster };',
-        'const past = { recovered, starts, remembered: new Map(), cluster };',
+        'const storedState = { recovered, starts, remembered, cluster };',
+        'const storedState = { recovered, starts, remembered: new Map(), cluster };',
       ],
     ],
     directed: [file, 'waits for the only member that has the entries it acknowledged'],
@@ -48,7 +52,7 @@ export const memory = [
     rule: 'M19',
     patches: [
       [
-        'core/node/peers/member-memory.ts',
+        'core/node/peers/member-records.ts',
         'this.#remembered.set(id, { ...known, acknowledged: index });',
         '',
       ],
@@ -62,7 +66,7 @@ export const memory = [
     patches: [
       [
         'core/node/peers/old-copy-check.ts',
-        'if (reason !== undefined) this.#doubt(answer, reason);',
+        'if (reason !== undefined) this.#handleOldCopy(answer, reason);',
         '',
       ],
     ],
@@ -73,7 +77,7 @@ export const memory = [
     patches: [
       [
         'core/node/peers/old-copy-check.ts',
-        'this.#starts.doubt(witness.id).catch((error: unknown) => this.#node.fatal(error));',
+        'this.#starts.markOutdated(witness.id).catch((error: unknown) => this.#node.fatal(error));',
         '',
       ],
     ],

@@ -9,7 +9,7 @@ export const node = [
       [
         'core/node/requests/seal-tracker.ts',
         'current.databases.get(seal.database)?.undecided.set(seal.sequence, query);',
-        'if (query.fate !== undefined) return;',
+        'if (query.outcome !== undefined) return;',
       ],
     ],
   },
@@ -78,8 +78,8 @@ export const node = [
     patches: [
       [
         'core/node/requests/seal-tracker.ts',
-        "const PENDING: Verdict = { state: 'pending' };",
-        "const PENDING: Verdict = { state: 'published', index: 0 as LogIndex };",
+        "const PENDING: CommitState = { state: 'pending' };",
+        "const PENDING: CommitState = { state: 'published', index: 0 as LogIndex };",
       ],
     ],
   },
@@ -90,8 +90,8 @@ export const node = [
     patches: [
       [
         'core/node/requests/answer-gate.ts',
-        'const verdict = this.#seals.look(answer.observed);',
-        "const verdict = answer.end?.kind === 'failed' ? ({ state: 'published', index: 0 as LogIndex } as const) : this.#seals.look(answer.observed);",
+        'const commitState = this.#seals.stateOf(answer.observed);',
+        "const commitState = answer.end?.kind === 'failed' ? ({ state: 'published', index: 0 as LogIndex } as const) : this.#seals.stateOf(answer.observed);",
       ],
     ],
   },
@@ -165,8 +165,8 @@ export const node = [
     patches: [
       [
         'core/node/requests/pending-request.ts',
-        'const isProven = this.#isInside && session.isProven;',
-        'const isProven = this.#isInside;',
+        'const isProven = this.#startedInTransaction && session.isProven;',
+        'const isProven = this.#startedInTransaction;',
       ],
     ],
   },
@@ -174,7 +174,7 @@ export const node = [
     name: 'follower-reads-before-it-has-applied',
     rule: 'LIN',
     patches: [
-      ['core/node/requests/waiting-read.ts', 'else read.whenApplied(index);', 'else read.goOn();'],
+      ['core/node/requests/waiting-read.ts', 'else read.whenApplied(index);', 'else read.run();'],
     ],
   },
   {
@@ -195,7 +195,7 @@ export const node = [
       [
         'core/node/requests/waiting-read.ts',
         'read.whenApplied(read.request.minimumIndex);',
-        'read.goOn();',
+        'read.run();',
       ],
     ],
   },
@@ -260,7 +260,7 @@ export const node = [
       ],
       [
         'core/node/peers/incoming-streams.ts',
-        'if (!this.#isVouched) this.destroy();\n    return this.#isVouched;',
+        'if (!this.#listsThisNode) this.destroy();\n    return this.#listsThisNode;',
         'return true;',
       ],
     ],

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { LogMarks } from './committed-log.ts';
+import { CommitTimes } from './committed-log.ts';
 
 test('the time recorded for an entry is within a second after its commit, however late it is read', () => {
-  const marks = new LogMarks();
+  const marks = new CommitTimes();
   const committed = new Map<number, number>();
   let time = 1_000_000;
   for (let index = 1; index <= 500; index++) {
@@ -12,11 +12,11 @@ test('the time recorded for an entry is within a second after its commit, howeve
     marks.note(index, time);
   }
   for (const [index, at] of committed) {
-    const mark = marks.behind(index - 1);
+    const mark = marks.firstAfter(index - 1);
     expect(mark?.last).toBeGreaterThanOrEqual(index);
     expect(mark?.time).toBeGreaterThanOrEqual(at);
     expect(mark?.time).toBeLessThan(at + 1_200);
     expect(committed.get(mark?.last ?? 0)).toBe(mark?.time);
   }
-  expect(marks.behind(500)).toBeUndefined();
+  expect(marks.firstAfter(500)).toBeUndefined();
 });

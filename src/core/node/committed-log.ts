@@ -14,14 +14,14 @@ const APART_MS = 1_000;
 const MARKS_MAX = 3_600;
 
 /** States that all entries up to index `last` were committed by `time`. */
-interface LogMark {
+interface CommitTime {
   readonly last: number;
   readonly time: number;
 }
 
 /** Records how far the log was committed at which time. Entries have no timestamp, and are often read much later. */
-export class LogMarks {
-  #marks: LogMark[] = [];
+export class CommitTimes {
+  #marks: CommitTime[] = [];
 
   note(last: number, time: number): void {
     if (last === this.#marks.at(-1)?.last) return;
@@ -32,14 +32,14 @@ export class LogMarks {
     if (this.#marks.length > MARKS_MAX) this.#marks = this.#marks.slice(MARKS_MAX / 2);
   }
 
-  behind(after: number): LogMark | undefined {
+  firstAfter(after: number): CommitTime | undefined {
     return this.#marks.find(({ last }) => last > after);
   }
 }
 
 type MarkingNode = NodeContext & {
   readonly replica: Replica;
-  readonly marks: LogMarks;
+  readonly marks: CommitTimes;
   readonly snapshots: Snapshots;
 };
 
@@ -62,7 +62,7 @@ export async function readCommittedLog(
   node.snapshots.scrubber.archiving(after);
   const applied = replica.applied.index;
   if (applied <= after) return { last: after, time: now, isAll: true, bytes: new Uint8Array(0) };
-  const { last: marked, time } = marks.behind(after) ?? { last: applied, time: now };
+  const { last: marked, time } = marks.firstAfter(after) ?? { last: applied, time: now };
   const first = logIndex(after + 1);
   const last = logIndex(Math.min(marked, applied, after + RUN_ENTRIES_MAX));
   const previousTerm = raft.log.termOf(logIndex(after)) ?? 0;

@@ -5,7 +5,7 @@ import type { RaftEvent } from '../raft/index.ts';
 import { type EpochNode, Epochs } from './epochs.ts';
 import { OutcomeTracker } from './outcomes.ts';
 import { Gate, GatedRequest } from './requests/answer-gate.ts';
-import { type Loss, SealTracker } from './requests/seal-tracker.ts';
+import { type OutcomeAfterLoss, SealTracker } from './requests/seal-tracker.ts';
 
 let posted: string[] = [];
 let proposed: { readonly tag: number; readonly name: string }[] = [];
@@ -44,7 +44,7 @@ function create(): Epochs {
     replica: { applied: waiters, applyQueue: { flush: () => true } },
     counters: { entriesProposed: 0, transactionsProposed: 0 },
     router: { led: nothing, ended: nothing },
-    handover: { look: nothing },
+    handover: { check: nothing },
     otherMembers: { allCan: () => maySpan },
   };
   return new Epochs(node as unknown as EpochNode);
@@ -135,7 +135,7 @@ class HeldRequest extends GatedRequest {
     posted.push('an answer');
   }
   wantsConfirmation(): void {}
-  lost(_answers: readonly SqlAnswer[], written: Loss | undefined): void {
+  lost(_answers: readonly SqlAnswer[], written: OutcomeAfterLoss | undefined): void {
     posted.push(`a loss: ${written?.state}`);
   }
 }

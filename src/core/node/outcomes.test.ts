@@ -1,10 +1,10 @@
 import { describe, expect, test } from 'vitest';
 import { logIndex, term } from '../../common/base/index.ts';
-import { type Fate, OutcomeTracker } from './outcomes.ts';
+import { OutcomeTracker, type WriteOutcome } from './outcomes.ts';
 
 function outcomeOf(tracker: OutcomeTracker, index: number, entryTerm: number, then: () => void) {
   const query = tracker.query(logIndex(index), term(entryTerm));
-  let outcome: Fate | undefined;
+  let outcome: WriteOutcome | undefined;
   query.ask((answer) => {
     outcome = answer;
   });

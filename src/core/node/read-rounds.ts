@@ -2,7 +2,7 @@ import { IdTable, type LogIndex } from '../../common/base/index.ts';
 import type { NodeContext } from './context.ts';
 
 /** Receives a read index, which covers every write acknowledged before it was requested; undefined = failed. */
-export type IndexAsker = (index: LogIndex | undefined) => void;
+export type ReadIndexCallback = (index: LogIndex | undefined) => void;
 
 /** Maximum number of concurrent heartbeat rounds that confirm leadership. Further reads wait and share the next one. */
 const ROUNDS = 2;
@@ -15,8 +15,8 @@ const APART_MS = 1;
 /** Batches reads into heartbeat rounds that confirm leadership. A round serves the reads that preceded it (M6). */
 export class ReadRounds {
   readonly #node: NodeContext;
-  readonly #running = new IdTable<readonly IndexAsker[]>();
-  #waiting: IndexAsker[] = [];
+  readonly #running = new IdTable<readonly ReadIndexCallback[]>();
+  #waiting: ReadIndexCallback[] = [];
   #isGathering = false;
   #begunAt = Number.NEGATIVE_INFINITY;
 
@@ -24,7 +24,7 @@ export class ReadRounds {
     this.#node = node;
   }
 
-  ask(asker: IndexAsker): void {
+  ask(asker: ReadIndexCallback): void {
     this.#waiting.push(asker);
     this.#gather(1);
   }

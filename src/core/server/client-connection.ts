@@ -56,7 +56,7 @@ export class ClientConnection implements SessionOutput, ConnectionEvents {
   readonly #extension: ExtensionSession;
   isAdmitted = false;
   isLegacy = false;
-  isShared = false;
+  usesExtension = false;
   #isGreeted = false;
   #messages = 0;
   /** How much of the incoming message had arrived (`#progress`) when its timeout began. More progress restarts it. */
@@ -160,7 +160,7 @@ export class ClientConnection implements SessionOutput, ConnectionEvents {
             throw new DecodeError(
               "a message of Quorate's protocol extension arrived during a Dump request",
             );
-          this.isShared = true;
+          this.usesExtension = true;
           this.#extension.accept(message.type, message.body);
         } else {
           this.#plain ??= new PlainSession(this.#options, this);
@@ -188,7 +188,8 @@ export class ClientConnection implements SessionOutput, ConnectionEvents {
   #failed(error: unknown): void {
     if (error instanceof DecodeError) {
       // Explain the malformed message only to Quorate's own clients. Plain dqlite clients are just disconnected.
-      if (this.isShared) this.send([encodeClientResponse(failure(FAILURE.parse, error.message))]);
+      if (this.usesExtension)
+        this.send([encodeClientResponse(failure(FAILURE.parse, error.message))]);
       this.end(error.message);
       return;
     }

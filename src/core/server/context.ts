@@ -12,7 +12,7 @@ export interface SessionOutput {
   admit(): boolean;
   readonly isLegacy: boolean;
   /** Whether the client uses Quorate's protocol extension, whose messages the server may send at any time. */
-  readonly isShared: boolean;
+  readonly usesExtension: boolean;
   /** Closes the session. The connection ends when everything was written. `reason` goes to the log only; '' = none. */
   end(reason: string): void;
 }
@@ -29,7 +29,7 @@ export interface SessionContext {
 }
 
 /** Builds a request without staleness or time limits. Avoids object spread, which took 20% of a short read's time. */
-export function unconditional(
+export function requestWithoutLimits(
   database: string,
   work: NodeRequest['work'],
   format: NodeRequest['format'],

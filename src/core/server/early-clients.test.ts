@@ -46,7 +46,7 @@ function open() {
   };
   const serve = (): [Connection, number[]][] => {
     const served: [Connection, number[]][] = [];
-    early.serve((connection, heard) => served.push([connection, [...heard]]));
+    early.serve((connection, received) => served.push([connection, [...received]]));
     return served;
   };
   return { clock, refused, connect, serve };

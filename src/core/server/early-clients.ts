@@ -9,7 +9,7 @@ const SILENT_MS = 1_000;
 /** How long a client is kept waiting for a starting node, in ms. Clients that know other nodes then try those. */
 const EARLY_MS = 3_000;
 const EARLY_MAX = 256;
-const HEARD_BYTES = 64 * 1024;
+const RECEIVED_BYTES_MAX = 64 * 1024;
 
 /**
  * Holds clients of dqlite's own protocol that connect while the node is starting, until the node can answer. C nodes do
@@ -26,35 +26,35 @@ export class EarlyClients {
 
   /** Keeps a plain dqlite client waiting. For other connections, calls `others`, which must close them. */
   accept(connection: Connection, others: (bytes: Uint8Array) => void): void {
-    let heard = new Uint8Array(0);
-    let patience = this.#clock.after(SILENT_MS, () => connection.destroy());
+    let received = new Uint8Array(0);
+    let timeout = this.#clock.after(SILENT_MS, () => connection.destroy());
     connection.start({
       data: (bytes) => {
-        heard = new Uint8Array(Buffer.concat([heard, bytes]));
-        if (this.#waiting.has(connection) && heard.length <= HEARD_BYTES) return;
-        if (heard.length <= FIRST_TYPE_AT && isGreeting(heard)) return;
-        patience.cancel();
-        // A client that was already waiting gets here only by sending more than `HEARD_BYTES`. It is turned away.
+        received = new Uint8Array(Buffer.concat([received, bytes]));
+        if (this.#waiting.has(connection) && received.length <= RECEIVED_BYTES_MAX) return;
+        if (received.length <= FIRST_TYPE_AT && isGreeting(received)) return;
+        timeout.cancel();
+        // A client that was already waiting gets here only by sending more than `RECEIVED_BYTES_MAX`. It is turned away.
         const isFull = this.#waiting.delete(connection) || this.#waiting.size >= EARLY_MAX;
-        if (isFull || !isGreeting(heard) || !isPlain(heard[FIRST_TYPE_AT])) {
-          others(heard);
+        if (isFull || !isGreeting(received) || !isPlain(received[FIRST_TYPE_AT])) {
+          others(received);
           return;
         }
-        patience = this.#clock.after(EARLY_MS, () => connection.destroy());
+        timeout = this.#clock.after(EARLY_MS, () => connection.destroy());
         this.#waiting.set(connection, () => {
-          patience.cancel();
-          return heard;
+          timeout.cancel();
+          return received;
         });
       },
       close: () => {
-        patience.cancel();
+        timeout.cancel();
         this.#waiting.delete(connection);
       },
     });
   }
 
   /** Hands all waiting connections to `accept`. Called once the node can answer. */
-  serve(accept: (connection: Connection, heard: Uint8Array) => void): void {
+  serve(accept: (connection: Connection, received: Uint8Array) => void): void {
     const waiting = [...this.#waiting];
     this.#waiting.clear();
     for (const [connection, leave] of waiting) accept(connection, leave());

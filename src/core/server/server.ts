@@ -3,7 +3,7 @@ import { ClientConnection, type ConnectionOptions } from './client-connection.ts
 
 /** A shutdown waits until no request has come for this many ms, so that requests already on their way get an answer. */
 const QUIET_MS = 50;
-const LOOK_MS = 5;
+const POLL_MS = 5;
 /** A shutdown waits at most this long for running reads, which their clients can repeat at another node. */
 const READS_MS = 2_000;
 /** Time limit for the answers to requests that a shutdown has cancelled. */
@@ -34,7 +34,7 @@ export class Server {
   #admittedCount = 0;
   /** Connections that exceed the client limits and so may not use databases, oldest first, with their hosts. */
   readonly #guests = new Map<ClientConnection, string>();
-  #saidAt = Number.NEGATIVE_INFINITY;
+  #warnedAt = Number.NEGATIVE_INFINITY;
   #closed = false;
   #refusing = false;
 
@@ -44,9 +44,9 @@ export class Server {
 
   /**
    * Serves a connection that may be a client's. It may use databases if the limits allow it. Otherwise it is still
-   * served, so that members always reach this node. `heard`: bytes received so far.
+   * served, so that members always reach this node. `received`: bytes received so far.
    */
-  accept(connection: Connection, heard?: Uint8Array): void {
+  accept(connection: Connection, received?: Uint8Array): void {
     const { remoteAddress } = connection;
     const host = remoteAddress.slice(0, remoteAddress.lastIndexOf(':'));
     const client: ClientConnection = new ClientConnection(this.#options, connection, {
@@ -60,7 +60,7 @@ export class Server {
     if (!client.admit()) this.#guests.set(client, host);
     if (this.#guests.size > (this.#options.guestsMax ?? GUESTS)) this.#dismissGuest();
     this.#start(client);
-    if (heard !== undefined) client.data(heard);
+    if (received !== undefined) client.data(received);
   }
 
   /** Serves a connection from this process, which no limit applies to. */
@@ -83,7 +83,7 @@ export class Server {
     const { connections, connectionsPerAddress } = this.#options.limits;
     const here = this.#admitted.get(host) ?? 0;
     if (this.#admittedCount >= connections || here >= connectionsPerAddress) {
-      this.#tellHolders();
+      this.#warnLimitReached();
       return false;
     }
     this.#count(host, 1);
@@ -98,11 +98,11 @@ export class Server {
     else this.#admitted.set(host, here);
   }
 
-  #tellHolders(): void {
+  #warnLimitReached(): void {
     const { clock, logger, limits } = this.#options;
     const now = clock.now();
-    if (now - this.#saidAt < NOTICE_MS) return;
-    this.#saidAt = now;
+    if (now - this.#warnedAt < NOTICE_MS) return;
+    this.#warnedAt = now;
     const holders = [...this.#admitted].sort((a, b) => b[1] - a[1]);
     const named = holders.splice(0, NAMED);
     const rest = holders.reduce((sum, [, count]) => sum + count, 0);
@@ -169,7 +169,7 @@ export class Server {
     const { clock } = this.#options;
     const deadline = clock.now() + limitMs;
     while (!holds() && clock.now() < deadline) {
-      await new Promise<void>((resolve) => clock.after(LOOK_MS, resolve));
+      await new Promise<void>((resolve) => clock.after(POLL_MS, resolve));
     }
   }
 

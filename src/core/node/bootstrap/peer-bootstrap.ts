@@ -17,7 +17,7 @@ const ROUND_MS = 100;
 /** Pause between two rounds once the wait is worth a warning. */
 const SLOW_ROUND_MS = 500;
 /** Nodes that are started together need a moment to find each other, so a shorter wait is not logged. */
-const PATIENCE_MS = 2_000;
+const WARN_AFTER_MS = 2_000;
 
 /** The parts of a `Node` that bootstrapping uses. */
 interface EmptyNode {
@@ -73,7 +73,7 @@ export class PeerBootstrap {
 
   async #run(): Promise<void> {
     const { clock, node } = this.#options;
-    const warnAt = clock.now() + PATIENCE_MS;
+    const warnAt = clock.now() + WARN_AFTER_MS;
     while (!this.#isStopped && node.status().lastIndex === 0) {
       const isLate = clock.now() >= warnAt;
       const outcome = await this.#round().catch(diskProblem);

@@ -19,8 +19,8 @@ export async function checkNotCloned(
   const listed = members.find(({ id }) => id === own.id);
   if (listed === undefined || sameAddress(listed.address, own.address)) return;
   const { id, address } = listed;
-  const asked = { network, clock, address, dialMs: ASK_MS, answerMs: ASK_MS };
-  const answer = await probePeer(asked, { id, address, start: undefined });
+  const target = { network, clock, address, dialMs: ASK_MS, answerMs: ASK_MS };
+  const answer = await probePeer(target, { id, address, start: undefined });
   if (answer.kind !== 'quorate' || answer.id !== id) return;
   // The old address may now belong to a node of another cluster with the same id (founders of C clusters all share one
   // id). That node is not a clone: its directory has another `birth`, the random id chosen at its first start.

@@ -2,7 +2,7 @@ import type { Connection, NodeId } from '../../../common/base/index.ts';
 import { encodeClientRequest, encodeRaftConnect } from '../../../common/wire/index.ts';
 import type { ClusterName } from './cluster-name.ts';
 import type { AskingNode, OtherMembers } from './other-members.ts';
-import { askedAt, greet } from './probe.ts';
+import { greet, probeTarget } from './probe.ts';
 
 export interface DiallingNode extends AskingNode {
   readonly cluster: ClusterName;
@@ -49,10 +49,10 @@ export class PeerDialler {
     address: string,
   ): Promise<{ readonly found: NodeId | undefined; readonly connection: Connection }> {
     const { timers, oldCopyCheck, otherMembers, cluster } = this.#node;
-    const asked = askedAt(this.#node, address);
+    const target = probeTarget(this.#node, address);
     // Wait only briefly, since old C dqlite nodes never answer. A peer that has answered before gets the full time.
-    const answerMs = this.greeted.has(id) ? asked.answerMs : timers.heartbeatMs;
-    const { answer, connection } = await greet({ ...asked, answerMs }, oldCopyCheck.question);
+    const answerMs = this.greeted.has(id) ? target.answerMs : timers.heartbeatMs;
+    const { answer, connection } = await greet({ ...target, answerMs }, oldCopyCheck.question);
     const isOlder = otherMembers.met(address, answer);
     const who = answer.kind === 'quorate' ? answer.who : undefined;
     // Reject a node that has the expected id but is in another cluster. `open` warns about unexpected ids.

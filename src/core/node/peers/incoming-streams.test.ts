@@ -47,7 +47,7 @@ function streamsOf(
     raft: { knows: () => true },
     transport: { heard: () => undefined },
     consensus: { step },
-    pulse: () => undefined,
+    onLeaderContact: () => undefined,
     ...parts,
   };
   return new IncomingStreams(node as unknown as ConstructorParameters<typeof IncomingStreams>[0]);

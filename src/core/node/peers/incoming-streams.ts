@@ -15,13 +15,13 @@ import type { Replica } from '../replica.ts';
 import { askRole } from './role-question.ts';
 import type { SendingNode } from './transport.ts';
 
-const NOT_HEARD =
+const NON_MEMBER_IGNORED =
   'ignoring Raft messages from a node that is not a member of this cluster. ' +
   'If that node was removed from this cluster, stop it. ' +
   "If it belongs to another cluster that still lists this node's address as a member, " +
   'remove that member there: quorate cluster remove ID';
 
-const AMNESIA =
+const VOTER_WITHOUT_LOG =
   'this node is quarantined: it is a voter but has no log, so it has lost data that it had acknowledged. ' +
   `It neither votes nor acknowledges writes under this id. ${REPLACEMENT_ADVICE}`;
 
@@ -40,18 +40,18 @@ export interface SnapshotReceiver {
   readonly isInstalled: Promise<boolean>;
 }
 
-interface HearingNode extends Omit<SendingNode, 'snapshots'> {
+interface ReceivingNode extends Omit<SendingNode, 'snapshots'> {
   readonly replica: Replica;
   readonly snapshots: { takeReceiver(): SnapshotReceiver | undefined };
-  pulse(): void;
+  onLeaderContact(): void;
 }
 
 export class IncomingStreams {
-  readonly #node: HearingNode;
+  readonly #node: ReceivingNode;
   /** Open streams, the oldest first. */
   readonly #streams = new Set<IncomingStream>();
 
-  constructor(node: HearingNode) {
+  constructor(node: ReceivingNode) {
     this.#node = node;
   }
 
@@ -59,16 +59,16 @@ export class IncomingStreams {
     const ended = (): unknown => this.#streams.delete(stream);
     const stream = new IncomingStream(this.#node, connection, { id, address }, ended);
     this.#streams.add(stream);
-    this.#endSurplus(id);
+    this.#closeExcess(id);
     stream.start(alreadyRead);
   }
 
   /** Limits the number of streams, whatever ids peers claim: closes the oldest to make room for `id`'s new one. */
-  #endSurplus(id: NodeId): void {
+  #closeExcess(id: NodeId): void {
     const own = this.#of(id);
     const nonMembers = [...this.#streams].filter(({ from }) => !this.#node.isMember(from.id));
-    const isCrowd = !this.#node.isMember(id) && nonMembers.length > NON_MEMBERS;
-    if (own.length <= STREAMS_PER_PEER && !isCrowd) return;
+    const hasTooManyNonMembers = !this.#node.isMember(id) && nonMembers.length > NON_MEMBERS;
+    if (own.length <= STREAMS_PER_PEER && !hasTooManyNonMembers) return;
     const [oldest] = own.length > STREAMS_PER_PEER ? own : nonMembers;
     this.#streams.delete(oldest);
     oldest.destroy();
@@ -105,7 +105,7 @@ export class IncomingStreams {
  */
 class IncomingStream implements ConnectionEvents, RaftDecoderEvents {
   readonly from: Peer;
-  readonly #node: HearingNode;
+  readonly #node: ReceivingNode;
   readonly #connection: Connection;
   readonly #ended: () => void;
   readonly #decoder = new RaftDecoder(this);
@@ -115,7 +115,7 @@ class IncomingStream implements ConnectionEvents, RaftDecoderEvents {
    */
   #held: Uint8Array[] | undefined;
   /** True if the peer was unknown, and has said that this node is a member of its cluster. */
-  #isVouched = false;
+  #listsThisNode = false;
   /** Time when a part of a long message last counted as a sign of life. */
   #arrivingAt = 0;
   #receiver: SnapshotReceiver | undefined;
@@ -125,7 +125,7 @@ class IncomingStream implements ConnectionEvents, RaftDecoderEvents {
   #writing = 0;
   #closed = false;
 
-  constructor(node: HearingNode, connection: Connection, from: Peer, ended: () => void) {
+  constructor(node: ReceivingNode, connection: Connection, from: Peer, ended: () => void) {
     this.#node = node;
     this.#connection = connection;
     this.from = from;
@@ -165,10 +165,10 @@ class IncomingStream implements ConnectionEvents, RaftDecoderEvents {
       // acknowledged entries and its votes (M15). The startup options cannot show that, since `--start wait` is the
       // same for a new directory and a wiped one.
       if (role === 'voter' && raft.log.lastIndex === 0 && !raft.quarantined) {
-        options.logger('error', AMNESIA, { id: raft.id });
+        options.logger('error', VOTER_WITHOUT_LOG, { id: raft.id });
         consensus.step({ kind: 'quarantine' });
       }
-      this.#isVouched = true;
+      this.#listsThisNode = true;
       const held = this.#held ?? [];
       this.#held = undefined;
       for (const bytes of held) this.data(bytes);
@@ -177,21 +177,21 @@ class IncomingStream implements ConnectionEvents, RaftDecoderEvents {
   }
 
   /** Whether to pass the sender's messages to Raft: it is a member, or its cluster lists this node (M20). */
-  #isHeard(): boolean {
+  #isAccepted(): boolean {
     if (this.#isKnown()) return true;
     if (this.#node.raft.knowsAllLeaders) {
       this.#warn();
       return false;
     }
     // The sender was known when it connected, so it was never checked. Disconnect, to check it on reconnection.
-    if (!this.#isVouched) this.destroy();
-    return this.#isVouched;
+    if (!this.#listsThisNode) this.destroy();
+    return this.#listsThisNode;
   }
 
   #warn(): void {
     // Do not warn while waiting to join: messages may still arrive for an earlier member at this node's address.
     if (!this.#node.isMember(this.#node.options.id)) return;
-    this.#node.notice.say(NOT_HEARD, { peer: this.from.id, address: this.from.address });
+    this.#node.notice.say(NON_MEMBER_IGNORED, { peer: this.from.id, address: this.from.address });
   }
 
   // — incoming data —
@@ -221,7 +221,7 @@ class IncomingStream implements ConnectionEvents, RaftDecoderEvents {
   }
 
   message(message: RaftMessage): void {
-    if (this.#closed || !this.#isHeard()) return;
+    if (this.#closed || !this.#isAccepted()) return;
     const { consensus, transport, snapshots } = this.#node;
     const { from } = this;
     if (message.type === 'install-snapshot') {
@@ -250,7 +250,7 @@ class IncomingStream implements ConnectionEvents, RaftDecoderEvents {
       const isCurrent = raft.log.termOf(known) === message.term || this.#isIdleC(message);
       replica.heard(commit, isCurrent);
     }
-    this.#node.pulse();
+    this.#node.onLeaderContact();
   }
 
   /** Whether the sender is a C dqlite leader that has appended nothing in its term and has committed its whole log. */
@@ -265,7 +265,7 @@ class IncomingStream implements ConnectionEvents, RaftDecoderEvents {
     const { consensus, options, transport, timers } = this.#node;
     const now = options.clock.now();
     const apartMs = timers.electionTimeoutMs / ARRIVING_PER_TIMEOUT;
-    if (now - this.#arrivingAt < apartMs || !this.#isHeard()) return;
+    if (now - this.#arrivingAt < apartMs || !this.#isAccepted()) return;
     this.#arrivingAt = now;
     transport.heard(this.from.id);
     consensus.step({ kind: 'arriving', from: this.from, term, previousIndex });
@@ -283,12 +283,12 @@ class IncomingStream implements ConnectionEvents, RaftDecoderEvents {
       this.#chunkBytes += piece.length;
       at += piece.length;
       const isEnd = last && at === bytes.length;
-      if (this.#chunkBytes === chunk.length || isEnd) void this.#handOn(receiver, chunk, isEnd);
+      if (this.#chunkBytes === chunk.length || isEnd) void this.#writeChunk(receiver, chunk, isEnd);
     }
   }
 
   /** Writes a snapshot chunk. Pauses the connection until it is written or, for the last, until all is installed. */
-  async #handOn(
+  async #writeChunk(
     { content, isInstalled }: SnapshotReceiver,
     memory: Uint8Array<ArrayBuffer>,
     last: boolean,

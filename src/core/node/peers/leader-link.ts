@@ -13,8 +13,8 @@ import {
 } from '../../../common/wire/index.ts';
 import type { NodeContext } from '../context.ts';
 import type { LeaderHint } from '../contract.ts';
-import type { IndexAsker } from '../read-rounds.ts';
-import { converse } from './probe.ts';
+import type { ReadIndexCallback } from '../read-rounds.ts';
+import { startProtocol } from './probe.ts';
 
 /**
  * Fetches read indexes from the leader over one connection (docs/spec/protocol-extension.md, Read index). One request
@@ -25,8 +25,8 @@ export class LeaderLink {
   #leader: LeaderHint = { id: 0n, address: '' };
   #connection: Promise<Connection> | undefined;
   #request = 0;
-  #asked: IndexAsker[] = [];
-  #waiting: IndexAsker[] = [];
+  #asked: ReadIndexCallback[] = [];
+  #waiting: ReadIndexCallback[] = [];
   #timer: Timer | undefined;
 
   constructor(node: NodeContext) {
@@ -37,7 +37,7 @@ export class LeaderLink {
     return this.#asked.length > 0;
   }
 
-  ask(leader: LeaderHint, asker: IndexAsker): void {
+  ask(leader: LeaderHint, asker: ReadIndexCallback): void {
     if (this.#node.stopping) {
       asker(undefined);
       return;
@@ -74,7 +74,7 @@ export class LeaderLink {
     const hello = encodeExtensionRequest({ type: 'hello', version: EXTENSION_VERSION });
     const dialled = this.#node.options.network.dial(this.#leader.address, timeoutMs);
     const opened = dialled.then((connection) => {
-      converse(connection, [hello], read, ended);
+      startProtocol(connection, [hello], read, ended);
       return connection;
     });
     opened.catch(ended);

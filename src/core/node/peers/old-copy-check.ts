@@ -9,21 +9,21 @@ import { ABILITIES, type WhoAnswer, type WhoQuestion } from '../../../common/wir
 import type { VoteRestriction } from '../../raft/index.ts';
 import { FIRST_RESTORED_INDEX } from '../founded-directory.ts';
 import type { DiallingNode } from './dialler.ts';
-import type { OwnStarts } from './own-starts.ts';
+import type { RestartTracker } from './restart-tracker.ts';
 
 /** Interval in ms at which a node whose data directory may be outdated queries the members and logs who is missing. */
 const ASK_MS = 1_000;
 /** Maximum number of nodes remembered as having asked for this node's identity. More than any cluster has members. */
 const ASKERS = 1_000;
 
-const JOIN_ANEW =
+const REJOIN_ADVICE =
   'stop this node, rename its data directory, and start it with --join and the addresses of other members. ' +
   'It then joins under a new id, and its old id is removed';
-const WAY_OUT = `If one of them is permanently lost, remove it from the cluster. Alternatively, ${JOIN_ANEW}`;
-const ALONE =
+const LOST_MEMBER_ADVICE = `If one of them is permanently lost, remove it from the cluster. Alternatively, ${REJOIN_ADVICE}`;
+const WAS_ONLY_VOTER =
   'this node is quarantined: its data directory dates from when it was the only voter of its cluster, ' +
   'so it may since have accepted writes on its own. Any such writes exist only in this directory. ' +
-  `To rejoin the cluster, ${JOIN_ANEW}`;
+  `To rejoin the cluster, ${REJOIN_ADVICE}`;
 
 interface CheckedNode extends DiallingNode {
   readonly isDamaged: boolean;
@@ -39,7 +39,7 @@ interface CheckedNode extends DiallingNode {
  */
 export class OldCopyCheck {
   readonly #node: CheckedNode;
-  readonly #starts: OwnStarts;
+  readonly #starts: RestartTracker;
   /** For each member, the mark (a random id chosen at startup) of its current process, if known. */
   readonly #marks = new Map<NodeId, bigint>();
   /**
@@ -48,16 +48,16 @@ export class OldCopyCheck {
    */
   readonly #askers = new Map<NodeId, bigint | undefined>();
   /** Reports of members that restarted, held back until each has been told what this node remembers about it. */
-  readonly #untold = new Map<NodeId, WhoAnswer>();
-  #isInDoubt = false;
+  readonly #deferredAnswers = new Map<NodeId, WhoAnswer>();
+  #isSuspected = false;
   /** Answers from other nodes since this node began to suspect that its directory is old. */
   readonly #answers = new Map<NodeId, WhoAnswer>();
   /** The error to log if a member has founded a new cluster without this node; undefined = that has not happened. */
-  #leftOutside: string | undefined;
-  #settling = false;
+  #exclusionMessage: string | undefined;
+  #isReadmitting = false;
   #timer: Timer | undefined;
 
-  constructor(node: CheckedNode, starts: OwnStarts) {
+  constructor(node: CheckedNode, starts: RestartTracker) {
     this.#node = node;
     this.#starts = starts;
   }
@@ -69,8 +69,8 @@ export class OldCopyCheck {
 
   /** Call this when the configuration is known or has changed. */
   start(): void {
-    if (this.#isInDoubt || this.#node.stopping) return;
-    if (this.#starts.contradictedBy !== 0n && !this.#node.isDamaged) this.#enterDoubt();
+    if (this.#isSuspected || this.#node.stopping) return;
+    if (this.#starts.contradictedBy !== 0n && !this.#node.isDamaged) this.#pollMembers();
   }
 
   /** Whether node `id` has asked for this process's identity, which lets it detect an old copy of this node later. */
@@ -88,7 +88,7 @@ export class OldCopyCheck {
     const { lastIndex } = raft.log;
     memory.refresh();
     const member = this.#members.find(({ id }) => id === question.id);
-    const remembered = memory.recall(question.id);
+    const remembered = memory.recordOf(question.id);
     this.#askedBy(question, member);
     return {
       ...this.question,
@@ -109,16 +109,16 @@ export class OldCopyCheck {
     const isMember = raft.configurations.current.members.some(
       (member) => member.id === answer.id && member.address === address,
     );
-    if (isMember) this.#met(answer);
-    if (this.#isInDoubt) {
+    if (isMember) this.#recordMember(answer);
+    if (this.#isSuspected) {
       this.#answers.set(answer.id, answer);
-      this.#settle();
+      this.#readmit();
       return;
     }
     const { remembered } = answer;
     if (raft.quarantined) return;
     const reason = remembered && this.#starts.contradiction(remembered, raft.log.lastIndex);
-    if (reason !== undefined) this.#doubt(answer, reason);
+    if (reason !== undefined) this.#handleOldCopy(answer, reason);
   }
 
   /**
@@ -126,7 +126,7 @@ export class OldCopyCheck {
    * majority of the old cluster, which must not come back beside the new one (M20). If this node has followed a leader
    * since it started, the old cluster never ended.
    */
-  leavesOutside(answer: WhoAnswer, address: string): boolean {
+  detectRebuiltCluster(answer: WhoAnswer, address: string): boolean {
     const { raft, notice, cluster, hasFollowed, stopping } = this.#node;
     const { id } = this.#node.options;
     const { current, index } = raft.configurations;
@@ -139,12 +139,12 @@ export class OldCopyCheck {
     const isLater = cluster.differs(answer.cluster) || answer.configurationIndex > index;
     const isRecovered = answer.lastIndex >= FIRST_RESTORED_INDEX && isLater;
     if (!wasMember || !isOutside || !isRecovered || hasFollowed || stopping) return false;
-    this.#leftOutside =
+    this.#exclusionMessage =
       `the cluster at ${address} has continued without this node: ` +
       'that cluster was recovered after losing its majority, was restored from a backup, or has removed this node. ' +
-      `This node is quarantined, so that the old cluster cannot come back beside the new one. To rejoin, ${JOIN_ANEW}`;
-    notice.say(this.#leftOutside, { id }, 'error');
-    if (!this.#isInDoubt && !raft.quarantined) this.#quarantineFor(answer);
+      `This node is quarantined, so that the old cluster cannot come back beside the new one. To rejoin, ${REJOIN_ADVICE}`;
+    notice.say(this.#exclusionMessage, { id }, 'error');
+    if (!this.#isSuspected && !raft.quarantined) this.#quarantineFor(answer);
     return true;
   }
 
@@ -157,18 +157,18 @@ export class OldCopyCheck {
     if (this.#askers.size > ASKERS) this.#askers.delete(oldest);
     // The member seems to have restarted. Any sender can claim its id, so verify that at the member's address.
     if (member !== undefined && start !== undefined && start.mark !== this.#marks.get(id)) {
-      this.#node.otherMembers.look(member.address);
+      this.#node.otherMembers.askInBackground(member.address);
     }
-    const untold = this.#untold.get(id);
-    if (untold !== undefined) this.#remember(untold);
-    if (isNewHere && this.#isInDoubt) this.#settle();
+    const deferred = this.#deferredAnswers.get(id);
+    if (deferred !== undefined) this.#remember(deferred);
+    if (isNewHere && this.#isSuspected) this.#readmit();
   }
 
-  #met(answer: WhoAnswer): void {
+  #recordMember(answer: WhoAnswer): void {
     const { id, start } = answer;
     if (start === undefined) return;
     const { memory, raft, streams, consensus } = this.#node;
-    const mark = this.#marks.get(id) ?? memory.recall(id)?.start.mark;
+    const mark = this.#marks.get(id) ?? memory.recordOf(id)?.start.mark;
     this.#marks.set(id, start.mark);
     memory.refresh();
     this.#remember(answer);
@@ -181,15 +181,15 @@ export class OldCopyCheck {
   #remember(answer: WhoAnswer): void {
     const { id, start } = answer;
     if (this.#askers.get(id) !== start?.mark) {
-      this.#untold.set(id, answer);
+      this.#deferredAnswers.set(id, answer);
       return;
     }
-    this.#untold.delete(id);
-    this.#node.memory.found(answer);
+    this.#deferredAnswers.delete(id);
+    this.#node.memory.recordStart(answer);
   }
 
   #askAll(): void {
-    for (const { address } of this.#others) this.#node.otherMembers.look(address);
+    for (const { address } of this.#others) this.#node.otherMembers.askInBackground(address);
   }
 
   /** Members of the newest configuration in the log or in others' answers, since this node's log may be outdated. */
@@ -206,7 +206,7 @@ export class OldCopyCheck {
     return this.#members.filter(({ id }) => id !== this.#node.options.id);
   }
 
-  #doubt(witness: WhoAnswer, reason: string): void {
+  #handleOldCopy(witness: WhoAnswer, reason: string): void {
     const { options, notice } = this.#node;
     const { id, address, logger } = options;
     this.#answers.set(witness.id, witness);
@@ -238,19 +238,19 @@ export class OldCopyCheck {
     consensus.step({ kind: 'quarantine' });
     // Drop the connections, so that queued votes and acknowledgements are never sent.
     transport.drop();
-    this.#starts.doubt(witness.id).catch((error: unknown) => this.#node.fatal(error));
-    this.#enterDoubt();
+    this.#starts.markOutdated(witness.id).catch((error: unknown) => this.#node.fatal(error));
+    this.#pollMembers();
     this.#answers.set(witness.id, witness);
   }
 
   /** Queries all other members now and at intervals, until this node with its outdated directory may vote again. */
-  #enterDoubt(): void {
-    this.#isInDoubt = true;
+  #pollMembers(): void {
+    this.#isSuspected = true;
     this.#askAll();
     this.#timer = this.#node.options.clock.after(ASK_MS, () => {
-      if (!this.#isInDoubt) return;
-      this.#sayMissing();
-      this.#enterDoubt();
+      if (!this.#isSuspected) return;
+      this.#logWaiting();
+      this.#pollMembers();
     });
   }
 
@@ -267,11 +267,11 @@ export class OldCopyCheck {
   }
 
   /** Logs why this node may still neither vote nor acknowledge entries, such as which members it waits for. */
-  #sayMissing(): void {
+  #logWaiting(): void {
     const { options, raft, notice } = this.#node;
     const { id } = options;
-    if (this.#leftOutside !== undefined) {
-      notice.say(this.#leftOutside, { id }, 'error');
+    if (this.#exclusionMessage !== undefined) {
+      notice.say(this.#exclusionMessage, { id }, 'error');
       return;
     }
     // Log nothing if this node was removed from the cluster, because its removal is reported elsewhere.
@@ -281,35 +281,37 @@ export class OldCopyCheck {
     const text =
       listed === undefined
         ? `this node is quarantined until it has heard from all other members, and is waiting for ${names.join(', ')}. ` +
-          `${WAY_OUT}`
+          `${LOST_MEMBER_ADVICE}`
         : `this node is quarantined, because the cluster lists it at another address (${listed}), ` +
           'so it may be a clone of the member there. ' +
           'Start it at that address, or rename its data directory and start it with --join';
-    notice.say(raft.isOnlyVoter ? ALONE : text, { id });
+    notice.say(raft.isOnlyVoter ? WAS_ONLY_VOTER : text, { id });
   }
 
   /** Lets this node vote again once all members have answered. Tells Raft the highest term and newest log reported. */
-  #settle(): void {
+  #readmit(): void {
     const others = this.#others;
     const { options, raft, consensus } = this.#node;
     const { id, logger } = options;
     // Never readmit a sole voter: entries that it committed alone may conflict with others' entries of the same term.
-    if (this.#settling || raft.isOnlyVoter || this.#missing.length > 0) return;
+    if (this.#isReadmitting || raft.isOnlyVoter || this.#missing.length > 0) return;
     if (this.#otherAddress !== undefined) return;
-    const told = others.flatMap((member) => this.#answers.get(member.id) ?? []);
+    const answers = others.flatMap((member) => this.#answers.get(member.id) ?? []);
     const voters = others.filter(({ role }) => role === 'voter').map((member) => member.id);
-    const newest = told.filter((answer) => voters.includes(answer.id)).reduce(newerLog, told[0]);
+    const newest = answers
+      .filter((answer) => voters.includes(answer.id))
+      .reduce(newerLog, answers[0]);
     const restriction: VoteRestriction = {
-      term: told.reduce((highest, { term }) => (term > highest ? term : highest), raft.term),
+      term: answers.reduce((highest, { term }) => (term > highest ? term : highest), raft.term),
       lastTerm: newest.lastTerm,
       lastIndex: newest.lastIndex,
     };
-    this.#settling = true;
-    const remembered = told.flatMap((answer) => answer.remembered ?? []);
-    const settled = this.#starts.settle(remembered, restriction).then((isStored) => {
-      this.#settling = false;
+    this.#isReadmitting = true;
+    const remembered = answers.flatMap((answer) => answer.remembered ?? []);
+    const readmitted = this.#starts.recordReadmission(remembered, restriction).then((isStored) => {
+      this.#isReadmitting = false;
       if (!isStored || this.#node.stopping) return;
-      this.#isInDoubt = false;
+      this.#isSuspected = false;
       this.#answers.clear();
       this.#timer?.cancel();
       logger('info', 'this node has heard from all other members and is no longer quarantined', {
@@ -320,7 +322,7 @@ export class OldCopyCheck {
       this.#askers.clear();
       this.#askAll();
     });
-    settled.catch((error: unknown) => this.#node.fatal(error));
+    readmitted.catch((error: unknown) => this.#node.fatal(error));
   }
 }
 

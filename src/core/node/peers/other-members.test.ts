@@ -12,7 +12,7 @@ import {
 import { encodeClientResponse, encodeExtensionResponse } from '../../../common/wire/index.ts';
 import type { KnownNode } from '../../log/index.ts';
 import { type AskingNode, OtherMembers } from './other-members.ts';
-import type { PeerAnswer } from './probe.ts';
+import type { IdentityAnswer } from './probe.ts';
 
 const FAULTS = { ...CALM_NETWORK, latencyMs: 0.3, jitterMs: 0.2 };
 
@@ -67,12 +67,12 @@ class World {
         question: { id: 1n, address: '10.0.0.1:9000', start: undefined },
       },
       memory: {
-        recall: (id: bigint) => remembered.get(id),
-        doubt: (id: bigint) => this.doubted.push(id),
+        recordOf: (id: bigint) => remembered.get(id),
+        forgetAbilities: (id: bigint) => this.doubted.push(id),
         forget: (id: bigint) => this.forgotten.push(id),
       },
       answered: () => undefined,
-      tellMembers: () => {
+      announceMembers: () => {
         this.changes++;
         this.heard.push(this.otherMembers.allQuorate);
       },
@@ -163,7 +163,7 @@ describe('the abilities of the members', () => {
     world.stop();
   });
 
-  it.each<[string, PeerAnswer]>([
+  it.each<[string, IdentityAnswer]>([
     ['an older release', { kind: 'quorate', id: 2n, address: member(2n).address, who: undefined }],
     ['a C node', { kind: 'c' }],
   ])('are reduced as soon as %s answers at the address of a newer node', async (_name, older) => {
@@ -185,7 +185,7 @@ describe('the abilities of the members', () => {
     expect(world.otherMembers.met(address, older)).toBe(false);
     // Only a part of its answer has arrived.
     answer = Buffer.concat([hello(2n), who(2n, 7n)]);
-    world.otherMembers.look(address);
+    world.otherMembers.askInBackground(address);
     await world.run(1_000);
     expect(world.otherMembers.met(address, older)).toBe(true);
     await world.run(1_000);
@@ -228,7 +228,7 @@ describe('the programs of the members', () => {
       await world.run(62_000);
       expect(world.otherMembers.can(2n, 3n)).toBe(true);
       answer = undefined;
-      world.otherMembers.look(member(2n).address);
+      world.otherMembers.askInBackground(member(2n).address);
       await world.run(1_000);
       expect(world.otherMembers.can(2n, 3n)).toBe(true);
       expect(world.doubted).toEqual([]);

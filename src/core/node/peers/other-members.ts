@@ -10,11 +10,11 @@ import {
 } from '../../../common/wire/index.ts';
 import type { MemberSoftware } from '../../machine/index.ts';
 import type { NodeContext } from '../context.ts';
-import type { MemberMemory } from './member-memory.ts';
-import { askedAt, type PeerAnswer, probePeer } from './probe.ts';
+import type { MemberRecords } from './member-records.ts';
+import { type IdentityAnswer, probePeer, probeTarget } from './probe.ts';
 
 /** Minimum election timeout with which a voter can follow a C leader, whose heartbeats come every 500 ms (S16). */
-const PATIENCE_WITH_C_MS = 1500;
+const TIMEOUT_WITH_C_MIN_MS = 1500;
 /** A known member is asked who it is again after this time, since it may run different software by then. */
 const ASK_AGAIN_MS = 60_000;
 const LONGEST_PAUSE_MS = 10_000;
@@ -34,14 +34,14 @@ interface KnownMember {
 
 export interface AskingNode extends NodeContext {
   /** Facts about the other members that survive a restart of this node. */
-  readonly memory: MemberMemory;
+  readonly memory: MemberRecords;
   readonly oldCopyCheck: {
     readonly question: WhoQuestion;
     /** Whether a member knows of this node's newest start, because it has asked who this node is. */
     wasAskedBy(id: NodeId): boolean;
   };
   answered(answer: WhoAnswer, address: string): void;
-  tellMembers(): void;
+  announceMembers(): void;
 }
 
 interface OtherMember {
@@ -64,7 +64,7 @@ export class OtherMembers {
   #others: readonly OtherMember[] = [];
   /** The leader that this node follows, or this node itself; 0n = none. */
   #leader: NodeId = 0n;
-  #told = '';
+  #announced = '';
   #timer: Timer | undefined;
 
   constructor(node: AskingNode) {
@@ -124,7 +124,7 @@ export class OtherMembers {
       .map((member) => {
         const before = this.#others.find((other) => other.member.id === member.id);
         if (before?.member.address === member.address) return { ...before, member };
-        const known = rememberedMember(memory.recall(member.id)?.abilities ?? 0n);
+        const known = rememberedMember(memory.recordOf(member.id)?.abilities ?? 0n);
         const isUrgent = this.#isNeeded(member) || !oldCopyCheck.wasAskedBy(member.id);
         return { member, known, askAt: isUrgent ? now : now + ASK_AGAIN_MS, pauseMs: 0 };
       });
@@ -143,16 +143,19 @@ export class OtherMembers {
     this.#askDue();
   }
 
-  async ask(address: string): Promise<PeerAnswer> {
+  async ask(address: string): Promise<IdentityAnswer> {
     this.#underWay.add(address);
-    const answer = await probePeer(askedAt(this.#node, address), this.#node.oldCopyCheck.question);
+    const answer = await probePeer(
+      probeTarget(this.#node, address),
+      this.#node.oldCopyCheck.question,
+    );
     this.#underWay.delete(address);
     if (!this.#node.stopping) this.#heard(address, answer);
     return answer;
   }
 
   /** Asks the node at `address` for its identity in the background, unless such a request is already in progress. */
-  look(address: string): void {
+  askInBackground(address: string): void {
     if (!this.#node.stopping && !this.#underWay.has(address)) void this.ask(address);
   }
 
@@ -160,7 +163,7 @@ export class OtherMembers {
    * Records how the node at `address` identified itself on a new connection. Returns true if it has restarted with
    * fewer features than before, so that it may be unable to read the messages queued for it.
    */
-  met(address: string, answer: PeerAnswer): boolean {
+  met(address: string, answer: IdentityAnswer): boolean {
     const before = this.#at(address)?.known;
     // Ignore silence here: the time limit for opening a connection is short, so the node may only be slow.
     if (answer.kind !== 'silent') this.#heard(address, answer);
@@ -168,7 +171,7 @@ export class OtherMembers {
     const isLess = before !== undefined && (before.abilities & after) !== before.abilities;
     // Ask again if the member seems to have lost features: its answer may be incomplete, or it may now be C dqlite.
     const isNewlySilent = answer.kind === 'silent' && before?.make === 'quorate';
-    if (isLess || (isNewlySilent && before.silences === 0)) this.look(address);
+    if (isLess || (isNewlySilent && before.silences === 0)) this.askInBackground(address);
     return isLess;
   }
 
@@ -190,9 +193,9 @@ export class OtherMembers {
       this.programs,
       this.#others.map(({ known }) => `${known.abilities}`),
     ]);
-    if (text === this.#told) return;
-    this.#told = text;
-    this.#node.tellMembers();
+    if (text === this.#announced) return;
+    this.#announced = text;
+    this.#node.announceMembers();
   }
 
   #askDue(): void {
@@ -203,26 +206,26 @@ export class OtherMembers {
     for (const other of this.#others) {
       if (other.askAt > now) continue;
       other.askAt = now + ASK_AGAIN_MS;
-      this.look(other.member.address);
+      this.askInBackground(other.member.address);
     }
     const next = Math.min(...this.#others.map(({ askAt }) => askAt));
     this.#timer = clock.after(next - now, () => this.#askDue());
   }
 
-  #heard(address: string, answer: PeerAnswer): void {
+  #heard(address: string, answer: IdentityAnswer): void {
     const other = this.#at(address);
     if (other !== undefined) {
       const before = other.known;
       other.known = afterAnswer(before, other.member.id, answer);
-      this.#tell(other, before.make);
-      this.#plan(other);
+      this.#reportChange(other, before.make);
+      this.#scheduleNext(other);
     }
     this.#announce();
     if (answer.kind === 'quorate' && answer.who) this.#node.answered(answer.who, address);
   }
 
   /** Schedules the next identity request. A silent Quorate node may just hang, so is not taken for C dqlite yet. */
-  #plan(other: OtherMember): void {
+  #scheduleNext(other: OtherMember): void {
     const { options, timers, oldCopyCheck } = this.#node;
     const { isCertain, make, silences } = other.known;
     const longer = Math.max(timers.electionTimeoutMs / 2, 2 * other.pauseMs);
@@ -235,7 +238,10 @@ export class OtherMembers {
     this.#askDue();
   }
 
-  #tell({ member: { id, address, role }, known }: OtherMember, before: KnownMember['make']): void {
+  #reportChange(
+    { member: { id, address, role }, known }: OtherMember,
+    before: KnownMember['make'],
+  ): void {
     const { options, memory, timers } = this.#node;
     const { logger } = options;
     const { electionTimeoutMs } = timers;
@@ -249,13 +255,13 @@ export class OtherMembers {
     } else if (make === 'c' && before !== 'c') {
       logger('info', 'a member runs C dqlite', { id, address });
     } else if (make === 'silent' && before !== 'silent') {
-      memory.doubt(id);
+      memory.forgetAbilities(id);
       const text =
         'a member has not identified itself yet, and is assumed to run C dqlite until it does';
       logger('info', text, { id, address });
     }
     const isNewC = make === 'c' ? before !== 'c' : silences === SILENCES_OF_C;
-    if (!isNewC || role !== 'voter' || electionTimeoutMs >= PATIENCE_WITH_C_MS) return;
+    if (!isNewC || role !== 'voter' || electionTimeoutMs >= TIMEOUT_WITH_C_MIN_MS) return;
     const what =
       make === 'c' ? 'runs C dqlite' : 'does not identify itself, so it may run an old C dqlite';
     logger(
@@ -278,7 +284,7 @@ function rememberedMember(abilities: bigint): KnownMember {
   return { make, abilities, who: undefined, isCertain: false, silences: 0 };
 }
 
-function afterAnswer(before: KnownMember, id: NodeId, answer: PeerAnswer): KnownMember {
+function afterAnswer(before: KnownMember, id: NodeId, answer: IdentityAnswer): KnownMember {
   const { make, silences } = before;
   // Keep the record if the member is unreachable, or if another node now answers at its address.
   if (answer.kind === 'unreachable' || (answer.kind === 'quorate' && answer.id !== id)) {

@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, test } from 'vitest';
 import { Scheduler } from '../../../../proof/sim/twins/scheduler.ts';
 import type { Connection, ConnectionEvents } from '../../../common/base/index.ts';
-import { Peer, type SendingNode } from './transport.ts';
+import { PeerConnection, type SendingNode } from './transport.ts';
 
 class FakeConnection implements Connection {
   readonly remoteAddress = 'peer:1';
@@ -30,7 +30,7 @@ class FakeConnection implements Connection {
 let scheduler = new Scheduler();
 let dials: { resolve(connection: Connection): void; reject(error: Error): void }[] = [];
 let unreachable = 0;
-let peer: Peer;
+let peer: PeerConnection;
 
 beforeEach(() => {
   scheduler = new Scheduler();
@@ -46,7 +46,7 @@ beforeEach(() => {
     timers: { electionTimeoutMs: 1_000 / 3 },
     transport: { dialler: { open }, unreachable: () => unreachable++ },
   };
-  peer = new Peer(node as unknown as SendingNode, 2n, 'peer:1');
+  peer = new PeerConnection(node as unknown as SendingNode, 2n, 'peer:1');
 });
 
 const message = (tag: number): Uint8Array[] => [Uint8Array.of(tag)];
@@ -118,10 +118,10 @@ describe('a peer', () => {
     const connections = [new FakeConnection(), new FakeConnection()];
     dials[0].resolve(connections[0]);
     await settle();
-    peer.shed();
+    peer.dropBacklog();
     expect(connections[0].destroyed).toBe(false);
     connections[0].bufferedBytes = 8 * 1024 * 1024;
-    peer.shed();
+    peer.dropBacklog();
     expect(connections[0].destroyed).toBe(true);
     peer.send(message(2));
     dials[1].resolve(connections[1]);

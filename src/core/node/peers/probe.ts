@@ -23,7 +23,7 @@ import type { NodeContext } from '../context.ts';
 const ANSWER_BYTES = 1024 * 1024;
 
 /** The node to ask, and the time limits for connecting and for the answer, in ms. */
-export interface Asked {
+export interface ProbeTarget {
   readonly network: Pick<Network, 'dial'>;
   readonly clock: Clock;
   readonly address: string;
@@ -31,7 +31,7 @@ export interface Asked {
   readonly answerMs: number;
 }
 
-export function askedAt({ options, timers }: NodeContext, address: string): Asked {
+export function probeTarget({ options, timers }: NodeContext, address: string): ProbeTarget {
   const { network, clock } = options;
   const { electionTimeoutMs } = timers;
   return { network, clock, address, dialMs: electionTimeoutMs, answerMs: electionTimeoutMs };
@@ -41,7 +41,7 @@ export function askedAt({ options, timers }: NodeContext, address: string): Aske
  * Starts the client protocol on a connection, sends `requests`, and passes the answers to `read`. Calls `ended` when
  * the connection has closed. A malformed answer, or an exception from `read`, closes the connection.
  */
-export function converse(
+export function startProtocol(
   connection: Connection,
   requests: readonly Uint8Array[],
   read: (message: WireMessage) => void,
@@ -66,7 +66,7 @@ export function converse(
  * complete. `answer` is undefined after a timeout. Rejects if the connection fails or closes before the answer.
  */
 export async function askNode<T>(
-  { network, clock, address, dialMs, answerMs }: Asked,
+  { network, clock, address, dialMs, answerMs }: ProbeTarget,
   requests: readonly Uint8Array[],
   read: (message: WireMessage) => T | undefined,
 ): Promise<{ readonly answer: T | undefined; readonly connection: Connection }> {
@@ -77,7 +77,7 @@ export async function askNode<T>(
     const answer = read(message);
     if (answer !== undefined) resolve(answer);
   };
-  converse(connection, requests, heard, () =>
+  startProtocol(connection, requests, heard, () =>
     reject(new Error(`${address} closed the connection`)),
   );
   return { answer: await promise.finally(() => silence.cancel()), connection };
@@ -87,7 +87,7 @@ export async function askNode<T>(
  * A peer's answer to a request for its identity. 'quorate' without `who` is an older Quorate release. 'c' is C dqlite,
  * which rejected the unknown request. 'silent' is C dqlite before 1.12, or a node that hangs.
  */
-export type PeerAnswer =
+export type IdentityAnswer =
   | {
       readonly kind: 'quorate';
       readonly id: NodeId;
@@ -98,13 +98,13 @@ export type PeerAnswer =
 
 /** Asks a node who it is, and leaves the connection open for the caller. Rejects if the node cannot be reached. */
 export async function greet(
-  asked: Asked,
+  target: ProbeTarget,
   question: WhoQuestion,
-): Promise<{ readonly answer: PeerAnswer; readonly connection: Connection }> {
+): Promise<{ readonly answer: IdentityAnswer; readonly connection: Connection }> {
   /** The result to return if no further message arrives in time. */
-  let known: PeerAnswer = { kind: 'silent' };
-  const { answer, connection } = await askNode<PeerAnswer>(
-    asked,
+  let known: IdentityAnswer = { kind: 'silent' };
+  const { answer, connection } = await askNode<IdentityAnswer>(
+    target,
     [
       encodeExtensionRequest({ type: 'hello', version: EXTENSION_VERSION }),
       encodeExtensionRequest({ type: 'who', request: 1, ...question }),
@@ -125,9 +125,12 @@ export async function greet(
 }
 
 /** Asks a node who it is, and closes the connection. Never rejects. */
-export async function probePeer(asked: Asked, question: WhoQuestion): Promise<PeerAnswer> {
+export async function probePeer(
+  target: ProbeTarget,
+  question: WhoQuestion,
+): Promise<IdentityAnswer> {
   try {
-    const { answer, connection } = await greet(asked, question);
+    const { answer, connection } = await greet(target, question);
     connection.destroy();
     return answer;
   } catch {

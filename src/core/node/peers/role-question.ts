@@ -2,7 +2,7 @@ import { type Member, type Role, sameAddress } from '../../../common/base/index.
 import { decodeClientResponse, encodeClientRequest } from '../../../common/wire/index.ts';
 import type { Peer } from '../../raft/index.ts';
 import type { DiallingNode } from './dialler.ts';
-import { type Asked, askedAt, askNode } from './probe.ts';
+import { askNode, type ProbeTarget, probeTarget } from './probe.ts';
 
 /**
  * Asks the node `whom` for this node's role in its cluster. 'none' = this node is no member there, a different node
@@ -14,7 +14,7 @@ export async function askRole(node: DiallingNode, whom: Peer): Promise<Role | 'n
   if (answer.kind === 'unreachable') return undefined;
   // C dqlite and older releases do not answer identity requests, so ask them for their member list instead.
   if (answer.kind !== 'quorate' || answer.who === undefined) {
-    const members = await askMembers(askedAt(node, whom.address));
+    const members = await askMembers(probeTarget(node, whom.address));
     // C dqlite does not send its id, so use the member list to check that the address still belongs to that peer.
     return isTaken(members, whom) ? 'none' : roleAmong(members, options);
   }
@@ -26,10 +26,10 @@ export async function askRole(node: DiallingNode, whom: Peer): Promise<Role | 'n
 }
 
 /** Returns the members that the node lists; empty = it lists none, or did not answer. Never rejects. */
-async function askMembers(asked: Asked): Promise<readonly Member[]> {
+async function askMembers(target: ProbeTarget): Promise<readonly Member[]> {
   try {
     const request = encodeClientRequest({ type: 'cluster', format: 1n });
-    const { answer, connection } = await askNode(asked, [request], ({ type, body }) => {
+    const { answer, connection } = await askNode(target, [request], ({ type, body }) => {
       const response = decodeClientResponse(type, body);
       return response.type === 'servers' ? response.servers : [];
     });

@@ -18,7 +18,7 @@ import {
   REQUEST,
 } from '../../../common/wire/index.ts';
 import type { RaftEvent } from '../../raft/index.ts';
-import type { PeerAnswer } from './probe.ts';
+import type { IdentityAnswer } from './probe.ts';
 import { Transport } from './transport.ts';
 
 const DIAL_MS = 100;
@@ -137,7 +137,7 @@ beforeEach(() => {
     cluster: { differs: (name: string) => name !== '' },
     otherMembers: {
       can: () => true,
-      met: (_address: string, { kind }: PeerAnswer) => {
+      met: (_address: string, { kind }: IdentityAnswer) => {
         const wasAbler = abler;
         abler = false;
         return wasAbler && kind === 'c';

@@ -47,7 +47,7 @@ export class Transport {
   readonly dialler: PeerDialler;
   readonly #node: SendingNode;
   /** The outgoing connection of each peer, oldest first, so that the oldest non-members can be dropped. */
-  readonly peers = new Map<NodeId, Peer>();
+  readonly peers = new Map<NodeId, PeerConnection>();
   /** The leader that is being probed to see whether its process has ended. */
   #suspect: NodeId | undefined;
 
@@ -74,8 +74,8 @@ export class Transport {
     this.peers.clear();
   }
 
-  shed(): void {
-    for (const peer of this.peers.values()) peer.shed();
+  dropBacklog(): void {
+    for (const peer of this.peers.values()) peer.dropBacklog();
   }
 
   heard(id: NodeId): void {
@@ -112,15 +112,15 @@ export class Transport {
     });
   }
 
-  #newPeer(id: NodeId, address: string): Peer {
+  #newPeer(id: NodeId, address: string): PeerConnection {
     this.peers.get(id)?.close();
-    const peer = new Peer(this.#node, id, address);
+    const peer = new PeerConnection(this.#node, id, address);
     this.peers.set(id, peer);
     if (!this.#node.isMember(id)) this.#boundNonMembers();
     return peer;
   }
 
-  #drop(id: NodeId, peer: Peer): void {
+  #drop(id: NodeId, peer: PeerConnection): void {
     peer.close();
     this.peers.delete(id);
     this.dialler.greeted.delete(id);
@@ -172,7 +172,7 @@ async function isLeaderGone(node: SendingNode, peer: NodeId): Promise<boolean> {
 }
 
 /** The one outgoing connection to a peer, opened when there is something to send. Its memory is limited (N8). */
-export class Peer {
+export class PeerConnection {
   readonly #node: SendingNode;
   readonly #id: NodeId;
   readonly #waiting: (readonly Uint8Array[])[] = [];
@@ -219,7 +219,7 @@ export class Peer {
   }
 
   /** Drops a large backlog when leadership ends, so that votes do not queue behind entries that are now useless. */
-  shed(): void {
+  dropBacklog(): void {
     if ((this.#connection?.bufferedBytes ?? 0) >= BACKLOG_BYTES) this.#hangUp();
   }
 

@@ -29,11 +29,11 @@ export class Utf16Handover {
     this.#node.options.logger('warn', UNREADABLE, { database });
     this.#node.emit({ kind: 'unreadable', database });
     this.#unreadable.add(database);
-    this.look();
+    this.check();
   }
 
   /** Transfers leadership if needed. Call this when this node becomes leader, or learns more about the members. */
-  look(): void {
+  check(): void {
     if (this.#unreadable.size === 0) return;
     const { isLeader, epochs, raft, members, databases, otherMembers, options } = this.#node;
     if (!isLeader || !epochs.led || raft.term === this.#triedIn) return;

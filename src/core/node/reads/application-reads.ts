@@ -1,7 +1,7 @@
 import { type LogIndex, logIndex, type Timer } from '../../../common/base/index.ts';
 import type { ShortRead } from '../../machine/index.ts';
 import type { ReadQuestion } from '../contract.ts';
-import type { IndexAsker } from '../read-rounds.ts';
+import type { ReadIndexCallback } from '../read-rounds.ts';
 import type { SharedReadState } from '../shared-reads/shared-read-state.ts';
 import { OtherVoter } from './other-voter.ts';
 import { LATE_MS, type LinkPlatform } from './voter-link.ts';
@@ -11,7 +11,7 @@ export interface ApplicationReadsOptions extends LinkPlatform {
   /** Returns the index up to which all log entries are visible to readers. */
   applied(): LogIndex;
   /** Passes a question to the consensus thread (`Node.confirm`). */
-  ask(question: ReadQuestion, done: IndexAsker): void;
+  ask(question: ReadQuestion, done: ReadIndexCallback): void;
 }
 
 /** Reads that wait for another voter's answer. */
@@ -64,12 +64,12 @@ export class ApplicationReads {
   }
 
   /** Calls `done` with a read index once this node has applied it; with undefined if none was obtained (M25). */
-  confirm(level: 'linearizable' | 'lease', done: IndexAsker): void {
+  confirm(level: 'linearizable' | 'lease', done: ReadIndexCallback): void {
     const { shared, clock, ask } = this.#options;
     // A leader's commit index is read now: later entries need not be seen, so the reads need not wait for them.
     const { quorum, index: ownCommit } = shared.read();
     let isDone = false;
-    const finish: IndexAsker = (index) => {
+    const finish: ReadIndexCallback = (index) => {
       if (isDone) return;
       isDone = true;
       done(index);

@@ -1,6 +1,6 @@
 import type { ReadQuorum } from '../shared-reads/read-quorum.ts';
 import type { SharedReadState } from '../shared-reads/shared-read-state.ts';
-import { type Answered, type LinkPlatform, VoterLink } from './voter-link.ts';
+import { type LinkPlatform, type VoterCallback, VoterLink } from './voter-link.ts';
 
 /** A leader asks both followers once in this time, in ms, and in between the one that answered first. */
 const COMPARE_MS = 150;
@@ -24,7 +24,7 @@ export class OtherVoter {
    * Returns false if no voter can be asked now. Otherwise `answered` gets the answer of each voter that was asked, if
    * that voter is in this node's term, and this node's term, leader and configuration have not changed meanwhile.
    */
-  ask(quorum: ReadQuorum | undefined, wantsLease: boolean, answered: Answered): boolean {
+  ask(quorum: ReadQuorum | undefined, wantsLease: boolean, answered: VoterCallback): boolean {
     if (quorum !== this.#quorum) this.#adopt(quorum);
     if (quorum === undefined) return false;
     const now = this.#platform.clock.now();

@@ -14,7 +14,7 @@ import {
   encodeExtensionRequest,
   type WireMessage,
 } from '../../../common/wire/index.ts';
-import { converse } from '../peers/probe.ts';
+import { startProtocol } from '../peers/probe.ts';
 
 /** A voter that has not answered for this long, in ms, gets no further questions until it has. */
 export const LATE_MS = 15;
@@ -29,12 +29,12 @@ export interface LinkPlatform {
 }
 
 /** Receives a voter's answer; undefined = it has refused, or the connection has ended. */
-export type Answered = (answer: ConfirmAnswer | undefined) => void;
+export type VoterCallback = (answer: ConfirmAnswer | undefined) => void;
 
 interface Pending {
   readonly request: number;
   readonly askedAt: number;
-  readonly answered: Answered;
+  readonly answered: VoterCallback;
 }
 
 /** A connection for Confirm requests to one voter (docs/spec/protocol-extension.md), which answers them in order. */
@@ -57,7 +57,7 @@ export class VoterLink {
   }
 
   /** Sends a question if a prompt answer is likely. Otherwise returns false, and connects in the background. */
-  ask(question: Omit<ConfirmQuestion, 'voter'>, now: number, answered: Answered): boolean {
+  ask(question: Omit<ConfirmQuestion, 'voter'>, now: number, answered: VoterCallback): boolean {
     const connection = this.#connection;
     const silentSince = this.#isGreeted ? (this.#pending[0]?.askedAt ?? now) : this.#dialledAt;
     if (connection === undefined) void this.#dial(now);
@@ -97,7 +97,7 @@ export class VoterLink {
     const read = (message: WireMessage): void => {
       if (this.#connection === connection) this.#read(connection, message);
     };
-    converse(connection, [hello], read, () => this.#drop(connection));
+    startProtocol(connection, [hello], read, () => this.#drop(connection));
   }
 
   #read(connection: Connection, { type, body }: WireMessage): void {

@@ -3,7 +3,7 @@ import { type LogIndex, logIndex, term } from '../../../common/base/index.ts';
 import type { Observed, RequestEnd, SqlAnswer } from '../../machine/index.ts';
 import { OutcomeTracker } from '../outcomes.ts';
 import { Gate, GatedRequest } from './answer-gate.ts';
-import { type Loss, SealTracker } from './seal-tracker.ts';
+import { type OutcomeAfterLoss, SealTracker } from './seal-tracker.ts';
 
 const DONE: RequestEnd = { kind: 'done', results: [] };
 const FAILED: RequestEnd = {
@@ -14,7 +14,7 @@ const FAILED: RequestEnd = {
 
 class Request extends GatedRequest {
   readonly released: [string, number][] = [];
-  readonly losses: (Loss | undefined)[] = [];
+  readonly losses: (OutcomeAfterLoss | undefined)[] = [];
   questions = 0;
   prove(): void {
     this.confirmed = true;
@@ -25,7 +25,7 @@ class Request extends GatedRequest {
   wantsConfirmation(): void {
     this.questions++;
   }
-  lost(_answers: readonly SqlAnswer[], written: Loss | undefined): void {
+  lost(_answers: readonly SqlAnswer[], written: OutcomeAfterLoss | undefined): void {
     this.losses.push(written);
   }
 }
@@ -279,8 +279,8 @@ describe('seals (M2)', () => {
       accept(sequence, 10 + sequence);
       seals.commit(logIndex(10 + sequence), term(3));
     }
-    const old = seals.look(seen(1, false));
+    const old = seals.stateOf(seen(1, false));
     expect(old.state === 'published' && old.index >= 11).toBe(true);
-    expect(seals.look(seen(29_999, false))).toEqual({ state: 'published', index: 30_009 });
+    expect(seals.stateOf(seen(29_999, false))).toEqual({ state: 'published', index: 30_009 });
   });
 });

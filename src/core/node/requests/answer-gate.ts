@@ -1,6 +1,6 @@
 import { assert, IdTable, type LogIndex, logIndex } from '../../../common/base/index.ts';
 import type { SqlAnswer } from '../../machine/index.ts';
-import type { LiveSeal, Loss, SealTracker } from './seal-tracker.ts';
+import type { LiveSeal, OutcomeAfterLoss, SealTracker } from './seal-tracker.ts';
 
 /** Bytes of overhead counted for each held answer, in addition to its rows, against the memory limit. */
 const ANSWER_BYTES = 256;
@@ -29,7 +29,7 @@ export abstract class GatedRequest {
    * Called when a request has ended, but leadership was lost or unconfirmed before its answers could be sent. `written`
    * is the outcome of its last write; undefined = it wrote nothing, and may be retried.
    */
-  abstract lost(answers: readonly SqlAnswer[], written: Loss | undefined): void;
+  abstract lost(answers: readonly SqlAnswer[], written: OutcomeAfterLoss | undefined): void;
 }
 
 /**
@@ -113,12 +113,12 @@ export class Gate {
     while (!held.isLost) {
       const answer = held.answers[0];
       if (answer === undefined) return;
-      const verdict = this.#seals.look(answer.observed);
-      if (verdict.state === 'pending') {
+      const commitState = this.#seals.stateOf(answer.observed);
+      if (commitState.state === 'pending') {
         this.#wait(held, answer);
         return;
       }
-      if (verdict.state !== 'published') break;
+      if (commitState.state !== 'published') break;
       // A commit proves that this node still led after the request arrived, if the entry is the request's own write or
       // was appended by this leader after that arrival.
       if (hasWritten(answer) || this.#committed > held.arrivalIndex) held.prove();
@@ -132,7 +132,7 @@ export class Gate {
       }
       held.answers.shift();
       this.#charge(answer, -1);
-      held.release(answer, verdict.index);
+      held.release(answer, commitState.index);
     }
     held.isLost = true;
     this.#lose(held);
@@ -157,12 +157,12 @@ export class Gate {
     const answers = held.answers.slice();
     this.forget(held);
     const written = answers.findLast(hasWritten);
-    const verdict = written && this.#seals.look(written.observed);
+    const commitState = written && this.#seals.stateOf(written.observed);
     assert(
-      verdict?.state !== 'pending',
+      commitState?.state !== 'pending',
       'a response still waits for a commit after leadership was lost',
     );
-    held.lost(answers, verdict);
+    held.lost(answers, commitState);
   }
 
   /** Counts an answer as held (1) or no longer held (-1) (N8). */

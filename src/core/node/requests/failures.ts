@@ -1,25 +1,25 @@
 import { failure, type LogIndex, type RequestFailure } from '../../../common/base/index.ts';
 
 /** Marks a failure whose request had no effect and may be retried. */
-const REPEATABLE = { retryable: true, outcome: 'rolled-back' } as const;
+const SAFE_TO_RETRY = { retryable: true, outcome: 'rolled-back' } as const;
 
 /** Advice for a write whose outcome is unknown. */
-const LOOK_FIRST = 'check whether it took effect before you retry it';
+const CHECK_BEFORE_RETRY = 'check whether it took effect before you retry it';
 
 /** Nothing was executed: this node does not lead. */
-export const NOT_LEADER = failure('NOT_LEADER', 'not leader', REPEATABLE);
+export const NOT_LEADER = failure('NOT_LEADER', 'not leader', SAFE_TO_RETRY);
 
 /** The request was executed and rolled back, or it has seen data that was never committed. */
 export const LEADERSHIP_LOST = failure(
   'LEADERSHIP_LOST',
   'this node lost leadership, so the transaction was rolled back',
-  REPEATABLE,
+  SAFE_TO_RETRY,
 );
 
 /** The write was proposed, and may or may not be committed. */
 export const OUTCOME_UNKNOWN = failure(
   'OUTCOME_UNKNOWN',
-  `outcome unknown: the write was sent to the other nodes, but this node could not learn in time whether it was committed; ${LOOK_FIRST}`,
+  `outcome unknown: the write was sent to the other nodes, but this node could not learn in time whether it was committed; ${CHECK_BEFORE_RETRY}`,
   { outcome: 'unknown' },
 );
 
@@ -35,7 +35,7 @@ export const SCRIPT_CUT_SHORT = failure(
 export const TRANSACTION_GIVEN_UP = failure(
   'TX_ABORTED',
   'the transaction was rolled back, because one of its statements could not be completed in time',
-  REPEATABLE,
+  SAFE_TO_RETRY,
 );
 
 /** The request was not executed, because its session had already lost its transaction and settings. */
@@ -43,7 +43,7 @@ export const SESSION_ENDED = failure(
   'TX_ABORTED',
   'this transaction or dedicated connection has ended, ' +
     'because the node lost leadership or could not respond in time; open a new one',
-  REPEATABLE,
+  SAFE_TO_RETRY,
 );
 
 /** Nothing was executed, because the request's transaction has ended. This does not say whether it committed. */
@@ -61,19 +61,19 @@ export const INTERRUPTED = failure('SQLITE_INTERRUPT', 'interrupted', {
 export const DISK_FULL = failure(
   'DISK_FULL',
   'the disk of the leader is full: free some disk space there, or enlarge the volume',
-  REPEATABLE,
+  SAFE_TO_RETRY,
 );
 
 export const TOO_MANY_WAITING = failure(
   'OVERLOADED',
   'too many requests are waiting for the newly elected leader to become ready; try again shortly',
-  REPEATABLE,
+  SAFE_TO_RETRY,
 );
 
 export const STOPPING = failure('NODE_STOPPED', 'the node is stopping', { retryable: true });
 
 /** The SQL thread and a reader thread each redirected the statement to the other. That is a bug, so no retry. */
-export const UNDECIDABLE = failure(
+export const NO_THREAD_ACCEPTED = failure(
   'INTERNAL',
   'internal error: neither the writer thread nor a reader thread accepted the statement',
 );
@@ -113,11 +113,11 @@ export function afterCommit(failed: RequestFailure, committed: number): RequestF
 const LOSS_OF_LEADERSHIP: ReadonlySet<number> = new Set([10250, 10506]);
 
 /** Failures that include the leader's address, because the client turns to the leader next. */
-export const GOES_TO_LEADER: ReadonlySet<string> = new Set([
+export const WITH_LEADER_ADDRESS: ReadonlySet<string> = new Set([
   'NOT_LEADER',
   'LEADERSHIP_LOST',
   'OUTCOME_UNKNOWN',
 ]);
 
 /** Failures that report an earlier end of the transaction, rather than a problem with the request itself. */
-export const OF_TRANSACTION: ReadonlySet<string> = new Set(['TX_ABORTED', 'TX_CLOSED']);
+export const TRANSACTION_ENDED: ReadonlySet<string> = new Set(['TX_ABORTED', 'TX_CLOSED']);

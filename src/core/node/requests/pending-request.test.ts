@@ -490,10 +490,10 @@ test('after a loss of leadership a session refuses everything, also if the SQL t
   hall.answer({ observed: { kind: 'published', index: logIndex(0) }, end: failed }, inside);
   submit();
   hall.router.ended();
-  const told = { retryable: true, outcome: 'rolled-back' };
+  const hasOutcome = { retryable: true, outcome: 'rolled-back' };
   expect(ends.slice(1)).toMatchObject([
-    { inTransaction: false, failure: { code: 'NOT_LEADER', ...told } },
-    { inTransaction: false, failure: { code: 'TX_ABORTED', ...told } },
+    { inTransaction: false, failure: { code: 'NOT_LEADER', ...hasOutcome } },
+    { inTransaction: false, failure: { code: 'TX_ABORTED', ...hasOutcome } },
   ]);
   expect(losses).toBe(1);
 });

@@ -6,7 +6,7 @@ import type { ReadIndex } from '../read-index.ts';
 import type { Replica } from '../replica.ts';
 import type { Gate } from './answer-gate.ts';
 import type { SealTracker } from './seal-tracker.ts';
-import { Gathering, ShortReads } from './short-reads.ts';
+import { ReadBatcher, ShortReads } from './short-reads.ts';
 
 /** A thread that runs SQL: the state machine's thread, or a reader thread. */
 export interface SqlThread {
@@ -47,12 +47,12 @@ export class RequestContext {
   readonly machine: SqlThread;
   readonly #readers: readonly SqlThread[];
   readonly shortReads: ShortReads;
-  readonly gathering: Gathering;
+  readonly readBatcher: ReadBatcher;
   readonly deadlines: Deadlines;
   /** Requests that have started and have not finished, keyed by request number. */
   readonly started = new IdTable<StartedRequest>();
   /** Requests that wait until this node may execute as leader. */
-  readonly unled = new Set<StartedRequest>();
+  readonly awaitingEpoch = new Set<StartedRequest>();
 
   constructor(node: RequestNode) {
     const { clock, machine, readers, shortReader, forcedPaths } = node.options;
@@ -62,7 +62,7 @@ export class RequestContext {
     this.machine = { port: machine, isReader: false, load: 0 };
     this.#readers = readers.map((port) => ({ port, isReader: true, load: 0 }));
     this.shortReads = new ShortReads(shortReader, forcedPaths);
-    this.gathering = new Gathering(clock);
+    this.readBatcher = new ReadBatcher(clock);
     this.deadlines = new Deadlines(clock);
   }
 

@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { packed } from '../../../../test/support/batches.ts';
 import type { SessionState, Work } from '../../machine/index.ts';
 import type { Consistency } from '../contract.ts';
-import { FRESH, type Place, type RouteQuestion, route } from './routing.ts';
+import { FRESH, type RouteQuestion, route, type ThreadKind } from './routing.ts';
 
 const statement = (sql: string): Work => ({
   action: 'statement',
@@ -31,17 +31,17 @@ function ask(sql: string | Work, situation: Partial<Situation> = {}) {
 
 describe('on the leader', () => {
   test('reads go to a reader under a read round, writes to the machine', () => {
-    expect(ask('select 1')).toEqual({ place: 'reader', condition: 'read-round' });
+    expect(ask('select 1')).toEqual({ target: 'reader', condition: 'read-round' });
     expect(ask('select 1', { consistency: 'lease' })).toMatchObject({ condition: 'lease' });
-    expect(ask('insert into t values(1)')).toEqual({ place: 'machine', confirmed: false });
-    expect(ask('pragma foreign_keys=on')).toMatchObject({ place: 'machine' });
+    expect(ask('insert into t values(1)')).toEqual({ target: 'machine', confirmed: false });
+    expect(ask('pragma foreign_keys=on')).toMatchObject({ target: 'machine' });
   });
 
   test('a session read by the machine needs proof where the leader lacks what the session has seen', () => {
     const read = (options: Partial<Situation>) =>
       ask('select changes() from t', { consistency: 'session', ...options });
-    expect(read({ reached: true })).toEqual({ place: 'machine', confirmed: true });
-    expect(read({ reached: false })).toEqual({ place: 'machine', confirmed: false });
+    expect(read({ reached: true })).toEqual({ target: 'machine', confirmed: true });
+    expect(read({ reached: false })).toEqual({ target: 'machine', confirmed: false });
     const deferred = { transaction: 'read', aborted: false, ownConnection: true } as const;
     expect(read({ reached: false, state: deferred })).toMatchObject({ confirmed: false });
     expect(read({ reached: false, consistency: 'local' })).toMatchObject({ confirmed: true });
@@ -56,8 +56,8 @@ describe('on the leader', () => {
   });
 
   test('queries for the counters of a session go to the thread that has them', () => {
-    expect(ask('select last_insert_rowid()')).toMatchObject({ place: 'machine' });
-    expect(ask('select changes ()')).toMatchObject({ place: 'machine' });
+    expect(ask('select last_insert_rowid()')).toMatchObject({ target: 'machine' });
+    expect(ask('select changes ()')).toMatchObject({ target: 'machine' });
   });
 
   test('a transaction or a connection of its own stays on the machine', () => {
@@ -70,11 +70,11 @@ describe('on the leader', () => {
       ownConnection,
     });
     expect(ask('select 1', { state: state('read') })).toEqual({
-      place: 'machine',
+      target: 'machine',
       confirmed: false,
     });
-    expect(ask('select 1', { state: state('write') })).toMatchObject({ place: 'machine' });
-    expect(ask('select 1', { state: state('none', true) })).toMatchObject({ place: 'machine' });
+    expect(ask('select 1', { state: state('write') })).toMatchObject({ target: 'machine' });
+    expect(ask('select 1', { state: state('none', true) })).toMatchObject({ target: 'machine' });
   });
 
   test('batches by their mode', () => {
@@ -83,10 +83,10 @@ describe('on the leader', () => {
       statements: packed([]),
       mode,
     });
-    expect(ask(batch('read'))).toMatchObject({ place: 'reader' });
-    expect(ask(batch('write'))).toMatchObject({ place: 'machine' });
-    expect(ask(batch('deferred'))).toMatchObject({ place: 'machine' });
-    expect(ask(batch('deferred'), { leader: false })).toMatchObject({ place: 'reader' });
+    expect(ask(batch('read'))).toMatchObject({ target: 'reader' });
+    expect(ask(batch('write'))).toMatchObject({ target: 'machine' });
+    expect(ask(batch('deferred'))).toMatchObject({ target: 'machine' });
+    expect(ask(batch('deferred'), { leader: false })).toMatchObject({ target: 'reader' });
   });
 });
 
@@ -94,8 +94,8 @@ describe('on a node that does not lead', () => {
   const follower = { leader: false } as const;
 
   test('reads use the index of the leader; writes are refused', () => {
-    expect(ask('select 1', follower)).toEqual({ place: 'reader', condition: 'leader-index' });
-    expect(ask('pragma user_version', follower)).toMatchObject({ place: 'reader' });
+    expect(ask('select 1', follower)).toEqual({ target: 'reader', condition: 'leader-index' });
+    expect(ask('pragma user_version', follower)).toMatchObject({ target: 'reader' });
     expect(ask('insert into t values(1)', follower)).toMatchObject({ code: 'NOT_LEADER' });
     expect(ask('begin', follower)).toMatchObject({ code: 'NOT_LEADER' });
     const script: Work = {
@@ -110,7 +110,7 @@ describe('on a node that does not lead', () => {
   test('an aborted session may end its transaction here; an open one is gone', () => {
     const aborted: SessionState = { transaction: 'none', aborted: true, ownConnection: false };
     expect(ask('rollback', { ...follower, state: aborted })).toEqual({
-      place: 'machine',
+      target: 'machine',
       confirmed: true,
     });
     const open: SessionState = { transaction: 'write', aborted: false, ownConnection: false };
@@ -119,10 +119,10 @@ describe('on a node that does not lead', () => {
 
   test('a read-only transaction takes its version once', () => {
     const first = ask('select 1', { ...follower, readOnly: true });
-    expect(first).toEqual({ place: 'reader', condition: 'leader-index' });
+    expect(first).toEqual({ target: 'reader', condition: 'leader-index' });
     const state: SessionState = { transaction: 'read', aborted: false, ownConnection: false };
     const next = ask('select 1', { ...follower, readOnly: true, state });
-    expect(next).toEqual({ place: 'reader', condition: 'none' });
+    expect(next).toEqual({ target: 'reader', condition: 'none' });
   });
 });
 
@@ -132,12 +132,12 @@ test('redirects end: every combination is decided after two of them', () => {
   for (const sql of sqls) {
     for (const consistency of levels) {
       for (const leader of [true, false]) {
-        const redirectedBy: Place[] = [];
+        const redirectedBy: ThreadKind[] = [];
         for (let step = 0; step < 4; step++) {
           const chosen = ask(sql, { consistency, leader, redirectedBy });
-          if (chosen.place === 'refused') break;
-          expect(redirectedBy).not.toContain(chosen.place);
-          redirectedBy.push(chosen.place);
+          if (chosen.target === 'refused') break;
+          expect(redirectedBy).not.toContain(chosen.target);
+          redirectedBy.push(chosen.target);
         }
         expect(redirectedBy.length).toBeLessThanOrEqual(2);
       }

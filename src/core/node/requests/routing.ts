@@ -10,12 +10,12 @@ export interface RouteQuestion {
   readonly leader: boolean;
   readonly request: Pick<NodeRequest, 'work' | 'consistency'>;
   readonly session: { readonly readOnly: boolean; readonly state: SessionState } | undefined;
-  readonly redirectedBy: readonly Place[];
+  readonly redirectedBy: readonly ThreadKind[];
   /** This node knows that everything the session has seen is committed. */
   readonly reached: boolean;
 }
 
-export type Place = 'machine' | 'reader';
+export type ThreadKind = 'machine' | 'reader';
 
 /** The consistency condition that must hold before a read runs, or before its answer is sent to the client. */
 export type ReadCondition =
@@ -33,12 +33,12 @@ export type ReadCondition =
 
 export type Route =
   /** Runs on the SQL thread. `confirmed` = the answer may be sent without first checking that this node leads. */
-  | { readonly place: 'machine'; readonly confirmed: boolean }
-  | { readonly place: 'reader'; readonly condition: ReadCondition }
-  | { readonly place: 'refused'; readonly code: 'NOT_LEADER' | 'REDIRECTED' };
+  | { readonly target: 'machine'; readonly confirmed: boolean }
+  | { readonly target: 'reader'; readonly condition: ReadCondition }
+  | { readonly target: 'refused'; readonly code: 'NOT_LEADER' | 'REDIRECTED' };
 
-const NOT_LEADER: Route = { place: 'refused', code: 'NOT_LEADER' };
-const REDIRECTED: Route = { place: 'refused', code: 'REDIRECTED' };
+const NOT_LEADER: Route = { target: 'refused', code: 'NOT_LEADER' };
+const REDIRECTED: Route = { target: 'refused', code: 'REDIRECTED' };
 
 /** Chooses the thread for a request. The SQL text is only a hint: a thread that cannot run it answers `redirect`. */
 export function route({ request, session, leader, redirectedBy, reached }: RouteQuestion): Route {
@@ -48,23 +48,23 @@ export function route({ request, session, leader, redirectedBy, reached }: Route
     if (redirectedBy.length > 0) return REDIRECTED;
     // A read-only transaction keeps the version that its first statement saw, so later statements need not wait.
     const condition = transaction === 'none' ? readCondition(consistency, leader) : 'none';
-    return { place: 'reader', condition };
+    return { target: 'reader', condition };
   }
   // An aborted transaction stays on the SQL thread, even on a follower: all statements fail until ROLLBACK (M12).
-  if (aborted) return { place: 'machine', confirmed: true };
-  let place = firstPlace(work, leader);
+  if (aborted) return { target: 'machine', confirmed: true };
+  let target = firstThread(work, leader);
   if (transaction !== 'none' || ownConnection) {
     if (!leader) return NOT_LEADER;
-    place = 'machine';
+    target = 'machine';
   } else if (redirectedBy.length > 0) {
-    place = redirectedBy.includes('reader') ? 'machine' : 'reader';
-    if (redirectedBy.includes(place)) return REDIRECTED;
+    target = redirectedBy.includes('reader') ? 'machine' : 'reader';
+    if (redirectedBy.includes(target)) return REDIRECTED;
   }
-  if (place === 'reader') return { place, condition: readCondition(consistency, leader) };
+  if (target === 'reader') return { target, condition: readCondition(consistency, leader) };
   if (!leader) return NOT_LEADER;
   // A deposed leader may lack the session's writes. Skip the leadership check only if they are committed here (M6).
   const confirmed = consistency === 'local' || (consistency === 'session' && reached);
-  return { place, confirmed };
+  return { target, confirmed };
 }
 
 function readCondition(consistency: NodeRequest['consistency'], leader: boolean): ReadCondition {
@@ -75,7 +75,7 @@ function readCondition(consistency: NodeRequest['consistency'], leader: boolean)
 }
 
 /** Returns the thread of the request's path. A thread redirects the request if SQLite finds it to be of another kind. */
-function firstPlace(work: NodeRequest['work'], leader: boolean): Place {
+function firstThread(work: NodeRequest['work'], leader: boolean): ThreadKind {
   if (work.action === 'changes') return 'machine';
   const path = choosePath(work, leader ? 'leader' : 'follower');
   return path === 'reader' || path === 'dry-run' ? 'reader' : 'machine';

@@ -2,10 +2,10 @@ import { assert, type LogIndex, must, type Term } from '../../../common/base/ind
 import type { Observed } from '../../machine/index.ts';
 import {
   DROPPED,
-  type Fate,
   type OutcomeQuery,
   type OutcomeTracker,
   UNKNOWN,
+  type WriteOutcome,
 } from '../outcomes.ts';
 
 /** Number of recently committed seals (batches of page changes) per database whose log index is remembered. */
@@ -14,12 +14,14 @@ const REMEMBERED = 4096;
 const EPOCHS = 4;
 
 /** Outcome of a write after this node lost leadership. 'undecided' = its entry was appended and may still commit. */
-export type Loss = Fate | { readonly state: 'undecided'; readonly query: OutcomeQuery };
+export type OutcomeAfterLoss =
+  | WriteOutcome
+  | { readonly state: 'undecided'; readonly query: OutcomeQuery };
 
 /** Whether the data that an answer is based on is committed, still pending, lost, or of unknown outcome. */
-export type Verdict = { readonly state: 'pending' } | Loss;
+export type CommitState = { readonly state: 'pending' } | OutcomeAfterLoss;
 
-const PENDING: Verdict = { state: 'pending' };
+const PENDING: CommitState = { state: 'pending' };
 
 export interface LiveSeal {
   readonly epoch: number;
@@ -131,7 +133,7 @@ export class SealTracker {
     this.#current = undefined;
   }
 
-  look(observed: Observed): Verdict {
+  stateOf(observed: Observed): CommitState {
     if (observed.kind === 'published') return { state: 'published', index: observed.index };
     const { database, sequence } = observed;
     const epoch = this.#epochs.get(observed.epoch);
@@ -147,7 +149,7 @@ export class SealTracker {
     if (epoch === this.#current) return PENDING;
     const query = seals?.undecided.get(sequence);
     if (query === undefined) return DROPPED;
-    return query.fate ?? { state: 'undecided', query };
+    return query.outcome ?? { state: 'undecided', query };
   }
 
   /** Whether this node, in the given period as leader, appended a write to `database` after log index `index`. */

@@ -1,13 +1,13 @@
 import { expect, test } from 'vitest';
 import { ManualClock } from '../../../../test/support/machine/world.ts';
-import { Gathering } from './short-reads.ts';
+import { ReadBatcher } from './short-reads.ts';
 
 function begin() {
   const clock = new ManualClock();
-  const gathering = new Gathering(clock);
+  const readBatcher = new ReadBatcher(clock);
   const ran: number[] = [];
-  const add = (number: number): void => gathering.add(() => void ran.push(number));
-  return { clock, ran, add, gathering };
+  const add = (number: number): void => readBatcher.add(() => void ran.push(number));
+  return { clock, ran, add, readBatcher };
 }
 
 test('a single read runs at once, and reads that arrive together run as a batch', () => {
@@ -29,9 +29,9 @@ test('a single read runs at once, and reads that arrive together run as a batch'
 });
 
 test('a read that is added while a batch runs is not lost', () => {
-  const { clock, ran, add, gathering } = begin();
+  const { clock, ran, add, readBatcher } = begin();
   for (let i = 0; i < 16; i++) add(i);
-  gathering.add(() => gathering.add(() => add(17)));
+  readBatcher.add(() => readBatcher.add(() => add(17)));
   add(16);
   clock.advance(0);
   expect(ran).toEqual(Array.from({ length: 18 }, (_, i) => i));

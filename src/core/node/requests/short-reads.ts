@@ -4,7 +4,7 @@ import type { ShortAnswer, ShortReader, ShortWork } from '../../machine/index.ts
 import type { NodeRequest } from '../contract.ts';
 
 /** Number of reads that skip batching after a batch held only one read. Batching is then tried again. */
-const ALONE = 16;
+const UNBATCHED_READS = 16;
 
 /** Answers short reads on the consensus thread, since a round trip to another thread would cost more. */
 export class ShortReads {
@@ -48,18 +48,18 @@ export class ShortReads {
  * Collects the short reads that arrive in this and the next turn of the event loop, and runs them as one batch. A read
  * in a batch costs half as much as one that runs between socket events.
  */
-export class Gathering {
+export class ReadBatcher {
   readonly #clock: Pick<Clock, 'after'>;
   #reads: (() => void)[] = [];
-  #alone = ALONE;
+  #unbatched = UNBATCHED_READS;
 
   constructor(clock: Pick<Clock, 'after'>) {
     this.#clock = clock;
   }
 
   add(read: () => void): void {
-    if (this.#reads.length === 0 && this.#alone > 0) {
-      this.#alone--;
+    if (this.#reads.length === 0 && this.#unbatched > 0) {
+      this.#unbatched--;
       read();
     } else if (this.#reads.push(read) === 1) {
       this.#clock.after(0, () => this.#clock.after(0, () => this.#run()));
@@ -69,7 +69,7 @@ export class Gathering {
   #run(): void {
     const reads = this.#reads;
     this.#reads = [];
-    if (reads.length === 1) this.#alone = ALONE;
+    if (reads.length === 1) this.#unbatched = UNBATCHED_READS;
     for (const read of reads) read();
   }
 }

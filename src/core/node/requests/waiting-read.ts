@@ -8,12 +8,12 @@ import type { ReadCondition } from './routing.ts';
  * Delay in ms before a read that waits for its session's log index asks the leader whether that index exists. It
  * doubles on each retry. Asking also makes the leader send its commit index at once, and later ones with less delay.
  */
-const DOUBT_MS = 5;
+const VERIFY_INDEX_MS = 5;
 /** After waiting this many ms for its log index, a read fails so it can go elsewhere: this node may be cut off. */
 const BEHIND_MS = 1_000;
 
 /** A long poll for a new log entry is answered after this many ms anyway, so its client can detect an isolated node. */
-const NEWS_MS = 5_000;
+const LONG_POLL_MS = 5_000;
 
 /** A read that is waiting for its consistency condition, and has not been given to a thread yet. */
 export interface WaitingRead {
@@ -29,7 +29,7 @@ export interface WaitingRead {
   confirm(then: (index: LogIndex) => void): void;
   /** Runs the read once this replica has applied the log up to `index`. */
   whenApplied(index: LogIndex): void;
-  goOn(): void;
+  run(): void;
   fail(reason: RequestFailure): void;
 }
 
@@ -51,17 +51,17 @@ export function awaitVersion(
   switch (condition) {
     case 'none':
       read.confirmed = true;
-      read.goOn();
+      read.run();
       return;
     case 'minimum-index':
       read.confirmed = true;
       read.whenApplied(read.request.minimumIndex);
-      if (read.isWaiting) doubtLater(context, read);
+      if (read.isWaiting) verifyIndexLater(context, read);
       return;
     case 'staleness':
       read.confirmed = true;
       if (read.request.minimumIndex === 0) checkStaleness(node, read);
-      else awaitNews(context, read);
+      else awaitNextEntry(context, read);
       return;
     case 'read-round':
     case 'lease':
@@ -96,11 +96,15 @@ function awaitRound({ epochs, raft }: RequestNode, read: WaitingRead): void {
  * After a delay, asks the leader whether the log index that a read waits for exists. The client may have that index
  * from another cluster, or from writes lost in a recovery. Without this check the read would wait forever (S15).
  */
-function doubtLater(context: RequestContext, read: WaitingRead, delayMs: number = DOUBT_MS): void {
+function verifyIndexLater(
+  context: RequestContext,
+  read: WaitingRead,
+  delayMs: number = VERIFY_INDEX_MS,
+): void {
   const { node, clock } = context;
   const { cancelWait, request } = read;
   const { minimumIndex } = request;
-  const cancelDoubt = context.at(clock.now() + delayMs, () => {
+  const cancelCheck = context.at(clock.now() + delayMs, () => {
     if (!read.isWaiting) return;
     if (delayMs >= BEHIND_MS || node.isSpare) {
       const { ageMs, lag } = node.reads.provenStaleness();
@@ -110,28 +114,28 @@ function doubtLater(context: RequestContext, read: WaitingRead, delayMs: number 
     node.reads.ask((committed) => {
       if (!read.isWaiting) return;
       read.cancelWait = cancelWait;
-      if (committed === undefined) doubtLater(context, read, 2 * delayMs);
-      else if (committed >= minimumIndex) doubtLater(context, read, BEHIND_MS);
+      if (committed === undefined) verifyIndexLater(context, read, 2 * delayMs);
+      else if (committed >= minimumIndex) verifyIndexLater(context, read, BEHIND_MS);
       else read.fail(failures.sessionAhead(minimumIndex, committed));
     });
   });
   read.cancelWait = () => {
     cancelWait?.();
-    cancelDoubt();
+    cancelCheck();
   };
 }
 
 /** Long poll: runs the read once this replica has applied `minimumIndex`, which may not exist yet, or on timeout. */
-function awaitNews(context: RequestContext, read: WaitingRead): void {
+function awaitNextEntry(context: RequestContext, read: WaitingRead): void {
   const { applied } = context.node.replica;
-  const goOn = (): void => {
+  const run = (): void => {
     read.cancelWait?.();
     // Run the read at the current applied index, which the answer reports to the client.
     read.whenApplied(applied.index);
   };
-  const cancelLimit = context.at(context.clock.now() + NEWS_MS, goOn);
+  const cancelLimit = context.at(context.clock.now() + LONG_POLL_MS, run);
   read.cancelWait = cancelLimit;
-  const cancel = applied.when(read.request.minimumIndex, goOn);
+  const cancel = applied.when(read.request.minimumIndex, run);
   if (!read.isWaiting) return;
   read.cancelWait = () => {
     cancel();
@@ -150,7 +154,7 @@ function checkStaleness({ options, reads, replica }: RequestNode, read: WaitingR
     if (!read.isWaiting) return;
     const { ageMs, lag } = reads.provenStaleness();
     if (tooOld || lag > maxStalenessEntries) read.fail(failures.tooStale(ageMs, lag));
-    else read.goOn();
+    else read.run();
   };
   if (!isOld()) {
     decide(false);

@@ -22,7 +22,7 @@ export class Checkpointer extends CutTask {
   #isReserved = false;
 
   /** Makes a checkpoint due now. Call this after loading a snapshot, so that a restart can use the page file. */
-  hurry(): void {
+  makeDue(): void {
     this.#last = Math.min(this.#last, this.appliedBytes - this.#dueBytes);
   }
 
@@ -138,8 +138,9 @@ export class Checkpointer extends CutTask {
     }
     await cluster.store();
     if (this.isCancelled) return undefined;
-    const stands = committed !== undefined && this.#stands(committed.index, index, isScrubbing);
-    if (stands && state !== undefined) {
+    const isRestartable =
+      committed !== undefined && this.#isRestartable(committed.index, index, isScrubbing);
+    if (isRestartable && state !== undefined) {
       // A refused checkpoint is tried again after the usual interval, since the other program may need a while.
       const refusal = await log.finishCheckpoint(state, committed, names);
       if (refusal !== undefined) reportFailure(this.node, REFUSED, refusal);
@@ -156,7 +157,7 @@ export class Checkpointer extends CutTask {
    * Whether a restart may use a checkpoint at `index`: a committed entry at or after it must be in the log on disk.
    * That can be false while a member catches up (M1), and right after a snapshot, when the log has no entries.
    */
-  #stands(committed: number, index: LogIndex, isScrubbing: boolean): boolean {
+  #isRestartable(committed: number, index: LogIndex, isScrubbing: boolean): boolean {
     const { log, raft } = this.node;
     const mayBeEmpty = log.pages.hasUnpublishedPages || isScrubbing;
     const isInLog = !mayBeEmpty || committed > (log.snapshot?.index ?? 0);

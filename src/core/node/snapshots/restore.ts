@@ -60,11 +60,11 @@ export class SnapshotRestore implements SnapshotSink {
     this.#calls.post({ kind: 'restore-chunk', id: this.#id, bytes }, [bytes.buffer]);
     if (this.#ahead < WINDOW_BYTES && this.bytes < this.#contentBytes) return;
     this.#ahead = 0;
-    await this.#makeRoom(this.#id);
+    await this.#spillPages(this.#id);
   }
 
   /** Waits until the SQL thread has loaded the chunks sent so far, then moves excess pages to the page file. */
-  async #makeRoom(id: number): Promise<void> {
+  async #spillPages(id: number): Promise<void> {
     let surplus: readonly ChangedPages[] = [];
     for (;;) {
       surplus = await this.#calls.nextPages('restore-surplus', id, surplus);
@@ -95,17 +95,17 @@ export class SnapshotRestore implements SnapshotSink {
     if (error !== undefined) throw new QuorateError('RESTORE_FAILED', error);
   }
 
-  /** Switches the state machine to the loaded snapshot if `sound`, or else discards it. Throws RESTORE_FAILED. */
-  async finish(sound: boolean): Promise<void> {
+  /** Switches the state machine to the loaded snapshot if `isValid`, or else discards it. Throws RESTORE_FAILED. */
+  async finish(isValid: boolean): Promise<void> {
     try {
       assert(
-        this.#id !== undefined || !sound,
+        this.#id !== undefined || !isValid,
         'cannot finish a snapshot restore that has not begun',
       );
       if (this.#id === undefined) return;
-      const question = { kind: 'restore-end', id: this.#id, commit: sound } as const;
+      const question = { kind: 'restore-end', id: this.#id, commit: isValid } as const;
       const { error } = await this.#calls.ask('restored', question);
-      if (sound && error !== undefined) throw new QuorateError('RESTORE_FAILED', error);
+      if (isValid && error !== undefined) throw new QuorateError('RESTORE_FAILED', error);
     } finally {
       this.#work?.end();
     }

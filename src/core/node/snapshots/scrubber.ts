@@ -14,7 +14,7 @@ const OWN_FOLDER = 'quorate-';
 const DONE = '';
 
 /** A scrub that has begun. Each field is filled in by the first attempt that gets so far. */
-interface Job {
+interface ScrubJob {
   readonly index: number;
   /** Last entry of the segment that has `index`. The log is removed up to here. */
   boundary?: number;
@@ -36,7 +36,7 @@ export class Scrubber {
   readonly #node: CuttingNode;
   readonly #taker: SnapshotTaker;
   readonly #checkpointer: Checkpointer;
-  #job: Job | undefined;
+  #job: ScrubJob | undefined;
   #running: Promise<void> | undefined;
   /** The last attempt that has ended: its index, and why it did not finish. */
   #outcome = { index: -1, obstacle: DONE };
@@ -107,12 +107,12 @@ export class Scrubber {
     });
   }
 
-  async #attempt(job: Job): Promise<string> {
+  async #attempt(job: ScrubJob): Promise<string> {
     const obstacle = job.index === 0 ? DONE : await this.#removeLog(job);
     return obstacle || (await this.#erasePages(job)) || (await this.#awaitFolders(job));
   }
 
-  async #removeLog(job: Job): Promise<string> {
+  async #removeLog(job: ScrubJob): Promise<string> {
     const { log, replica, consensus } = this.#node;
     if (job.boundary === undefined) this.#archiveLaggedAt = this.#archivedAt;
     // Ask again each time, since uncommitted entries at the end of the segment may have been truncated.
@@ -122,7 +122,7 @@ export class Scrubber {
     if (replica.applied.index < boundary) return 'is applying its log';
     const { snapshot } = log;
     if (snapshot === undefined || snapshot.index < boundary) {
-      this.#taker.hurry();
+      this.#taker.makeDue();
       return this.#node.consensus.isDiskFull
         ? 'has a full disk, and needs space for a snapshot'
         : 'is taking a snapshot';
@@ -141,7 +141,7 @@ export class Scrubber {
     return this.#archivedTo < boundary && now - this.#archivedAt < SLOW_ARCHIVE_MS;
   }
 
-  async #erasePages(job: Job): Promise<string> {
+  async #erasePages(job: ScrubJob): Promise<string> {
     if (job.isErased === true) return DONE;
     const { pages } = this.#node.log;
     if (job.index > 0) {
@@ -161,7 +161,7 @@ export class Scrubber {
     return DONE;
   }
 
-  async #awaitFolders(job: Job): Promise<string> {
+  async #awaitFolders(job: ScrubJob): Promise<string> {
     const all = (await this.#node.options.disk.folders?.()) ?? [];
     job.folders = (job.folders ?? all).filter(
       (name) => name.startsWith(OWN_FOLDER) && all.includes(name),

@@ -48,7 +48,7 @@ export async function sendSnapshot(node: SendingNode, to: NodeId, address: strin
       connection.write(chunk);
       const ownMs = clock.now() - beganAt;
       const closed = await drained();
-      if (closed !== undefined) throw isC ? blameSize(closed, contentBytes) : closed;
+      if (closed !== undefined) throw isC ? explainTooLarge(closed, contentBytes) : closed;
       free.push(chunk.buffer);
       work.advance(chunk.length);
       await pause(clock, ownMs);
@@ -77,7 +77,7 @@ async function refuseLarge({ calls }: SendingNode): Promise<void> {
 }
 
 /** Explains a closed connection: C nodes after 1.18.6 refuse an oversized snapshot by just disconnecting. */
-function blameSize(closed: Error, contentBytes: number): Error {
+function explainTooLarge(closed: Error, contentBytes: number): Error {
   if (contentBytes <= LIMITS.raftPayloadBytes) return closed;
   return new QuorateError(
     'SNAPSHOT_TOO_LARGE',

@@ -27,7 +27,7 @@ export class Snapshots {
   readonly #sending = new Set<NodeId>();
   #receiver: SnapshotReceiver | undefined;
   /** True if the last snapshot from the leader did not fit on disk. The next is loaded without using the page file. */
-  #isShort = false;
+  #didNotFit = false;
 
   constructor(node: SnapshotNode) {
     this.#node = node;
@@ -43,20 +43,20 @@ export class Snapshots {
     this.#checkpointer.check();
   }
 
-  look(): void {
+  check(): void {
     if (this.#node.replica.applied.index >= this.#recovered) this.#taker.check();
     this.#checkpointer.check();
   }
 
   /** Call this after loading the databases at startup or from the leader's snapshot. `bytes` is their total size. */
   restored(bytes: number, logBytes: number): void {
-    if (this.#node.log.pages.hasUnpublishedPages) this.#checkpointer.hurry();
+    if (this.#node.log.pages.hasUnpublishedPages) this.#checkpointer.makeDue();
     this.#taker.restored(bytes, logBytes);
   }
 
   /** Called when the disk is full. Frees space by compacting the log with a snapshot. */
-  relieve(): void {
-    this.#taker.relieve();
+  freeDiskSpace(): void {
+    this.#taker.freeDiskSpace();
   }
 
   /**
@@ -66,7 +66,7 @@ export class Snapshots {
   replaceEntries(index: LogIndex): void {
     const { log, consensus } = this.#node;
     const { snapshot } = log;
-    if (snapshot === undefined || snapshot.index < index) this.#taker.hurry();
+    if (snapshot === undefined || snapshot.index < index) this.#taker.makeDue();
     else consensus.step({ kind: 'snapshot-taken', snapshot, trailing: 0 });
   }
 
@@ -81,7 +81,7 @@ export class Snapshots {
     } catch (error) {
       reportFailure(this.#node, `a snapshot could not be sent to ${address}`, error);
       // The snapshot is damaged, which a start from the page file does not detect. Take a new one for the next attempt.
-      if (error instanceof QuorateError && error.code === 'LOG_DAMAGED') this.#taker.hurry();
+      if (error instanceof QuorateError && error.code === 'LOG_DAMAGED') this.#taker.makeDue();
     }
     this.#sending.delete(to);
     this.#node.consensus.step({ kind: 'snapshot-sent', to, ok });
@@ -115,7 +115,7 @@ export class Snapshots {
       replica.applyQueue.pause();
       await this.cancel();
       writer = await log.beginInstall(info, contentBytes);
-      restore.begin(info, contentBytes, this.#isShort ? undefined : log.pages);
+      restore.begin(info, contentBytes, this.#didNotFit ? undefined : log.pages);
       for await (const bytes of content) {
         await writer.write(bytes);
         await restore.chunk(bytes);
@@ -154,7 +154,7 @@ export class Snapshots {
 
   #notInstalled(error: unknown): void {
     if (this.#node.stopping) return;
-    this.#isShort = isFull(error);
+    this.#didNotFit = isFull(error);
     reportFailure(this.#node, 'a snapshot from the leader could not be received', error);
     this.#node.replica.applyQueue.resume(undefined);
     this.#finishInstall(false);
@@ -164,7 +164,7 @@ export class Snapshots {
   #installed(info: SnapshotInfo, bytes: number, ms: number): void {
     if (this.#node.stopping) return;
     this.#node.counters.snapshotsInstalled++;
-    this.#isShort = false;
+    this.#didNotFit = false;
     this.restored(bytes, 0);
     this.#finishInstall(true);
     this.#node.replica.installed(info);

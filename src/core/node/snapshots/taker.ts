@@ -20,7 +20,7 @@ export class SnapshotTaker extends CutTask {
   #sinceIndex = 0;
   #sinceBytes = 0;
   /** True while the log deletes unneeded files to free disk space. */
-  #relieving = false;
+  #isFreeingSpace = false;
   /** Time of the next attempt after a snapshot found no space. */
   #retryAt = 0;
   #wake: (() => void) | undefined;
@@ -40,7 +40,7 @@ export class SnapshotTaker extends CutTask {
     const due =
       this.node.log.applied - this.#sinceIndex >= entries ||
       this.#logBytes >= Math.max(logBytes, this.#lastBytes);
-    if (due) this.hurry();
+    if (due) this.makeDue();
   }
 
   get #logBytes(): number {
@@ -53,7 +53,7 @@ export class SnapshotTaker extends CutTask {
   }
 
   /** Takes a snapshot even if none is due. */
-  hurry(): void {
+  makeDue(): void {
     if (this.running !== undefined || this.isCancelled) return;
     if (this.node.options.clock.now() >= this.#retryAt) this.#start();
   }
@@ -62,18 +62,18 @@ export class SnapshotTaker extends CutTask {
    * Frees space on a full disk by taking a snapshot early. If nothing has changed since the last snapshot, removes the
    * files that it has replaced instead (S10).
    */
-  relieve(): void {
-    if (this.isCancelled || this.#relieving) return;
+  freeDiskSpace(): void {
+    if (this.isCancelled || this.#isFreeingSpace) return;
     // A snapshot that waits for entries to be stored would wait forever on a full disk, so delete files instead.
     const waits = this.#wake !== undefined || this.asked !== undefined;
-    if (waits || this.node.options.clock.now() < this.#retryAt) this.#giveUp();
+    if (waits || this.node.options.clock.now() < this.#retryAt) this.#deleteOldFiles();
     else if (this.running === undefined) this.#start(true);
   }
 
-  #start(relieving = false): void {
+  #start(isFreeingSpace = false): void {
     const { clock } = this.node.options;
     const startedAt = clock.now();
-    this.running = this.#take(relieving)
+    this.running = this.#take(isFreeingSpace)
       .finally(() => {
         this.running = undefined;
       })
@@ -90,13 +90,13 @@ export class SnapshotTaker extends CutTask {
     if (!this.isCancelled) reportFailure(this.node, 'a snapshot could not be taken', error);
   }
 
-  #giveUp(): void {
-    this.#relieving = true;
+  #deleteOldFiles(): void {
+    this.#isFreeingSpace = true;
     void this.node.log
       .freeSpace()
       .catch((error: unknown) => this.#failed(error))
       .finally(() => {
-        this.#relieving = false;
+        this.#isFreeingSpace = false;
       });
   }
 
@@ -110,7 +110,7 @@ export class SnapshotTaker extends CutTask {
     return cancelled;
   }
 
-  async #take(relieving: boolean): Promise<void> {
+  async #take(isFreeingSpace: boolean): Promise<void> {
     const { calls, raft, options, counters, consensus } = this.node;
     const startedAt = options.clock.now();
     const cut = await this.cut();
@@ -122,7 +122,7 @@ export class SnapshotTaker extends CutTask {
       const snapshot = raft.stateAt(index);
       if (snapshot === undefined || index <= this.#lastIndex) {
         this.#countFrom(index);
-        if (relieving) this.#giveUp();
+        if (isFreeingSpace) this.#deleteOldFiles();
         return;
       }
       await this.#durable(index);

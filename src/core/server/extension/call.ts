@@ -47,7 +47,7 @@ export class ExtensionCall implements AnswerSink {
   /** Number of row batches that the client is ready to accept, and that were not yet requested from the node. */
   #credits = 0;
   /** Number of row batches that were requested from the node and have not arrived. */
-  #asked = 0;
+  #requested = 0;
   #cancelled = false;
   #isWithdrawn = false;
   #done = false;
@@ -68,11 +68,11 @@ export class ExtensionCall implements AnswerSink {
 
   /** Requests more row batches from the node, as far as the client's credits and the output buffer allow. */
   drained(): void {
-    const batches = Math.min(this.#credits, AHEAD - this.#asked);
+    const batches = Math.min(this.#credits, AHEAD - this.#requested);
     if (this.running === undefined || this.#done || batches <= 0) return;
     if (this.#session.output.bufferedBytes >= OUTPUT_HIGH_BYTES) return;
     this.#credits -= batches;
-    this.#asked += batches;
+    this.#requested += batches;
     this.running.credit(batches);
   }
 
@@ -92,7 +92,7 @@ export class ExtensionCall implements AnswerSink {
     assert(!this.#done, 'rows arrived after the request had ended');
     this.#sendRows(batch);
     if (batch[batch.length - 1] === ROWS_END) this.#statement++;
-    if (this.#asked > 0) this.#asked--;
+    if (this.#requested > 0) this.#requested--;
     this.drained();
   }
 

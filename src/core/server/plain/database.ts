@@ -9,7 +9,7 @@ import {
 import { statementStart } from '../../../common/sql/index.ts';
 import { areUsable, type ClientResponse, type DecodedRequest } from '../../../common/wire/index.ts';
 import type { NodeRequest, NodeSession, RequestResult } from '../../node/index.ts';
-import { type SessionContext, unconditional } from '../context.ts';
+import { requestWithoutLimits, type SessionContext } from '../context.ts';
 import {
   BAD_PARAMETERS,
   EXEC_FAILED,
@@ -31,7 +31,7 @@ export type SqlRequest = Extract<
 type Prepare = Extract<SqlRequest, { readonly type: 'prepare' }>;
 
 /** The prepared statements of a connection. Only their SQL is kept, and is compiled when the statement runs (M11). */
-export class PreparedTexts {
+export class PreparedStatements {
   readonly #texts: (string | undefined)[] = [];
   readonly #max: number;
   #characters = 0;
@@ -85,7 +85,7 @@ export class PreparedTexts {
 export class PlainDatabase {
   readonly #name: string;
   readonly session: NodeSession;
-  readonly statements: PreparedTexts;
+  readonly statements: PreparedStatements;
   readonly #declaration: string;
   readonly #reads: SessionContext['dqliteReads'];
   #rowsAffected = 0;
@@ -99,7 +99,7 @@ export class PlainDatabase {
     this.#name = name;
     this.#declaration = declaration;
     this.#reads = context.dqliteReads;
-    this.statements = new PreparedTexts(context.limits.statementsPerConnection);
+    this.statements = new PreparedStatements(context.limits.statementsPerConnection);
     this.session = context.services.openSession({
       readOnly: false,
       transactionIdleMs: context.limits.transactionIdleMs,
@@ -134,7 +134,7 @@ export class PlainDatabase {
   }
 
   #request(work: NodeRequest['work']): NodeRequest {
-    return unconditional(this.#name, work, 'dqlite', this.#reads, this.#declaration);
+    return requestWithoutLimits(this.#name, work, 'dqlite', this.#reads, this.#declaration);
   }
 
   /** Builds the dqlite response from the node's result. Undefined for a successful query, whose rows were sent. */

@@ -38,7 +38,7 @@ export const NO_STATEMENT = failure(FAILURE.notFound, 'no statement with the giv
  * Maps Quorate's error codes to those of dqlite's protocol (S3). A write with an unknown outcome never maps to "not
  * leader" (10250) or "leadership lost" (10506), since dqlite clients retry those and could apply the write twice.
  */
-const OF_OURS: Readonly<Record<string, number>> = {
+const DQLITE_CODES: Readonly<Record<string, number>> = {
   EMPTY_STATEMENT: FAILURE.emptyStatement,
   NOT_LEADER: FAILURE.notLeader,
   LEADERSHIP_LOST: FAILURE.notLeader,
@@ -55,12 +55,12 @@ const OF_OURS: Readonly<Record<string, number>> = {
   TX_TOO_LARGE: FAILURE.full,
 };
 
-const OF_SCHEMA = /^(SCHEMA_|DDL_REFUSED|RESERVED_TABLE)/;
+const SCHEMA_ERRORS = /^(SCHEMA_|DDL_REFUSED|RESERVED_TABLE)/;
 
 /** Converts a statement's error to a dqlite Failure, using C dqlite's text if any (S3, client-protocol.md §10.4). */
 export function executionFailure({ code, rawCode, message }: RequestFailure): Failure {
   if (code === 'STATEMENT_TAIL') return STATEMENT_TAIL;
-  const plain = rawCode || (OF_OURS[code] ?? FAILURE.error);
+  const plain = rawCode || (DQLITE_CODES[code] ?? FAILURE.error);
   switch (plain) {
     case FAILURE.notLeader:
       return NOT_LEADER;
@@ -73,7 +73,7 @@ export function executionFailure({ code, rawCode, message }: RequestFailure): Fa
       return failure(plain, 'database is locked');
     case FAILURE.error:
       // dqlite has no error codes for migration and schema errors, so put Quorate's code at the start of the message.
-      return failure(plain, OF_SCHEMA.test(code) ? `${code}: ${message}` : message);
+      return failure(plain, SCHEMA_ERRORS.test(code) ? `${code}: ${message}` : message);
     default:
       return failure(plain, message);
   }

@@ -2,7 +2,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type SingleNode, startSingleNode } from '../../../../test/support/single-node.ts';
 import { WireClient } from '../../../../test/support/wire-client.ts';
 import { digestOf, Program } from '../../../common/migration-rules/index.ts';
-import { unconditional } from '../context.ts';
+import { requestWithoutLimits } from '../context.ts';
 
 /* Migrations as plain dqlite clients see them, on a node with SQLite behind it. */
 
@@ -37,7 +37,7 @@ function ask(request: object): Promise<void> {
   return new Promise((resolve, reject) => {
     const json = JSON.stringify(request);
     const work = { action: 'schema', json } as const;
-    session.submit(unconditional('db', work, 'dqlite'), {
+    session.submit(requestWithoutLimits('db', work, 'dqlite'), {
       rows: () => undefined,
       end: (result) => {
         session.close();

@@ -3,7 +3,7 @@ import { HELLO_WORD, SessionHarness, settle } from '../../../../test/support/ses
 import { LIMITS, logIndex } from '../../../common/base/index.ts';
 import { encodeClientRequest, RowSetWriter } from '../../../common/wire/index.ts';
 import { changeError } from '../../node/pending-changes.ts';
-import { PreparedTexts } from './database.ts';
+import { PreparedStatements } from './database.ts';
 
 const query = (sql: string) =>
   ({ type: 'query-sql', schema: 0, db: 0n, sql, parameters: [] }) as const;
@@ -367,7 +367,7 @@ describe('checks and failures', () => {
   });
 
   test('thousands of statements are prepared, and their ids are reused, the lowest first', () => {
-    const texts = new PreparedTexts(5_000);
+    const texts = new PreparedStatements(5_000);
     for (let id = 0; id < 5_000; id++) expect(texts.add(`${id}`)).toBe(id);
     expect(texts.refusal('x')).toContain('its limit of 5000 prepared statements');
     for (const id of [4_999, 7, 8]) expect(texts.remove(id)).toBe(true);

@@ -52,7 +52,7 @@ const BAD_DECLARATION = failure(
 );
 
 /** A request that was passed to the node, and the database that was open when it arrived. */
-interface Asked {
+interface SubmittedRequest {
   readonly request: SqlRequest;
   readonly database: PlainDatabase;
 }
@@ -69,11 +69,11 @@ export class PlainSession implements AnswerSink {
   #pumping = false;
   #closed = false;
   #database: PlainDatabase | undefined;
-  #asked: Asked | undefined;
+  #requested: SubmittedRequest | undefined;
   /** The handle that controls the current request. Undefined until the node has accepted that request. */
   #running: RunningRequest | undefined;
   /** Number of row batches received from the node and not yet acknowledged. Acknowledging lets it produce more. */
-  #owed = 0;
+  #unacknowledged = 0;
   #hasRows = false;
   /** Whether an Interrupt has arrived. The client then wants no more rows, only the Empty response. */
   #interrupted = false;
@@ -121,7 +121,7 @@ export class PlainSession implements AnswerSink {
     this.#closed = true;
     this.#queue.length = 0;
     this.#database?.session.close();
-    this.#asked?.database.session.close();
+    this.#requested?.database.session.close();
     this.#wakeDump?.();
   }
 
@@ -179,7 +179,7 @@ export class PlainSession implements AnswerSink {
         this.#finish({ type: 'empty' });
         return;
       case 'dump':
-        if (this.#output.isShared) this.#finish(DUMP_ELSEWHERE);
+        if (this.#output.usesExtension) this.#finish(DUMP_ELSEWHERE);
         else if (!this.#output.admit()) this.#finish(NOT_ADMITTED);
         else this.#dump(request.name).catch((error: unknown) => this.#output.end(String(error)));
         return;
@@ -212,7 +212,7 @@ export class PlainSession implements AnswerSink {
     if (this.#database !== database) return;
     this.#database = undefined;
     // If a request is still running, `end` closes the session once that request is answered.
-    if (this.#asked === undefined) database.session.close();
+    if (this.#requested === undefined) database.session.close();
   }
 
   #finalize(statement: number): ClientResponse {
@@ -233,12 +233,12 @@ export class PlainSession implements AnswerSink {
       this.#finish(work);
       return;
     }
-    this.#asked = { request, database };
+    this.#requested = { request, database };
     this.#hasRows = false;
     this.#interrupted = false;
     const running = database.session.submit(work, this);
     // Stop if `submit` answered the request synchronously: the next request may already be running.
-    if (this.#asked?.request !== request) return;
+    if (this.#requested?.request !== request) return;
     this.#running = running;
     if (this.#interrupted) running.interrupt();
     this.#credit();
@@ -246,16 +246,16 @@ export class PlainSession implements AnswerSink {
 
   /** Lets the node produce more rows. Called when the client has taken what was sent. */
   #credit(): void {
-    if (this.#running === undefined || this.#owed === 0) return;
-    const owed = this.#owed;
-    this.#owed = 0;
-    this.#running.credit(owed);
+    if (this.#running === undefined || this.#unacknowledged === 0) return;
+    const batches = this.#unacknowledged;
+    this.#unacknowledged = 0;
+    this.#running.credit(batches);
   }
 
   rows(batch: Uint8Array): void {
-    assert(this.#asked !== undefined, 'rows arrived after the request had ended');
+    assert(this.#requested !== undefined, 'rows arrived after the request had ended');
     if (!this.#interrupted) this.#sendRows(batch);
-    this.#owed++;
+    this.#unacknowledged++;
     if (this.#output.bufferedBytes < OUTPUT_HIGH_BYTES) this.#credit();
   }
 
@@ -265,11 +265,11 @@ export class PlainSession implements AnswerSink {
   }
 
   end(result: RequestResult): void {
-    assert(this.#asked !== undefined, 'a request ended twice');
-    const { request, database } = this.#asked;
-    this.#asked = undefined;
+    assert(this.#requested !== undefined, 'a request ended twice');
+    const { request, database } = this.#requested;
+    this.#requested = undefined;
     this.#running = undefined;
-    this.#owed = 0;
+    this.#unacknowledged = 0;
     if (database !== this.#database) database.session.close();
     const response = database.finish(request, result);
     const dropped = isQuery(request) && this.#interrupted;

@@ -6,7 +6,7 @@ import type { NodeRequest, RequestResult } from '../contract.ts';
 /* Functions that inspect requests and answers. */
 
 /** Whether a request ran several SQL statements, and so may have ended one transaction and begun another. */
-export function isOfSeveral(end: RequestEnd): boolean {
+export function ranSeveralStatements(end: RequestEnd): boolean {
   if (!('results' in end) || isBytes(end.results)) return false;
   // A failed statement adds no result, so in a failed request even one result means that two statements ran.
   return end.results.length > (end.kind === 'failed' ? 0 : 1);
@@ -21,13 +21,13 @@ export function hasEffect({ end }: SqlAnswer): boolean {
 }
 
 /** Returns the SQL that the client wrote; undefined = the request has none. */
-function textOf(work: NodeRequest['work']): string | undefined {
+function sqlOf(work: NodeRequest['work']): string | undefined {
   if (work.action === 'batch') return work.statements.runs.map(({ sql }) => sql).join('; ');
   return work.action === 'statement' || work.action === 'script' ? work.sql : undefined;
 }
 
 /** Records a request's metrics. `result` undefined = the caller is gone. `ranMs` = time since a thread got it. */
-export function record(
+export function recordMetrics(
   recorder: RequestRecorder,
   { database, work, consistency, minimumIndex }: NodeRequest,
   result: RequestResult | undefined,
@@ -35,12 +35,12 @@ export function record(
   { tookMs, ranMs }: { readonly tookMs: number; readonly ranMs: number },
 ): void {
   // Skip the latency of reads that deliberately wait for a future entry: it says nothing about read speed.
-  const hasAwaitedNews = consistency === 'local' && minimumIndex > 0;
+  const isLongPoll = consistency === 'local' && minimumIndex > 0;
   if (result?.kind === 'failed') recorder.failed(result.failure.code);
-  else if (hasAwaitedNews) return;
+  else if (isLongPoll) return;
   else if (result !== undefined && wrote) recorder.commits.record(tookMs);
   else if (result?.kind === 'done' && !result.inTransaction) recorder.reads.record(tookMs);
   if (ranMs < SLOW_MS) return;
-  const sql = textOf(work);
+  const sql = sqlOf(work);
   if (sql !== undefined) recorder.slow(database, sql, ranMs);
 }

@@ -27,7 +27,7 @@ const READING: SessionState = { transaction: 'read', aborted: false, ownConnecti
 const WRITING: SessionState = { ...READING, transaction: 'write' };
 
 /** The answer of a statement that ran on this thread. */
-export interface OwnAnswer {
+export interface ConsensusAnswer {
   readonly rows: readonly Uint8Array[];
   readonly end: RequestEnd;
 }
@@ -38,11 +38,11 @@ export interface TransactionRequest {
   /** Fails the request and returns true if the disk is full. The transaction then stays as it is. */
   refusesForFullDisk(): boolean;
   /** Passes an answer to the output gate. `observed` is undefined if the transaction has read nothing yet. */
-  answerHere(answer: OwnAnswer, observed: Observed | undefined, state: SessionState): void;
+  answerHere(answer: ConsensusAnswer, observed: Observed | undefined, state: SessionState): void;
   /** Completes a BEGIN, COMMIT or ROLLBACK. `transaction` is undefined if it has ended. */
-  controlled(transaction: OwnTransaction | undefined): void;
+  controlStatementDone(transaction: ConsensusTransaction | undefined): void;
   /** Sends the request to the SQL thread, with the transaction's state so far, and optionally other `work`. */
-  handOver(transaction: OwnTransaction, begun: Begun | undefined, work?: Work): void;
+  handOver(transaction: ConsensusTransaction, begun: Begun | undefined, work?: Work): void;
   /** Proposes the transaction's pages. Returns false if its write lock has been revoked. */
   propose(changes: TransactionChanges, keeps: boolean): boolean;
   /** Fails the request, and ends the session's transaction. */
@@ -54,7 +54,7 @@ export interface TransactionRequest {
  * statements. It follows the protocol of `common/paths/borrowed-transaction.ts`. Its first statement fixes the database
  * version that it sees.
  */
-export class OwnTransaction {
+export class ConsensusTransaction {
   readonly #forks: Pick<Forks, 'read' | 'write'>;
   readonly #shortReads: ShortReads;
   readonly #epoch: number;
@@ -77,7 +77,7 @@ export class OwnTransaction {
   /** Handles the BEGIN of the transaction. */
   begin(pending: TransactionRequest, sql: string): void {
     if (takesWriteLock(classify(sql))) this.#step(pending, 'needs-lock');
-    else pending.controlled(this);
+    else pending.controlStatementDone(this);
   }
 
   /** Handles a request that arrives while the transaction is open on this thread. */
@@ -135,7 +135,7 @@ export class OwnTransaction {
         break;
       case 'answer':
         this.end();
-        pending.controlled(undefined);
+        pending.controlStatementDone(undefined);
         break;
       case 'abort':
         pending.abort();
@@ -154,7 +154,7 @@ export class OwnTransaction {
     else pending.answerHere(answer, this.#observed, this.sessionState);
   }
 
-  #answer(request: NodeRequest, work: ShortWork): OwnAnswer | 'declined' | 'needs-lock' {
+  #answer(request: NodeRequest, work: ShortWork): ConsensusAnswer | 'declined' | 'needs-lock' {
     if (this.#fork === undefined) {
       if (work.action === 'describe') {
         // Describing only compiles the statement, so the transaction need not pin a database version yet.

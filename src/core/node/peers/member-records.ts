@@ -7,12 +7,12 @@ import type { NodeContext } from '../context.ts';
  * What this node stores on disk about each other member: supported features, number of starts, and last acknowledged
  * entry. These reveal a member that runs on an old copy of its directory. Written in the background (M19).
  */
-export class MemberMemory {
+export class MemberRecords {
   readonly #node: NodeContext;
   readonly #remembered: Map<NodeId, KnownNode>;
   #written: Promise<void> = Promise.resolve();
   /** True if some acknowledgements have not been written to the file yet. */
-  #grown = false;
+  #isDirty = false;
   #stopped = false;
 
   constructor(node: NodeContext, remembered: Map<NodeId, KnownNode>) {
@@ -20,12 +20,12 @@ export class MemberMemory {
     this.#remembered = remembered;
   }
 
-  recall(id: NodeId): KnownNode | undefined {
+  recordOf(id: NodeId): KnownNode | undefined {
     return this.#remembered.get(id);
   }
 
   /** Records a member's number of starts and its features. Ignores a lower number, which indicates an old directory. */
-  found({ id, start, abilities }: Pick<WhoAnswer, 'id' | 'start' | 'abilities'>): void {
+  recordStart({ id, start, abilities }: Pick<WhoAnswer, 'id' | 'start' | 'abilities'>): void {
     if (start === undefined) return;
     const known = this.#remembered.get(id);
     if (known?.start.birth !== start.birth) {
@@ -40,7 +40,7 @@ export class MemberMemory {
   }
 
   /** Forgets which features a member supports. Called when it stops answering, as it may now run C dqlite. */
-  doubt(id: NodeId): void {
+  forgetAbilities(id: NodeId): void {
     const known = this.#remembered.get(id);
     if (known === undefined || known.abilities === 0n) return;
     this.#remembered.set(id, { ...known, abilities: 0n });
@@ -56,7 +56,7 @@ export class MemberMemory {
     const known = this.#remembered.get(id);
     if (known === undefined || index <= known.acknowledged) return;
     this.#remembered.set(id, { ...known, acknowledged: index });
-    this.#grown = true;
+    this.#isDirty = true;
   }
 
   /** Records what the members have acknowledged to this leader so far. */
@@ -73,20 +73,20 @@ export class MemberMemory {
   }
 
   /** Writes new acknowledgements, without a sync. Call this now and then, and when leadership ends. */
-  keep(): void {
-    if (this.#grown) this.#write(false);
+  flush(): void {
+    if (this.#isDirty) this.#write(false);
   }
 
   /** Resolves when nothing is being written any more. */
   async stop(): Promise<void> {
-    this.keep();
+    this.flush();
     this.#stopped = true;
     await this.#written;
   }
 
   #write(durable: boolean): void {
     if (this.#stopped) return;
-    this.#grown = false;
+    this.#isDirty = false;
     this.#written = this.#written
       .then(() => storeMembers(this.#node.options.disk, this.#remembered, durable))
       .catch((error: unknown) => this.#node.fatal(error));

@@ -9,7 +9,7 @@ type StartingNode = Pick<NodeContext['options'], 'disk' | 'id' | 'random'>;
 const NO_RESTRICTION = { term: 0, lastTerm: 0, lastIndex: 0 } as VoteRestriction;
 
 /** This node's stored history of starts. Comparing it with peers' records reveals an old copy of the directory. */
-export class OwnStarts {
+export class RestartTracker {
   readonly #node: StartingNode;
   #history: StartHistory;
   /** Whether this start is recorded on disk. Peers must not learn of an unrecorded start, which a restart forgets. */
@@ -27,7 +27,7 @@ export class OwnStarts {
    * Records on disk that this node has started. Marks a directory copied from another member as outdated, since it
    * lacks this node's votes and acknowledgements, unless there is no other voter (`isAlone`). Throws DISK_FAILED.
    */
-  static async begin(node: StartingNode, isAlone: boolean): Promise<OwnStarts> {
+  static async begin(node: StartingNode, isAlone: boolean): Promise<RestartTracker> {
     const { disk, id, random } = node;
     const stored = await loadAnyStarts(disk);
     const own = stored?.owner === id ? stored : undefined;
@@ -42,7 +42,7 @@ export class OwnStarts {
     const starts = before.starts + 1;
     const history = { ...before, starts, marks: [...before.marks, randomId(random)] };
     const isStored = await storeStarts(disk, id, history);
-    return new OwnStarts(node, isStored ? history : before, isStored);
+    return new RestartTracker(node, isStored ? history : before, isStored);
   }
 
   /** The record of this start that is sent to peers; undefined = it could not be stored because the disk was full. */
@@ -80,7 +80,7 @@ export class OwnStarts {
   }
 
   /** Stores that a member has shown this directory to be out of date, so that a restart does not forget it. */
-  async doubt(contradictedBy: NodeId): Promise<void> {
+  async markOutdated(contradictedBy: NodeId): Promise<void> {
     this.#history = { ...this.#history, contradictedBy };
     await this.#store(this.#history);
   }
@@ -89,9 +89,12 @@ export class OwnStarts {
    * Clears the suspicion that this directory is outdated, by recording a new start of this node with a higher number
    * than any that its peers remember. Returns false if the disk is full.
    */
-  async settle(told: readonly Remembered[], restriction: VoteRestriction): Promise<boolean> {
+  async recordReadmission(
+    remembered: readonly Remembered[],
+    restriction: VoteRestriction,
+  ): Promise<boolean> {
     const { birth, starts, waivedUpTo } = this.#history;
-    const own = told.filter(({ start }) => start.birth === birth);
+    const own = remembered.filter(({ start }) => start.birth === birth);
     const history: StartHistory = {
       birth,
       starts: Math.max(starts, ...own.map(({ start }) => start.starts)) + 1,

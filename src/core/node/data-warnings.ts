@@ -1,0 +1,18 @@
+import { REST_ADVICE } from '../../common/base/index.ts';
+
+// Log messages about data that this node or another member lacks.
+
+export const MISSING_PAGES =
+  'a log entry from another leader grew a database without including all of the new pages. ' +
+  'This node treats them as empty, which is harmless, but they can crash a C dqlite node each time it starts. ' +
+  'If that happens, let that node rejoin with an empty data directory, so that it gets a snapshot with all pages';
+
+export const QUARANTINED =
+  'this node is quarantined: it may have lost data that it had acknowledged, ' +
+  `so it neither votes nor acknowledges writes. ${REST_ADVICE}`;
+
+export const MEMBER_LOST_ENTRIES =
+  'a member has lost log entries that it had acknowledged: ' +
+  'it was started on an old copy of its data directory, or lost part of it. ' +
+  'The leader is sending the entries again. Until then they have fewer replicas than they should, ' +
+  'and the member may also have forgotten a vote';
