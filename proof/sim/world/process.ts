@@ -27,7 +27,7 @@ import type { Recovered } from '../../../src/core/log/index.ts';
 import type {
   FromMachine,
   FromReader,
-  Published,
+  ReadEnvironment,
   ToMachine,
   ToReader,
 } from '../../../src/core/machine/index.ts';
@@ -119,7 +119,7 @@ export class SimulatedProcess {
   #clock: ProcessClock | undefined;
   #node: Node | undefined;
   /** Database pages that programs in the process see, also after the node has died. */
-  published: (Published & { readonly reads: SharedReadState }) | undefined;
+  published: (ReadEnvironment & { readonly reads: SharedReadState }) | undefined;
   /** At the last crash: highest index that a leader of this node's term had counted as stored here. */
   #counted: LogIndex = logIndex(0);
   /** Whether the machine was removed with its disk, so that it never starts again. */

@@ -17,7 +17,7 @@ import type { Statement } from '../../../src/core/engine/index.ts';
 import {
   type Fork,
   Forks,
-  type Published,
+  type ReadEnvironment,
   type ShortRead,
   ShortReader,
 } from '../../../src/core/machine/index.ts';
@@ -46,7 +46,7 @@ export interface Surroundings {
 
 /** The program's view of one life of its node. */
 interface Life {
-  readonly published: Published;
+  readonly published: ReadEnvironment;
   readonly confirmations: ApplicationReads;
   readonly reader: ShortReader;
   readonly forks: Forks;
@@ -219,7 +219,7 @@ class HostedTransaction implements LocalTransaction {
   }
 
   keepWriteLock(): boolean {
-    return this.#fork.keepTurn();
+    return this.#fork.keepWriteLock();
   }
 }
 

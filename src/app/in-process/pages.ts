@@ -1,10 +1,15 @@
 import type { LocalPages, LocalQuery, LocalResult, LocalView } from '../../client/index.ts';
 import { logIndex, requireStack } from '../../common/base/index.ts';
-import { DirectRun, Forks, type PinnedDatabase, type Published } from '../../core/machine/index.ts';
+import {
+  DirectRun,
+  Forks,
+  type PinnedDatabase,
+  type ReadEnvironment,
+} from '../../core/machine/index.ts';
 import { type Freshness, nowMs, type SharedFreshness } from './shared-freshness.ts';
 import { takeValues } from './values.ts';
 
-export interface NodePagesOptions extends Published {
+export interface NodePagesOptions extends ReadEnvironment {
   readonly freshness: SharedFreshness;
   /** Maximum duration of one statement, in ms. */
   readonly statementMs: number;

@@ -8,8 +8,8 @@ import {
 } from '../../common/platform/index.ts';
 import {
   type FromMachine,
-  type Published,
   packAnswer,
+  type ReadEnvironment,
   type Submit,
   transferableBuffers,
   unpackRequest,
@@ -20,7 +20,7 @@ import type { SqlThreadData } from './sql-threads.ts';
 /** Returns the clock, the random numbers and the temporary files for a node's instances of SQLite. */
 export function sqliteOptions(
   node: DirectoryOptions & { readonly temporary?: boolean | undefined },
-): Pick<Published, 'clock' | 'random' | 'temporaryFile'> {
+): Pick<ReadEnvironment, 'clock' | 'random' | 'temporaryFile'> {
   // An in-memory (`temporary`) node has no data directory in which SQLite could create temporary files.
   const temporaryFile = node.temporary ? undefined : () => openTemporaryFile(node);
   return { clock: systemClock, random: new SystemRandom(), temporaryFile };

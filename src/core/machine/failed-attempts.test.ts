@@ -5,7 +5,7 @@ import { ForkClient, forksOf } from '../../../test/support/machine/fork-client.t
 import { ReaderWorld, sqlite, useSqlite, World } from '../../../test/support/machine/world.ts';
 import { LIMITS, SeededRandom } from '../../common/base/index.ts';
 import { LOGGED, ROW_LOG_TABLES } from '../../common/sql/index.ts';
-import type { Published } from './fork/connection-pool.ts';
+import type { ReadEnvironment } from './fork/connection-pool.ts';
 import { Forks } from './fork/forks.ts';
 import { ShortReader } from './fork/short-reader.ts';
 
@@ -26,7 +26,7 @@ function stored(world: World, sql: string): unknown[] {
   return new ReaderWorld(world.machine.directory, world.clock).rows(sql).flat().map(Number);
 }
 
-function published({ machine, clock }: World): Published {
+function published({ machine, clock }: World): ReadEnvironment {
   const { engineBytes } = LIMITS;
   const random = new SeededRandom(3);
   return { module: sqlite, clock, random, directory: () => machine.directory, engineBytes };

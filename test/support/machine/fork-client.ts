@@ -3,7 +3,7 @@ import type { LentVersion, TransactionChanges } from '../../../src/common/wire/i
 import { DirectRun, type RunLimit } from '../../../src/core/machine/fork/direct-run.ts';
 import type { Fork } from '../../../src/core/machine/fork/fork.ts';
 import { Forks } from '../../../src/core/machine/fork/forks.ts';
-import type { Begun, SqlAnswer, Submit } from '../../../src/core/machine/messages.ts';
+import type { MovedTransaction, SqlAnswer, Submit } from '../../../src/core/machine/messages.ts';
 import { rowsOf, sqlite, statementWork, type World } from './world.ts';
 
 const UNLIMITED: RunLimit = { budget: { progress: 1e9, pages: 1e9 } };
@@ -93,7 +93,7 @@ export class ForkClient {
     return this.onSqlThread(sql, begun);
   }
 
-  onSqlThread(sql: string, begun?: Begun): Told {
+  onSqlThread(sql: string, begun?: MovedTransaction): Told {
     const request = this.#world.statement(sql, [], { ...this.#of, begun });
     const { rows, end } = must(this.#world.last(request), `${sql} waits`);
     return told({ rows, end });

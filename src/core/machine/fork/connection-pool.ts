@@ -24,7 +24,8 @@ const IDLE_MAX = 256;
 export type EngineLimit = readonly [id: number, value: number];
 
 /** What a thread needs in order to read the committed versions of databases. */
-export interface Published extends Pick<EngineOptions, 'random' | 'temporaryFile' | 'faults'> {
+export interface ReadEnvironment
+  extends Pick<EngineOptions, 'random' | 'temporaryFile' | 'faults'> {
   /** Returns the registry in which databases are looked up by name. Not called before the first read. */
   readonly directory: () => ReaderDirectory;
   /** Returns the compiled SQLite. Called at the first read. */
@@ -34,7 +35,7 @@ export interface Published extends Pick<EngineOptions, 'random' | 'temporaryFile
   readonly clock: Clock;
 }
 
-export interface ForksOptions extends Published {
+export interface ForksOptions extends ReadEnvironment {
   /** Time limit for statements that may take long. */
   readonly run: DirectRun;
   /** True if this thread must not wait for the disk. A statement that needs a page from disk is then aborted. */

@@ -2,7 +2,7 @@ import { assert } from '../../../common/base/index.ts';
 import { classify } from '../../../common/sql/index.ts';
 import type { Connection, Naming } from '../../engine/index.ts';
 import type { PageStore, Pin } from '../../pages/index.ts';
-import type { Begun, RequestFailure, SessionState } from '../messages.ts';
+import type { MovedTransaction, RequestFailure, SessionState } from '../messages.ts';
 import type { SchemaTransaction } from '../migration/transaction.ts';
 import { SqlSession } from '../statement/session.ts';
 import type { SqlJob } from '../statement/sql-job.ts';
@@ -36,7 +36,7 @@ export class WriterSession extends SqlSession {
   /** Database of `ownConnection`. */
   database: MachineDatabase | undefined;
   /** The open transaction began on another thread and has no connection here yet (`Submit.begun`). */
-  begun: Begun | undefined;
+  begun: MovedTransaction | undefined;
   /** Set while the session has borrowed the write lock, to run its transaction on another thread. */
   lent: WriteLockLoan | undefined;
   aborted: Aborted | undefined;

@@ -11,9 +11,9 @@ import {
 import { classify } from '../../../common/sql/index.ts';
 import type { LentVersion, TransactionChanges } from '../../../common/wire/index.ts';
 import type {
-  Begun,
   Fork,
   Forks,
+  MovedTransaction,
   Observed,
   RequestEnd,
   SessionState,
@@ -42,7 +42,11 @@ export interface TransactionRequest {
   /** Completes a BEGIN, COMMIT or ROLLBACK. `transaction` is undefined if it has ended. */
   controlStatementDone(transaction: ConsensusTransaction | undefined): void;
   /** Sends the request to the SQL thread, with the transaction's state so far, and optionally other `work`. */
-  handOver(transaction: ConsensusTransaction, begun: Begun | undefined, work?: Work): void;
+  handOver(
+    transaction: ConsensusTransaction,
+    begun: MovedTransaction | undefined,
+    work?: Work,
+  ): void;
   /** Proposes the transaction's pages. Returns false if its write lock has been revoked. */
   propose(changes: TransactionChanges, keeps: boolean): boolean;
   /** Fails the request, and ends the session's transaction. */
@@ -179,7 +183,7 @@ export class ConsensusTransaction {
   }
 
   /** State from which the SQL thread can continue the transaction; undefined = its write lock has been revoked. */
-  #begun(): Begun | 'lost' | undefined {
+  #begun(): MovedTransaction | 'lost' | undefined {
     return this.#inFork(() => (this.#fork === undefined ? 0 : this.#fork.begun));
   }
 
