@@ -1,4 +1,4 @@
-// Deliberate bugs in the consensus raft. Each patch is text that occurs exactly once in a file below src/.
+// Deliberate bugs in Raft. Each patch is text that occurs exactly once in a file below src/.
 
 /** @type {import('./catalogue.js').Mutant[]} */
 export const raft = [

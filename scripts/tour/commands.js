@@ -1,4 +1,4 @@
-// Stops of the tour that use the command line.
+// Scenarios of the tour that use the command line.
 import assert from 'node:assert/strict';
 import { existsSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { addNotes, expectNotes, freeAddress, NOTES, waitFor } from './site.js';

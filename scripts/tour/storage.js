@@ -1,4 +1,4 @@
-// Stops of the tour with one node inside this process.
+// Scenarios of the tour with one node inside this process.
 import assert from 'node:assert/strict';
 import { closeSync, constants, existsSync, openSync, readdirSync, readFileSync } from 'node:fs';
 import process from 'node:process';

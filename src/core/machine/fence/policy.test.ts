@@ -62,7 +62,7 @@ describe("the policy 'migrations-only'", () => {
     expect(cluster.look('select count(*) from t')).toBe(1);
   });
 
-  it('judges a text anew when the schema has changed since it was compiled', () => {
+  it('checks a statement again when the schema has changed since it was compiled', () => {
     const { cluster, release } = strict();
     const { world } = cluster;
     const drop = () => world.code(world.statement('drop table if exists u'));
@@ -223,7 +223,7 @@ describe('reserved tables', () => {
   });
 });
 
-describe('a program that declares an applied migration with another kind', () => {
+describe('a client that declares an applied migration with another kind', () => {
   const RAISE: Step = { name: '0002', kind: 'expand', sql: 'update t set a = a * 2' };
   const MAKE: Step = {
     name: '0001',
