@@ -5,9 +5,9 @@ import { QuorateError } from '../common/base/index.ts';
 import type { ClusterDatabase } from '../migrations/index.ts';
 import { type Command, type CommandInput, checkAddress, UsageError } from './command.ts';
 import { CONNECTION_OPTIONS, connectionOf, tlsOf, withDatabase } from './connection.ts';
-import { isPattern, runEach } from './each.ts';
+import { isPattern, runEach } from './each-database.ts';
 import { copyPages, megabytes } from './page-progress.ts';
-import { waitingFor } from './patience.ts';
+import { withWaitingNotice } from './waiting-notice.ts';
 
 export const backupCommand: Command = {
   name: 'backup',
@@ -44,26 +44,29 @@ async function runBackup(input: CommandInput): Promise<number> {
     from !== undefined && !input.has('servers')
       ? { servers: [from], tls: tlsOf(input) }
       : connectionOf(input);
-  const [name, place] = input.words(2, 'specify the database and the file to write');
-  if (place === '-')
+  const [name, destination] = input.exactArguments(2, 'specify the database and the file to write');
+  if (destination === '-')
     throw new UsageError('a backup must be written to a file, not to standard output');
   const isDirectory =
-    /[/\\]$/.test(place) || statSync(place, { throwIfNoEntry: false })?.isDirectory() === true;
+    /[/\\]$/.test(destination) ||
+    statSync(destination, { throwIfNoEntry: false })?.isDirectory() === true;
   const source = from === undefined ? {} : ({ readFrom: from, consistency: 'local' } as const);
   if (isPattern(name)) {
     if (!isDirectory)
-      throw new UsageError(`to back up several databases, specify a directory, such as ${place}/`);
+      throw new UsageError(
+        `to back up several databases, specify a directory, such as ${destination}/`,
+      );
     const options = { ...connection, databases: name };
     return await runEach(input, options, 'saved', async (each, signal) => {
-      const file = newFile(place, each.name);
+      const file = newFile(destination, each.name);
       const { index, pages } = await each.backup(file, { signal, ...source });
       return { file, index, pages };
     });
   }
-  const file = isDirectory ? newFile(place, name) : place;
+  const file = isDirectory ? newFile(destination, name) : destination;
   const save = (database: ClusterDatabase): Promise<number> =>
     copyPages(async (signal, progress) => {
-      const { index, pages } = await waitingFor(connection.servers, (answered) =>
+      const { index, pages } = await withWaitingNotice(connection.servers, (answered) =>
         database.backup(file, {
           signal,
           progress: (done, total) => {

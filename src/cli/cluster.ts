@@ -5,10 +5,10 @@ import { answerOf, askAll } from '../health/index.ts';
 import { type Command, type CommandInput, checkAddress, parseId, UsageError } from './command.ts';
 import { CONNECTION_OPTIONS, connectionOf, withDatabase } from './connection.ts';
 import { printResult } from './output.ts';
-import { waitingFor } from './patience.ts';
+import { withWaitingNotice } from './waiting-notice.ts';
 
 /** Timeout for read-only requests. Membership changes may take longer: a new voter must first get all data. */
-const LOOK = { timeoutMs: 10_000 };
+const READ_OPTIONS = { timeoutMs: 10_000 };
 
 /** A subcommand such as `add`. Returns the sentence to print, or the exit code if it has printed its own result. */
 type Action = (
@@ -57,9 +57,9 @@ async function runCluster(input: CommandInput): Promise<number> {
     throw new UsageError(`specify an action: ${Object.keys(ACTIONS).join(', ')}`);
   }
   const [run, count] = ACTIONS[action];
-  input.atMostWords(1 + count);
+  input.checkMaxArguments(1 + count);
   const result = await withDatabase({ ...connection, database: 'main' }, ({ cluster }) =>
-    waitingFor(connection.servers, () => run(cluster, words, input)),
+    withWaitingNotice(connection.servers, () => run(cluster, words, input)),
   );
   if (typeof result === 'number') return result;
   console.log(printable(result));
@@ -68,7 +68,7 @@ async function runCluster(input: CommandInput): Promise<number> {
 
 async function list(cluster: Cluster, _: readonly string[], input: CommandInput): Promise<number> {
   const leader = await cluster.leader();
-  const members = await cluster.members(LOOK);
+  const members = await cluster.members(READ_OPTIONS);
   const addresses = members.map(({ address }) => address);
   const answers = await askAll(cluster, addresses);
   const listed = members.map((member) => ({
@@ -127,7 +127,7 @@ async function describe(
   input: CommandInput,
 ): Promise<number> {
   const addresses =
-    only === undefined ? (await cluster.members(LOOK)).map((m) => m.address) : [only];
+    only === undefined ? (await cluster.members(READ_OPTIONS)).map((m) => m.address) : [only];
   const states = await Promise.all(addresses.map((address) => describeOne(cluster, address)));
   printResult(input, states, () => {
     const tables = states.map(({ address, state, error }) =>
@@ -145,7 +145,7 @@ async function describeOne(
   address: string,
 ): Promise<{ address: string; state?: NodeStatusReport; error?: string }> {
   try {
-    return { address, state: await cluster.status(address, LOOK) };
+    return { address, state: await cluster.status(address, READ_OPTIONS) };
   } catch (error) {
     return { address, error: messageOf(error) };
   }
@@ -171,7 +171,7 @@ function flatten(value: unknown, prefix = ''): [string, string][] {
 async function memberId(cluster: Cluster, text: string | undefined): Promise<NodeId> {
   if (text === undefined) throw new UsageError('specify the member by its id or address');
   if (!text.includes(':')) return parseId(text, 'the id');
-  const members = await cluster.members(LOOK);
+  const members = await cluster.members(READ_OPTIONS);
   const member = members.find(({ address }) => sameAddress(address, text));
   if (member === undefined) throw new UsageError(`no member has the address ${text}`);
   return member.id;

@@ -43,12 +43,12 @@ export interface Command {
   /** Set by `groupedOptions`. */
   readonly groups?: readonly OptionGroup[];
   /** Maximum number of positional arguments. If unset, the command checks its arguments itself. */
-  readonly words?: number;
+  readonly maxArguments?: number;
   readonly examples?: readonly string[];
   /** Set for a command group, such as `quorate migrate`. A group has no options of its own. */
   readonly subcommands?: readonly Command[];
   /** Subcommands that work but are hidden from the group's help. */
-  readonly unseen?: readonly Command[];
+  readonly hiddenSubcommands?: readonly Command[];
   run(input: CommandInput): Promise<number>;
 }
 
@@ -91,13 +91,13 @@ export function parseCommand(command: Command, args: readonly string[]): Command
  */
 function parseFailure(error: unknown, names: readonly string[]): string {
   if (!isError(error)) return String(error);
-  const [told, name] = /^Unknown option '(-[^']*)'/.exec(error.message) ?? [];
-  if (told === undefined || name === undefined) return error.message;
+  const [prefix, name] = /^Unknown option '(-[^']*)'/.exec(error.message) ?? [];
+  if (prefix === undefined || name === undefined) return error.message;
   const flags = names.map((known) => `--${known}`);
   const near = nearest(name, flags);
   return near === undefined
-    ? `${told}; --help lists the options`
-    : `${told}; did you mean ${near}?`;
+    ? `${prefix}; --help lists the options`
+    : `${prefix}; did you mean ${near}?`;
 }
 
 type Values = Readonly<Record<string, unknown>>;
@@ -186,12 +186,12 @@ export class CommandInput {
   }
 
   /** Returns the positional arguments. Throws UsageError with the message `advice` unless there are `count`. */
-  words(count: number, advice: string): readonly string[] {
+  exactArguments(count: number, advice: string): readonly string[] {
     if (this.positionals.length !== count) throw new UsageError(advice);
     return this.positionals;
   }
 
-  atMostWords(count: number): void {
+  checkMaxArguments(count: number): void {
     const extra = this.positionals[count];
     if (extra === undefined) return;
     const hint = /:\d+$/.test(extra) ? '; to name a server, use -s HOST:PORT' : '';

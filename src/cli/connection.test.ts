@@ -9,7 +9,7 @@ test('reading commands without --servers use the node that `quorate start` runs;
   expect(() => connectionOf(nothing)).toThrow('--servers is required');
 });
 
-test('an empty --servers, from a script with an unset variable, does not mean the node on this computer', () => {
+test('an empty --servers, from a script with an unset variable, does not mean the node on this host', () => {
   expect(() => connectionOrLocal(new CommandInput({ servers: '' }))).toThrow(
     '--servers is required',
   );

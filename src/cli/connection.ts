@@ -66,7 +66,7 @@ export function tlsOf(input: CommandInput): TlsFiles | undefined {
     );
   }
   // Warn of a world-readable key only on a terminal, because a script may parse stdout and stderr as one stream.
-  if (process.stderr.isTTY) warnOfOpenKey(input);
+  if (process.stderr.isTTY) warnIfKeyIsWorldReadable(input);
   return {
     cert: contentOf(cert, '--cert'),
     key: contentOf(key, '--key'),
@@ -88,12 +88,15 @@ type KeyOption = 'key-file' | 'backup-key-file';
 
 /** Returns the content of a key file. Throws UsageError. */
 export function keyFileOf(input: CommandInput, option: KeyOption = 'key-file'): string | undefined {
-  warnOfOpenKey(input, option);
+  warnIfKeyIsWorldReadable(input, option);
   return input.parsed(option, contentOf);
 }
 
 /** Warns if the key file is world-readable, since the key gives full access to the cluster or its data. */
-export function warnOfOpenKey(input: CommandInput, option: 'key' | KeyOption = 'key'): void {
+export function warnIfKeyIsWorldReadable(
+  input: CommandInput,
+  option: 'key' | KeyOption = 'key',
+): void {
   const key = input.text(option);
   if (key === undefined || process.platform === 'win32') return;
   const mode = statSync(key, { throwIfNoEntry: false })?.mode ?? 0;

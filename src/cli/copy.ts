@@ -26,7 +26,7 @@ export const copyCommand: Command = {
 
 async function runCopy(input: CommandInput): Promise<number> {
   const connection = connectionOf(input);
-  const [from, to] = input.words(
+  const [from, to] = input.exactArguments(
     2,
     'specify the database to copy, and a name for the new database',
   );

@@ -9,8 +9,8 @@ import { type Command, type CommandInput, UsageError } from './command.ts';
 import { contentOf, TLS_OPTIONS, type TlsFiles, tlsOf } from './connection.ts';
 import { tokensOf } from './http-options.ts';
 
-const DEFAULT_PORT = '127.0.0.1:8080';
-const ANSWER_MS = 10_000;
+const DEFAULT_HTTP_ADDRESS = '127.0.0.1:8080';
+const RESPONSE_TIMEOUT_MS = 10_000;
 
 export const dashboardCommand: Command = {
   name: 'dashboard',
@@ -19,7 +19,7 @@ export const dashboardCommand: Command = {
     'quorate dashboard [URL|HOST:PORT] [--http-token-file FILE] [--cert FILE --key FILE] [--print]',
   description:
     'Opens the dashboard that a node serves on its HTTP port (quorate start --http), and prints the URL. The ' +
-    `default address is http://${DEFAULT_PORT}.\n\n` +
+    `default address is http://${DEFAULT_HTTP_ADDRESS}.\n\n` +
     'If the port requires a token, the URL contains a one-time login ticket that is valid for a minute. The token ' +
     'itself appears neither in the URL nor in the process list.',
   options: {
@@ -36,10 +36,10 @@ export const dashboardCommand: Command = {
 };
 
 async function runDashboard(input: CommandInput): Promise<number> {
-  const [place = DEFAULT_PORT, ...rest] = input.positionals;
+  const [target = DEFAULT_HTTP_ADDRESS, ...rest] = input.positionals;
   if (rest.length > 0) throw new UsageError(`unexpected argument "${rest[0]}"`);
   const certificates = certificatesOf(input);
-  const page = pageOf(place, certificates === undefined ? 'http' : 'https');
+  const page = pageOf(target, certificates === undefined ? 'http' : 'https');
   const token = input.parsed('http-token-file', tokensOf)?.[0];
   const response = await post(new URL('api/ticket', page), token, certificates);
   const ticket = await ticketOf(page, response);
@@ -68,9 +68,9 @@ function certificatesOf(input: CommandInput): Certificates | undefined {
 }
 
 /** Returns the dashboard's URL for an argument that is a URL or HOST:PORT. Throws UsageError. */
-function pageOf(place: string, scheme: string): URL {
-  const text = /^https?:\/\//i.test(place) ? place : `${scheme}://${place}`;
-  if (!URL.canParse(text)) throw new UsageError(`"${place}" is neither a URL nor HOST:PORT`);
+function pageOf(target: string, scheme: string): URL {
+  const text = /^https?:\/\//i.test(target) ? target : `${scheme}://${target}`;
+  if (!URL.canParse(text)) throw new UsageError(`"${target}" is neither a URL nor HOST:PORT`);
   const url = new URL(text);
   return new URL(url.pathname.endsWith('/dashboard/') ? url.pathname : '/dashboard/', url.origin);
 }
@@ -118,7 +118,7 @@ function post(
     'content-type': 'application/json',
     ...(token === undefined ? {} : { authorization: `Bearer ${token}` }),
   };
-  const options = { method: 'POST', headers, signal: AbortSignal.timeout(ANSWER_MS) };
+  const options = { method: 'POST', headers, signal: AbortSignal.timeout(RESPONSE_TIMEOUT_MS) };
   const secure = certificates && {
     ...certificates,
     checkServerIdentity: identityCheck(certificates.ca),
@@ -130,7 +130,7 @@ function post(
   return new Promise((resolve, reject) => {
     request.on('response', resolve);
     request.on('error', (cause) => {
-      const message = `cannot reach a dashboard at ${url.origin} (${cause.message}). Specify the HTTP port of a running node, or start a node with quorate start --http ${DEFAULT_PORT}. If the node uses TLS, pass the same --cert and --key to this command`;
+      const message = `cannot reach a dashboard at ${url.origin} (${cause.message}). Specify the HTTP port of a running node, or start a node with quorate start --http ${DEFAULT_HTTP_ADDRESS}. If the node uses TLS, pass the same --cert and --key to this command`;
       reject(new QuorateError('NO_DASHBOARD', message, { cause }));
     });
     request.end('{}');

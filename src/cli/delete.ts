@@ -4,8 +4,8 @@ import { S3_OPTIONS, s3Of } from './backup-options.ts';
 import { type Command, type CommandInput, type Options, UsageError } from './command.ts';
 import { CONNECTION_OPTIONS, type Connection, connectionOf, withDatabase } from './connection.ts';
 import { stoppable } from './interrupt.ts';
-import { waitingFor } from './patience.ts';
 import { runPurge } from './purge.ts';
+import { withWaitingNotice } from './waiting-notice.ts';
 
 const PURGE_OPTIONS: Options = {
   '--timeout DURATION': {
@@ -47,7 +47,7 @@ export const deleteCommand: Command = {
 
 async function runDelete(input: CommandInput): Promise<number> {
   const connection = connectionOf(input);
-  const [name] = input.words(1, 'specify the database to delete');
+  const [name] = input.exactArguments(1, 'specify the database to delete');
   if (!input.has('purge')) input.refuse(PURGE_OPTIONS, 'with --purge');
   const timeoutMs = input.quantity('timeout');
   if (!input.has('yes') && !(await isConfirmed(name))) {
@@ -56,7 +56,7 @@ async function runDelete(input: CommandInput): Promise<number> {
   }
   if (input.has('purge')) return await purge(input, connection, name, timeoutMs);
   await withDatabase({ ...connection, database: name }, (database) =>
-    waitingFor(connection.servers, () => database.deleteDatabase()),
+    withWaitingNotice(connection.servers, () => database.deleteDatabase()),
   );
   console.log(`deleted ${printable(name)}`);
   console.error(

@@ -27,10 +27,10 @@ export const dumpCommand: Command = {
 
 async function runDump(input: CommandInput): Promise<number> {
   const advice = 'specify the data directory, the database and the file to write';
-  const [dir, database, file] = input.words(3, advice);
+  const [dir, database, file] = input.exactArguments(3, advice);
   if (file === '-')
     throw new UsageError('a dump must be written to a file, not to standard output');
-  let isSound = true;
+  let isIntact = true;
   const code = await copyPages(async (signal, progress) => {
     const result = await dumpDatabase({
       dir,
@@ -42,12 +42,12 @@ async function runDump(input: CommandInput): Promise<number> {
       signal,
       progress,
     });
-    isSound = result.problem === undefined;
+    isIntact = result.problem === undefined;
     if (input.has('json')) return JSON.stringify({ database, file, ...result });
     const saved = `${database}: ${megabytes(result.pages)} MB in ${file}`;
     return printableLines([saved, ...remarks(result, file)].join('\n'));
   });
-  return code === 0 && !isSound ? 1 : code;
+  return code === 0 && !isIntact ? 1 : code;
 }
 
 function remarks(

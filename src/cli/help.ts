@@ -2,7 +2,7 @@ import type { Command, OptionGroup, Options } from './command.ts';
 import { bareUnitNote, KINDS, type Quantity } from './quantity.ts';
 import { type Row, wrapExample, wrapTable, wrapText, wrapUsage } from './wrap.ts';
 
-export function programHelp(commands: readonly Command[]): string {
+export function mainHelp(commands: readonly Command[]): string {
   return joinSections([
     ['Quorate: SQLite, replicated inside your process.'],
     wrapUsage('quorate COMMAND [options]'),

@@ -26,17 +26,17 @@ export const inspectCommand: Command = {
 };
 
 async function runInspect(input: CommandInput): Promise<number> {
-  const [dir] = input.words(1, 'specify exactly one data directory');
+  const [dir] = input.exactArguments(1, 'specify exactly one data directory');
   const report = await withProgress(
-    (done, total) => `read ${sized(done)} of ${sized(total)}`,
+    (done, total) => `read ${formatSize(done)} of ${formatSize(total)}`,
     (progress) => inspectDirectory(dir, progress, keyFileOf(input)),
   );
-  printResult(input, plain(report), () => textOf(report));
+  printResult(input, reportJson(report), () => textOf(report));
   return report.ok ? 0 : 1;
 }
 
 /** Prepares the report for JSON. Node ids become strings, because they are too large for a JSON number. */
-function plain({ owner, vote, members, databases, ...rest }: InspectedDirectory): object {
+function reportJson({ owner, vote, members, databases, ...rest }: InspectedDirectory): object {
   return {
     ...rest,
     id: owner?.id.toString(),
@@ -89,14 +89,19 @@ function tablesOf({ members, databases, segments, snapshots }: InspectedDirector
     ),
     ...table(
       ['database', 'size'],
-      databases.map(({ name, pages }) => [printable(name), sized(pages * PAGE_SIZE_BYTES)]),
+      databases.map(({ name, pages }) => [printable(name), formatSize(pages * PAGE_SIZE_BYTES)]),
     ),
     ...table(['file', 'entries', 'size', 'checksums'], files),
   ];
 }
 
 function fileRow(file: InspectedDirectory['snapshots'][number], entries: string): string[] {
-  return [file.name, entries, sized(file.sizeBytes), file.problem === undefined ? 'ok' : 'DAMAGED'];
+  return [
+    file.name,
+    entries,
+    formatSize(file.sizeBytes),
+    file.problem === undefined ? 'ok' : 'DAMAGED',
+  ];
 }
 
 function table(columns: readonly string[], rows: readonly string[][]): string[] {
@@ -104,7 +109,7 @@ function table(columns: readonly string[], rows: readonly string[][]): string[] 
   return ['', formatTable(columns, rows, { mode: 'column' }).trimEnd()];
 }
 
-function sized(bytes: number): string {
+function formatSize(bytes: number): string {
   if (bytes < MEBIBYTE) return `${Math.ceil(bytes / KIBIBYTE)} kB`;
   return `${(bytes / MEBIBYTE).toFixed(1)} MB`;
 }

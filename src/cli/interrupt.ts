@@ -31,15 +31,15 @@ export async function untilStopped<T>(run: (signal: AbortSignal) => Promise<T>):
   });
 }
 
-/** Calls `run` and resolves to its exit code. After Ctrl-C, prints `left()` (what was done so far) and gives 130. */
+/** Calls `run` and resolves to its exit code. After Ctrl-C, prints `describeProgress()` (what was done so far) and gives 130. */
 export function stoppable(
   run: (signal: AbortSignal) => Promise<number>,
-  left: () => string,
+  describeProgress: () => string,
 ): Promise<number> {
   return untilStopped((signal) =>
     run(signal).catch((error: unknown) => {
       if (!signal.aborted) throw error;
-      console.error(`quorate: stopped; ${left()}`);
+      console.error(`quorate: stopped; ${describeProgress()}`);
       return 130;
     }),
   );

@@ -2,8 +2,8 @@ import { readFileSync } from 'node:fs';
 import { inspect } from 'node:util';
 import { printable, printableLines, QuorateError } from '../common/base/index.ts';
 import { type Command, parseCommand, UsageError } from './command.ts';
-import { commandHelp, programHelp } from './help.ts';
-import { chosen } from './subcommand.ts';
+import { commandHelp, mainHelp } from './help.ts';
+import { selectSubcommand } from './subcommand.ts';
 import { wrapUsage } from './wrap.ts';
 
 /** Commands are imported on first use, so that a long-running `quorate start` does not keep the others in memory. */
@@ -36,7 +36,7 @@ export async function main(args: readonly string[]): Promise<number> {
     const words = rest.filter((word) => !word.startsWith('-'));
     const flag = args.includes('--help-all') ? '--help-all' : '--help';
     if (words.length > 0) return await main([...words, flag]);
-    const help = programHelp(await Promise.all([...COMMANDS.values()].map((load) => load())));
+    const help = mainHelp(await Promise.all([...COMMANDS.values()].map((load) => load())));
     if (name === undefined) console.error(help);
     else console.log(help);
     return name === undefined ? 2 : 0;
@@ -47,14 +47,14 @@ export async function main(args: readonly string[]): Promise<number> {
     if (command === undefined) {
       throw new UsageError(`there is no command "${name}"; see quorate --help`);
     }
-    const [found, own] = chosen(command, rest);
+    const [found, own] = selectSubcommand(command, rest);
     command = found;
     const input = parseCommand(command, own);
     if (input.has('help') || input.has('help-all')) {
       console.log(commandHelp(command, input.has('help-all')));
       return 0;
     }
-    if (command.words !== undefined) input.atMostWords(command.words);
+    if (command.maxArguments !== undefined) input.checkMaxArguments(command.maxArguments);
     return await command.run(input);
   } catch (error) {
     return reportFailure(error, command);
@@ -62,14 +62,14 @@ export async function main(args: readonly string[]): Promise<number> {
 }
 
 /** Error codes that count as usage errors (exit code 2). Some come from the node, which checks options too. */
-const WRONG_USE: ReadonlySet<string> = new Set(['USAGE', 'OPTIONS', 'BAD_ADDRESS']);
+const USAGE_ERROR_CODES: ReadonlySet<string> = new Set(['USAGE', 'OPTIONS', 'BAD_ADDRESS']);
 
 function reportFailure(error: unknown, command: Command | undefined): number {
   if (!(error instanceof QuorateError)) {
     console.error(printableLines(`quorate: ${inspect(error)}`));
     return 1;
   }
-  if (WRONG_USE.has(error.code)) {
+  if (USAGE_ERROR_CODES.has(error.code)) {
     console.error(printableLines(`quorate: ${error.message}`));
     if (command !== undefined) console.error(wrapUsage(command.usage).join('\n'));
     return 2;

@@ -1,12 +1,12 @@
 /** A name is suggested as a correction only if it differs from the typed name in at most this many letters. */
-const WRONG_MAX = 2;
+const DISTANCE_MAX = 2;
 
 /** Returns the name that is most like a mistyped one; undefined if none is. */
 export function nearest(typed: string, names: readonly string[]): string | undefined {
   const [best] = names
-    .map((name) => ({ name, wrong: distance(typed, name) }))
-    .sort((a, b) => a.wrong - b.wrong);
-  return best !== undefined && best.wrong <= WRONG_MAX ? best.name : undefined;
+    .map((name) => ({ name, edits: distance(typed, name) }))
+    .sort((a, b) => a.edits - b.edits);
+  return best !== undefined && best.edits <= DISTANCE_MAX ? best.name : undefined;
 }
 
 /** Returns the number of letters to change, add or remove to turn one text into the other (Levenshtein). */

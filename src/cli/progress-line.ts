@@ -4,13 +4,13 @@ const EVERY_MS = 100;
 
 /** A line on a terminal that shows progress. Elsewhere it prints nothing. */
 export class ProgressLine {
-  #toldAt = Number.NEGATIVE_INFINITY;
+  #shownAt = Number.NEGATIVE_INFINITY;
   #isShown = false;
 
   show(text: () => string): void {
     const now = performance.now();
-    if (!process.stderr.isTTY || now - this.#toldAt < EVERY_MS) return;
-    this.#toldAt = now;
+    if (!process.stderr.isTTY || now - this.#shownAt < EVERY_MS) return;
+    this.#shownAt = now;
     this.#isShown = true;
     process.stderr.write(`\r${text()} `);
   }

@@ -4,7 +4,7 @@ import { messageOf, namesText, printable } from '../common/base/index.ts';
 import type { ClusterDatabase } from '../migrations/index.ts';
 
 /** A reason for waiting is printed once it has lasted this long, and again after `REPEAT_MS`. */
-const SILENCE_MS = 2_000;
+const NOTICE_DELAY_MS = 2_000;
 const REPEAT_MS = 30_000;
 const STATUS_MS = 5_000;
 
@@ -30,10 +30,10 @@ export async function runPurge(database: ClusterDatabase, settings: PurgeSetting
   let isDeleted = false;
   const result = await purgeDatabase(database, cluster, {
     signal: settings.signal,
-    onRevoked: (token) => say(`revoked the token ${token}`),
+    onRevoked: (token) => printLine(`revoked the token ${token}`),
     onDeleted: () => {
       isDeleted = true;
-      say(`deleted ${name}`);
+      printLine(`deleted ${name}`);
     },
     onWaiting: (reasons) => {
       settings.onWaiting(reasons);
@@ -41,20 +41,22 @@ export async function runPurge(database: ClusterDatabase, settings: PurgeSetting
     },
   });
   if (!isDeleted)
-    say(`database ${name} did not exist: either it was deleted earlier, or the name is wrong`);
+    printLine(
+      `database ${name} did not exist: either it was deleted earlier, or the name is wrong`,
+    );
   const members = result.members.map(({ address }) => address).sort();
-  say(
+  printLine(
     `purged: no member's data directory contains data of ${name} any more (${members.join(', ')})`,
   );
   if (result.sharedTokens.length > 0) {
-    say(
+    printLine(
       `these tokens were not revoked, because they also give access to other databases: ${namesText(result.sharedTokens)}`,
     );
   }
-  for (const line of await backupLines(cluster, name, result, settings)) say(line);
+  for (const line of await backupLines(cluster, name, result, settings)) printLine(line);
 }
 
-function say(line: string): void {
+function printLine(line: string): void {
   console.log(printable(line));
 }
 
@@ -66,7 +68,7 @@ function waitReporter(): (reasons: readonly string[]) => void {
     for (const reason of reasons) {
       // A reason stays the same while its details in parentheses change.
       const key = reason.replace(/\(.*\)/s, '');
-      const due = dueAt.get(key) ?? now + SILENCE_MS;
+      const due = dueAt.get(key) ?? now + NOTICE_DELAY_MS;
       if (now >= due) console.error(printable(`quorate: waiting: ${reason}`));
       next.set(key, now >= due ? now + REPEAT_MS : due);
     }
@@ -86,16 +88,16 @@ async function backupLines(
   const states = await Promise.all(asking);
   const reports = states.flatMap((state) => state?.backup ?? []);
   const newest = reports.reduce((best, { last }) => (last > best ? last : best), '');
-  const places = new Set(
+  const destinations = new Set(
     backups === undefined ? reports.flatMap(({ place }) => place ?? []) : [backups],
   );
-  if (places.size === 0) {
+  if (destinations.size === 0) {
     return [
       'no member reports scheduled backups. Any earlier backups and dumps that you keep elsewhere still contain the deleted data',
     ];
   }
   const lines = [];
-  for (const from of places) {
+  for (const from of destinations) {
     try {
       const { place } = await openSource(from, s3);
       // A directory of the same name on this machine may be another one than that of the members.

@@ -44,10 +44,10 @@ export class RestoreProgress {
   }
 }
 
-/** Calls `run` with a signal for Ctrl-C, and resolves to its exit code. `left` says what an interrupted run has done. */
+/** Calls `run` with a signal for Ctrl-C, and resolves to its exit code. `describeProgress` says what an interrupted run has done. */
 export function withRestoreProgress(
   run: (signal: AbortSignal, progress: RestoreProgress) => Promise<number>,
-  left: () => string,
+  describeProgress: () => string,
 ): Promise<number> {
   return untilStopped(async (signal) => {
     const progress = new RestoreProgress();
@@ -56,7 +56,7 @@ export function withRestoreProgress(
     } catch (error) {
       if (!signal.aborted) throw error;
       const isUnknown = error instanceof QuorateError && error.outcome === 'unknown';
-      progress.warn(`stopped; ${isUnknown ? error.message : left()}`);
+      progress.warn(`stopped; ${isUnknown ? error.message : describeProgress()}`);
       return 130;
     } finally {
       progress.close();

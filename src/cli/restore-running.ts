@@ -4,10 +4,10 @@ import { isNewNameAllowed, printable, QuorateError } from '../common/base/index.
 import { s3Of } from './backup-options.ts';
 import { type CommandInput, UsageError } from './command.ts';
 import { connectionOf, keyFileOf, withDatabase } from './connection.ts';
-import { isPattern } from './each.ts';
+import { isPattern } from './each-database.ts';
 import { megabytes } from './page-progress.ts';
-import { waitingFor } from './patience.ts';
 import { type RestoreProgress, withRestoreProgress } from './restore-progress.ts';
+import { withWaitingNotice } from './waiting-notice.ts';
 
 /** The options of `quorate restore` that only a running cluster has. */
 export const RUNNING_OPTIONS = {
@@ -34,17 +34,17 @@ export async function restoreIntoCluster(
   const options = optionsOf(input, only);
   const backups = { only, at, s3: s3Of(input), backupKey: keyFileOf(input, 'backup-key-file') };
   const restored: DatabaseRestoreResult[] = [];
-  const left = (): string =>
+  const describeProgress = (): string =>
     restored.length === 0 ? 'nothing was changed' : `${restored.length} databases were restored`;
   return await withDatabase({ ...connection, database: only[0] }, async (client) => {
     // Find the cluster first, since reading the backups may take long.
-    await waitingFor(connection.servers, () => client.cluster.members());
+    await withWaitingNotice(connection.servers, () => client.cluster.members());
     return await withRestoreProgress((signal, progress) => {
       progress.phase = `reading ${from}`;
       return withRestoreSource(from, { ...backups, signal }, (source) =>
         restoreAll({ input, client, source, progress, restored }, { ...options, signal }),
       );
-    }, left);
+    }, describeProgress);
   });
 }
 
@@ -96,7 +96,7 @@ async function restoreAll(run: RestoreRun, options: DatabaseRestoreOptions): Pro
       const own = { ...options, progress: progress.pagesOf(label) };
       const result = await restoreFromSource(client, source, name, own);
       restored.push(result);
-      if (!isJson) progress.print(described(result));
+      if (!isJson) progress.print(describeResult(result));
       for (const { table, rows } of result.dangling) {
         progress.warn(
           `${result.database}: table ${table} has ${rowCount(rows)} whose foreign key refers to a missing row; PRAGMA foreign_key_check lists such rows`,
@@ -123,7 +123,7 @@ function isClusterDown(error: unknown): boolean {
   return error instanceof QuorateError && ['TIMEOUT', 'NOT_SUPPORTED'].includes(error.code);
 }
 
-function described({ database, pages, changedPages, tables }: DatabaseRestoreResult): string {
+function describeResult({ database, pages, changedPages, tables }: DatabaseRestoreResult): string {
   const lines = tables.map(
     ({ table, rows }) => `restored table ${table} in ${database}: ${rowCount(rows)}`,
   );

@@ -17,7 +17,7 @@ import {
   UsageError,
 } from './command.ts';
 import { BACKUP_KEY_OPTION, CONNECTION_OPTIONS, KEY_FILE_OPTION, keyFileOf } from './connection.ts';
-import { isPattern } from './each.ts';
+import { isPattern } from './each-database.ts';
 import { printResult } from './output.ts';
 import { copyPages, megabytes } from './page-progress.ts';
 import { RUNNING_OPTIONS, type RunningRestore, restoreIntoCluster } from './restore-running.ts';
@@ -95,7 +95,7 @@ async function runRestore(input: CommandInput): Promise<number> {
   }
   input.refuse(RUNNING_OPTIONS, 'to restore into a running cluster; add -s HOST:PORT');
   const [first = '', ...others] = input.positionals;
-  const from = isPlace(first) ? first : undefined;
+  const from = isBackupDestination(first) ? first : undefined;
   if (from !== undefined && others.length > 0) {
     throw new UsageError(
       'specify either one backup directory or S3 URL, or SQLite files as DATABASE=FILE',
@@ -124,7 +124,7 @@ async function runRestore(input: CommandInput): Promise<number> {
     const options = { dir, address, id, encryptionKey, allowUnusable, signal, progress };
     if (from === undefined) {
       const restored = await restoreCluster({ ...options, databases });
-      return input.has('json') ? JSON.stringify(restored) : told(options, restored);
+      return input.has('json') ? JSON.stringify(restored) : describeNewCluster(options, restored);
     }
     const s3 = s3Of(input);
     const restored = await restoreBackup({ ...options, backupKey, from, at, only, except, s3 });
@@ -132,17 +132,17 @@ async function runRestore(input: CommandInput): Promise<number> {
     if (input.has('json')) return JSON.stringify(restored);
     const moment = isoOf(restored.loggedTo);
     const log = moment === undefined ? '' : `, and its log up to ${moment}`;
-    return `backup ${restored.backup}${log}\n${told(options, restored)}`;
+    return `backup ${restored.backup}${log}\n${describeNewCluster(options, restored)}`;
   });
 }
 
 /** Reads the source and the databases of a restore into a running cluster. `DATABASE=FILE` is accepted here too. */
 function runningRestoreOf(input: CommandInput): RunningRestore {
-  const [word] = input.words(
+  const [word] = input.exactArguments(
     1,
     'specify exactly one source: a backup directory, s3://BUCKET/PREFIX, or a SQLite file',
   );
-  const isNamed = !input.has('only') && !isFileSource(word) && !isPlace(word);
+  const isNamed = !input.has('only') && !isFileSource(word) && !isBackupDestination(word);
   const [[name, file] = []] = isNamed ? Object.entries(namedFiles([word])) : [];
   const from = file ?? word;
   const only = name === undefined ? input.list('only') : [name];
@@ -163,7 +163,7 @@ function runningRestoreOf(input: CommandInput): RunningRestore {
   return { from, only, at };
 }
 
-function told(
+function describeNewCluster(
   { dir, address }: { readonly dir: string; readonly address: string },
   { databases }: Awaited<ReturnType<typeof restoreCluster>>,
 ): string {
@@ -177,7 +177,7 @@ function told(
 }
 
 /** Whether an argument is a backup directory or S3 URL rather than `DATABASE=FILE`. Database names have no slash. */
-function isPlace(positional: string): boolean {
+function isBackupDestination(positional: string): boolean {
   const [name = '', ...rest] = positional.split('=');
   if (positional === '' || (rest.length > 0 && !/[/\\]/.test(name))) return false;
   if (!isFileSource(positional)) return true;
@@ -212,11 +212,11 @@ function isoOf(time: number | undefined): string | undefined {
   return time === undefined ? undefined : new Date(time).toISOString();
 }
 
-/** Format of --at. The time zone is required, so that the text means the same moment on every computer. */
-const MOMENT = /^(\d{4}-\d\d-\d\d)[T ]\d\d:\d\d(?::\d\d(?:\.\d+)?)?(?:Z|[+-]\d\d:\d\d)$/i;
+/** Format of --at. The time zone is required, so that the text means the same moment on every host. */
+const TIMESTAMP = /^(\d{4}-\d\d-\d\d)[T ]\d\d:\d\d(?::\d\d(?:\.\d+)?)?(?:Z|[+-]\d\d:\d\d)$/i;
 
 function timeOf(text: string): number {
-  const [moment = '', day] = MOMENT.exec(text.trim()) ?? [];
+  const [moment = '', day] = TIMESTAMP.exec(text.trim()) ?? [];
   const time = Date.parse(moment.replace(' ', 'T'));
   if (!Number.isNaN(time) && isDay(day)) return time;
   throw new UsageError(

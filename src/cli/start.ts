@@ -29,24 +29,24 @@ import {
   keyFileOf,
   TLS_OPTIONS,
   tlsOf,
-  warnOfOpenKey,
+  warnIfKeyIsWorldReadable,
 } from './connection.ts';
 import { credentialSources } from './credential-files.ts';
 import { HTTP_OPTIONS, httpOf } from './http-options.ts';
 import { LIMIT_OPTIONS, limitsOf } from './limit-options.ts';
 
 /** Longest wait for a newly joined node to receive the cluster's data before the command reports it as ready. */
-const DATA_MS = 5_000;
+const INITIAL_DATA_WAIT_MS = 5_000;
 /** How long a failed node may take to close its files and connections. */
-const REMAINS_MS = 3_000;
+const FORCED_EXIT_MS = 3_000;
 /** Default data directory. */
-const DIRECTORY = 'quorate-data';
+const DEFAULT_DIRECTORY = 'quorate-data';
 const LEVELS = ['debug', 'info', 'warn', 'error'] as const;
 
-type Place = Pick<NodeOptions, 'dir' | 'address' | 'encryptionKey'>;
+type NodeLocation = Pick<NodeOptions, 'dir' | 'address' | 'encryptionKey'>;
 
 const NODE_OPTIONS: Options = {
-  '--dir D': `data directory, which is created if it is missing; default for a single node: ${DIRECTORY}`,
+  '--dir D': `data directory, which is created if it is missing; default for a single node: ${DEFAULT_DIRECTORY}`,
   '--address HOST:PORT': `address at which other nodes and clients reach this node; default for a single node: the address stored in its data directory, or ${DEFAULT_ADDRESS}`,
   '--bind HOST:PORT': 'address to listen on; default: --address',
   '--moved': 'confirm that the --address of a single node has changed',
@@ -152,8 +152,8 @@ export const startCommand: Command = {
 async function runStart(input: CommandInput): Promise<number> {
   const abort = new AbortController();
   const stopSignal = nextStopSignal(abort);
-  const options = nodeOptions(input, await placeOf(input));
-  if (!process.stderr.isTTY) warnOfOpenKey(input);
+  const options = nodeOptions(input, await locationOf(input));
+  if (!process.stderr.isTTY) warnIfKeyIsWorldReadable(input);
   const node = await startUntilStopped(
     { ...options, signal: abort.signal, log: logSink(input) },
     credentialSources(input, options),
@@ -167,7 +167,7 @@ async function runStart(input: CommandInput): Promise<number> {
     const serves = await Promise.race([isServing(node, options), end.then(() => false)]);
     if (serves) {
       console.log(`quorate: node ${node.id} serves on ${node.address}`);
-      if (!input.has('dir')) sayWhere(node, options);
+      if (!input.has('dir')) printUsageHints(node, options);
     }
   } catch (error) {
     await node.close({ handover: false });
@@ -177,7 +177,7 @@ async function runStart(input: CommandInput): Promise<number> {
   if (reason !== undefined) {
     console.error(printable(`quorate: the node stopped: ${reason}`));
     // Force an exit if leftover handles keep the process alive, or a supervisor would think that the node is up.
-    setTimeout(() => process.exit(1), REMAINS_MS).unref();
+    setTimeout(() => process.exit(1), FORCED_EXIT_MS).unref();
     await node.close({ handover: false }).catch(() => undefined);
     return 1;
   }
@@ -185,7 +185,7 @@ async function runStart(input: CommandInput): Promise<number> {
 }
 
 /** Tells a user who gave no --dir where the data is and how to connect. Uses stderr, since scripts parse stdout. */
-function sayWhere(node: QuorateNode, { dir, http }: NodeOptions): void {
+function printUsageHints(node: QuorateNode, { dir, http }: NodeOptions): void {
   console.error(printable(`quorate: the data directory is ${resolve(dir)}`));
   console.error(`quorate: to run SQL, use: npx quorate shell -s ${node.address} app`);
   if (http !== undefined && http.dashboard !== 'off') {
@@ -204,7 +204,7 @@ async function isServing(node: QuorateNode, options: NodeOptions): Promise<boole
   const getsData = memberRole === undefined && (options.peers ?? options.join) !== undefined;
   // Ignore a timeout: a spare (a member without a replica) never gets data, but can direct clients to other members.
   if (getsData && options.roles !== 'manual') {
-    await node.ready({ timeoutMs: DATA_MS }).catch(() => undefined);
+    await node.ready({ timeoutMs: INITIAL_DATA_WAIT_MS }).catch(() => undefined);
   }
   return true;
 }
@@ -259,34 +259,34 @@ function nextStopSignal(abort: AbortController): Promise<NodeJS.Signals> {
  * Returns the data directory and address. A single node has defaults. A cluster member needs both --address and --dir:
  * its peers must be able to reach it, and its data must not depend on the working directory.
  */
-async function placeOf(input: CommandInput): Promise<Place> {
-  const isAlone = !['peers', 'join', 'start', 'encrypt'].some((name) => input.has(name));
+async function locationOf(input: CommandInput): Promise<NodeLocation> {
+  const isSingleNode = !['peers', 'join', 'start', 'encrypt'].some((name) => input.has(name));
   const given = (name: string, fallback: string): string =>
-    isAlone && !input.has(name) ? fallback : input.required(name);
-  const dir = given('dir', DIRECTORY);
-  const isFree = isAlone && !input.has('address');
+    isSingleNode && !input.has(name) ? fallback : input.required(name);
+  const dir = given('dir', DEFAULT_DIRECTORY);
+  const usesStoredAddress = isSingleNode && !input.has('address');
   const encryptionKey = keyFileOf(input);
-  checkKeyApart(input.text('key-file'), dir);
-  const own = isFree ? await directoryAddress(dir, encryptionKey) : undefined;
+  checkKeyOutsideDirectory(input.text('key-file'), dir);
+  const own = usesStoredAddress ? await directoryAddress(dir, encryptionKey) : undefined;
   const address = checkAddress(given('address', own ?? DEFAULT_ADDRESS), '--address');
   return { dir, address, encryptionKey };
 }
 
 /** Refuses a key file in the data directory: whoever gets the disk would get the key with it. */
-function checkKeyApart(file: string | undefined, dir: string): void {
+function checkKeyOutsideDirectory(file: string | undefined, dir: string): void {
   if (file === undefined || dirname(resolve(file)) !== resolve(dir)) return;
   throw new UsageError(
     `--key-file: ${file} is inside the data directory, so anyone who gets the disk also gets the key. Store the key file elsewhere, and keep a copy of it on another host`,
   );
 }
 
-function nodeOptions(input: CommandInput, place: Place): NodeOptions {
+function nodeOptions(input: CommandInput, location: NodeLocation): NodeOptions {
   if (input.positionals.length > 0)
     throw new UsageError(`unexpected argument "${input.positionals[0]}"`);
   const roles = input.choice('roles', ['auto', 'manual']) ?? 'auto';
   const id = input.parsed('id', parseId);
   return {
-    ...place,
+    ...location,
     moved: input.has('moved'),
     bind: input.parsed('bind', checkAddress),
     id,

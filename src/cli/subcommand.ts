@@ -5,9 +5,12 @@ import { type Command, parseConfig, UsageError } from './command.ts';
  * Picks the subcommand of a group, and returns it with its arguments. The first positional argument names it, even
  * after options. Returns the group itself if there is no such argument. Throws UsageError for an unknown name.
  */
-export function chosen(command: Command, args: readonly string[]): [Command, readonly string[]] {
+export function selectSubcommand(
+  command: Command,
+  args: readonly string[],
+): [Command, readonly string[]] {
   if (command.subcommands === undefined) return [command, args];
-  const subcommands = [...command.subcommands, ...(command.unseen ?? [])];
+  const subcommands = [...command.subcommands, ...(command.hiddenSubcommands ?? [])];
   // Parse leniently, only to tell option values from the subcommand's name. The subcommand reports mistakes later.
   const options = Object.fromEntries(
     subcommands.flatMap((each) => Object.entries(parseConfig(each.options))),

@@ -4,8 +4,8 @@ import { formatTable } from '../common/sql/index.ts';
 import { type Command, type CommandInput, UsageError } from './command.ts';
 import { CONNECTION_OPTIONS, connectionOf, withDatabase } from './connection.ts';
 import { printResult, writeData } from './output.ts';
-import { waitingFor } from './patience.ts';
 import { commandGroup } from './subcommand.ts';
+import { withWaitingNotice } from './waiting-notice.ts';
 
 const addCommand: Command = {
   name: 'add',
@@ -84,7 +84,7 @@ async function withTokens(
     throw new UsageError(`this command takes ${wanted}, not "${positionals.join(' ')}"${quotes}`);
   }
   await withDatabase({ ...connection, database: 'main' }, ({ cluster }) =>
-    waitingFor(connection.servers, () => run(cluster.tokens, positionals)),
+    withWaitingNotice(connection.servers, () => run(cluster.tokens, positionals)),
   );
   return 0;
 }

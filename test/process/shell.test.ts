@@ -6,7 +6,7 @@ import process from 'node:process';
 import { PassThrough } from 'node:stream';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { connect } from '../../src/app/index.ts';
-import { silence } from '../../src/cli/databases.ts';
+import { whyNoLeader } from '../../src/cli/database-hints.ts';
 import { Output } from '../../src/cli/shell/output/output.ts';
 import { ShellSession } from '../../src/cli/shell/session.ts';
 import { interact } from '../../src/cli/shell/terminal.ts';
@@ -257,7 +257,7 @@ test('the prompt does not say that it is connected where nobody answers', async 
 
 test('a shell that ends at once does not say that there is no leader', async () => {
   const database = connect({ servers: [address], database: 'app' });
-  const told = silence(database);
+  const told = whyNoLeader(database);
   await database.close();
   expect(await told).toBe('');
 });

@@ -90,7 +90,7 @@ class Demo {
     await load;
     say(`writes were unavailable for ${Math.round(events.longestGapMs)} ms`);
     say(`the leader is now ${(await leader.cluster.leader())?.address}`);
-    const ms = await this.#return(victim, leader);
+    const ms = await this.#restart(victim, leader);
     say(
       `${victim.name} restarted with its old data directory, and was a voter again after ${ms} ms`,
     );
@@ -99,19 +99,19 @@ class Demo {
   async #replaceMember(leader: ClusterDatabase): Promise<void> {
     heading('Remove a member, wipe its disk, and let it join again');
     const address = (await leader.cluster.leader())?.address;
-    const computer = this.#node((node) => node.address !== address);
+    const wiped = this.#node((node) => node.address !== address);
     const idOf = async () =>
-      (await leader.cluster.members()).find((member) => member.address === computer.address)?.id;
+      (await leader.cluster.members()).find((member) => member.address === wiped.address)?.id;
     const id = (await idOf()) ?? 0n;
     await leader.cluster.remove(id);
-    say(`removed ${computer.name}, id ${id}`);
-    await computer.end('SIGTERM');
-    computer.wipe();
-    const ms = await this.#return(computer, leader);
+    say(`removed ${wiped.name}, id ${id}`);
+    await wiped.end('SIGTERM');
+    wiped.wipe();
+    const ms = await this.#restart(wiped, leader);
     const newId = await idOf();
-    say(`${computer.name} is a voter again, with the new id ${newId}, after ${ms} ms`);
-    const { counters } = await leader.cluster.status(computer.address);
-    say(`snapshots installed on ${computer.name}: ${counters.snapshotsInstalled}`);
+    say(`${wiped.name} is a voter again, with the new id ${newId}, after ${ms} ms`);
+    const { counters } = await leader.cluster.status(wiped.address);
+    say(`snapshots installed on ${wiped.name}: ${counters.snapshotsInstalled}`);
     if (counters.snapshotsInstalled === 0 || newId === id) {
       throw new QuorateError(
         'DEMO_NODE',
@@ -127,7 +127,7 @@ class Demo {
   }
 
   /** Starts a node again. Resolves to the time until it is a voter, in ms. */
-  async #return(node: DemoNode, leader: ClusterDatabase): Promise<number> {
+  async #restart(node: DemoNode, leader: ClusterDatabase): Promise<number> {
     const startedAt = performance.now();
     const others = this.#nodes.filter((other) => other !== node);
     await node.start(others.map(({ address }) => address));

@@ -29,7 +29,7 @@ export const baselineCommand: Command = {
     'quorate migrate baseline -m drizzle --from drizzle -s 127.0.0.1:9001 -d app --reason "we move to Quorate"',
     'quorate migrate baseline -m migrations --at 0007_orders -s 127.0.0.1:9001 -d app',
   ],
-  words: 0,
+  maxArguments: 0,
   run: runBaseline,
 };
 

@@ -11,9 +11,9 @@ import {
   withWhere,
 } from '../../migrations/index.ts';
 import type { Command, CommandInput } from '../command.ts';
-import { isPattern } from '../each.ts';
+import { isPattern } from '../each-database.ts';
 import { printResult } from '../output.ts';
-import { waitingFor } from '../patience.ts';
+import { withWaitingNotice } from '../waiting-notice.ts';
 import {
   COMMON_OPTIONS,
   type Reporter,
@@ -65,7 +65,7 @@ export const checkCommand: Command = {
     'quorate migrate check -m migrations -s 127.0.0.1:9001 -d app --dry-run',
     "quorate migrate check -m migrations -s 127.0.0.1:9001 -d 'customer-*' --dry-run",
   ],
-  words: 0,
+  maxArguments: 0,
   run: (input) => (input.has('servers') ? check(input) : checkTexts(input)),
 };
 
@@ -100,7 +100,7 @@ async function check(input: CommandInput): Promise<number> {
   if (isPattern(input.required('database'))) return await checkEach(input, migrations);
   const where = whereOf(input);
   return await withOwnDatabase(input, async (database, servers) => {
-    const plans = await waitingFor(servers, async (answered) => {
+    const plans = await withWaitingNotice(servers, async (answered) => {
       const members = await database.cluster.members({ timeoutMs: ANSWER_MS });
       answered();
       const on = input.text('on');

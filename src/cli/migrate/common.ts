@@ -4,7 +4,7 @@ import { namesText, printable } from '../../common/base/index.ts';
 import { asOperator, type ClusterDatabase, type Where } from '../../migrations/index.ts';
 import type { CommandInput, Options } from '../command.ts';
 import { CONNECTION_OPTIONS, connectionOf, withDatabase } from '../connection.ts';
-import { runEach } from '../each.ts';
+import { runEach } from '../each-database.ts';
 
 /** The options that name the cluster and the database, shared by the `quorate migrate` commands that connect. */
 export const DATABASE_OPTIONS = {

@@ -91,7 +91,7 @@ function decisionCommand(usage: string, summary: string, choose: Choose): Comman
     summary,
     usage: `quorate migrate ${usage} -s HOST:PORT,… -d DATABASE [options]`,
     options: { ...source, ...COMMON_OPTIONS, ...REASON_OPTION },
-    words: name === 'policy' ? 2 : 1,
+    maxArguments: name === 'policy' ? 2 : 1,
     run: async (input) => await decide(await choose(input.positionals, input), input),
   };
 }

@@ -28,5 +28,5 @@ export const migrateCommand = commandGroup({
     verifyCommand,
     ...decisionCommands,
   ],
-  unseen: [...formerCheckCommands, waitCommand, ...unseenDecisionCommands],
+  hiddenSubcommands: [...formerCheckCommands, waitCommand, ...unseenDecisionCommands],
 });

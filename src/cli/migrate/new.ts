@@ -39,7 +39,7 @@ export const newCommand: Command = {
     "quorate migrate new name -m migrations --sql 'alter table user rename column full_name to name'",
     "quorate migrate new cents -m migrations --change 'item.usd to cents int set cents = round(usd * 100), usd = cents / 100.0'",
   ],
-  words: 1,
+  maxArguments: 1,
   run: runNew,
 };
 

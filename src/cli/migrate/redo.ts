@@ -32,7 +32,7 @@ export const undoCommand: Command = {
   description: RULES.join('\n\n'),
   options: OPTIONS,
   examples: ['quorate migrate undo -m migrations --dir data/1 -d app'],
-  words: 0,
+  maxArguments: 0,
   run: (input) => withServer(input, undo),
 };
 
@@ -51,7 +51,7 @@ export const redoCommand: Command = {
     'quorate migrate redo -m migrations --dir data/1 -d app',
     "quorate migrate redo -m migrations --dir data/1 -d app --sql 'alter table item drop column nmae'",
   ],
-  words: 0,
+  maxArguments: 0,
   run: (input) => withServer(input, redo),
 };
 

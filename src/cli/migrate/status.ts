@@ -3,11 +3,11 @@ import { printable } from '../../common/base/index.ts';
 import { type Look, lookWithFailures, type Where } from '../../migrations/index.ts';
 import { type Command, type CommandInput, UsageError } from '../command.ts';
 import { connectionOf } from '../connection.ts';
-import { missingDatabase } from '../databases.ts';
-import { isPattern } from '../each.ts';
+import { missingDatabaseHint } from '../database-hints.ts';
+import { isPattern } from '../each-database.ts';
 import { untilStopped } from '../interrupt.ts';
 import { printResult } from '../output.ts';
-import { waitingFor } from '../patience.ts';
+import { withWaitingNotice } from '../waiting-notice.ts';
 import { COMMON_OPTIONS, reportOnEach, whereOf, withOwnDatabase } from './common.ts';
 import { statusText } from './display/status.ts';
 import { standardScreen, View } from './display/view.ts';
@@ -32,7 +32,7 @@ export const statusCommand: Command = {
     'quorate migrate status -s 127.0.0.1:9001 -d app --watch',
     "quorate migrate status -s 127.0.0.1:9001 -d 'customer-*'",
   ],
-  words: 0,
+  maxArguments: 0,
   run: runStatus,
 };
 
@@ -55,9 +55,9 @@ async function runStatus(input: CommandInput): Promise<number> {
       await untilStopped((signal) => follow({ view, show, signal, where, look }));
       return 0;
     }
-    const found = await waitingFor(servers, () => look({}));
+    const found = await withWaitingNotice(servers, () => look({}));
     printResult(input, statusJson(found, where), () => text(found, where, namespace));
-    const hint = found.statuses.length === 0 ? await missingDatabase(database) : '';
+    const hint = found.statuses.length === 0 ? await missingDatabaseHint(database) : '';
     if (hint !== '') console.error(`quorate: ${hint}`);
     return 0;
   });

@@ -15,7 +15,7 @@ import {
 } from '../../migrations/index.ts';
 import { type Command, type CommandInput, UsageError } from '../command.ts';
 import { connectionOf } from '../connection.ts';
-import { isPattern } from '../each.ts';
+import { isPattern } from '../each-database.ts';
 import { untilStopped } from '../interrupt.ts';
 import {
   COMMON_OPTIONS,
@@ -61,7 +61,7 @@ export const upCommand: Command = {
     "quorate migrate up -m migrations -s 127.0.0.1:9001 -d 'customer-*' --timeout 60s",
     'quorate migrate up -m dist/migrations.js -s 127.0.0.1:9001 -d app --phase expand --timeout 60s',
   ],
-  words: 0,
+  maxArguments: 0,
   run: runUp,
 };
 

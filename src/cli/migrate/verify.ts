@@ -8,7 +8,7 @@ import {
   type Where,
 } from '../../migrations/index.ts';
 import type { Command, CommandInput } from '../command.ts';
-import { isPattern } from '../each.ts';
+import { isPattern } from '../each-database.ts';
 import { printResult } from '../output.ts';
 import {
   COMMON_OPTIONS,
@@ -35,7 +35,7 @@ export const verifyCommand: Command = {
   ].join('\n\n'),
   options: { ...COMMON_OPTIONS, ...SOURCE_OPTIONS, ...timeoutOption(`${TIMEOUT_MS / 60_000}m`) },
   examples: ['quorate migrate verify -m migrations -s 127.0.0.1:9001 -d app'],
-  words: 0,
+  maxArguments: 0,
   run: runVerify,
 };
 

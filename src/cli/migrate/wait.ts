@@ -34,7 +34,7 @@ export const waitCommand: Command = {
     ...SOURCE_OPTIONS,
     ...TIMEOUT_OPTION,
   },
-  words: 0,
+  maxArguments: 0,
   run: runWait,
 };
 

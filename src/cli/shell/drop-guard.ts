@@ -4,7 +4,7 @@ import { CHANGED_TABLES, droppedTable, quoteIdentifier } from '../../common/sql/
 
 /**
  * Throws DROP_CASCADES for a DROP TABLE that would delete or change rows of other tables. SQLite does that silently
- * while foreign keys are on. Users of the sqlite3 program, where they are off, do not expect it.
+ * while foreign keys are on. Users of the sqlite3 shell, where they are off, do not expect it.
  */
 export async function checkDrop(connection: Executor, sql: string): Promise<void> {
   const table = droppedTable(sql);

@@ -5,13 +5,13 @@ import { fileFailure } from '../output.ts';
 /** Error codes which mean that the shell's connection has ended, or that its node is no longer the leader. */
 const GONE: ReadonlySet<string> = new Set(['CONNECTION_LOST', 'OUTCOME_UNKNOWN']);
 
-/** An error, and the place in a script that caused it, such as `dump.sql line 12`. */
-export class PlacedError extends Error {
-  readonly place: string;
+/** An error, and the position in a script that caused it, such as `dump.sql line 12`. */
+export class ScriptError extends Error {
+  readonly position: string;
 
-  constructor(cause: unknown, place: string) {
+  constructor(cause: unknown, position: string) {
     super(messageOf(cause), { cause });
-    this.place = place;
+    this.position = position;
   }
 }
 
@@ -25,18 +25,18 @@ export class StatementError extends Error {
   }
 }
 
-/** Unwraps a PlacedError or StatementError. Returns any other error unchanged. */
+/** Unwraps a ScriptError or StatementError. Returns any other error unchanged. */
 export function causeOf(error: unknown): unknown {
-  return error instanceof PlacedError || error instanceof StatementError ? error.cause : error;
+  return error instanceof ScriptError || error instanceof StatementError ? error.cause : error;
 }
 
-/** Returns the error with its place in the message, for callers that print only a QuorateError. */
-export function withPlace(error: unknown): unknown {
+/** Returns the error with its position in the message, for callers that print only a QuorateError. */
+export function withPosition(error: unknown): unknown {
   const cause = causeOf(error);
-  const place = error instanceof PlacedError ? error.place : '';
-  if (place === '' || !(cause instanceof QuorateError)) return cause;
+  const position = error instanceof ScriptError ? error.position : '';
+  if (position === '' || !(cause instanceof QuorateError)) return cause;
   const { code, message, outcome, leader } = cause;
-  return new QuorateError(code, `${message} [${place}]`, { outcome, leader, cause });
+  return new QuorateError(code, `${message} [${position}]`, { outcome, leader, cause });
 }
 
 /** Returns `line 3`, or `lines 3 to 9` if the first and the last differ. */
@@ -55,10 +55,10 @@ export function isConnectionGone(error: unknown): boolean {
   return error instanceof QuorateError && GONE.has(error.code);
 }
 
-/** Formats an error as one line: code, message, whether the write was committed, and the place in the script. */
+/** Formats an error as one line: code, message, whether the write was committed, and the position in the script. */
 export function describeError(error: unknown): string {
-  const { cause, place } = error instanceof PlacedError ? error : { cause: error, place: '' };
-  const suffix = place === '' ? '' : ` [${place}]`;
+  const { cause, position } = error instanceof ScriptError ? error : { cause: error, position: '' };
+  const suffix = position === '' ? '' : ` [${position}]`;
   if (!(cause instanceof QuorateError)) return printable(`${messageOf(cause)}${suffix}`);
   const outcome = cause.outcome === undefined ? '' : ` [outcome: ${cause.outcome}]`;
   return printable(`${cause.code}: ${cause.message}${outcome}${suffix}`);

@@ -1,6 +1,6 @@
 import { QuorateError } from '../../common/base/index.ts';
 import { type FoundStatement, StatementReader } from '../../common/sql/index.ts';
-import { causeOf, lineRange, PlacedError, StatementError } from './errors.ts';
+import { causeOf, lineRange, ScriptError, StatementError } from './errors.ts';
 import { decodedText } from './input/encoding.ts';
 import { linesOf } from './input/lines.ts';
 import { D1Export } from './load/d1-export.ts';
@@ -35,7 +35,7 @@ export class Script {
   }
 
   /** Whether no statement is unfinished, so that the next line can be a dot command. */
-  get isBetween(): boolean {
+  get isBetweenStatements(): boolean {
     return this.#reader.isBetween;
   }
 
@@ -58,7 +58,7 @@ export class Script {
       for await (const { lines, first } of linesOf(text)) {
         session.output.progress.show(() => `${name} line ${first}`);
         await this.add(lines, first);
-        if (session.isOver) return;
+        if (session.hasQuit) return;
       }
     } catch (error) {
       // After Ctrl-C, any error of reading or of a statement is ignored.
@@ -70,16 +70,16 @@ export class Script {
   }
 
   /**
-   * Adds lines and runs every statement that they complete. `first` is the number of the first line. Throws PlacedError
+   * Adds lines and runs every statement that they complete. `first` is the number of the first line. Throws ScriptError
    * at the first failure.
    */
   async add(lines: readonly string[], first: number): Promise<void> {
     for (const [i, line] of lines.entries()) {
-      if (this.#session.isOver) return;
+      if (this.#session.hasQuit) return;
       this.#line = first + i;
-      await this.#placed(() => this.#addLine(line));
+      await this.#withPosition(() => this.#addLine(line));
     }
-    await this.#placed(() => this.#loader.flush());
+    await this.#withPosition(() => this.#loader.flush());
   }
 
   async #addLine(line: string): Promise<void> {
@@ -114,7 +114,7 @@ export class Script {
   /** Runs the last statement, which may lack its semicolon. */
   async end(): Promise<void> {
     const rest = this.#reader.end();
-    await this.#placed(async () => {
+    await this.#withPosition(async () => {
       if (rest !== undefined) await this.#add(rest);
       await this.#finishStatements();
     });
@@ -128,16 +128,16 @@ export class Script {
     }
   }
 
-  async #placed(run: () => Promise<void>): Promise<void> {
+  async #withPosition(run: () => Promise<void>): Promise<void> {
     try {
       // Stop after Ctrl-C, or a half-read statement could run as the script's last, such as a DELETE without WHERE.
       this.#session.checkSignal();
       await run();
     } catch (error) {
-      if (error instanceof PlacedError) throw error;
-      if (this.#name === TYPED) throw new PlacedError(causeOf(error), '');
+      if (error instanceof ScriptError) throw error;
+      if (this.#name === TYPED) throw new ScriptError(causeOf(error), '');
       const { error: cause, position } = await this.#locate(error);
-      throw new PlacedError(
+      throw new ScriptError(
         cause,
         this.#name === undefined ? position : `${this.#name} ${position}`,
       );

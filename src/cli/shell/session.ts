@@ -16,7 +16,7 @@ export class ShellSession {
   encoding: string | undefined;
   isTimed = false;
   /** Set by `.quit`, which may also set `exitCode`. */
-  isOver = false;
+  hasQuit = false;
   exitCode: number | undefined;
   /** Aborts the running statement on Ctrl-C. On a terminal, it is replaced for each line that the user types. */
   signal: AbortSignal | undefined;

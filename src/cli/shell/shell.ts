@@ -4,13 +4,13 @@ import { QuorateError } from '../../common/base/index.ts';
 import { classify, type StatementKind, TABLE_MODES } from '../../common/sql/index.ts';
 import { type Command, type CommandInput, UsageError } from '../command.ts';
 import { CONNECTION_OPTIONS, connectionOrLocal, DEFAULT_ADDRESS } from '../connection.ts';
-import { silence, tellDatabase } from '../databases.ts';
+import { hintAtMissingDatabase, whyNoLeader } from '../database-hints.ts';
 import { interruptible } from '../interrupt.ts';
 import { writeData } from '../output.ts';
 import { runCommand } from './commands/commands.ts';
-import { causeOf, describeError, withPlace } from './errors.ts';
+import { causeOf, describeError, withPosition } from './errors.ts';
 import { encodingOf } from './input/encoding.ts';
-import { textsOf } from './input/words.ts';
+import { groupArguments } from './input/words.ts';
 import { BYTE_ORDER_MARK, Output, shellMode } from './output/output.ts';
 import { Script, TYPED } from './script.ts';
 import { ShellSession } from './session.ts';
@@ -99,7 +99,7 @@ async function runShell(input: CommandInput): Promise<number> {
     }
     // Warn if no leader answers. Stay silent in scripts that pass --servers: they may parse stderr along with stdout.
     if (process.stderr.isTTY || !input.has('servers')) {
-      void silence(database).then(
+      void whyNoLeader(database).then(
         (why) => why && console.error(`quorate: still trying to reach a leader: ${why}`),
       );
     }
@@ -112,7 +112,7 @@ async function runShell(input: CommandInput): Promise<number> {
         else if (!(await runInput(session))) return 1;
       } catch (error) {
         if (!signal.aborted) throw error;
-        tellInterruption(session, error);
+        reportInterruption(session, error);
         return INTERRUPTED_CODE;
       }
       return session.exitCode ?? 0;
@@ -127,13 +127,13 @@ async function runShell(input: CommandInput): Promise<number> {
 async function runArguments(session: ShellSession, args: readonly string[]): Promise<void> {
   const script = new Script(TYPED, session, runCommand);
   try {
-    for (const text of textsOf(args)) {
+    for (const text of groupArguments(args)) {
       await script.add(text.split('\n'), 1);
       await script.end();
     }
   } catch (error) {
-    await tellDatabase(causeOf(error), session.database);
-    throw withPlace(error);
+    await hintAtMissingDatabase(causeOf(error), session.database);
+    throw withPosition(error);
   }
   if (session.inTransaction) throw new QuorateError('TX_ABORTED', NO_COMMIT);
 }
@@ -147,7 +147,7 @@ async function runInput(session: ShellSession): Promise<boolean> {
     if (session.signal?.aborted === true) throw error;
     failure = error;
     console.error(`Error: ${describeError(error)}`);
-    await tellDatabase(causeOf(error), session.database);
+    await hintAtMissingDatabase(causeOf(error), session.database);
   }
   if (session.inTransaction) {
     console.error(`Error: TX_ABORTED: ${failure === undefined ? NO_COMMIT : ROLLED_BACK}`);
@@ -156,7 +156,7 @@ async function runInput(session: ShellSession): Promise<boolean> {
   return failure === undefined;
 }
 
-function tellInterruption(session: ShellSession, error: unknown): void {
+function reportInterruption(session: ShellSession, error: unknown): void {
   console.error(`Error: ${describeError(error)}`);
   console.error(
     session.inTransaction

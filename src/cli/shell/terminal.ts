@@ -3,7 +3,7 @@ import { appendFileSync, readFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { missingDatabase, silence } from '../databases.ts';
+import { missingDatabaseHint, whyNoLeader } from '../database-hints.ts';
 import { runCommand } from './commands/commands.ts';
 import { describeError, nextStep } from './errors.ts';
 import { onOneLine } from './input/lines.ts';
@@ -22,8 +22,8 @@ export async function interact(
 ): Promise<void> {
   const { name } = session.database;
   // Check the cluster before readline starts, because input that is typed during the check would otherwise be lost.
-  const reason = await silence(session.database);
-  const missing = reason === '' ? await missingDatabase(session.database) : '';
+  const reason = await whyNoLeader(session.database);
+  const missing = reason === '' ? await missingDatabaseHint(session.database) : '';
   const lines = createInterface({
     input,
     output,
@@ -41,7 +41,7 @@ export async function interact(
   let typed: string[] = [];
   let running: AbortController | undefined;
   const prompt = (): void => {
-    lines.setPrompt(script.isBetween ? `${name}> ` : '   ...> ');
+    lines.setPrompt(script.isBetweenStatements ? `${name}> ` : '   ...> ');
     lines.prompt();
   };
   lines.on('SIGINT', () => {
@@ -61,7 +61,7 @@ export async function interact(
     running = new AbortController();
     session.signal = running.signal;
     try {
-      const bare = script.isBetween ? BARE_COMMAND.exec(line)?.[1] : undefined;
+      const bare = script.isBetweenStatements ? BARE_COMMAND.exec(line)?.[1] : undefined;
       await script.add([bare === undefined ? line : `.${bare.toLowerCase()}`], typed.length);
     } catch (error) {
       script = new Script(TYPED, session, runCommand);
@@ -70,11 +70,11 @@ export async function interact(
       if (step !== '') console.error(step);
     }
     running = undefined;
-    if (script.isBetween) {
+    if (script.isBetweenStatements) {
       rememberLine(onOneLine(typed.join('\n')).trim());
       typed = [];
     }
-    if (session.isOver) break;
+    if (session.hasQuit) break;
     prompt();
   }
   lines.close();

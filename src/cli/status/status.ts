@@ -58,7 +58,7 @@ export const statusCommand: Command = {
     '--json': 'print JSON; node ids are strings',
   },
   examples: ['quorate status -s 127.0.0.1:9001', 'quorate status -s n1:9001,n2:9001 --json'],
-  words: 0,
+  maxArguments: 0,
   run: runStatus,
 };
 

@@ -6,7 +6,7 @@ export async function allCommands(): Promise<(readonly [path: string, command: C
   const commands = await Promise.all([...COMMANDS.values()].map((load) => load()));
   return commands.flatMap((command) => [
     [command.name, command] as const,
-    ...[...(command.subcommands ?? []), ...(command.unseen ?? [])].map(
+    ...[...(command.subcommands ?? []), ...(command.hiddenSubcommands ?? [])].map(
       (each) => [`${command.name} ${each.name}`, each] as const,
     ),
   ]);

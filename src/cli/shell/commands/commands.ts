@@ -57,7 +57,7 @@ const ALL_COMMANDS: ShellCommands = {
   '.quit [CODE]': {
     help: 'exit the shell (also .exit and Ctrl-D)',
     run: (session, [code = '']) => {
-      session.isOver = true;
+      session.hasQuit = true;
       if (/^\d+$/.test(code)) session.exitCode = Number(code) % 256;
     },
   },

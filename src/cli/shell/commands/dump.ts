@@ -9,18 +9,18 @@ import {
   sqlValue,
 } from '../../../common/sql/index.ts';
 import { UsageError } from '../../command.ts';
-import { columnNames, searchContent } from '../load/virtual-tables.ts';
+import { columnNames, fts5Content } from '../load/virtual-tables.ts';
 import type { ShellSession } from '../session.ts';
 import type { ShellCommands } from './command.ts';
 import { exactColumn, exactLiteral } from './exact-values.ts';
-import { ended } from './schema.ts';
+import { withSemicolon } from './schema.ts';
 
 const USAGE = '[--data-only] [--nosys] [--preserve-rowids] [PATTERN…]';
 const OPTIONS = ['--data-only', '--nosys', '--preserve-rowids', '--newlines'];
 /** The dump's output is buffered, and flushed after about this many characters. */
-const PIECE_LENGTH = 64 * 1024;
+const FLUSH_LENGTH = 64 * 1024;
 /** Matches Quorate's internal tables, such as the migration history, which users cannot write and dumps omit. */
-const OWN = /^__quorate_/i;
+const INTERNAL_NAME = /^__quorate_/i;
 /** SQLite's names for the rowid. A real column can hide each of them, so the dump uses the first one that is free. */
 const ROWID_NAMES = ['rowid', '_rowid_', 'oid'] as const;
 
@@ -54,7 +54,7 @@ class Dump {
     this.#line('PRAGMA foreign_keys=OFF;\nBEGIN TRANSACTION;');
     const tables = objects.filter(({ type }) => type === 'table');
     for (const object of tables) {
-      if (OWN.test(object.name))
+      if (INTERNAL_NAME.test(object.name))
         this.#line(`-- left out: the internal table ${object.name}; quorate backup includes it`);
       else if (/^sqlite_/i.test(object.name)) await this.#statistics(object.name);
       else if (classify(object.sql).target?.type !== 'virtual table')
@@ -64,7 +64,8 @@ class Dump {
     }
     if (!this.#options.has('--nosys')) await this.#counters(tables);
     for (const { type, name, sql } of objects) {
-      if (hasSchema && type !== 'table' && !OWN.test(name)) this.#line(ended(sql));
+      if (hasSchema && type !== 'table' && !INTERNAL_NAME.test(name))
+        this.#line(withSemicolon(sql));
     }
     if (this.#isSchemaWritable) this.#line('PRAGMA writable_schema=OFF;');
     this.#line('COMMIT;');
@@ -73,7 +74,7 @@ class Dump {
 
   async #table({ name, sql }: SchemaObject, hasSchema: boolean): Promise<void> {
     const create = sql.replace(/^CREATE TABLE (?=['"])/, 'CREATE TABLE IF NOT EXISTS ');
-    if (hasSchema) this.#line(ended(create));
+    if (hasSchema) this.#line(withSemicolon(create));
     await this.#rows(name);
   }
 
@@ -94,7 +95,7 @@ class Dump {
 
   /** For --data-only: writes a virtual table's rows instead of its shadow tables. The target must have the table. */
   async #virtualRows({ name, sql }: SchemaObject): Promise<void> {
-    const content = searchContent(sql);
+    const content = fts5Content(sql);
     const table = plainIdentifier(name);
     if (content === 'own') await this.#rows(name, true);
     else if (content === 'other') this.#line(`INSERT INTO ${table}(${table}) VALUES('rebuild');`);
@@ -131,7 +132,9 @@ class Dump {
   async #counters(tables: readonly SchemaObject[]): Promise<void> {
     const isThere = "SELECT 1 FROM sqlite_schema WHERE name = 'sqlite_sequence'";
     if ((await this.#connection.first(isThere)) === undefined) return;
-    const dumped = new Set(tables.map(({ name }) => name).filter((name) => !OWN.test(name)));
+    const dumped = new Set(
+      tables.map(({ name }) => name).filter((name) => !INTERNAL_NAME.test(name)),
+    );
     const counters = await this.#connection.query<{ name: string; seq: Value }>(
       'SELECT name, seq FROM sqlite_sequence',
       [],
@@ -149,7 +152,7 @@ class Dump {
   #line(text: string): void {
     this.#lines.push(text);
     this.#length += text.length;
-    if (this.#length > PIECE_LENGTH) this.#flush();
+    if (this.#length > FLUSH_LENGTH) this.#flush();
   }
 
   #flush(): void {

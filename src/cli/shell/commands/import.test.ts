@@ -138,7 +138,7 @@ test.each<[string, string, string]>([
   expect(/has more digits than SQLite can store/.test(error)).toBe(stored === '');
 });
 
-test('a long text in a column of numbers is read in one pass', async () => {
+test('a long string in a numeric column is read in one pass', async () => {
   const texts = [`1${' '.repeat(300_000)}x`, `${'1'.repeat(300_000)}x`];
   writeFileSync(path, `a\n${texts.join('\n')}\n`);
   const script = `create table t(a integer);\n.import "${path}" t\nselect a from t;`;
@@ -146,7 +146,7 @@ test('a long text in a column of numbers is read in one pass', async () => {
   expect(await world.run(`i${++databases}`, script)).toEqual(wanted);
 });
 
-test('a file with one column may contain other separators in its texts', async () => {
+test('a file with one column may contain other separators in its values', async () => {
   for (const rows of [
     ['a', 'b;'],
     ['x;y', 'b', 'c'],
@@ -205,7 +205,7 @@ test.each<[string, string, RegExp]>([
     /line 2, column 1: a quoted cell contains both tabs/,
   ],
   ['a quote without end', 'a\tb\n"x\t1\ny\t2\n', /line 2, column 1: a cell begins with a quote/],
-])('%s: refused, and --no-quotes reads them as texts', async (_name, content, message) => {
+])('%s: refused, and --no-quotes reads them as data', async (_name, content, message) => {
   writeFileSync(path, content);
   const refused = await world.run(`i${++databases}`, `.import "${path}" t`);
   expect(refused.error).toMatch(message);
@@ -215,7 +215,7 @@ test.each<[string, string, RegExp]>([
   expect(await world.run(`i${databases}`, script)).toEqual({ text, error: '' });
 });
 
-test('quotes have the same meaning however the text is cut into pieces', () => {
+test('quotes have the same meaning however the file is split into chunks', () => {
   const rows = 'a\tb\n1\t"Shaft" in Africa\n2\t"Tis\n';
   const cells = 'a\tb\n1\t"x ""y"" z"\n2\t""\n';
   const read = (text: string, length: number): (readonly string[])[] => {
@@ -256,7 +256,7 @@ test.each<[string, string, string]>([
   expect(/line 2: .*which SQL treats as false/.test(error)).toBe(stored === '');
 });
 
-test('texts in columns of numbers are stored and reported', async () => {
+test('strings in numeric columns are stored and reported', async () => {
   const { text } = await load('id,name,price\n1,a,n/a\n2,b,\n3,c,1\n');
   expect(text).toBe('1|a|n/a\n2|b|\n3|c|1.0\n2\n');
   expect(notes).toEqual([
@@ -350,7 +350,7 @@ test('missing cells become NULL and are reported', async () => {
   ]);
 });
 
-test('with --null an empty cell is NULL, and an empty text in quotes is not', async () => {
+test('with --null an empty cell is NULL, and a quoted empty string is not', async () => {
   writeFileSync(path, 'a,b\n,""\n"",\n1,2\n');
   const look = 'select quote(a), quote(b) from t;';
   const script = `.import --null '' "${path}" t\n${look}\n.mode csv\n.headers off`;
@@ -402,7 +402,7 @@ test.each<[string, string, string]>([
   },
 );
 
-test('a separator at the end of some rows, which may be part of a text, is reported', async () => {
+test('a separator at the end of some rows, which may be part of a value, is reported', async () => {
   const text = 'name\nHello,\nWorld\n"Good, bye,"\n';
   writeFileSync(path, text);
   const script = `.import "${path}" t\nselect * from t;`;

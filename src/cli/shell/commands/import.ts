@@ -7,12 +7,12 @@ import { headerOf, layoutFor, type TableColumn } from '../csv/columns.ts';
 import { CsvReader, type CsvRow } from '../csv/csv-reader.ts';
 import { danglingRow } from '../csv/dangling-row.ts';
 import { type CellRules, RowWriter } from '../csv/row-writer.ts';
-import { hasBlanks, separatorOf, toldSeparator } from '../csv/separator.ts';
+import { declaredSeparator, hasBlanks, separatorOf } from '../csv/separator.ts';
 import { unreadable } from '../errors.ts';
 import { decodedText, encodingOf } from '../input/encoding.ts';
 import {
   describeKey,
-  isMissingReference,
+  isForeignKeyViolation,
   withMissingReferences,
 } from '../load/missing-references.ts';
 import type { ShellSession } from '../session.ts';
@@ -29,13 +29,13 @@ interface ImportFlags extends CellRules {
   /** Text encoding of the CSV file. Default: the shell's `.encoding`. */
   encoding?: string;
   hasPlainQuotes?: boolean;
-  isTold?: boolean;
+  isVerbose?: boolean;
 }
 
 type ImportOptions = Readonly<ImportFlags & { path: string; table: string }>;
 
 function parse(words: readonly string[]): ImportOptions {
-  const places: string[] = [];
+  const positionals: string[] = [];
   const flags: ImportFlags = {};
   for (let i = 0; i < words.length; i++) {
     const word = words[i].replace(/^--?(?=[a-z])/, '--');
@@ -44,17 +44,17 @@ function parse(words: readonly string[]): ImportOptions {
     else if (word === '--encoding') flags.encoding = encodingOf(words[++i] ?? '');
     else if (word === '--decimal-comma') flags.hasDecimalComma = true;
     else if (word === '--no-quotes') flags.hasPlainQuotes = true;
-    else if (word === '--v') flags.isTold = true;
+    else if (word === '--v') flags.isVerbose = true;
     else if (word === '--schema') {
       if (words[++i] !== 'main') throw new UsageError('.import supports only --schema main');
     } else if (word !== '--csv') {
       if (word.startsWith('--'))
         throw new UsageError(`.import has no option ${word}; usage: .import ${USAGE}`);
-      places.push(word);
+      positionals.push(word);
     }
   }
-  const [path, table] = places;
-  if (places.length !== 2 || !Number.isInteger(flags.skipped ?? 0)) {
+  const [path, table] = positionals;
+  if (positionals.length !== 2 || !Number.isInteger(flags.skipped ?? 0)) {
     throw new UsageError(`usage: .import ${USAGE}`);
   }
   if (path.startsWith('|'))
@@ -77,11 +77,11 @@ async function* rowGroups(
     let text = piece;
     if (reader === undefined) {
       const first = /^[^\n]*\n?/.exec(piece)?.[0] ?? '';
-      const told = toldSeparator(first);
+      const declared = declaredSeparator(first);
       // Blank out Excel's `sep=;` line, which only declares the separator. Removing it would shift the line numbers.
-      if (told !== undefined) text = `\n${piece.slice(first.length)}`;
+      if (declared !== undefined) text = `\n${piece.slice(first.length)}`;
       const separator =
-        session.output.settings.separator ?? told ?? separatorOf(piece, hasPlainQuotes);
+        session.output.settings.separator ?? declared ?? separatorOf(piece, hasPlainQuotes);
       const isSpaced = hasBlanks(piece, separator, hasPlainQuotes);
       reader = new CsvReader(separator, { hasBlanks: isSpaced, hasPlainQuotes });
     }
@@ -93,18 +93,20 @@ async function* rowGroups(
 /** Imports a file atomically: in a savepoint if a transaction is already open, otherwise in a new transaction. */
 async function storeAtomically(session: ShellSession, options: ImportOptions): Promise<RowWriter> {
   const connection = await session.connection();
-  const isPart = connection.inTransaction;
-  await connection.execute(isPart ? 'SAVEPOINT quorate_import' : 'BEGIN IMMEDIATE');
+  const isNested = connection.inTransaction;
+  await connection.execute(isNested ? 'SAVEPOINT quorate_import' : 'BEGIN IMMEDIATE');
   try {
     const writer = await store(session, connection, options);
     await connection
-      .execute(isPart ? 'RELEASE quorate_import' : 'COMMIT')
+      .execute(isNested ? 'RELEASE quorate_import' : 'COMMIT')
       .catch(async (error: unknown) => {
-        throw isMissingReference(error) ? await withLine(session, options, writer, error) : error;
+        throw isForeignKeyViolation(error)
+          ? await withLine(session, options, writer, error)
+          : error;
       });
     return writer;
   } catch (error) {
-    const undo = isPart ? ['ROLLBACK TO quorate_import', 'RELEASE quorate_import'] : ['ROLLBACK'];
+    const undo = isNested ? ['ROLLBACK TO quorate_import', 'RELEASE quorate_import'] : ['ROLLBACK'];
     // The rollback fails if SQLite has already rolled the transaction back by itself, which is harmless.
     for (const sql of undo) await connection.execute(sql).catch(() => undefined);
     throw error;
@@ -165,7 +167,7 @@ async function importFile(session: ShellSession, words: readonly string[]): Prom
     .catch((error: unknown) => Promise.reject(notImported(error, options.path)))
     .finally(() => session.output.progress.clear());
   for (const note of writer.notes()) console.error(printable(`${options.path}: ${note}`));
-  if (options.isTold) session.output.line(`${writer.rows} rows`);
+  if (options.isVerbose) session.output.line(`${writer.rows} rows`);
 }
 
 async function store(

@@ -56,7 +56,7 @@ test('results can be redirected to files and back', async () => {
   expect([path, other].map((name) => readFileSync(name, 'utf8'))).toEqual(['1\n', '3\n4\n']);
 });
 
-test('CSV is exact, and in a spreadsheet no text becomes a formula or a number', async () => {
+test('CSV is exact, and in a spreadsheet no string becomes a formula or a number', async () => {
   const select = `select '=1+1' as a, '+49 12' as b, '-x' as c, '@x' as d, -5 as e, 'é' as f;`;
   const exact = await world.run('csv', select, 'csv');
   expect(exact.text).toBe('a,b,c,d,e,f\n=1+1,+49 12,-x,@x,-5,é\n');
@@ -74,7 +74,7 @@ const NUMBERS = [
   ['0.30000000000000004', '1000000000000000.0', '5.0e-324', '-Inf', '9007199254740993'],
 ];
 
-test('formats for programs are exact', async () => {
+test('machine-readable formats are exact', async () => {
   const list = await world.run('exact', EXACT);
   const [first, second] = NUMBERS.map((row) => row.join('|'));
   expect(list.text).toBe(`two\nlines\tx|${first}|a|b\n"x"|${second}|\n`);
@@ -89,7 +89,7 @@ test('formats for programs are exact', async () => {
   ]);
 });
 
-test('rows as INSERT keep their values, even if a program has changed the line ends', async () => {
+test('rows as INSERT keep their values, even if a tool has changed the line endings', async () => {
   const insert = await world.run('insert', `.mode insert copy\n.headers on\n${EXACT}`);
   const columns = 'a, b, "order", d, e, f, g';
   const look = `.mode quote\nselect ${columns} from copy;`;

@@ -36,9 +36,9 @@ function openFile({ output }: ShellSession, words: readonly string[], isOnce: bo
     );
   }
   const isForSpreadsheet = options.includes('--spreadsheet');
-  const hasMark = isForSpreadsheet || options.includes('--bom');
+  const hasBom = isForSpreadsheet || options.includes('--bom');
   if (path === undefined || path === 'stdout') output.close();
-  else output.open(path, { isOnce, isForSpreadsheet, hasMark });
+  else output.open(path, { isOnce, isForSpreadsheet, hasBom });
 }
 
 export const OUTPUT_COMMANDS: ShellCommands = {

@@ -1,5 +1,5 @@
 import { formatTable, quoteText } from '../../../common/sql/index.ts';
-import { missingDatabase } from '../../databases.ts';
+import { missingDatabaseHint } from '../../database-hints.ts';
 import type { ShellSession } from '../session.ts';
 import type { ShellCommands } from './command.ts';
 
@@ -11,7 +11,7 @@ function matching(column: string, pattern: string | undefined): string {
 }
 
 /** Appends a semicolon to a schema statement, on a new line if the statement ends with a `--` comment. */
-export function ended(sql: string): string {
+export function withSemicolon(sql: string): string {
   return /--[^\n]*$/.test(sql) ? `${sql}\n;` : `${sql};`;
 }
 
@@ -19,7 +19,7 @@ async function showSchema(session: ShellSession, [name]: readonly string[]): Pro
   const result = await session.execute(
     `SELECT sql FROM sqlite_schema WHERE sql IS NOT NULL${matching('tbl_name', name)} ORDER BY tbl_name, rowid`,
   );
-  for (const row of result.rows) session.output.line(ended(String(row[0])));
+  for (const row of result.rows) session.output.line(withSemicolon(String(row[0])));
 }
 
 export const SCHEMA_COMMANDS: ShellCommands = {
@@ -30,7 +30,7 @@ export const SCHEMA_COMMANDS: ShellCommands = {
         `SELECT name, type FROM sqlite_schema WHERE type IN ('table', 'view') AND name NOT LIKE 'sqlite\\_%' ESCAPE '\\'${matching('name', pattern)} ORDER BY name`,
       );
       session.output.show(found);
-      const missing = found.rows.length === 0 ? await missingDatabase(session.database) : '';
+      const missing = found.rows.length === 0 ? await missingDatabaseHint(session.database) : '';
       if (missing !== '') console.error(missing);
     },
   },

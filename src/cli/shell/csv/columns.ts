@@ -15,7 +15,7 @@ export interface Layout {
   /** Number of cells in the header, including trailing empty ones; undefined if there is no header. */
   readonly headerCells: number | undefined;
   /** Number of skipped lines above the header. */
-  readonly leftOut: number;
+  readonly captionRows: number;
 }
 
 const plain = (name: string): string => name.trim().toLowerCase();
@@ -56,13 +56,13 @@ export function layoutFor(
     const named = namedIn(row, columns);
     if (named === undefined || (named.length === 1 && i > 0)) continue;
     const headerCells = row.cells.length;
-    return { columns: named, rows: rows.slice(i + 1), headerCells, leftOut: i };
+    return { columns: named, rows: rows.slice(i + 1), headerCells, captionRows: i };
   }
   const filled = rows.filter(({ isEmpty }) => !isEmpty);
   if (skipped === undefined) refuseHeader(columns, filled);
   const named = above && namedIn(above, columns);
   const headerCells = named && above?.cells.length;
-  return { columns: named ?? columnsInOrder(columns, rows), rows, headerCells, leftOut: 0 };
+  return { columns: named ?? columnsInOrder(columns, rows), rows, headerCells, captionRows: 0 };
 }
 
 /**
@@ -82,15 +82,15 @@ function refuseHeader(columns: readonly TableColumn[], [first, second]: readonly
   if (first === undefined) return;
   const known = new Set(columns.map(({ name }) => plain(name)));
   const names = trimmed(first.cells);
-  const strange = names.filter((name) => !known.has(plain(name)));
+  const unknownNames = names.filter((name) => !known.has(plain(name)));
   const isTitleOfNumber = columns.some(({ type }, i) => {
     const isNumber = NUMERIC_TYPE.test(type) && NUMBER.test(second?.cells[i] ?? '');
     return isNumber && !NUMBER.test(first.cells[i] ?? '0') && first.cells[i] !== '';
   });
-  if (strange.length === names.length && !isTitleOfNumber) return;
+  if (unknownNames.length === names.length && !isTitleOfNumber) return;
   throw new QuorateError(
     'CSV_HEADER',
-    `line ${first.line} looks like a header, but ${strange.join(', ') || names.join(', ')} cannot be matched to the table's columns (${columns.map(({ name }) => name).join(', ')}). Correct the header, or add the column to the table. Alternatively, use --skip 1 to ignore this line and import the cells in column order, or --skip 0 to import this line as data`,
+    `line ${first.line} looks like a header, but ${unknownNames.join(', ') || names.join(', ')} cannot be matched to the table's columns (${columns.map(({ name }) => name).join(', ')}). Correct the header, or add the column to the table. Alternatively, use --skip 1 to ignore this line and import the cells in column order, or --skip 0 to import this line as data`,
   );
 }
 
@@ -116,7 +116,7 @@ export function headerOf(head: readonly CsvRow[], skipped = 0): Layout {
     .slice(0, Math.max(names.length, widest))
     .map((name, i) => unique(name.trim() || `column${i + 1}`, taken))
     .map((name) => ({ name, type: 'TEXT', isGenerated: 0 }));
-  return { columns, rows, headerCells: first.cells.length, leftOut: 0 };
+  return { columns, rows, headerCells: first.cells.length, captionRows: 0 };
 }
 
 function unique(name: string, taken: Set<string>): string {

@@ -6,8 +6,8 @@ export interface CsvRow {
   readonly line: number;
   /** Whether all cells of the row are blank and unquoted. */
   readonly isEmpty: boolean;
-  /** Indexes of the cells written as `""`, which are empty texts and never NULL. */
-  readonly emptyTexts: readonly number[];
+  /** Indexes of the cells written as `""`, which are empty strings and never NULL. */
+  readonly quotedEmptyCells: readonly number[];
 }
 
 const PLAIN_QUOTES =
@@ -26,7 +26,7 @@ export interface CsvOptions {
 /**
  * A streaming CSV parser. Quoted cells may contain separators, line breaks and doubled quotes.
  *
- * Many programs never quote cells, so a value may begin with a literal quote: `"Shaft" in Africa`. The first cell that
+ * Many exporters never quote cells, so a value may begin with a literal quote: `"Shaft" in Africa`. The first cell that
  * begins with a quote decides whether quotes enclose cells or are data in the whole file. A file that uses quotes in
  * both ways is refused, because its values would lose or gain quotes.
  */
@@ -39,20 +39,20 @@ export class CsvReader {
   /** Line of the first cell that began with a quote, for error messages; undefined if the user gave --no-quotes. */
   #quotesLine: number | undefined;
   #cells: string[] = [];
-  #emptyTexts: number[] = [];
+  #quotedEmptyCells: number[] = [];
   #hasQuotes = false;
   /** Buffered chunks of the current cell, whose end has not arrived yet. */
-  #held: string[] = [];
+  #bufferedChunks: string[] = [];
   /** Whether the buffered cell is quoted and still lacks its closing quote. */
   #isOpen = false;
   /** Line of the current cell. */
   #line = 1;
   #rowLine = 1;
   /**
-   * Whether rows end with a lone carriage return, as in files from old programs. The first row decides; if it ends
+   * Whether rows end with a lone carriage return, as in files from classic Mac OS. The first row decides; if it ends
    * differently, a lone carriage return is data.
    */
-  #hasOldEnds: boolean | undefined;
+  #hasCrLineEndings: boolean | undefined;
 
   constructor(separator: string, { hasBlanks = false, hasPlainQuotes = false }: CsvOptions = {}) {
     this.#separator = separator;
@@ -70,12 +70,12 @@ export class CsvReader {
   add(piece: string): CsvRow[] {
     // An unfinished quoted cell is reparsed from its start, so only buffer chunks until one may have its closing quote.
     const isOpen = this.#isOpen && !this.#mayClose(piece);
-    this.#held.push(piece);
+    this.#bufferedChunks.push(piece);
     if (isOpen) {
-      this.#checkLength(this.#held.reduce((sum, { length }) => sum + length, 0));
+      this.#checkLength(this.#bufferedChunks.reduce((sum, { length }) => sum + length, 0));
       return [];
     }
-    const text = this.#held.join('');
+    const text = this.#bufferedChunks.join('');
     const rows: CsvRow[] = [];
     let at = 0;
     while (at < text.length) {
@@ -87,16 +87,16 @@ export class CsvReader {
       this.#line++;
       rows.push(this.#endRow());
     }
-    this.#held = at < text.length ? [text.slice(at)] : [];
+    this.#bufferedChunks = at < text.length ? [text.slice(at)] : [];
     return rows;
   }
 
   end(): CsvRow[] {
-    if (this.#cells.length === 0 && this.#held.length === 0) return [];
+    if (this.#cells.length === 0 && this.#bufferedChunks.length === 0) return [];
     // Files often end without a line break, so add one to complete the last row.
     const rows = this.add('\n');
     if (!this.#isOpen) return rows;
-    throw this.#wrong(
+    throw this.#syntaxError(
       this.#line,
       `a cell begins with a quote, but has no closing quote. ${PLAIN_QUOTES}`,
     );
@@ -104,7 +104,7 @@ export class CsvReader {
 
   /** Whether this chunk may contain the closing quote of the buffered cell. */
   #mayClose(piece: string): boolean {
-    const last = this.#held.at(-1) ?? '';
+    const last = this.#bufferedChunks.at(-1) ?? '';
     const quotes = /"*$/.exec(last)?.[0] ?? '';
     return quotes.length === last.length || CLOSING.test(quotes + piece);
   }
@@ -120,18 +120,18 @@ export class CsvReader {
       const end = closing === undefined ? undefined : this.#endOf(text, closing + 1);
       if (closing === undefined || end === undefined) return undefined;
       const quoted = text.slice(at + 1, closing);
-      const behind = text.slice(closing + 1, end);
-      if (behind.trim() === '') {
+      const trailing = text.slice(closing + 1, end);
+      if (trailing.trim() === '') {
         this.#takeQuoted(quoted);
         return end;
       }
-      this.#beginPlainQuotes(this.#line + linesIn(quoted), behind);
+      this.#beginPlainQuotes(this.#line + linesIn(quoted), trailing);
     }
     const end = this.#endOf(text, at);
     if (end === undefined) return undefined;
     const cell = text.slice(at, end);
     if (this.#quotesLine !== undefined && this.#quotes === 'data' && ENCLOSED.test(cell)) {
-      throw this.#wrong(
+      throw this.#syntaxError(
         this.#line,
         `the cell ${cell.slice(0, 40)} is enclosed in quotes, but line ${this.#quotesLine} uses a quote as data. Write a quote inside a quoted cell as two quotes. ${PLAIN_QUOTES}`,
       );
@@ -149,8 +149,8 @@ export class CsvReader {
       // Whether a carriage return ends a row depends on the next character.
       const next = text[end + 1];
       if (next === undefined) return undefined;
-      this.#hasOldEnds ??= next !== '\n';
-      if (next === '\n' || this.#hasOldEnds) return end;
+      this.#hasCrLineEndings ??= next !== '\n';
+      if (next === '\n' || this.#hasCrLineEndings) return end;
     }
   }
 
@@ -161,23 +161,23 @@ export class CsvReader {
     }
     // Refuse a quoted TSV cell with both tabs and line breaks: it is probably several rows between two stray quotes.
     if (this.#separator === '\t' && text.includes('\t') && text.includes('\n')) {
-      throw this.#wrong(
+      throw this.#syntaxError(
         this.#line,
         `a quoted cell contains both tabs and line breaks, so it may really be several rows between two stray quotes. ${PLAIN_QUOTES}. If it is a single cell, export the file with commas as separators`,
       );
     }
     this.#hasQuotes = true;
-    if (text === '') this.#emptyTexts.push(this.#cells.length);
+    if (text === '') this.#quotedEmptyCells.push(this.#cells.length);
     this.#cells.push(text.replaceAll('""', '"'));
     this.#line += linesIn(text);
   }
 
   /** Called when text follows a closing quote: quotes are data from now on. Throws if earlier cells were quoted. */
-  #beginPlainQuotes(line: number, behind: string): void {
+  #beginPlainQuotes(line: number, trailing: string): void {
     if (this.#quotes === 'enclose') {
-      throw this.#wrong(
+      throw this.#syntaxError(
         line,
-        `unexpected characters after the closing quote of a cell: ${behind.slice(0, 20)}. Line ${this.#quotesLine} shows that this file encloses cells in quotes, so write a quote inside a cell as two quotes. ${PLAIN_QUOTES}`,
+        `unexpected characters after the closing quote of a cell: ${trailing.slice(0, 20)}. Line ${this.#quotesLine} shows that this file encloses cells in quotes, so write a quote inside a cell as two quotes. ${PLAIN_QUOTES}`,
       );
     }
     this.#quotes = 'data';
@@ -186,24 +186,29 @@ export class CsvReader {
 
   #checkLength(length: number): void {
     if (length <= LIMITS.valueBytes) return;
-    throw this.#wrong(
+    throw this.#syntaxError(
       this.#line,
       `a quoted cell exceeds the maximum size of a value, probably because its closing quote is missing. ${PLAIN_QUOTES}`,
     );
   }
 
   #endRow(): CsvRow {
-    this.#hasOldEnds ??= false;
+    this.#hasCrLineEndings ??= false;
     const isEmpty = !this.#hasQuotes && this.#cells.every((cell) => cell.trim() === '');
-    const row = { cells: this.#cells, line: this.#rowLine, isEmpty, emptyTexts: this.#emptyTexts };
+    const row = {
+      cells: this.#cells,
+      line: this.#rowLine,
+      isEmpty,
+      quotedEmptyCells: this.#quotedEmptyCells,
+    };
     this.#cells = [];
-    this.#emptyTexts = [];
+    this.#quotedEmptyCells = [];
     this.#hasQuotes = false;
     this.#rowLine = this.#line;
     return row;
   }
 
-  #wrong(line: number, why: string): QuorateError {
+  #syntaxError(line: number, why: string): QuorateError {
     return new QuorateError(
       'TEXT_UNREADABLE',
       `line ${line}, column ${this.#cells.length + 1}: ${why}`,

@@ -1,13 +1,13 @@
 import type { DatabaseConnection } from '../../../client/index.ts';
 import type { Value } from '../../../common/base/index.ts';
 import { quoteIdentifier } from '../../../common/sql/index.ts';
-import { type BrokenKey, brokenKeys } from '../load/missing-references.ts';
+import { type ViolatedForeignKey, violatedForeignKeys } from '../load/missing-references.ts';
 import type { Layout } from './columns.ts';
 import type { CsvRow } from './csv-reader.ts';
 
 export interface DanglingRow {
   readonly line: number;
-  readonly key: BrokenKey;
+  readonly key: ViolatedForeignKey;
 }
 
 /**
@@ -21,7 +21,7 @@ export async function danglingRow(
   groups: AsyncIterable<readonly CsvRow[]>,
 ): Promise<DanglingRow | undefined> {
   const keys = [];
-  for (const key of await brokenKeys(connection, table)) {
+  for (const key of await violatedForeignKeys(connection, table)) {
     const stored = await connection.query<Iterable<Value>>(
       `SELECT ${key.columns.map(quoteIdentifier).join(',')} FROM ${quoteIdentifier(table)}
        WHERE _rowid_ IN (SELECT rowid FROM pragma_foreign_key_check(?) WHERE fkid = ?)`,

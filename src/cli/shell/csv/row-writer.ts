@@ -2,14 +2,14 @@ import type { DatabaseConnection } from '../../../client/index.ts';
 import { isInt64, QuorateError, type Value } from '../../../common/base/index.ts';
 import { formatLiteral, quoteIdentifier } from '../../../common/sql/index.ts';
 import { lineRange } from '../errors.ts';
-import { isMissingReference } from '../load/missing-references.ts';
+import { isForeignKeyViolation } from '../load/missing-references.ts';
 import { attempt, explainRefusal } from '../load/refused-write.ts';
 import type { Layout, TableColumn } from './columns.ts';
 import type { CsvRow } from './csv-reader.ts';
 
 /**
  * Length of a multi-row INSERT in characters, which doubles from FIRST_LENGTH to GROUP_LENGTH. Starting small detects
- * rows that refer to later rows early: their foreign keys are slow to check until `#awaitsLaterRows` adds an index.
+ * rows that refer to later rows early: their foreign keys are slow to check until `#deferSelfReferences` adds an index.
  */
 const FIRST_LENGTH = 4 * 1024;
 const GROUP_LENGTH = 128 * 1024;
@@ -25,12 +25,14 @@ const DECIMAL_COMMA = /^\s*[-+]?(?:\d{1,3}(?:[. \u00a0\u202f']\d{3})+|\d+)(?:,\d
  * Matches column types (or no type) in which SQLite never converts a text to a number:
  * https://www.sqlite.org/datatype3.html#determination_of_column_affinity
  */
-const KEEPING_TYPE = /^$|char|clob|text|blob/i;
+const NON_CONVERTING_TYPE = /^$|char|clob|text|blob/i;
 /** Matches column types such as STRING or UUID: meant for text, but SQLite gives them numeric affinity. */
-const MISTAKEN_TYPE = /string|uuid|guid|uniqueid|enum|inet|cidr|xml/i;
+const ACCIDENTALLY_NUMERIC_TYPE = /string|uuid|guid|uniqueid|enum|inet|cidr|xml/i;
 const TIME_TYPE = /date|time/i;
 const TEXT_TYPE = new RegExp(
-  [KEEPING_TYPE, MISTAKEN_TYPE, TIME_TYPE, /json/].map(({ source }) => source).join('|'),
+  [NON_CONVERTING_TYPE, ACCIDENTALLY_NUMERIC_TYPE, TIME_TYPE, /json/]
+    .map(({ source }) => source)
+    .join('|'),
   'i',
 );
 const APPROXIMATE_TYPE = /real|floa|doub/i;
@@ -68,7 +70,7 @@ export class RowWriter {
   #length = 0;
   #groupLength = FIRST_LENGTH;
   /** Cleanup statements for the end of the import, which drop its temporary indexes. */
-  readonly #atEnd: string[] = [];
+  readonly #cleanupStatements: string[] = [];
   rows = 0;
   #emptyRows = 0;
   #shortRows = 0;
@@ -76,8 +78,8 @@ export class RowWriter {
   #longRows = 0;
   #firstLongRow: number | undefined;
   /** Number of non-numeric cells in numeric columns, and the line and content of the first one. */
-  #textsForNumbers = 0;
-  #firstText: string | undefined;
+  #nonNumericCells = 0;
+  #firstNonNumericCell: string | undefined;
   /** Line and content of the first value like 1.234 in an integer column, where the point may mean thousands. */
   #firstThousands: string | undefined;
 
@@ -126,12 +128,12 @@ export class RowWriter {
 
   /** Returns notes about what was not stored exactly as it is in the file. */
   notes(): string[] {
-    const { headerCells = Number.POSITIVE_INFINITY, columns, leftOut } = this.layout;
+    const { headerCells = Number.POSITIVE_INFINITY, columns, captionRows } = this.layout;
     // A trailing separator may belong to the last value, so warn unless the header and all rows end with a separator.
     const isUneven = this.#longRows < this.rows || headerCells <= columns.length;
     const notes = [
       this.rows === 0 && 'the file contains no data rows',
-      leftOut > 0 && `${leftOut} rows above the header were skipped`,
+      captionRows > 0 && `${captionRows} rows above the header were skipped`,
       this.#emptyRows > 0 && `${this.#emptyRows} empty rows were skipped`,
       this.#shortRows > 0 &&
         `${this.#shortRows} rows have fewer cells than the header; the missing values were stored as NULL`,
@@ -140,16 +142,20 @@ export class RowWriter {
         `${this.#longRows} rows end with an extra separator, which was ignored (first in line ${this.#firstLongRow}). If the separator is part of a value, enclose that value in quotes`,
       this.#firstThousands !== undefined &&
         `${this.#firstThousands} in an integer column, and the point was read as a decimal point. If it is a thousands separator, import the file with --decimal-comma`,
-      this.#firstText !== undefined &&
-        `${this.#textsForNumbers} cells in numeric columns are not numbers, and were stored as strings (first in ${this.#firstText}). To store such a value as NULL, import with --null TEXT`,
+      this.#firstNonNumericCell !== undefined &&
+        `${this.#nonNumericCells} cells in numeric columns are not numbers, and were stored as strings (first in ${this.#firstNonNumericCell}). To store such a value as NULL, import with --null TEXT`,
     ];
     return notes.filter((note) => note !== false);
   }
 
-  #value({ cells, line, emptyTexts }: CsvRow, index: number, { name, type }: TableColumn): Value {
+  #value(
+    { cells, line, quotedEmptyCells }: CsvRow,
+    index: number,
+    { name, type }: TableColumn,
+  ): Value {
     const cell = cells.at(index);
     if (cell === undefined) return null;
-    if (cell === this.#rules.nullText && !emptyTexts.includes(index)) return null;
+    if (cell === this.#rules.nullText && !quotedEmptyCells.includes(index)) return null;
     if (cell.length > SAFE_DIGITS && isRounded(cell, type)) {
       throw new QuorateError(
         'CSV_ROW',
@@ -166,8 +172,8 @@ export class RowWriter {
     if (TEXT_TYPE.test(type)) return cell;
     if (INFINITE.test(cell) && NUMBER_TYPE.test(type)) return Number(`${cell}inity`);
     if (!OTHER_NUMBER.test(cell)) {
-      const truth = truthOf(cell, type);
-      if (truth !== 'unclear') return truth ?? this.#textForNumber(cell, type, line);
+      const truth = booleanOf(cell, type);
+      if (truth !== 'unclear') return truth ?? this.#noteIfNonNumeric(cell, type, line);
       throw new QuorateError(
         'CSV_ROW',
         `line ${line}: "${cell.slice(0, 40)}" in column ${name} would be stored as a string, which SQL treats as false. Write booleans as 1 and 0 or as TRUE and FALSE, or use a TEXT column`,
@@ -187,10 +193,10 @@ export class RowWriter {
     );
   }
 
-  #textForNumber(cell: string, type: string, line: number): string {
+  #noteIfNonNumeric(cell: string, type: string, line: number): string {
     if (NUMBER_TYPE.test(type) && !NUMBER.test(cell)) {
-      this.#textsForNumbers++;
-      this.#firstText ??= `line ${line}: "${cell.slice(0, 20)}"`;
+      this.#nonNumericCells++;
+      this.#firstNonNumericCell ??= `line ${line}: "${cell.slice(0, 20)}"`;
     }
     return cell;
   }
@@ -212,7 +218,7 @@ export class RowWriter {
       },
     );
     if (error === undefined) return;
-    if (isMissingReference(error) && (await this.#awaitsLaterRows())) {
+    if (isForeignKeyViolation(error) && (await this.#deferSelfReferences())) {
       await this.#flush(waiting);
       return;
     }
@@ -224,7 +230,7 @@ export class RowWriter {
   /** Inserts the rows that are still buffered, and drops the temporary indexes. */
   async end(): Promise<void> {
     await this.#flush();
-    for (const sql of this.#atEnd) await this.#connection.execute(sql);
+    for (const sql of this.#cleanupStatements) await this.#connection.execute(sql);
   }
 
   /**
@@ -232,8 +238,8 @@ export class RowWriter {
    * SQLite then looks for rows that refer to each new row, so this also adds temporary indexes to avoid full scans.
    * Returns false if the table does not refer to itself, or if the checks are already deferred.
    */
-  async #awaitsLaterRows(): Promise<boolean> {
-    if (this.#atEnd.length > 0) return false;
+  async #deferSelfReferences(): Promise<boolean> {
+    if (this.#cleanupStatements.length > 0) return false;
     const keys = await this.#connection.query<{ columns: string }>(
       `SELECT group_concat(printf('"%w"', "from")) AS columns FROM pragma_foreign_key_list(?1)
        WHERE "table" = ?1 COLLATE NOCASE GROUP BY id`,
@@ -244,7 +250,7 @@ export class RowWriter {
       const index = `quorate_import_${i}`;
       const table = quoteIdentifier(this.#table);
       await this.#connection.execute(`CREATE INDEX ${index} ON ${table}(${columns})`);
-      this.#atEnd.push(`DROP INDEX ${index}`);
+      this.#cleanupStatements.push(`DROP INDEX ${index}`);
     }
     return keys.length > 0;
   }
@@ -255,7 +261,7 @@ export class RowWriter {
  * off, y and n. Returns 'unclear' if the cell must be refused: any other word in a boolean column, or one of
  * PostgreSQL's words in an integer column. Returns undefined if the cell is not a boolean.
  */
-function truthOf(cell: string, type: string): '1' | '0' | 'unclear' | undefined {
+function booleanOf(cell: string, type: string): '1' | '0' | 'unclear' | undefined {
   const word = cell.trim().toLowerCase();
   if (word === '' || !NUMBER_TYPE.test(type)) return undefined;
   if (word === 'true') return '1';
@@ -269,15 +275,15 @@ function truthOf(cell: string, type: string): '1' | '0' | 'unclear' | undefined 
 
 /** Whether the column's affinity would turn the text into a number that reads differently, such as 007 into 7. */
 function isTextMadeNumber(text: string, type: string): boolean {
-  if (KEEPING_TYPE.test(type) || !NUMBER.test(text)) return false;
-  if (MISTAKEN_TYPE.test(type)) return !PLAIN_NUMBER.test(text);
+  if (NON_CONVERTING_TYPE.test(type) || !NUMBER.test(text)) return false;
+  if (ACCIDENTALLY_NUMERIC_TYPE.test(type)) return !PLAIN_NUMBER.test(text);
   return TIME_TYPE.test(type) && /^\s*0\d/.test(text);
 }
 
 /** Whether storing the number in this column would round it. False for REAL columns, where rounding is expected. */
 function isRounded(text: string, type: string): boolean {
   const isInteger = /int/i.test(type);
-  if (!isInteger && (KEEPING_TYPE.test(type) || APPROXIMATE_TYPE.test(type))) return false;
+  if (!isInteger && (NON_CONVERTING_TYPE.test(type) || APPROXIMATE_TYPE.test(type))) return false;
   const digits = significant(NUMBER.exec(text)?.[1] ?? '');
   if (digits.length <= SAFE_DIGITS) return false;
   const isWhole = digits.length <= INTEGER_DIGITS && /^\s*[-+]?\d+\s*$/.test(text);

@@ -1,13 +1,13 @@
 import { CsvReader, type CsvRow } from './csv-reader.ts';
 
 const CANDIDATES = ['\t', ';', '|', ','] as const;
-const LOOKED_AT_ROWS = 20;
+const SAMPLE_ROWS = 20;
 /** Matches a first line such as `sep=;`, with which Excel files can declare their separator. */
-const TOLD = /^sep=(.)\r?\n?$/i;
+const SEPARATOR_DECLARATION = /^sep=(.)\r?\n?$/i;
 
 /** Returns the separator that a `sep=` line declares; undefined for an ordinary row. */
-export function toldSeparator(line: string): string | undefined {
-  return TOLD.exec(line)?.[1];
+export function declaredSeparator(line: string): string | undefined {
+  return SEPARATOR_DECLARATION.exec(line)?.[1];
 }
 
 /**
@@ -18,8 +18,8 @@ export function toldSeparator(line: string): string | undefined {
 export function separatorOf(head: string, hasPlainQuotes = false): string {
   let best = { separator: ',', rows: 0, isPlain: false };
   for (const separator of CANDIDATES) {
-    const { rows: cut, isPlain } = look(head, separator, hasPlainQuotes);
-    const rows = rowsCut(cut);
+    const { rows: cut, isPlain } = parseSample(head, separator, hasPlainQuotes);
+    const rows = separatorScore(cut);
     const isBetter = rows === best.rows ? best.isPlain && !isPlain : rows > best.rows;
     if (isBetter) best = { separator, rows, isPlain };
   }
@@ -28,7 +28,7 @@ export function separatorOf(head: string, hasPlainQuotes = false): string {
 
 /** Whether the file has a space after each separator, as in `a, b, c`. Quoted cells may lack that space. */
 export function hasBlanks(head: string, separator: string, hasPlainQuotes = false): boolean {
-  const rows = look(head, separator, hasPlainQuotes).rows.filter(({ isEmpty }) => !isEmpty);
+  const rows = parseSample(head, separator, hasPlainQuotes).rows.filter(({ isEmpty }) => !isEmpty);
   const isSpaced = (cell: string): boolean => cell.startsWith(' ');
   const [first, ...others] = rows.map(({ cells }) => cells.slice(1));
   if (first === undefined || first.length === 0) return false;
@@ -39,7 +39,7 @@ export function hasBlanks(head: string, separator: string, hasPlainQuotes = fals
  * Scores a candidate separator by the number of rows that it splits into the most common number of cells. Returns 0 if
  * the file seems to have a single column, some of whose values happen to contain the character.
  */
-function rowsCut(rows: readonly CsvRow[]): number {
+function separatorScore(rows: readonly CsvRow[]): number {
   const counts = new Map<number, number>();
   for (const { cells } of rows) {
     if (cells.length > 1) counts.set(cells.length, (counts.get(cells.length) ?? 0) + 1);
@@ -53,7 +53,7 @@ function rowsCut(rows: readonly CsvRow[]): number {
 }
 
 /** Parses the first rows with this separator. `isPlain` = quotes had to be read as ordinary characters. */
-function look(
+function parseSample(
   head: string,
   separator: string,
   hasPlainQuotes: boolean,
@@ -63,9 +63,9 @@ function look(
     const rows = reader.add(head);
     // The only row of a file may lack its line break.
     const all = rows.length > 0 ? rows : reader.end();
-    return { rows: all.slice(0, LOOKED_AT_ROWS), isPlain: reader.hasPlainQuotes };
+    return { rows: all.slice(0, SAMPLE_ROWS), isPlain: reader.hasPlainQuotes };
   } catch {
     // The quotes are malformed, so parse again with quotes as plain data. The real import reports the error later.
-    return look(head, separator, true);
+    return parseSample(head, separator, true);
   }
 }

@@ -6,9 +6,9 @@ import { UsageError } from '../../command.ts';
 
 /** Share of zero bytes above which a file without a byte-order mark counts as UTF-16. ASCII in UTF-16 has 50%. */
 const ZERO_SHARE = 0.35;
-const LOOKED_AT_BYTES = 1024;
+const SAMPLE_BYTES = 1024;
 /** Length of the longest byte-order mark. */
-const MARK_BYTES = 3;
+const BOM_BYTES_MAX = 3;
 const SHOWN_LENGTH = 60;
 
 /** Name of a file in messages, and its encoding if the user has named it. */
@@ -43,7 +43,7 @@ export async function* decodedText(
   let column = 0;
   const decode = (bytes: Uint8Array, stream: boolean): string => {
     if (decoder === undefined) refuseOtherFiles(bytes, name);
-    decoder ??= new TextDecoder(markedEncoding(bytes) ?? encoding ?? unmarked(bytes), {
+    decoder ??= new TextDecoder(encodingFromBom(bytes) ?? encoding ?? guessEncoding(bytes), {
       fatal: true,
     });
     try {
@@ -64,7 +64,7 @@ export async function* decodedText(
   const waiting: Uint8Array[] = [];
   for await (const chunk of chunks) {
     waiting.push(chunk);
-    if (decoder === undefined && Buffer.concat(waiting).length <= MARK_BYTES) continue;
+    if (decoder === undefined && Buffer.concat(waiting).length <= BOM_BYTES_MAX) continue;
     yield decode(Buffer.concat(waiting.splice(0)), true);
   }
   yield decode(Buffer.concat(waiting), false);
@@ -105,15 +105,15 @@ function refuseOtherFiles(head: Uint8Array, name: string): void {
   }
 }
 
-function markedEncoding([first, second, third]: Uint8Array): string | undefined {
+function encodingFromBom([first, second, third]: Uint8Array): string | undefined {
   if (first === 0xef && second === 0xbb && third === 0xbf) return 'utf-8';
   if (first === 0xff && second === 0xfe) return 'utf-16le';
   return first === 0xfe && second === 0xff ? 'utf-16be' : undefined;
 }
 
 /** Guesses the encoding without a byte-order mark. In UTF-16, the first or second byte of ASCII letters is 0. */
-function unmarked(head: Uint8Array): string {
-  const bytes = head.subarray(0, LOOKED_AT_BYTES);
+function guessEncoding(head: Uint8Array): string {
+  const bytes = head.subarray(0, SAMPLE_BYTES);
   const zeros = [0, 0];
   for (const [i, byte] of bytes.entries()) if (byte === 0) zeros[i % 2]++;
   if (zeros[1] > bytes.length * ZERO_SHARE) return 'utf-16le';

@@ -2,7 +2,7 @@ import { gzipSync } from 'node:zlib';
 import { describe, expect, test } from 'vitest';
 import { decodedText } from './encoding.ts';
 import { linesOf, onOneLine } from './lines.ts';
-import { textsOf, wordsOf } from './words.ts';
+import { groupArguments, wordsOf } from './words.ts';
 
 /** Lines of a file whose bytes come in pieces of a size. */
 async function lines(bytes: Uint8Array, size = bytes.length, encoding?: string): Promise<string[]> {
@@ -22,7 +22,7 @@ const TEXT = "select 'Zoë';\r\n\r\n-- Grüße, 😀\r\nselect 2;";
 const LINES = ["select 'Zoë';", '', '-- Grüße, 😀', 'select 2;'];
 const bigEndian = (text: string): Buffer => Buffer.from(text, 'utf16le').swap16();
 
-describe('a text is the same in any encoding', () => {
+describe('input is the same in any encoding', () => {
   test.each<[string, Uint8Array]>([
     ['UTF-8', Buffer.from(TEXT)],
     ['with a byte-order mark', Buffer.from(`\ufeff${TEXT}`)],
@@ -112,8 +112,8 @@ test.each<[string[], string[]]>([
   ],
   [['.schema', 'item'], ['.schema item']],
   [['.tables'], ['.tables']],
-])('arguments %j are the texts %j', (args, texts) => {
-  expect(textsOf(args)).toEqual(texts);
+])('arguments %j are grouped as %j', (args, texts) => {
+  expect(groupArguments(args)).toEqual(texts);
 });
 
 test('invalid UTF-8 is found at its line and character, also if a chunk ends within a character', async () => {

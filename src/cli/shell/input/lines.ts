@@ -23,7 +23,7 @@ export async function* linesOf(
     ending === '\r\n' && line.endsWith('\r') ? line.slice(0, -1) : line;
   for await (const piece of pieces) {
     if (piece === '') continue;
-    if (first === 1 && begun.length === 0 && hasOldEnds(piece)) newline = '\r';
+    if (first === 1 && begun.length === 0 && hasCrLineEndings(piece)) newline = '\r';
     const lines = piece.split(newline);
     const rest = lines.pop() ?? '';
     if (lines.length > 0) {
@@ -39,7 +39,7 @@ export async function* linesOf(
 }
 
 /** Whether lines end with a lone CR, as on classic Mac OS. False if the first CR is inside an SQL string literal. */
-function hasOldEnds(text: string): boolean {
+function hasCrLineEndings(text: string): boolean {
   const at = text.indexOf('\r');
   return (
     at >= 0 &&

@@ -29,7 +29,7 @@ function isWindowsPath(word: string): boolean {
  * Groups command-line arguments into the dot commands and SQL texts to run, in order. A dot command may come before
  * SQL. Each may be one quoted argument or several unquoted ones.
  */
-export function textsOf(args: readonly string[]): string[] {
+export function groupArguments(args: readonly string[]): string[] {
   const texts: string[] = [];
   let isOpen = false;
   for (const arg of args) {

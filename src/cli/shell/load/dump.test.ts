@@ -113,7 +113,7 @@ COMMIT;`;
   );
 });
 
-test('a full-text table without stored texts cannot be restored from a dump', async () => {
+test('a contentless full-text table cannot be restored from a dump', async () => {
   const dump = `BEGIN;
 INSERT INTO sqlite_schema(type,name,tbl_name,rootpage,sql)VALUES('table','t','t',0,'CREATE VIRTUAL TABLE t using fts5(a, content='''')');
 INSERT INTO t_data VALUES(1,X'0101');

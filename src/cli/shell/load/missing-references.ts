@@ -1,10 +1,10 @@
 import type { DatabaseConnection } from '../../../client/index.ts';
 import { QuorateError } from '../../../common/base/index.ts';
 
-const TOLD_ROWS = 3;
+const REPORTED_ROWS_MAX = 3;
 
 /** A foreign key of a table that some of its rows violate. */
-export interface BrokenKey {
+export interface ViolatedForeignKey {
   readonly id: number;
   readonly columns: readonly string[];
   readonly parent: string;
@@ -13,15 +13,15 @@ export interface BrokenKey {
 }
 
 /** Whether the error is a foreign key violation. */
-export function isMissingReference(error: unknown): error is QuorateError {
+export function isForeignKeyViolation(error: unknown): error is QuorateError {
   return error instanceof QuorateError && error.extendedCode === 'SQLITE_CONSTRAINT_FOREIGNKEY';
 }
 
-export async function brokenKeys(
+export async function violatedForeignKeys(
   connection: DatabaseConnection,
   table: string,
-): Promise<BrokenKey[]> {
-  const keys = await connection.query<Omit<BrokenKey, 'columns'> & { columns: string }>(
+): Promise<ViolatedForeignKey[]> {
+  const keys = await connection.query<Omit<ViolatedForeignKey, 'columns'> & { columns: string }>(
     `SELECT fkid AS id, parent, count(*) AS rows,
        (SELECT json_group_array("from") FROM pragma_foreign_key_list(?1) WHERE id = fkid) AS columns
      FROM pragma_foreign_key_check(?1) GROUP BY fkid`,
@@ -35,7 +35,7 @@ export async function brokenKeys(
   }));
 }
 
-export function describeKey({ columns, parent }: BrokenKey): string {
+export function describeKey({ columns, parent }: ViolatedForeignKey): string {
   const subject =
     columns.length === 1 ? `column ${columns[0]} refers` : `columns ${columns.join(', ')} refer`;
   return `the ${subject} to a row that does not exist in ${parent}`;
@@ -53,9 +53,9 @@ export async function withMissingReferences(
     columns: string;
   }>(
     `SELECT *, (SELECT group_concat("from", ', ') FROM pragma_foreign_key_list(broken."table") WHERE id = fkid) AS columns
-     FROM pragma_foreign_key_check AS broken LIMIT ${TOLD_ROWS}`,
+     FROM pragma_foreign_key_check AS broken LIMIT ${REPORTED_ROWS_MAX}`,
   );
-  const told = rows
+  const examples = rows
     .map(
       (row) =>
         `row ${row.rowid} of ${row.table} refers to ${row.parent} through the column ${row.columns}`,
@@ -63,7 +63,7 @@ export async function withMissingReferences(
     .join('; ');
   return new QuorateError(
     error.code,
-    `${error.message}: some rows refer to rows that do not exist (${told}). To load them anyway, run PRAGMA foreign_keys=OFF; before BEGIN`,
+    `${error.message}: some rows refer to rows that do not exist (${examples}). To load them anyway, run PRAGMA foreign_keys=OFF; before BEGIN`,
     { cause: error, outcome: 'rolled-back' },
   );
 }

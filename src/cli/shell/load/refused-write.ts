@@ -1,6 +1,6 @@
 import type { DatabaseConnection } from '../../../client/index.ts';
 import { QuorateError } from '../../../common/base/index.ts';
-import { brokenKeys, describeKey, isMissingReference } from './missing-references.ts';
+import { describeKey, isForeignKeyViolation, violatedForeignKeys } from './missing-references.ts';
 
 /*
  * SQLite does not say which row of an INSERT it has refused, and names no column for a datatype mismatch, a foreign
@@ -86,9 +86,9 @@ async function refusedRow(
 ): Promise<number | undefined> {
   if (rows.length === 0) return undefined;
   // A row may refer to a later one of the statement, which must not be taken for the fault.
-  if (!isMissingReference(error)) await connection.execute('PRAGMA defer_foreign_keys = ON');
+  if (!isForeignKeyViolation(error)) await connection.execute('PRAGMA defer_foreign_keys = ON');
   const selfKey = `SELECT 1 FROM pragma_foreign_key_list(?1) WHERE "table" = ?1 COLLATE NOCASE`;
-  if (isMissingReference(error) && (await connection.first(selfKey, [table])) !== undefined) {
+  if (isForeignKeyViolation(error) && (await connection.first(selfKey, [table])) !== undefined) {
     return undefined;
   }
   let [from, to] = [0, rows.length];
@@ -117,11 +117,11 @@ async function columnAtFault(
     return key && `the column ${key.name} is an INTEGER PRIMARY KEY, which accepts only integers`;
   }
   if (error.message.startsWith('vector')) return await vectorColumns(connection, table);
-  if (!isMissingReference(error)) return undefined;
-  const before = await brokenKeys(connection, table);
+  if (!isForeignKeyViolation(error)) return undefined;
+  const before = await violatedForeignKeys(connection, table);
   await connection.execute('PRAGMA defer_foreign_keys = ON');
   await connection.execute(sql);
-  const broken = (await brokenKeys(connection, table)).find(
+  const broken = (await violatedForeignKeys(connection, table)).find(
     ({ id, rows }) => rows > (before.find((key) => key.id === id)?.rows ?? 0),
   );
   return broken && describeKey(broken);

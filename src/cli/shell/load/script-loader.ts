@@ -11,7 +11,7 @@ import type { ShellSession } from '../session.ts';
 import { KeptCounters } from './kept-counters.ts';
 import { LibsqlShadows } from './libsql-shadows.ts';
 import { furthestApplied, isOfMigrations } from './migration-tables.ts';
-import { isMissingReference, withMissingReferences } from './missing-references.ts';
+import { isForeignKeyViolation, withMissingReferences } from './missing-references.ts';
 import { StatementQueue, type StatementRunner } from './statement-queue.ts';
 import { COUNTING_TABLE, systemStatements } from './system-tables.ts';
 import { VirtualTables } from './virtual-tables.ts';
@@ -30,7 +30,7 @@ export class ScriptLoader {
   readonly #virtualTables: VirtualTables;
   readonly #libsqlShadows = new LibsqlShadows();
   /** INSERTs to retry later, by table: the first one that violated a foreign key, and all later ones of its table. */
-  readonly #waiting = new Map<string, FoundStatement[]>();
+  readonly #postponedInserts = new Map<string, FoundStatement[]>();
   #hasJustBegun = false;
   #isDump = false;
   readonly #counters = new KeptCounters();
@@ -79,12 +79,12 @@ export class ScriptLoader {
     this.#hasJustBegun = kind === 'begin';
     const inserted = this.#isDump ? insertValues(sql) : undefined;
     const table = inserted && nameIn(inserted.table).toLowerCase();
-    const waiting = table === undefined ? undefined : this.#waiting.get(table);
+    const waiting = table === undefined ? undefined : this.#postponedInserts.get(table);
     if (waiting !== undefined) {
       waiting.push(statement);
       return;
     }
-    if (needsAllRows(sql)) await this.#endWaiting();
+    if (needsAllRows(sql)) await this.#retryPostponedInserts();
     if (!this.#isDump) this.#counters.clear();
     else if (kind === 'drop' && target?.type === 'table') {
       await this.#counters.remember(await this.#session.connection(), target.name);
@@ -95,7 +95,7 @@ export class ScriptLoader {
       this.#isDump &&= (await this.#session.connection()).inTransaction;
     } catch (error) {
       if (table === undefined || !isReference(error)) throw error;
-      this.#waiting.set(table, [statement]);
+      this.#postponedInserts.set(table, [statement]);
     }
   }
 
@@ -104,11 +104,11 @@ export class ScriptLoader {
    * If a round makes no progress, the references are circular, and foreign key checks are deferred to COMMIT. Deferring
    * is the last resort, because it makes SQLite scan whole tables for each row.
    */
-  async #endWaiting(): Promise<void> {
+  async #retryPostponedInserts(): Promise<void> {
     let before = Number.POSITIVE_INFINITY;
-    while (this.#waiting.size > 0) {
-      const waiting = [...this.#waiting.values()].flat();
-      this.#waiting.clear();
+    while (this.#postponedInserts.size > 0) {
+      const waiting = [...this.#postponedInserts.values()].flat();
+      this.#postponedInserts.clear();
       const isCircle = waiting.length === before;
       before = waiting.length;
       if (isCircle)
@@ -133,7 +133,7 @@ export class ScriptLoader {
       }
     } catch (failure) {
       const error = causeOf(failure);
-      if (!isMissingReference(error)) throw failure;
+      if (!isForeignKeyViolation(error)) throw failure;
       throw await withMissingReferences(await this.#session.connection(), error);
     }
   }
@@ -168,6 +168,6 @@ function needsAllRows(sql: string): boolean {
 function isReference(failure: unknown): boolean {
   const error = causeOf(failure);
   return (
-    isMissingReference(error) || (error instanceof QuorateError && NO_TABLE.test(error.message))
+    isForeignKeyViolation(error) || (error instanceof QuorateError && NO_TABLE.test(error.message))
   );
 }

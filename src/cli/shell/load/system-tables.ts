@@ -3,11 +3,11 @@ import { classify, find, insertValues, wordsOf } from '../../../common/sql/index
 const SYSTEM_TABLE = /^sqlite_s(?:equence|tat\d)$/;
 export const COUNTING_TABLE = 'quorate_counting';
 /** SQLite creates sqlite_sequence with the first table that uses AUTOINCREMENT. */
-const SEQUENCE_MADE = [
+const CREATE_SEQUENCE_TABLE = [
   `CREATE TABLE IF NOT EXISTS ${COUNTING_TABLE}(id INTEGER PRIMARY KEY AUTOINCREMENT)`,
   `DROP TABLE ${COUNTING_TABLE}`,
 ];
-const STATISTICS_MADE = ['ANALYZE sqlite_schema'];
+const CREATE_STATISTICS_TABLE = ['ANALYZE sqlite_schema'];
 
 /**
  * Returns replacements for a statement that writes one of SQLite's internal tables; undefined = run it unchanged. Dumps
@@ -18,9 +18,10 @@ export function systemStatements(sql: string, isDump: boolean): readonly string[
   const { kind, target } = classify(sql);
   if (target?.type !== 'table' || !SYSTEM_TABLE.test(target.name)) return undefined;
   const table = target.name;
-  if (kind === 'create') return table === 'sqlite_sequence' ? SEQUENCE_MADE : STATISTICS_MADE;
+  if (kind === 'create')
+    return table === 'sqlite_sequence' ? CREATE_SEQUENCE_TABLE : CREATE_STATISTICS_TABLE;
   const isEmptied = kind === 'delete' && find(wordsOf(sql), ['where']) < 0;
-  if (isDump && isEmptied && table === 'sqlite_sequence') return SEQUENCE_MADE;
+  if (isDump && isEmptied && table === 'sqlite_sequence') return CREATE_SEQUENCE_TABLE;
   const insert = insertValues(sql);
   if (insert === undefined) return undefined;
   // Drop the rowids that `.dump --preserve-rowids` writes: the target's internal table assigns its own.
@@ -35,5 +36,5 @@ export function systemStatements(sql: string, isDump: boolean): readonly string[
     return isDump ? [made, stored] : [stored];
   }
   // Skip sqlite_stat2 to sqlite_stat4. They hold samples, which only some builds of SQLite collect.
-  return table === 'sqlite_stat1' ? [...STATISTICS_MADE, stored] : [];
+  return table === 'sqlite_stat1' ? [...CREATE_STATISTICS_TABLE, stored] : [];
 }

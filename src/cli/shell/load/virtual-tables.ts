@@ -40,7 +40,7 @@ export class VirtualTables {
   /** Names that SQLite lists as shadow tables. A name such as `docs_data` alone could also be an ordinary table. */
   readonly #shadows = new Set<string>();
   /** Virtual tables whose shadow tables have not appeared in the dump yet. Loading fails if they never appear. */
-  readonly #bare = new Set<string>();
+  readonly #awaitingShadowTables = new Set<string>();
   readonly #connection: () => Promise<Executor>;
 
   /** `connection` resolves to the shell's connection once all earlier statements have run. */
@@ -65,7 +65,7 @@ export class VirtualTables {
     const name = (words[end - 1]?.written ?? nameIn(insert?.table ?? '')).toLowerCase();
     if (isVirtual) {
       await this.#create(name, words[end + 1]?.text ?? '', create);
-      if (row !== undefined && this.#tables.has(name)) this.#bare.add(name);
+      if (row !== undefined && this.#tables.has(name)) this.#awaitingShadowTables.add(name);
       return [];
     }
     const [, owner = '', suffix = ''] = /^(.*)_(.*)$/s.exec(name) ?? [];
@@ -73,14 +73,14 @@ export class VirtualTables {
     if (table === undefined || !this.#shadows.has(name)) return undefined;
     if (insert !== undefined) return table.insert(suffix, insert);
     // Skip the CREATE TABLE of a shadow table, since CREATE VIRTUAL TABLE has already created it.
-    this.#bare.delete(owner);
+    this.#awaitingShadowTables.delete(owner);
     return [];
   }
 
   #finish(): string[] {
     const statements = [...this.#tables.values()].flatMap((table) => table.finish());
-    const bare = [...this.#bare].join(', ');
-    for (const known of [this.#tables, this.#shadows, this.#bare]) known.clear();
+    const bare = [...this.#awaitingShadowTables].join(', ');
+    for (const known of [this.#tables, this.#shadows, this.#awaitingShadowTables]) known.clear();
     if (bare === '') return statements;
     throw new QuorateError(
       'NOT_SUPPORTED',
@@ -93,11 +93,11 @@ export class VirtualTables {
     await connection.execute(create);
     if (module !== 'fts5' && !module.startsWith('rtree')) return;
     const columns = await columnNames(connection, name);
-    if (module === 'fts5') this.#tables.set(name, searchTable(name, columns, create));
+    if (module === 'fts5') this.#tables.set(name, fts5Table(name, columns, create));
     else {
       // Count the R*Tree columns that are not coordinates (id and auxiliary ones), using its `_rowid` shadow table.
       const others = (await columnNames(connection, `${name}_rowid`)).length - 1;
-      this.#tables.set(name, spaceTable(name, columns.length - others, module === 'rtree_i32'));
+      this.#tables.set(name, rtreeTable(name, columns.length - others, module === 'rtree_i32'));
     }
     const shadows = await connection.query<{ name: string }>(SHADOWS);
     for (const shadow of shadows) this.#shadows.add(shadow.name.toLowerCase());
@@ -121,16 +121,16 @@ function emptied(table: string): string {
 }
 
 /** Returns where an FTS5 table stores its content: in itself, in an external table, or nowhere (contentless). */
-export function searchContent(create: string): 'own' | 'other' | 'none' {
+export function fts5Content(create: string): 'own' | 'other' | 'none' {
   const content = /[(,]\s*content\s*=\s*(''|""|[^\s,)])/i.exec(create)?.[1];
   if (content === undefined) return 'own';
   return /^['"]{2}$/.test(content) ? 'none' : 'other';
 }
 
 /** Restores an FTS5 table from its shadow tables: https://www.sqlite.org/fts5.html#fts5_data_structures */
-function searchTable(name: string, columns: readonly string[], create: string): ShadowedTable {
+function fts5Table(name: string, columns: readonly string[], create: string): ShadowedTable {
   const table = quoteIdentifier(name);
-  const content = searchContent(create);
+  const content = fts5Content(create);
   let hasOwnRows = false;
   /** Maps a column of the `_content` shadow table (id, c0, c1, …) to the column of the FTS5 table itself. */
   const columnOf = (written: string): string => {
@@ -168,22 +168,22 @@ function searchTable(name: string, columns: readonly string[], create: string): 
 }
 
 /** Recovers an R*Tree's rows from its shadow tables: NAME_node has ids and coordinates, NAME_rowid names the leaves. */
-function spaceTable(name: string, coordinates: number, isInteger: boolean): ShadowedTable {
+function rtreeTable(name: string, coordinates: number, isInteger: boolean): ShadowedTable {
   const table = quoteIdentifier(name);
   const nodes = new Map<string, string>();
   /** Ids of the leaf nodes. Only leaves hold rows; other nodes point to child nodes. */
   const leaves = new Set<string>();
   /** Values of the auxiliary columns, by rowid. */
-  const further = new Map<string, string>();
+  const auxiliaryValues = new Map<string, string>();
   const rowsOf = (node: Buffer): string[] =>
     Array.from({ length: node.readUInt16BE(2) }, (_, i) => {
       const at = 4 + i * (8 + 4 * coordinates);
       const id = String(node.readBigInt64BE(at));
       const values = Array.from({ length: coordinates }, (_value, c) => {
-        const place = at + 8 + 4 * c;
-        return formatLiteral(isInteger ? node.readInt32BE(place) : node.readFloatBE(place));
+        const offset = at + 8 + 4 * c;
+        return formatLiteral(isInteger ? node.readInt32BE(offset) : node.readFloatBE(offset));
       });
-      return `(${[id, ...values, further.get(id) ?? []].flat().join(',')})`;
+      return `(${[id, ...values, auxiliaryValues.get(id) ?? []].flat().join(',')})`;
     });
   return {
     insert: (suffix, { rows }) => {
@@ -194,7 +194,7 @@ function spaceTable(name: string, coordinates: number, isInteger: boolean): Shad
         } else if (suffix === 'rowid') {
           const [, id, node, rest] = LEAF_ROW.exec(row) ?? [];
           if (node !== undefined) leaves.add(node);
-          if (rest !== undefined) further.set(id, rest);
+          if (rest !== undefined) auxiliaryValues.set(id, rest);
         }
       }
       return [];

@@ -17,7 +17,7 @@ export const BYTE_ORDER_MARK = '\ufeff';
 
 export interface FileOptions {
   /** Whether to write a byte-order mark, which spreadsheets need to recognize UTF-8. */
-  readonly hasMark: boolean;
+  readonly hasBom: boolean;
   /** Whether to write CSV for a spreadsheet, with cells escaped so that it does not evaluate them as formulas. */
   readonly isForSpreadsheet: boolean;
   /** Whether only the next result goes to the file (`.once`). */
@@ -81,7 +81,7 @@ export class Output {
     } catch (error) {
       throw fileFailure(`${path} cannot be written`, error);
     }
-    if (options.hasMark) this.#write(BYTE_ORDER_MARK);
+    if (options.hasBom) this.#write(BYTE_ORDER_MARK);
   }
 
   /** Whether the output is redirected to a file for the next result only (`.once`). */

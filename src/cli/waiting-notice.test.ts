@@ -1,6 +1,6 @@
 import process from 'node:process';
 import { afterEach, expect, test, vi } from 'vitest';
-import { waitingFor } from './patience.ts';
+import { withWaitingNotice } from './waiting-notice.ts';
 
 afterEach(() => vi.useRealTimers());
 
@@ -8,7 +8,7 @@ test('after a long wait the user learns which servers do not answer, unless one 
   vi.useFakeTimers();
   const write = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
   const ask = (run: (answered: () => void) => Promise<string>): Promise<string> =>
-    waitingFor(['127.0.0.1:1', '127.0.0.1:2'], run);
+    withWaitingNotice(['127.0.0.1:1', '127.0.0.1:2'], run);
   const late = (): Promise<string> =>
     new Promise((resolve) => {
       setTimeout(() => resolve('late'), 5_000);

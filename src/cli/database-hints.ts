@@ -9,7 +9,7 @@ const HINT_MS = 2_000;
  * Returns why no leader can be reached, or '' if a leader answers. Ordinary calls retry until their deadline, so
  * without this quick check the user would see nothing until then.
  */
-export async function silence(database: ClusterDatabase): Promise<string> {
+export async function whyNoLeader(database: ClusterDatabase): Promise<string> {
   try {
     await database.cluster.members({ timeoutMs: HINT_MS });
     return '';
@@ -24,17 +24,17 @@ export async function silence(database: ClusterDatabase): Promise<string> {
  * Returns a hint if the database does not exist, suggesting a similar name, or '' if it exists or the check fails.
  * Without the hint a mistyped name is hard to notice, because SQL sees an empty database under any new name.
  */
-export async function missingDatabase(database: ClusterDatabase): Promise<string> {
+export async function missingDatabaseHint(database: ClusterDatabase): Promise<string> {
   try {
     const names = await database.cluster.databases(undefined, { timeoutMs: HINT_MS });
     if (names.includes(database.name)) return '';
-    const told = `there is no database ${database.name} yet`;
-    if (names.length === 0) return printable(told);
+    const missing = `there is no database ${database.name} yet`;
+    if (names.length === 0) return printable(missing);
     const near = nearest(database.name, names);
     return printable(
       near === undefined
-        ? `${told}; to list the existing databases, type .databases in the shell`
-        : `${told}; did you mean ${near}?`,
+        ? `${missing}; to list the existing databases, type .databases in the shell`
+        : `${missing}; did you mean ${near}?`,
     );
   } catch {
     return '';
@@ -42,8 +42,11 @@ export async function missingDatabase(database: ClusterDatabase): Promise<string
 }
 
 /** After a "no such table" error, prints a hint if the whole database is missing, since its name may be mistyped. */
-export async function tellDatabase(error: unknown, database: ClusterDatabase): Promise<void> {
+export async function hintAtMissingDatabase(
+  error: unknown,
+  database: ClusterDatabase,
+): Promise<void> {
   const isAboutTable = error instanceof QuorateError && /^no such table: /.test(error.message);
-  const hint = isAboutTable ? await missingDatabase(database) : '';
+  const hint = isAboutTable ? await missingDatabaseHint(database) : '';
   if (hint !== '') console.error(hint);
 }

@@ -20,7 +20,7 @@ export function isPattern(name: string): boolean {
 export async function runEach(
   input: CommandInput,
   options: EachDatabaseOptions,
-  did: string,
+  pastTenseVerb: string,
   run: (database: ClusterDatabase, signal: AbortSignal) => Promise<unknown>,
   summary?: () => string,
 ): Promise<number> {
@@ -39,11 +39,11 @@ export async function runEach(
     }
     const reasons = [...failed].map(([name, error]) => [name, reasonOf(error)] as const);
     const json = { done: Object.fromEntries(done), failed: Object.fromEntries(reasons) };
-    printResult(input, json, () => summary?.() ?? `${did} ${done.size} databases`);
+    printResult(input, json, () => summary?.() ?? `${pastTenseVerb} ${done.size} databases`);
     for (const each of failuresOf(reasons)) console.error(printable(`quorate: ${each}`));
     return failed.size === 0 ? 0 : 1;
   };
-  return await stoppable(runAll, () => `${soFar} ${did}`);
+  return await stoppable(runAll, () => `${soFar} ${pastTenseVerb}`);
 }
 
 /** Groups failures by reason. Returns one line per reason, with the names of the affected databases. */
