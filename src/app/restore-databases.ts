@@ -1,5 +1,5 @@
 import { logIndex, QuorateError } from '../common/base/index.ts';
-import { foundWithDatabases } from '../core/node/index.ts';
+import { bootstrapWithDatabases } from '../core/node/index.ts';
 import { checkAborted } from './abort.ts';
 import { type DatabaseFile, openDatabaseFile } from './files/database-file.ts';
 import { LibsqlIndexes } from './files/libsql-indexes.ts';
@@ -37,7 +37,7 @@ export async function restoreDatabases(
     checkAborted(signal, 'the restore');
     // Start the new log at a high index: a client session may wait for an index that it saw in the old cluster.
     const index = logIndex(Date.now());
-    await foundWithDatabases(disk, { ...identity, index, databases });
+    await bootstrapWithDatabases(disk, { ...identity, index, databases });
     return { databases: databases.map(({ name, pages }) => ({ name, pages })) };
   } finally {
     for (const file of files) await file.close();

@@ -4,7 +4,7 @@ import { BackupFile } from '../../client/index.ts';
 import { namesText, PAGE_SIZE_BYTES, printable, QuorateError } from '../../common/base/index.ts';
 import type { DirectoryOptions } from '../../common/platform/index.ts';
 import {
-  type DirectoryPicture,
+  type DirectoryView,
   databaseImages,
   type Replay,
   readDirectory,
@@ -59,13 +59,13 @@ export async function dumpDatabase(options: DumpOptions): Promise<DumpResult> {
     );
   }
   const check = (): void => checkAborted(signal, 'the dump');
-  return await withStoredDirectory(options, check, async (picture, owner) => {
-    const { replay, ...extent } = await contentOf(picture, owner?.id, options);
-    const database = wanted(picture, replay, options);
+  return await withStoredDirectory(options, check, async (view, owner) => {
+    const { replay, ...extent } = await contentOf(view, owner?.id, options);
+    const database = wanted(view, replay, options);
     const { pages } = database;
     const target = await BackupFile.create(await open(), randomBytes(4).toString('hex'));
     try {
-      const chunks = databaseImages(picture, replay, (each) => each === database);
+      const chunks = databaseImages(view, replay, (each) => each === database);
       for await (const { first, images } of chunks) {
         check();
         for (let at = 0; at < images.length; at += PAGE_SIZE_BYTES) {
@@ -87,11 +87,11 @@ export async function dumpDatabase(options: DumpOptions): Promise<DumpResult> {
 
 /** Replays the log to its end, or as far as `committedOnly` and `untilDamage` allow. */
 async function contentOf(
-  picture: DirectoryPicture,
+  view: DirectoryView,
   id: bigint | undefined,
   options: DumpOptions,
 ): Promise<Omit<DumpResult, 'pages' | 'problem'> & { readonly replay: Replay }> {
-  let content = await readDirectory(picture, id);
+  let content = await readDirectory(view, id);
   if ('damage' in content) {
     const { damage, replay } = content;
     if (options.untilDamage !== true) {
@@ -104,12 +104,12 @@ async function contentOf(
   }
   const { committed, loaded } = content;
   if (options.committedOnly === true && committed < loaded.lastIndex) {
-    const database = wanted(picture, content.replay, options);
-    content = await readDirectory(picture, id, committed);
+    const database = wanted(view, content.replay, options);
+    content = await readDirectory(view, id, committed);
     if (!content.replay.databases.some(({ name }) => name === database.name)) {
       throw new QuorateError(
         'DATABASE_NOT_FOUND',
-        `${picture.path} contains the database ${printable(database.name)}, but only in log entries that are not known to be committed. Until the node takes its next snapshot, ` +
+        `${view.path} contains the database ${printable(database.name)}, but only in log entries that are not known to be committed. Until the node takes its next snapshot, ` +
           `only ${committed} of its ${loaded.lastIndex} entries are known to be committed. To dump everything in the log, omit --committed-only`,
       );
     }
@@ -121,7 +121,7 @@ async function contentOf(
 }
 
 function wanted(
-  { path }: DirectoryPicture,
+  { path }: DirectoryView,
   { databases }: Replay,
   options: DumpOptions,
 ): StoredDatabase {

@@ -21,9 +21,9 @@ export async function inspectDirectory(
 ): Promise<InspectedDirectory> {
   const options = { dir, encryptionKey };
   for (let look = 1; ; look++) {
-    const report = await withStoredDirectory(options, progress, async (picture, owner) => {
-      const usedBy = await directoryUser(picture.path);
-      return { ...(await inspect(picture, owner)), usedBy };
+    const report = await withStoredDirectory(options, progress, async (view, owner) => {
+      const usedBy = await directoryUser(view.path);
+      return { ...(await inspect(view, owner)), usedBy };
     });
     if (report.ok || report.usedBy === undefined || look === LOOKS) return report;
   }

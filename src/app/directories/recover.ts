@@ -4,7 +4,7 @@ import { type Member, QuorateError } from '../../common/base/index.ts';
 import { openDisk, openNetwork } from '../../common/platform/index.ts';
 import {
   newestSurvivor,
-  refoundDirectory,
+  rebuildCluster,
   refused,
   type Survivor,
 } from '../../core/offline/index.ts';
@@ -152,7 +152,7 @@ export async function recoverCluster(
     await clearFlag(disk, 'joining');
     await clearFlag(disk, 'fresh');
     const { lastTerm, lastIndex } = chosen;
-    await refoundDirectory(disk, {
+    await rebuildCluster(disk, {
       member,
       lastTerm,
       lastIndex,

@@ -2,7 +2,7 @@ import { stat } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 import { codeOf, DiskError, QuorateError } from '../../common/base/index.ts';
 import { type DirectoryOptions, openDisk } from '../../common/platform/index.ts';
-import { type DirectoryOwner, DirectoryPicture } from '../../core/offline/index.ts';
+import { type DirectoryOwner, DirectoryView } from '../../core/offline/index.ts';
 import { readFlags } from '../start/flags.ts';
 import { readIdentity } from '../start/identity.ts';
 import { wasSpareOfC } from '../start/membership-file.ts';
@@ -18,31 +18,31 @@ export type ReadProgress = (doneBytes: number, totalBytes: number) => void;
 export async function withStoredDirectory<T>(
   { dir, encryptionKey }: DirectoryOptions,
   progress: ReadProgress | undefined,
-  run: (picture: DirectoryPicture, owner: DirectoryOwner | undefined) => Promise<T>,
+  run: (view: DirectoryView, owner: DirectoryOwner | undefined) => Promise<T>,
 ): Promise<T> {
   const path = resolve(dir);
   await checkDirectory(path);
-  let picture: DirectoryPicture | undefined;
+  let view: DirectoryView | undefined;
   try {
-    picture = await DirectoryPicture.take(await openDisk(path, { existing: true, encryptionKey }));
-    const total = picture.openBytes;
+    view = await DirectoryView.take(await openDisk(path, { existing: true, encryptionKey }));
+    const total = view.openBytes;
     let done = 0;
-    picture.onRead = (bytes) => {
+    view.onRead = (bytes) => {
       // Never report more bytes than the directory has, although the files of a damaged one are read twice.
       done = Math.min(total, done + bytes);
       progress?.(done, total);
     };
-    const identity = await readIdentity(picture);
-    if (identity === undefined) await refuseUnfinished(picture);
-    const { joining, fresh } = await readFlags(picture);
-    const isSpare = identity !== undefined && (await wasSpareOfC(picture, identity.id));
+    const identity = await readIdentity(view);
+    if (identity === undefined) await refuseUnfinished(view);
+    const { joining, fresh } = await readFlags(view);
+    const isSpare = identity !== undefined && (await wasSpareOfC(view, identity.id));
     const owner = identity && { ...identity, isWaiting: joining || fresh || isSpare };
-    return await run(picture, owner);
+    return await run(view, owner);
   } catch (error) {
     if (error instanceof DiskError) throw unreadable(path, error);
     throw error;
   } finally {
-    await picture?.close();
+    await view?.close();
   }
 }
 

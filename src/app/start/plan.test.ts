@@ -12,10 +12,10 @@ const facts: DirectoryFacts = {
   hasLog: true,
   hasEntries: true,
   members: [own, other],
-  isFounding: false,
+  hasInitialMembers: false,
   isRestored: false,
 };
-const alone: DirectoryFacts = { ...facts, members: [own], isFounding: true };
+const alone: DirectoryFacts = { ...facts, members: [own], hasInitialMembers: true };
 
 function plan(
   options: Omit<NodeOptions, 'dir'>,
@@ -107,7 +107,7 @@ test('a member can start with the same options again', async () => {
 test('only the founder of a cluster counts as alone, not a node that has only heard of the founding', () => {
   expect(isAlone(alone, { id: 7n, address: 'moved:1' })).toBe(true);
   expect(isAlone(alone, { id: 8n, address: own.address })).toBe(false);
-  expect(isAlone({ ...alone, isFounding: false }, own)).toBe(false);
+  expect(isAlone({ ...alone, hasInitialMembers: false }, own)).toBe(false);
 });
 
 test('until it has asked to be added, a node can start with other options', async () => {

@@ -103,8 +103,8 @@ function planEmptied(
 }
 
 /** Whether this node founded a cluster that has never had another member. */
-export function isAlone({ isFounding, members }: DirectoryFacts, { id }: Identity): boolean {
-  return isFounding && members[0]?.id === id;
+export function isAlone({ hasInitialMembers, members }: DirectoryFacts, { id }: Identity): boolean {
+  return hasInitialMembers && members[0]?.id === id;
 }
 
 /** Returns the other nodes to join. All members may be given the same list, which contains their own addresses. */

@@ -10,7 +10,7 @@ import {
   SeededRandom,
   utf8,
 } from '../../common/base/index.ts';
-import { foundWithDatabases } from '../../core/node/index.ts';
+import { bootstrapWithDatabases } from '../../core/node/index.ts';
 import { readDirectory } from '../../core/offline/index.ts';
 import { inspectDirectory } from '../directories/inspect.ts';
 import { readIdentity } from './identity.ts';
@@ -29,7 +29,7 @@ async function restore(disk: SimulatedDisk): Promise<void> {
   const databases = [{ name: 'app', pages: PAGES, chunks }];
   const index = logIndex(Date.UTC(2026));
   await restoreInto(view, IDENTITY, () =>
-    foundWithDatabases(view, { ...IDENTITY, index, databases }),
+    bootstrapWithDatabases(view, { ...IDENTITY, index, databases }),
   );
 }
 

@@ -1,6 +1,6 @@
 export { loadClusterName, storeClusterName } from './cluster-file.ts';
 export type { CommittedEntry } from './commit-file.ts';
-export { DirectoryPicture } from './directory-picture.ts';
+export { DirectoryView } from './directory-view.ts';
 export { DurableLog, type LogStatistics, type SnapshotWriter } from './durable-log.ts';
 export { isFull } from './errors.ts';
 export { type ExaminedFile, examineSegments, examineSnapshots } from './examine-files.ts';

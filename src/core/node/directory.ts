@@ -12,12 +12,12 @@ import type { WorkTracker } from '../../common/metrics/index.ts';
 import { requireKnownCommand } from '../../common/wire/index.ts';
 import { findLog, forgetNode, type LoadedDirectory, type Recovered } from '../log/index.ts';
 import type { FromMachine, ToMachine } from '../machine/index.ts';
-import { FIRST_RESTORED_INDEX } from './founded-directory.ts';
+import { FIRST_RESTORED_INDEX } from './initial-directory.ts';
 import { MachineCalls } from './machine-calls.ts';
 import { SnapshotRestore } from './snapshots/restore.ts';
 
 /** Only a founding node writes a configuration at this index, with itself as the only member. */
-const FOUNDING_INDEX = 1;
+const BOOTSTRAP_INDEX = 1;
 
 export interface DirectoryFacts {
   /** True if the directory has entries, a snapshot, or at least a term. */
@@ -26,7 +26,7 @@ export interface DirectoryFacts {
   readonly hasEntries: boolean;
   readonly members: readonly Member[];
   /** True if the members never changed since the cluster was founded, which means that it has only its founder. */
-  readonly isFounding: boolean;
+  readonly hasInitialMembers: boolean;
   readonly isRestored: boolean;
 }
 
@@ -66,7 +66,7 @@ export class FoundDirectory {
       hasEntries: recovered.lastIndex > 0,
       hasLog: recovered.lastIndex > 0 || recovered.term > 0,
       members,
-      isFounding: changedAt === FOUNDING_INDEX || isRecovered,
+      hasInitialMembers: changedAt === BOOTSTRAP_INDEX || isRecovered,
       isRestored,
     };
   }

@@ -2,7 +2,7 @@ export { markAsFormerMember, PeerBootstrap, peerAnswerOf } from './bootstrap/pee
 export type { PeerAnswer } from './bootstrap/rules.ts';
 export * from './contract.ts';
 export { type DirectoryFacts, FoundDirectory } from './directory.ts';
-export { foundWithDatabases, type InitialDatabase } from './founded-directory.ts';
+export { bootstrapWithDatabases, type InitialDatabase } from './initial-directory.ts';
 export { Node } from './node.ts';
 export {
   type ConsensusWatch,

@@ -4,8 +4,8 @@ import { expect, test } from 'vitest';
 import { SimulatedDisk } from '../../../proof/sim/twins/disk.ts';
 import { logIndex, PAGE_SIZE_BYTES, SeededRandom, term } from '../../common/base/index.ts';
 import { encodeFrames } from '../../common/wire/index.ts';
-import { DirectoryPicture, openLog } from '../log/index.ts';
-import { foundWithDatabases } from '../node/index.ts';
+import { DirectoryView, openLog } from '../log/index.ts';
+import { bootstrapWithDatabases } from '../node/index.ts';
 import { databaseImages } from './database-images.ts';
 import { readDirectory } from './read-directory.ts';
 
@@ -37,7 +37,12 @@ test('each database gets its own pages of the snapshot, whatever happened to the
     return { name, pages: 150, chunks: () => Readable.from(images) };
   });
   const index = logIndex(SNAPSHOT_INDEX);
-  await foundWithDatabases(disk.mount(), { id: 1n, address: '10.0.0.1:9000', index, databases });
+  await bootstrapWithDatabases(disk.mount(), {
+    id: 1n,
+    address: '10.0.0.1:9000',
+    index,
+    databases,
+  });
 
   const commands: Uint8Array[] = [];
   /** Writes page 1 and these others. A size of 0 deletes the database. */
@@ -61,14 +66,14 @@ test('each database gets its own pages of the snapshot, whatever happened to the
   await log.persist([{ kind: 'append', first: logIndex(SNAPSHOT_INDEX + 1), entries }]);
   await log.close();
 
-  const picture = await DirectoryPicture.take(disk.mount());
-  const content = await readDirectory(picture, undefined);
+  const view = await DirectoryView.take(disk.mount());
+  const content = await readDirectory(view, undefined);
   if ('damage' in content) throw content.damage;
   const found = new Map<string, Uint8Array[]>();
-  for await (const { database, images } of databaseImages(picture, content.replay)) {
+  for await (const { database, images } of databaseImages(view, content.replay)) {
     found.set(database.name, [...(found.get(database.name) ?? []), images]);
   }
-  await picture.close();
+  await view.close();
   const digests = (all: typeof model) => [...all].map(([name, images]) => [name, digest(images)]);
   expect(digests(found)).toEqual(digests(model));
   expect([...found.keys()]).toEqual(['shrunk', 'grown', 'untouched', 'new', 'remade']);

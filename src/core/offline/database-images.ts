@@ -1,6 +1,6 @@
 import { isBytes, must, PAGE_SIZE_BYTES } from '../../common/base/index.ts';
 import { SnapshotDecoder } from '../../common/wire/index.ts';
-import { type DirectoryPicture, openSnapshotContent } from '../log/index.ts';
+import { type DirectoryView, openSnapshotContent } from '../log/index.ts';
 import { FILE_FACTOR, type Replay, type StoredDatabase } from './replay.ts';
 
 const CHUNK_PAGES = 64;
@@ -17,12 +17,12 @@ export interface PageChunk {
  * Throws LOG_DAMAGED, DISK_FAILED, DiskError.
  */
 export async function* databaseImages(
-  picture: DirectoryPicture,
+  view: DirectoryView,
   replay: Replay,
   isWanted: (database: StoredDatabase) => boolean = () => true,
 ): AsyncGenerator<PageChunk> {
   const wanted = replay.databases.filter(isWanted);
-  const snapshot = snapshotImages(picture, replay, wanted);
+  const snapshot = snapshotImages(view, replay, wanted);
   let older: Uint8Array[] = [];
   try {
     for (const database of wanted) {
@@ -37,7 +37,7 @@ export async function* databaseImages(
             );
           images.set(must(older.shift()), i * PAGE_SIZE_BYTES);
         }
-        await readChanged(picture, replay, { database, first, images });
+        await readChanged(view, replay, { database, first, images });
         yield { database, first, images };
       }
     }
@@ -50,28 +50,28 @@ export async function* databaseImages(
 
 /** Overwrites the pages of a chunk, which came from the snapshot, with their newer versions from the log, if any. */
 async function readChanged(
-  picture: DirectoryPicture,
+  view: DirectoryView,
   { files }: Replay,
   { database, first, images }: PageChunk,
 ): Promise<void> {
   const { places } = database;
   const pages = images.length / PAGE_SIZE_BYTES;
   for (let i = 0, run = 1; i < pages; i += run, run = 1) {
-    const place = places.get(first + i);
-    if (isBytes(place)) images.set(place, i * PAGE_SIZE_BYTES);
-    else if (place !== undefined) {
+    const location = places.get(first + i);
+    if (isBytes(location)) images.set(location, i * PAGE_SIZE_BYTES);
+    else if (location !== undefined) {
       // Pages that were written together are adjacent, so one call reads them all.
-      while (i + run < pages && places.get(first + i + run) === place + run * PAGE_SIZE_BYTES) {
+      while (i + run < pages && places.get(first + i + run) === location + run * PAGE_SIZE_BYTES) {
         run++;
       }
       const name = must(
-        files[Math.floor(place / FILE_FACTOR)],
+        files[Math.floor(location / FILE_FACTOR)],
         'a page refers to an unknown log segment',
       );
-      // `DirectoryPicture` keeps its files open, so opening one again costs nothing.
-      const file = await picture.open(name, 'read');
+      // `DirectoryView` keeps its files open, so opening one again costs nothing.
+      const file = await view.open(name, 'read');
       const target = images.subarray(i * PAGE_SIZE_BYTES, (i + run) * PAGE_SIZE_BYTES);
-      await file.read(place % FILE_FACTOR, target);
+      await file.read(location % FILE_FACTOR, target);
     }
   }
 }
@@ -81,7 +81,7 @@ async function readChanged(
  * order. A snapshot from C dqlite may also hold WAL pages, which are skipped because `Replay` already has them.
  */
 async function* snapshotImages(
-  picture: DirectoryPicture,
+  view: DirectoryView,
   { snapshot }: Replay,
   databases: readonly StoredDatabase[],
 ): AsyncGenerator<Uint8Array[], undefined> {
@@ -102,7 +102,7 @@ async function* snapshotImages(
     },
     end: () => undefined,
   });
-  const { chunks } = await openSnapshotContent(picture, snapshot);
+  const { chunks } = await openSnapshotContent(view, snapshot);
   for await (const chunk of chunks) {
     decoder.write(chunk);
     if (images.length > 0) yield images.splice(0);

@@ -2,7 +2,7 @@ import { DecodeError, type Disk, type DiskFile, PAGE_SIZE_BYTES } from '../../co
 import { decodeCommand, type FramesCommand, frameImage } from '../../common/wire/index.ts';
 import type { LogRun } from '../log/index.ts';
 import { sizeAfterUpdate } from '../pages/index.ts';
-import { type PagePlace, TransactionParts } from './replay.ts';
+import { type PageLocation, TransactionParts } from './replay.ts';
 
 // Names of working files. They cannot clash with a backup's database files, which end in `.sqlite`.
 
@@ -97,9 +97,9 @@ export class FileReplay {
         `the log changes the database ${name}, which is neither in the backup nor created by the log`,
       );
     const database = known ?? (await this.#create(name));
-    for (const { number, place } of all) {
+    for (const { number, location } of all) {
       if (number > size.pages) continue;
-      await database.file.write((number - 1) * PAGE_SIZE_BYTES, [await this.#read(place)]);
+      await database.file.write((number - 1) * PAGE_SIZE_BYTES, [await this.#read(location)]);
     }
     // Set the file's length explicitly, because the last pages of a database may be empty and never written.
     if (size.pages !== database.pages) await database.file.truncate(size.pages * PAGE_SIZE_BYTES);
@@ -113,11 +113,11 @@ export class FileReplay {
     return database;
   }
 
-  /** Returns a page's bytes. `place` is either those bytes, or the page's position in the `WAITING` file. */
-  async #read(place: PagePlace): Promise<Uint8Array> {
-    if (typeof place !== 'number') return place;
+  /** Returns a page's bytes. `location` is either those bytes, or the page's position in the `WAITING` file. */
+  async #read(location: PageLocation): Promise<Uint8Array> {
+    if (typeof location !== 'number') return location;
     const bytes = new Uint8Array(PAGE_SIZE_BYTES);
-    await this.#waiting?.read(place * PAGE_SIZE_BYTES, bytes);
+    await this.#waiting?.read(location * PAGE_SIZE_BYTES, bytes);
     return bytes;
   }
 }

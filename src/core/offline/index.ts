@@ -1,8 +1,8 @@
-export { DirectoryPicture, type LogRun, readRuns, removeLog } from '../log/index.ts';
+export { DirectoryView, type LogRun, readRuns, removeLog } from '../log/index.ts';
 export { databaseImages, type PageChunk } from './database-images.ts';
 export { FileReplay } from './file-replay.ts';
 export { readDirectory } from './read-directory.ts';
-export { type Refoundation, refoundDirectory } from './refound.ts';
+export { type RebuildOptions, rebuildCluster } from './rebuild-cluster.ts';
 export type { Replay, StoredDatabase } from './replay.ts';
 export { type DirectoryOwner, type DirectoryReport, inspectDirectory } from './report.ts';
 export { newestSurvivor, refused, type Survivor } from './survivors.ts';

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { SimulatedDisk } from '../../../proof/sim/twins/disk.ts';
 import { SeededRandom } from '../../common/base/index.ts';
-import { DirectoryPicture } from '../log/index.ts';
+import { DirectoryView } from '../log/index.ts';
 import { databaseImages } from './database-images.ts';
 import { readDirectory } from './read-directory.ts';
 
@@ -25,14 +25,14 @@ describe.each(DIRECTORIES)('the directory of a C node: %s', (name) => {
     for (const file of readdirSync(data))
       simulated.put(file, new Uint8Array(readFileSync(join(data, file))));
     const before = simulated.names().map((file) => [file, simulated.image(file)]);
-    const picture = await DirectoryPicture.take(simulated.mount());
-    const content = await readDirectory(picture, undefined);
+    const view = await DirectoryView.take(simulated.mount());
+    const content = await readDirectory(view, undefined);
     if ('damage' in content) throw content.damage;
     expect(content.loaded.lastIndex).toBe(expected.lastIndex);
     const found: Record<string, { pages: number; sha256: string }> = {};
     for (const { name: database, pages } of content.replay.databases) {
       const hash = createHash('sha256');
-      const images = databaseImages(picture, content.replay, (each) => each.name === database);
+      const images = databaseImages(view, content.replay, (each) => each.name === database);
       let next = 1;
       for await (const chunk of images) {
         expect(chunk.first).toBe(next);

@@ -11,11 +11,11 @@ import type { SnapshotSink, StoredSnapshot } from '../log/index.ts';
 import { headerPages, sizeAfterUpdate } from '../pages/index.ts';
 
 /** A page's content, or a number that says where the content is. */
-export type PagePlace = Uint8Array | number;
+export type PageLocation = Uint8Array | number;
 
 export interface WrittenPage {
   readonly number: number;
-  readonly place: PagePlace;
+  readonly location: PageLocation;
 }
 
 /** A page's position in the log is one number: its file's index in `Replay.files` × this factor + its byte offset. */
@@ -28,7 +28,7 @@ export class StoredDatabase {
   /** Number of leading pages that come from the snapshot, except where the log has a newer image (see `places`). */
   snapshotPages = 0;
   /** Newest image of each changed page: its place in the log, or its content from the WAL part of a C snapshot. */
-  readonly places = new Map<number, PagePlace>();
+  readonly places = new Map<number, PageLocation>();
 
   constructor(name: string) {
     this.name = name;
@@ -56,9 +56,9 @@ export class TransactionParts {
   }
 
   /** Adds an entry. Returns the transaction's pages at its last entry. Throws DecodeError if an entry is missing. */
-  add(command: FramesCommand, placeOf: (i: number) => PagePlace): WrittenPage[] | undefined {
+  add(command: FramesCommand, locationOf: (i: number) => PageLocation): WrittenPage[] | undefined {
     const { database, before, isLast, pageNumbers } = command;
-    const pages = Array.from(pageNumbers, (number, i) => ({ number, place: placeOf(i) }));
+    const pages = Array.from(pageNumbers, (number, i) => ({ number, location: locationOf(i) }));
     if (before === 0 && (!isLast || this.#database === database)) this.drop();
     const gathered = this.#database === database ? this.#pages : [];
     if (gathered.length !== before) {
@@ -164,7 +164,8 @@ export class Replay implements SnapshotSink {
       return;
     }
     database.resize(pages);
-    for (const { number, place } of all) if (number <= pages) database.places.set(number, place);
+    for (const { number, location } of all)
+      if (number <= pages) database.places.set(number, location);
     this.#databases.set(name, database);
   }
 }

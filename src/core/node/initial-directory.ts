@@ -19,7 +19,7 @@ export interface InitialDatabase extends SnapshotDatabase {
   chunks(): AsyncIterable<Uint8Array>;
 }
 
-export interface Foundation {
+export interface InitialCluster {
   readonly id: bigint;
   readonly address: string;
   readonly index: LogIndex;
@@ -30,14 +30,14 @@ export interface Foundation {
  * Initialises an empty data directory as a one-node cluster with these databases. The directory counts as empty until
  * its snapshot is complete. Throws DIRECTORY_LOCKED, DISK_FULL, DISK_FAILED.
  */
-export async function foundWithDatabases(disk: Disk, foundation: Foundation): Promise<void> {
+export async function bootstrapWithDatabases(disk: Disk, cluster: InitialCluster): Promise<void> {
   const { log, recovered } = await openLog(disk);
   try {
     assert(
       recovered.lastIndex === 0,
       'cannot create a cluster in a data directory that already has a log',
     );
-    const { id, address, index, databases } = foundation;
+    const { id, address, index, databases } = cluster;
     const info = {
       index,
       term: term(1),

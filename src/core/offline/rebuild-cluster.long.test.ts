@@ -4,10 +4,10 @@ import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
 import { type DiskFault, SimulatedDisk } from '../../../proof/sim/twins/disk.ts';
 import { must, QuorateError, SeededRandom } from '../../common/base/index.ts';
-import { DirectoryPicture, openLog } from '../log/index.ts';
+import { DirectoryView, openLog } from '../log/index.ts';
 import { databaseImages } from './database-images.ts';
 import { readDirectory } from './read-directory.ts';
-import { refoundDirectory } from './refound.ts';
+import { rebuildCluster } from './rebuild-cluster.ts';
 import { inspectDirectory } from './report.ts';
 import { newestSurvivor } from './survivors.ts';
 
@@ -38,13 +38,13 @@ async function stateOf(
   if ('damage' in content) throw content.damage;
   const { loaded, replay } = content;
   const hash = createHash('sha256');
-  const picture = await DirectoryPicture.take(view);
-  for await (const { database, first, images } of databaseImages(picture, replay, () => true)) {
+  const captured = await DirectoryView.take(view);
+  for await (const { database, first, images } of databaseImages(captured, replay, () => true)) {
     // How the pages are grouped does not matter.
     if (first === 1) hash.update(database.name);
     hash.update(images);
   }
-  await picture.close();
+  await captured.close();
   const { members } = replay.configurations.at(-1) ?? { members: [] };
   return {
     members: members.map(({ id }) => id).join(),
@@ -57,7 +57,7 @@ async function stateOf(
 async function recover(disk: SimulatedDisk): Promise<void> {
   const [lastTerm = 0, lastIndex = 0] = (await stateOf(disk)).end.split(':').map(Number);
   const progress = (): void => undefined;
-  await refoundDirectory(disk.mount(), {
+  await rebuildCluster(disk.mount(), {
     member: MEMBER,
     lastTerm,
     lastIndex,
@@ -107,7 +107,7 @@ test('a checkpoint does not disturb a recovery, and is not used after it', async
 test('a recovery leaves a directory unchanged if it was written to after it was chosen', async () => {
   const disk = diskOf(1);
   const options = { member: MEMBER, index: INDEX, progress: () => undefined };
-  const recovery = refoundDirectory(disk.mount(), { ...options, lastTerm: 1, lastIndex: 71 });
+  const recovery = rebuildCluster(disk.mount(), { ...options, lastTerm: 1, lastIndex: 71 });
   await expect(recovery).rejects.toThrow(/changed after it was inspected/);
 });
 

@@ -10,12 +10,12 @@ import {
   encodeSnapshotHeader,
   snapshotContentBytes,
 } from '../../common/wire/index.ts';
-import { DirectoryPicture, finishRecovery, openLog, recordRecovery } from '../log/index.ts';
+import { DirectoryView, finishRecovery, openLog, recordRecovery } from '../log/index.ts';
 import { databaseImages } from './database-images.ts';
 import { readDirectory } from './read-directory.ts';
 import { refused } from './survivors.ts';
 
-export interface Refoundation {
+export interface RebuildOptions {
   /** The node to which the directory belongs, which becomes the only member. */
   readonly member: Omit<Member, 'role'>;
   readonly lastTerm: number;
@@ -32,11 +32,11 @@ export interface Refoundation {
  * at its next start, so that it ignores the former members (M20). The directory must be locked. Throws
  * RECOVERY_REFUSED, LOG_DAMAGED, DISK_FULL, DISK_FAILED.
  */
-export async function refoundDirectory(disk: Disk, refoundation: Refoundation): Promise<void> {
-  const { member, lastTerm, lastIndex, progress } = refoundation;
-  const picture = await DirectoryPicture.take(disk);
+export async function rebuildCluster(disk: Disk, options: RebuildOptions): Promise<void> {
+  const { member, lastTerm, lastIndex, progress } = options;
+  const view = await DirectoryView.take(disk);
   try {
-    const content = await readDirectory(picture, member.id);
+    const content = await readDirectory(view, member.id);
     if ('damage' in content) throw content.damage;
     const { loaded, replay } = content;
     if (loaded.lastTerm !== lastTerm || loaded.lastIndex !== lastIndex) {
@@ -49,7 +49,7 @@ export async function refoundDirectory(disk: Disk, refoundation: Refoundation): 
     try {
       const { databases } = replay;
       const newTerm = term(loaded.term + 1);
-      const index = logIndex(Math.max(refoundation.index, lastIndex + 1));
+      const index = logIndex(Math.max(options.index, lastIndex + 1));
       const info = {
         index,
         term: newTerm,
@@ -62,7 +62,7 @@ export async function refoundDirectory(disk: Disk, refoundation: Refoundation): 
       const writer = await log.beginInstall(info, snapshotContentBytes(databases));
       try {
         await writer.write(encodeSnapshotHeader(databases.length));
-        for await (const { database, first, images } of databaseImages(picture, replay)) {
+        for await (const { database, first, images } of databaseImages(view, replay)) {
           if (first === 1) await writer.write(encodeSnapshotDatabase(database));
           await writer.write(images);
           donePages += images.length / PAGE_SIZE_BYTES;
@@ -80,6 +80,6 @@ export async function refoundDirectory(disk: Disk, refoundation: Refoundation): 
       await log.close();
     }
   } finally {
-    await picture.close();
+    await view.close();
   }
 }

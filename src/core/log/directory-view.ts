@@ -36,7 +36,7 @@ const READ_ONLY = {
  * A read-only view of a data directory at one moment, for reading while a node writes to it. Files that are written in
  * place are copied into memory. The others are kept open, so they stay readable even after they are removed.
  */
-export class DirectoryPicture implements Disk {
+export class DirectoryView implements Disk {
   readonly path: string;
   #files: readonly FileInfo[] = [];
   readonly #contents = new Map<string, Uint8Array>();
@@ -49,16 +49,16 @@ export class DirectoryPicture implements Disk {
   }
 
   /** Captures the directory; close the result after use. Throws DiskError, with EBUSY if it keeps changing. */
-  static async take(disk: Disk): Promise<DirectoryPicture> {
+  static async take(disk: Disk): Promise<DirectoryView> {
     for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
-      const picture = new DirectoryPicture(disk.path);
+      const view = new DirectoryView(disk.path);
       try {
-        if (await picture.#fill(disk).catch(ignoreMissing)) return picture;
+        if (await view.#fill(disk).catch(ignoreMissing)) return view;
       } catch (error) {
-        await picture.close();
+        await view.close();
         throw error;
       }
-      await picture.close();
+      await view.close();
     }
     throw new DiskError(
       'EBUSY',
