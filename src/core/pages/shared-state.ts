@@ -1,4 +1,4 @@
-import { assert, QuorateError } from '../../common/base/index.ts';
+import { assert, loadWordPair, QuorateError, storeWordPair } from '../../common/base/index.ts';
 import type { SharedStore, Version } from './contract.ts';
 import { SharedWriteLock } from './shared-write-lock.ts';
 
@@ -15,15 +15,6 @@ const SCHEMA = 12;
 const WRITE_LOCK = 13;
 /** Number of 32-bit words of shared state per store. They fill a cache line, which avoids false sharing. */
 const PUBLISHED_WORDS = 16;
-
-function store(words: Int32Array, at: number, value: number): void {
-  Atomics.store(words, at, value | 0);
-  Atomics.store(words, at + 1, Math.floor(value / 2 ** 32));
-}
-
-function load(words: Int32Array, at: number): number {
-  return Atomics.load(words, at + 1) * 2 ** 32 + (Atomics.load(words, at) >>> 0);
-}
 
 /** A page store's state in shared memory. Only the thread that owns it calls `publish`, `setHead` and `close`. */
 export class SharedStoreState {
@@ -42,12 +33,12 @@ export class SharedStoreState {
   publish(version: Version): void {
     const words = this.#words;
     Atomics.add(words, SEQUENCE, 1);
-    store(words, GENERATION, version.generation);
+    storeWordPair(words, GENERATION, version.generation);
     Atomics.store(words, ROOT, version.root);
     Atomics.store(words, PAGES, version.pages);
-    store(words, CHANGE, version.change);
+    storeWordPair(words, CHANGE, version.change);
     Atomics.store(words, SCHEMA, version.schema | 0);
-    store(words, INDEX, version.index);
+    storeWordPair(words, INDEX, version.index);
     Atomics.add(words, SEQUENCE, 1);
   }
 
@@ -60,22 +51,22 @@ export class SharedStoreState {
   loadPublished(): Version {
     const words = this.#words;
     return {
-      generation: load(words, GENERATION),
+      generation: loadWordPair(words, GENERATION),
       root: Atomics.load(words, ROOT),
       pages: Atomics.load(words, PAGES),
-      change: load(words, CHANGE),
+      change: loadWordPair(words, CHANGE),
       schema: Atomics.load(words, SCHEMA) >>> 0,
-      index: load(words, INDEX),
+      index: loadWordPair(words, INDEX),
     };
   }
 
   /** `Version.change` of the database's newest version, whether or not that version is replicated yet. */
   get head(): number {
-    return load(this.#words, HEAD);
+    return loadWordPair(this.#words, HEAD);
   }
 
   setHead(change: number): void {
-    store(this.#words, HEAD, change);
+    storeWordPair(this.#words, HEAD, change);
   }
 
   /**

@@ -1,4 +1,10 @@
-import { type Clock, type LogIndex, logIndex } from '../../../common/base/index.ts';
+import {
+  type Clock,
+  type LogIndex,
+  loadWordPair,
+  logIndex,
+  storeWordPair,
+} from '../../../common/base/index.ts';
 import { decodeQuorum, encodeQuorum, QUORUM_BYTES, type ReadQuorum } from './read-quorum.ts';
 
 // Positions of 32-bit words. Log indexes and times take two.
@@ -72,17 +78,17 @@ export class SharedReadState {
     Atomics.add(words, SEQUENCE, 1);
     for (let i = 0; i < bytes.length; i++) Atomics.store(this.#quorumBytes, i, bytes[i]);
     Atomics.add(words, QUORUM_NUMBER, 1);
-    store(words, INDEX, index);
-    store(words, LISTED_AFTER, index);
-    store(words, UNTIL, 0);
+    storeWordPair(words, INDEX, index);
+    storeWordPair(words, LISTED_AFTER, index);
+    storeWordPair(words, UNTIL, 0);
     Atomics.add(words, SEQUENCE, 1);
   }
 
   setIndex(index: LogIndex, listedAfter: LogIndex): void {
     const words = this.#words;
     Atomics.add(words, SEQUENCE, 1);
-    store(words, INDEX, index);
-    store(words, LISTED_AFTER, listedAfter);
+    storeWordPair(words, INDEX, index);
+    storeWordPair(words, LISTED_AFTER, listedAfter);
     Atomics.add(words, SEQUENCE, 1);
   }
 
@@ -94,8 +100,8 @@ export class SharedReadState {
     const leftMs = until - clock.now();
     const words = this.#words;
     Atomics.add(words, SEQUENCE, 1);
-    store(words, UNTIL, leftMs > 0 ? Math.floor(now + leftMs) : 0);
-    store(words, WALL_UNTIL, leftMs > 0 ? Math.floor(wallMs + leftMs) : 0);
+    storeWordPair(words, UNTIL, leftMs > 0 ? Math.floor(now + leftMs) : 0);
+    storeWordPair(words, WALL_UNTIL, leftMs > 0 ? Math.floor(wallMs + leftMs) : 0);
     Atomics.add(words, SEQUENCE, 1);
   }
 
@@ -131,10 +137,10 @@ export class SharedReadState {
       if (sequence === this.#sequence) return this.#state;
       const quorumNumber = Atomics.load(words, QUORUM_NUMBER);
       const bytes = quorumNumber === this.#quorumNumber ? undefined : this.#loadQuorum();
-      const index = load(words, INDEX);
-      const listedAfter = load(words, LISTED_AFTER);
-      const until = load(words, UNTIL);
-      const wallUntil = load(words, WALL_UNTIL);
+      const index = loadWordPair(words, INDEX);
+      const listedAfter = loadWordPair(words, LISTED_AFTER);
+      const until = loadWordPair(words, UNTIL);
+      const wallUntil = loadWordPair(words, WALL_UNTIL);
       if ((sequence & 1) !== 0 || Atomics.load(words, SEQUENCE) !== sequence) continue;
       this.#state = {
         quorum: bytes === undefined ? this.#state.quorum : decodeQuorum(bytes),
@@ -188,13 +194,4 @@ function hashOf(database: string): number {
 
 function slotOf(start: number, page: number): number {
   return PAGES + ((start + page) & (PAGE_SLOTS - 1));
-}
-
-function store(words: Int32Array, at: number, value: number): void {
-  Atomics.store(words, at, value | 0);
-  Atomics.store(words, at + 1, Math.floor(value / 2 ** 32));
-}
-
-function load(words: Int32Array, at: number): number {
-  return Atomics.load(words, at + 1) * 2 ** 32 + (Atomics.load(words, at) >>> 0);
 }
