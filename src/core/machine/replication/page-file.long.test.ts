@@ -270,7 +270,7 @@ describe('a machine that begins with a page file', () => {
       const memoryBytes = [undefined, 2 ** 17, 2 ** 20][seed % 3];
       // This tests writes during a checkpoint, so writers never wait for its end.
       const impatient = (one: World): World => {
-        Object.defineProperty(one.arena, 'isFull', { value: false });
+        Object.defineProperty(one.arena, 'mustBlockWriters', { value: false });
         return one;
       };
       const temporaryFile = seed % 2 === 0 ? memoryFile : undefined;
