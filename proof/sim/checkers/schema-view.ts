@@ -31,6 +31,8 @@ export interface ViewMember {
   readonly state: string;
   /** Differs at each start of a participant of the simulator. */
   readonly release: string;
+  /** True if the participant has only registered with leaders that do not store whether it follows renamed tables. */
+  readonly looksEarlier?: boolean;
 }
 
 export interface ViewJob {

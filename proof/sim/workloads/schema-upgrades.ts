@@ -1,7 +1,13 @@
 import type { Database } from '../../../src/client/index.ts';
 import { QuorateError, type Random, randomBelow } from '../../../src/common/base/index.ts';
 import { type ControlAction, operate, schemaStatus } from '../../../src/migrations/index.ts';
-import { appliedOf, checkOutcomes, misfit, type Outcome } from '../checkers/index.ts';
+import {
+  appliedOf,
+  checkOutcomes,
+  misfit,
+  type Outcome,
+  type SchemaView,
+} from '../checkers/index.ts';
 import { Violation } from '../invariants/violation.ts';
 import { expectQuorateError, refuse } from './expected-errors.ts';
 import { isFenced, type ParticipantHost, SchemaCopy } from './schema-copy.ts';
@@ -303,12 +309,22 @@ export class SchemaUpgrades implements Workload {
       const next = known ? line[version] : undefined;
       if (next?.name === HOPELESS) continue;
       const isSurvived = next?.kind === 'expand' || next?.kind === 'data' || next?.renames;
+      const renamesTable = next?.renames && definitionOf(next.name)?.includes(' rename to ');
+      if (renamesTable && this.#hasSilentEarlierClient(view)) continue;
       if (isSurvived) return `${id} could apply ${next.name}`;
       const { entries } = copy.release.migrations.program.manifest;
       const fits = misfit(entries, view.state, appliedOf(view)) === undefined;
       if (fits && !copy.serving) return `${id} fits (${copy.release.name}) and does not serve`;
     }
     return undefined;
+  }
+
+  /** An instance that crashed before any upgraded leader heard from it may be an earlier client. A rename waits for it. */
+  #hasSilentEarlierClient({ members }: SchemaView): boolean {
+    return members.some(({ id, state, looksEarlier }) => {
+      const place = this.#places.find((each) => each.id === id);
+      return looksEarlier === true && state === 'active' && place?.copy === undefined;
+    });
   }
 
   #unfinished(): string | undefined {

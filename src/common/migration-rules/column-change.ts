@@ -42,13 +42,15 @@ export function changeObjectName({ table, fresh }: ColumnChange, suffix?: string
 
 /**
  * Returns why a column change may not begin: a member runs an earlier version of Quorate, which could not continue the
- * change if it became the leader, or has not been reached. C dqlite is no obstacle, since it applies no migrations.
+ * change if it became the leader, hangs, or has not been reached. C dqlite is no obstacle: it applies no migrations.
  */
 export function whyChangeWaits(migration: string, presence: Presence): string | undefined {
-  const { members, unfenced, withoutOldNames } = presence;
+  const { members, unfenced, withoutOldNames, hanging } = presence;
   // Exact column changes came with the same version as the old names of renames.
   const others = new Set(
-    [...unfenced].flatMap(([id, make]) => (make === 'unknown' ? [] : members?.get(id))),
+    [...unfenced].flatMap(([id, make]) =>
+      make === 'unknown' || hanging?.has(id) ? [] : members?.get(id),
+    ),
   );
   const earlier = withoutOldNames.filter((address) => !others.has(address));
   return earlier.length === 0 ? undefined : upgradeFirst(migration, earlier.join(', '));

@@ -20,6 +20,8 @@ export interface Presence {
   readonly unfenced: ReadonlyMap<string, 'c' | 'silent' | 'unknown'>;
   /** Addresses of the members that are not known to serve the old names of renamed tables and columns. */
   readonly withoutOldNames: readonly string[];
+  /** Ids of the silent members that ran Quorate when they last answered. */
+  readonly hanging?: ReadonlySet<string> | undefined;
   /** Time of the leader's clock, in ms since 1970; undefined = unknown. */
   readonly nowMs: number | undefined;
   /** Time since the leader's last contact with a participant, in ms; undefined = unknown. */
@@ -34,6 +36,8 @@ export interface KnownMember {
   readonly make: 'quorate' | 'c' | 'silent' | 'unknown';
   /** Whether the member serves older code the old names of renamed tables and columns. Older leaders do not say. */
   readonly oldNames?: boolean | undefined;
+  /** True for a silent member that ran Quorate when it last answered, and so probably only hangs. */
+  readonly wasQuorate?: boolean | undefined;
 }
 
 /** `members` is undefined if the cluster's members are unknown. */
@@ -50,6 +54,7 @@ export function presenceOf(
     withoutOldNames: members?.flatMap((each) => (each.oldNames ? [] : each.address)) ?? [
       'the leader',
     ],
+    hanging: new Set(members?.flatMap(({ id, wasQuorate }) => (wasQuorate ? id : []))),
     nowMs,
     silentMs,
   };

@@ -236,6 +236,7 @@ describe('the programs of the members', () => {
       expect(world.otherMembers.programs[1]).toMatchObject({
         make: 'silent',
         largeTransactions: false,
+        wasQuorate: true,
       });
       expect(world.doubted).toEqual([2n]);
       // The node was only hanging.

@@ -30,6 +30,8 @@ interface KnownMember {
   /** True if it is certain which software the member runs, so that it need not be asked again soon. */
   readonly isCertain: boolean;
   readonly silences: number;
+  /** For a silent member: whether it ran Quorate when it last answered. */
+  readonly wasQuorate?: boolean;
 }
 
 export interface AskingNode extends NodeContext {
@@ -109,6 +111,7 @@ export class OtherMembers {
         largeTransactions: isSelf || this.can(id, LARGE_TRANSACTIONS),
         largeDatabases: isSelf || this.can(id, LARGE_DATABASES),
         oldNames: isSelf || this.can(id, OLD_NAMES),
+        wasQuorate: this.last(id)?.wasQuorate,
         newTriggers: isSelf || this.can(id, NEW_TRIGGERS),
         vectorDefinitions: isSelf || this.can(id, VECTOR_DEFINITIONS),
       };
@@ -298,5 +301,6 @@ function afterAnswer(before: KnownMember, id: NodeId, answer: IdentityAnswer): K
   // Despite silence, a known C dqlite node keeps its record. So does a Quorate node the first time: it may be slow.
   if (make === 'c') return before;
   if (make === 'quorate' && silences === 0) return { ...before, isCertain: false, silences: 1 };
-  return { ...rememberedMember(0n), make: 'silent', silences: silences + 1 };
+  const wasQuorate = make === 'quorate' || before.wasQuorate === true;
+  return { ...rememberedMember(0n), make: 'silent', silences: silences + 1, wasQuorate };
 }

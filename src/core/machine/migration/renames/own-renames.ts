@@ -48,7 +48,7 @@ export function watchOwnRenames(
     if (renames === undefined) return { refusal: 'the migration drops a table or column' };
     if (earlierClient !== undefined && renames.some(({ table }) => table === undefined)) {
       return {
-        refusal: `${earlierClient} uses an earlier version of Quorate, whose change feeds do not follow a renamed table`,
+        refusal: `${earlierClient} may use an earlier version of Quorate, whose change feeds do not follow a renamed table`,
       };
     }
     const columnsAfter = derivedColumns(sql);
