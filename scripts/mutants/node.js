@@ -21,7 +21,7 @@ export const node = [
       [
         'core/node/epochs.ts',
         'if (!this.isCurrent(seal.epoch)) return;\n    this.#queue.push(seal);',
-        'if (!this.led) return;\n    this.#queue.push(seal);',
+        'if (!this.isActive) return;\n    this.#queue.push(seal);',
       ],
       [
         'core/node/requests/seal-tracker.ts',

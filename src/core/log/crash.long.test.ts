@@ -73,7 +73,7 @@ async function prepare(scenario: Scenario, view?: DiskView): Promise<Prepared> {
   return { scenario, image, view, before, calls: calls.slice(0, count) };
 }
 
-/** Runs a scenario in which one call fails, then opens the directory until it is known to be sound. */
+/** Runs a scenario in which one call fails, then opens the directory until it is known to be intact. */
 async function runWithFault(prepared: Prepared, number: number, way: Way, draw: number) {
   const seed = number * 1000 + draw;
   const crashes = way.fault.kind.startsWith('crash');

@@ -249,7 +249,7 @@ describe('a full disk', () => {
     await expect(log.persist([append(index + 1, entry(7))])).rejects.toMatchObject({
       code: 'DISK_FULL',
     });
-    // Metadata, and entries that end a leadership in order, still find room (the spare segment).
+    // Metadata, and entries that end a leadership in order, still find space (the spare segment).
     await log.persist([{ kind: 'metadata', term: term(2), vote: 0n }]);
     await log.persist([append(index, entry(50, 2500, 'barrier'))]);
     index++;

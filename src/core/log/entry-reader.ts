@@ -6,7 +6,10 @@ import type { SegmentWriter } from './segment-writer.ts';
 const ATTEMPTS = 3;
 
 interface LoadedSegment {
-  /** The truncation count (`SegmentWriter.truncations`) at the time of reading. A later truncation makes `entries` stale. */
+  /**
+   * The truncation count (`SegmentWriter.truncations`) at the time of reading. A later truncation makes `entries`
+   * stale.
+   */
   readonly truncations: number;
   readonly first: number;
   readonly entries: readonly Entry[];

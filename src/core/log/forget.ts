@@ -15,7 +15,7 @@ export function forgetNode(disk: Disk): Promise<void> {
   return removeDurably(disk, [...logFiles, ...CLUSTER_FILES]);
 }
 
-/** Removes the records of past starts, members and cluster name, when a node founds a new cluster from its data. */
+/** Removes the records of past starts, members and cluster name, when a node creates a new cluster from its data. */
 export function forgetCluster(disk: Disk): Promise<void> {
   return removeDurably(disk, CLUSTER_FILES);
 }

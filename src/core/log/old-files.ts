@@ -2,7 +2,7 @@ import { type Disk, DiskError, type Logger } from '../../common/base/index.ts';
 
 /**
  * Removes a file that nothing needs any more, and returns whether it is gone. A failure is only logged (L14). The call
- * does not wait for a program that holds the file, because writes of the log would have to wait too.
+ * does not wait for a process that holds the file, because log writes would have to wait too.
  */
 export type RemoveOld = (name: string) => Promise<boolean>;
 

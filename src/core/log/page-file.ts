@@ -27,7 +27,7 @@ const MOVED_PAGES = 256;
 const MOVED_PAGES_MAX = 65_536;
 /** Number of free positions that are erased with one sync. Checkpoints have to wait meanwhile. */
 const ERASED_PLACES = 2_048;
-/** How long a checkpoint waits for a program that holds its file. Short, since writers may wait for its memory. */
+/** How long a checkpoint waits for a process that holds its file. Short, since writers may wait for its memory. */
 const HELD_WAIT_MS = 1_000;
 
 /**
@@ -238,7 +238,7 @@ export class PageFile {
   /**
    * Publishes the checkpoint, with the databases `names`, for the next startup. Throws DiskError (L11).
    *
-   * Windows refuses to replace the last checkpoint while a program reads it. The call then ends like `keep`, and
+   * Windows refuses to replace the last checkpoint while a process reads it. The call then ends like `keep`, and
    * returns the refusal.
    */
   async finish(

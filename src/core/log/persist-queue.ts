@@ -8,7 +8,9 @@ import type { SegmentWriter } from './segment-writer.ts';
 /** Callbacks through which the queue does everything except appends. Calls never overlap. */
 export interface PersistWork {
   alone(operation: Exclude<PersistOperation, { kind: 'append' }>): Promise<void>;
-  /** Saves the log's durable end and the commit index. Called when idle, once total writes reach `saveProgressAt` bytes. */
+  /**
+   * Saves the log's durable end and the commit index. Called when idle, once total writes reach `saveProgressAt` bytes.
+   */
   saveProgress(): Promise<void>;
 }
 

@@ -6,7 +6,7 @@ import type { RemoveOld } from './old-files.ts';
 /** Number of preallocated segments besides the one in use: the next one, and a spare for a full disk (S10). */
 const PREPARED = 2;
 
-/** The error that appends get while the preallocated segment files are deleted to make room for a snapshot. */
+/** The error that appends get while the preallocated segment files are deleted to free space for a snapshot. */
 const HELD = new DiskError('ENOSPC', 'the space for new log segments is reserved for a snapshot');
 
 export interface PreparedSegment {

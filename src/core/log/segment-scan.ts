@@ -159,9 +159,9 @@ function readBatches(
 }
 
 /**
- * Throws LOG_DAMAGED if a batch from a later write follows the bad one at `location`, since a crash damages only the last
- * write (L6). C nodes do not mark where a write begins, so unless the segment is `ours` any good batch counts as later:
- * refusing to start is better than losing entries.
+ * Throws LOG_DAMAGED if a batch from a later write follows the bad one at `location`, since a crash damages only the
+ * last write (L6). C nodes do not mark where a write begins, so unless the segment is `ours` any good batch counts as
+ * later: refusing to start is better than losing entries.
  */
 function checkIsLast(
   bytes: Uint8Array,

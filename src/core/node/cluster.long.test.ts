@@ -86,7 +86,7 @@ describe('one node', () => {
     expect((await cluster.execute(1n, 'SELECT k99')).rows).toBe('99');
   });
 
-  test('a full disk refuses writes and takes them again when there is room (S10, N2)', async () => {
+  test('a full disk refuses writes and accepts them again when there is free space (S10, N2)', async () => {
     const node = await cluster.start(1n, 'bootstrap');
     await cluster.execute(1n, 'SET a 1');
     const { disk, events } = cluster.process(1n);

@@ -16,7 +16,7 @@ import { FIRST_RESTORED_INDEX } from './initial-directory.ts';
 import { MachineCalls } from './machine-calls.ts';
 import { SnapshotRestore } from './snapshots/restore.ts';
 
-/** Only a founding node writes a configuration at this index, with itself as the only member. */
+/** Only a bootstrapping node writes a configuration at this index, with itself as the only member. */
 const BOOTSTRAP_INDEX = 1;
 
 export interface DirectoryFacts {
@@ -25,7 +25,7 @@ export interface DirectoryFacts {
   /** True if the directory has log entries or a snapshot. A term stored after a vote request does not count. */
   readonly hasEntries: boolean;
   readonly members: readonly Member[];
-  /** True if the members never changed since the cluster was founded, which means that it has only its founder. */
+  /** True if the members never changed since the cluster was bootstrapped, so that it has only its first node. */
   readonly hasInitialMembers: boolean;
   readonly isRestored: boolean;
 }
@@ -60,7 +60,7 @@ export class FoundDirectory {
     const recovered = must(this.log, 'the data directory has not been read yet');
     const { members, changedAt } = newestConfiguration(recovered);
     const isRestored = recovered.lastIndex >= FIRST_RESTORED_INDEX;
-    // After `quorate recover` or a restore, the founding configuration is the one in the snapshot.
+    // After `quorate recover` or a restore, the initial configuration is the one in the snapshot.
     const isRecovered = isRestored && changedAt === recovered.snapshot?.index;
     return {
       hasEntries: recovered.lastIndex > 0,

@@ -43,7 +43,7 @@ function create(): Epochs {
     },
     replica: { applied: waiters, applyQueue: { flush: () => true } },
     counters: { entriesProposed: 0, transactionsProposed: 0 },
-    router: { led: nothing, ended: nothing },
+    router: { epochBegan: nothing, epochEnded: nothing },
     handover: { check: nothing },
     otherMembers: { allCan: () => maySpan },
   };

@@ -48,7 +48,7 @@ export function changeError(error: ChangeError, leader: string | undefined): Quo
 }
 
 interface ChangingNode extends NodeContext {
-  readonly epochs: { readonly led: boolean };
+  readonly epochs: { readonly isActive: boolean };
   readonly leaderHint: LeaderHint | undefined;
 }
 
@@ -82,7 +82,7 @@ export class PendingChanges {
   async #transfer(target: NodeId, graceMs: number): Promise<void> {
     const { calls, consensus, epochs } = this.#node;
     const id = calls.nextId();
-    const isDrained = epochs.led;
+    const isDrained = epochs.isActive;
     // Have the SQL thread end all transactions and propose their changes. It begins no new one until `resume`.
     if (isDrained) await calls.ask('drained', { kind: 'drain', id, graceMs });
     this.isTransferring = true;

@@ -4,7 +4,7 @@ import type { Raft } from '../raft/index.ts';
 import type { NodeStatus, ProgramReport } from './contract.ts';
 import type { NodeParts } from './node-parts.ts';
 
-/** Returns the status of a node. `program` and `profile` come from the program that runs the node. */
+/** Returns the status of a node. `program` and `profile` come from the application that runs the node. */
 export function nodeStatus(
   parts: NodeParts,
   program: ProgramReport,

@@ -14,7 +14,7 @@ import { encodeRaftConnect, encodeRaftMessage } from '../../common/wire/index.ts
 import { openLog } from '../log/index.ts';
 import type { Node } from './node.ts';
 
-/** The node that founds another cluster at the address of node 3. */
+/** The node that bootstraps another cluster at the address of node 3. */
 const FOUNDER = 9n;
 
 let cluster = new Cluster();
@@ -54,7 +54,7 @@ async function join(id: NodeId): Promise<void> {
   await change((leader) => leader.assign(id, 'voter'));
 }
 
-/** Node 3 dies, and another cluster is founded at its address. Both know only their own data. */
+/** Node 3 dies, and another cluster is bootstrapped at its address. Both know only their own data. */
 async function found(): Promise<void> {
   await cluster.three();
   await write(1n, 'a', 'old');
@@ -301,7 +301,7 @@ test('a node whose id and address another cluster used before ignores senders wi
   await cluster.three();
   await write(1n, 'a', 'old');
   for (const id of [1n, 2n, 3n]) await cluster.crash(id);
-  // Its disk was emptied, and it founds a cluster where it was to join the others.
+  // Its disk was emptied, and it bootstraps a cluster where it was to join the others.
   cluster.wipe(3n);
   await cluster.start(3n, 'bootstrap');
   await write(3n, 'a', 'new');

@@ -7,17 +7,17 @@ type LogReport = Pick<
   'cluster' | 'lastTerm' | 'lastIndex' | 'members' | 'ok' | 'isDamaged'
 >;
 
-/** A surviving member: its directory on this computer, or a report about its directory on another one. */
+/** A surviving member: its directory on this host, or a report about its directory on another one. */
 export interface Survivor extends LogReport {
   /** How the operator named this survivor on the command line, for use in messages. */
   readonly name: string;
-  /** Path of the member's data directory; undefined = it is on another computer. */
+  /** Path of the member's data directory; undefined = it is on another host. */
   readonly dir: string | undefined;
   readonly id: NodeId | undefined;
 }
 
 /**
- * Returns the survivor with the newest log, whose directory must be on this computer. Throws RECOVERY_REFUSED if there
+ * Returns the survivor with the newest log, whose directory must be on this host. Throws RECOVERY_REFUSED if there
  * is nothing to recover, or if recovery would lose entries that another survivor has.
  */
 export function newestSurvivor(
@@ -71,7 +71,7 @@ function votersOf({ members }: Survivor): readonly NodeId[] {
 function isNewer(one: Survivor, other: Survivor): boolean {
   if (one.lastTerm !== other.lastTerm) return one.lastTerm > other.lastTerm;
   if (one.lastIndex !== other.lastIndex) return one.lastIndex > other.lastIndex;
-  // Of two equal logs, prefer the one on this computer.
+  // Of two equal logs, prefer the one on this host.
   return one.dir !== undefined && other.dir === undefined;
 }
 

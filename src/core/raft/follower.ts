@@ -133,7 +133,10 @@ function appendNew(raft: RaftState, { entries, previousIndex }: AppendEntries): 
 }
 
 /** Advances a follower's commit index to one that a local client has learned from the leader and passed on. */
-export function onCommitLearned(raft: RaftState, { term, commit }: EventOf<'told'>): void {
+export function onCommitLearned(
+  raft: RaftState,
+  { term, commit }: EventOf<'commit-learned'>,
+): void {
   if (raft.role !== 'follower' || term !== raft.term) return;
   if (commit > raft.leaderCommit) raft.leaderCommit = commit;
   followCommit(raft);

@@ -9,7 +9,8 @@ import {
 const NO_DATA = new Uint8Array(0);
 
 /**
- * The newest part of the log, held in memory. Entries before `firstCachedIndex` keep only their type and term, not their data.
+ * The newest part of the log, held in memory. Entries before `firstCachedIndex` keep only their type and term, not
+ * their data.
  *
  * Invariants: no gap from `firstIndex` to `lastIndex`. Terms never decrease, except after dqlite's recovery tool (see
  * `mayFollow`). The term at the last snapshot's index is known even if its entry is not here.

@@ -82,7 +82,10 @@ export class Progress implements Follower {
     return this.match === lastIndex ? now : this.#inFlight[0]?.at;
   }
 
-  /** Records that a leadership check is sent to the member, so that its answer can reveal lost entries (`hasLostEntries`). */
+  /**
+   * Records that a leadership check is sent to the member, so that its answer can reveal lost entries
+   * (`hasLostEntries`).
+   */
   recordReadRound(round: number): void {
     if (round > this.#asked.round) this.#asked = { round, match: this.match };
   }

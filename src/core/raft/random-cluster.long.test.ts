@@ -6,7 +6,7 @@ const SEEDS = Number(process.env.RAFT_SEEDS ?? 200);
 const FIRST = Number(process.env.RAFT_FIRST_SEED ?? 1);
 const STEPS = Number(process.env.RAFT_STEPS ?? 3000);
 
-test(`no invariant breaks and every healed cluster goes on, ${SEEDS} seeds (R1, R4, R8, R10, ES, LIVE)`, {
+test(`no invariant breaks and every healed cluster makes progress, ${SEEDS} seeds (R1, R4, R8, R10, ES, LIVE)`, {
   timeout: 60_000 + SEEDS * 200,
 }, () => {
   const totals = {

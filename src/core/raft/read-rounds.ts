@@ -6,7 +6,10 @@ import type { Progress } from './progress.ts';
 import { pushCommit, sendPing } from './replication.ts';
 import type { RaftState } from './state.ts';
 
-/** A leadership check goes to a quorum first, and to all voters if still unanswered after `heartbeatMs / RESEND_DIVISOR`. */
+/**
+ * A leadership check goes to a quorum first, and to all voters if still unanswered after `heartbeatMs /
+ * RESEND_DIVISOR`.
+ */
 const RESEND_DIVISOR = 10;
 
 /** Maximum number of leadership checks in flight. Further reads wait, so that more of them share the next check. */

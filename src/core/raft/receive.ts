@@ -71,7 +71,7 @@ function appendEntriesResult(raft: RaftState, from: NodeId, result: AppendEntrie
     const round = result.rejected - NONCE_BASE;
     if (progress.hasLostEntries(result.lastIndex, round)) {
       const { match } = progress;
-      raft.effect({ kind: 'forgotten', member: from, lastIndex: result.lastIndex, match });
+      raft.effect({ kind: 'entries-lost', member: from, lastIndex: result.lastIndex, match });
       restartFollower(raft, leadership, from);
       return;
     }

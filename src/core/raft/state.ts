@@ -286,7 +286,7 @@ export class RaftState {
     this.#effects.push(effect);
   }
 
-  /** Stops this node for good, because the cluster or this program has broken an invariant. */
+  /** Stops this node for good, because the cluster or this code has broken an invariant. */
   fail(message: string): void {
     if (this.failure !== undefined) return;
     this.failure = message;

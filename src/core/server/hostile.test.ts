@@ -89,7 +89,7 @@ test('TESTING 6: ids of another connection and unknown ids', () => {
   goesOn(mine);
 });
 
-test('a stream cannot hold the turn to write for longer than the limit of a transaction', () => {
+test('a stream cannot hold the write lock for longer than the limit of a transaction', () => {
   const at = SessionHarness.extension();
   const open = { type: 'open-stream', readOnly: false, database: 'test' } as const;
   at.ask({ ...open, request: 1, stream: 1, idleMs: 0xffff_ffff, totalMs: 0xffff_ffff });

@@ -79,7 +79,7 @@ export function describeEffect(effect: RaftEffect): string {
       const indexes = [...effect.indexes].map(([id, index]) => ` ${id}:${index}`).join('');
       return `had acknowledged${indexes}`;
     }
-    case 'forgotten':
+    case 'entries-lost':
       return `${effect.member} has lost ${effect.lastIndex + 1}..${effect.match}`;
     case 'leader':
       return `leader ${effect.id}`;

@@ -200,7 +200,7 @@ export class RandomRun {
       // A client may tell any node the commit index of another one, now or later.
       const commit = node.raft?.commit ?? (0 as LogIndex);
       const others = [...this.cluster.nodes.values()].filter((other) => other.raft !== undefined);
-      this.cluster.step(this.#pick(others), { kind: 'told', term, commit });
+      this.cluster.step(this.#pick(others), { kind: 'commit-learned', term, commit });
     }
   }
 

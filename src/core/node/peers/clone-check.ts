@@ -7,7 +7,7 @@ import { probePeer } from './probe.ts';
 const ASK_MS = 2_000;
 
 /**
- * Checks a member that starts at an address other than its listed one, since its computer may have been cloned. Both
+ * Checks a member that starts at an address other than its listed one, since its host may have been cloned. Both
  * clones would vote, and a majority that depends on one clone would be lost with it. Throws DIRECTORY_OF_ANOTHER_NODE
  * if the member still runs at its old address, and DISK_FAILED.
  */

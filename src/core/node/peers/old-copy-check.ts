@@ -34,7 +34,7 @@ interface CheckedNode extends DiallingNode {
 
 /**
  * Detects that this node runs on an old copy of its data directory: other members remember more restarts or
- * acknowledged entries of it than the directory shows. The node is then "in doubt" and quarantined: it neither votes
+ * acknowledged entries of it than the directory shows. The node is then quarantined: it neither votes
  * nor acknowledges until all others have reported their term and log (M19).
  */
 export class OldCopyCheck {
@@ -52,7 +52,7 @@ export class OldCopyCheck {
   #isSuspected = false;
   /** Answers from other nodes since this node began to suspect that its directory is old. */
   readonly #answers = new Map<NodeId, WhoAnswer>();
-  /** The error to log if a member has founded a new cluster without this node; undefined = that has not happened. */
+  /** The error to log if a member has created a new cluster without this node; undefined = that has not happened. */
   #exclusionMessage: string | undefined;
   #isReadmitting = false;
   #timer: Timer | undefined;

@@ -201,7 +201,7 @@ test('the leader is answered, though the snapshot that it has sent is from befor
 });
 
 describe('a connection carries messages', () => {
-  test('once the peer has told its id', async () => {
+  test('once the peer has sent its id', async () => {
     const peer = serve('n2:1', 2n);
     send(2n);
     await clock.advance(2);
@@ -276,7 +276,7 @@ describe('a connection carries messages', () => {
   });
 });
 
-test('a connection is closed if a program that is no node answers at the address', async () => {
+test('a connection is closed if a process that is not a node answers at the address', async () => {
   let open = 0;
   network.serve('n2:1', (connection) => {
     open++;

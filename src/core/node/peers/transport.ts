@@ -155,7 +155,7 @@ export function isReadable(node: SendingNode, { to, message }: Envelope): boolea
 
 /**
  * Whether the leader's process has ended, so that its followers need not wait for an election timeout. Only a refused
- * connection counts: a computer that is slow or partitioned does not refuse connections.
+ * connection counts: a host that is slow or partitioned does not refuse connections.
  */
 async function isLeaderGone(node: SendingNode, peer: NodeId): Promise<boolean> {
   const { clock, network } = node.options;

@@ -6,7 +6,7 @@ const UNREADABLE =
   'a database uses the UTF-16 encoding, which Quorate cannot open, so statements on it fail on every Quorate node';
 
 interface LeadingNode extends NodeContext {
-  readonly epochs: { readonly led: boolean };
+  readonly epochs: { readonly isActive: boolean };
   readonly databases: ReadonlySet<string>;
   readonly otherMembers: OtherMembers;
   readonly changes: { transfer(to: NodeId): Promise<void> };
@@ -36,7 +36,7 @@ export class Utf16Handover {
   check(): void {
     if (this.#unreadable.size === 0) return;
     const { isLeader, epochs, raft, members, databases, otherMembers, options } = this.#node;
-    if (!isLeader || !epochs.led || raft.term === this.#triedIn) return;
+    if (!isLeader || !epochs.isActive || raft.term === this.#triedIn) return;
     if (![...this.#unreadable].some((name) => databases.has(name))) return;
     const to = members.find(({ id, role }) => role === 'voter' && otherMembers.isC(id))?.id;
     if (to === undefined) return;

@@ -71,7 +71,7 @@ class Hall {
         term: 1 as Term,
         voters: [1n],
       },
-      epochs: { led: true, epoch: 1, isCurrent: () => true, install: () => undefined },
+      epochs: { isActive: true, epoch: 1, isCurrent: () => true, install: () => undefined },
       replica: { applied: new IndexWaiters(logIndex(0)), proven: () => undefined },
       reads: {
         rounds: { ask: () => undefined },
@@ -463,7 +463,7 @@ test('a transaction on the consensus thread ends with the epoch', () => {
     session.submit(request(sql, { format: 'dqlite' }), { rows: () => undefined, end });
   };
   submit('begin');
-  hall.router.ended();
+  hall.router.epochEnded();
   submit(WRITE);
   expect(ends).toEqual(['done', 'TX_ABORTED']);
   expect(hall.posted).toEqual([]);
@@ -483,13 +483,13 @@ test('after a loss of leadership a session refuses everything, also if the SQL t
   hall.gate.committed(logIndex(2));
   submit();
   submit();
-  hall.router.ended();
+  hall.router.epochEnded();
   expect([ends.length, losses]).toEqual([0, 0]);
   const failed = { kind: 'failed', failure: NOT_LEADER, results: [] } as const;
   const inside = { transaction: 'write', aborted: false, ownConnection: true } as const;
   hall.answer({ observed: { kind: 'published', index: logIndex(0) }, end: failed }, inside);
   submit();
-  hall.router.ended();
+  hall.router.epochEnded();
   const hasOutcome = { retryable: true, outcome: 'rolled-back' };
   expect(ends.slice(1)).toMatchObject([
     { inTransaction: false, failure: { code: 'NOT_LEADER', ...hasOutcome } },

@@ -22,7 +22,7 @@ export interface RequestNode extends NodeContext {
   readonly seals: SealTracker;
   readonly gate: Gate;
   readonly epochs: {
-    readonly led: boolean;
+    readonly isActive: boolean;
     readonly epoch: number;
     isCurrent(epoch: number): boolean;
     install(changes: Installation): void;

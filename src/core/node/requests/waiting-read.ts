@@ -84,7 +84,7 @@ export function awaitVersion(
 function awaitRound({ epochs, raft }: RequestNode, read: WaitingRead): void {
   const { work, format } = read.request;
   const isPrepare = work.action === 'describe' && format === 'dqlite';
-  const early = epochs.led && (!read.isShort || isPrepare);
+  const early = epochs.isActive && (!read.isShort || isPrepare);
   if (early) read.whenApplied(raft.commit);
   if (read.done || read.confirmed) return;
   read.confirm((index) => {

@@ -85,7 +85,9 @@ export class Checkpointer extends CutTask {
     });
   }
 
-  /** Makes a checkpoint, and returns whether its pages were stored. `isScrubbing` = the old log has just been removed. */
+  /**
+   * Makes a checkpoint, and returns whether its pages were stored. `isScrubbing` = the old log has just been removed.
+   */
   async #run(isScrubbing: boolean): Promise<boolean> {
     const { calls, log } = this.node;
     this.#last = this.appliedBytes;
@@ -141,7 +143,7 @@ export class Checkpointer extends CutTask {
     const isRestartable =
       committed !== undefined && this.#isRestartable(committed.index, index, isScrubbing);
     if (isRestartable && state !== undefined) {
-      // A refused checkpoint is tried again after the usual interval, since the other program may need a while.
+      // A refused checkpoint is tried again after the usual interval, since the other process may need a while.
       const refusal = await log.finishCheckpoint(state, committed, names);
       if (refusal !== undefined) reportFailure(this.node, REFUSED, refusal);
     } else {

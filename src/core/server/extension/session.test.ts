@@ -436,7 +436,7 @@ describe('other requests', () => {
     expect(at.answers()).toEqual([{ type: 'description', request: 1, description }]);
   });
 
-  test('Status is JSON, with large ids as texts', () => {
+  test('Status is JSON, with large ids as strings', () => {
     const at = SessionHarness.extension();
     at.node.members = [{ id: 2n ** 63n, address: 'x:1', role: 'voter' }];
     at.ask({ type: 'status', request: 1 });
