@@ -4,16 +4,26 @@ export { readFolder } from './import/folder.ts';
 export { HISTORY_TOOLS } from './import/foreign-history.ts';
 export { holdsModules, readModules } from './import/modules.ts';
 export { FOLDER_FORMATS, type FolderMigration } from './import/types.ts';
-export { migrateLine, participantName, type Where, withWhere } from './inspect/command-line.ts';
-export { lookWithFailures } from './inspect/failures.ts';
+export {
+  type CommandTarget,
+  migrateLine,
+  participantName,
+  withTargetOptions,
+} from './inspect/command-line.ts';
+export { readOverviewWithFailures } from './inspect/failures.ts';
 export { allowedNames, type Goal, goalState } from './inspect/goal.ts';
-export { type ClusterDatabase, type Look, lookAt, schemaStatus } from './inspect/status.ts';
+export {
+  type ClusterDatabase,
+  readOverview,
+  type SchemaOverview,
+  schemaStatus,
+} from './inspect/status.ts';
 export { verifySchema } from './inspect/verify.ts';
-export { judgedKind } from './lint/kind.ts';
+export { inferKind } from './lint/kind.ts';
 export { asOperator, operate } from './operate.ts';
 export * from './public.ts';
 export { RecordedHistory } from './recorded.ts';
 export { openSchema } from './run/open-schema.ts';
 export type { RunningSchema } from './run/running-schema.ts';
 export { templatesOf } from './schema-client.ts';
-export { isOnlyBehind, undoNewest } from './undo.ts';
+export { hasNothingToUndo, undoNewest } from './undo.ts';

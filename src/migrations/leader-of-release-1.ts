@@ -6,7 +6,7 @@ import { SchemaClient } from './schema-client.ts';
 
 const BEGUN =
   'select 1 from __quorate_schema_job where ns = ?1 and name = ?2 and after_key is not null';
-/** Query: has this backfill (batched update) begun, while some program declares it with a checksum other than ?3? */
+/** Query: has this backfill (batched update) begun, while some instance declares it with a checksum other than ?3? */
 const CORRECTED = `${BEGUN} and exists (select 1 from __quorate_schema_manifest m, json_each(m.body, '$.entries') e
   where m.ns = ?1 and json_extract(e.value, '$.name') = ?2 and json_extract(e.value, '$.checksum') <> ?3)`;
 
@@ -32,7 +32,7 @@ export async function refuseToForgetProgress(
  * Throws MIGRATION_BLOCKED if the SQL of a half-done backfill (batched update) was edited and the leader runs Quorate
  * release 1. That leader would resume midway, so earlier rows would keep the results of the old SQL.
  */
-export async function refuseToGoOnInTheMiddle(
+export async function refuseToResumeEditedBackfill(
   database: AnyDatabase,
   { namespace, program }: Migrations,
   name: string,

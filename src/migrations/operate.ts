@@ -10,7 +10,7 @@ import { SchemaClient } from './schema-client.ts';
 
 /**
  * Marks this database handle as an operator's tool. It can then read even if the database refuses clients that do not
- * declare their migrations, so operators can always inspect it. Not for programs that run the application's code.
+ * declare their migrations, so operators can always inspect it. Not for instances that run the application's code.
  */
 export function asOperator(database: AnyDatabase): void {
   schemaAccess(database).declare(OPERATOR);
@@ -27,7 +27,7 @@ const WITHOUT_VALUE: ReadonlySet<ControlAction> = new Set([
 export type Decision = Omit<SchemaRequest<'control'>, 'op'>;
 
 /**
- * Carries out an operator's decision, even while no program can serve. Throws QuorateError: INVALID_ARGUMENT,
+ * Carries out an operator's decision, even while no instance can serve. Throws QuorateError: INVALID_ARGUMENT,
  * PARTICIPANT_NOT_FOUND, SCHEMA_BAD_REQUEST, MIGRATION_BLOCKED.
  */
 export async function operate(

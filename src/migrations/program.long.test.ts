@@ -366,7 +366,7 @@ test('a listener that throws or rejects causes an event for the others, and does
   const hub = new EventHub([throws, rejects, (event) => heard.push(event)], ({ code, message }) =>
     warned.push(`${code}: ${message}`),
   );
-  for (const version of [1, 2]) hub.tell({ kind: 'serving', namespace: 'app', version });
+  for (const version of [1, 2]) hub.emit({ kind: 'serving', namespace: 'app', version });
   for (let i = 0; i < 5; i++) await Promise.resolve();
   const told = heard.map((event) =>
     event.kind === 'hook' ? `${event.hook} ${event.error?.message}` : event.kind,
@@ -413,7 +413,7 @@ test('a slow reader misses the oldest events', async () => {
   const reader = hub.watch();
   const first = reader.next();
   for (let version = 0; version < 1100; version++) {
-    hub.tell({ kind: 'serving', namespace: 'app', version });
+    hub.emit({ kind: 'serving', namespace: 'app', version });
   }
   expect(await first).toMatchObject({ value: { version: 100 } });
   hub.close();

@@ -23,8 +23,8 @@ export class RecordedHistory {
   }
 
   /**
-   * Reads, from the nearest node, a token that changes whenever the migration bookkeeping tables change. A program that
-   * waits for a migration can poll it cheaply. Returns undefined if the read fails.
+   * Reads, from the nearest node, a token that changes whenever the migration bookkeeping tables change. An instance
+   * that waits for a migration can poll it cheaply. Returns undefined if the read fails.
    */
   async token(): Promise<string | undefined> {
     const near = { consistency: 'local', timeoutMs: TOKEN_MS } as const;
@@ -34,12 +34,12 @@ export class RecordedHistory {
 
   /**
    * Updates `lists` in place with the kinds and checksums that the database stored for applied migrations, and returns
-   * whether any changed. `anew` rereads the whole history, in case old rows were edited. Throws QuorateError.
+   * whether any changed. `rereadAll` rereads the whole history, in case old rows were edited. Throws QuorateError.
    */
-  async agree(lists: Migrations[], anew: boolean, call?: CallOptions): Promise<boolean> {
+  async syncLists(lists: Migrations[], rereadAll: boolean, call?: CallOptions): Promise<boolean> {
     let changed = false;
     for (const [i, each] of lists.entries()) {
-      const after = anew ? 0 : (this.#read.get(each.namespace) ?? 0);
+      const after = rereadAll ? 0 : (this.#read.get(each.namespace) ?? 0);
       const rows = await historyOf(this.#database, each.namespace, after, call);
       this.#read.set(each.namespace, rows.at(-1)?.seq ?? after);
       lists[i] = each.asRecorded(rows);

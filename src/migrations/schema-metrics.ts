@@ -2,7 +2,7 @@ import type { NamespaceStatus, SchemaEvent } from '../client/index.ts';
 import type { Clock } from '../common/base/index.ts';
 import { exposition, type Sample } from '../common/metrics/index.ts';
 
-/** Migration metrics of one program, counted since the program started. */
+/** Migration metrics of one instance, counted since the instance started. */
 export class SchemaMeter {
   readonly #clock: Pick<Clock, 'now'>;
   /** For each blocked migration (by older code, an operator or the required order), the time when it was blocked. */
@@ -36,15 +36,15 @@ export class SchemaMeter {
       case 'committed':
         counts.migrations++;
         counts.migrationSeconds += event.ms / 1000;
-        this.#over(`${event.namespace} ${event.name}`);
+        this.#unblock(`${event.namespace} ${event.name}`);
         break;
       case 'superseded':
-        this.#over(`${event.namespace} ${event.name}`);
+        this.#unblock(`${event.namespace} ${event.name}`);
         break;
     }
   }
 
-  #over(key: string): void {
+  #unblock(key: string): void {
     const since = this.#blocked.get(key);
     if (since !== undefined) this.#blockedMs += this.#clock.now() - since;
     this.#blocked.delete(key);
@@ -52,11 +52,11 @@ export class SchemaMeter {
 
   /** Returns the metrics as text for Prometheus. `remaining`: the rows that each backfill has left. */
   text(statuses: readonly NamespaceStatus[], remaining: Sample[]): string {
-    // A migration that is no longer pending stops counting as blocked, even if another program applied it.
+    // A migration that is no longer pending stops counting as blocked, even if another instance applied it.
     const keys = statuses.flatMap((each) =>
       each.pending.map(({ name }) => `${each.namespace} ${name}`),
     );
-    for (const key of this.#blocked.keys()) if (!keys.includes(key)) this.#over(key);
+    for (const key of this.#blocked.keys()) if (!keys.includes(key)) this.#unblock(key);
     const now = this.#clock.now();
     const open = [...this.#blocked.values()].reduce((sum, since) => sum + now - since, 0);
     const blockedSeconds = (this.#blockedMs + open) / 1000;

@@ -1,7 +1,7 @@
 import { type AnyDatabase, schemaAccess } from '../client/index.ts';
 import { QuorateError } from '../common/base/index.ts';
 import type { Migrations } from './define.ts';
-import { undoingOf } from './lint/undoing.ts';
+import { undoStatementsOf } from './lint/undo-statements.ts';
 import { historyOf } from './recorded.ts';
 import { SchemaClient } from './schema-client.ts';
 import type { Step } from './steps.ts';
@@ -24,7 +24,7 @@ const TEXT = `select json_extract(x, '$.sql') as text from __quorate_schema_hist
  * Whether the newest applied migration is unchanged and later ones are pending. `redo` then skips the undo, because
  * the migration that the developer wants to redo is a later one, which failed and was never applied.
  */
-export async function isOnlyBehind(
+export async function hasNothingToUndo(
   database: AnyDatabase,
   migrations: Migrations,
 ): Promise<boolean> {
@@ -71,7 +71,7 @@ function statementsFor(
     const why = `the SQL with which ${name} was applied is not recorded: pass the statements that undo it with --sql`;
     throw new QuorateError('UNDO_REFUSED', why);
   }
-  const { undoing, lost } = undoingOf(text);
+  const { undoing, lost } = undoStatementsOf(text);
   const [first] = lost;
   if (first === undefined && undoing.length === 0) throw changedRows(name);
   if (first === undefined) return undoing.join(';\n');

@@ -1,14 +1,14 @@
 import { type Member, printable } from '../../common/base/index.ts';
 import {
   type ClusterDatabase,
+  type CommandTarget,
   type LintFinding,
   lintMigrations,
   type MigrationPlan,
   type Migrations,
   type Precheck,
   planMigrations,
-  type Where,
-  withWhere,
+  withTargetOptions,
 } from '../../migrations/index.ts';
 import type { Command, CommandInput } from '../command.ts';
 import { isPattern } from '../each-database.ts';
@@ -18,9 +18,9 @@ import {
   COMMON_OPTIONS,
   type Reporter,
   reportOnEach,
+  targetOf,
   timeoutOf,
   timeoutOption,
-  whereOf,
   withOwnDatabase,
 } from './common.ts';
 import { dryRunLines, findingLines } from './display/plan.ts';
@@ -66,12 +66,12 @@ export const checkCommand: Command = {
     "quorate migrate check -m migrations -s 127.0.0.1:9001 -d 'customer-*' --dry-run",
   ],
   maxArguments: 0,
-  run: (input) => (input.has('servers') ? check(input) : checkTexts(input)),
+  run: (input) => (input.has('servers') ? check(input) : checkSql(input)),
 };
 
 /** `lint`, `preflight` and `plan`: commands of early releases that `check` has replaced, kept for old scripts. */
 export const formerCheckCommands: readonly Command[] = [
-  { ...checkCommand, name: 'lint', run: checkTexts },
+  { ...checkCommand, name: 'lint', run: checkSql },
   { ...checkCommand, name: 'preflight', run: check },
   {
     ...checkCommand,
@@ -81,7 +81,7 @@ export const formerCheckCommands: readonly Command[] = [
   },
 ];
 
-async function checkTexts(input: CommandInput): Promise<number> {
+async function checkSql(input: CommandInput): Promise<number> {
   const since = input.text('since');
   const findings: LintFinding[] = [];
   for (const each of await declaredMigrations(input)) {
@@ -98,7 +98,7 @@ async function check(input: CommandInput): Promise<number> {
   const dryRun = input.has('dry-run');
   const timeoutMs = timeoutOf(input);
   if (isPattern(input.required('database'))) return await checkEach(input, migrations);
-  const where = whereOf(input);
+  const target = targetOf(input);
   return await withOwnDatabase(input, async (database, servers) => {
     const plans = await withWaitingNotice(servers, async (answered) => {
       const members = await database.cluster.members({ timeoutMs: ANSWER_MS });
@@ -107,8 +107,8 @@ async function check(input: CommandInput): Promise<number> {
       const source = dryRun ? { readFrom: on ?? (await follower(database, members)) } : {};
       return await planMigrations(database, migrations, { dryRun, timeoutMs, ...source });
     });
-    printResult(input, plansJson(plans, where), () =>
-      plans.flatMap((plan) => planLines(plan, where)).join('\n'),
+    printResult(input, plansJson(plans, target), () =>
+      plans.flatMap((plan) => planLines(plan, target)).join('\n'),
     );
     return checkExit(plans);
   });
@@ -121,14 +121,14 @@ function checkEach(input: CommandInput, migrations: readonly Migrations[]): Prom
   const chooseSource = async (database: ClusterDatabase): Promise<string> =>
     input.text('on') ??
     (await follower(database, await database.cluster.members({ timeoutMs: ANSWER_MS })));
-  const check: Reporter = async (database, where, signal) => {
+  const check: Reporter = async (database, target, signal) => {
     if (dryRun) source ??= chooseSource(database);
     const readFrom = await source;
     const options = { dryRun, timeoutMs, signal, ...(readFrom && { readFrom }) };
     const plans = await planMigrations(database, migrations, options);
     // Leave out the figures of the dry run, which differ for each database.
     const lines = plans.flatMap((plan) => [
-      ...planLines({ ...plan, rehearsal: undefined }, where),
+      ...planLines({ ...plan, rehearsal: undefined }, target),
       ...(plan.rehearsal?.migrations ?? []).flatMap(({ name, outcome, message }) =>
         outcome === 'applied'
           ? []
@@ -137,14 +137,17 @@ function checkEach(input: CommandInput, migrations: readonly Migrations[]): Prom
             ),
       ),
     ]);
-    return { json: plansJson(plans, where), lines, code: checkExit(plans) };
+    return { json: plansJson(plans, target), lines, code: checkExit(plans) };
   };
   // A node runs one dry run at a time.
   return reportOnEach(input, check, dryRun ? 1 : undefined);
 }
 
-function plansJson(plans: readonly MigrationPlan[], where: Where): readonly object[] {
-  return plans.map((plan) => ({ ...plan, waits: plan.waits.map((wait) => waitJson(wait, where)) }));
+function plansJson(plans: readonly MigrationPlan[], target: CommandTarget): readonly object[] {
+  return plans.map((plan) => ({
+    ...plan,
+    waits: plan.waits.map((wait) => waitJson(wait, target)),
+  }));
 }
 
 /** Returns the exit code of `migrate check`: 4 if any plan is refused or has errors, 3 if any must wait, else 0. */
@@ -159,16 +162,16 @@ const VERDICTS = {
   refused: 'this build would be REFUSED',
 } as const;
 
-export function planLines(plan: MigrationPlan, where: Where): readonly string[] {
+export function planLines(plan: MigrationPlan, target: CommandTarget): readonly string[] {
   const { namespace, verdict, version, canServe, code, reason, pending, rehearsal } = plan;
   const names = pending.map(({ name, kind }) => `${name} (${kind})`).join(', ');
   const at = version === undefined ? '' : `version ${version}, `;
   const lines = [
     ...(verdict === 'refused'
-      ? [printable(`${code}: ${withWhere(reason, namespace, where)}`)]
+      ? [printable(`${code}: ${withTargetOptions(reason, namespace, target)}`)]
       : []),
     ...(names === '' ? [] : [printable(`migrations to apply: ${names}`)]),
-    ...plan.waits.flatMap((wait) => waitLines(wait, where)),
+    ...plan.waits.flatMap((wait) => waitLines(wait, target)),
     ...plan.checks.flatMap(checkLines),
     ...(rehearsal === undefined ? [] : dryRunLines(rehearsal)),
     ...findingLines(plan.findings),

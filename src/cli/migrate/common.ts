@@ -1,7 +1,7 @@
 import { userInfo } from 'node:os';
 import process from 'node:process';
 import { namesText, printable } from '../../common/base/index.ts';
-import { asOperator, type ClusterDatabase, type Where } from '../../migrations/index.ts';
+import { asOperator, type ClusterDatabase, type CommandTarget } from '../../migrations/index.ts';
 import type { CommandInput, Options } from '../command.ts';
 import { CONNECTION_OPTIONS, connectionOf, withDatabase } from '../connection.ts';
 import { runEach } from '../each-database.ts';
@@ -40,7 +40,7 @@ export function timeoutOf(input: CommandInput): number | undefined {
 }
 
 /** Returns the connection options that the user gave, to append them to the commands that the output suggests. */
-export function whereOf(input: CommandInput): Where {
+export function targetOf(input: CommandInput): CommandTarget {
   const tls = ['cert', 'key', 'ca'].flatMap(
     (name) => input.parsed(name, (file, option) => [option, file]) ?? [],
   );
@@ -84,7 +84,7 @@ interface Report {
 
 export type Reporter = (
   database: ClusterDatabase,
-  where: Where,
+  target: CommandTarget,
   signal: AbortSignal,
 ) => Promise<Report>;
 
@@ -104,7 +104,7 @@ export async function reportOnEach(
     asOperator(database);
     const { json, lines, code } = await report(
       database,
-      { ...whereOf(input), database: database.name },
+      { ...targetOf(input), database: database.name },
       signal,
     );
     const text = lines.map((line) => `  ${line}`).join('\n');

@@ -2,8 +2,8 @@ import { printable } from '../../common/base/index.ts';
 import {
   type ClusterDatabase,
   type ControlAction,
-  lookAt,
   operate,
+  readOverview,
 } from '../../migrations/index.ts';
 import { type Command, type CommandInput, UsageError } from '../command.ts';
 import {
@@ -60,7 +60,7 @@ export const decisionCommands: readonly Command[] = [
 ];
 
 /** Commands that --help does not list: old names and rarely needed ones. Error messages suggest them where needed. */
-export const unseenDecisionCommands: readonly Command[] = [
+export const hiddenDecisionCommands: readonly Command[] = [
   plainCommand('include', 'INSTANCE', 'make migrations wait for an excluded instance again'),
   plainCommand(
     'override',
@@ -109,7 +109,7 @@ async function withChecksum(name: string, input: CommandInput): Promise<string> 
 async function decide([action, word]: Choice, input: CommandInput): Promise<number> {
   const namespace = namespaceOf(input);
   return await withOwnDatabase(input, async (database) => {
-    const value = COPIES.has(action) ? await idOf(database, word) : word;
+    const value = INSTANCE_ACTIONS.has(action) ? await idOf(database, word) : word;
     const decision = { action, namespace, value, ...decisionOf(input) };
     const wasIdle = action === 'repair' && !(await hasBegun(database, namespace, value));
     await operate(database, decision);
@@ -132,7 +132,7 @@ async function hasBegun(
   return row !== undefined;
 }
 
-const COPIES: ReadonlySet<ControlAction> = new Set(['exclude', 'include']);
+const INSTANCE_ACTIONS: ReadonlySet<ControlAction> = new Set(['exclude', 'include']);
 
 /** Converts a node's address to its id: users name a node by its address, but the migration tables store ids. */
 async function idOf({ cluster }: ClusterDatabase, copy: string): Promise<string> {
@@ -154,7 +154,7 @@ const OF_NAMESPACE: ReadonlySet<ControlAction> = new Set([
  */
 async function warnOfNamespace(database: ClusterDatabase, namespace: string): Promise<void> {
   // Ignore a failure of this read, which only serves a warning: the operator's command has already succeeded.
-  const found = await lookAt(database).catch(() => undefined);
+  const found = await readOverview(database).catch(() => undefined);
   const known = found?.statuses.filter(({ participants, applied }) => {
     return participants.length > 0 || applied.length > 0;
   });

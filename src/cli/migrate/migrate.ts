@@ -1,7 +1,7 @@
 import { commandGroup } from '../subcommand.ts';
 import { baselineCommand } from './baseline.ts';
 import { checkCommand, formerCheckCommands } from './check.ts';
-import { decisionCommands, unseenDecisionCommands } from './decide.ts';
+import { decisionCommands, hiddenDecisionCommands } from './decide.ts';
 import { newCommand } from './new.ts';
 import { redoCommand, undoCommand } from './redo.ts';
 import { statusCommand } from './status.ts';
@@ -28,5 +28,5 @@ export const migrateCommand = commandGroup({
     verifyCommand,
     ...decisionCommands,
   ],
-  hiddenSubcommands: [...formerCheckCommands, waitCommand, ...unseenDecisionCommands],
+  hiddenSubcommands: [...formerCheckCommands, waitCommand, ...hiddenDecisionCommands],
 });

@@ -81,7 +81,7 @@ async function runNew(input: CommandInput): Promise<number> {
   const file = newFile(wanted, names, { name, kind, sql, change, nowMs: Date.now() });
   const path = await writeNewFile(directory, file);
   console.log(input.has('json') ? JSON.stringify({ path }) : printable(path));
-  if (sql !== undefined || change !== undefined) await tellFindings(input, path);
+  if (sql !== undefined || change !== undefined) await printFindings(input, path);
   return 0;
 }
 
@@ -89,7 +89,7 @@ async function runNew(input: CommandInput): Promise<number> {
  * Prints the findings of `migrate check` for the new file. Errors in reading the directory are ignored here; the next
  * command that needs the directory reports them.
  */
-async function tellFindings(input: CommandInput, path: string): Promise<void> {
+async function printFindings(input: CommandInput, path: string): Promise<void> {
   const declared = await declaredMigrations(input).catch(() => []);
   const findings = declared
     .flatMap((each) => lintMigrations(each))

@@ -1,6 +1,6 @@
 import { directoryAddress, startNode } from '../../app/index.ts';
 import { printable } from '../../common/base/index.ts';
-import { isOnlyBehind, undoNewest } from '../../migrations/index.ts';
+import { hasNothingToUndo, undoNewest } from '../../migrations/index.ts';
 import { type Command, type CommandInput, UsageError } from '../command.ts';
 import { KEY_FILE_OPTION, keyFileOf, tlsOf } from '../connection.ts';
 import { DATABASE_OPTIONS, NAMESPACE_OPTION, TIMEOUT_OPTION, withOwnDatabase } from './common.ts';
@@ -57,7 +57,9 @@ export const redoCommand: Command = {
 
 async function redo(input: CommandInput): Promise<number> {
   const migrations = await oneDeclared(input);
-  const isBehind = await withOwnDatabase(input, (database) => isOnlyBehind(database, migrations));
+  const isBehind = await withOwnDatabase(input, (database) =>
+    hasNothingToUndo(database, migrations),
+  );
   if (!isBehind) await undo(input);
   return await upCommand.run(input);
 }

@@ -1,6 +1,10 @@
 import type { CallOptions } from '../../client/index.ts';
 import { printable } from '../../common/base/index.ts';
-import { type Look, lookWithFailures, type Where } from '../../migrations/index.ts';
+import {
+  type CommandTarget,
+  readOverviewWithFailures,
+  type SchemaOverview,
+} from '../../migrations/index.ts';
 import { type Command, type CommandInput, UsageError } from '../command.ts';
 import { connectionOf } from '../connection.ts';
 import { missingDatabaseHint } from '../database-hints.ts';
@@ -8,11 +12,11 @@ import { isPattern } from '../each-database.ts';
 import { untilStopped } from '../interrupt.ts';
 import { printResult } from '../output.ts';
 import { withWaitingNotice } from '../waiting-notice.ts';
-import { COMMON_OPTIONS, reportOnEach, whereOf, withOwnDatabase } from './common.ts';
+import { COMMON_OPTIONS, reportOnEach, targetOf, withOwnDatabase } from './common.ts';
 import { statusText } from './display/status.ts';
 import { standardScreen, View } from './display/view.ts';
 import { waitJson, waitLines } from './display/wait.ts';
-import { follow } from './follow.ts';
+import { pollUntilDone } from './poll.ts';
 
 export const statusCommand: Command = {
   name: 'status',
@@ -37,26 +41,26 @@ export const statusCommand: Command = {
 };
 
 async function runStatus(input: CommandInput): Promise<number> {
-  const where = whereOf(input);
+  const target = targetOf(input);
   const namespace = input.text('namespace');
   if (isPattern(input.text('database') ?? '')) return await statusOfEach(input);
   return await withOwnDatabase(input, async (database, servers) => {
     const local: CallOptions = input.has('local')
       ? { consistency: 'local', readFrom: servers[0] }
       : {};
-    const look = (options: CallOptions): Promise<Look> =>
-      lookWithFailures(database, namespace, { ...local, ...options });
+    const look = (options: CallOptions): Promise<SchemaOverview> =>
+      readOverviewWithFailures(database, namespace, { ...local, ...options });
     if (input.has('watch')) {
       const view = new View(standardScreen, input.has('json'));
-      const show = (found: Look): void => {
-        const board = { lines: text(found, where).split('\n'), progress: [] };
-        view.board(board, { event: 'status', namespaces: statusJson(found, where) });
+      const show = (found: SchemaOverview): void => {
+        const board = { lines: text(found, target).split('\n'), progress: [] };
+        view.board(board, { event: 'status', namespaces: statusJson(found, target) });
       };
-      await untilStopped((signal) => follow({ view, show, signal, where, look }));
+      await untilStopped((signal) => pollUntilDone({ view, show, signal, target, look }));
       return 0;
     }
     const found = await withWaitingNotice(servers, () => look({}));
-    printResult(input, statusJson(found, where), () => text(found, where, namespace));
+    printResult(input, statusJson(found, target), () => text(found, target, namespace));
     const hint = found.statuses.length === 0 ? await missingDatabaseHint(database) : '';
     if (hint !== '') console.error(`quorate: ${hint}`);
     return 0;
@@ -69,14 +73,17 @@ function statusOfEach(input: CommandInput): Promise<number> {
   const namespace = input.text('namespace');
   const [readFrom] = connectionOf(input).servers;
   const local: CallOptions = input.has('local') ? { consistency: 'local', readFrom } : {};
-  return reportOnEach(input, async (database, where, signal) => {
-    const found = await lookWithFailures(database, namespace, { ...local, signal });
-    return { json: statusJson(found, where), lines: summary(found, where), code: 0 };
+  return reportOnEach(input, async (database, target, signal) => {
+    const found = await readOverviewWithFailures(database, namespace, { ...local, signal });
+    return { json: statusJson(found, target), lines: summary(found, target), code: 0 };
   });
 }
 
 /** Returns the state of a database without times, so that databases in the same state have the same lines. */
-function summary({ statuses, waits, failures = [] }: Look, where: Where): readonly string[] {
+function summary(
+  { statuses, waits, failures = [] }: SchemaOverview,
+  target: CommandTarget,
+): readonly string[] {
   if (statuses.length === 0) return ['no migrations'];
   return statuses.flatMap(({ namespace, version, applied, pending }) => {
     const last = applied[0] === undefined ? '' : `, last applied: ${applied[0].name}`;
@@ -88,25 +95,32 @@ function summary({ statuses, waits, failures = [] }: Look, where: Where): readon
       ),
       ...waits
         .filter((wait) => wait.namespace === namespace)
-        .flatMap((wait) => waitLines(wait, where).map((line) => `  ${line}`)),
+        .flatMap((wait) => waitLines(wait, target).map((line) => `  ${line}`)),
     ].map(printable);
   });
 }
 
-function text({ statuses, waits, failures }: Look, where: Where, namespace?: string): string {
+function text(
+  { statuses, waits, failures }: SchemaOverview,
+  target: CommandTarget,
+  namespace?: string,
+): string {
   if (statuses.length === 0) {
     const which = namespace === undefined ? '' : ` of the namespace ${namespace}`;
     return printable(`no instance has registered migrations${which} in this database`);
   }
-  return statuses.map((status) => statusText(status, waits, where, failures)).join('\n');
+  return statuses.map((status) => statusText(status, waits, target, failures)).join('\n');
 }
 
-function statusJson({ statuses, waits, failures = [] }: Look, where: Where): readonly object[] {
+function statusJson(
+  { statuses, waits, failures = [] }: SchemaOverview,
+  target: CommandTarget,
+): readonly object[] {
   return statuses.map((status) => ({
     ...status,
     waits: waits
       .filter(({ namespace }) => namespace === status.namespace)
-      .map((wait) => waitJson(wait, where)),
+      .map((wait) => waitJson(wait, target)),
     failures: failures.filter(({ namespace }) => namespace === status.namespace),
   }));
 }

@@ -4,14 +4,14 @@ import { matchesDatabase, printable } from '../../common/base/index.ts';
 import {
   allowedNames,
   type ClusterDatabase,
+  type CommandTarget,
   type Goal,
   goalState,
-  lookAt,
   type Migrations,
   RecordedHistory,
+  readOverview,
   templatesOf,
-  type Where,
-  withWhere,
+  withTargetOptions,
 } from '../../migrations/index.ts';
 import { type Command, type CommandInput, UsageError } from '../command.ts';
 import { connectionOf } from '../connection.ts';
@@ -20,18 +20,18 @@ import { untilStopped } from '../interrupt.ts';
 import {
   COMMON_OPTIONS,
   TIMEOUT_OPTION,
+  targetOf,
   timeoutOf,
-  whereOf,
   withEachDatabase,
   withOwnDatabase,
 } from './common.ts';
 import { eventJson, eventText } from './display/event.ts';
 import { standardScreen, View } from './display/view.ts';
-import { EXIT, EXIT_TEXT, type Following, follow, type Step } from './follow.ts';
+import { EXIT, EXIT_TEXT, type PollOptions, type PollResult, pollUntilDone } from './poll.ts';
 import { declaredMigrations, SOURCE_OPTIONS } from './source.ts';
 
 /** When --database is a pattern, this many final output lines are shown to explain each database's failure. */
-const LINES_TOLD = 3;
+const LINES_SHOWN = 3;
 
 export const upCommand: Command = {
   name: 'up',
@@ -80,7 +80,7 @@ async function runUp(input: CommandInput): Promise<number> {
 
 function upEach(
   input: CommandInput,
-  run: Pick<Run, 'declared' | 'goal' | 'timeoutMs'>,
+  run: Pick<UpOptions, 'declared' | 'goal' | 'timeoutMs'>,
 ): Promise<number> {
   const begun = new Map<string, Promise<void>>();
   const once = (name: string, migrate: () => Promise<void>): Promise<void> => {
@@ -94,7 +94,7 @@ function upEach(
     const view = new View({ ...standardScreen, columns: undefined, write }, false);
     const own = input.with({ database: database.name });
     const code = await new Up({ ...run, input: own, database, view, signal }).run();
-    if (code !== 0) throw new Error(text.trim().split('\n').slice(-LINES_TOLD).join('; '));
+    if (code !== 0) throw new Error(text.trim().split('\n').slice(-LINES_SHOWN).join('; '));
   };
   return withEachDatabase(input, 'migrated', async (database, signal) => {
     // A database waits for its template, so a template that matches the pattern must not wait for its turn.
@@ -141,7 +141,7 @@ function goalOf(input: CommandInput): Goal {
   return { phase, to: input.text('to') };
 }
 
-interface Run extends Pick<Following, 'view' | 'timeoutMs' | 'signal'> {
+interface UpOptions extends Pick<PollOptions, 'view' | 'timeoutMs' | 'signal'> {
   readonly input: CommandInput;
   /** Separate connection for reading the status, since the migrating connection refuses queries until it is done. */
   readonly database: ClusterDatabase;
@@ -150,8 +150,8 @@ interface Run extends Pick<Following, 'view' | 'timeoutMs' | 'signal'> {
 }
 
 class Up {
-  readonly #run: Run;
-  readonly #where: Where;
+  readonly #run: UpOptions;
+  readonly #target: CommandTarget;
   readonly #history: RecordedHistory;
   /** The migrations from --migrations, with the kinds and checksums that the database has recorded for applied ones. */
   readonly #wanted: Migrations[];
@@ -159,9 +159,9 @@ class Up {
   #failed = false;
   #over = false;
 
-  constructor(run: Run) {
+  constructor(run: UpOptions) {
     this.#run = run;
-    this.#where = whereOf(run.input);
+    this.#target = targetOf(run.input);
     this.#history = new RecordedHistory(run.database);
     this.#wanted = [...run.declared];
   }
@@ -177,13 +177,13 @@ class Up {
         onEvent: (event) => this.#onEvent(event),
       },
     });
-    const look = async (options: CallOptions): Promise<Step> => {
+    const look = async (options: CallOptions): Promise<PollResult> => {
       const step = await this.#look(participant.schema?.reports ?? [], options);
       if (step.waits.length > 0) participant.schema?.poke();
       return step;
     };
     try {
-      return EXIT[await follow({ view, where: this.#where, timeoutMs, signal, look })];
+      return EXIT[await pollUntilDone({ view, target: this.#target, timeoutMs, signal, look })];
     } finally {
       // The final result has been printed. While the connection closes, report only migrations that commit or fail.
       this.#over = true;
@@ -191,14 +191,14 @@ class Up {
     }
   }
 
-  async #look(reports: readonly NamespaceReport[], options: CallOptions): Promise<Step> {
+  async #look(reports: readonly NamespaceReport[], options: CallOptions): Promise<PollResult> {
     const { database, goal } = this.#run;
-    await this.#history.agree(this.#wanted, false, options);
+    await this.#history.syncLists(this.#wanted, false, options);
     const states = this.#wanted.map((each) => {
       const report = reports.find(({ namespace }) => namespace === each.namespace);
       return report && goalState(each, goal, report);
     });
-    const found = await lookAt(database, undefined, options);
+    const found = await readOverview(database, undefined, options);
     const own = new Set(this.#wanted.map(({ namespace }) => namespace));
     const isWanted = (name: string): boolean =>
       this.#wanted.some((each) => allowedNames(each, goal).has(name));
@@ -220,7 +220,7 @@ class Up {
   #onEvent(event: SchemaEvent): void {
     if (event.kind === 'blocked') {
       const { code, message } = event.error;
-      const text = withWhere(message, event.namespace, this.#where);
+      const text = withTargetOptions(message, event.namespace, this.#target);
       if (this.#refusals.get(event.name) === text) return;
       // Show the reason for a wait only if it is older code or a hold. Other waits end as earlier migrations apply.
       if (code === 'MIGRATION_BLOCKED' || code === 'MIGRATION_HELD') {
@@ -234,6 +234,6 @@ class Up {
       this.#failed = true;
     }
     if (this.#over && event.kind !== 'committed' && event.kind !== 'failed') return;
-    this.#run.view.event(eventText(event, this.#where), eventJson(event));
+    this.#run.view.event(eventText(event, this.#target), eventJson(event));
   }
 }

@@ -2,19 +2,19 @@ import { printable } from '../../common/base/index.ts';
 import { formatTable } from '../../common/sql/index.ts';
 import {
   type ClusterDatabase,
+  type CommandTarget,
   type Finding,
   migrateLine,
   verifySchema,
-  type Where,
 } from '../../migrations/index.ts';
 import type { Command, CommandInput } from '../command.ts';
 import { isPattern } from '../each-database.ts';
 import { printResult } from '../output.ts';
 import {
   COMMON_OPTIONS,
+  targetOf,
   timeoutOf,
   timeoutOption,
-  whereOf,
   withEachDatabase,
   withOwnDatabase,
 } from './common.ts';
@@ -42,7 +42,7 @@ export const verifyCommand: Command = {
 async function runVerify(input: CommandInput): Promise<number> {
   const timeoutMs = timeoutOf(input) ?? TIMEOUT_MS;
   const migrations = input.has('migrations') ? await declaredMigrations(input) : [];
-  const where = whereOf(input);
+  const target = targetOf(input);
   const verify = (database: ClusterDatabase): Promise<readonly Finding[]> => {
     const namespace = input.text('namespace');
     return verifySchema(database, { migrations, namespace, cluster: database.cluster, timeoutMs });
@@ -57,8 +57,8 @@ async function runVerify(input: CommandInput): Promise<number> {
   return await withOwnDatabase(input, async (database) => {
     const findings = await verify(database);
     const ok = findings.every((finding) => finding.ok);
-    const json = findings.map((each) => ({ ...each, commands: lines(each, where) }));
-    printResult(input, { ok, findings: json }, () => verifyText(findings, where));
+    const json = findings.map((each) => ({ ...each, commands: lines(each, target) }));
+    printResult(input, { ok, findings: json }, () => verifyText(findings, target));
     return ok ? 0 : EXIT_BAD;
   });
 }
@@ -68,7 +68,7 @@ function isBad({ ok, check, subject }: Finding): boolean {
   return !ok && !(check === 'history' && subject === '');
 }
 
-export function verifyText(findings: readonly Finding[], where: Where): string {
+export function verifyText(findings: readonly Finding[], target: CommandTarget): string {
   const rows = findings.map((each) => [
     each.ok ? 'ok' : 'BAD',
     each.check,
@@ -76,10 +76,10 @@ export function verifyText(findings: readonly Finding[], where: Where): string {
     each.text,
   ]);
   const table = formatTable(['', 'check', 'subject', 'result'], rows, { mode: 'table' });
-  const commands = findings.flatMap((finding) => lines(finding, where));
+  const commands = findings.flatMap((finding) => lines(finding, target));
   return [table, ...commands.map((line) => printable(`$ ${line}`))].join('\n');
 }
 
-function lines({ commands, subject }: Finding, where: Where): readonly string[] {
-  return commands.map((words) => migrateLine(words, subject === '' ? 'app' : subject, where));
+function lines({ commands, subject }: Finding, target: CommandTarget): readonly string[] {
+  return commands.map((words) => migrateLine(words, subject === '' ? 'app' : subject, target));
 }

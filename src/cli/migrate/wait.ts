@@ -1,9 +1,9 @@
 import type { CallOptions } from '../../client/index.ts';
 import {
   type ClusterDatabase,
-  lookAt,
   type PreflightReport,
   preflight,
+  readOverview,
 } from '../../migrations/index.ts';
 import { type Command, type CommandInput, UsageError } from '../command.ts';
 import { untilStopped } from '../interrupt.ts';
@@ -11,12 +11,12 @@ import {
   COMMON_OPTIONS,
   namespaceOf,
   TIMEOUT_OPTION,
+  targetOf,
   timeoutOf,
-  whereOf,
   withOwnDatabase,
 } from './common.ts';
 import { standardScreen, View } from './display/view.ts';
-import { EXIT, EXIT_TEXT, follow, type Step } from './follow.ts';
+import { EXIT, EXIT_TEXT, type PollResult, pollUntilDone } from './poll.ts';
 import { declaredMigrations, SOURCE_OPTIONS } from './source.ts';
 
 export const waitCommand: Command = {
@@ -48,7 +48,7 @@ async function runWait(input: CommandInput): Promise<number> {
   const declared = to === undefined && isKnown ? await declaredMigrations(input) : undefined;
   const view = new View(standardScreen, input.has('json'));
   return await withOwnDatabase(input, async (database) => {
-    const judge = async (found: Step, options: CallOptions): Promise<Step> => {
+    const judge = async (found: PollResult, options: CallOptions): Promise<PollResult> => {
       if (declared !== undefined) {
         return forecastOf(found, await preflight(database, declared, options), input.has('ready'));
       }
@@ -59,14 +59,19 @@ async function runWait(input: CommandInput): Promise<number> {
           : await isApplied(database, namespaceOf(input), to);
       return isReached ? { ...found, end: 'reached' } : found;
     };
-    const look = async (options: CallOptions): Promise<Step> => {
-      const step = await judge(await lookAt(database, input.text('namespace'), options), options);
+    const look = async (options: CallOptions): Promise<PollResult> => {
+      const step = await judge(
+        await readOverview(database, input.text('namespace'), options),
+        options,
+      );
       const stuck = step.waits.find(({ obstacle }) => obstacle === 'repair');
       if (step.end !== undefined || stuck === undefined) return step;
       return { ...step, end: 'failed', text: `${stuck.migration}: ${stuck.why}` };
     };
-    const where = whereOf(input);
-    return EXIT[await untilStopped((signal) => follow({ view, where, timeoutMs, signal, look }))];
+    const target = targetOf(input);
+    return EXIT[
+      await untilStopped((signal) => pollUntilDone({ view, target, timeoutMs, signal, look }))
+    ];
   });
 }
 
@@ -78,7 +83,11 @@ async function isApplied(database: ClusterDatabase, ns: string, to: string): Pro
 }
 
 /** Decides whether `migrate wait` is done, from reports that compare --migrations with the database's state. */
-function forecastOf(found: Step, reports: readonly PreflightReport[], untilReady: boolean): Step {
+function forecastOf(
+  found: PollResult,
+  reports: readonly PreflightReport[],
+  untilReady: boolean,
+): PollResult {
   const refused = reports.find(({ verdict }) => verdict === 'refused');
   if (refused) return { ...found, end: 'failed', text: `${refused.code}: ${refused.reason}` };
   const isOver = reports.every((each) => (untilReady ? each.canServe : each.pending.length === 0));

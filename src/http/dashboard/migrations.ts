@@ -1,5 +1,10 @@
 import type { MigrationsReport } from '../../dashboard/public.ts';
-import { lookAt, migrateLine, participantName, withWhere } from '../../migrations/index.ts';
+import {
+  migrateLine,
+  participantName,
+  readOverview,
+  withTargetOptions,
+} from '../../migrations/index.ts';
 import { withDatabase } from '../context.ts';
 import type { Call } from './call.ts';
 
@@ -9,7 +14,7 @@ const LOOK_MS = 5_000;
 export const reportMigrations: Call = async (question, context, signal) => {
   const where = { database: question.database, servers: context.nodeAddress(), tls: [] };
   const { statuses, waits } = await withDatabase(context, where.database, (database) =>
-    lookAt(database, undefined, { signal, timeoutMs: LOOK_MS, readFrom: where.servers }),
+    readOverview(database, undefined, { signal, timeoutMs: LOOK_MS, readFrom: where.servers }),
   );
   const lines = statuses.map((status): MigrationsReport => {
     const { namespace, participants } = status;
@@ -19,7 +24,7 @@ export const reportMigrations: Call = async (question, context, signal) => {
       participants: participants.map((each) => ({ ...each, name: participantName(each) })),
       waits: own.map((wait) => ({
         migration: wait.migration,
-        why: withWhere(wait.why, namespace, where),
+        why: withTargetOptions(wait.why, namespace, where),
         who: wait.participants.map(participantName),
         commands: wait.commands.map((words) => migrateLine(words, namespace, where)),
       })),

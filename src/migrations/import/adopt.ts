@@ -51,7 +51,7 @@ export async function adoptHistory(
   migrations: Migrations,
   { from = 'auto', table, at, by = 'adoption', reason = '', dryRun = false }: AdoptOptions = {},
 ): Promise<Adoption> {
-  // Connect as an operator's tool, because the program's own requests are refused until its migrations are applied.
+  // Connect as an operator's tool, because the instance's own requests are refused until its migrations are applied.
   const observer = schemaAccess(database).observer();
   schemaAccess(observer).declare(OPERATOR);
   const { namespace } = migrations;
@@ -71,7 +71,7 @@ export async function adoptHistory(
       throw new QuorateError('BASELINE_REFUSED', why);
     }
     if (dryRun) return { outcome: 'would-adopt', namespace, ...found };
-    // Subscribe to schema events before writing the history, so that the program's reaction to it is not missed.
+    // Subscribe to schema events before writing the history, so that the instance's reaction to it is not missed.
     const news = database.schema?.watch();
     const last = found.migrations.at(-1) ?? '';
     const version = await record(observer, migrations, last, { by, reason });
@@ -88,7 +88,7 @@ const OTHER_LIST = /^(?:SCHEMA|BAD|PARTICIPANT|MIGRATION_OUT)_/;
 /** Waits until the running instance sees the imported history, and so stops failing on already applied migrations. */
 async function hasSeen(news: AsyncIterable<SchemaEvent>, namespace: string): Promise<void> {
   for await (const event of news) {
-    // A program whose migration list does not match the imported history is refused for good, so stop waiting.
+    // An instance whose migration list does not match the imported history is refused for good, so stop waiting.
     if (event.kind === 'refused' && OTHER_LIST.test(event.error.code)) return;
     if (event.kind === 'registered' && event.namespace === namespace && event.version > 0) return;
   }

@@ -49,7 +49,7 @@ function visible(names: readonly string[]): string[] {
 }
 
 /** Paths of all files with SQL in a directory and below, relative to it. */
-export async function textsBelow(
+export async function sqlFilesBelow(
   files: MigrationFiles,
   directory: string,
   depth = DEPTH_MAX,
@@ -58,7 +58,7 @@ export async function textsBelow(
   const found = [...texts];
   if (depth === 0) return found;
   for (const name of directories.keys()) {
-    const below = await textsBelow(files, `${directory}/${name}`, depth - 1);
+    const below = await sqlFilesBelow(files, `${directory}/${name}`, depth - 1);
     found.push(...below.map((path) => `${name}/${path}`));
   }
   return found;
@@ -69,7 +69,7 @@ export async function firstMigration(
   files: MigrationFiles,
   directory: string,
 ): Promise<string | undefined> {
-  const paths = await textsBelow(files, directory);
+  const paths = await sqlFilesBelow(files, directory);
   const found = paths.find((path) => {
     const name = path.slice(path.lastIndexOf('/') + 1);
     return MIGRATION_NAME.test(name) || name === 'migration.sql' || name === 'up.sql';

@@ -1,6 +1,6 @@
 import { numberOf } from '../numbers.ts';
 import type { Contents } from './contents.ts';
-import { inOrder, type PlacedFile } from './order.ts';
+import { inOrder, type MigrationFile } from './order.ts';
 import { folderError, readText } from './text.ts';
 
 /** Matches a migration directory's name that starts with a 14-digit timestamp, such as `20260101120000_name`. */
@@ -32,10 +32,10 @@ function numberIn(directory: string, name: string, format: DirectoryFormat): rea
 }
 
 /** Lists the migrations of tools that use one directory per migration: Prisma, drizzle-kit 1, Diesel, Hasura. */
-export async function placesInDirectories(
+export async function filesInDirectories(
   contents: Contents,
   format: DirectoryFormat,
-): Promise<PlacedFile[]> {
+): Promise<MigrationFile[]> {
   const { directory, names, directories } = contents;
   if (format === 'prisma' && names.includes(PRISMA_LOCK)) await checkPrisma(contents);
   const text = format === 'diesel' ? 'up.sql' : 'migration.sql';

@@ -9,7 +9,7 @@ import {
 } from '../../common/base/index.ts';
 import { isComplete } from '../../common/sql/index.ts';
 import type { Contents } from './contents.ts';
-import { duplicate, type PlacedFile } from './order.ts';
+import { duplicate, type MigrationFile } from './order.ts';
 import { folderError, readText } from './text.ts';
 
 /** Dialects of Drizzle whose SQL is SQLite's. */
@@ -21,7 +21,7 @@ const ENTRY = objectOf({ idx: decimal, when: decimal, tag: text() });
 const TAG = /^[^/\\\p{Cc}]{1,190}$/u;
 
 /** Reads the journal of drizzle-kit 0.x, which lists the migration files in order. */
-export async function placesInJournal(contents: Contents): Promise<PlacedFile[]> {
+export async function filesInJournal(contents: Contents): Promise<MigrationFile[]> {
   const { files, directory, texts } = contents;
   const path = `${directory}/meta/_journal.json`;
   const entries = journalEntries(path, (await readText(files, path)).text);

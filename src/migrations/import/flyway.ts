@@ -1,5 +1,5 @@
 import { SQL_FILE } from './contents.ts';
-import { inOrder, type PlacedFile } from './order.ts';
+import { inOrder, type MigrationFile } from './order.ts';
 import { refusePlaceholder } from './placeholder.ts';
 import { folderError } from './text.ts';
 import type { FolderText, MigrationFiles } from './types.ts';
@@ -18,16 +18,16 @@ export function isFlyway(name: string): boolean {
  * Picks the migrations from the file paths of a Flyway directory, ordered by version. As in Flyway, versions may have
  * several parts (1.2) and need not be consecutive. Throws MIGRATION_FOLDER, MIGRATION_DUPLICATE.
  */
-export function flywayPlaces(directory: string, paths: readonly string[]): PlacedFile[] {
-  const versioned: (PlacedFile & { readonly number: readonly bigint[] })[] = [];
+export function flywayFiles(directory: string, paths: readonly string[]): MigrationFile[] {
+  const versioned: (MigrationFile & { readonly number: readonly bigint[] })[] = [];
   const undo = new Map<string, string>();
-  const repeatable: PlacedFile[] = [];
+  const repeatable: MigrationFile[] = [];
   for (const file of paths) {
     const base = file.slice(file.lastIndexOf('/') + 1).replace(SQL_FILE, '.sql');
-    const [, name, letter, digits, named] = VERSIONED.exec(base) ?? [];
+    const [, name, letter, digits, kindInName] = VERSIONED.exec(base) ?? [];
     const [, again, kind] = REPEATABLE.exec(base) ?? [];
     if (again !== undefined) {
-      repeatable.push({ name: again, file, named: kind, isRepeatable: true });
+      repeatable.push({ name: again, file, kindInName: kind, isRepeatable: true });
     } else if (name === undefined || digits === undefined) {
       const why = CALLBACK.test(base)
         ? 'Flyway callbacks are not supported; turn this one into a hook (docs/migrations-reference.md), ' +
@@ -37,7 +37,7 @@ export function flywayPlaces(directory: string, paths: readonly string[]): Place
     } else {
       const number = flywayVersion(digits);
       if (letter === 'U') undo.set(number.join('.'), file);
-      else versioned.push({ name, file, named, number });
+      else versioned.push({ name, file, kindInName, number });
     }
   }
   const places = inOrder(versioned).map((each) => ({

@@ -1,12 +1,12 @@
-import { type Contents, contentsOf, firstMigration, textsBelow } from './contents.ts';
-import { PRISMA_LOCK, placesInDirectories } from './directories.ts';
-import { placesInJournal } from './drizzle.ts';
-import { flywayPlaces, isFlyway } from './flyway.ts';
+import { type Contents, contentsOf, firstMigration, sqlFilesBelow } from './contents.ts';
+import { filesInDirectories, PRISMA_LOCK } from './directories.ts';
+import { filesInJournal } from './drizzle.ts';
+import { flywayFiles, isFlyway } from './flyway.ts';
 import { readMigration } from './folder-migration.ts';
 import { isGoose } from './goose.ts';
-import { refuseLeftOut } from './left-out.ts';
-import { numberedPlaces } from './numbered.ts';
-import type { PlacedFile } from './order.ts';
+import { numberedFiles } from './numbered.ts';
+import type { MigrationFile } from './order.ts';
+import { refuseSkippedFiles } from './skipped-files.ts';
 import { folderError, readText } from './text.ts';
 import type {
   FolderFormat,
@@ -32,10 +32,10 @@ export async function readFolder(
   const all = await contentsOf(files, directory);
   const texts = all.texts.filter((name) => !REPEATABLE.test(name));
   const contents = { ...all, texts };
-  const format = wanted === 'auto' ? await recognised(contents) : wanted;
+  const format = wanted === 'auto' ? await detectFormat(contents) : wanted;
   const migrations: FolderMigration[] = [];
   const repeatable: FolderMigration[] = [];
-  for (const place of await placesIn(contents, format, gaps)) {
+  for (const place of await listMigrationFiles(contents, format, gaps)) {
     const migration = await readMigration(contents, place, format);
     (place.isRepeatable === true ? repeatable : migrations).push(migration);
   }
@@ -44,7 +44,7 @@ export async function readFolder(
     if (name === undefined) continue;
     repeatable.push(await readMigration(contents, { name, file }, 'plain'));
   }
-  await refuseLeftOut(contents, [...migrations, ...repeatable]);
+  await refuseSkippedFiles(contents, [...migrations, ...repeatable]);
   if (migrations.length + repeatable.length === 0) {
     throw folderError(directory, `the directory contains no migration in the ${format} format`);
   }
@@ -58,7 +58,7 @@ export async function readFolder(
   );
 }
 
-async function recognised(contents: Contents): Promise<FolderFormat> {
+async function detectFormat(contents: Contents): Promise<FolderFormat> {
   const { files, directory, names, texts, directories } = contents;
   if (names.includes(PRISMA_LOCK)) return 'prisma';
   if (names.includes('sqitch.plan')) {
@@ -96,31 +96,31 @@ async function refuseEmpty(contents: Contents): Promise<never> {
       `the directory contains no migration, but ${path} does; use that path`,
     );
   }
-  await refuseLeftOut(contents, []);
+  await refuseSkippedFiles(contents, []);
   throw folderError(
     directory,
     "the directory contains no migration; migration files are named like '0001_name.sql'",
   );
 }
 
-async function placesIn(
+async function listMigrationFiles(
   contents: Contents,
   format: FolderFormat,
   gaps: boolean,
-): Promise<PlacedFile[]> {
+): Promise<MigrationFile[]> {
   const { files, directory } = contents;
   switch (format) {
     case 'prisma':
     case 'drizzle-v1':
     case 'diesel':
-      return await placesInDirectories(contents, format);
+      return await filesInDirectories(contents, format);
     case 'drizzle':
-      return await placesInJournal(contents);
+      return await filesInJournal(contents);
     case 'flyway':
-      return flywayPlaces(directory, await textsBelow(files, directory));
+      return flywayFiles(directory, await sqlFilesBelow(files, directory));
     case 'plain':
     case 'golang-migrate':
     case 'goose':
-      return numberedPlaces(contents, gaps);
+      return numberedFiles(contents, gaps);
   }
 }

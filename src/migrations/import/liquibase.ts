@@ -19,7 +19,7 @@ export function isLiquibase(text: string): boolean {
  * Quorate runs the whole file exactly once. Throws MIGRATION_FOLDER if Liquibase would skip a part of the file, run it
  * more often, or change its text.
  */
-export function refuseOtherRuns(file: FolderText): void {
+export function refuseUnsupportedChangesets(file: FolderText): void {
   const { source, text } = file;
   if (!isLiquibase(text)) return;
   const lines = text.split('\n');
@@ -39,7 +39,7 @@ export function refuseOtherRuns(file: FolderText): void {
 }
 
 function whyNotRun(line: string): string | undefined {
-  if (CONDITION.test(line) || isOfOthers(line)) {
+  if (CONDITION.test(line) || isForOtherDatabases(line)) {
     return `has the changeset condition '${line.trim()}', which Quorate does not evaluate; remove the changeset or the condition`;
   }
   if (REPEATED.test(line)) {
@@ -51,7 +51,7 @@ function whyNotRun(line: string): string | undefined {
 }
 
 /** Whether a changeset is skipped on SQLite: `dbms` lists databases, and with `!` those that are excluded. */
-function isOfOthers(line: string): boolean {
+function isForOtherDatabases(line: string): boolean {
   const [, quoted, word] = CHANGESET_OF.exec(line) ?? [];
   const list = (quoted ?? word)?.toLowerCase().split(/[\s,]+/);
   if (list === undefined || list.includes('!sqlite')) return list !== undefined;

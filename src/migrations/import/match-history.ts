@@ -6,7 +6,7 @@ import { flywayVersion } from './flyway.ts';
 import type { ForeignHistory, ForeignMigration } from './foreign-history.ts';
 
 export interface HistoryMatch {
-  /** The migrations that count as applied: a prefix of the program's list. */
+  /** The migrations that count as applied: a prefix of the instance's list. */
   readonly names: readonly string[];
   /** Remarks for the user about migrations that the tool applied in another order than the list has. */
   readonly notes: readonly string[];
@@ -20,8 +20,8 @@ interface Known {
 }
 
 /**
- * Finds the migrations that a tool has applied among those of a program. Throws QuorateError HISTORY_MISMATCH if one is
- * missing, was edited since, or is applied although an earlier one is not.
+ * Finds the migrations that a tool has applied among those of an instance. Throws QuorateError HISTORY_MISMATCH if one
+ * is missing, was edited since, or is applied although an earlier one is not.
  */
 export function matchHistory(history: ForeignHistory, migrations: Migrations): HistoryMatch {
   const known = migrations.program.manifest.entries.map(({ name }): Known => {
@@ -37,7 +37,7 @@ export function matchHistory(history: ForeignHistory, migrations: Migrations): H
       highest = Math.max(highest, count - 1);
       continue;
     }
-    const place = placeOf(history, each, known);
+    const place = positionOf(history, each, known);
     if (place < highest) {
       notes.push(
         `${known[place].name} was applied after ${known[highest].name}, although it is listed before it`,
@@ -60,7 +60,11 @@ export function matchHistory(history: ForeignHistory, migrations: Migrations): H
   throw new QuorateError('HISTORY_NOT_FOUND', why);
 }
 
-function placeOf(history: ForeignHistory, each: ForeignMigration, known: readonly Known[]): number {
+function positionOf(
+  history: ForeignHistory,
+  each: ForeignMigration,
+  known: readonly Known[],
+): number {
   const place = known.findIndex((entry) => isSame(each, entry));
   if (place >= 0) {
     refuseEdited(history, each, known[place]);

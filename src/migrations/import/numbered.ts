@@ -1,13 +1,13 @@
 import { numberOf } from '../numbers.ts';
 import { type Contents, SQL_FILE } from './contents.ts';
-import { inOrder, type PlacedFile, refuseGaps } from './order.ts';
+import { inOrder, type MigrationFile, refuseGaps } from './order.ts';
 import { folderError } from './text.ts';
 
 /** Matches a file name like `0001_name.expand.up.sql`. The migration kind (`expand`) and `up`/`down` are optional. */
 const NUMBERED =
   /^(\d{1,20}(?:[_-].+?|(?!\d).*?))(?:\.(expand|data|contract|breaking))?(?:\.(up|down))?\.sql$/;
 /** Matches a down migration's file name, such as `0001_name_down`, and captures the part before the suffix. */
-const BACK = /^(.+)[-_.](?:down|undo|rollback|revert)$/;
+const DOWN_SUFFIX = /^(.+)[-_.](?:down|undo|rollback|revert)$/;
 /** Matches postgrator's `001.undo.name.sql`, beside `001.do.name.sql`. */
 const UNDO = /^(\d+)\.undo(?=\.|$)/;
 
@@ -15,20 +15,20 @@ const UNDO = /^(\d+)\.undo(?=\.|$)/;
  * Returns the migration files of a plain, golang-migrate or goose directory, sorted by their leading numbers. Throws
  * MIGRATION_FOLDER, MIGRATION_DUPLICATE, MIGRATION_GAP.
  */
-export function numberedPlaces({ directory, texts }: Contents, gaps: boolean): PlacedFile[] {
-  const ups: (PlacedFile & { readonly number: readonly bigint[] })[] = [];
+export function numberedFiles({ directory, texts }: Contents, gaps: boolean): MigrationFile[] {
+  const ups: (MigrationFile & { readonly number: readonly bigint[] })[] = [];
   /** Files of down migrations, by the name of their up migration. */
   const downs = new Map<string, string>();
   const stems = new Set(texts.map(stemOf));
   for (const file of texts) {
-    const [, name, named, direction] = NUMBERED.exec(file.replace(SQL_FILE, '.sql')) ?? [];
+    const [, name, kindInName, direction] = NUMBERED.exec(file.replace(SQL_FILE, '.sql')) ?? [];
     const number = numberOf(file);
     if (name === undefined || number === undefined) {
       throw folderError(`${directory}/${file}`, whyUnnumbered(file));
     }
     const upper = direction === 'down' ? name.toLowerCase() : upOf(stemOf(file), stems);
     if (upper !== undefined) downs.set(upper, file);
-    else ups.push({ name, file, named, number });
+    else ups.push({ name, file, kindInName, number });
   }
   const sorted = inOrder(ups);
   if (!gaps) refuseGaps(sorted);
@@ -57,7 +57,7 @@ function stemOf(file: string): string {
  */
 function upOf(stem: string, stems: ReadonlySet<string>): string | undefined {
   if (UNDO.test(stem)) return stem.replace(UNDO, '$1.do');
-  const [, base] = BACK.exec(stem) ?? [];
+  const [, base] = DOWN_SUFFIX.exec(stem) ?? [];
   if (base === undefined) return undefined;
   return [base, ...['-up', '_up', '.up'].map((end) => base + end)].find((up) => stems.has(up));
 }

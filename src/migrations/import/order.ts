@@ -11,13 +11,13 @@ interface Numbered {
 }
 
 /** The file of a migration, and what its name and position in the directory say about the migration. */
-export interface PlacedFile extends Partial<Numbered>, Pick<FolderMigration, 'name' | 'when'> {
+export interface MigrationFile extends Partial<Numbered>, Pick<FolderMigration, 'name' | 'when'> {
   /** Path within the directory. */
   readonly file: string;
   /** The migration kind that the file's name states, such as 'expand' in `0001_user.expand.sql`. */
-  readonly named?: string | undefined;
+  readonly kindInName?: string | undefined;
   /** The file of the down migration. */
-  readonly back?: string | undefined;
+  readonly downFile?: string | undefined;
   readonly isRepeatable?: boolean;
 }
 

@@ -3,11 +3,11 @@ import { isLiquibase } from './liquibase.ts';
 import { folderError } from './text.ts';
 
 const UP = new Set(['up', 'ups']);
-const BACK = new Set(['down', 'downs', 'undo', 'rollback', 'revert']);
+const DOWN = new Set(['down', 'downs', 'undo', 'rollback', 'revert']);
 /** Tools that put their own name into the marker comment, as in `-- +goose Up`. */
 const TOOLS = new Set(['migrate', 'goose', 'micrate', 'rambler', 'dbmate']);
 /** Filler words allowed in a comment that starts a file's up or down section, as in `-- begin down migration`. */
-const FILLING = new Set(
+const FILLER_WORDS = new Set(
   'migration migrations section part script sql begin start transaction notransaction true false'.split(
     ' ',
   ),
@@ -33,7 +33,7 @@ interface Mark {
  * Removes the down part of a file that has an up and a down part, as dbmate, sql-migrate, node-pg-migrate, MyBatis and
  * others write them. A file without down statements is unchanged. Throws MIGRATION_FOLDER if the parts are ambiguous.
  */
-export function withoutWayBack(source: string, text: string): string {
+export function withoutDownSection(source: string, text: string): string {
   const all = isLiquibase(text) ? [] : marksOf(text);
   const paired = all.some(({ way }) => way === 'up');
   const backs = all.filter(({ way }) => way === 'down');
@@ -85,11 +85,11 @@ function wayOf(comment: string): Mark['way'] | undefined {
   const explained = EXPLAINED.exec(comment)?.[1]?.toLowerCase();
   if (explained !== undefined) return explained === 'up' ? 'up' : 'down';
   const words = wordsOf(comment);
-  const ways = words.filter((word) => UP.has(word) || BACK.has(word));
+  const ways = words.filter((word) => UP.has(word) || DOWN.has(word));
   const [way = ''] = ways;
   if (
     ways.length === 1 &&
-    words.every((word) => word === way || TOOLS.has(word) || FILLING.has(word))
+    words.every((word) => word === way || TOOLS.has(word) || FILLER_WORDS.has(word))
   ) {
     return UP.has(way) ? 'up' : 'down';
   }

@@ -1,7 +1,7 @@
 import type { ParticipantStatus } from '../../client/public.ts';
 
 /** Connection options to add to the `quorate migrate` commands that messages suggest, so that they run as shown. */
-export interface Where {
+export interface CommandTarget {
   readonly servers: string;
   readonly database: string;
   /** Options for the certificates, with their values. */
@@ -14,7 +14,7 @@ export interface Where {
 export function migrateLine(
   words: readonly string[],
   namespace: string,
-  { servers, database, tls, source = 'PATH' }: Where,
+  { servers, database, tls, source = 'PATH' }: CommandTarget,
 ): string {
   const needsSource = words[0] === 'rerecord' && !words[1]?.includes('=');
   const line = ['quorate', 'migrate', ...words];
@@ -29,13 +29,13 @@ const COMMAND =
   /quorate migrate ((?:exclude|include|repair|rerecord|override|finalize|release) \S+?|[a-z-]+)(?=[,;:)\s]|\.\s|\.?$)/g;
 
 /** Adds the connection options to each command in a message from the server. */
-export function withWhere(text: string, namespace: string, where: Where): string {
+export function withTargetOptions(text: string, namespace: string, target: CommandTarget): string {
   return text.replaceAll(COMMAND, (_, words: string) =>
-    migrateLine(words.split(' '), namespace, where),
+    migrateLine(words.split(' '), namespace, target),
   );
 }
 
-/** Names a running copy of the application: by its address if that is known, otherwise by its kind and id. */
+/** Names a running instance: by its address if that is known, otherwise by its kind and id. */
 export function participantName({ id, kind, address }: ParticipantStatus): string {
   return address ?? `${kind} ${id}`;
 }

@@ -49,7 +49,7 @@ export function knownEntries({ program }: Migrations): readonly ManifestEntry[] 
   return snapshot === undefined ? manifest.entries : [snapshot, ...manifest.entries];
 }
 
-/** Returns the program's migrations that the database has not applied yet, according to the leader's `report`. */
+/** Returns the instance's migrations that the database has not applied yet, according to the leader's `report`. */
 export function missingEntries(
   migrations: Migrations,
   report: NamespaceReport,
@@ -67,7 +67,7 @@ export function hasApplied(migrations: Migrations, report: NamespaceReport, name
   // applied.
   return (
     entry !== undefined &&
-    // The pending list is meaningless (empty) if the database predates the oldest migration that the program has.
+    // The pending list is meaningless (empty) if the database predates the oldest migration that the instance has.
     report.version >= program.base &&
     !report.pending.includes(name) &&
     program.needed(entry).every((needed) => hasApplied(migrations, report, needed))

@@ -16,7 +16,7 @@ import { optionsOf, SchemaClient, workOf } from '../schema-client.ts';
 import { dryRunFindings } from './dry-run-findings.ts';
 import { knownEntries, missingEntries } from './goal.ts';
 import { type Precheck, runPrechecks } from './prechecks.ts';
-import { readTables, type Sight } from './status.ts';
+import { readTables, type TablesAndPresence } from './status.ts';
 
 /** Default timeout of a dry run. It is long because a dry run counts rows and runs all pending migrations. */
 const TIMEOUT_MS = 600_000;
@@ -121,7 +121,7 @@ async function plansOf(
   const plans: MigrationPlan[] = [];
   for (const declared of migrations) {
     const each = declared.asRecorded(await historyOf(database, declared.namespace, 0, call));
-    const answer = await pretend(client, each, call);
+    const answer = await simulateRegistration(client, each, call);
     if (answer instanceof QuorateError) {
       plans.push(refusal(each, answer));
       continue;
@@ -136,7 +136,7 @@ async function plansOf(
   return plans;
 }
 
-async function pretend(
+async function simulateRegistration(
   client: SchemaClient,
   migrations: Migrations,
   call: CallOptions,
@@ -177,7 +177,7 @@ function refusal(migrations: Migrations, { code, message }: QuorateError): Migra
 function planOf(
   migrations: Migrations,
   report: NamespaceReport,
-  sight: Sight | undefined,
+  sight: TablesAndPresence | undefined,
   { rehearsal, checks }: Pick<MigrationPlan, 'rehearsal' | 'checks'>,
 ): MigrationPlan {
   const { namespace, version, canServe, code, reason } = report;

@@ -35,7 +35,7 @@ export async function runPrechecks(
   const found: Precheck[] = [];
   for (const [i, name] of pending.entries()) {
     for (const check of migrations.step(name)?.checks?.before ?? []) {
-      const result = await tried(database, check, call);
+      const result = await runPrecheck(database, check, call);
       found.push({
         migration: name,
         check: check.message || check.sql,
@@ -47,7 +47,7 @@ export async function runPrechecks(
   return found;
 }
 
-async function tried(
+async function runPrecheck(
   database: AnyDatabase,
   { sql }: Check,
   call: CallOptions,

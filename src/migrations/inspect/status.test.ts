@@ -4,7 +4,7 @@ import { schemaAccess } from '../../client/index.ts';
 import { defineMigrations } from '../define.ts';
 import { batchMigration, operate, preflight, type Step, sqlMigration } from '../index.ts';
 import { SchemaClient } from '../schema-client.ts';
-import { lookWithFailures } from './failures.ts';
+import { readOverviewWithFailures } from './failures.ts';
 import { schemaStatus } from './status.ts';
 
 const TABLE = sqlMigration('0001_a', 'create table a (id integer primary key, x, y)', {
@@ -62,7 +62,7 @@ test('a failed migration is shown after its program has ended, until another one
   story(84, async (world) => {
     const operator = world.client('operator').database('app');
     const failed = async (namespace?: string): Promise<string[]> => {
-      const { failures = [] } = await lookWithFailures(operator, namespace);
+      const { failures = [] } = await readOverviewWithFailures(operator, namespace);
       return failures.map(({ name, error }) => `${name} ${/no such table/.test(error)}`);
     };
     const run = async (...entries: Step[]): Promise<Copy> => {

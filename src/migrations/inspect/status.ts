@@ -40,19 +40,21 @@ const UNKNOWN_PRESENCE = presenceOf(undefined, undefined, () => undefined);
 /** A database together with its cluster, as `connect` returns it. */
 export type ClusterDatabase = Database & { readonly cluster: Cluster };
 
-/** Result of `lookAt`: the migration status of each namespace, and what the next migrations wait for. */
-export interface Look {
+/** Result of `readOverview`: the migration status of each namespace, and what the next migrations wait for. */
+export interface SchemaOverview {
   readonly statuses: readonly NamespaceStatus[];
   readonly waits: readonly Wait[];
-  /** Failed migrations that `statuses` does not list. Only `lookWithFailures` fills this in. */
-  readonly failures?: readonly Failure[];
+  /** Failed migrations that `statuses` does not list. Only `readOverviewWithFailures` fills this in. */
+  readonly failures?: readonly FailedMigration[];
 }
 
-/** A migration whose last attempt failed, and which no running program tries again. */
-export type Failure = Pick<PendingStatus, 'name' | 'attempts' | 'error'> & { namespace: string };
+/** A migration whose last attempt failed, and which no running instance tries again. */
+export type FailedMigration = Pick<PendingStatus, 'name' | 'attempts' | 'error'> & {
+  namespace: string;
+};
 
-/** Contents of Quorate's migration bookkeeping tables, and when the leader last heard from each running program. */
-export interface Sight {
+/** Contents of Quorate's migration bookkeeping tables, and when the leader last heard from each running instance. */
+export interface TablesAndPresence {
   readonly tables: SchemaTables;
   readonly presence: Presence;
 }
@@ -61,7 +63,7 @@ export interface Sight {
 export async function readTables(
   database: AnyDatabase,
   options: CallOptions = {},
-): Promise<Sight | undefined> {
+): Promise<TablesAndPresence | undefined> {
   const exist = await database.query(TABLES_EXIST, [], options);
   if (exist.length === 0) return undefined;
   if (options.consistency === 'local') {
@@ -71,7 +73,7 @@ export async function readTables(
   }
   const { signal, timeoutMs = PRESENCE_MS } = options;
   const call = { signal, timeoutMs: Math.min(timeoutMs, PRESENCE_MS) };
-  // Ask the leader which programs are running. Ignore errors: there may be no leader, or one too old to answer this.
+  // Ask the leader which instances are running. Ignore errors: there may be no leader, or one too old to answer this.
   const client = new SchemaClient(schemaAccess(database));
   const presence = await client.presence(call).catch(ignoreFailure);
   const read = { ...options, mode: 'read' } as const;
@@ -93,12 +95,12 @@ export async function tablesOf(ask: (sql: string) => Promise<PlainRow[]>): Promi
  * the consistency 'local' also without a leader. Namespaces without history and participants are omitted, except those
  * in `evenIfEmpty`. Throws QuorateError.
  */
-export async function lookAt(
+export async function readOverview(
   database: AnyDatabase,
   namespace?: string,
   options: CallOptions = {},
   evenIfEmpty: readonly string[] = [],
-): Promise<Look> {
+): Promise<SchemaOverview> {
   const sight = await readTables(database, options);
   if (sight === undefined) return { statuses: [], waits: [] };
   const { tables, presence } = sight;
@@ -120,7 +122,7 @@ export async function schemaStatus(
   database: AnyDatabase,
   options?: CallOptions,
 ): Promise<readonly NamespaceStatus[]> {
-  return (await lookAt(database, undefined, options)).statuses;
+  return (await readOverview(database, undefined, options)).statuses;
 }
 
 function activePrograms({ participants, programs }: Situation): Program[] {
@@ -128,7 +130,7 @@ function activePrograms({ participants, programs }: Situation): Program[] {
   return active.flatMap(({ manifest }) => programs.get(manifest) ?? []);
 }
 
-/** Returns the next migrations to apply, according to the running program that declares the most migrations. */
+/** Returns the next migrations to apply, according to the running instance that declares the most migrations. */
 function nextOf(situation: Situation): readonly ManifestEntry[] {
   const size = ({ manifest }: Program): number => manifest.entries.length;
   const [newest] = activePrograms(situation).sort((a, b) => size(b) - size(a));
@@ -157,7 +159,7 @@ function statusOf(
   };
 }
 
-/** Returns half-done backfills (batched updates) that no running program declares, as after a stopped deployment. */
+/** Returns half-done backfills (batched updates) that no running instance declares, as after a stopped deployment. */
 function leftBehind(situation: Situation, next: readonly ManifestEntry[]): PendingStatus[] {
   const entries = activePrograms(situation).flatMap(({ manifest }) => manifest.entries);
   const known = new Set([...next, ...entries].map(({ name }) => name));

@@ -12,7 +12,7 @@ import { DRIFTED, type SchemaTables, TABLES_EXIST } from '../../common/migration
 import type { Migrations } from '../define.ts';
 import { type HistoryRow, historyOf } from '../recorded.ts';
 import { knownEntries } from './goal.ts';
-import { lookAt, tablesOf } from './status.ts';
+import { readOverview, tablesOf } from './status.ts';
 import { brokenHistory, differences } from './verify-history.ts';
 
 export interface VerifyOptions extends CallOptions {
@@ -37,7 +37,7 @@ export async function verifySchema(
   database: AnyDatabase,
   { migrations = [], namespace, cluster, ...call }: VerifyOptions = {},
 ): Promise<readonly Finding[]> {
-  const ask: Ask = (sql) => database.query(sql, [], call);
+  const ask: RunQuery = (sql) => database.query(sql, [], call);
   const exist = await ask(TABLES_EXIST);
   const wanted = { migrations, namespace };
   // Run the queries in one read transaction, so that a concurrent migration cannot make their results inconsistent.
@@ -46,7 +46,7 @@ export async function verifySchema(
     exist.length === 0
       ? missing([], wanted)
       : await database.transaction((tx) => inTables(tx, wanted), read);
-  const { waits } = await lookAt(database, namespace, call);
+  const { waits } = await readOverview(database, namespace, call);
   const members = (await cluster?.members(call)) ?? [];
   for (const { obstacle, namespace: subject, migration, why, commands } of waits) {
     if (obstacle !== 'repair') continue;
@@ -58,7 +58,7 @@ export async function verifySchema(
   return [...findings, ...(await Promise.all(nodes))];
 }
 
-type Ask = (sql: string) => Promise<PlainRow[]>;
+type RunQuery = (sql: string) => Promise<PlainRow[]>;
 
 type Wanted = Pick<VerifyOptions, 'namespace'> & { readonly migrations: readonly Migrations[] };
 
@@ -146,7 +146,7 @@ function drift({ isDrifted }: SchemaTables): Finding {
   );
 }
 
-async function foreignKeys(ask: Ask): Promise<Finding> {
+async function foreignKeys(ask: RunQuery): Promise<Finding> {
   const rows = await ask(
     'select "table" as child, parent, count(*) as n from pragma_foreign_key_check group by 1, 2',
   );
@@ -156,7 +156,7 @@ async function foreignKeys(ask: Ask): Promise<Finding> {
   return finding('foreign-keys', '', problems, 'no foreign key is violated');
 }
 
-async function integrity(ask: Ask): Promise<Finding> {
+async function integrity(ask: RunQuery): Promise<Finding> {
   const rows = await ask('pragma integrity_check');
   const problems = rows.map(({ integrity_check: text }) => String(text)).filter((t) => t !== 'ok');
   return finding('integrity', '', problems, 'integrity_check found no corruption');

@@ -4,7 +4,7 @@ import { find, isAt, type Word } from '../../common/sql/index.ts';
  * Returns why ALTER TABLE ADD COLUMN with this definition fails on a table that has rows; undefined if it succeeds.
  * SQLite accepts some of these columns if the table is empty, so a test may not show the problem.
  */
-export function unaddable(
+export function whyCannotAdd(
   column: string,
   definition: readonly Word[],
   foreignKeysOff: boolean,
@@ -21,18 +21,21 @@ export function unaddable(
   if (value === undefined) return 'has a default that is not constant';
   if (value === null) return has('not', 'null') ? 'is NOT NULL and has no default' : undefined;
   if (has('references') && !foreignKeysOff) return 'has both a foreign key and a default';
-  return keepsCheck(column, definition) === false
+  return defaultPassesCheck(column, definition) === false
     ? `has the default ${String(value)}, which its CHECK constraint rejects`
     : undefined;
 }
 
 /** Whether a column's non-NULL DEFAULT satisfies the column's CHECK constraint; undefined if lint cannot tell. */
-export function keepsCheck(column: string, definition: readonly Word[]): boolean | undefined {
+export function defaultPassesCheck(
+  column: string,
+  definition: readonly Word[],
+): boolean | undefined {
   const value = literalAt(definition, find(definition, ['default']) + 1);
   const check = find(definition, ['check', '(']);
   if (check < 0) return true;
   if (typeof value !== 'number' && typeof value !== 'string') return undefined;
-  return holds(definition, check + 1, column, value);
+  return evaluateCheck(definition, check + 1, column, value);
 }
 
 type Literal = number | string | null;
@@ -60,7 +63,7 @@ function literalAt(words: readonly Word[], start: number): Literal | typeof UNKN
  * Evaluates a CHECK made of comparisons joined by AND, for one value of its only column. Returns undefined if a part is
  * not understood. `start`: position of the opening parenthesis.
  */
-function holds(
+function evaluateCheck(
   words: readonly Word[],
   start: number,
   column: string,

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { judgedKind } from './kind.ts';
+import { inferKind } from './kind.ts';
 
 test.each([
   ['create table a (x)', 'it only adds table a'],
@@ -45,7 +45,7 @@ test.each([
   ['-- nothing to do here', 'it changes neither tables nor rows'],
   ['begin; select 1; commit', 'it changes neither tables nor rows'],
 ])('expand: %s', (sql, reason) => {
-  expect(judgedKind(sql)).toEqual({ kind: 'expand', reason });
+  expect(inferKind(sql)).toEqual({ kind: 'expand', reason });
 });
 
 test.each([
@@ -104,5 +104,5 @@ test.each([
   ['drop view v', /effect of its DROP statement on older code is unknown/],
   ['vacuum', /effect of its VACUUM statement on older code is unknown/],
 ])('breaking, with the reason against expand: %s', (sql, reason) => {
-  expect(judgedKind(sql)).toEqual({ kind: 'breaking', reason: expect.stringMatching(reason) });
+  expect(inferKind(sql)).toEqual({ kind: 'breaking', reason: expect.stringMatching(reason) });
 });

@@ -10,10 +10,10 @@ import {
   wordsOf,
 } from '../../common/sql/index.ts';
 import { type ChangeOf, changeOf } from './change.ts';
-import { hindrance, mayFail, refusesRows } from './older-writes.ts';
+import { addedColumnRisk, foreignKeyRisk, mayFail } from './older-writes.ts';
 
 /** Whether a migration's SQL is backward-compatible (`expand`) or not (`breaking`), and why. */
-export interface JudgedKind {
+export interface InferredKind {
   readonly kind: 'expand' | 'breaking';
   readonly reason: string;
 }
@@ -27,7 +27,7 @@ const NEUTRAL = new Set(['begin', 'commit', 'end', 'pragma', 'select', 'analyze'
  * older code can ignore, or renames things whose old names that code can keep. Otherwise it is `breaking`, which is
  * always safe, and `reason` says what rules out `expand`.
  */
-export function judgedKind(sql: string): JudgedKind {
+export function inferKind(sql: string): InferredKind {
   const own = new Set<string>();
   const added: string[] = [];
   const renamed = renamedNames(sql);
@@ -78,20 +78,20 @@ function effectOf(words: readonly Word[], own: Set<string>, keepsNames: boolean)
       const { table, definition } = change;
       // Do not count a table created with IF NOT EXISTS as new: it may already exist and be used by older code.
       if (find(words.slice(0, 6), ['if', 'not', 'exists']) < 0) own.add(table);
-      return { adds: `table ${table}`, doubt: hindrance(table, partsIn(definition, 0), own) };
+      return { adds: `table ${table}`, doubt: foreignKeyRisk(table, partsIn(definition, 0), own) };
     }
     case 'create-object': {
-      const doubt = own.has(change.table) ? undefined : doubtOfObject(change, words);
+      const doubt = own.has(change.table) ? undefined : objectRisk(change, words);
       return { adds: `${change.object} ${change.name}`, doubt };
     }
     case 'add-column': {
       const { table, column, definition } = change;
       if (own.has(table)) return {};
       const name = `${table}.${column}`;
-      const refused = refusesRows(column, definition);
+      const refused = addedColumnRisk(column, definition);
       if (refused !== undefined) return { doubt: `column ${name} ${refused}` };
       const whole = [...wordsOf(quoteIdentifier(column)), ...definition];
-      return { adds: `column ${name}`, doubt: hindrance(name, [whole], own) };
+      return { adds: `column ${name}`, doubt: foreignKeyRisk(name, [whole], own) };
     }
     case 'drop-object':
       return { doubt: `it drops ${change.name}, which older code may rely on` };
@@ -120,10 +120,7 @@ const VERBS = {
 } as const;
 
 /** Returns why older code may notice a new index or trigger on one of its tables. */
-function doubtOfObject(
-  change: ChangeOf<'create-object'>,
-  words: readonly Word[],
-): string | undefined {
+function objectRisk(change: ChangeOf<'create-object'>, words: readonly Word[]): string | undefined {
   const { object, name, table } = change;
   if (object === 'trigger') return `the new trigger fires when older code writes to ${table}`;
   if (object === 'unique index')

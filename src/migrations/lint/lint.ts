@@ -4,7 +4,7 @@ import { compareNumbers, numberOf } from '../numbers.ts';
 import type { Step } from '../steps.ts';
 import { changeOf } from './change.ts';
 import { finding, type LintFinding } from './finding.ts';
-import { judgedKind, onlyDrops } from './kind.ts';
+import { inferKind, onlyDrops } from './kind.ts';
 import { Review } from './review.ts';
 import { SchemaModel } from './schema-model.ts';
 
@@ -20,7 +20,7 @@ export function lintMigrations(
 ): LintFinding[] {
   const model = new SchemaModel();
   const findings: LintFinding[] = [];
-  const unkind: Step[] = [];
+  const withoutStatedKind: Step[] = [];
   let highest: { readonly name: string; readonly number: readonly bigint[] } | undefined;
   for (const { name } of migrations.program.manifest.entries) {
     const step = migrations.step(name);
@@ -34,11 +34,11 @@ export function lintMigrations(
     if (step === undefined) continue;
     const found = new Review(step, model).findings();
     if (!told || step.origin?.isMade === true) continue;
-    if (step.kind === undefined || step.origin?.doubt !== undefined) unkind.push(step);
+    if (step.kind === undefined || step.origin?.doubt !== undefined) withoutStatedKind.push(step);
     if (step.step === 'sql' && isBlankText(step.sql)) findings.push(empty(name));
     findings.push(...found);
   }
-  return [...findings, ...withoutKind(unkind)];
+  return [...findings, ...withoutKind(withoutStatedKind)];
 }
 
 /** Whether a migration was loaded from a directory. Loading sorts them, so lint need not check their numbering. */
@@ -72,7 +72,7 @@ function withoutKind(steps: readonly Step[]): LintFinding[] {
   const last = steps.at(-1);
   if (last === undefined) return [];
   const { name, origin } = last;
-  const judged = last.step === 'sql' && origin === undefined ? judgedKind(last.sql) : undefined;
+  const judged = last.step === 'sql' && origin === undefined ? inferKind(last.sql) : undefined;
   const because = origin?.doubt === undefined ? '' : `. It is breaking because ${origin.doubt}`;
   const before = steps.length === 1 ? '' : ` (and so do ${steps.length - 1} earlier ones)`;
   const fix =

@@ -1,8 +1,8 @@
 import { find, findOutside, isAt, nameAt, partsIn, type Word } from '../../common/sql/index.ts';
-import { keepsCheck, unaddable } from './added-column.ts';
+import { defaultPassesCheck, whyCannotAdd } from './added-column.ts';
 
 /** Functions, and keywords before a parenthesis, that never fail whatever their arguments are. */
-const TAKE_ALL = new Set(
+const NEVER_FAILING = new Set(
   'and as between cast check coalesce collate glob hex iif ifnull in instr is json_valid length like lower ltrim max min not nullif or replace round rtrim substr trim typeof unicode upper where'.split(
     ' ',
   ),
@@ -16,13 +16,13 @@ export function mayFail(expression: readonly Word[]): boolean {
     ({ kind, text }, at) =>
       text.startsWith('->') ||
       isAt(expression, at, '-', '>') ||
-      (kind === 'word' && isAt(expression, at + 1, '(') && !TAKE_ALL.has(text)),
+      (kind === 'word' && isAt(expression, at + 1, '(') && !NEVER_FAILING.has(text)),
   );
 }
 
 /** Returns why a newly added column may make inserts by older code, which omit it, fail; undefined if it cannot. */
-export function refusesRows(column: string, definition: readonly Word[]): string | undefined {
-  const reason = unaddable(column, definition, false);
+export function addedColumnRisk(column: string, definition: readonly Word[]): string | undefined {
+  const reason = whyCannotAdd(column, definition, false);
   if (reason !== undefined) return reason;
   const check = find(definition, ['check', '(']);
   const computed = find(definition, ['as', '(']);
@@ -36,7 +36,7 @@ export function refusesRows(column: string, definition: readonly Word[]): string
   const passes =
     find(definition, ['default']) < 0
       ? isNullWithColumn(column, definition, check + 2)
-      : keepsCheck(column, definition) === true;
+      : defaultPassesCheck(column, definition) === true;
   return passes ? undefined : 'has a CHECK constraint that may reject rows that older code inserts';
 }
 
@@ -56,7 +56,7 @@ function isNullWithColumn(column: string, definition: readonly Word[], start: nu
  * Returns how a foreign key of the table `child` may make older code's writes to the parent table fail, or undefined.
  * `parts` are the column and constraint definitions of `child`. `own` has the tables that older code does not know.
  */
-export function hindrance(
+export function foreignKeyRisk(
   child: string,
   parts: readonly (readonly Word[])[],
   own: ReadonlySet<string>,

@@ -15,14 +15,14 @@ import { checksumOf, type Migrations } from '../define.ts';
 import { changeLineOf, claimOf, optionsOf, REASON_MAX, workOf } from '../schema-client.ts';
 import type { CodeStep, Step } from '../steps.ts';
 import { requestColumnChange } from './column-change.ts';
-import type { Program } from './reconciliation.ts';
+import type { Instance } from './reconciliation.ts';
 
-export interface Applier extends Pick<Program, 'client' | 'clock' | 'participant' | 'onEvent'> {
+export interface Applier extends Pick<Instance, 'client' | 'clock' | 'participant' | 'onEvent'> {
   readonly random: Random;
-  /** Pauses between two batches of a backfill (a batched table update). Ends early when the program closes. */
+  /** Pauses between two batches of a backfill (a batched table update). Ends early when the instance closes. */
   sleep(ms: number): Promise<void>;
   isClosed(): boolean;
-  /** Aborted when the program closes and does not wait any longer. */
+  /** Aborted when the instance closes and does not wait any longer. */
   readonly signal: AbortSignal;
   /**
    * True if requests may already be waiting for the migration that lets this code serve. The repeatable SQL then runs
@@ -31,7 +31,7 @@ export interface Applier extends Pick<Program, 'client' | 'clock' | 'participant
   readonly repeatsAtOnce?: boolean | undefined;
 }
 
-interface Applied {
+interface ApplyResult {
   readonly outcome: 'applied' | 'already' | 'begun';
   readonly version: number;
   readonly pages: number;
@@ -44,14 +44,14 @@ interface Applied {
 
 /** Extra time in a migration request's timeout, to allow for waiting behind other writes at the leader. */
 const QUEUE_MS = 20_000;
-/** Timeout for telling the leader why a migration function failed. Short, as this program has the error anyway. */
-const TELL_MS = 2_000;
+/** Timeout for telling the leader why a migration function failed. Short, as this instance has the error anyway. */
+const REPORT_FAILURE_MS = 2_000;
 const HEX = 16;
 
 /** Error codes that mean the server has aborted the transaction in which a migration function runs. */
-const ENDED = new Set(['TX_ABORTED', 'TRANSACTION_IDLE', 'TRANSACTION_TOO_LONG']);
+const TRANSACTION_ABORTED = new Set(['TX_ABORTED', 'TRANSACTION_IDLE', 'TRANSACTION_TOO_LONG']);
 /** Error codes that do not count as a failure of the migration, such as a lost connection or a shutdown. */
-const ELSEWHERE = new Set([
+const UNRELATED_ERRORS = new Set([
   'TIMEOUT',
   'CLOSED',
   'ABORTED',
@@ -64,8 +64,9 @@ const ELSEWHERE = new Set([
 ]);
 
 /**
- * Applies one migration: an SQL text, a backfill in batches, or code. Returns true if this program applied it, false if
- * another program had done so or if a backfill stopped because the program closes. Throws the error of the migration.
+ * Applies one migration: an SQL text, a backfill in batches, or code. Returns true if this instance applied it, false
+ * if another instance had done so or if a backfill stopped because the instance closes. Throws the error of the
+ * migration.
  */
 export async function applyMigration(
   applier: Applier,
@@ -93,22 +94,22 @@ async function run(
   migrations: Migrations,
   step: Step,
   claim: MigrationClaim,
-): Promise<Applied> {
+): Promise<ApplyResult> {
   if (step.step === 'code') return await runCode(applier, step, claim);
   if (step.step === 'batch' || changeLineOf(step) === undefined) {
     return await send(applier, step, claim, migrations.program.entry(step.name)?.renames);
   }
   const call = { ...callFor(step), signal: applier.signal };
-  return appliedIn(await requestColumnChange(applier.client, migrations, step, claim, call));
+  return parseApplyResult(await requestColumnChange(applier.client, migrations, step, claim, call));
 }
 
-/** Sends an SQL migration to the leader, or a backfill's batches until it is complete or the program closes. */
+/** Sends an SQL migration to the leader, or a backfill's batches until it is complete or the instance closes. */
 async function send(
   { client, clock, onEvent, sleep, isClosed }: Applier,
   step: Exclude<Step, CodeStep>,
   claim: MigrationClaim,
   renames: RenameTerms | undefined,
-): Promise<Applied> {
+): Promise<ApplyResult> {
   const { namespace, name } = claim;
   const op = step.step === 'sql' ? 'migrate' : 'batch';
   const request = JSON.stringify({ op, ...claim, ...optionsOf(step), ...workOf(step), renames });
@@ -119,7 +120,7 @@ async function send(
       const plain = error instanceof QuorateError && error.code.startsWith('SQLITE_');
       throw plain ? codeFailure(name, error) : error;
     });
-    const result = appliedIn(answer);
+    const result = parseApplyResult(answer);
     if (result.complete) return result;
     onEvent({ kind: 'batch', namespace, name, done: result.done });
     if (isClosed()) return result;
@@ -129,13 +130,17 @@ async function send(
 }
 
 /** Runs a migration that is written as a function, inside a transaction that the leader keeps open for it. */
-async function runCode(applier: Applier, step: CodeStep, claim: MigrationClaim): Promise<Applied> {
+async function runCode(
+  applier: Applier,
+  step: CodeStep,
+  claim: MigrationClaim,
+): Promise<ApplyResult> {
   const { client, onEvent } = applier;
   const { namespace, name, run } = claim;
   const begin = { op: 'begin', checksum: checksumOf(step), ...claim, ...optionsOf(step) };
   const call = { ...callFor(step), idleMs: step.idleMs };
   const open = await client.access.openMigration(JSON.stringify(begin), call);
-  const begun = appliedIn(open.begun);
+  const begun = parseApplyResult(open.begun);
   if (begun.outcome === 'already') {
     open.close();
     return begun;
@@ -143,16 +148,18 @@ async function runCode(applier: Applier, step: CodeStep, claim: MigrationClaim):
   onEvent({ kind: 'started', namespace, name });
   try {
     await withinLimit(applier, step, step.run(open));
-    return appliedIn(await open.schemaRequest(JSON.stringify({ op: 'end', run }), callFor(step)));
+    return parseApplyResult(
+      await open.schemaRequest(JSON.stringify({ op: 'end', run }), callFor(step)),
+    );
   } catch (error) {
     open.close();
     const failure = codeFailure(name, error);
     // Tell the leader that the migration failed. It sees only the SQL, and not an exception in the migration function.
-    if (!isElsewhere(failure) && !applier.isClosed()) {
+    if (!isUnrelatedToMigration(failure) && !applier.isClosed()) {
       const reason = failure.message.slice(0, REASON_MAX);
       const isLate = failure.code === 'MIGRATION_STALL';
       const request = { op: 'failed', ...claim, reason, isLate } as const;
-      await client.ask(request, { timeoutMs: TELL_MS }).catch(ignoreFailure);
+      await client.ask(request, { timeoutMs: REPORT_FAILURE_MS }).catch(ignoreFailure);
     }
     throw failure;
   }
@@ -168,7 +175,7 @@ async function withinLimit({ clock }: Applier, step: Step, running: Promise<void
   await Promise.race([running, late.promise]).finally(() => timer.cancel());
 }
 
-function appliedIn(answer: string): Applied {
+function parseApplyResult(answer: string): ApplyResult {
   return { version: 0, pages: 0, ms: 0, complete: true, done: 0, ...JSON.parse(answer) };
 }
 
@@ -181,8 +188,8 @@ function callFor(step: Step): { readonly timeoutMs: number } {
   return { timeoutMs: stallLimit(step) + QUEUE_MS };
 }
 
-function isElsewhere({ code, retryable, outcome }: QuorateError): boolean {
-  return retryable || outcome === 'unknown' || ELSEWHERE.has(code);
+function isUnrelatedToMigration({ code, retryable, outcome }: QuorateError): boolean {
+  return retryable || outcome === 'unknown' || UNRELATED_ERRORS.has(code);
 }
 
 /** Turns what the code of a migration threw into an error with the migration's name. */
@@ -190,9 +197,9 @@ function codeFailure(name: string, error: unknown): QuorateError {
   if (!(error instanceof QuorateError)) {
     return new QuorateError('MIGRATION_FAILED', `${name}: ${messageOf(error)}`, { cause: error });
   }
-  if (isElsewhere(error) || error.message.startsWith(name)) return error;
+  if (isUnrelatedToMigration(error) || error.message.startsWith(name)) return error;
   // The server ends the transaction if the code sends nothing for too long, or takes too long altogether.
-  if (ENDED.has(error.code)) {
+  if (TRANSACTION_ABORTED.has(error.code)) {
     const why = `${name}: ${error.message}: make the migration's function send its next statement sooner, or raise the migration's idleMs`;
     return new QuorateError('MIGRATION_STALL', why, { cause: error });
   }

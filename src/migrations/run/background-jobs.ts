@@ -1,18 +1,18 @@
 import type { SchemaEvent, SchemaHook } from '../../client/index.ts';
 import { messageOf, QuorateError } from '../../common/base/index.ts';
-import type { Program } from './reconciliation.ts';
+import type { Instance } from './reconciliation.ts';
 
 /** The event that reports the end of a hook or task. If that failed, the error is added to the event. */
 export type JobEvent = Extract<SchemaEvent, { readonly kind: 'hook' | 'task' }>;
 
-/** Runs a program's migration hooks and tasks in the background. Each can be retried until it has succeeded once. */
+/** Runs an instance's migration hooks and tasks in the background. Each can be retried until it has succeeded once. */
 export class BackgroundJobs {
   /** State of each background function, by key: running, done, or the error of its last attempt. */
   readonly #states = new Map<string, 'running' | 'done' | QuorateError>();
-  readonly #program: Program;
+  readonly #instance: Instance;
 
-  constructor(program: Program) {
-    this.#program = program;
+  constructor(instance: Instance) {
+    this.#instance = instance;
   }
 
   isDone(key: string): boolean {
@@ -30,18 +30,18 @@ export class BackgroundJobs {
    */
   async start(key: string, run: SchemaHook, event: JobEvent, isAwaited: boolean): Promise<void> {
     const before = this.#states.get(key);
-    const { signal } = this.#program.closing;
+    const { signal } = this.#instance.closing;
     if (before === 'running' || before === 'done' || signal.aborted) return;
     this.#states.set(key, 'running');
     try {
       await run({ signal });
       this.#states.set(key, 'done');
-      this.#program.onEvent(event);
-      if (isAwaited) this.#program.poke();
+      this.#instance.onEvent(event);
+      if (isAwaited) this.#instance.poke();
     } catch (thrown) {
       const error = asFailure(key, thrown);
       this.#states.set(key, error);
-      if (error.message !== before?.message) this.#program.onEvent({ ...event, error });
+      if (error.message !== before?.message) this.#instance.onEvent({ ...event, error });
     }
   }
 }

@@ -49,7 +49,7 @@ const OPTIONS: OptionRules<SchemaOptions> = {
 
 /**
  * Throws INVALID_ARGUMENT for invalid option values, which plain JavaScript callers can pass and which could make the
- * program wait forever. Calls `warn` for unknown option names, which have no effect.
+ * instance wait forever. Calls `warn` for unknown option names, which have no effect.
  */
 export function checkSchemaOptions(
   options: SchemaOptions,

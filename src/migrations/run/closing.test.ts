@@ -30,14 +30,14 @@ function withoutLeader() {
     random: { float: () => 0.5, uint32: () => 7 },
     migrations: [defineMigrations({ entries: [] })],
     history: {
-      agree: () => Promise.resolve(false),
+      syncLists: () => Promise.resolve(false),
       token: () => Promise.resolve(undefined),
     },
     participant: { id: 'a', kind: 'client', boot: '1', release: '' },
     mode: 'coordinate',
     onEvent: () => undefined,
     onReadiness: () => undefined,
-    outlook: { look: async () => SERVING },
+    readinessCheck: { check: async () => SERVING },
   });
   coordinator.start();
   return { clock, asked, coordinator };

@@ -11,14 +11,14 @@ import type { Migrations } from '../define.ts';
 import { optionsOf, REASON_MAX, type SchemaClient, workOf } from '../schema-client.ts';
 import type { SqlStep } from '../steps.ts';
 
-/** Time limit of a rehearsal. It is long because the rehearsal fills the whole table. */
-const REHEARSAL_MS = 600_000;
+/** Time limit of a dry run. It is long because the dry run fills the whole table. */
+const DRY_RUN_MS = 600_000;
 /** Errors that mean that the table is too large to be rehearsed to its end. */
 const TOO_LARGE = new Set(['REHEARSAL_TOO_LARGE', 'TIMEOUT', 'SNAPSHOT_TOO_OLD']);
 
 /**
  * Asks the leader to begin a column change, and returns its answer. If the change may begin now, the leader first asks
- * for a rehearsal. A rehearsal that fails is recorded and thrown like any other failure of a migration. Throws
+ * for a dry run. A dry run that fails is recorded and thrown like any other failure of a migration. Throws
  * QuorateError.
  */
 export async function requestColumnChange(
@@ -40,14 +40,14 @@ export async function requestColumnChange(
   };
   const answer = await send();
   if (JSON.parse(answer).outcome !== 'rehearse') return answer;
-  return await send({ failure: await rehearse(client, migrations, step.name, call) });
+  return await send({ failure: await dryRunChange(client, migrations, step.name, call) });
 }
 
 /**
  * Runs all three steps on a fork of the leader's data, after the contracts that precede them, which may drop an index or
  * a view of the old columns. Returns why a step fails; '' if none does.
  */
-async function rehearse(
+async function dryRunChange(
   client: SchemaClient,
   migrations: Migrations,
   name: string,
@@ -68,14 +68,14 @@ async function rehearse(
   const request = JSON.stringify({ manifest: JSON.parse(canonicalText(manifest)), steps });
   let report: DryRunReport;
   try {
-    const options = { ...call, readFrom: 'leader', timeoutMs: REHEARSAL_MS };
+    const options = { ...call, readFrom: 'leader', timeoutMs: DRY_RUN_MS };
     report = JSON.parse(await client.access.dryRun(request, options));
   } catch (error) {
     // The steps repeat their checks when they run, and stop before they break the old release or lose a value.
     if (error instanceof QuorateError && TOO_LARGE.has(error.code)) return '';
     throw error;
   }
-  // The last step cannot be judged without a contract that is code, which runs only in the program.
+  // The last step cannot be judged without a contract that is code, which runs only in the instance.
   const lacksContract = report.migrations.some(
     (each) => each.outcome === 'skipped' && contracts.includes(each.name),
   );

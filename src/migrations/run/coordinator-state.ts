@@ -6,7 +6,7 @@ import type { Step } from '../steps.ts';
 import { type MigrationError, migrationKey, type Reconciliation } from './reconciliation.ts';
 
 /** Whether the application may use the database. */
-export type Verdict =
+export type ServingDecision =
   /** At the start, and when the reason for a refusal may have gone. */
   | { readonly kind: 'undecided'; readonly error?: undefined; readonly readiness: Readiness }
   | { readonly kind: 'serving'; readonly error?: undefined }
@@ -14,8 +14,8 @@ export type Verdict =
   | { readonly kind: 'waiting'; readonly error: QuorateError; readonly readiness: Readiness }
   | { readonly kind: 'refused'; readonly error: QuorateError };
 
-/** What the driver does next. Each task ends with one `Answer`. */
-export type Task =
+/** What the driver does next. Each task ends with one `TaskResult`. */
+export type CoordinatorTask =
   /** Send the migration list to the leader. `isCompared`: the list was just brought in line with the history. */
   | { readonly kind: 'register'; readonly isCompared: boolean }
   /** Give the list the kinds and checksums in the history. If that changes nothing, `outcome` of `register` stands. */
@@ -25,7 +25,7 @@ export type Task =
   /** Start the hooks and tasks that are due, and carry out the policies. */
   | { readonly kind: 'hooks'; readonly reconciliation: Reconciliation }
   /** Find out whether only older instances delay the migrations that this one needs. */
-  | { readonly kind: 'outlook' }
+  | { readonly kind: 'check-readiness' }
   /** Sleep for about `ms`. With `watches`, a change of the migration tables ends the pause. */
   | { readonly kind: 'pause'; readonly ms: number; readonly watches: boolean };
 
@@ -44,7 +44,7 @@ export interface RepeatTask {
 }
 
 /** The result of the current task. */
-export type Answer =
+export type TaskResult =
   | { readonly kind: 'registered'; readonly registered: Registered }
   /** `lists`: the migration lists, if the comparison has changed them. */
   | { readonly kind: 'compared'; readonly lists: readonly Migrations[] | undefined }
@@ -53,7 +53,7 @@ export type Answer =
   | { readonly kind: 'repeated' }
   /** `refusal`: a policy says to give up waiting. */
   | { readonly kind: 'hooked'; readonly refusal: QuorateError | undefined }
-  | { readonly kind: 'foreseen'; readonly readiness: Readiness }
+  | { readonly kind: 'readiness-checked'; readonly readiness: Readiness }
   | { readonly kind: 'woke' }
   | { readonly kind: 'error'; readonly error: QuorateError };
 
@@ -86,11 +86,11 @@ export interface Round {
 export interface CoordinatorState {
   readonly mode: NonNullable<SchemaOptions['mode']>;
   readonly lists: readonly Migrations[];
-  readonly task: Task;
+  readonly task: CoordinatorTask;
   readonly round: Round;
   /** The leader's latest answer to the migration list. */
   readonly registered: Registered | undefined;
-  readonly verdict: Verdict;
+  readonly verdict: ServingDecision;
   /** 'first': this instance has not run the repeatable SQL yet. 'again': the schema may have changed since it has. */
   readonly repeatable: 'first' | 'again' | 'done';
   /** By `migrationKey`: the last error of each migration that has failed. */

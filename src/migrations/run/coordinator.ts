@@ -10,8 +10,8 @@ import type { Migrations } from '../define.ts';
 import type { RecordedHistory } from '../recorded.ts';
 import { type Applier, applyMigration } from './applier.ts';
 import {
-  type Answer,
   type CoordinatorState,
+  type CoordinatorTask,
   failureOf,
   initialState,
   type MigrateTask,
@@ -19,38 +19,38 @@ import {
   readinessOf,
   reportOf,
   reportsOf,
-  type Task,
+  type TaskResult,
 } from './coordinator-state.ts';
-import type { CopyOutlook } from './copy-outlook.ts';
+import type { InstanceHooks } from './instance-hooks.ts';
 import { next } from './next.ts';
-import type { ProgramHooks } from './program-hooks.ts';
+import type { ReadinessCheck } from './readiness-check.ts';
 import { migrationKey, type SchemaPlatform } from './reconciliation.ts';
 
-/** How a program takes part in migrations. */
+/** How an instance takes part in migrations. */
 export interface CoordinatorOptions
   extends Pick<SchemaPlatform, 'pauses' | 'onReadiness'>,
     Omit<Applier, 'sleep' | 'isClosed' | 'signal'> {
   /**
-   * The program's migration lists, shared with its other parts. The coordinator updates the array in place with the
+   * The instance's migration lists, shared with its other parts. The coordinator updates the array in place with the
    * kinds and checksums that the database stored for applied migrations.
    */
   readonly migrations: Migrations[];
-  readonly history: Pick<RecordedHistory, 'agree' | 'token'>;
+  readonly history: Pick<RecordedHistory, 'syncLists' | 'token'>;
   /** The pattern of the databases that follow this one. */
   readonly databases?: string | undefined;
   readonly mode: NonNullable<SchemaOptions['mode']>;
   /** Runs the application's hooks, tasks and `schema.policy`, before each migration and after each check for work. */
-  readonly migrationHooks?: ProgramHooks | undefined;
-  /** Finds out what the program waits for while it may not serve. */
-  readonly outlook: Pick<CopyOutlook, 'look'>;
+  readonly migrationHooks?: InstanceHooks | undefined;
+  /** Finds out what the instance waits for while it may not serve. */
+  readonly readinessCheck: Pick<ReadinessCheck, 'check'>;
 }
 
-/** Interval at which a waiting program polls the nearest node for migration progress, which spares the leader. */
+/** Interval at which a waiting instance polls the nearest node for migration progress, which spares the leader. */
 const WATCH_MS = 150;
 const CALL = { timeoutMs: 30_000 };
 /** Delay of a timer that never fires. It keeps the process alive while a caller waits for the migration loop. */
-const AWAKE_MS = 2 ** 31;
-/** On closing, how long to wait for the request in flight, and then for the leader to deregister this program. */
+const KEEP_ALIVE_MS = 2 ** 31;
+/** On closing, how long to wait for the request in flight, and then for the leader to deregister this instance. */
 const LEAVE_MS = 2_000;
 
 /**
@@ -77,7 +77,7 @@ export class Coordinator {
     this.#applier = {
       ...options,
       onEvent: (event) => {
-        if (event.kind === 'batch') this.#take({ ...event, kind: 'progress' });
+        if (event.kind === 'batch') this.#dispatch({ ...event, kind: 'progress' });
         options.onEvent(event);
       },
       sleep: (ms) => this.#sleep(ms),
@@ -86,7 +86,7 @@ export class Coordinator {
     };
   }
 
-  /** The migration state of each namespace, from the leader's latest response to this program's migration list. */
+  /** The migration state of each namespace, from the leader's latest response to this instance's migration list. */
   get reports(): readonly NamespaceReport[] {
     return reportsOf(this.#state);
   }
@@ -100,7 +100,7 @@ export class Coordinator {
     return readinessOf(this.#state);
   }
 
-  /** The permanent error that bars this program from the database; undefined if it serves or only has to wait. */
+  /** The permanent error that bars this instance from the database; undefined if it serves or only has to wait. */
   get refusal(): QuorateError | undefined {
     const { verdict } = this.#state;
     return verdict.kind === 'refused' ? verdict.error : undefined;
@@ -110,9 +110,9 @@ export class Coordinator {
     this.#running ??= this.#run();
   }
 
-  /** Lets this program apply the named migrations, even if its `mode` normally leaves that to other programs. */
+  /** Lets this instance apply the named migrations, even if its `mode` normally leaves that to other instances. */
   allow(namespace: string, names: Iterable<string>): void {
-    this.#take({
+    this.#dispatch({
       kind: 'allowed',
       keys: Array.from(names, (name) => migrationKey(namespace, name)),
     });
@@ -120,8 +120,8 @@ export class Coordinator {
   }
 
   /** Forgets the error of a migration, because an operator allowed another attempt. */
-  forgive(namespace: string, name: string): void {
-    this.#take({ kind: 'repaired', key: migrationKey(namespace, name) });
+  clearFailure(namespace: string, name: string): void {
+    this.#dispatch({ kind: 'repaired', key: migrationKey(namespace, name) });
   }
 
   /** Returns the first permanent error recorded for these pending migrations. */
@@ -132,7 +132,7 @@ export class Coordinator {
   /**
    * Resolves at the next verdict. Throws CLOSED, the signal's reason, or an error that retrying cannot fix.
    */
-  async looked(signal?: AbortSignal): Promise<void> {
+  async nextDecision(signal?: AbortSignal): Promise<void> {
     const refuse = (): void => {
       signal?.throwIfAborted();
       if (this.refusal !== undefined) throw this.refusal;
@@ -145,7 +145,7 @@ export class Coordinator {
     refuse();
     const { clock, pauses } = this.#options;
     // The loop's own timers do not keep the process alive, so this one does while a caller waits.
-    const awake = pauses && clock.after(AWAKE_MS, () => undefined);
+    const awake = pauses && clock.after(KEEP_ALIVE_MS, () => undefined);
     const decided = withResolvers<void>();
     this.#waiters.add(decided.resolve);
     const unlisten = onAbort(signal, decided.resolve);
@@ -158,20 +158,20 @@ export class Coordinator {
 
   /** Begins the next round now, or right after the current one. */
   poke(): void {
-    this.#take({ kind: 'poked' });
+    this.#dispatch({ kind: 'poked' });
     this.#wake();
   }
 
   /**
-   * Resolves when the program may use the database. Throws errors that waiting does not solve: SCHEMA_TOO_NEW,
+   * Resolves when the instance may use the database. Throws errors that waiting does not solve: SCHEMA_TOO_NEW,
    * SCHEMA_DIVERGED, SCHEMA_EPOCH_GAP, MIGRATION_OUT_OF_ORDER, the error of a failed migration, and CLOSED.
    */
   async ready(signal?: AbortSignal): Promise<void> {
     signal?.throwIfAborted();
-    while (this.#state.verdict.kind !== 'serving') await this.looked(signal);
+    while (this.#state.verdict.kind !== 'serving') await this.nextDecision(signal);
   }
 
-  /** Stops the migration loop and deregisters this program at the leader, so that no migration waits for it. */
+  /** Stops the migration loop and deregisters this instance at the leader, so that no migration waits for it. */
   async close(): Promise<void> {
     if (this.#closed) return;
     this.#closed = true;
@@ -187,7 +187,7 @@ export class Coordinator {
 
   async #run(): Promise<void> {
     while (!this.#closed) {
-      let answer: Answer;
+      let answer: TaskResult;
       try {
         answer = await this.#perform(this.#state.task);
       } catch (error) {
@@ -195,11 +195,11 @@ export class Coordinator {
         if (!(error instanceof QuorateError)) throw error;
         answer = { kind: 'error', error };
       }
-      this.#take(answer);
+      this.#dispatch(answer);
     }
   }
 
-  #take(input: Answer | Notice): void {
+  #dispatch(input: TaskResult | Notice): void {
     const { client, onEvent, onReadiness } = this.#options;
     const before = { registered: this.#state.registered, readiness: this.readiness };
     const { state, events, isDecided } = next(this.#state, input);
@@ -214,8 +214,9 @@ export class Coordinator {
   }
 
   /** Carries out a task. Throws QuorateError. */
-  async #perform(task: Task): Promise<Answer> {
-    const { client, participant, migrations, history, migrationHooks, outlook } = this.#options;
+  async #perform(task: CoordinatorTask): Promise<TaskResult> {
+    const { client, participant, migrations, history, migrationHooks, readinessCheck } =
+      this.#options;
     const call = { ...CALL, signal: this.#abandon.signal };
     switch (task.kind) {
       case 'register': {
@@ -225,7 +226,7 @@ export class Coordinator {
       }
       case 'compare': {
         const known = this.#state.lists;
-        await history.agree(migrations, task.outcome instanceof QuorateError, call);
+        await history.syncLists(migrations, task.outcome instanceof QuorateError, call);
         const hasChanged = migrations.some((each, i) => each !== known[i]);
         return { kind: 'compared', lists: hasChanged ? [...migrations] : undefined };
       }
@@ -241,8 +242,8 @@ export class Coordinator {
           kind: 'hooked',
           refusal: await migrationHooks?.afterReconciliation(task.reconciliation),
         };
-      case 'outlook':
-        return { kind: 'foreseen', readiness: await outlook.look(migrations) };
+      case 'check-readiness':
+        return { kind: 'readiness-checked', readiness: await readinessCheck.check(migrations) };
       case 'pause':
         await this.#pause(task.ms, task.watches);
         await this.#readToken();
@@ -250,7 +251,7 @@ export class Coordinator {
     }
   }
 
-  async #migrate({ migrations, step }: MigrateTask): Promise<Answer> {
+  async #migrate({ migrations, step }: MigrateTask): Promise<TaskResult> {
     const isPrepared = await this.#options.migrationHooks?.prepare(migrations, step);
     if (isPrepared === false) return { kind: 'migrated', by: 'postponed' };
     const isOwn = await applyMigration(this.#applier, migrations, step);

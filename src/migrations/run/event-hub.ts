@@ -2,7 +2,7 @@ import type { SchemaEvent } from '../../client/index.ts';
 import { isPromise, messageOf, onAbort, QuorateError } from '../../common/base/index.ts';
 
 /** Maximum number of events buffered for a slow reader of `watch`. */
-const KEPT = 1000;
+const BUFFERED_EVENTS_MAX = 1000;
 /** Maximum number of different listener errors that are reported to the process. */
 const WARNINGS_MAX = 100;
 
@@ -31,9 +31,9 @@ export class EventHub {
     this.#warn = warn;
   }
 
-  tell(event: SchemaEvent): void {
+  emit(event: SchemaEvent): void {
     for (const reader of this.#readers) {
-      if (reader.waiting.length >= KEPT) reader.waiting.shift();
+      if (reader.waiting.length >= BUFFERED_EVENTS_MAX) reader.waiting.shift();
       reader.waiting.push(event);
       reader.wake();
     }
@@ -56,7 +56,7 @@ export class EventHub {
       this.#warned.add(text);
       this.#warn(failure);
     }
-    this.tell({ kind: 'hook', hook: 'listener', name: '', error: failure });
+    this.emit({ kind: 'hook', hook: 'listener', name: '', error: failure });
   }
 
   /** Yields events from now on. */

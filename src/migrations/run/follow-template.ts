@@ -7,10 +7,10 @@ import { asOperator } from '../operate.ts';
 import { RecordedHistory } from '../recorded.ts';
 import { SchemaClient } from '../schema-client.ts';
 import { Coordinator } from './coordinator.ts';
-import type { Program, SchemaPlatform } from './reconciliation.ts';
+import type { Instance, SchemaPlatform } from './reconciliation.ts';
 
 /** How far a namespace of a database is migrated. */
-interface Mark {
+interface NamespaceProgress {
   readonly ns: string;
   readonly version: number;
   /** Combined hash of the applied migrations. */
@@ -24,9 +24,9 @@ interface Mark {
   readonly templateReleases: string | null;
 }
 
-export type Marks = readonly Mark[];
+export type DatabaseProgress = readonly NamespaceProgress[];
 
-const MARKS = `select ns, version, chain, ifnull(json_extract(x, '$.contracts'), '{}') as contracts,
+const PROGRESS_QUERY = `select ns, version, chain, ifnull(json_extract(x, '$.contracts'), '{}') as contracts,
   ifnull((select value from __quorate_schema_control c where c.ns = s.ns and key = 'repeatable'), '') as repeatable,
   (select value from __quorate_schema_control c where c.ns = '' and key = 'older-releases') as olderReleases,
   (select value from __quorate_schema_control c where c.ns = '' and key = 'template-releases') as templateReleases
@@ -35,8 +35,8 @@ const IS_DECLARED = 'select 1 from __quorate_schema_declaration where id = ?';
 const HAS_PAGES = 'select 1 from pragma_page_count where page_count > 0';
 
 /** Reads how far a database with migration tables is migrated. Throws QuorateError. */
-export function marksOf(database: Database, signal: AbortSignal): Promise<Marks> {
-  return database.query<Mark>(MARKS, [], {
+export function readProgress(database: Database, signal: AbortSignal): Promise<DatabaseProgress> {
+  return database.query<NamespaceProgress>(PROGRESS_QUERY, [], {
     signal,
     consistency: 'linearizable',
     integers: 'number',
@@ -44,8 +44,8 @@ export function marksOf(database: Database, signal: AbortSignal): Promise<Marks>
 }
 
 /** What the databases that follow a template should have. */
-export interface Goal {
-  readonly marks: Marks;
+export interface TemplateGoal {
+  readonly marks: DatabaseProgress;
   /** What the instance declares in the template. */
   readonly declaration: string;
   /** False if the instance leaves migrations to others. Then it only makes its declaration known. */
@@ -53,7 +53,7 @@ export interface Goal {
 }
 
 /** The state of a database after `followTemplate`. */
-export interface Followed {
+export interface FollowResult {
   /** What requests must declare. It differs from the template's if the database has recorded other checksums. */
   readonly declaration: string;
   /** Why the database lacks a migration of the template; undefined if it has all. */
@@ -68,18 +68,18 @@ export interface Followed {
  * the database.
  */
 export async function followTemplate(
-  template: Program,
+  template: Instance,
   platform: SchemaPlatform,
   name: string,
-  goal: Goal,
-): Promise<Followed> {
+  goal: TemplateGoal,
+): Promise<FollowResult> {
   const { signal } = template.closing;
   const call = { signal, consistency: 'linearizable' } as const;
   const observer = schemaAccess(template.database).observer(name);
   asOperator(observer);
   try {
     if ((await observer.first(TABLES_EXIST, [], call)) !== undefined) {
-      const marks = await marksOf(observer, signal);
+      const marks = await readProgress(observer, signal);
       const isDeclared =
         (await observer.first(IS_DECLARED, [goal.declaration], call)) !== undefined;
       const isMigrated = template.migrations.every((each) => hasReached(each, marks, goal));
@@ -91,7 +91,10 @@ export async function followTemplate(
       throw new QuorateError('DATABASE_NOT_FOUND', why);
     }
     const followed = await migrate(template, platform, observer, goal);
-    if (followed.error !== undefined || hasOlderReleases(await marksOf(observer, signal), goal))
+    if (
+      followed.error !== undefined ||
+      hasOlderReleases(await readProgress(observer, signal), goal)
+    )
       return followed;
     const why = 'the new leader does not know yet which template database this database follows';
     return { ...followed, error: new QuorateError('MIGRATION_BLOCKED', why, { retryable: true }) };
@@ -101,17 +104,20 @@ export async function followTemplate(
 }
 
 /** Whether a database keeps old names for the same releases as its template. The leader copies them at a registration. */
-function hasOlderReleases([own]: Marks, { marks: [wanted] }: Goal): boolean {
+function hasOlderReleases([own]: DatabaseProgress, { marks: [wanted] }: TemplateGoal): boolean {
   return own === undefined || own.templateReleases === (wanted?.olderReleases ?? null);
 }
 
-function markIn(marks: Marks, { namespace }: Migrations): Mark | undefined {
+function progressIn(
+  marks: DatabaseProgress,
+  { namespace }: Migrations,
+): NamespaceProgress | undefined {
   return marks.find(({ ns }) => ns === namespace);
 }
 
 /** Returns the names of the list's migrations that a database has applied. */
-function appliedNames(list: Migrations, marks: Marks): ReadonlySet<string> {
-  const { version = 0, contracts = '{}' } = markIn(marks, list) ?? {};
+function appliedNames(list: Migrations, marks: DatabaseProgress): ReadonlySet<string> {
+  const { version = 0, contracts = '{}' } = progressIn(marks, list) ?? {};
   const contracted = JSON.parse(contracts);
   const applied = knownEntries(list).filter(({ name }) => {
     const ordinal = list.program.ordinal(name);
@@ -121,19 +127,19 @@ function appliedNames(list: Migrations, marks: Marks): ReadonlySet<string> {
 }
 
 /** Whether the template has this list's repeatable SQL. An instance with other SQL must not spread its own. */
-function repeatsAsTemplate(list: Migrations, { marks }: Goal): boolean {
+function repeatsAsTemplate(list: Migrations, { marks }: TemplateGoal): boolean {
   const { repeatable } = list;
   return (
     repeatable === '' ||
-    markIn(marks, list)?.repeatable.startsWith(sqlChecksum(repeatable)) === true
+    progressIn(marks, list)?.repeatable.startsWith(sqlChecksum(repeatable)) === true
   );
 }
 
-function hasReached(list: Migrations, marks: Marks, goal: Goal): boolean {
+function hasReached(list: Migrations, marks: DatabaseProgress, goal: TemplateGoal): boolean {
   if (!goal.applies) return true;
   const applied = appliedNames(list, marks);
   if ([...appliedNames(list, goal.marks)].some((name) => !applied.has(name))) return false;
-  const [own, wanted] = [markIn(marks, list), markIn(goal.marks, list)];
+  const [own, wanted] = [progressIn(marks, list), progressIn(goal.marks, list)];
   // A build with other comments in its files may have migrated this database, which then needs another declaration.
   if (own?.version === wanted?.version && own?.chain !== wanted?.chain) return false;
   return (
@@ -145,11 +151,11 @@ function hasReached(list: Migrations, marks: Marks, goal: Goal): boolean {
 
 /** Takes part in the database's migrations for one round of the coordinator. Hooks and policies are the template's. */
 async function migrate(
-  template: Program,
+  template: Instance,
   { clock, pauses, random }: SchemaPlatform,
   observer: Database,
-  goal: Goal,
-): Promise<Followed> {
+  goal: TemplateGoal,
+): Promise<FollowResult> {
   const access = schemaAccess(observer).observer();
   const wanted = template.migrations.map((list) => {
     return goal.applies ? appliedNames(list, goal.marks) : new Set<string>();
@@ -169,8 +175,8 @@ async function migrate(
     mode: repeats ? 'coordinate' : 'wait',
     repeatsAtOnce: repeats,
     history: new RecordedHistory(observer),
-    outlook: {
-      look: () =>
+    readinessCheck: {
+      check: () =>
         Promise.resolve(notReady('the database is being migrated to match its template database')),
     },
     onEvent: (event: SchemaEvent) => {
@@ -183,7 +189,7 @@ async function migrate(
   try {
     for (const [i, { namespace }] of migrations.entries()) coordinator.allow(namespace, wanted[i]);
     coordinator.start();
-    await coordinator.looked(template.closing.signal);
+    await coordinator.nextDecision(template.closing.signal);
     if (coordinator.reports.length === 0) throw obstacle;
     const missing = migrations.flatMap((list, i) => {
       const report = coordinator.report(list.namespace);

@@ -3,11 +3,11 @@ import type { NamespaceReport, SchemaEvent } from '../../client/index.ts';
 import { QuorateError } from '../../common/base/index.ts';
 import { defineMigrations, sqlMigration } from '../index.ts';
 import {
-  type Answer,
   type CoordinatorState,
   initialState,
   type Notice,
   readinessOf,
+  type TaskResult,
 } from './coordinator-state.ts';
 import { next } from './next.ts';
 
@@ -16,7 +16,7 @@ const LIST = defineMigrations({
   repeatable: ['create view if not exists v as select 1'],
 });
 
-function registered(report: Partial<NamespaceReport>): Answer {
+function registered(report: Partial<NamespaceReport>): TaskResult {
   const fine = { namespace: 'app', version: 1, floor: 0, generation: 1, phase: 'idle' } as const;
   const namespaces = [{ ...fine, canServe: true, code: '', reason: '', pending: [], ...report }];
   return { kind: 'registered', registered: { declaration: 'd', namespaces } };
@@ -30,16 +30,19 @@ const BEHIND = registered({
   pending: ['0001'],
 });
 const CURRENT = registered({});
-const SAME: Answer = { kind: 'compared', lists: undefined };
-const HOOKED: Answer = { kind: 'hooked', refusal: undefined };
-const SERVES: readonly Answer[] = [CURRENT, SAME, { kind: 'repeated' }, HOOKED];
+const SAME: TaskResult = { kind: 'compared', lists: undefined };
+const HOOKED: TaskResult = { kind: 'hooked', refusal: undefined };
+const SERVES: readonly TaskResult[] = [CURRENT, SAME, { kind: 'repeated' }, HOOKED];
 
-function error(code: string): Answer {
+function error(code: string): TaskResult {
   return { kind: 'error', error: new QuorateError(code, code) };
 }
 
 /** Feeds the inputs to a new coordinator, and returns the tasks that it has asked for and its events. */
-function run(inputs: readonly (Answer | Notice)[], mode: CoordinatorState['mode'] = 'coordinate') {
+function run(
+  inputs: readonly (TaskResult | Notice)[],
+  mode: CoordinatorState['mode'] = 'coordinate',
+) {
   let state = initialState(mode, [LIST]);
   const tasks: string[] = [];
   const events: SchemaEvent['kind'][] = [];
@@ -63,8 +66,8 @@ test('a round applies what is pending, then the repeatable SQL, and serves', () 
 });
 
 test.each([
-  ['MIGRATION_BLOCKED', 'migrate hooks outlook', 'registered blocked waiting'],
-  ['MIGRATION_OUT_OF_ORDER', 'migrate hooks outlook', 'registered blocked waiting'],
+  ['MIGRATION_BLOCKED', 'migrate hooks check-readiness', 'registered blocked waiting'],
+  ['MIGRATION_OUT_OF_ORDER', 'migrate hooks check-readiness', 'registered blocked waiting'],
   ['MIGRATION_FAILED', 'migrate hooks pause', 'registered failed refused'],
   ['DRIFT_DETECTED', 'migrate hooks pause', 'registered failed drift refused'],
 ])('the round goes on after a migration ends with %s', (code, tasks, events) => {
@@ -81,7 +84,7 @@ test('a rejected list is compared with the history once before it is refused', (
 });
 
 test('an instance that serves stays ready without a leader, but not when it is fenced', () => {
-  const woke: Answer = { kind: 'woke' };
+  const woke: TaskResult = { kind: 'woke' };
   expect(readinessOf(run([...SERVES, woke, error('TIMEOUT')]).state).state).toBe('serving');
   const fenced = run([...SERVES, woke, error('SCHEMA_TOO_NEW'), SAME]);
   expect(fenced.events).toBe('registered serving fenced refused');
@@ -104,7 +107,7 @@ test('a failure that may be older than a repair is ignored', () => {
 
 test('other modes apply only what is asked for', () => {
   expect(run([BEHIND, HOOKED], 'wait')).toMatchObject({
-    tasks: 'hooks outlook',
+    tasks: 'hooks check-readiness',
     verdict: 'waiting',
   });
   expect(run([BEHIND, HOOKED], 'require').verdict).toBe('refused');

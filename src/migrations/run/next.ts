@@ -2,8 +2,8 @@ import type { NamespaceReport, SchemaEvent } from '../../client/index.ts';
 import { assert, notReady, QuorateError, type Readiness } from '../../common/base/index.ts';
 import type { Registered } from '../schema-client.ts';
 import {
-  type Answer,
   type CoordinatorState,
+  type CoordinatorTask,
   failureOf,
   type MigrateTask,
   NEW_ROUND,
@@ -14,8 +14,8 @@ import {
   readinessOf,
   reportOf,
   reportsOf,
-  type Task,
-  type Verdict,
+  type ServingDecision,
+  type TaskResult,
 } from './coordinator-state.ts';
 import { reactionTo } from './reactions.ts';
 import { type MigrationError, migrationKey } from './reconciliation.ts';
@@ -53,11 +53,11 @@ export interface Transition {
  *        ↓
  *     migrate … → register, if any was applied
  *        ↓
- *     repeat … → hooks → outlook → pause → register
+ *     repeat … → hooks → check-readiness → pause → register
  */
-export function next(state: CoordinatorState, input: Answer | Notice): Transition {
+export function next(state: CoordinatorState, input: TaskResult | Notice): Transition {
   const draft: Draft = { state, events: [], isDecided: false };
-  take(draft, input);
+  handleInput(draft, input);
   return draft;
 }
 
@@ -68,7 +68,7 @@ interface Draft {
   isDecided: boolean;
 }
 
-function take(draft: Draft, input: Answer | Notice): void {
+function handleInput(draft: Draft, input: TaskResult | Notice): void {
   const { allowed, applied, task } = draft.state;
   switch (input.kind) {
     case 'registered':
@@ -104,8 +104,8 @@ function take(draft: Draft, input: Answer | Notice): void {
     case 'hooked':
       onHooked(draft, input.refusal);
       break;
-    case 'foreseen':
-      show(draft, input.readiness);
+    case 'readiness-checked':
+      setReadiness(draft, input.readiness);
       pause(draft, WAITING_MS);
       break;
     case 'woke':
@@ -120,11 +120,14 @@ function take(draft: Draft, input: Answer | Notice): void {
     case 'repaired':
       forgetFailure(draft, input.key);
       setRound(draft, { isRepaired: true });
-      reopen(draft);
+      clearRefusal(draft);
       break;
     case 'progress':
       if (readinessOf(draft.state).state === 'serving') break;
-      show(draft, notReady(`migration ${input.name} is being applied: ${input.done} rows so far`));
+      setReadiness(
+        draft,
+        notReady(`migration ${input.name} is being applied: ${input.done} rows so far`),
+      );
       break;
     case 'poked':
       setRound(draft, { isPoked: true });
@@ -153,7 +156,7 @@ function accept(draft: Draft, registered: Registered): void {
   set(draft, { registered });
   for (const [i, { namespace, version, generation }] of registered.namespaces.entries()) {
     if (before[i]?.generation === generation && before[i]?.version === version) continue;
-    reopen(draft);
+    clearRefusal(draft);
     // The instance that changed the schema may have stopped before it made the triggers and views again.
     repeatAgain(draft);
     draft.events.push({ kind: 'registered', namespace, version, generation });
@@ -176,11 +179,11 @@ function migrateNext(draft: Draft): void {
   const task = dequeue(draft);
   if (task?.kind === 'migrate') {
     if (readinessOf(draft.state) !== NOT_STARTED) return;
-    show(draft, notReady(`migration ${task.step.name} is being applied`));
+    setReadiness(draft, notReady(`migration ${task.step.name} is being applied`));
   } else if (draft.state.round.hasMigrated) {
     // An applied migration may have unblocked further ones.
     set(draft, { task: { kind: 'register', isCompared: false } });
-  } else if (behind(draft) === undefined) beginRepeating(draft);
+  } else if (firstNamespaceBehind(draft) === undefined) beginRepeating(draft);
   else runHooks(draft);
 }
 
@@ -266,7 +269,7 @@ function repeatAgain(draft: Draft): void {
 
 function runHooks(draft: Draft): void {
   const { round, applied } = draft.state;
-  const serving = behind(draft) === undefined;
+  const serving = firstNamespaceBehind(draft) === undefined;
   const reconciliation = {
     reports: reportsOf(draft.state),
     serving,
@@ -277,21 +280,21 @@ function runHooks(draft: Draft): void {
 }
 
 function onHooked(draft: Draft, refusal: QuorateError | undefined): void {
-  const report = behind(draft);
+  const report = firstNamespaceBehind(draft);
   if (report === undefined) {
     pause(draft, SERVING_MS);
     return;
   }
-  const verdict: Verdict = refusal
+  const verdict: ServingDecision = refusal
     ? { kind: 'refused', error: refusal }
-    : judge(draft.state, report);
+    : decideWhileBehind(draft.state, report);
   decide(draft, verdict);
-  if (verdict.kind === 'waiting') set(draft, { task: { kind: 'outlook' } });
+  if (verdict.kind === 'waiting') set(draft, { task: { kind: 'check-readiness' } });
   else pause(draft, WAITING_MS);
 }
 
 /** For an application whose migrations are not all applied, decides whether waiting can help. */
-function judge(state: CoordinatorState, report: NamespaceReport): Verdict {
+function decideWhileBehind(state: CoordinatorState, report: NamespaceReport): ServingDecision {
   const { code, reason, namespace, pending, stuck } = report;
   // The leader's `stuck` tells of a failure that another instance has had.
   const failure =
@@ -311,7 +314,7 @@ function pause(draft: Draft, ms: number): void {
 
 // ---- errors ----
 
-function onError(draft: Draft, task: Task, error: QuorateError): void {
+function onError(draft: Draft, task: CoordinatorTask, error: QuorateError): void {
   const { kind } = task;
   const isRequest = kind === 'register' || kind === 'migrate' || kind === 'repeat';
   const reaction = isRequest ? reactionTo(kind, error) : 'retry';
@@ -354,7 +357,7 @@ function forgetFailure(draft: Draft, key: string): void {
 
 // ---- the verdict ----
 
-function decide(draft: Draft, verdict: Verdict): void {
+function decide(draft: Draft, verdict: ServingDecision): void {
   const before = draft.state.verdict;
   set(draft, { verdict });
   draft.isDecided = true;
@@ -369,18 +372,23 @@ function decide(draft: Draft, verdict: Verdict): void {
     events.push({ kind: 'refused', error: verdict.error });
   } else if (verdict.kind === 'waiting') {
     const { code, message: reason } = verdict.error;
-    events.push({ kind: 'waiting', namespace: behind(draft)?.namespace ?? '', code, reason });
+    events.push({
+      kind: 'waiting',
+      namespace: firstNamespaceBehind(draft)?.namespace ?? '',
+      code,
+      reason,
+    });
   }
 }
 
 /** Withdraws a refusal whose reason may have gone. If it has not, the round refuses again. */
-function reopen(draft: Draft): void {
+function clearRefusal(draft: Draft): void {
   if (draft.state.verdict.kind !== 'refused') return;
   set(draft, { verdict: { kind: 'undecided', readiness: readinessOf(draft.state) } });
 }
 
 /** Says what an instance that is neither serving nor refused is doing. */
-function show(draft: Draft, readiness: Readiness): void {
+function setReadiness(draft: Draft, readiness: Readiness): void {
   const { verdict } = draft.state;
   if (verdict.kind === 'undecided' || verdict.kind === 'waiting') {
     set(draft, { verdict: { ...verdict, readiness } });
@@ -390,7 +398,7 @@ function show(draft: Draft, readiness: Readiness): void {
 // ---- helpers ----
 
 /** Returns the first namespace in which the application may not serve. */
-function behind({ state }: Draft): NamespaceReport | undefined {
+function firstNamespaceBehind({ state }: Draft): NamespaceReport | undefined {
   return reportsOf(state).find(({ canServe }) => !canServe);
 }
 

@@ -3,7 +3,7 @@ import { Copy, story, until } from '../../../test/support/migrations/copies.ts';
 import { instance } from '../../../test/support/migrations/instance.ts';
 import type { Database, SchemaEvent } from '../../client/index.ts';
 import { defineMigrations, operate, planMigrations, sqlMigration } from '../index.ts';
-import { lookAt } from '../inspect/status.ts';
+import { readOverview } from '../inspect/status.ts';
 
 const USER = sqlMigration('0001_user', 'create table user (id integer primary key, name text)', {
   kind: 'expand',
@@ -28,7 +28,7 @@ test('a migration waits for older code whose statements would fail, and the stat
     expect(plan).toMatchObject({ verdict: 'waits', ok: true, findings: [{ code: 'O6' }] });
     const fresh = new Copy(world, 'fresh', R2);
     await until(world, 'the refusal', () => fresh.count('blocked') > 0);
-    const { waits } = await lookAt(old.database);
+    const { waits } = await readOverview(old.database);
     expect(waits).toMatchObject([
       { migration: '0002_phone', obstacle: 'older-code', participants: [{ id: 'old' }] },
     ]);
@@ -72,7 +72,7 @@ test('a new leader learns what older copies run before it decides', async () => 
     const fresh = new Copy(world, 'fresh', R2);
     await until(world, 'the refusal', () => fresh.count('blocked') > 0);
     await world.sleep(TOLD_MS);
-    const { waits } = await lookAt(old.database);
+    const { waits } = await readOverview(old.database);
     expect(waits[0]?.why).toContain('table user has 3 columns');
     await old.database.execute(INSERT);
   });

@@ -14,18 +14,18 @@ import { SchemaClient } from '../schema-client.ts';
 import { SchemaMeter } from '../schema-metrics.ts';
 import { checkSchemaOptions } from './check-options.ts';
 import { Coordinator } from './coordinator.ts';
-import { CopyOutlook } from './copy-outlook.ts';
 import { EventHub } from './event-hub.ts';
-import { reportFirstUses } from './first-uses.ts';
-import { ProgramHooks } from './program-hooks.ts';
+import { InstanceHooks } from './instance-hooks.ts';
+import { ReadinessCheck } from './readiness-check.ts';
 import type { SchemaPlatform } from './reconciliation.ts';
+import { reportNewStatements } from './report-new-statements.ts';
 import { type RunningSchema, runningSchema } from './running-schema.ts';
 import { RunningTemplate } from './template.ts';
 
 /**
  * Starts applying or awaiting a database's migrations in the background. Queries fail with SCHEMA_UNREGISTERED or
- * SCHEMA_TOO_OLD until the leader has accepted the program's migration list, so await `ready` first. The leader takes a
- * node's list into account while the node is a member, and a client's while the client keeps contacting it.
+ * SCHEMA_TOO_OLD until the leader has accepted the instance's migration list, so await `ready` first. The leader takes
+ * a node's list into account while the node is a member, and a client's while the client keeps contacting it.
  */
 export function openSchema(
   database: Database,
@@ -41,7 +41,7 @@ export function openSchema(
   if (databases !== undefined) refuseTasks(migrations);
   const access = schemaAccess(database);
   const client = new SchemaClient(access);
-  // Tag all queries with the migration list right away, before the leader has accepted it. Otherwise a program that
+  // Tag all queries with the migration list right away, before the leader has accepted it. Otherwise an instance that
   // does not wait for `ready` would be mistaken for one that uses no migrations.
   const digests = migrations.map(({ namespace, program }) => [namespace, program.digest] as const);
   access.declaration.update({
@@ -49,7 +49,7 @@ export function openSchema(
     // A call that waits for a migration fails with the error of that migration, as `ready` does.
     whenBehind: () => {
       const { refusal } = coordinator;
-      return refusal?.retryable === false && !program.closing.signal.aborted ? refusal : undefined;
+      return refusal?.retryable === false && !instance.closing.signal.aborted ? refusal : undefined;
     },
   });
   const observer = access.observer();
@@ -62,7 +62,7 @@ export function openSchema(
     (event: SchemaEvent) => sink?.(database.name, event),
   ];
   const hub = new EventHub(listeners, warn);
-  const program = {
+  const instance = {
     client,
     clock,
     migrations,
@@ -70,27 +70,27 @@ export function openSchema(
     database,
     observer,
     closing: new AbortController(),
-    onEvent: (event: SchemaEvent) => hub.tell(event),
+    onEvent: (event: SchemaEvent) => hub.emit(event),
     poke: () => coordinator.poke(),
   };
   const applies = mode === 'coordinate';
   const template =
     databases === undefined
       ? undefined
-      : new RunningTemplate(program, platform, databases, applies);
+      : new RunningTemplate(instance, platform, databases, applies);
   if (template !== undefined) access.context.templates.add(template);
   const coordinator: Coordinator = new Coordinator({
     ...platform,
-    ...program,
+    ...instance,
     mode,
     databases,
     history: new RecordedHistory(observer),
-    migrationHooks: new ProgramHooks(program, options, template),
-    outlook: new CopyOutlook(program),
+    migrationHooks: new InstanceHooks(instance, options, template),
+    readinessCheck: new ReadinessCheck(instance),
   });
-  reportFirstUses(program);
+  reportNewStatements(instance);
   coordinator.start();
-  return runningSchema(program, coordinator, hub, meter, template);
+  return runningSchema(instance, coordinator, hub, meter, template);
 }
 
 /** A task would run for the template alone, and a later contract could then drop data that it has not moved. */

@@ -2,23 +2,23 @@ import type { SchemaEvent, SchemaPolicy } from '../../client/index.ts';
 import { QuorateError } from '../../common/base/index.ts';
 import { type ControlAction, permissionKey } from '../../common/migration-rules/index.ts';
 import type { Migrations } from '../define.ts';
-import { lookAt } from '../inspect/status.ts';
+import { readOverview } from '../inspect/status.ts';
 import type { Step } from '../steps.ts';
-import type { Program, Reconciliation } from './reconciliation.ts';
+import type { Instance, Reconciliation } from './reconciliation.ts';
 
 /**
- * Carries out the option `schema.policy`, which automates operator decisions such as excluding an outdated program. A
+ * Carries out the option `schema.policy`, which automates operator decisions such as excluding an outdated instance. A
  * decision that an operator has made always has priority.
  */
 export class Policies {
-  readonly #program: Program;
+  readonly #instance: Instance;
   readonly #policy: SchemaPolicy;
   /** For each participant whose older code blocks a migration: when that began, and the events emitted so far. */
-  readonly #obstacles = new Map<string, Obstacle>();
+  readonly #blockers = new Map<string, Blocker>();
   #isSet = false;
 
-  constructor(program: Program, policy: SchemaPolicy) {
-    this.#program = program;
+  constructor(instance: Instance, policy: SchemaPolicy) {
+    this.#instance = instance;
     this.#policy = policy;
   }
 
@@ -26,7 +26,7 @@ export class Policies {
   async set(): Promise<void> {
     const { finalize, undeclaredSessions } = this.#policy;
     if (this.#isSet || (finalize === undefined && undeclaredSessions === undefined)) return;
-    const { observer, migrations } = this.#program;
+    const { observer, migrations } = this.#instance;
     const rows = await observer.query(
       "select ns, key from __quorate_schema_control where key in ('finalize-policy', 'undeclared')",
     );
@@ -44,7 +44,7 @@ export class Policies {
   }
 
   async #control(namespace: string, action: ControlAction, value: string): Promise<void> {
-    const { client, participant } = this.#program;
+    const { client, participant } = this.#instance;
     const decided = { by: participant.id, reason: 'policy of the program' };
     await client.ask({ op: 'control', namespace, action, value, ...decided });
   }
@@ -54,7 +54,7 @@ export class Policies {
     const { soakMs, name } = step;
     const entry = program.entry(name);
     if (soakMs === undefined || entry === undefined) return;
-    const { observer, clock } = this.#program;
+    const { observer, clock } = this.#instance;
     const newest = await observer.first<{ at: number | null }>(
       `select max(finished_ms) as at from __quorate_schema_history where ns = ?1 and name in (select value from json_each(?2))`,
       [namespace, JSON.stringify(program.needed(entry))],
@@ -70,13 +70,13 @@ export class Policies {
     throw new QuorateError('MIGRATION_HELD', why);
   }
 
-  /** Reports, and may exclude, older programs that block a migration longer than `waitMs`. Throws QuorateError. */
-  async look({ blocked, serving }: Reconciliation): Promise<QuorateError | undefined> {
+  /** Reports, and may exclude, older instances that block a migration longer than `waitMs`. Throws QuorateError. */
+  async enforce({ blocked, serving }: Reconciliation): Promise<QuorateError | undefined> {
     const { lagging, absent } = this.#policy;
     if (lagging === undefined && absent === undefined) return undefined;
     const waiting = blocked.filter(({ error }) => error.code === 'MIGRATION_BLOCKED');
-    const { observer, clock, onEvent } = this.#program;
-    const waits = waiting.length === 0 ? [] : (await lookAt(observer)).waits;
+    const { observer, clock, onEvent } = this.#instance;
+    const waits = waiting.length === 0 ? [] : (await readOverview(observer)).waits;
     const now = clock.now();
     const seen = new Set<string>();
     let refusal: QuorateError | undefined;
@@ -89,17 +89,17 @@ export class Policies {
         const key = `${namespace} ${name} ${id}`;
         seen.add(key);
         const about = { namespace, name, participant: id, release };
-        const obstacle = this.#obstacles.get(key) ?? { since: now, told: new Set() };
-        this.#obstacles.set(key, obstacle);
+        const obstacle = this.#blockers.get(key) ?? { since: now, emitted: new Set() };
+        this.#blockers.set(key, obstacle);
         const waitedMs = now - obstacle.since;
         const silentMs = kind === 'node' ? silence : 0;
-        const late: Late[] = [];
+        const late: PolicyEvent[] = [];
         if (absent && silentMs >= absent.waitMs) late.push({ kind: 'absent', ...about, silentMs });
         if (lagging && waitedMs >= lagging.waitMs)
           late.push({ kind: 'lagging', ...about, waitedMs });
         for (const event of late) {
-          if (!obstacle.told.has(event.kind)) onEvent(event);
-          obstacle.told.add(event.kind);
+          if (!obstacle.emitted.has(event.kind)) onEvent(event);
+          obstacle.emitted.add(event.kind);
           const then = this.#policy[event.kind]?.then;
           if (then === 'fail-start' && !serving) refusal = error;
           if (then !== 'exclude') continue;
@@ -109,14 +109,14 @@ export class Policies {
         }
       }
     }
-    for (const key of [...this.#obstacles.keys()]) if (!seen.has(key)) this.#obstacles.delete(key);
+    for (const key of [...this.#blockers.keys()]) if (!seen.has(key)) this.#blockers.delete(key);
     return refusal;
   }
 }
 
-type Late = Extract<SchemaEvent, { readonly kind: 'lagging' | 'absent' }>;
+type PolicyEvent = Extract<SchemaEvent, { readonly kind: 'lagging' | 'absent' }>;
 
-interface Obstacle {
+interface Blocker {
   readonly since: number;
-  readonly told: Set<Late['kind']>;
+  readonly emitted: Set<PolicyEvent['kind']>;
 }

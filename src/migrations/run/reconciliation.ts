@@ -18,8 +18,8 @@ export interface SchemaPlatform {
   readonly onReadiness?: (() => void) | undefined;
 }
 
-/** A program that takes part in the migrations of a database. */
-export interface Program {
+/** An instance that takes part in the migrations of a database. */
+export interface Instance {
   readonly client: SchemaClient;
   readonly clock: Pick<Clock, 'now' | 'wallMs' | 'after'>;
   readonly participant: ParticipantClaim;
@@ -28,7 +28,7 @@ export interface Program {
   readonly database: Database;
   /** A second database handle for internal use, which can read even before the needed migrations are applied. */
   readonly observer: Database;
-  /** Aborted when the program closes. This ends its hooks, tasks and dry runs. */
+  /** Aborted when the instance closes. This ends its hooks, tasks and dry runs. */
   readonly closing: AbortController;
   onEvent(event: SchemaEvent): void;
   /** Wakes the migration loop. Call this after finishing work that a migration may be waiting for. */
@@ -52,6 +52,6 @@ export interface Reconciliation {
   readonly serving: boolean;
   /** Migrations that the database refused to start. */
   readonly blocked: readonly MigrationError[];
-  /** Migrations that this program has applied since it started, each as its `migrationKey`. */
+  /** Migrations that this instance has applied since it started, each as its `migrationKey`. */
   readonly applied: readonly string[];
 }

@@ -3,9 +3,11 @@ import { WHOLE_CLUSTER } from '../../common/migration-rules/index.ts';
 import type { Migrations } from '../define.ts';
 import { hasApplied } from '../inspect/goal.ts';
 import type { BackgroundJobs, JobEvent } from './background-jobs.ts';
-import { migrationKey, type Program, type Reconciliation } from './reconciliation.ts';
+import { type Instance, migrationKey, type Reconciliation } from './reconciliation.ts';
 
-/** A once-per-cluster task or hook is left this long to the program that applied its migration. Then any may run it. */
+/**
+ * A once-per-cluster task or hook is left this long to the instance that applied its migration. Then any may run it.
+ */
 const GRACE_MS = 15_000;
 
 interface Work {
@@ -22,25 +24,25 @@ interface Work {
 
 /**
  * Runs tasks and `after` hooks once the migrations before them are applied, and repeats them until the database has
- * recorded their success. Work that the whole cluster does once belongs to the program that applied the migrations
- * before it; after a while any program may take it.
+ * recorded their success. Work that the whole cluster does once belongs to the instance that applied the migrations
+ * before it; after a while any instance may take it.
  */
 export class RecordedWork {
-  readonly #program: Program;
+  readonly #instance: Instance;
   readonly #jobs: BackgroundJobs;
   readonly #dueSince = new Map<string, number>();
 
-  constructor(program: Program, jobs: BackgroundJobs) {
-    this.#program = program;
+  constructor(instance: Instance, jobs: BackgroundJobs) {
+    this.#instance = instance;
     this.#jobs = jobs;
   }
 
   /** Starts the tasks and hooks whose migrations are applied. Throws QuorateError if it cannot read which are done. */
-  async look({ reports, applied }: Reconciliation): Promise<void> {
-    const { migrations, observer, client } = this.#program;
+  async startDue({ reports, applied }: Reconciliation): Promise<void> {
+    const { migrations, observer, client } = this.#instance;
     const due = migrations.flatMap((each) => {
       const report = reports.find(({ namespace }) => namespace === each.namespace);
-      return [...tasksOf(each, this.#program), ...hooksOf(each)]
+      return [...tasksOf(each, this.#instance), ...hooksOf(each)]
         .filter((work) => !this.#jobs.isDone(keyOf(work)))
         .filter(({ after }) => report && after.every((name) => hasApplied(each, report, name)));
     });
@@ -64,14 +66,14 @@ export class RecordedWork {
     if (node !== WHOLE_CLUSTER) return true;
     const last = after.at(-1);
     if (last === undefined || applied.includes(migrationKey(namespace, last))) return true;
-    const now = this.#program.clock.now();
+    const now = this.#instance.clock.now();
     const since = this.#dueSince.get(keyOf(work)) ?? now;
     this.#dueSince.set(keyOf(work), since);
     return now - since >= GRACE_MS;
   }
 }
 
-function tasksOf({ namespace, tasks }: Migrations, { participant, database }: Program): Work[] {
+function tasksOf({ namespace, tasks }: Migrations, { participant, database }: Instance): Work[] {
   const mine = tasks.filter(({ task }) => task.once === 'cluster' || participant.kind === 'node');
   return mine.map(({ task, after }) => ({
     namespace,

@@ -10,23 +10,23 @@ import type { ControlAction } from '../../common/migration-rules/index.ts';
 import type { Migrations } from '../define.ts';
 import { backfillRemaining } from '../inspect/backfill-remaining.ts';
 import { allowedNames, goalState, hasApplied } from '../inspect/goal.ts';
-import { lookAt, schemaStatus } from '../inspect/status.ts';
+import { readOverview, schemaStatus } from '../inspect/status.ts';
 import { verifySchema } from '../inspect/verify.ts';
 import { operate } from '../operate.ts';
 import type { SchemaMeter } from '../schema-metrics.ts';
 import type { Coordinator } from './coordinator.ts';
 import type { EventHub } from './event-hub.ts';
-import type { Program } from './reconciliation.ts';
+import type { Instance } from './reconciliation.ts';
 import type { RunningTemplate } from './template.ts';
 
-/** The schema of a database, as a running program uses it. */
+/** The schema of a database, as a running instance uses it. */
 export interface RunningSchema extends Schema {
-  /** The error for which the program is refused for good; undefined while waiting may help. */
+  /** The error for which the instance is refused for good; undefined while waiting may help. */
   readonly refusal: QuorateError | undefined;
 }
 
 export function runningSchema(
-  { client, migrations, database, observer, participant, closing }: Program,
+  { client, migrations, database, observer, participant, closing }: Instance,
   coordinator: Coordinator,
   hub: EventHub,
   meter: SchemaMeter,
@@ -46,7 +46,7 @@ export function runningSchema(
     }
     const { reason = '' } = decision;
     await operate(observer, { action, namespace, value, by: participant.id, reason });
-    if (action === 'repair') coordinator.forgive(namespace, value);
+    if (action === 'repair') coordinator.clearFailure(namespace, value);
     coordinator.poke();
   }
 
@@ -87,8 +87,8 @@ export function runningSchema(
 
     async plan() {
       // The migration state is unknown until the background loop has asked the leader once, so wait for that.
-      if (coordinator.reports.length === 0) await coordinator.looked();
-      const { waits } = await lookAt(observer);
+      if (coordinator.reports.length === 0) await coordinator.nextDecision();
+      const { waits } = await readOverview(observer);
       return migrations.map((each): SchemaPlan => {
         const report = coordinator.report(each.namespace);
         const missing = each.program.manifest.entries.filter(
@@ -153,6 +153,6 @@ async function reached(
       const failure = coordinator.failure(each.namespace, allowedNames(each, goal));
       if (failure !== undefined) throw failure;
     }
-    await coordinator.looked(wanted.signal);
+    await coordinator.nextDecision(wanted.signal);
   }
 }

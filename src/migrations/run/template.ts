@@ -10,19 +10,19 @@ import {
 } from '../../common/base/index.ts';
 import { counts } from '../../common/migration-rules/index.ts';
 import { readTables } from '../inspect/status.ts';
-import { followTemplate, type Goal, marksOf } from './follow-template.ts';
+import { followTemplate, readProgress, type TemplateGoal } from './follow-template.ts';
 import { reactionTo } from './reactions.ts';
-import type { Program, SchemaPlatform } from './reconciliation.ts';
+import type { Instance, SchemaPlatform } from './reconciliation.ts';
 
 /** Number of databases that an instance migrates at the same time in the background. */
 const PARALLEL = 4;
 /** For this long after a failed attempt, requests to a database fail with its error instead of causing another. */
 const FAILURE_MS = 3_000;
 /** Pause before the databases that are behind are tried again. It doubles each time, up to the maximum. */
-const AGAIN_MS = 5_000;
-const AGAIN_MAX_MS = 120_000;
+const RETRY_MS = 5_000;
+const RETRY_MAX_MS = 120_000;
 
-interface Failure {
+interface DatabaseFailure {
   readonly error: QuorateError;
   readonly at: number;
   /** Whether the database lacks only migrations that no code needs. */
@@ -36,27 +36,27 @@ interface Failure {
  * over all of them, or earlier if a request needs it.
  */
 export class RunningTemplate implements Template {
-  readonly #program: Program;
+  readonly #instance: Instance;
   readonly #platform: SchemaPlatform;
   readonly #pattern: string;
   readonly #applies: boolean;
   /** What the databases should have; undefined until the template's first round. */
-  #goal: Goal | undefined;
+  #goal: TemplateGoal | undefined;
   /** The goal of the last pass over all databases that has ended. */
-  #passed: Goal | undefined;
+  #passed: TemplateGoal | undefined;
   #isPassing = false;
   #progress = '';
-  #again = { at: 0, pauseMs: AGAIN_MS };
+  #retry = { at: 0, pauseMs: RETRY_MS };
   /** Whether instances of an older release may run. Only then is there a roll-out to stop. */
   #hasOlderInstances = true;
   readonly #running = new Map<string, Promise<void>>();
-  readonly #failures = new Map<string, Failure>();
+  readonly #failures = new Map<string, DatabaseFailure>();
   #declared: DeclaredCode | undefined;
   /** The databases that need another declaration than the template. */
   readonly #exceptions = new Map<string, DeclaredCode>();
 
-  constructor(program: Program, platform: SchemaPlatform, pattern: string, applies: boolean) {
-    this.#program = program;
+  constructor(instance: Instance, platform: SchemaPlatform, pattern: string, applies: boolean) {
+    this.#instance = instance;
     this.#platform = platform;
     this.#pattern = pattern;
     this.#applies = applies;
@@ -64,7 +64,7 @@ export class RunningTemplate implements Template {
 
   declaredFor(database: string): DeclaredCode | undefined {
     if (!this.#follows(database)) return undefined;
-    const { declaration = '', sent } = this.#program.client.access.declared ?? {};
+    const { declaration = '', sent } = this.#instance.client.access.declared ?? {};
     if (this.#declared?.declaration !== declaration) {
       this.#declared = {
         declaration,
@@ -77,16 +77,16 @@ export class RunningTemplate implements Template {
   }
 
   #follows(database: string): boolean {
-    return database !== this.#program.database.name && matchesDatabase(this.#pattern, database);
+    return database !== this.#instance.database.name && matchesDatabase(this.#pattern, database);
   }
 
   #whenBehind(database: string): QuorateError | undefined {
-    const { client, clock } = this.#program;
+    const { client, clock } = this.#instance;
     const refusal = client.access.declared?.whenBehind?.(database);
     if (refusal !== undefined) return refusal;
     const failure = this.#failures.get(database);
     if (failure !== undefined && !failure.isUsable && clock.now() - failure.at < FAILURE_MS) {
-      return mayEnd(failure.error) ? undefined : failure.error;
+      return isTemporary(failure.error) ? undefined : failure.error;
     }
     if (this.#goal !== undefined) void this.#follow(database, this.#goal);
     return undefined;
@@ -109,7 +109,7 @@ export class RunningTemplate implements Template {
     return notReady(`database ${first[0]} cannot be migrated${more}: ${first[1].error.message}`);
   }
 
-  #unusable(): (readonly [string, Failure])[] {
+  #unusable(): (readonly [string, DatabaseFailure])[] {
     return [...this.#failures].filter(([, { error, isUsable }]) => {
       return !isUsable && error.code !== 'DATABASE_NOT_FOUND';
     });
@@ -117,8 +117,8 @@ export class RunningTemplate implements Template {
 
   /** Called after each round of the template's coordinator. Starts the work that is due. Throws QuorateError. */
   async look(): Promise<void> {
-    const { observer, client, closing, clock } = this.#program;
-    const marks = await marksOf(observer, closing.signal);
+    const { observer, client, closing, clock } = this.#instance;
+    const marks = await readProgress(observer, closing.signal);
     const declaration = client.access.declared?.declaration ?? '';
     const goal = { marks, declaration, applies: this.#applies };
     const hasChanged = JSON.stringify(goal) !== JSON.stringify(this.#goal);
@@ -132,13 +132,13 @@ export class RunningTemplate implements Template {
     }
     if (!this.#applies || this.#goal === undefined) return;
     const isNew = this.#goal !== this.#passed;
-    const isDue = isNew || (this.#failures.size > 0 && clock.now() >= this.#again.at);
+    const isDue = isNew || (this.#failures.size > 0 && clock.now() >= this.#retry.at);
     if (isDue && !this.#isPassing) void this.#pass(this.#goal, isNew).catch(ignoreFailure);
     this.#platform.onReadiness?.();
   }
 
   async #findOlderInstances(): Promise<boolean> {
-    const { observer, migrations, closing } = this.#program;
+    const { observer, migrations, closing } = this.#instance;
     const sight = await readTables(observer, { signal: closing.signal });
     if (sight === undefined) return false;
     return migrations.some(({ namespace, program }) => {
@@ -151,8 +151,8 @@ export class RunningTemplate implements Template {
   }
 
   /** Brings all databases to the goal, or only those that have failed. */
-  async #pass(goal: Goal, isWhole: boolean): Promise<void> {
-    const { database, closing, clock, poke } = this.#program;
+  async #pass(goal: TemplateGoal, isWhole: boolean): Promise<void> {
+    const { database, closing, clock, poke } = this.#instance;
     const { signal } = closing;
     this.#isPassing = true;
     try {
@@ -172,8 +172,8 @@ export class RunningTemplate implements Template {
         }
       };
       await Promise.all(Array.from({ length: PARALLEL }, work));
-      const pauseMs = isWhole ? AGAIN_MS : Math.min(AGAIN_MAX_MS, 2 * this.#again.pauseMs);
-      this.#again = { at: clock.now() + pauseMs, pauseMs };
+      const pauseMs = isWhole ? RETRY_MS : Math.min(RETRY_MAX_MS, 2 * this.#retry.pauseMs);
+      this.#retry = { at: clock.now() + pauseMs, pauseMs };
       this.#passed = goal;
       if (goal !== this.#goal) poke();
     } finally {
@@ -184,7 +184,7 @@ export class RunningTemplate implements Template {
   }
 
   /** Brings one database to the goal, unless that is under way. Never rejects with a QuorateError. */
-  #follow(name: string, goal: Goal): Promise<void> {
+  #follow(name: string, goal: TemplateGoal): Promise<void> {
     const running =
       this.#running.get(name) ??
       this.#attempt(name, goal).finally(() => this.#running.delete(name));
@@ -192,12 +192,12 @@ export class RunningTemplate implements Template {
     return running;
   }
 
-  async #attempt(name: string, goal: Goal): Promise<void> {
-    const { closing, clock } = this.#program;
-    let failure: Omit<Failure, 'at'> | undefined;
+  async #attempt(name: string, goal: TemplateGoal): Promise<void> {
+    const { closing, clock } = this.#instance;
+    let failure: Omit<DatabaseFailure, 'at'> | undefined;
     try {
       const { declaration, error, isUsable } = await followTemplate(
-        this.#program,
+        this.#instance,
         this.#platform,
         name,
         goal,
@@ -215,7 +215,11 @@ export class RunningTemplate implements Template {
     const before = this.#failures.get(name);
     if (failure === undefined) this.#failures.delete(name);
     else this.#failures.set(name, { ...failure, at: clock.now() });
-    if (failure === undefined || mayEnd(failure.error) || failure.error.code === before?.error.code)
+    if (
+      failure === undefined ||
+      isTemporary(failure.error) ||
+      failure.error.code === before?.error.code
+    )
       return;
     const { code, message } = failure.error;
     if (code === 'DATABASE_NOT_FOUND') return;
@@ -224,13 +228,13 @@ export class RunningTemplate implements Template {
     );
   }
 
-  /** Resolves when the work on all databases has ended. Call it after `program.closing` is aborted. */
+  /** Resolves when the work on all databases has ended. Call it after `instance.closing` is aborted. */
   async closed(): Promise<void> {
     await Promise.all(this.#running.values());
   }
 }
 
 /** Whether the reason why a database is behind may end without anybody's help. */
-function mayEnd(error: QuorateError): boolean {
+function isTemporary(error: QuorateError): boolean {
   return error.retryable || reactionTo('migrate', error) === 'wait';
 }

@@ -34,14 +34,14 @@ test('a program that waits for others registers again as soon as one of them has
     random: { float: () => 0.5, uint32: () => 7 },
     migrations: [defineMigrations({ entries: [sqlMigration('1', 'select 1')] })],
     history: {
-      agree: () => Promise.resolve(false),
+      syncLists: () => Promise.resolve(false),
       token: () => Promise.resolve(token),
     },
     participant: { id: 'a', kind: 'client', boot: '1', release: '' },
     mode: 'wait',
     onEvent: () => undefined,
     onReadiness: () => undefined,
-    outlook: { look: async () => SERVING },
+    readinessCheck: { check: async () => SERVING },
   });
   coordinator.start();
   await clock.advance(900);

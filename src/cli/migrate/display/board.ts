@@ -1,5 +1,5 @@
 import { printable } from '../../../common/base/index.ts';
-import type { Look, NamespaceStatus, Where } from '../../../migrations/index.ts';
+import type { CommandTarget, NamespaceStatus, SchemaOverview } from '../../../migrations/index.ts';
 import { waitLines } from './wait.ts';
 
 /** Display lines that show a database's migration state and what the migrations are waiting for. */
@@ -15,8 +15,8 @@ export interface Board {
  * refused to start each migration. That error is shown unless the migration tables already explain the wait.
  */
 export function boardOf(
-  { statuses, waits }: Look,
-  where: Where,
+  { statuses, waits }: SchemaOverview,
+  target: CommandTarget,
   refusals: ReadonlyMap<string, string> = new Map(),
 ): Board {
   const explained = new Set(waits.map(({ migration }) => migration));
@@ -36,7 +36,7 @@ export function boardOf(
         : '';
       return printable(`${name}: ${done} rows backfilled${end}`);
     });
-  const waiting = waits.flatMap((wait) => waitLines(wait, where));
+  const waiting = waits.flatMap((wait) => waitLines(wait, target));
   return { lines: [...statuses.map(headline), ...waiting, ...failures, ...refused], progress };
 }
 

@@ -1,14 +1,14 @@
 import type { SchemaEvent } from '../../../client/index.ts';
 import { printable, type QuorateError } from '../../../common/base/index.ts';
-import { type Where, withWhere } from '../../../migrations/index.ts';
+import { type CommandTarget, withTargetOptions } from '../../../migrations/index.ts';
 
 /** Formats an event as a human-readable line; undefined for events that the status display shows better. */
-export function eventText(event: SchemaEvent, where: Where): string | undefined {
-  const text = textOf(event, where);
+export function eventText(event: SchemaEvent, target: CommandTarget): string | undefined {
+  const text = textOf(event, target);
   return text === undefined ? undefined : printable(text);
 }
 
-function textOf(event: SchemaEvent, where: Where): string | undefined {
+function textOf(event: SchemaEvent, target: CommandTarget): string | undefined {
   switch (event.kind) {
     case 'started':
       return `${event.name} has started`;
@@ -17,9 +17,9 @@ function textOf(event: SchemaEvent, where: Where): string | undefined {
     case 'superseded':
       return `${event.name} was applied by another instance in the meantime`;
     case 'failed':
-      return `${event.name} failed: ${event.error.code}: ${withWhere(event.error.message, event.namespace, where)}`;
+      return `${event.name} failed: ${event.error.code}: ${withTargetOptions(event.error.message, event.namespace, target)}`;
     case 'refused':
-      return `refused: ${event.error.code}: ${withWhere(event.error.message, 'app', where)}`;
+      return `refused: ${event.error.code}: ${withTargetOptions(event.error.message, 'app', target)}`;
     case 'waiting':
       // Hide SCHEMA_TOO_OLD: it only says that a migration is not applied yet, and this command is about to apply it.
       return event.code === 'SCHEMA_TOO_OLD'

@@ -1,32 +1,32 @@
 import { printable } from '../../../common/base/index.ts';
 import { formatTable } from '../../../common/sql/index.ts';
 import {
+  type CommandTarget,
   isSilent,
-  type Look,
   type NamespaceStatus,
   type ParticipantStatus,
   participantName,
+  type SchemaOverview,
   type Wait,
-  type Where,
 } from '../../../migrations/index.ts';
 import { boardOf } from './board.ts';
-import { heardText, timeText } from './wait.ts';
+import { lastContactText, timeText } from './wait.ts';
 
 /**
- * Formats the state of one namespace as text: a line per running copy of the application, the pending migrations, and
+ * Formats the state of one namespace as text: a line per running instance, the pending migrations, and
  * for each waiting migration the copies that block it and the command that would unblock it.
  */
 export function statusText(
   status: NamespaceStatus,
   waits: readonly Wait[],
-  where: Where,
-  failures: Look['failures'] = [],
+  target: CommandTarget,
+  failures: SchemaOverview['failures'] = [],
 ): string {
   const { namespace, phase, participants, applied, controls } = status;
   const own = waits.filter((wait) => wait.namespace === namespace);
-  const board = boardOf({ statuses: [status], waits: own }, where);
+  const board = boardOf({ statuses: [status], waits: own }, target);
   const [headline = '', ...lines] = board.lines;
-  const copies = participants.toSorted((a, b) =>
+  const instances = participants.toSorted((a, b) =>
     participantName(a) < participantName(b) ? -1 : 1,
   );
   const names = new Map(participants.map((each) => [each.id, participantName(each)]));
@@ -37,7 +37,9 @@ export function statusText(
       Object.entries(controls).map(([key, value]) => printable(`  ${key} ${value}`.trimEnd())),
     ),
     '',
-    copies.length === 0 ? 'no instance of the application is registered' : copyTable(copies),
+    instances.length === 0
+      ? 'no instance of the application is registered'
+      : instanceTable(instances),
     ...board.progress,
     ...lines,
     ...failures
@@ -59,17 +61,17 @@ export function statusText(
   return parts.join('\n');
 }
 
-function copyTable(copies: readonly ParticipantStatus[]): string {
-  const rows = copies.map((each) => [
+function instanceTable(instances: readonly ParticipantStatus[]): string {
+  const rows = instances.map((each) => [
     participantName(each),
     each.release,
-    heardText(each),
+    lastContactText(each),
     stateText(each),
   ]);
   return formatTable(['instance', 'release', 'last contact', 'state'], rows, { mode: 'table' });
 }
 
-/** Describes what a copy of the application is doing or waiting for, as far as that is known. */
+/** Describes what an instance is doing or waiting for, as far as that is known. */
 function stateText(participant: ParticipantStatus): string {
   const { state, waitsFor } = participant;
   if (state !== 'active') return state;

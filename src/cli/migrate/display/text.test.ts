@@ -6,7 +6,7 @@ import {
   migrateLine,
   type NamespaceStatus,
   type Wait,
-  withWhere,
+  withTargetOptions,
 } from '../../../migrations/index.ts';
 import { checkExit, planLines } from '../check.ts';
 import { verifyText } from '../verify.ts';
@@ -15,7 +15,7 @@ import { eventJson, eventText } from './event.ts';
 import { statusText } from './status.ts';
 import { waitJson, waitLines } from './wait.ts';
 
-const WHERE = { servers: 'a:1,b:2', database: 'app', tls: [] };
+const TARGET = { servers: 'a:1,b:2', database: 'app', tls: [] };
 
 const OLD = {
   id: '3',
@@ -50,13 +50,13 @@ const STATUS: NamespaceStatus = {
 };
 
 test('a command can be pasted into a shell, whatever the names are', () => {
-  expect(migrateLine(['exclude', '3'], 'app', WHERE)).toBe(
+  expect(migrateLine(['exclude', '3'], 'app', TARGET)).toBe(
     'quorate migrate exclude 3 -s a:1,b:2 -d app',
   );
-  expect(migrateLine(['rerecord', '0001_a'], 'app', { ...WHERE, source: 'm' })).toBe(
+  expect(migrateLine(['rerecord', '0001_a'], 'app', { ...TARGET, source: 'm' })).toBe(
     'quorate migrate rerecord 0001_a -m m -s a:1,b:2 -d app',
   );
-  expect(migrateLine(['repair', "it's; rm -rf"], 'plugin', WHERE)).toBe(
+  expect(migrateLine(['repair', "it's; rm -rf"], 'plugin', TARGET)).toBe(
     "quorate migrate repair 'it'\\''s; rm -rf' -s a:1,b:2 -d app -n plugin",
   );
 });
@@ -78,29 +78,31 @@ test.each([
   ],
   ['(quorate migrate wait)', '(quorate migrate wait AT)'],
 ])("commands in the server's messages get the user's connection options: %s", (text, expected) => {
-  expect(withWhere(text, 'app', WHERE)).toBe(expected.replaceAll('AT', '-s a:1,b:2 -d app'));
+  expect(withTargetOptions(text, 'app', TARGET)).toBe(
+    expected.replaceAll('AT', '-s a:1,b:2 -d app'),
+  );
 });
 
 test('a blocked migration names the copies that block it, and the command that would unblock it', () => {
-  expect(waitLines(WAIT, WHERE)).toEqual([
+  expect(waitLines(WAIT, TARGET)).toEqual([
     '0005_drop is waiting: their code would break',
     '  for node 3 (release 1.0.0)',
     '  $ quorate migrate exclude 3 -s a:1,b:2 -d app',
   ]);
-  expect(waitJson(WAIT, WHERE)).toMatchObject({
+  expect(waitJson(WAIT, TARGET)).toMatchObject({
     migration: '0005_drop',
     obstacle: 'older-code',
     participants: [{ id: '3' }],
     commands: ['quorate migrate exclude 3 -s a:1,b:2 -d app'],
   });
   const gone = { ...OLD, release: '', address: '127.0.0.1:9003', silentMs: 400_000 };
-  expect(waitLines({ ...WAIT, participants: [gone] }, WHERE)[1]).toBe(
+  expect(waitLines({ ...WAIT, participants: [gone] }, TARGET)[1]).toBe(
     '  for 127.0.0.1:9003 (knows migrations up to version 3, no contact for 6 min)',
   );
   const many = Array.from({ length: 25 }, (_, i) => ({ ...OLD, id: String(i) }));
-  expect(waitLines({ ...WAIT, participants: many, commands: [] }, WHERE)).toHaveLength(22);
+  expect(waitLines({ ...WAIT, participants: many, commands: [] }, TARGET)).toHaveLength(22);
   const hostile = { ...WAIT, participants: [{ ...OLD, release: '\x1b[2J' }] };
-  expect(waitLines(hostile, WHERE).join('\n')).not.toContain('\x1b');
+  expect(waitLines(hostile, TARGET).join('\n')).not.toContain('\x1b');
 });
 
 test('the live display and the status show how to unblock each waiting migration', () => {
@@ -108,16 +110,20 @@ test('the live display and the status show how to unblock each waiting migration
     ['0005_drop', 'told already'],
     ['0006_x', 'a client of which the tables know nothing'],
   ]);
-  expect(boardOf({ statuses: [STATUS], waits: [WAIT] }, WHERE, refusals)).toEqual({
+  expect(boardOf({ statuses: [STATUS], waits: [WAIT] }, TARGET, refusals)).toEqual({
     lines: [
       'app: version 4 of 5, next: 0004_fill, 0005_drop',
-      ...waitLines(WAIT, WHERE),
+      ...waitLines(WAIT, TARGET),
       '0006_x is waiting: a client of which the tables know nothing',
     ],
     progress: ['0004_fill: 12 rows backfilled'],
   });
-  const text = statusText(STATUS, [WAIT, { ...WAIT, namespace: 'other', why: 'elsewhere' }], WHERE);
-  for (const line of waitLines(WAIT, WHERE)) expect(text).toContain(line);
+  const text = statusText(
+    STATUS,
+    [WAIT, { ...WAIT, namespace: 'other', why: 'elsewhere' }],
+    TARGET,
+  );
+  for (const line of waitLines(WAIT, TARGET)) expect(text).toContain(line);
   expect(text).not.toContain('elsewhere');
   expect(text).toContain('next: 0004_fill, 0005_drop (backfill)');
   expect(text).toContain('0004_fill: 12 rows backfilled');
@@ -130,7 +136,7 @@ test('the status has a line for each copy: its version, when it was last heard, 
     { ...OLD, address: '127.0.0.1:9003', silentMs: 90_000_000, state: 'excluded' },
     { ...OLD, id: 'job', kind: 'client' },
   ];
-  const text = statusText({ ...STATUS, participants: copies }, [], WHERE);
+  const text = statusText({ ...STATUS, participants: copies }, [], TARGET);
   const lines = text.split('\n').filter((line) => line.includes('1.0.0'));
   const cells = lines.map((line) => line.split('│').map((cell) => cell.trim()));
   expect(cells.map((row) => row.slice(1, 5).join(' | '))).toEqual([
@@ -145,14 +151,14 @@ test('events as lines and as JSON', () => {
   const error = new QuorateError('MIGRATION_FAILED', 'no such table: b');
   const about = { namespace: 'app', name: '0002_x' };
   const failed: SchemaEvent = { kind: 'failed', ...about, error };
-  expect(eventText(failed, WHERE)).toBe('0002_x failed: MIGRATION_FAILED: no such table: b');
+  expect(eventText(failed, TARGET)).toBe('0002_x failed: MIGRATION_FAILED: no such table: b');
   expect(JSON.parse(JSON.stringify(eventJson(failed)))).toEqual({
     event: 'failed',
     ...about,
     error: { code: 'MIGRATION_FAILED', message: 'no such table: b' },
   });
   const batch: SchemaEvent = { kind: 'batch', ...about, done: 7 };
-  expect(eventText(batch, WHERE)).toBeUndefined();
+  expect(eventText(batch, TARGET)).toBeUndefined();
   expect(eventJson(batch)).toEqual({ event: 'batch', ...about, done: 7 });
 });
 
@@ -186,7 +192,7 @@ test('check: the worst namespace determines the exit code', () => {
   expect(checkExit([fine])).toBe(0);
   expect(checkExit([fine, waits])).toBe(3);
   expect(checkExit([refused, waits])).toBe(4);
-  expect(planLines(fine, WHERE).slice(0, 3)).toEqual([
+  expect(planLines(fine, TARGET).slice(0, 3)).toEqual([
     'app: version 4, this build would be able to serve',
     '  migrations to apply: 0005_drop (contract)',
     '  0005_drop is waiting: their code would break',
@@ -200,13 +206,13 @@ test('check: the worst namespace determines the exit code', () => {
     { ...about, outcome: 'failed' },
     { ...about, outcome: 'unknown' },
   ] as const;
-  expect(planLines({ ...fine, waits: [], findings, checks }, WHERE).slice(2)).toEqual([
+  expect(planLines({ ...fine, waits: [], findings, checks }, TARGET).slice(2)).toEqual([
     '  0005_drop would FAIL its check: no rows: (1)',
     '  0005_drop: a check could not be run in advance: no rows: (1)',
     '  error D2 0005_drop, statement 1: drops',
     '    no',
   ]);
-  expect(planLines(refused, WHERE)).toEqual([
+  expect(planLines(refused, TARGET)).toEqual([
     'app: this build would be REFUSED',
     '  SCHEMA_TOO_NEW: 0005_drop breaks this build',
   ]);
@@ -218,7 +224,7 @@ test('verify shows the problems and how to solve them', () => {
       { check: 'integrity', ok: true, subject: '', text: 'sound', commands: [] },
       { check: 'drift', ok: false, subject: '', text: 'changed', commands: [['accept-drift']] },
     ],
-    WHERE,
+    TARGET,
   );
   expect(text).toMatch(/ok .* integrity .* sound/);
   expect(text).toMatch(/BAD .* drift .* changed/);

@@ -1,17 +1,17 @@
 import { printable, roughDuration } from '../../../common/base/index.ts';
 import {
+  type CommandTarget,
   isSilent,
   migrateLine,
   type ParticipantStatus,
   participantName,
   type Wait,
-  type Where,
 } from '../../../migrations/index.ts';
 
 const SHOWN = 20;
 
-/** Returns lines that name the application copies blocking a migration, and the commands that would unblock it. */
-export function waitLines(wait: Wait, where: Where): readonly string[] {
+/** Returns lines that name the instances blocking a migration, and the commands that would unblock it. */
+export function waitLines(wait: Wait, target: CommandTarget): readonly string[] {
   const { migration, namespace, why, participants, commands } = wait;
   return [
     printable(`${migration} is waiting: ${why}`),
@@ -19,13 +19,13 @@ export function waitLines(wait: Wait, where: Where): readonly string[] {
     ...(participants.length > SHOWN ? [`  and ${participants.length - SHOWN} more`] : []),
     ...commands
       .slice(0, SHOWN)
-      .map((words) => printable(`  $ ${migrateLine(words, namespace, where)}`)),
+      .map((words) => printable(`  $ ${migrateLine(words, namespace, target)}`)),
   ];
 }
 
 /** Returns the reason why a migration waits, and the commands that would unblock it, for JSON output. */
-export function waitJson(wait: Wait, where: Where): object {
-  const commands = wait.commands.map((words) => migrateLine(words, wait.namespace, where));
+export function waitJson(wait: Wait, target: CommandTarget): object {
+  const commands = wait.commands.map((words) => migrateLine(words, wait.namespace, target));
   return { ...wait, commands };
 }
 
@@ -38,8 +38,8 @@ function participantText(participant: ParticipantStatus): string {
   return `${participantName(participant)} (${code}${silence})`;
 }
 
-/** Describes when the leader last heard from a participant (a running copy of the application). */
-export function heardText(participant: ParticipantStatus): string {
+/** Describes when the leader last heard from a participant (a running instance). */
+export function lastContactText(participant: ParticipantStatus): string {
   const { silentMs } = participant;
   if (silentMs === undefined) return 'unknown';
   // Show how long it has been silent, not since when: a new leader does not know the time of the last contact.

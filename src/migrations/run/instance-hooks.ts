@@ -1,11 +1,11 @@
 import type { SchemaHook, SchemaHooks, SchemaOptions } from '../../client/index.ts';
 import { QuorateError } from '../../common/base/index.ts';
 import type { Migrations } from '../define.ts';
-import { refuseToGoOnInTheMiddle } from '../leader-of-release-1.ts';
+import { refuseToResumeEditedBackfill } from '../leader-of-release-1.ts';
 import type { Step } from '../steps.ts';
 import { BackgroundJobs } from './background-jobs.ts';
 import { Policies } from './policies.ts';
-import type { Program, Reconciliation } from './reconciliation.ts';
+import type { Instance, Reconciliation } from './reconciliation.ts';
 import { RecordedWork } from './recorded-work.ts';
 
 type HookName = 'beforeAll' | 'afterAll' | 'before' | 'onReady';
@@ -15,48 +15,52 @@ interface Followers {
   look(): Promise<void>;
 }
 
-/** Runs what a program has declared around its migrations: hooks, tasks, policies, and databases that follow. */
-export class ProgramHooks {
-  readonly #program: Program;
+/** Runs what an instance has declared around its migrations: hooks, tasks, policies, and databases that follow. */
+export class InstanceHooks {
+  readonly #instance: Instance;
   readonly #hooks: SchemaHooks;
   readonly #jobs: BackgroundJobs;
   readonly #work: RecordedWork;
   readonly #policies: Policies;
   readonly #template: Followers | undefined;
 
-  constructor(program: Program, { hooks = {}, policy = {} }: SchemaOptions, template?: Followers) {
+  constructor(
+    instance: Instance,
+    { hooks = {}, policy = {} }: SchemaOptions,
+    template?: Followers,
+  ) {
     this.#template = template;
-    this.#program = program;
+    this.#instance = instance;
     this.#hooks = hooks;
-    this.#jobs = new BackgroundJobs(program);
-    this.#work = new RecordedWork(program, this.#jobs);
-    this.#policies = new Policies(program, policy);
+    this.#jobs = new BackgroundJobs(instance);
+    this.#work = new RecordedWork(instance, this.#jobs);
+    this.#policies = new Policies(instance, policy);
   }
 
   /** Starts a migration's `before` hooks, and returns true once they have succeeded. Throws if a policy delays it. */
   async prepare(migrations: Migrations, step: Step): Promise<boolean> {
     await this.#policies.set();
     await this.#policies.refuseWhileSoaking(migrations, step);
-    if (!this.#hasRun('beforeAll', this.#hooks.beforeAll, 'beforeAll')) return false;
+    if (!this.#ensureHasRun('beforeAll', this.#hooks.beforeAll, 'beforeAll')) return false;
     const { name } = step;
-    const { observer } = this.#program;
-    if (step.step === 'batch') await refuseToGoOnInTheMiddle(observer, migrations, name);
+    const { observer } = this.#instance;
+    if (step.step === 'batch') await refuseToResumeEditedBackfill(observer, migrations, name);
     const key = `before ${migrations.namespace} ${name}`;
-    return this.#hasRun(key, step.hooks?.before, 'before', name);
+    return this.#ensureHasRun(key, step.hooks?.before, 'before', name);
   }
 
   /** Runs due hooks, tasks and policies. Returns an error if `schema.policy` says to stop waiting and fail startup. */
   async afterReconciliation(look: Reconciliation): Promise<QuorateError | undefined> {
     const { onReady, afterAll } = this.#hooks;
-    if (look.serving) this.#hasRun('onReady', onReady, 'onReady');
+    if (look.serving) this.#ensureHasRun('onReady', onReady, 'onReady');
     // The key contains the number of applied migrations, so that the hook runs anew whenever that has grown.
     if (look.applied.length > 0)
-      this.#hasRun(`afterAll ${look.applied.length}`, afterAll, 'afterAll');
+      this.#ensureHasRun(`afterAll ${look.applied.length}`, afterAll, 'afterAll');
     try {
       await this.#policies.set();
-      await this.#work.look(look);
+      await this.#work.startDue(look);
       await this.#template?.look();
-      return await this.#policies.look(look);
+      return await this.#policies.enforce(look);
     } catch (error) {
       if (error instanceof QuorateError) return undefined;
       throw error;
@@ -64,7 +68,7 @@ export class ProgramHooks {
   }
 
   /** Returns true if the hook has succeeded or does not exist. Otherwise starts it. */
-  #hasRun(key: string, run: SchemaHook | undefined, hook: HookName, name = ''): boolean {
+  #ensureHasRun(key: string, run: SchemaHook | undefined, hook: HookName, name = ''): boolean {
     if (run === undefined || this.#jobs.isDone(key)) return true;
     void this.#jobs.start(key, run, { kind: 'hook', hook, name }, hook.startsWith('before'));
     return false;

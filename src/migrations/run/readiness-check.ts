@@ -16,32 +16,32 @@ import type { Migrations } from '../define.ts';
 import { dryRunOf } from '../inspect/plan.ts';
 import { readTables } from '../inspect/status.ts';
 import { changeLineOf, claimOf, REASON_MAX } from '../schema-client.ts';
-import type { Program } from './reconciliation.ts';
+import type { Instance } from './reconciliation.ts';
 
 /** A dry run's result is reused for HOLDS_MS, or HOLDS_TIMES times its duration if longer, as the data changes. */
-const HOLDS_MS = 15_000;
-const HOLDS_TIMES = 9;
+const VALID_MS = 15_000;
+const VALID_FACTOR = 9;
 const CALL = { timeoutMs: 10_000 };
 const TRIAL_MS = 600_000;
 const TOO_SLOW = new Set(['TIMEOUT', 'SNAPSHOT_TOO_OLD']);
 
 /**
- * Finds out what a copy of the program waits for before it may serve. Meanwhile this class tries the migrations on a
- * copy of the data (a "trial"), so that no older copy of the program is stopped for a migration that would fail.
+ * Finds out what an instance waits for before it may serve. Meanwhile this class tries the migrations on a
+ * copy of the data (a "trial"), so that no older instance is stopped for a migration that would fail.
  */
-export class CopyOutlook {
-  readonly #program: Program;
+export class ReadinessCheck {
+  readonly #instance: Instance;
   /** Dry-run results by hash of the migration list. A fallback for leaders whose release is too old to store them. */
   readonly #trials = new Map<string, Trial>();
-  #isTrying = false;
+  #isDryRunning = false;
 
-  constructor(program: Program) {
-    this.#program = program;
+  constructor(instance: Instance) {
+    this.#instance = instance;
   }
 
   /** Returns whether this process can replace older ones, and dry-runs its migrations if due. Throws QuorateError. */
-  async look(migrations: readonly Migrations[]): Promise<Readiness> {
-    const { observer, clock, closing } = this.#program;
+  async check(migrations: readonly Migrations[]): Promise<Readiness> {
+    const { observer, clock, closing } = this.#instance;
     const sight = await readTables(observer, { ...CALL, signal: closing.signal });
     if (sight === undefined)
       return notReady('the instance has not registered its migrations with the leader yet');
@@ -57,22 +57,22 @@ export class CopyOutlook {
       const blocked = keptByOlderCode(program, situation, presence) ?? '';
       const recorded = situation.jobs.get(blocked)?.trials[program.digest];
       const trial = recorded ?? this.#trials.get(program.digest);
-      if (blocked !== '' && !holds(trial, nowMs)) void this.#try(list, blocked);
+      if (blocked !== '' && !isStillValid(trial, nowMs)) void this.#dryRun(list, blocked);
       return schemaReadiness(program, situation, presence, trial);
     });
     return overallReadiness(parts);
   }
 
-  async #try(migrations: Migrations, blocked: string): Promise<void> {
-    const { observer, client, participant, clock, poke } = this.#program;
-    if (this.#isTrying) return;
-    this.#isTrying = true;
-    const { signal } = this.#program.closing;
+  async #dryRun(migrations: Migrations, blocked: string): Promise<void> {
+    const { observer, client, participant, clock, poke } = this.#instance;
+    if (this.#isDryRunning) return;
+    this.#isDryRunning = true;
+    const { signal } = this.#instance.closing;
     const startedAt = clock.now();
     try {
       const found = await dryRunOf(observer, migrations, { timeoutMs: TRIAL_MS, signal }).then(
-        (report) => ({ ...foundIn(report), outageMs: outageIn(report, migrations) }),
-        notTried,
+        (report) => ({ ...trialResultOf(report), outageMs: estimateOutageMs(report, migrations) }),
+        unknownResult,
       );
       const text = found.text.slice(0, REASON_MAX);
       const ms = Math.ceil(clock.now() - startedAt);
@@ -85,20 +85,20 @@ export class CopyOutlook {
     } catch (error) {
       if (!(error instanceof QuorateError) && !signal.aborted) throw error;
     } finally {
-      this.#isTrying = false;
+      this.#isDryRunning = false;
     }
   }
 }
 
-type Found = Pick<Trial, 'outcome' | 'text'>;
+type TrialResult = Pick<Trial, 'outcome' | 'text'>;
 
-function holds(trial: Trial | undefined, nowMs: number): boolean {
+function isStillValid(trial: Trial | undefined, nowMs: number): boolean {
   if (trial === undefined) return false;
-  return nowMs < trial.at + Math.max(HOLDS_MS, trial.ms * HOLDS_TIMES);
+  return nowMs < trial.at + Math.max(VALID_MS, trial.ms * VALID_FACTOR);
 }
 
-/** Estimates the downtime in ms: how long the migrations that the program needs take, with pauses between batches. */
-function outageIn({ migrations }: DryRunReport, declared: Migrations): number {
+/** Estimates the downtime in ms: how long the migrations that the instance needs take, with pauses between batches. */
+function estimateOutageMs({ migrations }: DryRunReport, declared: Migrations): number {
   const { program } = declared;
   const times = migrations.map(({ name, ms, stallMs, batches }) => {
     if ((program.ordinal(name) ?? Number.POSITIVE_INFINITY) > program.min) return 0;
@@ -109,8 +109,10 @@ function outageIn({ migrations }: DryRunReport, declared: Migrations): number {
   return Math.ceil(times.reduce((sum, each) => sum + each, 0));
 }
 
-/** Reduces a dry run to passed, failed or unknown. Ignores `contract` (clean-up) migrations, which no program needs. */
-function foundIn({ migrations }: DryRunReport): Found {
+/**
+ * Reduces a dry run to passed, failed or unknown. Ignores `contract` (clean-up) migrations, which no instance needs.
+ */
+function trialResultOf({ migrations }: DryRunReport): TrialResult {
   const needed = migrations.filter(({ kind }) => kind !== 'contract');
   for (const { name, outcome, message, stallMs, stallLimitMs } of needed) {
     if (outcome === 'failed') {
@@ -130,7 +132,7 @@ function foundIn({ migrations }: DryRunReport): Found {
  * Turns an error that prevented the dry run, such as too much data or a timeout, into the outcome 'unknown'. Temporary
  * errors are rethrown instead, so that the dry run is attempted again soon.
  */
-function notTried(error: unknown): Found {
+function unknownResult(error: unknown): TrialResult {
   if (!(error instanceof QuorateError)) throw error;
   const { code, retryable } = error;
   if (code === 'REHEARSAL_BUSY' || (retryable && !TOO_SLOW.has(code))) throw error;

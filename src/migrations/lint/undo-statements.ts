@@ -2,7 +2,7 @@ import { quoteIdentifier, splitStatements, type Word, wordsOf } from '../../comm
 import { asWritten, changeOf } from './change.ts';
 
 /** Returns the statements that undo a migration. `lost` has its schema changes that cannot be undone, such as DROP. */
-export function undoingOf(sql: string): {
+export function undoStatementsOf(sql: string): {
   readonly undoing: readonly string[];
   readonly lost: readonly string[];
 } {

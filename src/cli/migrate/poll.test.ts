@@ -2,9 +2,9 @@ import { expect, test } from 'vitest';
 import { QuorateError } from '../../common/base/index.ts';
 import type { Wait } from '../../migrations/index.ts';
 import { View } from './display/view.ts';
-import { type End, EXIT, endAtTimeout, follow, type Step } from './follow.ts';
+import { EXIT, endAtTimeout, type PollOutcome, type PollResult, pollUntilDone } from './poll.ts';
 
-const NOTHING: Step = { statuses: [], waits: [] };
+const NOTHING: PollResult = { statuses: [], waits: [] };
 
 function wait(obstacle: Wait['obstacle']): Wait {
   return {
@@ -19,9 +19,13 @@ function wait(obstacle: Wait['obstacle']): Wait {
 
 /** Follows a migration with these states, the last one repeated. Resolves to the end and the printed lines. */
 async function followed(
-  steps: readonly (Step | Error)[],
+  steps: readonly (PollResult | Error)[],
   { timeoutMs, abortAt }: { readonly timeoutMs?: number; readonly abortAt?: number } = {},
-): Promise<{ readonly end: End; readonly lines: readonly string[]; readonly looks: number }> {
+): Promise<{
+  readonly end: PollOutcome;
+  readonly lines: readonly string[];
+  readonly looks: number;
+}> {
   let written = '';
   let looks = 0;
   const screen = {
@@ -32,9 +36,9 @@ async function followed(
     },
   };
   const abort = new AbortController();
-  const end = await follow({
+  const end = await pollUntilDone({
     view: new View(screen, false),
-    where: { servers: 'a:1', database: 'app', tls: [] },
+    target: { servers: 'a:1', database: 'app', tls: [] },
     timeoutMs,
     signal: abort.signal,
     look: () => {

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { undoingOf } from './undoing.ts';
+import { undoStatementsOf } from './undo-statements.ts';
 
 test('the last created object is removed first, and rows stay', () => {
-  const { undoing, lost } = undoingOf(`
+  const { undoing, lost } = undoStatementsOf(`
     create table if not exists "Order" (id integer primary key);
     alter table item add column "size of it" text default ';';
     alter table item add qty;
@@ -29,7 +29,7 @@ test('the last created object is removed first, and rows stay', () => {
 });
 
 test('DROP TABLE and DROP COLUMN are listed as impossible to undo', () => {
-  const { undoing, lost } = undoingOf(
+  const { undoing, lost } = undoStatementsOf(
     'drop table a; alter table b drop column c; create table d(x)',
   );
   expect(undoing).toEqual(['drop table if exists "d"']);

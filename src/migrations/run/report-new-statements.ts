@@ -1,6 +1,6 @@
 import { ignoreFailure } from '../../common/base/index.ts';
-import { toldStatements } from '../schema-client.ts';
-import type { Program } from './reconciliation.ts';
+import { statementReport } from '../schema-client.ts';
+import type { Instance } from './reconciliation.ts';
 
 /** An application that generates ever new statements sends at most this many extra reports per `PERIOD_MS`. */
 const REPORTS_MAX = 500;
@@ -12,7 +12,7 @@ const TIMEOUT_MS = 2_000;
  * later is checked against it. The statement does not wait for the report. A report that fails, or that an older leader
  * does not understand, is not repeated: the next registration carries the same statements.
  */
-export function reportFirstUses({ client, participant, clock, closing }: Program): void {
+export function reportNewStatements({ client, participant, clock, closing }: Instance): void {
   const sent = client.access.declared?.sent;
   if (sent === undefined) return;
   let waiting: string[] = [];
@@ -20,7 +20,7 @@ export function reportFirstUses({ client, participant, clock, closing }: Program
   let periodBegan = clock.now();
 
   function send(): void {
-    const statements = toldStatements(
+    const statements = statementReport(
       waiting.map((sql) => ({ sql, ageMs: 0 })),
       false,
     );

@@ -2,15 +2,15 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { timeLimit } from '../../app/index.ts';
 import type { CallOptions } from '../../client/index.ts';
 import { printable, QuorateError } from '../../common/base/index.ts';
-import type { Look, Where } from '../../migrations/index.ts';
+import type { CommandTarget, SchemaOverview } from '../../migrations/index.ts';
 import { boardOf } from './display/board.ts';
 import type { View } from './display/view.ts';
 import { waitJson } from './display/wait.ts';
 
-export type End = 'reached' | 'timeout' | 'blocked' | 'failed' | 'interrupted';
+export type PollOutcome = 'reached' | 'timeout' | 'blocked' | 'failed' | 'interrupted';
 
 /** Exit codes of `up`, `wait` and `preflight`. Like every command, they also use 1 (error) and 2 (wrong use). */
-export const EXIT: Readonly<Record<End, number>> = {
+export const EXIT: Readonly<Record<PollOutcome, number>> = {
   reached: 0,
   timeout: 2,
   blocked: 3,
@@ -23,7 +23,7 @@ export const EXIT_TEXT =
   '2 if --timeout has expired or the command line is invalid, 3 if a migration is still blocked, 4 if a migration failed or was refused.';
 
 /** Result of one poll of the migration state. `end` is set if polling should stop. */
-export interface Step extends Look {
+export interface PollResult extends SchemaOverview {
   readonly end?: 'reached' | 'failed' | 'blocked' | undefined;
   /** Explanation that is printed with `end`, such as the error of a failed migration. */
   readonly text?: string | undefined;
@@ -31,16 +31,16 @@ export interface Step extends Look {
   readonly refusals?: ReadonlyMap<string, string> | undefined;
 }
 
-export interface Following {
+export interface PollOptions {
   readonly view: View;
-  readonly where: Where;
+  readonly target: CommandTarget;
   /** How long to poll; undefined = no limit. */
   readonly timeoutMs?: number | undefined;
   /** Aborted when the user interrupts the command. */
   readonly signal: AbortSignal;
-  look(options: CallOptions): Promise<Step>;
+  look(options: CallOptions): Promise<PollResult>;
   /** Shows the result of a poll. By default the view's status display is updated. */
-  readonly show?: ((step: Step) => void) | undefined;
+  readonly show?: ((step: PollResult) => void) | undefined;
 }
 
 /** Interval between polls. It starts short, because most migrations finish quickly. */
@@ -48,14 +48,14 @@ const INTERVAL_MS = { least: 50, most: 1_000 } as const;
 const CALL_MS = 10_000;
 
 /** Polls until the requested migrations are applied, have failed or cannot go on, or until the timeout expires. */
-export async function follow(following: Following): Promise<End> {
+export async function pollUntilDone(following: PollOptions): Promise<PollOutcome> {
   const { view, timeoutMs, signal } = following;
   let intervalMs: number = INTERVAL_MS.least;
   const limits = timeoutMs === undefined ? [] : [timeLimit(timeoutMs)];
   const stop = AbortSignal.any([signal, ...limits]);
-  let last: Step = { statuses: [], waits: [] };
+  let last: PollResult = { statuses: [], waits: [] };
   while (!stop.aborted) {
-    const step = await lookOnce(following, stop);
+    const step = await pollOnce(following, stop);
     last = step ?? last;
     if (step?.end !== undefined) return finish(view, step.end, step.text);
     await delay(intervalMs, undefined, { signal: stop }).catch(() => undefined);
@@ -65,21 +65,21 @@ export async function follow(following: Following): Promise<End> {
 }
 
 /** Returns the result to report at a timeout: a migration has failed, is blocked, or just needed more time. */
-export function endAtTimeout({ waits, refusals }: Step): End {
+export function endAtTimeout({ waits, refusals }: PollResult): PollOutcome {
   if (waits.some(({ obstacle }) => obstacle === 'repair')) return 'failed';
   return waits.length > 0 || (refusals !== undefined && refusals.size > 0) ? 'blocked' : 'timeout';
 }
 
 /** Polls once and shows the result. Returns undefined if the query failed or was aborted. */
-async function lookOnce(
-  { look, view, where, show }: Following,
+async function pollOnce(
+  { look, view, target, show }: PollOptions,
   stop: AbortSignal,
-): Promise<Step | undefined> {
-  const boardShown = (step: Step): void =>
-    view.board(boardOf(step, where, step.refusals), {
+): Promise<PollResult | undefined> {
+  const boardShown = (step: PollResult): void =>
+    view.board(boardOf(step, target, step.refusals), {
       event: 'status',
       namespaces: step.statuses.map(({ applied: _, ...status }) => status),
-      waits: step.waits.map((wait) => waitJson(wait, where)),
+      waits: step.waits.map((wait) => waitJson(wait, target)),
     });
   try {
     const step = await look({ signal: stop, timeoutMs: CALL_MS });
@@ -98,7 +98,7 @@ async function lookOnce(
   }
 }
 
-const TEXTS: Readonly<Record<End, string>> = {
+const TEXTS: Readonly<Record<PollOutcome, string>> = {
   reached: 'done: the requested migrations are applied',
   timeout: 'timed out before the migrations were applied',
   blocked: 'timed out while a migration was still blocked',
@@ -106,7 +106,7 @@ const TEXTS: Readonly<Record<End, string>> = {
   interrupted: 'interrupted',
 };
 
-function finish(view: View, end: End, text: string | undefined): End {
+function finish(view: View, end: PollOutcome, text: string | undefined): PollOutcome {
   const line = text === undefined ? TEXTS[end] : printable(`${end}: ${text}`);
   view.end(line, { event: 'end', end, exitCode: EXIT[end], text });
   return end;

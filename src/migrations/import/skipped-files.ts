@@ -2,19 +2,19 @@ import { type Contents, firstMigration, MIGRATION_NAME, SQL_FILE } from './conte
 import { folderError } from './text.ts';
 import type { FolderMigration } from './types.ts';
 
-const PROGRAM =
+const SOURCE_CODE =
   /(?<!\.d)\.(?:[cm]?[jt]sx?|go|java|kt|py|rb|rs|php|cs|exs?|pl|groovy|scala|sh|fizz)$/i;
 /** Documentation and data files, which are allowed beside the migrations. */
 const DOCUMENT = /\.(?:md|markdown|rst|adoc|html?|pdf|png|jpe?g|svg|csv|tsv|json|d\.[cm]?ts)$/i;
 const CHANGELOG = /changelog.*\.(?:xml|ya?ml|json)$/i;
 /** Directories with these names contain down migrations. */
-const BACK = /^(?:down|undo|rollback|revert)s?$/i;
+const DOWN_DIRECTORY = /^(?:down|undo|rollback|revert)s?$/i;
 
 /**
  * Throws MIGRATION_FOLDER if a file looks like a migration but is not among the imported `migrations`, so that no
  * migration is skipped silently.
  */
-export async function refuseLeftOut(
+export async function refuseSkippedFiles(
   { files, directory, names, directories }: Contents,
   migrations: readonly Pick<FolderMigration, 'source'>[],
 ): Promise<void> {
@@ -25,7 +25,7 @@ export async function refuseLeftOut(
   for (const name of names) {
     const path = `${directory}/${name}`;
     if (directories.has(name)) {
-      if (entered.has(name) || BACK.test(name)) continue;
+      if (entered.has(name) || DOWN_DIRECTORY.test(name)) continue;
       const inside = await firstMigration(files, path);
       if (inside === undefined) continue;
       const why =
@@ -33,13 +33,13 @@ export async function refuseLeftOut(
         `or move '${name}' out of the migrations directory`;
       throw folderError(inside, why);
     }
-    const why = whyLeftOut(name, inDirectories, stems.has(stemOf(name)));
+    const why = whySkipped(name, inDirectories, stems.has(stemOf(name)));
     if (why !== undefined) throw folderError(path, why);
   }
 }
 
 /** Returns the error text for a skipped file, if any. `hasTwin`: an imported file differs only in its extension. */
-function whyLeftOut(name: string, inDirectories: boolean, hasTwin: boolean): string | undefined {
+function whySkipped(name: string, inDirectories: boolean, hasTwin: boolean): string | undefined {
   if (CHANGELOG.test(name)) {
     return "Liquibase changelogs in XML, YAML or JSON are not supported; write the changes as SQL, in files named like '0001_name.sql'";
   }
@@ -50,7 +50,7 @@ function whyLeftOut(name: string, inDirectories: boolean, hasTwin: boolean): str
       'or move it out of the migrations directory'
     );
   }
-  if (PROGRAM.test(name)) {
+  if (SOURCE_CODE.test(name)) {
     return 'a source code file cannot be read as an SQL migration; declare the migration with codeMigration, or rewrite it as SQL';
   }
   // Ignore documents, and files such as `0001_a.sql.bak` beside `0001_a.sql`, which are probably editor backups.
