@@ -106,7 +106,7 @@ test('the same command on all nodes creates one cluster, although its founder is
   await Promise.all(
     [founder, second].map((host) => host.start().says(`no answer from ${third.address}`)),
   );
-  expect(await status()).toMatch(/^NOT OK: no node that answers is a member of a cluster/);
+  expect(await status()).toMatch(/^NOT OK: no cluster was found: no reachable node is a member/);
   const loading = (async () => {
     while (load === undefined) load = await LedgerLoad.start(database).catch(() => load);
   })();
