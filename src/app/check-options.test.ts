@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { LIMITS } from '../common/base/index.ts';
-import { checkedOptions, refuseClear } from './check-options.ts';
+import { checkedOptions, refuseCleartext } from './check-options.ts';
 
 const PLACE = { dir: 'data', address: '127.0.0.1:9001' };
 
@@ -20,7 +20,7 @@ describe('addresses to which nobody can connect', () => {
     },
   );
 
-  test('a node may listen on all addresses of its computer', () => {
+  test('a node may listen on all addresses of its host', () => {
     check({ ...PLACE, bind: '0.0.0.0:9001', insecure: true });
   });
 
@@ -114,11 +114,11 @@ describe('options from JavaScript', () => {
 describe('backups', () => {
   test('are not sent unencrypted over a network, unless that is permitted explicitly', () => {
     const thrown = expect.objectContaining({ code: 'INSECURE' });
-    expect(() => refuseClear(new URL('http://minio:9000'))).toThrow(thrown);
+    expect(() => refuseCleartext(new URL('http://minio:9000'))).toThrow(thrown);
     for (const url of ['https://minio', 'http://127.0.0.1:9000', 'http://[::1]:9000']) {
-      refuseClear(new URL(url));
+      refuseCleartext(new URL(url));
     }
-    refuseClear(new URL('http://minio:9000'), true);
+    refuseCleartext(new URL('http://minio:9000'), true);
   });
 
   test('are not kept in the data directory', () => {

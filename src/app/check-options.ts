@@ -3,7 +3,7 @@ import { LIMITS, parseAddress, QuorateError, sameAddress } from '../common/base/
 import { parseFileKeys } from '../common/platform/index.ts';
 import { timersOf } from '../core/node/index.ts';
 import type { HttpOptions } from '../http/public.ts';
-import { checkForms } from './option-rules.ts';
+import { checkOptionTypes } from './option-rules.ts';
 import type { BackupSchedule, NodeOptions, StartOptions, TemporaryNodeOptions } from './options.ts';
 
 /** Default address of a temporary node. With port 0, the operating system chooses a free port. */
@@ -14,7 +14,7 @@ const ANY_PORT = '127.0.0.1:0';
  * which no node can run.
  */
 export function checkedOptions(given: NodeOptions | TemporaryNodeOptions): StartOptions {
-  checkForms(given);
+  checkOptionTypes(given);
   const options: StartOptions =
     given.temporary === true
       ? { ...given, dir: 'memory', address: given.address ?? ANY_PORT, threads: false }
@@ -107,7 +107,7 @@ function checkBackup({ to }: BackupSchedule, dir: string): void {
 }
 
 /** Throws INSECURE if backups would cross a network where others can read them. */
-export function refuseClear({ protocol, hostname }: URL, insecure = false): void {
+export function refuseCleartext({ protocol, hostname }: URL, insecure = false): void {
   const host = hostname.replace(/^\[|\]$/g, '');
   if (protocol === 'https:' || isLoopback(host) || insecure) return;
   throw new QuorateError(

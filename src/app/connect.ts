@@ -12,7 +12,7 @@ import { openNetwork, processName } from '../common/platform/index.ts';
 import type { TlsOptions } from '../common/platform/public.ts';
 import { openSchema } from '../migrations/index.ts';
 import { backupDestination } from './files/backup-destination.ts';
-import { checkTlsForms } from './option-rules.ts';
+import { checkTlsOptions } from './option-rules.ts';
 import { restoreOnDemand } from './restore-on-demand.ts';
 import { SCHEMA_PLATFORM } from './schema-channel.ts';
 
@@ -113,7 +113,7 @@ function useClient({ servers, tls }: Pick<ConnectOptions, 'servers' | 'tls'>): S
 
 /** Opens a client for a cluster, possibly shared with other callers. Throws the same errors as `connect`. */
 export function openClient(options: Pick<ConnectOptions, 'servers' | 'tls'>): ClusterClient {
-  if (options.tls !== undefined) checkTlsForms(options.tls);
+  if (options.tls !== undefined) checkTlsOptions(options.tls);
   const used = useClient(options);
   used.users++;
   const { cluster } = used.client;

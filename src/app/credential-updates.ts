@@ -3,7 +3,7 @@ import { backgroundClock, type LiveCredentials } from '../common/platform/index.
 import type { HttpPort } from './http-port.ts';
 import type { Measurements } from './measurements.ts';
 import type { NodeServerHandle } from './node-server/node-server-handle.ts';
-import { checkCredentialForms } from './option-rules.ts';
+import { checkCredentialOptions } from './option-rules.ts';
 import type { NodeCredentials } from './options.ts';
 import { type CredentialSource, WatchedCredentials } from './watched-credentials.ts';
 
@@ -34,7 +34,7 @@ export class CredentialUpdates {
   async update(given: NodeCredentials): Promise<void> {
     const { tls, hasTokens, http, handle, measurements, log } = this.#users;
     if (this.#isClosed) throw new QuorateError('NODE_STOPPED', 'the node is closed');
-    checkCredentialForms(given);
+    checkCredentialOptions(given);
     if (given.tls !== undefined && tls === undefined) throw needsRestart('tls');
     if (given.tokens !== undefined && !hasTokens) throw needsRestart('http.tokens');
     const next = given.tls && tls?.check(given.tls);

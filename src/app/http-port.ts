@@ -14,12 +14,12 @@ import { shippedFile } from './shipped-file.ts';
 import { startingWork } from './start/starting-answer.ts';
 
 export interface ServedNode extends Pick<QuorateNode, 'address' | 'readiness'> {
-  /** A separate client for HTTP requests, so that they do not count against the program's limit of open calls. */
+  /** A separate client for HTTP requests, so that they do not count against the application's limit of open calls. */
   readonly client: Client;
 }
 
 /** Time limit of the readiness check, after which the node counts as too busy. Load balancers often wait 1 s. */
-const ANSWER_MS = 500;
+const READINESS_TIMEOUT_MS = 500;
 const STARTING = 'the node is starting';
 
 /** The node's HTTP server. It listens before the node starts, so a port in use fails the start before any write. */
@@ -27,7 +27,9 @@ export class HttpPort {
   #server: HttpServer | undefined;
   #served: ServedNode | undefined;
   #isStopping = false;
-  readonly #question = new SharedQuestion(systemClock, ANSWER_MS, () => this.#node.readiness());
+  readonly #readinessRequest = new SharedQuestion(systemClock, READINESS_TIMEOUT_MS, () =>
+    this.#node.readiness(),
+  );
 
   /** Opens the port; undefined = the options ask for none. Throws ADDRESS_IN_USE, CANNOT_LISTEN, BAD_CERTIFICATE. */
   static async open(
@@ -75,7 +77,7 @@ export class HttpPort {
   async #readiness(): Promise<Readiness> {
     if (this.#served === undefined) return notReady(STARTING);
     if (this.#isStopping) return notReady('the node is stopping');
-    const { value, isCurrent } = await this.#question.latest();
+    const { value, isCurrent } = await this.#readinessRequest.latest();
     if (value !== undefined && isCurrent) return value;
     return notReady('the node is too busy to answer, or has stopped');
   }

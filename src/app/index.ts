@@ -2,7 +2,7 @@ export { timeLimit } from './abort.ts';
 export { type ListedBackup, listBackups, openSource } from './backups/catalogue.ts';
 export { backupsHolding, type HoldingBackup } from './backups/holding-backups.ts';
 export { backupFileName } from './backups/manifest.ts';
-export { makeTemporary } from './backups/temporary-place.ts';
+export { makeTemporary } from './backups/temporary-directory.ts';
 export { type ConnectOptions, connect } from './connect.ts';
 export { type DumpResult, dumpDatabase } from './directories/dump.ts';
 export { type InspectedDirectory, inspectDirectory } from './directories/inspect.ts';

@@ -35,10 +35,10 @@ export class Measurements {
   profile: NodeProfile;
   readonly #events = new RecentEvents();
   #address: string;
-  #question: SharedQuestion<NodeReport> | undefined;
+  #reportRequest: SharedQuestion<NodeReport> | undefined;
   #work: readonly WorkProgress[] = [];
   #hasStopped = false;
-  /** Latencies of the reads that the program ran directly on its own thread, without a request to the node. */
+  /** Latencies of the reads that the application ran directly on its own thread, without a request to the node. */
   #ownReads = new Latency();
 
   constructor(options: StartOptions) {
@@ -65,7 +65,7 @@ export class Measurements {
     this.#events.add(record);
   }
 
-  happened(event: NodeEvent): void {
+  recordEvent(event: NodeEvent): void {
     const add = (level: LogRecord['level'], message: string, fields: LogRecord['fields']): void =>
       this.#events.add({ level, message, fields, time: Date.now() });
     if (event.kind === 'snapshot') {
@@ -83,16 +83,16 @@ export class Measurements {
   serve(node: NodeServerHandle): void {
     this.#address = node.address;
     this.#ownReads = node.inProcess.reads;
-    this.#question = new SharedQuestion(systemClock, ANSWER_MS, () => node.report());
+    this.#reportRequest = new SharedQuestion(systemClock, ANSWER_MS, () => node.report());
   }
 
-  /** Reports the state 'stopped' from now on. Call this when the program has closed the node. */
+  /** Reports the state 'stopped' from now on. Call this when the application has closed the node. */
   closed(): void {
     this.#hasStopped = true;
   }
 
   async read(): Promise<NodeMeasurements> {
-    const { value, isCurrent } = (await this.#question?.latest()) ?? {};
+    const { value, isCurrent } = (await this.#reportRequest?.latest()) ?? {};
     const report = value ?? { at: Date.now(), ...UNKNOWN };
     const reads = addHistograms(report.requests.reads, this.#ownReads.histogram());
     const { rss, heapUsed } = process.memoryUsage();
@@ -124,7 +124,7 @@ function dashboardOf({ address, tls, http }: StartOptions): string | undefined {
   if (http === undefined || http.dashboard === 'off') return undefined;
   const { host, port } = parseAddress(http.address);
   const isEverywhere = host === '0.0.0.0' || host === '::';
-  const place = formatAddress(isEverywhere ? parseAddress(address).host : host, port);
-  const url = http.url ?? `${tls === undefined ? 'http' : 'https'}://${place}`;
+  const authority = formatAddress(isEverywhere ? parseAddress(address).host : host, port);
+  const url = http.url ?? `${tls === undefined ? 'http' : 'https'}://${authority}`;
   return `${url.replace(/\/+$/, '')}/dashboard/`;
 }

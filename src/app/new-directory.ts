@@ -10,11 +10,11 @@ import {
   removeFolder,
   SystemRandom,
 } from '../common/platform/index.ts';
-import { makeTemporary, temporaryPlace } from './backups/temporary-place.ts';
+import { makeTemporary, temporaryRoot } from './backups/temporary-directory.ts';
 import { checkReachable } from './check-options.ts';
 import type { Identity } from './start/identity.ts';
-import { leaveToOwner } from './start/leave-to-owner.ts';
 import { diskFailure, LockedDisk, openDirectory } from './start/locked-disk.ts';
+import { restoreOwnership } from './start/restore-ownership.ts';
 import { restoreInto } from './start/unfinished-restore.ts';
 
 /** Prefix of the directory for large temporary files of a restore. */
@@ -47,7 +47,7 @@ export async function fillNewDirectory<T>(
       if (name.startsWith(TEMPORARY)) await removeFolder(join(dir, name));
     }
     return await restoreInto(disk, { id, address }, async () => {
-      const temporary = await makeTemporary(temporaryPlace(dir), TEMPORARY);
+      const temporary = await makeTemporary(temporaryRoot(dir), TEMPORARY);
       try {
         return await fill({ disk, identity: { id, address }, temporary });
       } finally {
@@ -57,7 +57,7 @@ export async function fillNewDirectory<T>(
   } catch (error) {
     throw diskFailure(error, 'restore');
   } finally {
-    await leaveToOwner(dir).finally(() => disk.release());
+    await restoreOwnership(dir).finally(() => disk.release());
     if (isNew) await removeUnused(dir);
   }
 }

@@ -5,7 +5,7 @@ import type { NodeEvents } from './options.ts';
 type Listeners = { [E in keyof NodeEvents]: Set<(event: NodeEvents[E]) => void> };
 
 /**
- * Turns the node's internal events into typed events for the program. `stopped` is emitted only once, even if several
+ * Turns the node's internal events into typed events for the application. `stopped` is emitted only once, even if several
  * of the node's threads report it. An error in a listener does not affect the node.
  */
 export class NodeEmitter {
@@ -26,17 +26,17 @@ export class NodeEmitter {
   }
 
   emit(event: NodeEvent): void {
-    if (event.kind === 'role') this.#tell('role', { role: event.role, term: event.term });
-    else if (event.kind === 'leader') this.#tell('leader', event.leader);
-    else if (event.kind === 'members') this.#tell('members', event.members);
-    else if (event.kind === 'snapshot' || event.kind === 'disk') this.#tell(event.kind, event);
+    if (event.kind === 'role') this.#dispatch('role', { role: event.role, term: event.term });
+    else if (event.kind === 'leader') this.#dispatch('leader', event.leader);
+    else if (event.kind === 'members') this.#dispatch('members', event.members);
+    else if (event.kind === 'snapshot' || event.kind === 'disk') this.#dispatch(event.kind, event);
     else if (event.kind === 'stopped' && !this.#stopped) {
       this.#stopped = true;
-      this.#tell('stopped', event);
+      this.#dispatch('stopped', event);
     }
   }
 
-  #tell<E extends keyof NodeEvents>(event: E, value: NodeEvents[E]): void {
+  #dispatch<E extends keyof NodeEvents>(event: E, value: NodeEvents[E]): void {
     for (const listener of this.#listeners[event]) {
       try {
         listener(value);

@@ -22,7 +22,7 @@ import type {
 } from './options.ts';
 import { PAGE_MEMORY_MIN } from './threads/page-memory.ts';
 
-const isText = (value: unknown): boolean => typeof value === 'string' && value !== '';
+const isNonEmptyString = (value: unknown): boolean => typeof value === 'string' && value !== '';
 const isId = (value: unknown): boolean =>
   typeof value === 'bigint' && value > 0n && value < 1n << 64n;
 
@@ -30,11 +30,11 @@ const isToken = (value: unknown): boolean => typeof value === 'string' && /^[!-~
 const isHttpUrl = (value: unknown): boolean =>
   typeof value === 'string' && /^https?:\/\/[^/?#]+[^?#]*$/i.test(value) && URL.canParse(value);
 
-const TEXT: OptionRule = ['a non-empty string', isText];
-const ADDRESS: OptionRule = ["a string of the form 'HOST:PORT'", isText];
+const TEXT: OptionRule = ['a non-empty string', isNonEmptyString];
+const ADDRESS: OptionRule = ["a string of the form 'HOST:PORT'", isNonEmptyString];
 const ADDRESSES: OptionRule = [
   "an array of addresses: ['HOST:PORT']",
-  (value) => Array.isArray(value) && value.every(isText),
+  (value) => Array.isArray(value) && value.every(isNonEmptyString),
 ];
 const COUNT: OptionRule = atLeast(0, 'a whole number, 0 or more');
 const POSITIVE: OptionRule = atLeast(1, 'a whole number, 1 or more');
@@ -90,7 +90,9 @@ const RESTORE: OptionRules<RestoreOptions> = {
   databases: [
     'an object that maps database names to files, such as { app: FILE }',
     (value) =>
-      isObject(value) && Object.keys(value).length > 0 && Object.values(value).every(isText),
+      isObject(value) &&
+      Object.keys(value).length > 0 &&
+      Object.values(value).every(isNonEmptyString),
   ],
   encryptionKey: KEY,
   allowUnusable: SWITCH,
@@ -100,7 +102,7 @@ const RESTORE: OptionRules<RestoreOptions> = {
 
 const PEM: OptionRule = [
   'PEM data, as a string or a Buffer',
-  (value) => isText(value) || isBytes(value),
+  (value) => isNonEmptyString(value) || isBytes(value),
 ];
 const TLS: OptionRules<TlsOptions> = { cert: PEM, key: PEM, ca: PEM };
 const HTTP: OptionRules<HttpOptions> = {
@@ -117,7 +119,7 @@ const HTTP: OptionRules<HttpOptions> = {
 const CREDENTIALS: OptionRules<NodeCredentials> = { tls: OPTIONS.tls, tokens: HTTP.tokens };
 const BACKUP: OptionRules<BackupSchedule> = {
   everyMs: atLeast(1_000, 'a number of milliseconds, 1000 or more'),
-  to: ["a directory or 's3://BUCKET/PREFIX'", isText],
+  to: ["a directory or 's3://BUCKET/PREFIX'", isNonEmptyString],
   keep: POSITIVE,
   log: SWITCH,
   encryptionKey: KEY,
@@ -139,14 +141,14 @@ const LIMIT_RULES = Object.fromEntries(Object.keys(LIMITS).map((name) => [name, 
  * Throws QuorateError INVALID_ARGUMENT with the option and its expected form. Unknown names are refused too, because a
  * misspelt option would silently have no effect.
  */
-export function checkForms(options: NodeOptions | TemporaryNodeOptions): void {
+export function checkOptionTypes(options: NodeOptions | TemporaryNodeOptions): void {
   if (isObject(options) && options.temporary === true) checkTemporary(options);
   else checkObject('', options, OPTIONS, ['dir', 'address']);
   const { roles, snapshot, limits, tls, http, backup }: Omit<StartOptions, 'dir' | 'address'> =
     options;
   if (roles !== 'manual') checkObject('roles.', roles ?? {}, ROLES);
   checkObject('snapshot.', snapshot ?? {}, SNAPSHOT);
-  if (tls !== undefined) checkTlsForms(tls);
+  if (tls !== undefined) checkTlsOptions(tls);
   if (http !== undefined) checkObject('http.', http, HTTP, ['address']);
   if (backup !== undefined) checkObject('backup.', backup, BACKUP, ['everyMs', 'to']);
   if (backup?.s3 !== undefined) checkObject('backup.s3.', backup.s3, S3);
@@ -167,18 +169,18 @@ function checkTemporary(options: TemporaryNodeOptions): void {
 }
 
 /** Checks the option `tls`, also for `connect`. */
-export function checkTlsForms(tls: TlsOptions): void {
+export function checkTlsOptions(tls: TlsOptions): void {
   checkObject('tls.', tls, TLS, ['cert', 'key']);
 }
 
 /** Checks the argument of `updateCredentials`. */
-export function checkCredentialForms(credentials: NodeCredentials): void {
+export function checkCredentialOptions(credentials: NodeCredentials): void {
   checkObject('credentials.', credentials, CREDENTIALS);
-  if (credentials.tls !== undefined) checkTlsForms(credentials.tls);
+  if (credentials.tls !== undefined) checkTlsOptions(credentials.tls);
 }
 
 /** Checks the options of `restoreCluster`. */
-export function checkRestoreForms(options: RestoreOptions): void {
+export function checkRestoreOptions(options: RestoreOptions): void {
   checkObject('', options, RESTORE, ['dir', 'address', 'databases']);
 }
 

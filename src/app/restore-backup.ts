@@ -2,10 +2,10 @@ import { relative, resolve, sep } from 'node:path';
 import { matchesDatabase, QuorateError } from '../common/base/index.ts';
 import { type BackupSource, openSource } from './backups/catalogue.ts';
 import { checkFiles } from './backups/check-files.ts';
+import { decryptedPath, isEncryptedBackup, openBackupFile } from './backups/encrypted-files.ts';
 import { MANIFEST, parseBackupName } from './backups/manifest.ts';
 import { type LoggedBackup, replayLog } from './backups/replay-log.ts';
 import { findRestorePoint, type RestorePoint } from './backups/restore-point.ts';
-import { isSealed, openSealed, unsealed } from './backups/sealed-files.ts';
 import { inParallel } from './in-parallel.ts';
 import { fillNewDirectory } from './new-directory.ts';
 import type { RestoreOptions, RestoreResult, S3Options } from './options.ts';
@@ -50,7 +50,7 @@ export interface RestoredBackup extends RestoreResult {
  */
 export async function restoreBackup(options: RestoreBackupOptions): Promise<RestoredBackup> {
   const source = await openSource(options.from, options.s3, options.backupKey);
-  checkApart(options.dir, source.place.url);
+  checkApart(options.dir, source.storage.url);
   const warnings: string[] = [];
   const restored = await fillNewDirectory(options, (directory) => {
     const wanted = { ...options, temporary: directory.temporary };
@@ -86,8 +86,8 @@ export function damageRefusal(finding: string): QuorateError {
 }
 
 /** Refuses the same directory for backups and data, since the removal of old backups would remove the data. */
-function checkApart(dir: string, place: string): void {
-  const path = relative(place, resolve(dir));
+function checkApart(dir: string, storage: string): void {
+  const path = relative(storage, resolve(dir));
   const [first = ''] = path.split(sep);
   if (path !== '' && parseBackupName(first) === undefined) return;
   throw new QuorateError(
@@ -137,10 +137,14 @@ export async function withBackupDatabases<T extends object>(
         const { name } = backup.folder;
         const databases = matching(await databasesAt(point, files, isWanted), only, name);
         const damaged = await damagedAmong(point, databases);
-        const result = await use({ databases, damaged, isEncrypted: isSealed(backup.folder) });
+        const result = await use({
+          databases,
+          damaged,
+          isEncrypted: isEncryptedBackup(backup.folder),
+        });
         return { ...result, backup: name, loggedTo: stop?.time, notes };
       }
-      point = await point.instead(wrong);
+      point = await point.fallBack(wrong);
     }
   } catch (error) {
     if (!(await isGone(point.backup))) throw error;
@@ -169,10 +173,10 @@ async function databasesAt(
   fetched: string[],
   isWanted: (name: string) => boolean,
 ): Promise<Files> {
-  const { place, manifest, temporary } = backup;
+  const { storage, manifest, temporary } = backup;
   // Decrypt one file at a time, so that each downloaded file frees its disk space before the next is decrypted.
   const files = await inParallel(fetched, 1, (file) =>
-    unsealed(file, temporary, place.encryptionKey),
+    decryptedPath(file, temporary, storage.encryptionKey),
   );
   if (stop === undefined)
     return Object.fromEntries(manifest.databases.map(({ name }, i) => [name, files[i]]));
@@ -216,8 +220,10 @@ function matching(databases: Files, only: RestoreBackupOptions['only'], backup: 
 }
 
 /** Whether the backup was deleted during the restore. A running cluster deletes its old backups. */
-function isGone({ place, folder }: LoggedBackup): Promise<boolean> {
-  const lacksManifest = place.folder(folder.name).then((now) => now?.files.has(MANIFEST) !== true);
+function isGone({ storage, folder }: LoggedBackup): Promise<boolean> {
+  const lacksManifest = storage
+    .folder(folder.name)
+    .then((now) => now?.files.has(MANIFEST) !== true);
   return lacksManifest.catch(() => false);
 }
 
@@ -229,10 +235,16 @@ async function wrongFile(backup: LoggedBackup, files: string[]): Promise<string 
 }
 
 /** Fetches a backup's database files and returns local paths. Throws OPTIONS if the key cannot decrypt one. */
-function fetchAll({ place, folder, manifest, temporary, signal }: LoggedBackup): Promise<string[]> {
+function fetchAll({
+  storage,
+  folder,
+  manifest,
+  temporary,
+  signal,
+}: LoggedBackup): Promise<string[]> {
   return inParallel(manifest.databases, PARALLEL, async ({ file }) => {
-    const path = await place.local(folder.name, file, temporary, signal);
-    openSealed(path, place.encryptionKey).close();
+    const path = await storage.local(folder.name, file, temporary, signal);
+    openBackupFile(path, storage.encryptionKey).close();
     return path;
   });
 }

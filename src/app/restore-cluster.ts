@@ -1,7 +1,7 @@
 import { resolve } from 'node:path';
 import { isNewNameAllowed, LIMITS, QuorateError } from '../common/base/index.ts';
 import { fillNewDirectory } from './new-directory.ts';
-import { checkRestoreForms } from './option-rules.ts';
+import { checkRestoreOptions } from './option-rules.ts';
 import type { RestoreOptions, RestoreResult } from './options.ts';
 import { restoreDatabases } from './restore-databases.ts';
 
@@ -15,7 +15,7 @@ import { restoreDatabases } from './restore-databases.ts';
  * const node = await startNode({ dir: 'data/1', address: '127.0.0.1:9001' });
  */
 export async function restoreCluster(options: RestoreOptions): Promise<RestoreResult> {
-  checkRestoreForms(options);
+  checkRestoreOptions(options);
   const wrong = Object.keys(options.databases).find((name) => !isNewNameAllowed(name));
   if (wrong !== undefined) {
     throw new QuorateError(
@@ -23,7 +23,7 @@ export async function restoreCluster(options: RestoreOptions): Promise<RestoreRe
       `'${wrong}' is not a valid database name: use only letters, digits, '.', '_' and '-', do not begin with '.', and do not end in -wal or -journal. The limit is ${LIMITS.databaseNameBytes} characters`,
     );
   }
-  // Paths are resolved now, since the program may change its working directory before all files are open.
+  // Paths are resolved now, since the application may change its working directory before all files are open.
   const sources = Object.entries(options.databases).map(([name, path]) => [name, resolve(path)]);
   const databases = Object.fromEntries(sources);
   return await fillNewDirectory(options, (directory) =>

@@ -5,7 +5,7 @@ import type { DatabaseRestoreOptions, DatabaseRestoreResult } from '../client/pu
 import { QuorateError } from '../common/base/index.ts';
 import { checkAborted } from './abort.ts';
 import { openSource } from './backups/catalogue.ts';
-import { makeTemporary, temporaryPlace } from './backups/temporary-place.ts';
+import { makeTemporary, temporaryRoot } from './backups/temporary-directory.ts';
 import { type BackupDatabases, withBackupDatabases } from './restore-backup.ts';
 
 /** Unlike the system's default for temporary files, this directory is on a disk and not in memory. */
@@ -51,7 +51,7 @@ export async function withRestoreSource<T>(
   }
   const at = options.at === undefined ? undefined : Number(options.at);
   const backups = await openSource(from, options.s3, options.backupKey);
-  const place = temporaryPlace(existsSync(ON_DISK) ? ON_DISK : tmpdir());
+  const place = temporaryRoot(existsSync(ON_DISK) ? ON_DISK : tmpdir());
   const temporary = await makeTemporary(place, 'quorate-restore-');
   try {
     const wanted = { at, only, signal, temporary, mustReachAt: true };

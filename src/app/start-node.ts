@@ -22,11 +22,11 @@ import type { NodeEvent, NodeStatus } from '../core/node/index.ts';
 import { openSchema } from '../migrations/index.ts';
 import type { BackupTask } from './backups/backup-task.ts';
 import { checkedOptions } from './check-options.ts';
-import { CopyReadiness } from './copy-readiness.ts';
 import { CredentialUpdates } from './credential-updates.ts';
 import { encryptDirectory } from './encrypt-directory.ts';
 import { backupDestination } from './files/backup-destination.ts';
 import { HttpPort } from './http-port.ts';
+import { InstanceReadiness } from './instance-readiness.ts';
 import { recordingLogger, standardErrorSink } from './logging.ts';
 import { Measurements } from './measurements.ts';
 import { NodeEmitter } from './node-emitter.ts';
@@ -100,13 +100,13 @@ export async function startWatchingNode(
     log(record);
   };
   const logger = recordingLogger(sink);
-  // The path is resolved now, since the program may change its working directory.
+  // The path is resolved now, since the application may change its working directory.
   const dir = resolve(options.dir);
   const resources = resourcesOf(options, logger);
   const nodeServer = { ...rest, ...resources, dir, profile: measurements.profile };
   const emitter = new NodeEmitter();
   const listener = (event: NodeEvent): void => {
-    measurements.happened(event);
+    measurements.recordEvent(event);
     emitter.emit(event);
   };
   const leaveDirectory = options.temporary ? () => undefined : useDirectory(dir);
@@ -177,7 +177,7 @@ class RunningNode implements QuorateNode {
   readonly #client: Client;
   /** Open databases, keyed by the caller's schema object and then by the other arguments as JSON. */
   readonly #databases = new Map<SchemaOptions | undefined, Map<string, Database>>();
-  readonly #readiness = new CopyReadiness(systemClock);
+  readonly #readiness = new InstanceReadiness(systemClock);
   /** Resolves with the reason if the node has stopped by itself, so that nobody waits for it any longer. */
   readonly #ended: Promise<QuorateError>;
   readonly #backups: BackupTask | undefined;
@@ -213,7 +213,8 @@ class RunningNode implements QuorateNode {
       openSchema: (database, schema) => {
         const identity = { id: String(handle.id), kind: 'node' } as const;
         const pauses = options.temporary ? backgroundClock : undefined;
-        const onReadiness = (): void => handle.tell({ readiness: this.#readiness.program });
+        const onReadiness = (): void =>
+          handle.updateReport({ readiness: this.#readiness.application });
         const platform = { ...SCHEMA_PLATFORM, pauses, onReadiness };
         const running = openSchema(database, schema, identity, platform);
         this.#readiness.add({ database, schema: running, mode: schema.mode });

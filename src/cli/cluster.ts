@@ -1,7 +1,7 @@
 import type { Cluster, NodeStatusReport } from '../client/index.ts';
 import { messageOf, type NodeId, printable, sameAddress } from '../common/base/index.ts';
 import { formatTable } from '../common/sql/index.ts';
-import { answerOf, askAll } from '../health/index.ts';
+import { askAll, replyOf } from '../health/index.ts';
 import { type Command, type CommandInput, checkAddress, parseId, UsageError } from './command.ts';
 import { CONNECTION_OPTIONS, connectionOf, withDatabase } from './connection.ts';
 import { printResult } from './output.ts';
@@ -76,7 +76,7 @@ async function list(cluster: Cluster, _: readonly string[], input: CommandInput)
     address: member.address,
     role: member.role,
     leader: member.id === leader?.id,
-    answers: ['state', 'c'].includes(answerOf(member, answers).kind),
+    answers: ['state', 'c'].includes(replyOf(member, answers).kind),
   }));
   printResult(input, listed, () => {
     const rows = listed.map((member) => [

@@ -99,12 +99,12 @@ async function backupLines(
   const lines = [];
   for (const from of destinations) {
     try {
-      const { place } = await openSource(from, s3);
+      const { storage } = await openSource(from, s3);
       // A directory of the same name on this machine may be another one than that of the members.
-      if (backups === undefined && newest !== '' && (await place.folder(newest)) === undefined) {
+      if (backups === undefined && newest !== '' && (await storage.folder(newest)) === undefined) {
         throw new Error(`the newest backup, ${newest}, was not found there`);
       }
-      const found = await backupsHolding(place, { database, index, newest });
+      const found = await backupsHolding(storage, { database, index, newest });
       lines.push(
         found.length === 0
           ? `no backup in ${from} contains the deleted database`

@@ -1,11 +1,11 @@
-import { useAnswer, useTicks } from './answer.ts';
 import { durationText, numberText, timeText } from './format.ts';
 import { inOrder } from './in-order.ts';
 import type { ActivityReport } from './public.ts';
 import { type Column, Table } from './table.tsx';
+import { useCall, useTicks } from './use-call.ts';
 import { sqlLink, type ViewProps } from './view.ts';
 
-const LOOK_MS = 3_000;
+const POLL_MS = 3_000;
 
 const SLOW_COLUMNS: readonly Column<ActivityReport['slowStatements'][number]>[] = [
   [
@@ -24,7 +24,7 @@ const SLOW_COLUMNS: readonly Column<ActivityReport['slowStatements'][number]>[] 
 ];
 
 export function ActivityView({ cluster: { address } }: ViewProps) {
-  const { value, failure } = useAnswer<ActivityReport>('activity', {}, useTicks(LOOK_MS));
+  const { value, failure } = useCall<ActivityReport>('activity', {}, useTicks(POLL_MS));
   if (value === undefined) return <p class="quiet">{failure ?? 'Loading …'}</p>;
   const { slowStatements: slow, events } = value;
   return (

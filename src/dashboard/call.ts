@@ -1,7 +1,7 @@
 /** sessionStorage key of the API access token. That storage survives a reload, and other tabs cannot read it. */
 const TOKEN = 'quorate-token';
 /** Default timeout of an API call, since a node answers quickly or never. The node itself times out SQL queries. */
-const ANSWER_MS = 12_000;
+const TIMEOUT_MS = 12_000;
 
 /** An API call failed: the node returned an error or did not answer. */
 export class CallError extends Error {
@@ -15,7 +15,7 @@ export class CallError extends Error {
 }
 
 /** Calls the API of the node that served this page. Throws CallError, or the abort reason if `signal` fires. */
-export async function call<T>(name: string, question: object, signal?: AbortSignal): Promise<T> {
+export async function call<T>(name: string, request: object, signal?: AbortSignal): Promise<T> {
   const token = sessionStorage.getItem(TOKEN);
   let response: Response;
   try {
@@ -25,8 +25,8 @@ export async function call<T>(name: string, question: object, signal?: AbortSign
         'content-type': 'application/json',
         ...(token === null ? {} : { authorization: `Bearer ${token}` }),
       },
-      body: JSON.stringify(question),
-      signal: signal ?? AbortSignal.timeout(ANSWER_MS),
+      body: JSON.stringify(request),
+      signal: signal ?? AbortSignal.timeout(TIMEOUT_MS),
       cache: 'no-store',
     });
     if (response.ok) return await response.json();

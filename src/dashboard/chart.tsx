@@ -50,7 +50,7 @@ export function Chart(props: ChartProps) {
 
 /** Draws a chart with uPlot. New values update it in place, but adding or removing a line requires a remount. */
 function Canvas({ x, lines, text, isTime = true, isBytes = false, height = 118 }: ChartProps) {
-  const place = useRef<HTMLDivElement>(null);
+  const container = useRef<HTMLDivElement>(null);
   const chart = useRef<UPlot | undefined>(undefined);
   const factor = isTime ? 1_000 : 1;
   const data = [
@@ -60,7 +60,7 @@ function Canvas({ x, lines, text, isTime = true, isBytes = false, height = 118 }
   const latest = useRef({ data, lines, text });
   latest.current = { data, lines, text };
   useEffect(() => {
-    const box = place.current;
+    const box = container.current;
     if (box === null) return;
     const draw = (): void => {
       chart.current?.destroy();
@@ -83,15 +83,18 @@ function Canvas({ x, lines, text, isTime = true, isBytes = false, height = 118 }
   useEffect(() => {
     chart.current?.setData(data);
   });
-  return <div ref={place} />;
+  return <div ref={container} />;
 }
 
 /** Tick intervals for an axis in bytes, from one byte to half a pebibyte. */
 const POWERS_OF_2 = Array.from({ length: 50 }, (_, power) => 2 ** power);
 
-type Look = Required<Omit<ChartProps, 'title' | 'hint' | 'x'>>;
+type ChartSettings = Required<Omit<ChartProps, 'title' | 'hint' | 'x'>>;
 
-function settings({ lines, text, isTime, isBytes, height }: Look, width: number): UPlot.Options {
+function settings(
+  { lines, text, isTime, isBytes, height }: ChartSettings,
+  width: number,
+): UPlot.Options {
   const style = getComputedStyle(document.documentElement);
   const color = (name: string): string => style.getPropertyValue(`--${name}`).trim();
   const axis: UPlot.Axis = {

@@ -14,22 +14,22 @@ import type { ViewProps } from './view.ts';
 export function ClusterView({ live, cluster }: ViewProps) {
   const [chosen, setChosen] = useState<string>();
   const { members, ok, summary, canWrite, node, backup, warnings = [] } = cluster;
-  const isOld = live.failure !== undefined;
+  const isStale = live.failure !== undefined;
   const member = members.find(({ address }) => address === chosen);
-  const troubles = members.filter(({ problem }) => problem !== undefined);
+  const unhealthy = members.filter(({ problem }) => problem !== undefined);
   return (
     <>
-      <section class={`verdict ${ok && !isOld ? 'good' : 'bad'}`} role="status">
+      <section class={`verdict ${ok && !isStale ? 'good' : 'bad'}`} role="status">
         <span class="sign" aria-hidden="true">
-          {isOld ? '?' : ok ? '✓' : '!'}
+          {isStale ? '?' : ok ? '✓' : '!'}
         </span>
         <div>
-          <h1>{isOld ? 'Status unknown' : ok ? 'Healthy' : 'Needs attention'}</h1>
-          <p>{isOld ? `Last known status, from ${timeText(cluster.at)}: ${summary}` : summary}</p>
+          <h1>{isStale ? 'Status unknown' : ok ? 'Healthy' : 'Needs attention'}</h1>
+          <p>{isStale ? `Last known status, from ${timeText(cluster.at)}: ${summary}` : summary}</p>
           {backup !== undefined && <p class="quiet">{backupText(backup)}</p>}
         </div>
       </section>
-      {troubles.map(({ address, problem }) => (
+      {unhealthy.map(({ address, problem }) => (
         <p key={address} class="notice bad">
           <b>{address}</b> {problem}
         </p>

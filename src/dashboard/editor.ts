@@ -19,7 +19,7 @@ const COLORS = HighlightStyle.define([
   { tag: [tags.lineComment, tags.blockComment], color: 'var(--quiet)', fontStyle: 'italic' },
 ]);
 
-const LOOK = EditorView.theme({
+const THEME = EditorView.theme({
   '&': { fontSize: '14px', color: 'var(--ink)' },
   '&.cm-focused': { outline: 'none' },
   '.cm-scroller': {
@@ -61,8 +61,8 @@ export class SqlEditor {
   readonly #view: EditorView;
   readonly #language = new Compartment();
 
-  constructor(place: HTMLElement, { text, run, changed }: EditorOptions) {
-    const root = place.shadowRoot ?? place.attachShadow({ mode: 'open' });
+  constructor(container: HTMLElement, { text, run, changed }: EditorOptions) {
+    const root = container.shadowRoot ?? container.attachShadow({ mode: 'open' });
     const runs = (): boolean => {
       run();
       return true;
@@ -85,7 +85,7 @@ export class SqlEditor {
         closeBrackets(),
         autocompletion({ icons: false }),
         syntaxHighlighting(COLORS),
-        LOOK,
+        THEME,
         EditorView.lineWrapping,
         EditorView.contentAttributes.of({ 'aria-label': 'SQL' }),
         placeholder('SELECT …'),

@@ -3,7 +3,7 @@ import { CallError, call } from './call.ts';
 import { History } from './history.ts';
 import type { ClusterReport, PastMeasurements } from './public.ts';
 
-const LOOK_MS = 2_000;
+const POLL_MS = 2_000;
 
 export interface Live {
   /** The cluster report from the last successful poll. It is kept when later polls fail. */
@@ -40,16 +40,16 @@ export function useLive(): Live {
 /** Polls by calling `ask` repeatedly while the browser tab is visible, and at once when it becomes visible again. */
 export function repeatWhileVisible(ask: () => Promise<void>): void {
   let timer = 0;
-  const look = async (): Promise<void> => {
+  const poll = async (): Promise<void> => {
     if (!document.hidden) await ask();
     // If the page was shown again during `ask`, a second poll has begun. Clear its timer so that only one loop runs.
     clearTimeout(timer);
-    timer = setTimeout(look, LOOK_MS);
+    timer = setTimeout(poll, POLL_MS);
   };
-  void look();
+  void poll();
   document.addEventListener('visibilitychange', () => {
     if (document.hidden) return;
     clearTimeout(timer);
-    timer = setTimeout(look, 0);
+    timer = setTimeout(poll, 0);
   });
 }

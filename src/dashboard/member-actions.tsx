@@ -10,16 +10,16 @@ interface ActionsProps {
 }
 
 export function MemberActions({ member, canWrite }: ActionsProps) {
-  const [said, setSaid] = useState('');
+  const [message, setMessage] = useState('');
   const [isBusy, setBusy] = useState(false);
   const { id, address, leader, role, answers } = member;
-  const change = async (name: string, question: object, done: string): Promise<void> => {
+  const change = async (name: string, request: object, done: string): Promise<void> => {
     setBusy(true);
     try {
-      await call(name, question, AbortSignal.timeout(30_000));
-      setSaid(done);
+      await call(name, request, AbortSignal.timeout(30_000));
+      setMessage(done);
     } catch (error) {
-      setSaid(error instanceof Error ? error.message : String(error));
+      setMessage(error instanceof Error ? error.message : String(error));
     } finally {
       setBusy(false);
     }
@@ -56,7 +56,7 @@ export function MemberActions({ member, canWrite }: ActionsProps) {
           ))}
         </select>
       </label>
-      <span role="status">{isBusy ? 'Applying the change …' : said}</span>
+      <span role="status">{isBusy ? 'Applying the change …' : message}</span>
     </div>
   );
 }

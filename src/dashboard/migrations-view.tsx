@@ -1,11 +1,11 @@
-import { useAnswer, useTicks } from './answer.ts';
 import { DatabaseChoice } from './database-choice.tsx';
 import { durationText, timeText } from './format.ts';
 import type { MigrationsReport, ParticipantReport } from './public.ts';
 import { type Column, Table } from './table.tsx';
+import { useCall, useTicks } from './use-call.ts';
 import { chosenDatabase, type ViewProps } from './view.ts';
 
-const LOOK_MS = 5_000;
+const POLL_MS = 5_000;
 
 const PARTICIPANT_COLUMNS: readonly Column<ParticipantReport>[] = [
   ['Instance', ({ name }) => <code>{name}</code>],
@@ -25,7 +25,7 @@ type Lines = { readonly lines: readonly MigrationsReport[] };
 /** Shows the migration state of a database, and which nodes or client programs the migrations are waiting for. */
 export function MigrationsView({ cluster: { databases }, hash }: ViewProps) {
   const database = chosenDatabase(hash, databases) ?? 'app';
-  const { value, failure } = useAnswer<Lines>('migrations', { database }, useTicks(LOOK_MS));
+  const { value, failure } = useCall<Lines>('migrations', { database }, useTicks(POLL_MS));
   return (
     <>
       <DatabaseChoice view="migrations" databases={databases} chosen={database} />
@@ -37,13 +37,13 @@ export function MigrationsView({ cluster: { databases }, hash }: ViewProps) {
         </p>
       )}
       {value?.lines.map((line) => (
-        <Line key={line.namespace} line={line} />
+        <NamespacePanel key={line.namespace} line={line} />
       ))}
     </>
   );
 }
 
-function Line({ line }: { readonly line: MigrationsReport }) {
+function NamespacePanel({ line }: { readonly line: MigrationsReport }) {
   const { namespace, version, floor, phase, participants, pending, waits, applied } = line;
   return (
     <section class="panel migrations">

@@ -3,8 +3,8 @@ import { useEffect, useState } from 'preact/hooks';
 import { ActivityView } from './activity-view.tsx';
 import { CallError, redeemTicket } from './call.ts';
 import { ClusterView } from './cluster-view.tsx';
-import { EnterView } from './enter-view.tsx';
 import { useLive } from './live.ts';
+import { LoginView } from './login-view.tsx';
 import { MigrationsView } from './migrations-view.tsx';
 import { PageLink } from './page-link.tsx';
 import { SqlView } from './sql-view.tsx';
@@ -24,7 +24,7 @@ function Page({ refused }: { readonly refused: string | undefined }) {
   const live = useLive();
   useEffect(() => addEventListener('hashchange', () => setHash(location.hash)), []);
   const { cluster, failure } = live;
-  if (failure?.code === 'UNAUTHORIZED') return <EnterView reason={refused ?? failure.message} />;
+  if (failure?.code === 'UNAUTHORIZED') return <LoginView reason={refused ?? failure.message} />;
   const asked = /^#\/(\w+)/.exec(hash)?.[1];
   const { name: shown, View } = VIEWS.find(({ name }) => name === asked) ?? VIEWS[0];
   const others = (cluster?.members ?? []).filter(

@@ -1,41 +1,41 @@
 import { useEffect, useRef, useState } from 'preact/hooks';
-import { useAnswer, useTicks } from './answer.ts';
 import { CallError, call } from './call.ts';
 import type { SqlEditor } from './editor.ts';
 import { inOrder } from './in-order.ts';
 import { Plan } from './plan.tsx';
 import type { SqlQuestion, SqlReport, TablesReport } from './public.ts';
 import { StatementResult } from './statement-result.tsx';
+import { useCall, useTicks } from './use-call.ts';
 import { chosenDatabase, isFollowed, rememberDatabase, type ViewProps, valueIn } from './view.ts';
 
-const KEPT = 'quorate-sql';
+const DRAFT_KEY = 'quorate-sql';
 /** Maximum number of databases in the drop-down list. The one chosen on the Data page is always included. */
 const OFFERED_MAX = 200;
-const FIRST = 'SELECT name, type FROM sqlite_schema ORDER BY name;';
+const DEFAULT_SQL = 'SELECT name, type FROM sqlite_schema ORDER BY name;';
 
-interface Answer {
+interface RunResult {
   readonly report: SqlReport;
   readonly isPlan: boolean;
 }
 
 export function SqlView({ cluster, hash }: ViewProps) {
-  const place = useRef<HTMLDivElement>(null);
+  const container = useRef<HTMLDivElement>(null);
   const editor = useRef<SqlEditor | undefined>(undefined);
   const running = useRef<AbortController | undefined>(undefined);
   const { databases, canWrite } = cluster;
   const [database, setDatabase] = useState(chosenDatabase(hash, databases) ?? 'app');
   const [isLocal, setLocal] = useState(false);
-  const [answer, setAnswer] = useState<Answer>();
+  const [result, setResult] = useState<RunResult>();
   const [startedAt, setStartedAt] = useState<number>();
   const [isReady, setReady] = useState(false);
   /** Whether the editor's SQL came from a link and the user has not run anything since. */
-  const [isBrought, setBrought] = useState(false);
+  const [isFromLink, setFromLink] = useState(false);
 
   const run = async ({ isPlan = false, mayWrite = false }): Promise<void> => {
     running.current?.abort();
     const abort = new AbortController();
     running.current = abort;
-    setBrought(false);
+    setFromLink(false);
     setStartedAt(Date.now());
     const sql = editor.current?.wanted ?? '';
     const question: SqlQuestion = { database, sql, local: isLocal, isPlan, mayWrite };
@@ -45,7 +45,7 @@ export function SqlView({ cluster, hash }: ViewProps) {
     if (running.current !== abort) return;
     running.current = undefined;
     setStartedAt(undefined);
-    setAnswer({ report, isPlan });
+    setResult({ report, isPlan });
   };
   const latestRun = useRef(run);
   latestRun.current = run;
@@ -53,20 +53,20 @@ export function SqlView({ cluster, hash }: ViewProps) {
   const asked = valueIn(hash, 'sql');
   const wantsPlan = valueIn(hash, 'plan') !== undefined;
   useEffect(() => {
-    const box = place.current;
+    const box = container.current;
     if (box === null) return;
     let isOver = false;
     // The editor is loaded on demand, so that other views do not wait for it.
     void import('./editor.ts').then((module) => {
       if (isOver) return;
       editor.current = new module.SqlEditor(box, {
-        text: asked ?? sessionStorage.getItem(KEPT) ?? FIRST,
+        text: asked ?? sessionStorage.getItem(DRAFT_KEY) ?? DEFAULT_SQL,
         run: () => void latestRun.current({ mayWrite: true }),
-        changed: (text) => sessionStorage.setItem(KEPT, text),
+        changed: (text) => sessionStorage.setItem(DRAFT_KEY, text),
       });
       setReady(true);
       const isWanted = asked !== undefined && isFollowed(asked);
-      setBrought(asked !== undefined && !isWanted);
+      setFromLink(asked !== undefined && !isWanted);
       if (isWanted) void latestRun.current({ isPlan: wantsPlan });
     });
     return () => {
@@ -77,7 +77,7 @@ export function SqlView({ cluster, hash }: ViewProps) {
     };
   }, [asked, wantsPlan]);
 
-  const { value: schema } = useAnswer<TablesReport>('tables', { database });
+  const { value: schema } = useCall<TablesReport>('tables', { database });
   useEffect(() => {
     if (!isReady || editor.current === undefined || schema === undefined) return;
     const names = schema.tables.map((table) => [table.name, table.columns.map(({ name }) => name)]);
@@ -88,7 +88,7 @@ export function SqlView({ cluster, hash }: ViewProps) {
   return (
     <>
       <section class="panel console">
-        <div ref={place} class="editor" />
+        <div ref={container} class="editor" />
         <div class="toolbar">
           {isRunning ? (
             <button type="button" class="danger" onClick={() => running.current?.abort()}>
@@ -136,13 +136,13 @@ export function SqlView({ cluster, hash }: ViewProps) {
           <span class="quiet end">{canWrite ? 'Writes are allowed' : 'Read only'}</span>
         </div>
       </section>
-      {isBrought && (
+      {isFromLink && (
         <p class="quiet">
           This SQL came from a link and has not been run. Check it, then press Run.
         </p>
       )}
       {isRunning && <Running since={startedAt} />}
-      {!isRunning && answer !== undefined && <Results answer={answer} />}
+      {!isRunning && result !== undefined && <Results result={result} />}
     </>
   );
 }
@@ -156,7 +156,7 @@ function Running({ since }: { readonly since: number }) {
   );
 }
 
-function Results({ answer: { report, isPlan } }: { readonly answer: Answer }) {
+function Results({ result: { report, isPlan } }: { readonly result: RunResult }) {
   const Result = isPlan ? Plan : StatementResult;
   return (
     <div aria-live="polite">

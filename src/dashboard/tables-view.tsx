@@ -1,9 +1,9 @@
 import { useState } from 'preact/hooks';
-import { useAnswer } from './answer.ts';
 import { DatabaseChoice } from './database-choice.tsx';
 import { bytesText, countText, durationText, numberText } from './format.ts';
 import type { LockReport, TableReport, TableSize, TablesReport } from './public.ts';
 import { type Column, Table } from './table.tsx';
+import { useCall } from './use-call.ts';
 import { chosenDatabase, sqlLink, type ViewProps } from './view.ts';
 
 const COLUMNS_SHOWN = 12;
@@ -37,8 +37,8 @@ export function TablesView({ cluster: { databases }, hash }: ViewProps) {
 function Tables({ database }: { readonly database: string }) {
   const [wanted, setWanted] = useState('');
   const [again, setAgain] = useState(0);
-  const { value, failure } = useAnswer<TablesReport>('tables', { database }, again);
-  const measured = useAnswer<Sizes>('sizes', { database }, again);
+  const { value, failure } = useCall<TablesReport>('tables', { database }, again);
+  const measured = useCall<Sizes>('sizes', { database }, again);
   if (value === undefined) {
     if (failure !== undefined) return <p class="notice bad">{failure}</p>;
     return <p class="quiet">Reading the schema …</p>;

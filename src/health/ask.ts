@@ -1,10 +1,15 @@
 import type { Cluster } from '../client/index.ts';
 import { QuorateError } from '../common/base/index.ts';
 import type { WorkProgress } from '../common/metrics/index.ts';
-import { type Answer, type Asked, newestMembers, statesOf } from './answer.ts';
+import {
+  type ClusterReplies,
+  newestMembers,
+  type StatusReply,
+  statusReportsOf,
+} from './status-reply.ts';
 
 /** Time limit for a status request. A live node answers in milliseconds, however slow its statements are. */
-const ANSWER_MS = 2_000;
+const STATUS_TIMEOUT_MS = 2_000;
 
 /** Asks a node that is still starting for the progress of its startup tasks; undefined if no such node answers. */
 export type AskStarting = (address: string) => Promise<readonly WorkProgress[] | undefined>;
@@ -14,15 +19,17 @@ export async function askMembers(
   cluster: Pick<Cluster, 'status' | 'members'>,
   servers: readonly string[],
   starting: AskStarting,
-): Promise<Asked> {
+): Promise<ClusterReplies> {
   const answers = await askAll(cluster, servers);
   let members = newestMembers(answers.values());
   // C dqlite nodes report no status, only their member list, and only while they have a leader.
   if (members.length === 0 && [...answers.values()].some(({ kind }) => kind === 'c')) {
-    members = await cluster.members({ timeoutMs: ANSWER_MS }).catch(() => []);
+    members = await cluster.members({ timeoutMs: STATUS_TIMEOUT_MS }).catch(() => []);
   }
   // While a cluster is being bootstrapped, some of its nodes are not members yet.
-  const peers = statesOf(answers.values()).flatMap(({ bootstrap }) => bootstrap?.peers ?? []);
+  const peers = statusReportsOf(answers.values()).flatMap(
+    ({ bootstrap }) => bootstrap?.peers ?? [],
+  );
   const known = new Set([...members.map(({ address }) => address), ...peers]);
   const others = [...known].filter((address) => !answers.has(address));
   for (const [address, answer] of await askAll(cluster, others)) answers.set(address, answer);
@@ -39,7 +46,7 @@ export async function askMembers(
 export async function askAll(
   cluster: Pick<Cluster, 'status'>,
   addresses: readonly string[],
-): Promise<Map<string, Answer>> {
+): Promise<Map<string, StatusReply>> {
   const asked = addresses.map(
     async (address) => [address, await askNode(cluster, address)] as const,
   );
@@ -50,8 +57,8 @@ export async function askAll(
 export async function askNode(
   cluster: Pick<Cluster, 'status'>,
   address: string,
-  timeoutMs = ANSWER_MS,
-): Promise<Answer> {
+  timeoutMs = STATUS_TIMEOUT_MS,
+): Promise<StatusReply> {
   try {
     return { kind: 'state', state: await cluster.status(address, { timeoutMs }) };
   } catch (error) {

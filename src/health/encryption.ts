@@ -1,4 +1,4 @@
-import type { MemberHealth } from './verdict.ts';
+import type { MemberHealth } from './availability.ts';
 
 /**
  * Returns a warning if only some members encrypt their data directories. That is no failure, since it is the normal

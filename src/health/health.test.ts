@@ -2,13 +2,13 @@ import { describe, expect, test } from 'vitest';
 import { answering, MEMBERS } from '../../test/support/health/answers.ts';
 import type { NodeStatusReport } from '../client/index.ts';
 import { logIndex, type Member } from '../common/base/index.ts';
-import { type Answer, newestMembers } from './answer.ts';
-import { judge as judgeAsked } from './health.ts';
+import { assessCluster as judgeAsked } from './health.ts';
+import { newestMembers, type StatusReply } from './status-reply.ts';
 
-const judge = (members: readonly Member[], answers: ReadonlyMap<string, Answer>) =>
+const judge = (members: readonly Member[], answers: ReadonlyMap<string, StatusReply>) =>
   judgeAsked({ members, answers });
 
-const silent = (id: bigint): readonly [string, Answer] => [
+const silent = (id: bigint): readonly [string, StatusReply] => [
   `127.0.0.1:900${id}`,
   { kind: 'none', reason: 'ECONNREFUSED' },
 ];
@@ -72,7 +72,7 @@ describe('a cluster of three', () => {
     expect(withClocks(100_000, 40_000, 100_000).members[1]?.problem).toContain('60 s behind');
   });
 
-  test('is not well while the program of a member does not serve', () => {
+  test('is not well while the application of a member does not serve', () => {
     const problemOf = (readiness: NodeStatusReport['readiness']) =>
       judge(MEMBERS, new Map([answering(1n, { readiness }), answering(2n), answering(3n)]));
     const waiting = problemOf({ state: 'waiting', reason: 'app: 2 waits for n2' });
@@ -220,7 +220,7 @@ describe('a cluster of three', () => {
   });
 
   test('finds members that have exchanged their addresses', () => {
-    const at = (address: string, [, answer]: readonly [string, Answer]) =>
+    const at = (address: string, [, answer]: readonly [string, StatusReply]) =>
       [address, answer] as const;
     const answers = [
       answering(1n),
@@ -282,7 +282,7 @@ test('C members only show that they exist', () => {
     new Map([answering(1n), answering(2n), ['127.0.0.1:9003', { kind: 'c' }]]),
   );
   expect(health).toMatchObject({ ok: true });
-  const c: readonly (readonly [string, Answer])[] = MEMBERS.map(({ address }) => [
+  const c: readonly (readonly [string, StatusReply])[] = MEMBERS.map(({ address }) => [
     address,
     { kind: 'c' },
   ]);

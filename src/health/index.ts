@@ -1,7 +1,13 @@
-export { type Answer, type Asked, answerOf, newestMembers, statesOf } from './answer.ts';
 export { type AskStarting, askAll, askMembers, askNode } from './ask.ts';
-export { type ClusterHealth, judge } from './health.ts';
-export { outlookOf } from './outlook.ts';
-export { rivalryOf } from './rivals.ts';
-export { type Standing, standingOf } from './standing.ts';
-export type { MemberHealth } from './verdict.ts';
+export type { MemberHealth } from './availability.ts';
+export { assessCluster, type ClusterHealth } from './health.ts';
+export { diagnoseLeaderless, type LeaderlessDiagnosis } from './leaderless.ts';
+export { resourceWarnings } from './resource-warnings.ts';
+export { splitBrainWarning } from './split-brain.ts';
+export {
+  type ClusterReplies,
+  newestMembers,
+  replyOf,
+  type StatusReply,
+  statusReportsOf,
+} from './status-reply.ts';

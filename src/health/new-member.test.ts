@@ -3,7 +3,7 @@ import { answering, MEMBERS } from '../../test/support/health/answers.ts';
 import type { NodeStatusReport } from '../client/index.ts';
 import type { Member, Role } from '../common/base/index.ts';
 import type { NodeProfile } from '../common/metrics/index.ts';
-import { judge } from './health.ts';
+import { assessCluster } from './health.ts';
 
 const commits = { count: 0, totalMs: 0, boundsMs: [], counts: [] };
 const profileWith = (more: Partial<NodeProfile>) => ({
@@ -21,7 +21,7 @@ function judged(roles: readonly Role[], stateOf: (id: bigint) => Partial<NodeSta
     (role, i): Member => ({ id: BigInt(i + 1), address: `127.0.0.1:900${i + 1}`, role }),
   );
   const answers = members.map(({ id }) => answering(id, { members, ...stateOf(id) }));
-  return judge({ members, answers: new Map(answers) });
+  return assessCluster({ members, answers: new Map(answers) });
 }
 
 test.each([
@@ -84,7 +84,7 @@ test('the replacement command has the flags of all members, and nothing that a s
     answering(2n, { profile: profileWith({ startFlags: ['--voters 5', '--key-file FILE'] }) }),
     ['127.0.0.1:9003', { kind: 'none', reason: 'ECONNREFUSED' }],
   ]);
-  expect(judge({ members: MEMBERS, answers }).members[2]?.problem).toMatch(
+  expect(assessCluster({ members: MEMBERS, answers }).members[2]?.problem).toMatch(
     / --join \S+ --voters 5 --key-file FILE$/,
   );
 });

@@ -1,16 +1,16 @@
 import type { Member } from '../common/base/index.ts';
-import type { Leader, MemberAnswer } from './answer.ts';
 import type { WantedRoles } from './pending-role.ts';
 import { replacementCommand } from './replacement.ts';
+import type { Leader, MemberReply } from './status-reply.ts';
 
 /** What is known of the cluster when a member is judged, besides the member's own answer. */
-export interface Look {
+export interface HealthContext {
   readonly members: readonly Member[];
   readonly leader: Leader | undefined;
   /** Whether a majority of the voters is up, counting nodes that are still starting. */
-  readonly isServed: boolean;
+  readonly hasMajority: boolean;
   /** Whether the leader has heard from a majority of the voters. */
-  readonly hasHeard: boolean;
+  readonly hasMajorityContact: boolean;
   /** Command-line options, such as `--cert`, to include when advising the operator how to start a replacement node. */
   readonly options: readonly string[];
   readonly wantedRoles: WantedRoles | undefined;
@@ -19,37 +19,37 @@ export interface Look {
 }
 
 /** Returns the advice for rejoining as a new member. The node's data stays in the old directory. */
-export function joinAnew(others: readonly string[]): string {
+export function rejoinAdvice(others: readonly string[]): string {
   return `rename its data directory, and start it with --join ${others.join(',')} or with its usual --peers`;
 }
 
 /** Returns why a member is not storing the leader's log entries, and the remedy; undefined if nothing prevents it. */
 export function replicationProblem(
   member: Member,
-  answer: MemberAnswer,
-  look: Look,
+  answer: MemberReply,
+  context: HealthContext,
 ): string | undefined {
-  const { members, leader, isServed, hasHeard, options } = look;
+  const { members, leader, hasMajority, hasMajorityContact, options } = context;
   const others = members.filter(({ id }) => id !== member.id).map(({ address }) => address);
   switch (answer.kind) {
     case 'none': {
       const command = replacementCommand(member.address, others, options);
       const ifLost = `If its disk or host is lost, start a replacement at the same address: ${command}`;
-      return `does not answer (${answer.reason}): restart the node. ${isServed ? ifLost : WAIT_FOR_MAJORITY}`;
+      return `does not answer (${answer.reason}): restart the node. ${hasMajority ? ifLost : WAIT_FOR_MAJORITY}`;
     }
     case 'other': {
       const restart =
         "If the member's original data directory still exists, restart the node with it.";
       const replaces = `Otherwise node ${answer.id} replaces the member within seconds, provided it was started with --peers or --join`;
-      return `is missing: node ${answer.id} answers at its address with a different data directory. ${restart} ${isServed ? replaces : WAIT_FOR_MAJORITY}`;
+      return `is missing: node ${answer.id} answers at its address with a different data directory. ${restart} ${hasMajority ? replaces : WAIT_FOR_MAJORITY}`;
     }
     case 'starting':
       return STARTING;
     case 'refused':
-      return refusal(answer.reason, isServed);
+      return tlsRefusalAdvice(answer.reason, hasMajority);
     case 'state':
       if (answer.state.quarantined) {
-        return `is quarantined, because it may have lost data, and cannot vote: ${leader ? `stop it, ${joinAnew(others)}` : RECOVER}`;
+        return `is quarantined, because it may have lost data, and cannot vote: ${leader ? `stop it, ${rejoinAdvice(others)}` : RECOVER}`;
       }
       if (answer.state.diskFull) {
         return 'has a full disk and cannot store writes: free some space outside its data directory, or enlarge its volume. The node then continues by itself';
@@ -61,7 +61,7 @@ export function replicationProblem(
   if (answer.kind === 'state' && !answer.state.members.some(({ id }) => id === member.id)) {
     return 'is still copying the data from the leader. Wait before you stop another node';
   }
-  if (!hasHeard) return undefined;
+  if (!hasMajorityContact) return undefined;
   const replication = leader?.state?.followers.find(({ id }) => id === member.id)?.state;
   if (replication === 'snapshot')
     return 'is receiving a snapshot from the leader: wait until the transfer has finished';
@@ -71,20 +71,20 @@ export function replicationProblem(
 
 /**
  * Returns advice for a node that refused a connection because of mismatched TLS certificates; its data is fine.
- * `isServed`: most nodes accept the caller's certificate, so the refusing node has the wrong one.
+ * `hasMajority`: most nodes accept the caller's certificate, so the refusing node has the wrong one.
  */
-export function refusal(
+export function tlsRefusalAdvice(
   reason: string,
-  isServed: boolean,
-  difference = isServed ? 'has a different TLS certificate' : 'refused the TLS connection',
+  hasMajority: boolean,
+  difference = hasMajority ? 'has a different TLS certificate' : 'refused the TLS connection',
 ): string {
   if (/expired/i.test(reason)) {
     return `is cut off by an expired TLS certificate (${reason}): give it the certificate that the other nodes use. If that certificate has expired too, create a new one and install it on all nodes. No data is lost`;
   }
-  const cure = isServed
+  const remedy = hasMajority
     ? 'restart it with the --cert and --key that the other nodes use. Its data is not affected'
     : 'all nodes and clients, including quorate status, need matching --cert and --key';
-  return `${difference} (${reason}): ${cure}`;
+  return `${difference} (${reason}): ${remedy}`;
 }
 
 export const STARTING = 'is still starting: wait until it has loaded its data';

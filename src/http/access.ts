@@ -10,16 +10,26 @@ const BEARER = /^bearer +(\S+)$/i;
 /** What a request to the HTTP port is allowed to do. */
 export interface Rights {
   /** Whether the request may access all databases, and also the endpoints about the node and its cluster. */
-  readonly isWhole: boolean;
+  readonly isClusterWide: boolean;
   readonly readOnly: boolean;
   /** Id of the stored token whose share of the port the request uses; '' = the request is not limited to a share. */
   readonly tenant: string;
-  opens(database: string): boolean;
+  allows(database: string): boolean;
 }
 
-export const ALL_RIGHTS: Rights = { isWhole: true, readOnly: false, tenant: '', opens: () => true };
+export const ALL_RIGHTS: Rights = {
+  isClusterWide: true,
+  readOnly: false,
+  tenant: '',
+  allows: () => true,
+};
 /** Rights of a request before its token is checked. */
-export const NO_RIGHTS: Rights = { isWhole: false, readOnly: true, tenant: '', opens: () => false };
+export const NO_RIGHTS: Rights = {
+  isClusterWide: false,
+  readOnly: true,
+  tenant: '',
+  allows: () => false,
+};
 
 /** Ends something that a token has open, because the token was revoked. */
 export type OnRevoked = (reason: HttpError) => void;
@@ -70,8 +80,8 @@ export class Access {
       const found = await find(token);
       if (found !== undefined && timingSafeEqual(Buffer.from(found.digest, 'hex'), given)) {
         const { id, databases, readOnly } = found;
-        const opens = (name: string): boolean => matchesDatabase(databases, name);
-        return { isWhole: databases === '*', readOnly, tenant: id, opens };
+        const allows = (name: string): boolean => matchesDatabase(databases, name);
+        return { isClusterWide: databases === '*', readOnly, tenant: id, allows };
       }
     } else if (this.#digests === undefined) return ALL_RIGHTS;
     const message =
@@ -85,14 +95,14 @@ export class Access {
    * Returns the rights of a token. Throws HttpError unless it grants `database` (undefined = the whole node), and
    * QuorateError when the cluster cannot be asked about it.
    */
-  async opening(token: string | undefined, database: string | undefined): Promise<Rights> {
+  async authorize(token: string | undefined, database: string | undefined): Promise<Rights> {
     const rights = await this.#rightsOf(token, (text) => this.#stored().find(text));
     requireRight(rights, database);
     return rights;
   }
 
-  /** Like `opening` for the whole node, but needs no majority: monitoring matters most during an outage. */
-  async monitoring(token: string | undefined): Promise<Rights> {
+  /** Like `authorize` for the whole node, but needs no majority: monitoring matters most during an outage. */
+  async authorizeMonitoring(token: string | undefined): Promise<Rights> {
     const rights = await this.#rightsOf(token, (text) => this.#findForMonitoring(text));
     requireRight(rights, undefined);
     return rights;
@@ -154,14 +164,14 @@ export class Access {
   /** Whether this host name is safe from DNS rebinding: no other site can pass its page off as one of this port. */
   #isOwnName(host: string, socket: IncomingMessage['socket']): boolean {
     // Any host name is safe if the port requires tokens, or uses TLS, whose certificate must match the name.
-    if (this.#digests !== undefined || 'encrypted' in socket || isNumber(host)) return true;
+    if (this.#digests !== undefined || 'encrypted' in socket || isIpOrLocalhost(host)) return true;
     return this.#names.includes(host);
   }
 }
 
 /** Throws HttpError unless the rights cover `database` (undefined = the whole node). */
 export function requireRight(rights: Rights, database: string | undefined): void {
-  if (database === undefined ? rights.isWhole : rights.opens(database)) return;
+  if (database === undefined ? rights.isClusterWide : rights.allows(database)) return;
   const what =
     database === undefined
       ? "this path, which needs a token for all databases ('*')"
@@ -169,8 +179,8 @@ export function requireRight(rights: Rights, database: string | undefined): void
   throw new HttpError(403, 'FORBIDDEN', `the token does not give access to ${what}`);
 }
 
-function hostOf(place: string): string {
-  const url = place.includes('://') ? place : `http://${place}`;
+function hostOf(address: string): string {
+  const url = address.includes('://') ? address : `http://${address}`;
   return URL.canParse(url) ? new URL(url).hostname : '';
 }
 
@@ -178,7 +188,7 @@ export function tokenOf({ headers }: IncomingMessage): string | undefined {
   return BEARER.exec(headers.authorization ?? '')?.[1];
 }
 
-function isNumber(hostname: string): boolean {
+function isIpOrLocalhost(hostname: string): boolean {
   return hostname === 'localhost' || isIP(hostname.replace(/^\[|\]$/g, '')) !== 0;
 }
 

@@ -1,6 +1,6 @@
 import type { IncomingMessage } from 'node:http';
 import { type Clock, type Limits, withResolvers } from '../common/base/index.ts';
-import type { Share } from './budget.ts';
+import type { MemoryReservation } from './budget.ts';
 import { BUFFERS_FULL, HttpError } from './http-error.ts';
 
 /** A request body times out unless it ends, or this many more bytes arrive, within each period of `messageMs`. */
@@ -11,7 +11,7 @@ export async function readBody(
   request: IncomingMessage,
   limits: Pick<Limits, 'clientMessageBytes' | 'messageMs'>,
   clock: Clock,
-  share: Share,
+  share: MemoryReservation,
 ): Promise<string> {
   const { 'content-length': announced, 'content-encoding': encoding = 'identity' } =
     request.headers;

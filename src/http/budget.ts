@@ -1,7 +1,7 @@
 import { addToCount } from '../common/base/index.ts';
 
 /** The memory for buffering HTTP requests and responses, across all clients. */
-export interface Memory {
+export interface MemoryBudget {
   /** Bytes that are still available. */
   left: number;
   /** Bytes that each stored token has reserved. */
@@ -9,13 +9,13 @@ export interface Memory {
 }
 
 /** The memory that one HTTP request and its response have reserved from the limit shared by all clients. */
-export class Share {
+export class MemoryReservation {
   /** See `Rights.tenant`. It must be set before anything is reserved. */
   tenant: string;
-  readonly #memory: Memory;
+  readonly #memory: MemoryBudget;
   #bytes = 0;
 
-  constructor(memory: Memory, tenant = '') {
+  constructor(memory: MemoryBudget, tenant = '') {
     this.#memory = memory;
     this.tenant = tenant;
   }

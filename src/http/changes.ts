@@ -8,11 +8,11 @@ import {
   type RowChange,
 } from '../client/index.ts';
 import { QuorateError } from '../common/base/index.ts';
+import { enterStream } from './capacity.ts';
 import type { HttpContext } from './context.ts';
 import type { Exchange } from './exchange.ts';
 import { floatJson } from './hrana/value.ts';
 import { HttpError } from './http-error.ts';
-import { enterStream } from './places.ts';
 import type { Service } from './service.ts';
 
 const PATH = /^(?:\/([^/]+))?\/quorate\/changes$/;
@@ -37,7 +37,9 @@ export function changesService(context: HttpContext): Service {
     open.set(name, shared);
     shared.users++;
     try {
-      await exchange.whileWaiting((signal) => tell(exchange, shared.database, context, signal));
+      await exchange.whileWaiting((signal) =>
+        streamChanges(exchange, shared.database, context, signal),
+      );
     } finally {
       if (--shared.users === 0) {
         open.delete(name);
@@ -82,7 +84,7 @@ function retryLines({ code, message }: QuorateError): string {
   return `: ${JSON.stringify({ code, message })}\nretry: ${RETRY_MS}\n`;
 }
 
-async function tell(
+async function streamChanges(
   exchange: Exchange,
   database: Database,
   context: HttpContext,
@@ -109,15 +111,15 @@ async function tell(
     // Send an event id at once, so that a client that reconnects before the first change resumes from this position.
     await exchange.write(`id: ${after}\n\n`);
     for (;;) {
-      const next = await withSignsOfLife(exchange, context, changes.next());
+      const next = await withKeepAlive(exchange, context, changes.next());
       if (next.done === true) break;
       await exchange.write(eventOf(next.value));
     }
     exchange.end();
   } catch (error) {
     if (exchange.aborted) return;
-    const isTold = error instanceof QuorateError || error instanceof HttpError;
-    if (!isTold || !exchange.hasBegun) throw error;
+    const isForClient = error instanceof QuorateError || error instanceof HttpError;
+    if (!isForClient || !exchange.hasBegun) throw error;
     await exchange.write(isTemporary(error) ? retryLines(error) : failureEvent(error));
     exchange.end();
   }
@@ -157,7 +159,7 @@ function indexOf(text: string): number {
   );
 }
 
-async function withSignsOfLife<T>(
+async function withKeepAlive<T>(
   exchange: Exchange,
   { clock }: HttpContext,
   waiting: Promise<T>,

@@ -3,9 +3,9 @@ import type { Clock, Limits, Logger, Readiness } from '../common/base/index.ts';
 import type { NodeMeasurements } from '../common/metrics/index.ts';
 import type { AskStarting } from '../health/index.ts';
 import type { Access, OnRevoked } from './access.ts';
-import type { Memory } from './budget.ts';
+import type { MemoryBudget } from './budget.ts';
+import type { Capacity, Consumer } from './capacity.ts';
 import type { HttpOptions } from './options.ts';
-import type { Occupant, Places } from './places.ts';
 
 /** The parts of a node that its HTTP server uses. */
 export interface NodeAccess {
@@ -25,15 +25,15 @@ export interface NodeAccess {
 
 export interface HttpContext extends NodeAccess, Pick<HttpOptions, 'dashboard'> {
   readonly access: Access;
-  readonly memory: Memory;
-  readonly streams: Places;
+  readonly memory: MemoryBudget;
+  readonly streams: Capacity;
   /** Calls `end` if an accepted token is revoked. The returned function stops watching. */
   whenRevoked(token: string | undefined, end: OnRevoked): () => void;
   /**
    * Like `whenRevoked`, for a request or a WebSocket, which also counts against its token's share of the connections.
    * Throws TOO_MANY_REQUESTS.
    */
-  admit(occupant: Occupant, token: string | undefined, end: OnRevoked): () => void;
+  admit(consumer: Consumer, token: string | undefined, end: OnRevoked): () => void;
   /** Name of the database for URLs that name none. */
   readonly defaultDatabase: string;
   /** Returns a handle for the database that a request's URL names; '' = the default database. */

@@ -2,7 +2,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import { NO_RIGHTS, type Rights, tokenOf } from './access.ts';
 import { readBody } from './body.ts';
-import { Share } from './budget.ts';
+import { MemoryReservation } from './budget.ts';
 import type { HttpContext } from './context.ts';
 import { HttpError } from './http-error.ts';
 import { piecesOf } from './pieces.ts';
@@ -13,7 +13,7 @@ export class Exchange {
   /** The database that the URL names; '' = the default. */
   database = '';
   /** Memory reserved for this request from the server's limit. It is released when the response has been sent. */
-  readonly share: Share;
+  readonly share: MemoryReservation;
   /** Returns the end of an answer that has begun when its token is revoked. Without it the connection is cut. */
   lastPart: ((reason: HttpError) => string) | undefined;
   #isRevoked = false;
@@ -27,7 +27,7 @@ export class Exchange {
     this.#socket = request.socket;
     this.#response = response;
     this.#context = context;
-    this.share = new Share(context.memory);
+    this.share = new MemoryReservation(context.memory);
     response.once('close', () => this.share.release());
   }
 
@@ -128,7 +128,7 @@ export class Exchange {
   async #finish(content: string | Uint8Array): Promise<void> {
     const pieces = piecesOf(content);
     for (const piece of pieces.slice(0, -1)) {
-      await this.#give(piece);
+      await this.#writePiece(piece);
       if (this.aborted) return;
     }
     this.#response.end(pieces.at(-1));
@@ -152,11 +152,11 @@ export class Exchange {
   async write(text: string): Promise<void> {
     for (const piece of piecesOf(text)) {
       if (this.aborted) throw new HttpError(499, 'ABORTED', 'the client has disconnected');
-      await this.#give(piece);
+      await this.#writePiece(piece);
     }
   }
 
-  async #give(piece: string | Uint8Array): Promise<void> {
+  async #writePiece(piece: string | Uint8Array): Promise<void> {
     if (this.#response.write(piece)) return;
     const stopWatching = this.#watch();
     await new Promise<void>((resolve) => {
@@ -183,13 +183,13 @@ export class Exchange {
     const { clock, limits } = this.#context;
     const socket = this.#socket;
     let written = socket.bytesWritten - socket.writableLength;
-    const look = (): void => {
+    const checkProgress = (): void => {
       const now = socket.bytesWritten - socket.writableLength;
       if (now === written) socket.destroy();
-      else timer = clock.after(limits.messageMs, look);
+      else timer = clock.after(limits.messageMs, checkProgress);
       written = now;
     };
-    let timer = clock.after(limits.messageMs, look);
+    let timer = clock.after(limits.messageMs, checkProgress);
     const stop = (): void => {
       timer.cancel();
       this.#response.off('close', stop);

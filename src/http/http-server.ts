@@ -13,6 +13,7 @@ import {
 } from '../common/base/index.ts';
 import type { PastMeasurements } from '../dashboard/public.ts';
 import { Access, tokenOf } from './access.ts';
+import { Capacity, enterRequest, ShareExceeded } from './capacity.ts';
 import { changesService } from './changes.ts';
 import type { HttpContext, NodeAccess } from './context.ts';
 import { pageService } from './dashboard/page-files.ts';
@@ -27,7 +28,6 @@ import { IdleConnections } from './idle-connections.ts';
 import { locksService } from './locks.ts';
 import { nodeStateService } from './node-state.ts';
 import type { HttpOptions } from './options.ts';
-import { enterRequest, Places, ShareExceeded } from './places.ts';
 import { Revocations } from './revocations.ts';
 import type { Endpoint, Service } from './service.ts';
 
@@ -36,7 +36,7 @@ import type { Endpoint, Service } from './service.ts';
  * them. If the server did so first, a request might meet a closing connection.
  */
 const KEEP_ALIVE_MS = 620_000;
-const LOOK_MS = 1_000;
+const TIMEOUT_CHECK_MS = 1_000;
 /** Time limit of a shutdown for sending the last answers, and again for the clients to close their connections. */
 const DRAIN_MS = 1_000;
 /** Maximum memory for all requests and answers in progress. */
@@ -55,7 +55,7 @@ const STATUS_OF: Readonly<Record<string, string>> = {
 };
 
 /** Errors that are the client's fault. They get status 400, because tools retry a request after a 503. */
-const MISTAKES = new Set(['INVALID_ARGUMENT', 'NO_SUCH_TABLE']);
+const CLIENT_ERRORS = new Set(['INVALID_ARGUMENT', 'NO_SUCH_TABLE']);
 
 type CreateTlsServer = typeof import('node:https').createServer;
 
@@ -78,7 +78,7 @@ export class HttpServer {
   #stopRecording: (() => void) | undefined;
   readonly #services: Service[];
   #sockets: Promise<WebSocketServer> | undefined;
-  readonly #places: Places;
+  readonly #connectionCapacity: Capacity;
   readonly #connections = new Set<Socket>();
   readonly #sessions = new Set<SocketSession>();
   readonly #idle = new IdleConnections();
@@ -88,13 +88,13 @@ export class HttpServer {
     const defaultDatabase = options.database ?? DEFAULT_DATABASE;
     const access = new Access(tokens, () => client().cluster.tokens, names);
     const revocations = new Revocations(access, options.clock);
-    const requests = new Places(limits.connections, limits.connectionsPerAddress);
+    const requests = new Capacity(limits.connections, limits.connectionsPerAddress);
     this.#context = {
       ...options,
       access,
       whenRevoked: (token, end) => revocations.watch(token, end),
-      admit: (occupant, token, end) => {
-        const leave = enterRequest(requests, occupant);
+      admit: (consumer, token, end) => {
+        const leave = enterRequest(requests, consumer);
         const stopWatching = revocations.watch(token, end);
         return () => {
           leave();
@@ -103,7 +103,7 @@ export class HttpServer {
       },
       memory: { left: MEMORY_BYTES, perTenant: new Map() },
       // All client streams are multiplexed over one connection to the node, so that connection's stream limit applies.
-      streams: new Places(limits.streamsPerConnection, limits.streamsPerConnection / 2),
+      streams: new Capacity(limits.streamsPerConnection, limits.streamsPerConnection / 2),
       defaultDatabase,
       database: (name, tenant = '') =>
         client().database(
@@ -113,7 +113,7 @@ export class HttpServer {
         ),
       url: url?.replace(/\/+$/, ''),
     };
-    this.#places = new Places(limits.connections, limits.connectionsPerAddress);
+    this.#connectionCapacity = new Capacity(limits.connections, limits.connectionsPerAddress);
     this.#streams = new HttpStreams(this.#context);
     this.#services = [
       nodeStateService(options),
@@ -133,17 +133,17 @@ export class HttpServer {
       headersTimeout: limits.handshakeMs,
       // Disable Node's request timeout. `readBody` has its own, which is extended while a long body makes progress.
       requestTimeout: 0,
-      connectionsCheckingInterval: LOOK_MS,
+      connectionsCheckingInterval: TIMEOUT_CHECK_MS,
     };
-    const isProven = tokens === undefined;
+    const verifiesClients = tokens === undefined;
     const tlsServer = createTlsServer?.({
       ...settings,
       ...secure,
-      requestCert: isProven,
-      rejectUnauthorized: isProven,
+      requestCert: verifiesClients,
+      rejectUnauthorized: verifiesClients,
       handshakeTimeout: limits.handshakeMs,
     });
-    if (tlsServer !== undefined) options.onTlsServer?.(tlsServer, isProven);
+    if (tlsServer !== undefined) options.onTlsServer?.(tlsServer, verifiesClients);
     this.#server = tlsServer ?? createServer(settings);
     this.#server.on('connection', (socket) => this.#connected(socket));
     const opened = createTlsServer === undefined ? 'connection' : 'secureConnection';
@@ -191,8 +191,8 @@ export class HttpServer {
   }
 
   #connected(socket: Socket): void {
-    const occupant = { client: socket.remoteAddress ?? '', tenant: '' };
-    if (this.#places.enter(occupant) !== 'entered') {
+    const consumer = { client: socket.remoteAddress ?? '', tenant: '' };
+    if (this.#connectionCapacity.enter(consumer) !== 'entered') {
       // A connection limit is reached. Refuse this client, and close idle connections so that the next one fits.
       this.#server.closeIdleConnections();
       socket.destroy();
@@ -201,7 +201,7 @@ export class HttpServer {
     this.#connections.add(socket);
     socket.once('close', () => {
       this.#connections.delete(socket);
-      this.#places.leave(occupant);
+      this.#connectionCapacity.leave(consumer);
     });
   }
 
@@ -234,8 +234,8 @@ export class HttpServer {
     const opened = needs === 'node' ? undefined : exchange.database || defaultDatabase;
     const { token, request } = exchange;
     const rights = await (needs === 'monitoring'
-      ? access.monitoring(token)
-      : access.opening(token, opened));
+      ? access.authorizeMonitoring(token)
+      : access.authorize(token, opened));
     if (method === 'GET') access.checkHost(request);
     await exchange.withRights(rights, () => endpoint.answer(exchange));
   }
@@ -246,7 +246,7 @@ export class HttpServer {
     if (error instanceof ShareExceeded) return new HttpError(429, error.code, error.message);
     if (error instanceof QuorateError) {
       if (error.code === 'CLOSED') return this.#refusal(stoppingError(error));
-      const status = MISTAKES.has(error.code) ? 400 : 503;
+      const status = CLIENT_ERRORS.has(error.code) ? 400 : 503;
       return new HttpError(status, error.code, error.message);
     }
     const text = isError(error) ? (error.stack ?? error.message) : String(error);

@@ -2,7 +2,7 @@ import { type Database, databaseHandleOf, heldLocks } from '../client/index.ts';
 import { type HttpContext, withDatabase } from './context.ts';
 import type { Exchange } from './exchange.ts';
 import { HttpError } from './http-error.ts';
-import { parseQuestion } from './question.ts';
+import { parseJsonRequest } from './json-request.ts';
 import type { Service } from './service.ts';
 
 const PATH = /^(?:\/([^/]+))?\/quorate\/locks(?:\/(\d{1,15}))?$/;
@@ -10,10 +10,10 @@ const PATH = /^(?:\/([^/]+))?\/quorate\/locks(?:\/(\d{1,15}))?$/;
 const READ_ONLY =
   'the token is read-only, but taking, renewing or releasing a lock writes to the database';
 
-type Answer = (database: Database, token: number, exchange: Exchange) => Promise<object>;
+type LockHandler = (database: Database, token: number, exchange: Exchange) => Promise<object>;
 
 /** Handlers by HTTP method. Keys such as 'PUT token' are for URLs that end in the token returned with a lock. */
-const ANSWERS: Readonly<Record<string, Answer>> = {
+const HANDLERS: Readonly<Record<string, LockHandler>> = {
   GET: async (database) => ({ locks: await heldLocks(database) }),
   POST: (database, _, exchange) => take(database, exchange),
   'PUT token': async (database, token) => held(await databaseHandleOf(database).locks.renew(token)),
@@ -25,7 +25,7 @@ const ANSWERS: Readonly<Record<string, Answer>> = {
 export function locksService(context: HttpContext): Service {
   return (method, path) => {
     const [isHere, name = '', token] = PATH.exec(path) ?? [];
-    const answer = ANSWERS[token === undefined ? method : `${method} token`];
+    const answer = HANDLERS[token === undefined ? method : `${method} token`];
     if (isHere === undefined || answer === undefined) return undefined;
     return {
       needs: { database: name },
@@ -41,14 +41,14 @@ export function locksService(context: HttpContext): Service {
 }
 
 async function take(database: Database, exchange: Exchange): Promise<object> {
-  const question = await parseQuestion(exchange);
-  const timeoutMs = question.duration('timeoutMs');
-  const who = question.has('holder')
-    ? question.text('holder')
+  const request = await parseJsonRequest(exchange);
+  const timeoutMs = request.duration('timeoutMs');
+  const who = request.has('holder')
+    ? request.text('holder')
     : `an HTTP client at ${exchange.client}`;
   return await exchange.whileWaiting(async (signal) => {
     const leases = databaseHandleOf(database).locks;
-    const token = await leases.take(question.text('name'), { timeoutMs, signal, who });
+    const token = await leases.take(request.text('name'), { timeoutMs, signal, who });
     // Release the lock if the client has disconnected, since nobody else knows its token.
     if (exchange.aborted) await leases.release(token);
     return { token };

@@ -8,16 +8,16 @@ import type { Endpoint, Service } from './service.ts';
  * `/quorate/measurements`: measurements as JSON. `/metrics`: the same for Prometheus.
  */
 export function nodeStateService(node: Pick<NodeAccess, 'readiness' | 'measurements'>): Service {
-  const alive = unless(async () => '');
+  const alive = healthCheck(async () => '');
   const endpoints: Readonly<Record<string, Endpoint>> = {
     '/healthz': alive,
     // Path that tools for libSQL use.
     '/health': alive,
-    '/readyz': unless(async () => {
+    '/readyz': healthCheck(async () => {
       const { state, reason } = await node.readiness();
       return state === 'not-ready' ? reason : '';
     }),
-    '/serving': unless(async () => (await node.readiness()).reason),
+    '/serving': healthCheck(async () => (await node.readiness()).reason),
     '/quorate/measurements': {
       needs: 'monitoring',
       answer: async (exchange) => exchange.json(await node.measurements()),
@@ -34,11 +34,11 @@ export function nodeStateService(node: Pick<NodeAccess, 'readiness' | 'measureme
   return (method, path) => (method === 'GET' ? endpoints[path] : undefined);
 }
 
-function unless(hindrance: () => Promise<string>): Endpoint {
+function healthCheck(problem: () => Promise<string>): Endpoint {
   return {
     needs: 'public',
     answer: async (exchange) => {
-      const reason = await hindrance();
+      const reason = await problem();
       exchange.answer(reason === '' ? 200 : 503, 'text/plain', `${reason || 'ok'}\n`);
     },
   };

@@ -10,7 +10,7 @@ import type { QuorateNode } from '../options.ts';
 import { startNode } from '../start-node.ts';
 import { BackupTask } from './backup-task.ts';
 import { CLAIMS_DATABASE, Claims } from './claims.ts';
-import { DirectoryPlace } from './directory-place.ts';
+import { DirectoryStorage } from './directory-storage.ts';
 import { MANIFEST } from './manifest.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'quorate-task-'));
@@ -26,7 +26,7 @@ afterAll(async () => {
 });
 
 interface Given {
-  readonly place: DirectoryPlace;
+  readonly storage: DirectoryStorage;
   readonly everyMs?: number;
   status?(): Promise<NodeStatus>;
   /** Whether to wait for a problem only. */
@@ -37,7 +37,7 @@ interface Given {
 
 /** Runs a task until it tells a backup or a problem. */
 async function outcomeOf({
-  place,
+  storage,
   everyMs = 86_400_000,
   status,
   isProblem = false,
@@ -53,8 +53,8 @@ async function outcomeOf({
     close: () => Promise.resolve(),
   };
   const task = new BackupTask({
-    schedule: { everyMs, to: place.url, log },
-    place,
+    schedule: { everyMs, to: storage.url, log },
+    storage,
     dataDirectory: root,
     client,
     node: {
@@ -63,7 +63,7 @@ async function outcomeOf({
       status: status ?? (() => node.status()),
       readLog: () => Promise.reject(new Error('no log is wanted')),
       report: () => node.measurements(),
-      tell: ({ backup: { last, problem } = { last: '', problem: '' } }) => {
+      updateReport: ({ backup: { last, problem } = { last: '', problem: '' } }) => {
         if (problem !== '' || (last !== '' && !isProblem)) told(problem || last);
       },
     },
@@ -82,7 +82,7 @@ test('the backup of a lagging member includes databases that it did not know yet
     const now = await node.status();
     return looks++ < 3 ? { ...now, applied: index, databases: ['old'] } : now;
   };
-  const name = await outcomeOf({ place: new DirectoryPlace(root), status });
+  const name = await outcomeOf({ storage: new DirectoryStorage(root), status });
   expect(readdirSync(root)).toEqual([name]);
   const { databases } = JSON.parse(readFileSync(join(root, name, MANIFEST), 'utf8'));
   expect(databases.map((database: { name: string }) => database.name).sort()).toEqual([
@@ -97,11 +97,13 @@ test('a database deleted during a backup is left out and named', async () => {
     const now = await node.status();
     return { ...now, databases: ['gone', ...now.databases] };
   };
-  const place = new DirectoryPlace(join(root, 'deleted'));
+  const storage = new DirectoryStorage(join(root, 'deleted'));
   // In a period that has no backup yet.
   await delay(1_000 - (Date.now() % 1_000));
-  const name = await outcomeOf({ place, everyMs: 1_000, status });
-  const { databases, deleted } = JSON.parse(readFileSync(join(place.url, name, MANIFEST), 'utf8'));
+  const name = await outcomeOf({ storage, everyMs: 1_000, status });
+  const { databases, deleted } = JSON.parse(
+    readFileSync(join(storage.url, name, MANIFEST), 'utf8'),
+  );
   expect(deleted).toEqual(['gone']);
   expect(databases.map((database: { name: string }) => database.name)).toContain('old');
 });
@@ -114,8 +116,8 @@ test('a spare with a schedule reports that nobody makes the backups', async () =
   const now = systemClock.now.bind(systemClock);
   let laterMs = 0;
   vi.spyOn(systemClock, 'now').mockImplementation(() => now() + laterMs);
-  const place = new DirectoryPlace(join(root, 'unused'));
-  const problem = outcomeOf({ place, everyMs: 1_000, status, isProblem: true });
+  const storage = new DirectoryStorage(join(root, 'unused'));
+  const problem = outcomeOf({ storage, everyMs: 1_000, status, isProblem: true });
   // Backups of other tests are older than two periods by then.
   await delay(5_000);
   laterMs = 60_000;
@@ -126,7 +128,7 @@ test('a spare with a schedule reports that nobody makes the backups', async () =
 test('nothing is written into the empty directory of an unmounted disk', async () => {
   const directory = join(root, 'disk');
   let point = directory;
-  class Mounted extends DirectoryPlace {
+  class Mounted extends DirectoryStorage {
     override mount(): Promise<string> {
       return Promise.resolve(point);
     }
@@ -134,7 +136,7 @@ test('nothing is written into the empty directory of an unmounted disk', async (
   const outcome = async (): Promise<string> => {
     // In a period that has no backup yet.
     await delay(1_000 - (Date.now() % 1_000));
-    return await outcomeOf({ place: new Mounted(directory), everyMs: 1_000 });
+    return await outcomeOf({ storage: new Mounted(directory), everyMs: 1_000 });
   };
   const name = await outcome();
   expect(readdirSync(directory)).toEqual([name]);
@@ -152,22 +154,22 @@ test('nothing is written into the empty directory of an unmounted disk', async (
 });
 
 test('a missing disk is reported before the next backup is due', async () => {
-  await outcomeOf({ place: new DirectoryPlace(root) });
-  class Unmounted extends DirectoryPlace {
+  await outcomeOf({ storage: new DirectoryStorage(root) });
+  class Unmounted extends DirectoryStorage {
     override mount(): Promise<string> {
       return Promise.resolve(root);
     }
   }
-  const place = new Unmounted(join(root, 'disk', 'backups'));
+  const storage = new Unmounted(join(root, 'disk', 'backups'));
   const claims = new Claims(node.database(CLAIMS_DATABASE), String(node.id), node.address);
-  await claims.noteMount(place.url, join(root, 'disk'), new AbortController().signal);
-  const problem = await outcomeOf({ place, isProblem: true, log: true });
+  await claims.recordMount(storage.url, join(root, 'disk'), new AbortController().signal);
+  const problem = await outcomeOf({ storage, isProblem: true, log: true });
   expect(problem).toContain(`the backup disk is no longer mounted at ${join(root, 'disk')}`);
 });
 
-test('a backup place that hangs is reported, and a closing node does not wait for it', async () => {
+test('a backup storage that hangs is reported, and a closing node does not wait for it', async () => {
   await node.database('old').execute('create table if not exists t (v)');
-  class Away extends DirectoryPlace {
+  class Away extends DirectoryStorage {
     override mount(): Promise<string> {
       return new Promise(() => undefined);
     }
@@ -177,8 +179,8 @@ test('a backup place that hangs is reported, and a closing node does not wait fo
     const now = clock.now.bind(clock);
     vi.spyOn(clock, 'now').mockImplementation(() => now() + laterMs);
   }
-  const place = new Away(join(root, 'away'));
-  const problem = outcomeOf({ place, everyMs: 1_000, isProblem: true });
+  const storage = new Away(join(root, 'away'));
+  const problem = outcomeOf({ storage, everyMs: 1_000, isProblem: true });
   await delay(3_000);
   laterMs = 3_600_000;
   expect(await problem).toContain('no backup has finished');

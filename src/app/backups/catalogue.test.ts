@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { chooseBackup, openSource } from './catalogue.ts';
 import { backupName, MANIFEST, manifestText } from './manifest.ts';
-import type { BackupFolder, BackupPlace } from './place.ts';
 import { removeOld } from './retention.ts';
+import type { BackupFolder, BackupStorage } from './storage.ts';
 
 const at = (hour: number): number => Date.UTC(2026, 11, 20, hour);
 
@@ -22,22 +22,22 @@ const others: readonly BackupFolder[] = [
 
 test('the newest complete backup is selected, or the last one before a moment, and unusable ones are named', () => {
   const folders = [backup(3, 30), backup(1, 10), ...others, backup(2, 20)];
-  const newest = chooseBackup(folders, 'place');
+  const newest = chooseBackup(folders, 'storage');
   expect(newest).toMatchObject({ name: backup(3, 30).name, previous: backup(2, 20).name });
   expect(newest.skipped).toHaveLength(3);
-  expect(chooseBackup(folders, 'place', at(3) - 1).name).toBe(backup(2, 20).name);
-  expect(chooseBackup(folders, 'place', at(2)).name).toBe(backup(2, 20).name);
-  expect(() => chooseBackup(folders, 'place', at(1) - 1)).toThrow(
+  expect(chooseBackup(folders, 'storage', at(3) - 1).name).toBe(backup(2, 20).name);
+  expect(chooseBackup(folders, 'storage', at(2)).name).toBe(backup(2, 20).name);
+  expect(() => chooseBackup(folders, 'storage', at(1) - 1)).toThrow(
     /no backup from before 2026-12-20T/,
   );
-  expect(() => chooseBackup(others, 'place')).toThrow(/photos is not a backup/);
+  expect(() => chooseBackup(others, 'storage')).toThrow(/photos is not a backup/);
 });
 
 test('unusable folders are reported with the reason, and a long list of them is shortened', () => {
   const forbidden = { ...backup(4, 40, 'one', []), isForbidden: true };
-  expect(() => chooseBackup([forbidden], 'place')).toThrow(/cannot be read by this user/);
+  expect(() => chooseBackup([forbidden], 'storage')).toThrow(/cannot be read by this user/);
   const photos = Array.from({ length: 1_000 }, (_, i) => ({ name: `${i}`, files: new Map() }));
-  const { skipped } = chooseBackup([...photos, backup(1, 10)], 'place');
+  const { skipped } = chooseBackup([...photos, backup(1, 10)], 'storage');
   expect(skipped).toHaveLength(11);
   expect(skipped.at(-1)).toBe('and 990 more, which --list shows');
 });
@@ -68,27 +68,27 @@ test('the path of a backup selects that backup alone, or with a time all backups
 
 test('a backup made while a clock was ahead is not mistaken for the newest', () => {
   const folders = [backup(1, 10), backup(23, 20), backup(2, 30)];
-  expect(chooseBackup(folders, 'place').name).toBe(backup(2, 30).name);
+  expect(chooseBackup(folders, 'storage').name).toBe(backup(2, 30).name);
 });
 
 test('a backup made while a clock was behind is not mistaken for an earlier one', () => {
   const folders = [backup(3, 10), backup(1, 20), backup(4, 30), backup(5, 40)];
-  expect(chooseBackup(folders, 'place', at(3)).name).toBe(backup(3, 10).name);
-  expect(() => chooseBackup(folders, 'place', at(2))).toThrow(/no backup from before/);
+  expect(chooseBackup(folders, 'storage', at(3)).name).toBe(backup(3, 10).name);
+  expect(() => chooseBackup(folders, 'storage', at(2))).toThrow(/no backup from before/);
   // Nothing contradicts the newest backup.
-  expect(chooseBackup([...folders, backup(2, 50)], 'place', at(6)).name).toBe(backup(2, 50).name);
+  expect(chooseBackup([...folders, backup(2, 50)], 'storage', at(6)).name).toBe(backup(2, 50).name);
 });
 
 test('backups of a restored cluster follow those of the old one; if both clusters run, the user must choose', () => {
   const old = [backup(1, 10), backup(2, 20)];
   const restored = [backup(3, 5, 'two'), backup(4, 6, 'two')];
-  expect(chooseBackup([...old, ...restored], 'place').name).toBe(backup(4, 6, 'two').name);
+  expect(chooseBackup([...old, ...restored], 'storage').name).toBe(backup(4, 6, 'two').name);
   const log = 'log-51-60-2026-12-20T051500.250Z.gz';
   const both = [...old, ...restored, backup(5, 50, 'one', [MANIFEST, log])];
-  expect(() => chooseBackup(both, 'place/')).toThrow(
-    /two clusters.* either --at 2026-12-20T05:15:00.250Z place\/2026\S+-one or place\/2026\S+-two$/,
+  expect(() => chooseBackup(both, 'storage/')).toThrow(
+    /two clusters.* either --at 2026-12-20T05:15:00.250Z storage\/2026\S+-one or storage\/2026\S+-two$/,
   );
-  expect(chooseBackup(both, 'place', at(4)).name).toBe(backup(4, 6, 'two').name);
+  expect(chooseBackup(both, 'storage', at(4)).name).toBe(backup(4, 6, 'two').name);
 });
 
 test.each([1, 2, 5])(
@@ -98,7 +98,7 @@ test.each([1, 2, 5])(
     const strangers = [others[0], backup(1, 10, 'two'), backup(9, 90, 'two', ['app.sqlite'])];
     const left = new Set([...own, ...strangers, others[2]]);
     const staged: string[] = [];
-    const place: Pick<BackupPlace, 'folders' | 'text' | 'remove' | 'removeStaged'> = {
+    const storage: Pick<BackupStorage, 'folders' | 'text' | 'remove' | 'removeStaged'> = {
       folders: () => Promise.resolve([...left]),
       text: () => Promise.resolve('damaged'),
       remove: async (name) => {
@@ -108,7 +108,7 @@ test.each([1, 2, 5])(
     };
     // The clock was set back, and so was the log of a member: the newest is the one that was just made.
     const newest = { time: at(1), index: 10, cluster: 'one', period: 0, node: '', databases: [] };
-    await removeOld(place, newest, keep);
+    await removeOld(storage, newest, keep);
     const kept = [own[0], own[3], own[2], own[1]].slice(0, keep);
     expect(left).toEqual(new Set([...kept, ...strangers]));
     expect(staged).toEqual(['one-']);

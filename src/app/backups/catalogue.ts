@@ -12,9 +12,9 @@ import {
   parseBackupName,
   parseManifest,
 } from './manifest.ts';
-import { openPlace } from './open-place.ts';
-import type { BackupFolder, BackupPlace } from './place.ts';
+import { openStorage } from './open-storage.ts';
 import { S3_URL } from './s3-options.ts';
+import type { BackupFolder, BackupStorage } from './storage.ts';
 
 /** Number of manifests that are read at the same time. */
 const AT_ONCE = 16;
@@ -48,7 +48,7 @@ type NamedFolder = BackupFolder & BackupName;
 
 /** What to restore from: a directory or bucket with many backups, or one backup that the user has named. */
 export interface BackupSource {
-  readonly place: BackupPlace;
+  readonly storage: BackupStorage;
   /** The source as the user wrote it, for messages. */
   readonly from: string;
   /** True if the user has named one backup. */
@@ -75,13 +75,13 @@ export async function openSource(
     );
   }
   const whole = isOne ? (parent ?? '.') || '/' : from;
-  const place = await openPlace({ to: whole, s3, encryptionKey });
+  const storage = await openStorage({ to: whole, s3, encryptionKey });
   return {
-    place,
+    storage,
     from: whole,
     isOne,
     folders: async (signal, at) => {
-      const folders = await place.folders(signal);
+      const folders = await storage.folders(signal);
       if (one === undefined) return folders;
       if (at === undefined) return folders.filter((folder) => folder.name === name);
       return foldersOfCluster(folders, one.cluster);
@@ -92,15 +92,15 @@ export async function openSource(
 /** Lists all backups, the oldest first. Reads only manifests, not databases. */
 export async function listBackups(source: BackupSource): Promise<readonly ListedBackup[]> {
   const found = (await source.folders()).toSorted((one, other) => (one.name < other.name ? -1 : 1));
-  return await inParallel(found, AT_ONCE, (folder) => look(source.place, folder));
+  return await inParallel(found, AT_ONCE, (folder) => describeBackup(source.storage, folder));
 }
 
-async function look(place: BackupPlace, folder: BackupFolder): Promise<ListedBackup> {
+async function describeBackup(storage: BackupStorage, folder: BackupFolder): Promise<ListedBackup> {
   const { name } = folder;
   const unnamed = problemOf(folder);
   if (unnamed !== undefined) return { name, problem: unnamed };
   try {
-    const manifest = parseManifest(await place.text(name, MANIFEST), MANIFEST);
+    const manifest = parseManifest(await storage.text(name, MANIFEST), MANIFEST);
     const loggedTo = logOf([folder], manifest).chain.at(-1)?.time;
     const { time, node, databases } = manifest;
     return { name, time, loggedTo, problem: missingFile(folder, manifest), node, databases };
@@ -136,7 +136,7 @@ export function missingFile({ files }: BackupFolder, manifest: Manifest): string
 
 /**
  * Selects the newest backup, or the last one before `at` (ms since 1970). Throws BACKUP_NOT_FOUND. Throws OPTIONS if
- * two clusters write to the same place at the same time, since the newest backup may belong to the wrong one.
+ * two clusters write to the same storage at the same time, since the newest backup may belong to the wrong one.
  */
 export function chooseBackup(
   folders: readonly BackupFolder[],
@@ -156,7 +156,7 @@ export function chooseBackup(
   if (rest > 0) skipped.push(`and ${rest} more, which --list shows`);
   const all = [...clusters.values()].map((backups) => {
     backups.sort((one, other) => one.index - other.index || one.time - other.time);
-    return Number.isFinite(at) ? withRightClocks(backups) : backups;
+    return Number.isFinite(at) ? withoutSkewedClocks(backups) : backups;
   });
   const later = all.flat().filter(({ time }) => time > at);
   const series = all
@@ -169,16 +169,16 @@ export function chooseBackup(
   if (newest === undefined || chosen === undefined) {
     const when = Number.isFinite(at) ? ` from before ${new Date(at).toISOString()}` : '';
     const others = skipped.length === 0 ? '' : `; ${skipped.join('; ')}`;
-    const cure =
+    const remedy =
       later.length > 0
         ? ''
         : '; to restore a file that quorate backup wrote, pass it as DATABASE=FILE';
-    throw new QuorateError('BACKUP_NOT_FOUND', `${from} has no backup${when}${others || cure}`);
+    throw new QuorateError('BACKUP_NOT_FOUND', `${from} has no backup${when}${others || remedy}`);
   }
   for (const other of series.slice(0, -1)) {
     const last = other.at(-1);
     if (last === undefined || last.time <= newest[0].time) continue;
-    const [one, two] = [last, chosen].map((folder) => withItsLog(from, folder, at));
+    const [one, two] = [last, chosen].map((folder) => restoreArguments(from, folder, at));
     throw new QuorateError(
       'OPTIONS',
       `two clusters have written backups to ${from} during the same period. Choose which cluster to restore by passing either ${one} or ${two}`,
@@ -195,7 +195,7 @@ export function chooseBackup(
  * Returns the command-line arguments that restore this backup to the time `at`, or as far as its stored Raft entries
  * reach. They include `--at`, since a restore that is given only the backup's path does not replay those entries.
  */
-export function withItsLog(
+export function restoreArguments(
   from: string,
   folder: BackupFolder,
   at = Number.POSITIVE_INFINITY,
@@ -208,7 +208,7 @@ export function withItsLog(
 }
 
 /** Leaves out backups made while a clock was wrong: their timestamps are out of order with their log indexes. */
-function withRightClocks(backups: readonly NamedFolder[]): NamedFolder[] {
+function withoutSkewedClocks(backups: readonly NamedFolder[]): NamedFolder[] {
   const isRight = steadyTimes(backups.map(({ time }) => time));
   const last = isRight.lastIndexOf(true);
   return backups.filter((_, i) => isRight[i] || i > last);

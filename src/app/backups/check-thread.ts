@@ -34,9 +34,9 @@ function problemOf(path: string): string | undefined {
   try {
     const connection = engine.open(pagesOf(file), { readOnly: true });
     const statement = must(connection.prepare('pragma integrity_check'));
-    const told = statement.step() ? statement.text(0) : 'integrity_check returned no result';
+    const result = statement.step() ? statement.text(0) : 'integrity_check returned no result';
     connection.close();
-    return told === 'ok' ? undefined : told;
+    return result === 'ok' ? undefined : result;
   } catch (error) {
     engine.abandon();
     shared = undefined;

@@ -2,7 +2,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { must } from '../../common/base/index.ts';
 import type { QuorateNode } from '../options.ts';
 import { startNode } from '../start-node.ts';
-import { besidesPeriod, CLAIMS_DATABASE, Claims } from './claims.ts';
+import { CLAIMS_DATABASE, Claims, extraPeriod } from './claims.ts';
 
 const PERIOD = Date.UTC(2026, 0, 20, 14);
 const HOUR_MS = 3_600_000;
@@ -87,22 +87,22 @@ test('only one unscheduled backup follows the newest one, and their number is li
   const newest = must(await second.last(signal));
   expect(newest).toEqual({ name: 'scheduled', node: '1', address: 'n1:9001', period: PERIOD });
   const both = [first, second].map((claims) =>
-    claims.take(besidesPeriod(newest), undefined, signal, [newest.name, 4]),
+    claims.take(extraPeriod(newest), undefined, signal, [newest.name, 4]),
   );
   const taken = await Promise.all(both);
   expect(taken.map(({ isOurs }) => isOurs).sort()).toEqual([false, true]);
   const owner = taken[0].isOurs ? first : second;
-  await owner.done(besidesPeriod(newest), 'besides');
+  await owner.done(extraPeriod(newest), 'besides');
   // A member that has not heard of the new backup yet.
-  expect(
-    await first.take(besidesPeriod(newest), undefined, signal, [newest.name, 4]),
-  ).toMatchObject({ isOurs: false });
-  const next = must(await first.last(signal));
-  expect(next.name).toBe('besides');
-  expect(await first.take(besidesPeriod(next), undefined, signal, [next.name, 4])).toMatchObject({
+  expect(await first.take(extraPeriod(newest), undefined, signal, [newest.name, 4])).toMatchObject({
     isOurs: false,
   });
-  expect(await first.take(besidesPeriod(next), undefined, signal, [next.name, 8])).toMatchObject({
+  const next = must(await first.last(signal));
+  expect(next.name).toBe('besides');
+  expect(await first.take(extraPeriod(next), undefined, signal, [next.name, 4])).toMatchObject({
+    isOurs: false,
+  });
+  expect(await first.take(extraPeriod(next), undefined, signal, [next.name, 8])).toMatchObject({
     isOurs: true,
   });
 });

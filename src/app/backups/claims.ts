@@ -49,7 +49,7 @@ const TAKE = take("''", 'true');
  * SQL that reserves an extra backup, needed when copying the Raft log into the newest backup (?6) has broken off. Only
  * ?7 backups are kept, so extra ones displace scheduled ones, and are limited to a quarter of that number.
  */
-const TAKE_BESIDES = take(
+const TAKE_EXTRA = take(
   "'the log beside ' || ?6 || ' did not go on'",
   `?6 = (select name from backup where state = 'done' order by number desc limit 1)
   and (
@@ -57,7 +57,7 @@ const TAKE_BESIDES = take(
   ) < max(1, ?7 / 4)`,
 );
 /** SQL that marks other unfinished backups as failed once this node has taken over, so that their makers stop. */
-const OVERTAKE = `
+const TAKE_OVER = `
   update backup set state = 'failed', problem = 'taken over' where state = 'running' and period_ms <> ?1
   and exists (select 1 from backup where period_ms = ?1 and node = ?2 and state = 'running')`;
 /** Selects the row of the backup scheduled for ?1 or, if there is none, of the unfinished backup that delays it. */
@@ -86,7 +86,7 @@ export interface LastBackup {
   readonly period: number;
 }
 
-export interface Taken {
+export interface ClaimResult {
   /** True if this node has won the right to make the backup that it asked for, and must make it now. */
   readonly isOurs: boolean;
   /** Key of the backup that this node asked for: the start of its schedule period, in ms since 1970. */
@@ -133,22 +133,22 @@ export class Claims {
 
   /**
    * Reserves the backup scheduled for `periodMs` for this member, unless another member has it. `stale` is another
-   * member's reservation whose heartbeats have stopped, and may be taken over. `besides` requests an unscheduled
+   * member's reservation whose heartbeats have stopped, and may be taken over. `extra` requests an unscheduled
    * backup, and gives the newest backup's name and the number of backups to keep.
    */
   async take(
     periodMs: number,
     stale: Claim | undefined,
     signal: AbortSignal,
-    besides?: readonly [newest: string, keep: number],
-  ): Promise<Taken> {
+    extra?: readonly [newest: string, keep: number],
+  ): Promise<ClaimResult> {
     const owner = [stale?.node ?? '', stale?.beat ?? -1];
-    const values = [periodMs, this.#node, this.#address, ...owner, ...(besides ?? [])];
+    const values = [periodMs, this.#node, this.#address, ...owner, ...(extra ?? [])];
     const statements: BatchStatement[] = [
       ...TABLES,
       FREE,
-      [besides === undefined ? TAKE : TAKE_BESIDES, values],
-      [OVERTAKE, [periodMs, this.#node]],
+      [extra === undefined ? TAKE : TAKE_EXTRA, values],
+      [TAKE_OVER, [periodMs, this.#node]],
       PRUNE,
       [CLAIM, [periodMs]],
       'select name from cluster',
@@ -184,7 +184,7 @@ export class Claims {
     return rows.length === 0 ? undefined : String(rows[0].point);
   }
 
-  async noteMount(place: string, point: string, signal: AbortSignal): Promise<void> {
+  async recordMount(place: string, point: string, signal: AbortSignal): Promise<void> {
     const sql = `insert into mount values (?1, ?2, ?3) on conflict do update set place = ?2, point = ?3 where place <> ?2 or point <> ?3`;
     await this.#batch([[sql, [this.#node, place, point]]], signal);
   }
@@ -226,7 +226,7 @@ export class Claims {
 }
 
 /** Returns the key (`period_ms`) for an unscheduled backup: 1 ms after the last backup's, so all members agree. */
-export function besidesPeriod({ period }: LastBackup): number {
+export function extraPeriod({ period }: LastBackup): number {
   return period + 1;
 }
 

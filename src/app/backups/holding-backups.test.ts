@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { DirectoryPlace } from './directory-place.ts';
+import { DirectoryStorage } from './directory-storage.ts';
 import { backupsHolding } from './holding-backups.ts';
 import { logFileName } from './log-files.ts';
 import { backupName, MANIFEST, manifestText } from './manifest.ts';
@@ -31,7 +31,7 @@ test('a backup is listed unless it cannot hold the deleted database', async () =
   const newest = write('own', 60, 'other', true);
   for (const folder of ['own-1.partial', 'photos']) mkdirSync(join(root, folder));
   expect(
-    await backupsHolding(new DirectoryPlace(root), { database: 'gone', index: 50, newest }),
+    await backupsHolding(new DirectoryStorage(root), { database: 'gone', index: 50, newest }),
   ).toEqual([
     { name: foreign, holds: 'log' },
     { name: logged, holds: 'log' },

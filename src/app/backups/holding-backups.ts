@@ -1,7 +1,7 @@
 import { inParallel } from '../in-parallel.ts';
 import { logFilesIn } from './log-files.ts';
 import { MANIFEST, parseBackupName } from './manifest.ts';
-import { type BackupFolder, type BackupPlace, readManifest } from './place.ts';
+import { type BackupFolder, type BackupStorage, readManifest } from './storage.ts';
 
 /** Number of manifests that are read at the same time. */
 const AT_ONCE = 16;
@@ -17,22 +17,24 @@ export interface HoldingBackup {
 export interface Deletion {
   readonly database: string;
   readonly index: number;
-  /** Name of the cluster's newest backup, which tells its backups from those of other clusters in the same place. */
+  /** Name of the cluster's newest backup, which tells its backups from those of other clusters in the same storage. */
   readonly newest: string;
 }
 
 /**
- * Lists the backups in a place that hold data of a deleted database, oldest first. Only manifests are read, so no key is
- * needed, and a log counts if the database may have been created in its time. Throws the read errors of the place.
+ * Lists the backups in a storage that hold data of a deleted database, oldest first. Only manifests are read, so no key is
+ * needed, and a log counts if the database may have been created in its time. Throws the read errors of the storage.
  */
 export async function backupsHolding(
-  place: BackupPlace,
+  storage: BackupStorage,
   deletion: Deletion,
 ): Promise<HoldingBackup[]> {
-  const folders = (await place.folders()).toSorted((one, other) =>
+  const folders = (await storage.folders()).toSorted((one, other) =>
     one.name < other.name ? -1 : 1,
   );
-  const found = await inParallel(folders, AT_ONCE, (folder) => holdingOf(place, folder, deletion));
+  const found = await inParallel(folders, AT_ONCE, (folder) =>
+    holdingOf(storage, folder, deletion),
+  );
   return folders.flatMap(({ name }, i) => {
     const holds = found[i];
     return holds === undefined ? [] : [{ name, holds }];
@@ -40,14 +42,14 @@ export async function backupsHolding(
 }
 
 async function holdingOf(
-  place: BackupPlace,
+  storage: BackupStorage,
   folder: BackupFolder,
   { database, index, newest }: Deletion,
 ): Promise<HoldingBackup['holds'] | undefined> {
   const cluster = parseBackupName(folder.name)?.cluster;
   if (cluster === undefined) return folder.name.endsWith('.partial') ? 'unknown' : undefined;
   if (!folder.files.has(MANIFEST)) return 'unknown';
-  const manifest = await readManifest(place, folder.name, undefined).catch(() => undefined);
+  const manifest = await readManifest(storage, folder.name, undefined).catch(() => undefined);
   if (manifest === undefined) return 'unknown';
   if (manifest.databases.some(({ name }) => name === database)) return 'copy';
   // The indexes of another cluster, such as the one that this was restored from, say nothing about the deletion.

@@ -1,5 +1,5 @@
 import type { Manifest } from './manifest.ts';
-import type { BackupFolder } from './place.ts';
+import type { BackupFolder } from './storage.ts';
 
 /**
  * A file of backed-up Raft entries, such as `log-1735-1800-2026-12-20T140512.250Z.gz`. It is stored in the folder of

@@ -9,12 +9,12 @@ import { inParallel } from '../in-parallel.ts';
 import type { RunningServer } from '../node-server/node-server.ts';
 import type { BackupSchedule } from '../options.ts';
 import { checkFiles } from './check-files.ts';
-import { CLAIMS_DATABASE, type Taken } from './claims.ts';
-import { writeDurable } from './directory-place.ts';
-import type { LogKeeper } from './log-keeper.ts';
+import { CLAIMS_DATABASE, type ClaimResult } from './claims.ts';
+import { writeDurable } from './directory-storage.ts';
+import { backupFilesIn, keyIdsOf } from './encrypted-files.ts';
+import type { LogSupervisor } from './log-supervisor.ts';
 import { backupName, fileNames, MANIFEST, type Manifest, manifestText } from './manifest.ts';
-import type { BackupPlace } from './place.ts';
-import { keyIdsOf, placesIn } from './sealed-files.ts';
+import type { BackupStorage } from './storage.ts';
 
 const MEGABYTE = 1024 * 1024;
 /** Disk space to reserve for the node's own Raft log, which keeps growing while a backup is made. */
@@ -27,10 +27,10 @@ const BEHIND_POLL_MS = 100;
 const PROBLEM_CHARACTERS = 200;
 
 /** Everything that scheduled backups need, such as the node with the databases and the destination. */
-export interface BackupParts {
+export interface BackupContext {
   /** A database client that is used only for backups. `BackupTask` owns and closes it. */
   readonly client: Client;
-  readonly place: BackupPlace;
+  readonly storage: BackupStorage;
   /** Data directory of this node. */
   readonly dataDirectory: string;
   readonly node: RunningServer;
@@ -39,9 +39,9 @@ export interface BackupParts {
 }
 
 /** A backup that this node has reserved in the cluster and is now to make. */
-export interface BackupJob extends Taken {
+export interface BackupJob extends ClaimResult {
   /** Copies later Raft entries into the backup, for point-in-time restores; undefined = that is switched off. */
-  readonly keeper: LogKeeper | undefined;
+  readonly supervisor: LogSupervisor | undefined;
   /** Called just before the finished backup becomes visible. Throws if another member has taken the backup over. */
   confirm(): Promise<void>;
 }
@@ -54,24 +54,24 @@ export interface BackupJob extends Taken {
  * nothing behind.
  */
 export async function makeBackup(
-  parts: BackupParts,
+  parts: BackupContext,
   job: BackupJob,
   signal: AbortSignal,
 ): Promise<Manifest> {
-  const { place, node } = parts;
-  const { cluster, period, keeper } = job;
-  const { encryptionKey } = place;
+  const { storage, node } = parts;
+  const { cluster, period, supervisor } = job;
+  const { encryptionKey } = storage;
   const key = `${cluster}-${node.id}`;
-  const staged = await place.stage(key);
+  const staged = await storage.stage(key);
   try {
     // Start copying the Raft log before listing the databases. A database that is created too late for the list can
     // then be restored entirely from the copied entries.
-    const logAfter = await keeper?.begin(staged, signal);
+    const logAfter = await supervisor?.begin(staged, signal);
     const named = [...fileNames(await databasesAt(parts, job.index, signal))];
-    await requireRoom(parts, staged);
-    const placeOf = await placesIn(staged, encryptionKey);
+    await requireFreeSpace(parts, staged);
+    const fileOf = await backupFilesIn(staged, encryptionKey);
     const copied = await inParallel(named, PARALLEL, ([name, file]) =>
-      copyUnlessDeleted(parts, name, placeOf(file), signal),
+      copyUnlessDeleted(parts, name, fileOf(file), signal),
     );
     const files = named.filter((_, i) => copied[i]);
     const deleted = named.filter((_, i) => !copied[i]).map(([name]) => name);
@@ -110,14 +110,14 @@ export async function makeBackup(
     const confirm = async (): Promise<void> => {
       await job.confirm();
       signal.throwIfAborted();
-      await keeper?.settle();
+      await supervisor?.settle();
     };
-    await place.publish(staged, manifest, confirm, signal);
-    await keeper?.published(backupName(manifest));
+    await storage.publish(staged, manifest, confirm, signal);
+    await supervisor?.published(backupName(manifest));
     return manifest;
   } catch (error) {
-    await keeper?.drop();
-    await place.removeStaged(key).catch(() => undefined);
+    await supervisor?.drop();
+    await storage.removeStaged(key).catch(() => undefined);
     throw error;
   }
 }
@@ -127,7 +127,7 @@ export async function makeBackup(
  * newest databases, so its backup would lack them.
  */
 async function databasesAt(
-  { node }: BackupParts,
+  { node }: BackupContext,
   index: number,
   signal: AbortSignal,
 ): Promise<readonly string[]> {
@@ -149,16 +149,16 @@ export function savedDatabases({ databases }: Pick<NodeStatus, 'databases'>): re
 
 /** Resolves to false if the database, which existed when the backup began, has been deleted. */
 async function copyUnlessDeleted(
-  { client, node }: BackupParts,
+  { client, node }: BackupContext,
   name: string,
-  place: FileLocation,
+  file: FileLocation,
   signal: AbortSignal,
 ): Promise<boolean> {
   const database = client.database(name);
   try {
     // Copy from this node only, since another node may be ahead of the log index that the manifest will record. No read
     // index is requested: this node has already applied the entry that began the backup, and C dqlite offers none.
-    await databaseHandleOf(database).copyFrom(node.address, place, signal);
+    await databaseHandleOf(database).copyFrom(node.address, file, signal);
     return true;
   } catch (error) {
     if (error instanceof QuorateError && error.code === 'DATABASE_NOT_FOUND') return false;
@@ -169,8 +169,8 @@ async function copyUnlessDeleted(
 }
 
 /** Throws DISK_FULL if the backup would not fit, or would take space that this node needs on the same disk. */
-async function requireRoom(parts: BackupParts, staged: string): Promise<void> {
-  const { dataDirectory, place, node } = parts;
+async function requireFreeSpace(parts: BackupContext, staged: string): Promise<void> {
+  const { dataDirectory, storage, node } = parts;
   const { databases } = await node.report();
   const bytes = databases.reduce((sum, database) => sum + database.bytes, 0);
   const [{ dev: here }, { dev: data }] = await Promise.all([stat(staged), stat(dataDirectory)]);
@@ -179,17 +179,17 @@ async function requireRoom(parts: BackupParts, staged: string): Promise<void> {
   const { bavail, bsize } = await statfs(staged);
   if (bavail * bsize >= needed) return;
   const [needs, free] = [needed, bavail * bsize].map((each) => Math.ceil(each / MEGABYTE));
-  const besides =
+  const reserve =
     here === data
       ? ', including a reserve for the node, whose data directory is on the same disk'
       : '';
-  const isPlace = dirname(staged) === place.url;
-  const cure = isPlace
+  const isInStorage = dirname(staged) === storage.url;
+  const remedy = isInStorage
     ? 'keep fewer backups, or use another disk'
     : 'or set TMPDIR to a directory on another disk, where backups are then staged until they are uploaded';
   throw new QuorateError(
     'DISK_FULL',
-    `${dirname(staged)} has ${free} MB free, but a backup needs ${needs} MB${besides}: free some space, ${cure}`,
+    `${dirname(staged)} has ${free} MB free, but a backup needs ${needs} MB${reserve}: free some space, ${remedy}`,
   );
 }
 

@@ -54,10 +54,10 @@ const FILE = /^[A-Za-z0-9_-][A-Za-z0-9._-]*$/;
 const FILE_CHARACTERS_MAX = 100;
 
 export function backupName({ time, index, cluster }: BackupName): string {
-  return `${momentOf(time)}-${index}-${cluster}`;
+  return `${timestampOf(time)}-${index}-${cluster}`;
 }
 
-function momentOf(time: number): string {
+function timestampOf(time: number): string {
   const iso = new Date(time).toISOString();
   return iso.replace(/\.\d+Z$/, 'Z').replaceAll(':', '');
 }
@@ -91,7 +91,7 @@ export function fileNames(databases: readonly string[]): ReadonlyMap<string, str
 /** Returns the file name for a single database that a person saves: `app-2026-12-20T140005Z.sqlite`. */
 export function backupFileName(database: string, time: number): string {
   const [file = ''] = fileNames([database]).values();
-  return file.replace(/\.sqlite$/, `-${momentOf(time)}.sqlite`);
+  return file.replace(/\.sqlite$/, `-${timestampOf(time)}.sqlite`);
 }
 
 export function manifestText(manifest: Manifest): string {
@@ -120,22 +120,22 @@ const FIELDS = objectOf({
   keyId: optional(text()),
 });
 
-/** Parses a backup's manifest. Throws BACKUP_DAMAGED, with `place` as the file's location in the message. */
-export function parseManifest(json: string, place: string): Manifest {
+/** Parses a backup's manifest. Throws BACKUP_DAMAGED, with `location` as the file's location in the message. */
+export function parseManifest(json: string, location: string): Manifest {
   const damaged = (why: string): QuorateError =>
-    new QuorateError('BACKUP_DAMAGED', `${place} cannot be used: ${why}`);
+    new QuorateError('BACKUP_DAMAGED', `${location} cannot be used: ${why}`);
   const { format } = readJson(json, objectOf({ format: count }), damaged);
   if (format > FORMAT)
     throw damaged('a newer version of Quorate wrote it: use that version to restore the backup');
   const fields = readJson(json, FIELDS, damaged);
   const manifest = { ...fields, time: Date.parse(fields.time), period: Date.parse(fields.period) };
-  const isSound =
+  const isValid =
     format === FORMAT &&
     Number.isFinite(manifest.time + manifest.period) &&
     manifest.databases.length > 0 &&
     manifest.databases.every(
       ({ file, bytes, sha256 }) => FILE.test(file) && bytes > 0 && /^[0-9a-f]{64}$/.test(sha256),
     );
-  if (!isSound) throw damaged('it is not a valid backup manifest');
+  if (!isValid) throw damaged('it is not a valid backup manifest');
   return manifest;
 }

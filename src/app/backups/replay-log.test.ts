@@ -14,10 +14,10 @@ import { afterAll, expect, test } from 'vitest';
 import { must, PAGE_SIZE_BYTES, term } from '../../common/base/index.ts';
 import { encodeFrames } from '../../common/wire/index.ts';
 import { encodeRun } from '../../core/log/index.ts';
-import { DirectoryPlace } from './directory-place.ts';
+import { DirectoryStorage } from './directory-storage.ts';
 import { logFileName, logOf } from './log-files.ts';
 import { backupName, type Manifest } from './manifest.ts';
-import { markAt, replayLog } from './replay-log.ts';
+import { logPointAt, replayLog } from './replay-log.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'quorate-replay-'));
 afterAll(() => rmSync(root, { recursive: true, force: true }));
@@ -46,8 +46,8 @@ async function stateAt(
   meanwhile: (folder: string) => void = () => undefined,
 ) {
   const name = backupName(manifest);
-  const place = new DirectoryPlace(mkdtempSync(join(root, 'place-')));
-  const folder = join(place.url, name);
+  const storage = new DirectoryStorage(mkdtempSync(join(root, 'storage-')));
+  const folder = join(storage.url, name);
   mkdirSync(folder);
   writeFileSync(join(folder, 'app.sqlite'), page(0));
   let index = 0;
@@ -63,17 +63,17 @@ async function stateAt(
     writeFileSync(join(folder, file), Buffer.concat(runs));
   }
   const temporary = mkdtempSync(join(root, 'temporary-'));
-  const found = must(await place.folder(name));
+  const found = must(await storage.folder(name));
   meanwhile(folder);
   const backup = {
-    place,
+    storage,
     folder: found,
     manifest,
     temporary,
     signal: undefined,
     ...logOf([found], manifest),
   };
-  const stop = await markAt(backup, at);
+  const stop = await logPointAt(backup, at);
   if (stop === undefined) return undefined;
   const { app } = await replayLog(backup, [join(folder, 'app.sqlite')], stop);
   return readFileSync(app).at(-1);

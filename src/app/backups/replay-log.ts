@@ -6,11 +6,11 @@ import { DecodeError, messageOf, PAGE_SIZE_BYTES, QuorateError } from '../../com
 import { openDisk } from '../../common/platform/index.ts';
 import { FileReplay, type LogRun, readRuns } from '../../core/offline/index.ts';
 import { CLAIMS_DATABASE } from './claims.ts';
+import { decryptedPath } from './encrypted-files.ts';
 import { type LogFile, logFilesIn, type StoredLog, steadyTimes } from './log-files.ts';
 import type { Manifest } from './manifest.ts';
-import type { BackupFolder, BackupPlace } from './place.ts';
-import { unsealed } from './sealed-files.ts';
-import { temporaryFailure } from './temporary-place.ts';
+import type { BackupFolder, BackupStorage } from './storage.ts';
+import { temporaryFailure } from './temporary-directory.ts';
 
 const unpack = promisify(gunzip);
 /** Number of Raft log files that a restore fetches in parallel. Most of these files are small. */
@@ -18,7 +18,7 @@ const AT_ONCE = 8;
 
 /** A backup that is being restored, with its log, which may go on in the folders of later backups. */
 export interface LoggedBackup extends StoredLog {
-  readonly place: BackupPlace;
+  readonly storage: BackupStorage;
   readonly folder: BackupFolder;
   readonly manifest: Manifest;
   /** Directory for downloaded files and for the databases that are built from them. */
@@ -27,7 +27,7 @@ export interface LoggedBackup extends StoredLog {
 }
 
 /** A point in the log: all entries up to `last` were committed before `time`. */
-export type Mark = Pick<LogFile, 'last' | 'time'>;
+export type LogPoint = Pick<LogFile, 'last' | 'time'>;
 
 /**
  * Replays a backup's log on its databases, up to the point `stop`. `files` are local copies of the databases, in the
@@ -38,7 +38,7 @@ export type Mark = Pick<LogFile, 'last' | 'time'>;
 export async function replayLog(
   backup: LoggedBackup,
   files: readonly string[],
-  stop: Mark,
+  stop: LogPoint,
   isWanted: (name: string) => boolean = () => true,
 ): Promise<Readonly<Record<string, string>>> {
   const { chain, manifest, temporary } = backup;
@@ -53,7 +53,7 @@ export async function replayLog(
       await replay.add(name, basename(file), size / PAGE_SIZE_BYTES);
     }
     for (const name of manifest.deleted ?? []) replay.skipUntilDeleted(name);
-    let done: Mark = { last: manifest.logAfter ?? 0, time: manifest.time };
+    let done: LogPoint = { last: manifest.logAfter ?? 0, time: manifest.time };
     let term = 0;
     for await (const run of runsOf(backup, needed, () => done)) {
       if (done.last >= stop.last) break;
@@ -94,19 +94,19 @@ export async function replayLog(
  * stops before the index at which the backup finished copying, since only from there on are the databases consistent
  * with each other. Returns undefined if the stored log ends before that index. Throws BACKUP_DAMAGED.
  */
-export async function markAt(
+export async function logPointAt(
   backup: LoggedBackup,
   at: number | undefined,
-): Promise<Mark | undefined> {
+): Promise<LogPoint | undefined> {
   const { chain, manifest } = backup;
   const end = chain.at(-1)?.last ?? 0;
   if (end < manifest.index) return undefined;
-  const mark = at === undefined ? chain.at(-1) : await lastMark(backup, at);
+  const mark = at === undefined ? chain.at(-1) : await lastPointBefore(backup, at);
   if (mark !== undefined && mark.last >= manifest.index) return mark;
   return { last: manifest.index, time: manifest.time };
 }
 
-async function lastMark(backup: LoggedBackup, at: number): Promise<Mark | undefined> {
+async function lastPointBefore(backup: LoggedBackup, at: number): Promise<LogPoint | undefined> {
   const { chain, manifest } = backup;
   // If a log file ends exactly at the requested time, do not read the next file, which may be damaged.
   const exact = chain.find(({ time }) => time === at);
@@ -118,9 +118,9 @@ async function lastMark(backup: LoggedBackup, at: number): Promise<Mark | undefi
   const mark = chain[before];
   if (behind < 0) return mark;
   const [from, to] = [mark?.time ?? 0, chain[behind].time];
-  const marks: Mark[] = [];
+  const marks: LogPoint[] = [];
   const files = chain.slice(before + 1, behind + 1);
-  const done = (): Mark => mark ?? { last: 0, time: manifest.time };
+  const done = (): LogPoint => mark ?? { last: 0, time: manifest.time };
   for await (const { first, time, entries } of runsOf(backup, files, done)) {
     if (time >= from && time <= to) marks.push({ last: first + entries.length - 1, time });
   }
@@ -132,7 +132,7 @@ async function lastMark(backup: LoggedBackup, at: number): Promise<Mark | undefi
 async function* runsOf(
   backup: LoggedBackup,
   files: readonly LogFile[],
-  done: () => Mark,
+  done: () => LogPoint,
 ): AsyncGenerator<LogRun> {
   for (let at = 0; at < files.length; at += AT_ONCE) {
     const some = files.slice(at, at + AT_ONCE);
@@ -156,17 +156,17 @@ async function* runsOf(
  * replaced by a longer one with a new name. That one is then fetched instead.
  */
 async function fetchFile(backup: LoggedBackup, file: LogFile): Promise<Uint8Array> {
-  const { place, temporary, signal } = backup;
+  const { storage, temporary, signal } = backup;
   const { folder, first, last } = file;
   for (let { name } = file; ; ) {
     try {
-      const local = await place.local(folder, name, temporary, signal);
-      const path = await unsealed(local, temporary, place.encryptionKey);
+      const local = await storage.local(folder, name, temporary, signal);
+      const path = await decryptedPath(local, temporary, storage.encryptionKey);
       const bytes = await readFile(path);
       if (dirname(path) === temporary) await rm(path);
       return bytes;
     } catch (error) {
-      const listed = await place.folder(folder, signal);
+      const listed = await storage.folder(folder, signal);
       if (listed === undefined || listed.files.has(name)) throw error;
       const grown = logFilesIn(listed).find((other) => other.first <= first && other.last >= last);
       if (grown === undefined) throw error;
@@ -176,10 +176,10 @@ async function fetchFile(backup: LoggedBackup, file: LogFile): Promise<Uint8Arra
 }
 
 /** Creates the error for a damaged log. `done` is the last point up to which the log was readable. */
-function damaged({ folder, manifest }: LoggedBackup, what: string, done: Mark): QuorateError {
-  const cure =
+function damaged({ folder, manifest }: LoggedBackup, what: string, done: LogPoint): QuorateError {
+  const remedy =
     done.last < manifest.index
       ? 'To restore the backup without its archived log, pass the path of its folder and omit --at'
       : `The latest time that can be restored is --at ${new Date(done.time).toISOString()}`;
-  return new QuorateError('BACKUP_DAMAGED', `${folder.name}: ${what}. ${cure}`);
+  return new QuorateError('BACKUP_DAMAGED', `${folder.name}: ${what}. ${remedy}`);
 }

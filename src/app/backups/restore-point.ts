@@ -5,23 +5,23 @@ import {
   chooseBackup,
   foldersOfCluster,
   missingFile,
-  withItsLog,
+  restoreArguments,
 } from './catalogue.ts';
 import { logOf } from './log-files.ts';
-import { readManifest } from './place.ts';
-import { type LoggedBackup, type Mark, markAt } from './replay-log.ts';
+import { type LoggedBackup, type LogPoint, logPointAt } from './replay-log.ts';
+import { readManifest } from './storage.ts';
 
 /** What a restore uses: a backup, and how far to replay the Raft log that is stored with it. */
 export interface RestorePoint {
   readonly backup: LoggedBackup;
   /** End of the part of the log to apply; undefined = apply none. */
-  readonly stop: Mark | undefined;
+  readonly stop: LogPoint | undefined;
   readonly notes: readonly string[];
   /**
    * Fallback for a backup with a damaged file: reaches the same point in time from the previous backup, by replaying
    * more of the Raft log. Throws BACKUP_DAMAGED if the stored log does not reach far enough.
    */
-  instead(why: string): Promise<RestorePoint>;
+  fallBack(why: string): Promise<RestorePoint>;
 }
 
 /**
@@ -35,24 +35,24 @@ export async function findRestorePoint(
   signal: AbortSignal | undefined,
   isWanted: (name: string) => boolean = () => true,
 ): Promise<RestorePoint> {
-  const { from, place } = source;
+  const { from, storage } = source;
   const folders = await source.folders(signal, at);
   const chosen = chooseBackup(folders, from, at);
   const { name, previous, skipped } = chosen;
   const notes = skipped.map((each) => `skipped: ${each}`);
   if (chosen.other !== undefined) {
-    const other = withItsLog(from, chosen.other, at);
+    const other = restoreArguments(from, chosen.other, at);
     notes.push(
       `another cluster also has backups in this destination. To restore that cluster instead, pass: ${other}`,
     );
   }
   const load = async (wanted: string): Promise<LoggedBackup> => {
-    const whole = await readManifest(place, wanted, signal);
+    const whole = await readManifest(storage, wanted, signal);
     const manifest = { ...whole, databases: whole.databases.filter(({ name }) => isWanted(name)) };
     const folder = must(folders.find((each) => each.name === wanted));
     const own = foldersOfCluster(folders, manifest.cluster);
     const logFolders = own.filter(({ index }) => index >= manifest.index);
-    return { place, folder, manifest, temporary, signal, ...logOf(logFolders, manifest) };
+    return { storage, folder, manifest, temporary, signal, ...logOf(logFolders, manifest) };
   };
   const backup = await load(name);
   const { folder, manifest } = backup;
@@ -67,10 +67,10 @@ export async function findRestorePoint(
     const isWhole = missingFile(before.folder, before.manifest) === undefined;
     const end = before.chain.at(-1)?.last ?? 0;
     if (!isWhole || end < manifest.index || gapOf(before, chosen, at)) return undefined;
-    const stop = await markAt(before, at);
-    return stop && { backup: before, stop, notes, instead: (why) => fail(previous, why) };
+    const stop = await logPointAt(before, at);
+    return stop && { backup: before, stop, notes, fallBack: (why) => fail(previous, why) };
   };
-  const instead = async (why: string): Promise<RestorePoint> => {
+  const fallBack = async (why: string): Promise<RestorePoint> => {
     const found = await earlier();
     const note = `${name} ${why}. The previous backup and its archived log were used instead`;
     if (found !== undefined) return { ...found, notes: [...notes, note] };
@@ -86,17 +86,17 @@ export async function findRestorePoint(
   };
 
   const missing = missingFile(folder, manifest);
-  if (missing !== undefined) return await instead(missing);
-  const alone = { backup, stop: undefined, notes, instead };
+  if (missing !== undefined) return await fallBack(missing);
+  const alone = { backup, stop: undefined, notes, fallBack };
   if (at === undefined && source.isOne) {
     const end = backup.chain.at(-1);
     if (end === undefined || end.last <= manifest.index) return alone;
-    const note = `the archived log of this backup, which reaches ${isoOf(end.time)}, was not applied. To include it, restore into a new directory with ${withItsLog(from, folder)}`;
+    const note = `the archived log of this backup, which reaches ${isoOf(end.time)}, was not applied. To include it, restore into a new directory with ${restoreArguments(from, folder)}`;
     return { ...alone, notes: [...notes, note] };
   }
   const gap = gapOf(backup, chosen, at);
   if (gap !== undefined) throw gap;
-  const stop = await markAt(backup, at);
+  const stop = await logPointAt(backup, at);
   if (stop !== undefined) return { ...alone, stop };
   const found = await earlier();
   if (found !== undefined) return found;

@@ -2,7 +2,7 @@ import { ignore } from '../../common/base/index.ts';
 import { foldersOfCluster } from './catalogue.ts';
 import { isLogFile } from './log-files.ts';
 import { type BackupName, MANIFEST, type Manifest } from './manifest.ts';
-import { type BackupFolder, type BackupPlace, readManifest } from './place.ts';
+import { type BackupFolder, type BackupStorage, readManifest } from './storage.ts';
 
 /** Matches the `-journal`, `-wal` and `-shm` files that appear if somebody opens a backup's file with SQLite. */
 const JOURNAL = /-(journal|wal|shm)$/;
@@ -13,12 +13,12 @@ const JOURNAL = /-(journal|wal|shm)$/;
  * the backups that are kept besides `newest`.
  */
 export async function removeOld(
-  place: Pick<BackupPlace, 'folders' | 'text' | 'remove' | 'removeStaged'>,
+  storage: Pick<BackupStorage, 'folders' | 'text' | 'remove' | 'removeStaged'>,
   newest: Manifest,
   keep: number,
   signal?: AbortSignal,
 ): Promise<readonly BackupFolder[]> {
-  const own = foldersOfCluster(await place.folders(signal), newest.cluster);
+  const own = foldersOfCluster(await storage.folders(signal), newest.cluster);
   const isWhole = ({ files }: BackupFolder): boolean => files.has(MANIFEST);
   const isNewest = ({ index, time }: BackupName): boolean =>
     index === newest.index && time === newest.time;
@@ -27,14 +27,16 @@ export async function removeOld(
     // Backups are ordered by their log index, since clocks may be set back.
     .sort((one, other) => other.index - one.index || other.time - one.time);
   for (const folder of older.slice(keep - 1)) {
-    const manifest = await readManifest(place, folder.name, signal).catch(ignore('BACKUP_DAMAGED'));
-    await place.remove(folder.name, ownFiles(folder, manifest ?? newest), signal);
+    const manifest = await readManifest(storage, folder.name, signal).catch(
+      ignore('BACKUP_DAMAGED'),
+    );
+    await storage.remove(folder.name, ownFiles(folder, manifest ?? newest), signal);
   }
   // An interrupted backup has no manifest that lists its files, so delete the file names that the newest one has.
   for (const folder of own) {
-    if (!isWhole(folder)) await place.remove(folder.name, ownFiles(folder, newest), signal);
+    if (!isWhole(folder)) await storage.remove(folder.name, ownFiles(folder, newest), signal);
   }
-  await place.removeStaged(`${newest.cluster}-`);
+  await storage.removeStaged(`${newest.cluster}-`);
   return older.slice(0, keep - 1);
 }
 

@@ -5,9 +5,9 @@ import { setTimeout as delay, setImmediate as nextTurn } from 'node:timers/promi
 import { AwsV4Signer } from 'aws4fetch';
 import { isError, QuorateError } from '../../common/base/index.ts';
 import { timeLimit } from '../abort.ts';
-import { isPassing, s3Failure } from './s3-failure.ts';
+import { isTransient, s3Failure } from './s3-failure.ts';
 import type { S3Settings } from './s3-options.ts';
-import { temporaryFailure } from './temporary-place.ts';
+import { temporaryFailure } from './temporary-directory.ts';
 
 const MEGABYTE = 1024 * 1024;
 /** Minimum part size of a multipart upload. Parts limit memory use and the data resent after a failure. */
@@ -20,7 +20,7 @@ const PARTS_MAX = 1_000;
  */
 const REQUEST_MS = 300_000;
 /** Time limit for aborting an upload on the server. It is short because the node may be shutting down. */
-const GIVEN_UP_MS = 3_000;
+const ABORT_UPLOAD_MS = 3_000;
 const ATTEMPTS = 6;
 const FIRST_PAUSE_MS = 200;
 /** Matches a response body that is an XML `<Error>` document. Such a body can come even with HTTP status 200. */
@@ -35,7 +35,7 @@ interface RequestOptions {
   readonly isStream?: boolean;
 }
 
-interface Answer {
+interface S3Response {
   readonly response: Response;
   /** The body of the response; '' if the caller streams it (`isStream`). */
   readonly text: string;
@@ -143,7 +143,7 @@ export class S3Client {
       });
     } catch (error) {
       // Abort the upload: its leftover parts would cost money without appearing in any listing.
-      const options = { query, signal: AbortSignal.timeout(GIVEN_UP_MS) };
+      const options = { query, signal: AbortSignal.timeout(ABORT_UPLOAD_MS) };
       await this.#request('DELETE', key, options).catch(() => undefined);
       throw error;
     }
@@ -187,7 +187,7 @@ export class S3Client {
     method: string,
     key: string | undefined,
     options: RequestOptions,
-  ): Promise<Answer> {
+  ): Promise<S3Response> {
     for (let attempt = 1; ; attempt++) {
       const isLast = attempt === ATTEMPTS;
       const answer = await this.#send(method, key, options).catch((error: unknown) => {
@@ -200,7 +200,7 @@ export class S3Client {
         if (response.ok && !IS_ERROR.test(text)) return answer;
         // A 404 for a DELETE counts as success: an earlier attempt, whose response was lost, may have deleted it.
         if (response.status === 404 && method === 'DELETE') return answer;
-        if (isLast || !isPassing(response.status, text))
+        if (isLast || !isTransient(response.status, text))
           throw s3Failure(this.#settings, response, text);
       }
       await pause(attempt, options.signal);
@@ -211,7 +211,7 @@ export class S3Client {
     method: string,
     key: string | undefined,
     { query = {}, body, headers = {}, signal, isStream = false }: RequestOptions,
-  ): Promise<Answer> {
+  ): Promise<S3Response> {
     const { endpoint, bucket, prefix, ...credentials } = this.#settings;
     const path = [bucket, ...(key === undefined ? [] : `${prefix}${key}`.split('/'))];
     const base = endpoint.href.replace(/[/?#]*$/, '');

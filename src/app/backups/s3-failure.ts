@@ -6,7 +6,7 @@ const CREDENTIALS =
 const REGION = 'set the region of the bucket (--s3-region, AWS_REGION)';
 
 /** Advice for common S3 errors, by error code. */
-const CURES: Readonly<Record<string, string>> = {
+const REMEDIES: Readonly<Record<string, string>> = {
   AccessDenied:
     'allow this access key to list, read, write and delete objects under the prefix (s3:ListBucket, s3:GetObject, s3:PutObject, s3:DeleteObject)',
   InvalidAccessKeyId: CREDENTIALS,
@@ -22,9 +22,9 @@ const CURES: Readonly<Record<string, string>> = {
 };
 
 /** Statuses of a busy or interrupted server. */
-const PASSING_STATUS: ReadonlySet<number> = new Set([408, 429, 500, 502, 503, 504]);
+const TRANSIENT_STATUSES: ReadonlySet<number> = new Set([408, 429, 500, 502, 503, 504]);
 /** Error codes of a busy server or of data damaged in transit. They may come with any HTTP status. */
-const PASSING_CODE: ReadonlySet<string> = new Set([
+const TRANSIENT_CODES: ReadonlySet<string> = new Set([
   'RequestTimeout',
   'InternalError',
   'ServiceUnavailable',
@@ -35,8 +35,8 @@ const PASSING_CODE: ReadonlySet<string> = new Set([
 ]);
 
 /** Whether the same request may succeed a moment later. */
-export function isPassing(status: number, answer: string): boolean {
-  return PASSING_STATUS.has(status) || PASSING_CODE.has(codeOf(answer) ?? '');
+export function isTransient(status: number, answer: string): boolean {
+  return TRANSIENT_STATUSES.has(status) || TRANSIENT_CODES.has(codeOf(answer) ?? '');
 }
 
 function codeOf(answer: string): string | undefined {
@@ -57,14 +57,14 @@ export function s3Failure(
   const [, message = ''] = /<Message>([^<]{1,500})/.exec(answer) ?? [];
   const region = headers.get('x-amz-bucket-region');
   const isElsewhere = status === 301 || status === 307 || status === 308;
-  const cure = CURES[code] ?? (isElsewhere ? REGION : undefined);
+  const remedy = REMEDIES[code] ?? (isElsewhere ? REGION : undefined);
   let text = message === '' ? code : `${code} (${message})`;
-  if (cure !== undefined) text += `; ${cure}`;
-  if (cure === REGION && region) text += `: ${region}`;
+  if (remedy !== undefined) text += `; ${remedy}`;
+  if (remedy === REGION && region) text += `: ${region}`;
   for (const secret of [secretAccessKey, sessionToken, accessKeyId]) {
     if (secret) text = text.replaceAll(secret, '…');
   }
   return new QuorateError('S3_FAILED', printable(`s3://${bucket}/${prefix}: ${text}`), {
-    retryable: cure === undefined,
+    retryable: remedy === undefined,
   });
 }

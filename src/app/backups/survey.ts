@@ -1,9 +1,9 @@
 import { type BackupReport, ignore } from '../../common/base/index.ts';
 import { systemClock } from '../../common/platform/index.ts';
 import { foldersOfCluster } from './catalogue.ts';
+import { keyIdsOf } from './encrypted-files.ts';
 import { MANIFEST, type Manifest, parseBackupName } from './manifest.ts';
-import { type BackupPlace, readManifest } from './place.ts';
-import { keyIdsOf } from './sealed-files.ts';
+import { type BackupStorage, readManifest } from './storage.ts';
 
 /** While backups lack their key, the survey is repeated this often, so that it notices when they have been deleted. */
 const REPEAT_MS = 60_000;
@@ -13,23 +13,23 @@ type Summary = Pick<Manifest, 'keyId'> & Pick<BackupFindings, 'damaged'>;
 
 /** Finds out for the status what could not be restored: damaged databases, and backups whose key this member lacks. */
 export class BackupSurvey {
-  readonly #place: BackupPlace;
+  readonly #storage: BackupStorage;
   /** What the manifests of the existing backups say. A manifest never changes, so each is read once. */
   #summaries = new Map<string, Summary>();
   #surveyed: { readonly newest: string; readonly at: number } | undefined;
   findings: BackupFindings;
 
-  constructor(place: BackupPlace) {
-    this.#place = place;
-    this.findings = { place: place.url, keyIds: keyIdsOf(place.encryptionKey) };
+  constructor(storage: BackupStorage) {
+    this.#storage = storage;
+    this.findings = { place: storage.url, keyIds: keyIdsOf(storage.encryptionKey) };
   }
 
-  /** Updates `findings` if they may be out of date. Throws the read errors of the place. */
+  /** Updates `findings` if they may be out of date. Throws the read errors of the storage. */
   async refresh(newest: string, signal: AbortSignal): Promise<void> {
     const cluster = parseBackupName(newest)?.cluster;
     if (cluster === undefined || this.#isCurrent(newest)) return;
     const summaries = new Map<string, Summary>();
-    for (const { name, files } of foldersOfCluster(await this.#place.folders(signal), cluster)) {
+    for (const { name, files } of foldersOfCluster(await this.#storage.folders(signal), cluster)) {
       if (!files.has(MANIFEST)) continue;
       const summary = this.#summaries.get(name) ?? (await this.#summarize(name, signal));
       if (summary !== undefined) summaries.set(name, summary);
@@ -49,7 +49,9 @@ export class BackupSurvey {
   }
 
   async #summarize(name: string, signal: AbortSignal): Promise<Summary | undefined> {
-    const manifest = await readManifest(this.#place, name, signal).catch(ignore('BACKUP_DAMAGED'));
+    const manifest = await readManifest(this.#storage, name, signal).catch(
+      ignore('BACKUP_DAMAGED'),
+    );
     return manifest && { keyId: manifest.keyId, damaged: damagedIn(manifest) };
   }
 }

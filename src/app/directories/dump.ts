@@ -95,8 +95,8 @@ async function contentOf(
   if ('damage' in content) {
     const { damage, replay } = content;
     if (options.untilDamage !== true) {
-      const cure = 'To dump the data from before the damaged part, add --until-damage';
-      throw new QuorateError(damage.code, `${damage.message} ${cure}`);
+      const remedy = 'To dump the data from before the damaged part, add --until-damage';
+      throw new QuorateError(damage.code, `${damage.message} ${remedy}`);
     }
     const committed = replay.snapshot?.index ?? 0;
     const index = replay.applied;

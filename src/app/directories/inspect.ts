@@ -3,7 +3,7 @@ import { type DirectoryReport, inspectDirectory as inspect } from '../../core/of
 import { type ReadProgress, withStoredDirectory } from './stored-directory.ts';
 
 /** How often a directory is read before a problem is reported. A running node may be caught between two writes. */
-const LOOKS = 3;
+const ATTEMPTS = 3;
 
 export interface InspectedDirectory extends DirectoryReport {
   /** Description of the process that uses the directory now; undefined = none is known. */
@@ -20,11 +20,11 @@ export async function inspectDirectory(
   encryptionKey?: string,
 ): Promise<InspectedDirectory> {
   const options = { dir, encryptionKey };
-  for (let look = 1; ; look++) {
+  for (let attempt = 1; ; attempt++) {
     const report = await withStoredDirectory(options, progress, async (view, owner) => {
       const usedBy = await directoryUser(view.path);
       return { ...(await inspect(view, owner)), usedBy };
     });
-    if (report.ok || report.usedBy === undefined || look === LOOKS) return report;
+    if (report.ok || report.usedBy === undefined || attempt === ATTEMPTS) return report;
   }
 }

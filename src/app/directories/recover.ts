@@ -10,10 +10,10 @@ import {
 } from '../../core/offline/index.ts';
 import { checkAborted } from '../abort.ts';
 import { clearFlag } from '../start/flags.ts';
-import { leaveToOwner } from '../start/leave-to-owner.ts';
 import { LockedDisk } from '../start/locked-disk.ts';
 import { writeMembers } from '../start/membership-file.ts';
-import { whySilent } from '../start/silent-servers.ts';
+import { restoreOwnership } from '../start/restore-ownership.ts';
+import { whyUnreachable } from '../start/unreachable-servers.ts';
 import { type InspectedDirectory, inspectDirectory } from './inspect.ts';
 import type { ReadProgress } from './stored-directory.ts';
 
@@ -62,7 +62,7 @@ export async function planRecovery(
     );
   }
   const outside = members.filter(({ id }) => id !== owner.id);
-  if (!isOffline) await checkSilent(name, owner.address, outside);
+  if (!isOffline) await checkNoMemberListens(name, owner.address, outside);
   const member = { id: owner.id, address: owner.address };
   return { survivors, chosen, member, outside, encryptionKey };
 }
@@ -118,17 +118,21 @@ function survivorInFile(name: string, text: string): Survivor {
  * Throws RECOVERY_REFUSED if a process listens at any member's address. If another member runs, the cluster may be
  * alive and have newer data. If this node runs, the unused directory given for recovery must be a copy of its real one.
  */
-async function checkSilent(name: string, own: string, others: readonly Member[]): Promise<void> {
+async function checkNoMemberListens(
+  name: string,
+  own: string,
+  others: readonly Member[],
+): Promise<void> {
   const network = openNetwork(undefined);
-  const reasons = await Promise.all(others.map(({ address }) => whySilent(network, address)));
-  const lives = others.find((_, i) => reasons[i] === undefined)?.address;
-  if (lives !== undefined) {
+  const reasons = await Promise.all(others.map(({ address }) => whyUnreachable(network, address)));
+  const listening = others.find((_, i) => reasons[i] === undefined)?.address;
+  if (listening !== undefined) {
     throw refused(
-      `a process is listening at ${lives}, the address of another member, so the cluster may still be running: check with "quorate status -s ${lives}" first. To recover anyway, ` +
+      `a process is listening at ${listening}, the address of another member, so the cluster may still be running: check with "quorate status -s ${listening}" first. To recover anyway, ` +
         'stop that node and pass its data directory too, unless it is a new node that is only waiting to join. If the process is not a node, add --offline',
     );
   }
-  if ((await whySilent(network, own)) !== undefined) return;
+  if ((await whyUnreachable(network, own)) !== undefined) return;
   throw refused(
     `a process is listening at ${own}, the address of this node, but is not using ${name}, so that directory is probably a copy or an old one. Stop the node, and pass the ` +
       'data directory that it uses. If the process is not a node, add --offline',
@@ -170,6 +174,6 @@ export async function recoverCluster(
     const text = `${error.message}. The directory is unchanged; run this again when there is space for one more copy of its databases`;
     throw new QuorateError('DISK_FULL', text, { cause: error });
   } finally {
-    await leaveToOwner(disk.path).finally(() => disk.release());
+    await restoreOwnership(disk.path).finally(() => disk.release());
   }
 }

@@ -5,7 +5,7 @@ import { type DirectoryOptions, openDisk } from '../../common/platform/index.ts'
 import { type DirectoryOwner, DirectoryView } from '../../core/offline/index.ts';
 import { readFlags } from '../start/flags.ts';
 import { readIdentity } from '../start/identity.ts';
-import { wasSpareOfC } from '../start/membership-file.ts';
+import { wasDqliteSpare } from '../start/membership-file.ts';
 import { refuseUnfinished } from '../start/unfinished-restore.ts';
 
 /** Called with the progress of reading a directory. The callback may throw to stop the reading. */
@@ -35,7 +35,7 @@ export async function withStoredDirectory<T>(
     const identity = await readIdentity(view);
     if (identity === undefined) await refuseUnfinished(view);
     const { joining, fresh } = await readFlags(view);
-    const isSpare = identity !== undefined && (await wasSpareOfC(view, identity.id));
+    const isSpare = identity !== undefined && (await wasDqliteSpare(view, identity.id));
     const owner = identity && { ...identity, isWaiting: joining || fresh || isSpare };
     return await run(view, owner);
   } catch (error) {

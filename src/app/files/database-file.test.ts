@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { afterAll, describe, expect, test } from 'vitest';
 import { hasSqlite3 } from '../../../test/support/engine-pair.ts';
-import { sealed } from '../backups/sealed-files.ts';
+import { encryptedBytes } from '../backups/encrypted-files.ts';
 import { openDatabaseFile } from './database-file.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'quorate-file-'));
@@ -47,7 +47,7 @@ test.each([
   ['noise in whole pages', Buffer.alloc(8192, '\x9f\x01\x00\xe3', 'latin1'), 'or an encrypted one'],
   [
     'an encrypted file',
-    sealed(new Uint8Array(4096), 'ab'.repeat(32)),
+    encryptedBytes(new Uint8Array(4096), 'ab'.repeat(32)),
     'its folder and --backup-key-file',
   ],
   ['something else', Buffer.from('\x00\x01\x02'), 'it is not a SQLite database'],

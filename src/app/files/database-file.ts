@@ -19,7 +19,7 @@ const UTF8 = 1;
 /** A file of unknown format whose size is a multiple of this may be an encrypted database, as from SQLCipher. */
 const ENCRYPTED_PAGE_BYTES = 512;
 /** SQL that copies `user_version` and `application_id`. Programs rely on them, and `.dump` leaves them out. */
-const NUMBERS_OF_PROGRAMS =
+const COPY_USER_PRAGMAS =
   "select 'pragma user_version='||user_version||'; pragma application_id='||application_id||';' from pragma_user_version, pragma_application_id";
 
 /** An SQLite file being imported into a cluster, whose databases have 4096-byte pages and are in WAL mode. */
@@ -163,7 +163,7 @@ function prepare(path: string, pageOne: Uint8Array, sizeBytes: number): void {
   const encoding = headerTextEncoding(pageOne);
   if (encoding > UTF8) {
     const file = shellQuoted(path);
-    const change = `(sqlite3 ${file} .dump; sqlite3 ${file} "${NUMBERS_OF_PROGRAMS}") | sqlite3 copy.sqlite`;
+    const change = `(sqlite3 ${file} .dump; sqlite3 ${file} "${COPY_USER_PRAGMAS}") | sqlite3 copy.sqlite`;
     throw notUsable(
       path,
       `its text encoding is UTF-16, but Quorate needs UTF-8. Use a converted copy, which you can make with ${change}`,

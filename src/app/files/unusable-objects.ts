@@ -5,16 +5,16 @@ import { type Connection, Engine } from '../../core/engine/index.ts';
 import { PageStore, RESERVED_BYTES_AT, SlotArena, TreePage } from '../../core/pages/index.ts';
 import type { DatabaseFile } from './database-file.ts';
 
-const TOLD_MAX = 20;
+const LISTED_MAX = 20;
 /** Matches the names of SQLite's and Quorate's internal tables. */
-const OWN = /^(sqlite_|__quorate_)/i;
+const INTERNAL_TABLE = /^(sqlite_|__quorate_)/i;
 /**
  * Matches errors of a CREATE statement that do not mean that this SQLite build lacks a feature: a missing table or
  * column, or a name that is taken, as by the shadow tables that a virtual table has already created.
  */
-const NOT_OF_THE_BUILD = /^no such (table|column)|already exists|^object name reserved/;
+const UNRELATED_ERROR = /^no such (table|column)|already exists|^object name reserved/;
 /** Errors for features that other builds of SQLite may have, and that this one lacks or forbids in a schema. */
-const OF_THE_BUILD =
+const BUILD_ERROR =
   /^no such (module|function|collation sequence)|^unsafe use of|^wrong number of arguments/;
 const MISSING_TABLE = /^no such table: (?:main\.)?(.*)$/;
 
@@ -39,11 +39,11 @@ export function refuseUnusableObjects(
     const found = unusableObjects(engine, store);
     engine.closeAll();
     if (found.length === 0) continue;
-    const told = found.slice(0, TOLD_MAX).join('; ');
-    const more = found.length > TOLD_MAX ? `; and ${found.length - TOLD_MAX} more` : '';
+    const description = found.slice(0, LISTED_MAX).join('; ');
+    const more = found.length > LISTED_MAX ? `; and ${found.length - LISTED_MAX} more` : '';
     throw new QuorateError(
       'SCHEMA_UNUSABLE',
-      `${file.path} has schema objects that this build of SQLite cannot run: ${told}${more}. Change or drop them in a copy of the file (fts5 replaces fts3 and fts4), or restore them anyway (allowUnusable, --allow-unusable), in which case they fail when they are used`,
+      `${file.path} has schema objects that this build of SQLite cannot run: ${description}${more}. Change or drop them in a copy of the file (fts5 replaces fts3 and fts4), or restore them anyway (allowUnusable, --allow-unusable), in which case they fail when they are used`,
     );
   }
 }
@@ -95,17 +95,17 @@ function unusableObjects(engine: Engine, store: PageStore): string[] {
     if (error instanceof QuorateError) return [`the whole schema (${error.message})`];
     throw error;
   }
-  const trial = new Trial(engine.open(new PageStore(new SlotArena())));
+  const check = new SchemaCheck(engine.open(new PageStore(new SlotArena())));
   const of = (type: string): SchemaObject[] => objects.filter((object) => object.type === type);
   const isVirtual = (sql: string): boolean => classify(sql).target?.type === 'virtual table';
   // Create virtual tables first, since they create their own shadow tables and would fail if those existed.
-  for (const table of of('table')) if (isVirtual(table.sql)) trial.table(table);
-  for (const table of of('table')) if (!isVirtual(table.sql)) trial.table(table);
-  for (const index of of('index')) trial.create(index);
-  for (const view of of('view')) trial.create(view);
-  for (const view of of('view')) trial.use(view, [`select * from ${quoteIdentifier(view.name)}`]);
-  for (const trigger of of('trigger')) trial.trigger(trigger);
-  return trial.found;
+  for (const table of of('table')) if (isVirtual(table.sql)) check.table(table);
+  for (const table of of('table')) if (!isVirtual(table.sql)) check.table(table);
+  for (const index of of('index')) check.create(index);
+  for (const view of of('view')) check.create(view);
+  for (const view of of('view')) check.use(view, [`select * from ${quoteIdentifier(view.name)}`]);
+  for (const trigger of of('trigger')) check.trigger(trigger);
+  return check.found;
 }
 
 function objectsOf(connection: Connection): SchemaObject[] {
@@ -115,13 +115,13 @@ function objectsOf(connection: Connection): SchemaObject[] {
   const objects: SchemaObject[] = [];
   while (rows.step()) {
     const [type, name, table, sql] = [rows.text(0), rows.text(1), rows.text(2), rows.text(3)];
-    if (!OWN.test(name)) objects.push({ type, name, table, sql });
+    if (!INTERNAL_TABLE.test(name)) objects.push({ type, name, table, sql });
   }
   return objects;
 }
 
 /** Recreates a file's schema objects in an empty database, and records those that this SQLite build cannot run. */
-class Trial {
+class SchemaCheck {
   readonly found: string[] = [];
   readonly #connection: Connection;
   /** Names of unusable tables and views. */
@@ -133,7 +133,7 @@ class Trial {
     connection.execute('begin');
   }
 
-  #tell({ type, name }: SchemaObject, reason: string): void {
+  #record({ type, name }: SchemaObject, reason: string): void {
     this.found.push(`${type} ${name} (${reason})`);
     this.#unusable.add(name.toLowerCase());
   }
@@ -142,8 +142,8 @@ class Trial {
     const reason = this.#failure(() => this.#connection.execute(object.sql));
     if (reason === undefined) return true;
     const lacking = this.#lacking(reason);
-    if (lacking !== undefined) this.#tell(object, lacking);
-    else if (!NOT_OF_THE_BUILD.test(reason)) this.#tell(object, reason);
+    if (lacking !== undefined) this.#record(object, lacking);
+    else if (!UNRELATED_ERROR.test(reason)) this.#record(object, reason);
     return false;
   }
 
@@ -164,9 +164,9 @@ class Trial {
       // Bypass the statement cache: a cached statement would not include a trigger that was created since.
       const reason = this.#failure(() => this.#connection.prepareAt(utf8(sql), 0)?.release());
       if (reason === undefined) continue;
-      const told = OF_THE_BUILD.test(reason) ? reason : this.#lacking(reason);
-      if (told === undefined) continue;
-      this.#tell(object, told);
+      const description = BUILD_ERROR.test(reason) ? reason : this.#lacking(reason);
+      if (description === undefined) continue;
+      this.#record(object, description);
       return;
     }
   }

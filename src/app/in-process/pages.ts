@@ -57,13 +57,13 @@ class PinnedView implements LocalView {
   readonly pin: PinnedDatabase;
   /** How up to date the replica was when this view was last found to show the newest version of the database. */
   freshness: Freshness;
-  readonly #word: SharedFreshness;
+  readonly #shared: SharedFreshness;
   readonly #index: number;
 
-  constructor(pin: PinnedDatabase, freshness: Freshness, word: SharedFreshness) {
+  constructor(pin: PinnedDatabase, freshness: Freshness, shared: SharedFreshness) {
     this.pin = pin;
     this.freshness = freshness;
-    this.#word = word;
+    this.#shared = shared;
     this.#index = pin.index;
   }
 
@@ -72,7 +72,7 @@ class PinnedView implements LocalView {
     return {
       index: logIndex(this.#index),
       ageMs: Math.max(0, nowMs() - freshAtMs),
-      lag: Math.max(0, this.#word.read().commit - applied),
+      lag: Math.max(0, this.#shared.read().commit - applied),
     };
   }
 

@@ -60,13 +60,15 @@ export function isPairOfVoters(members: readonly Member[]): boolean {
 /** Finds the members that could take over this node's role. Contacts the others only if their roles allow that. */
 async function wantedChange({ node, cluster }: Departing): Promise<RoleChange | undefined> {
   const { id, members, memberRole } = node.status();
-  const heir = members.some((member) => member.id !== id && mayInherit(member.role, memberRole));
-  if (!heir) return undefined;
+  const hasSuccessor = members.some(
+    (member) => member.id !== id && canTakeOver(member.role, memberRole),
+  );
+  if (!hasSuccessor) return undefined;
   const own = { id, failureDomain: 0n, weight: 0n };
   return handoverRole(await probeMembers(cluster, members, own), id);
 }
 
-function mayInherit(role: Role, own: Role | undefined): boolean {
+function canTakeOver(role: Role, own: Role | undefined): boolean {
   return (own === 'voter' && role !== 'voter') || (own === 'stand-by' && role === 'spare');
 }
 

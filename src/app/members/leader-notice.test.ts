@@ -2,7 +2,7 @@ import { afterEach, expect, test, vi } from 'vitest';
 import { Notice } from '../../common/base/index.ts';
 import { systemClock } from '../../common/platform/index.ts';
 import type { NodeStatus } from '../../core/node/index.ts';
-import type { Answer } from '../../health/index.ts';
+import type { StatusReply } from '../../health/index.ts';
 import { LeaderNotice } from './leader-notice.ts';
 
 afterEach(() => {
@@ -13,7 +13,7 @@ const MEMBERS = [1n, 3n].map((id) => ({ id, address: `n${id}:1`, role: 'voter' }
 const LEADER = { id: 1n, address: 'n1:1' };
 
 /** Returns the log of a node that checks at these times, and hears a leader at some of them. */
-async function said(answer: Answer, looks: readonly [at: number, isLed: boolean][]) {
+async function said(answer: StatusReply, looks: readonly [at: number, isLed: boolean][]) {
   const now = vi.spyOn(systemClock, 'now');
   const log: string[] = [];
   const ask = vi.fn(async () => ({ members: MEMBERS, answers: new Map([['n1:1', answer]]) }));
@@ -28,7 +28,7 @@ async function said(answer: Answer, looks: readonly [at: number, isLed: boolean]
   for (const [at, isLed] of looks) {
     now.mockReturnValue(at);
     const leader = isLed ? LEADER : undefined;
-    await notice.look({ ...status, databases: [], leader } as unknown as NodeStatus, 0);
+    await notice.check({ ...status, databases: [], leader } as unknown as NodeStatus, 0);
   }
   return { log, asked: ask.mock.calls.length };
 }
@@ -65,7 +65,7 @@ test('a member with a leader asks join servers that are not members whether they
   });
   const status = { id: 3n, memberRole: 'voter', leader: LEADER } as const;
   for (const members of [[], MEMBERS, MEMBERS]) {
-    await notice.look({ ...status, members } as unknown as NodeStatus, 0);
+    await notice.check({ ...status, members } as unknown as NodeStatus, 0);
   }
   expect(asked).toEqual(['n2:1']);
 });

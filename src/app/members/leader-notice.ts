@@ -1,14 +1,19 @@
 import { type Notice, sameAddress } from '../../common/base/index.ts';
 import { systemClock } from '../../common/platform/index.ts';
 import type { NodeStatus } from '../../core/node/index.ts';
-import { type Answer, type Asked, rivalryOf, standingOf } from '../../health/index.ts';
+import {
+  type ClusterReplies,
+  diagnoseLeaderless,
+  type StatusReply,
+  splitBrainWarning,
+} from '../../health/index.ts';
 
 /** The lack of a leader is logged only after this long, so that an ordinary election causes no warning. */
-const PATIENCE_MS = 5_000;
+const WARN_AFTER_MS = 5_000;
 /** Interval at which a spare that has no leader contact asks the cluster whether it is still a spare. */
 const SPARE_MS = 10_000;
 /** Interval for asking the non-members in the option `join` whether they have formed a separate cluster. */
-const RIVALS_MS = 5_000;
+const SPLIT_BRAIN_CHECK_MS = 5_000;
 
 export interface LeaderNoticeOptions {
   /**
@@ -17,9 +22,9 @@ export interface LeaderNoticeOptions {
    */
   readonly servers: readonly string[];
   readonly notice: Notice;
-  ask(addresses: readonly string[]): Promise<ReadonlyMap<string, Answer>>;
+  ask(addresses: readonly string[]): Promise<ReadonlyMap<string, StatusReply>>;
   /** Asks the nodes at these addresses for their status, and then all members that those nodes list. */
-  askMembers(addresses: readonly string[]): Promise<Asked>;
+  askMembers(addresses: readonly string[]): Promise<ClusterReplies>;
   /**
    * Records whether this node is a spare: true once the leader has confirmed it, false when that is in doubt again. A
    * spare has to ask the leader for its role, because leaders send nothing to spares.
@@ -33,7 +38,7 @@ export interface LeaderNoticeOptions {
  */
 export class LeaderNotice {
   readonly #options: LeaderNoticeOptions;
-  #lackingSince: number | undefined;
+  #leaderlessSince: number | undefined;
   #askAgainAt = Number.NEGATIVE_INFINITY;
 
   constructor(options: LeaderNoticeOptions) {
@@ -41,22 +46,23 @@ export class LeaderNotice {
   }
 
   /** Call this about once a second. `heardMs` is the time since the last message from the leader. */
-  async look(status: NodeStatus, heardMs: number): Promise<void> {
+  async check(status: NodeStatus, heardMs: number): Promise<void> {
     const { notice, spare } = this.#options;
     const { leader, memberRole } = status;
     // A non-voter starts no elections, so its `leader` stays set when the leader dies. Use a timeout to detect that.
-    const isLacking = leader === undefined || (memberRole !== 'voter' && heardMs > PATIENCE_MS);
+    const isLeaderless =
+      leader === undefined || (memberRole !== 'voter' && heardMs > WARN_AFTER_MS);
     const now = systemClock.now();
-    const wasLacking = this.#lackingSince !== undefined;
-    if (isLacking !== wasLacking) this.#askAgainAt = now;
-    this.#lackingSince = isLacking ? (this.#lackingSince ?? now) : undefined;
-    if (wasLacking && !isLacking) {
+    const wasLeaderless = this.#leaderlessSince !== undefined;
+    if (isLeaderless !== wasLeaderless) this.#askAgainAt = now;
+    this.#leaderlessSince = isLeaderless ? (this.#leaderlessSince ?? now) : undefined;
+    if (wasLeaderless && !isLeaderless) {
       spare(false);
       notice.over('this node is in contact with a leader again, and can serve clients');
     }
     if (now < this.#askAgainAt) return;
-    if (this.#lackingSince === undefined) await this.#lookForRivals(status, now);
-    else await this.#explain(status, now, this.#lackingSince);
+    if (this.#leaderlessSince === undefined) await this.#checkSplitBrain(status, now);
+    else await this.#explain(status, now, this.#leaderlessSince);
   }
 
   async #explain(status: NodeStatus, now: number, since: number): Promise<void> {
@@ -64,15 +70,15 @@ export class LeaderNotice {
     const { id, members } = status;
     const voters = members.filter((member) => member.role === 'voter' && member.id !== id);
     const others = members.length === 0 ? servers : voters.map(({ address }) => address);
-    const { isSpare, isCertain, why } = standingOf(status, await askMembers(others));
-    const isPatient = now - since < PATIENCE_MS;
+    const { isSpare, isCertain, why } = diagnoseLeaderless(status, await askMembers(others));
+    const isEarly = now - since < WARN_AFTER_MS;
     if (isSpare !== undefined) spare(isSpare);
     if (isSpare === true) this.#askAgainAt = now + SPARE_MS;
-    else if (isPatient) this.#askAgainAt = since + PATIENCE_MS;
-    if (why !== undefined && (isCertain || !isPatient)) notice.say(why);
+    else if (isEarly) this.#askAgainAt = since + WARN_AFTER_MS;
+    if (why !== undefined && (isCertain || !isEarly)) notice.say(why);
   }
 
-  async #lookForRivals(status: NodeStatus, now: number): Promise<void> {
+  async #checkSplitBrain(status: NodeStatus, now: number): Promise<void> {
     const { notice, servers, ask } = this.#options;
     const { id, members } = status;
     const isMember = members.some((member) => member.id === id);
@@ -80,8 +86,8 @@ export class LeaderNotice {
       members.every(({ address }) => !sameAddress(address, server)),
     );
     if (!isMember || others.length === 0) return;
-    this.#askAgainAt = now + RIVALS_MS;
-    const rivalry = rivalryOf(status, await ask(others));
-    if (rivalry !== undefined) notice.say(rivalry);
+    this.#askAgainAt = now + SPLIT_BRAIN_CHECK_MS;
+    const warning = splitBrainWarning(status, await ask(others));
+    if (warning !== undefined) notice.say(warning);
   }
 }

@@ -16,7 +16,7 @@ test('only the leader logs that a member is gone or back, and only once', () => 
       { id: 3n, address: 'n3:1', role: 'spare' },
     ] as const;
     const own = { ...new FakeNode().status(), role, term: term(at), members };
-    notice.look({ ...own, followers: role === 'leader' ? followers : [] });
+    notice.check({ ...own, followers: role === 'leader' ? followers : [] });
   };
   for (const state of ['pipeline', 'silent', 'pipeline']) look(state);
   expect(said).toEqual([]);

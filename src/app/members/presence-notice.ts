@@ -13,19 +13,19 @@ export class PresenceNotice {
   }
 
   /** Call this about once a second. Logs a member that was unreachable at two calls in a row, not just at one. */
-  look({ role, term, members, followers }: NodeStatus): void {
+  check({ role, term, members, followers }: NodeStatus): void {
     // Start afresh in each term, because a new leader has had no answer from any member yet.
     if (role !== 'leader' || term !== this.#term) this.#silent.clear();
     this.#term = term;
     for (const { id, state } of followers) {
       const member = members.find((each) => each.id === id);
       const fields = { id, address: member?.address };
-      const wasTold = this.#silent.get(id);
+      const wasLogged = this.#silent.get(id);
       // Spares are always silent, since the leader does not replicate to them.
       if (state === 'silent' && member !== undefined && member.role !== 'spare') {
-        this.#silent.set(id, wasTold !== undefined);
-        if (wasTold === false) this.#log('info', 'a member does not answer', fields);
-      } else if (this.#silent.delete(id) && wasTold && member?.role !== 'spare') {
+        this.#silent.set(id, wasLogged !== undefined);
+        if (wasLogged === false) this.#log('info', 'a member does not answer', fields);
+      } else if (this.#silent.delete(id) && wasLogged && member?.role !== 'spare') {
         this.#log('info', 'a member answers again', fields);
       }
     }

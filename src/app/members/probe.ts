@@ -1,7 +1,7 @@
 import type { Cluster } from '../../client/index.ts';
 import type { Member } from '../../common/base/index.ts';
 import type { MemberState } from '../../core/node/index.ts';
-import { type Answer, askAll } from '../../health/index.ts';
+import { askAll, type StatusReply } from '../../health/index.ts';
 
 /** A member that does not answer within this time counts as offline (roles-and-app.md §2). */
 const PROBE_MS = 2_000;
@@ -20,9 +20,10 @@ export async function probeMembers(
   return Promise.all(
     members.map(async (member) => {
       if (member.id === own.id) return { ...member, online: true, ...own };
-      const place = placeOf(member, members, answers);
+      const listing = listingOf(member, members, answers);
       const seen =
-        place && (await cluster.describe(place.id, { timeoutMs: PROBE_MS }).catch(() => undefined));
+        listing &&
+        (await cluster.describe(listing.id, { timeoutMs: PROBE_MS }).catch(() => undefined));
       const { failureDomain = 0, weight = 0 } = seen ?? {};
       const online = seen !== undefined;
       return { ...member, online, failureDomain: BigInt(failureDomain), weight: BigInt(weight) };
@@ -31,10 +32,10 @@ export async function probeMembers(
 }
 
 /** Finds where `member` really answers, and returns the member list's entry for that address (normally its own). */
-function placeOf(
+function listingOf(
   member: Member,
   members: readonly Member[],
-  answers: ReadonlyMap<string, Answer>,
+  answers: ReadonlyMap<string, StatusReply>,
 ): Member | undefined {
   // A node running C dqlite does not report its id, so assume that it is the member listed at that address.
   if (answers.get(member.address)?.kind === 'c') return member;

@@ -12,7 +12,7 @@ import {
   type Node,
   type RoleTargets,
 } from '../../core/node/index.ts';
-import { type Asked, askAll, askMembers } from '../../health/index.ts';
+import { askAll, askMembers, type ClusterReplies } from '../../health/index.ts';
 import type { NodeOptions } from '../options.ts';
 import { clearFlag } from '../start/flags.ts';
 import type { MemberContext } from '../start/join.ts';
@@ -28,7 +28,7 @@ const ROUND_MS = 1_000;
 /** A member keeps its role this long while it is offline, so that a restart does not count as a loss. */
 const OFFLINE_MS = 10_000;
 /** Pause between two probes of the members while nothing changes and all of them answer Raft's heartbeats. */
-const CALM_MS = 10_000;
+const STABLE_MS = 10_000;
 const HEARD_MS = 1_000;
 /** If a removal leaves two voters, the usual demotion of one waits this long (ms), since a third may soon join. */
 const REPLACEMENT_MS = 10_000;
@@ -50,7 +50,7 @@ export class RoleManager {
   #isFresh: boolean;
   #leadingSince = 0;
   /** Time until which the leader skips polling the members, because all were online and had the right roles. */
-  #calmUntil = 0;
+  #stableUntil = 0;
   /** Counts changes of membership and leadership, so that roles are checked again at once after such a change. */
   #changes = 0;
   #removedAt = Number.NEGATIVE_INFINITY;
@@ -99,7 +99,7 @@ export class RoleManager {
         memberCount = event.members.length;
       } else if (event.role === 'leader') this.#leadingSince = clock.now();
       this.#changes++;
-      this.#calmUntil = 0;
+      this.#stableUntil = 0;
       this.#wake?.();
     });
     this.#done = this.#run();
@@ -126,10 +126,10 @@ export class RoleManager {
     while (!this.#stopped) {
       const changes = this.#changes;
       try {
-        await this.#keepMembersFile();
-        this.#presence.look(node.status());
+        await this.#updateMembersFile();
+        this.#presence.check(node.status());
         if (hasMoved(node)) await this.#unlessStopped(node.announceAddress());
-        await this.#unlessStopped(this.#leaderNotice.look(node.status(), node.freshness().ageMs));
+        await this.#unlessStopped(this.#leaderNotice.check(node.status(), node.freshness().ageMs));
         if (this.#targets !== undefined && node.isLeader()) await this.#adjust(this.#targets);
       } catch (error) {
         log('debug', 'the periodic check of members and roles failed', {
@@ -148,7 +148,7 @@ export class RoleManager {
     timer.cancel();
   }
 
-  async #keepMembersFile(): Promise<void> {
+  async #updateMembersFile(): Promise<void> {
     const { members } = this.#context.node.status();
     if (members.length === 0 || members === this.#members) return;
     if (this.#isFresh) await clearFlag(this.#context.disk, 'fresh');
@@ -160,7 +160,7 @@ export class RoleManager {
   /** Changes one member's role if the cluster does not have the wanted numbers of voters and stand-bys. */
   async #adjust(targets: RoleTargets): Promise<void> {
     const { node, clock, log } = this.#context;
-    if (this.#isCalm()) return;
+    if (this.#isStable()) return;
     const { id, members } = node.status();
     const changes = this.#changes;
     const { failureDomain, weight } = node;
@@ -168,7 +168,7 @@ export class RoleManager {
       probeMembers(this.#client.cluster, members, { id, failureDomain, weight }),
     );
     if (seen === undefined) return;
-    const states = seen.map((state) => this.#withPatience(state));
+    const states = seen.map((state) => this.#withGracePeriod(state));
     const change = adjustRoles(states, id, targets);
     const isCurrent = changes === this.#changes;
     const now = clock.now();
@@ -176,7 +176,7 @@ export class RoleManager {
     const mayBeReplaced = now - Math.max(this.#removedAt, this.#leadingSince) < REPLACEMENT_MS;
     if (isPairOfVoters(members) && (!isCurrent || mayBeReplaced)) return;
     if (change === undefined && isCurrent && seen.every(({ online }) => online)) {
-      this.#calmUntil = now + CALM_MS;
+      this.#stableUntil = now + STABLE_MS;
     }
     if (change === undefined || !node.isLeader() || this.#stopped) return;
     if (change.role === 'spare' && now - this.#changedAt < HANDOVER_MS) return;
@@ -195,15 +195,15 @@ export class RoleManager {
     }
   }
 
-  #isCalm(): boolean {
+  #isStable(): boolean {
     const now = this.#context.clock.now();
-    if (now >= this.#calmUntil || !this.#context.node.hasHeardAll(HEARD_MS)) return false;
+    if (now >= this.#stableUntil || !this.#context.node.hasHeardAll(HEARD_MS)) return false;
     for (const id of this.#onlineAt.keys()) this.#onlineAt.set(id, now);
     return true;
   }
 
   /** Treats a member that stopped answering less than `OFFLINE_MS` ago as still online, unless it is a spare. */
-  #withPatience(state: MemberState): MemberState {
+  #withGracePeriod(state: MemberState): MemberState {
     const { id, role, online } = state;
     const now = this.#context.clock.now();
     if (online) {
@@ -220,7 +220,7 @@ export class RoleManager {
   }
 
   /** Asks the nodes at `servers`, and the members that they list, for their status. Used while no leader is known. */
-  async #askMembers(servers: readonly string[]): Promise<Asked> {
+  async #askMembers(servers: readonly string[]): Promise<ClusterReplies> {
     const { network, random, clock } = this.#context;
     const client = createClient({ network, random, clock, servers });
     const starting = (address: string) => askStarting(network, clock, address);

@@ -2,7 +2,7 @@ import { type Clock, withResolvers } from '../../common/base/index.ts';
 import type { Node } from '../../core/node/index.ts';
 
 /** Maximum wait for a sole voter to become leader, in ms. One that has lost data may need to ask others first. */
-const PATIENCE_MS = 2_000;
+const WAIT_MS = 2_000;
 
 /**
  * If this node is the only voter, waits until it is leader, which takes a moment after the start. A lone C dqlite node
@@ -13,7 +13,7 @@ export async function untilLoneVoterLeads(node: Node, clock: Clock): Promise<voi
   const voters = members.filter(({ role }) => role === 'voter');
   if (voters.length !== 1 || voters[0].id !== id || node.isLeader()) return;
   const { promise, resolve } = withResolvers<void>();
-  const late = clock.after(PATIENCE_MS, resolve);
+  const late = clock.after(WAIT_MS, resolve);
   const stopListening = node.on((event) => {
     if (event.kind === 'stopped' || (event.kind === 'role' && event.role === 'leader')) resolve();
   });

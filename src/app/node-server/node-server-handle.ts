@@ -27,7 +27,7 @@ import type {
 } from './consensus-thread.ts';
 import type { NodeServer, NodeServerOptions, Shutdown } from './node-server.ts';
 
-/** The program's handle on a running node: calls to the node, and local reads, which run on the program's thread. */
+/** The application's handle on a running node: calls to the node, and local reads, which run on the application's thread. */
 export interface NodeServerHandle extends Omit<NodeServer, 'accept'> {
   /** The committed pages of this node, for local reads. */
   readonly pages: NodePages;
@@ -103,7 +103,7 @@ export async function startThreaded(
     readLog: (after) => thread.call('readLog', after),
     confirm: (question, done) =>
       void thread.call('confirm', question).then(done, () => done(undefined)),
-    tell: (report) => void thread.call('tell', report).catch(() => undefined),
+    updateReport: (report) => void thread.call('updateReport', report).catch(() => undefined),
     updateTls: (tls) => thread.call('updateTls', tls),
     updateProfile: (changes) => thread.call('updateProfile', changes),
     close: (shutdown) => {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { roomWithin } from './open-files.ts';
+import { connectionLimitsWithin } from './open-files.ts';
 
 test.each([
   [Number.POSITIVE_INFINITY, 2_048, 256],
@@ -10,10 +10,10 @@ test.each([
 ])(
   'if %d files may be open, clients get %d connections and others %d',
   (files, connections, guestsMax) => {
-    expect(roomWithin(files, 2_048)).toEqual({ connections, guestsMax });
+    expect(connectionLimitsWithin(files, 2_048)).toEqual({ connections, guestsMax });
   },
 );
 
 test('a low limit on client connections does not lower the limit on other connections', () => {
-  expect(roomWithin(4_096, 4)).toEqual({ connections: 4, guestsMax: 256 });
+  expect(connectionLimitsWithin(4_096, 4)).toEqual({ connections: 4, guestsMax: 256 });
 });

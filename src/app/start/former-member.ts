@@ -7,7 +7,7 @@ import type { Identity } from './identity.ts';
  * The member whose address a joining node claims counts as alive, or as gone, only once repeated checks have agreed for
  * this long. A killed process may have answered a moment ago, and a slow one may be about to answer.
  */
-const PATIENCE_MS = 5_000;
+const CONFIRM_MS = 5_000;
 const ASK_MS = 2_000;
 
 /** The cluster will never accept this node. */
@@ -20,7 +20,7 @@ interface Finding {
 }
 
 /**
- * Decides whether a joining node may replace a member with the same address but another id, usually the same computer
+ * Decides whether a joining node may replace a member with the same address but another id, usually the same host
  * before it lost its disk. A mistyped address must not remove a healthy voter, so the member counts as gone only if
  * that address really leads to the joining node, and the leader has no contact with the member.
  */
@@ -43,19 +43,19 @@ export class FormerMember {
    * neither is certain, throws a retryable QuorateError with the same code.
    */
   async checkGone(member: Member): Promise<void> {
-    const { evidence, text } = await this.#look(member);
+    const { evidence, text } = await this.#probe(member);
     const now = this.#clock.now();
     if (evidence !== this.#evidence || member.id !== this.#member) this.#since = now;
     this.#evidence = evidence;
     this.#member = member.id;
-    const isCertain = evidence !== 'unclear' && now - this.#since >= PATIENCE_MS;
+    const isCertain = evidence !== 'unclear' && now - this.#since >= CONFIRM_MS;
     if (isCertain && evidence === 'gone') return;
     const reason = `${this.#own.address} is the address of member ${member.id}, and ${text}`;
     if (isCertain) throw new JoinRefused('DUPLICATE_ADDRESS', `not joining: ${reason}`);
     throw new QuorateError('DUPLICATE_ADDRESS', `not joining yet: ${reason}`, { retryable: true });
   }
 
-  async #look(member: Member): Promise<Finding> {
+  async #probe(member: Member): Promise<Finding> {
     const there = await askNode(this.#cluster, this.#own.address);
     if (there.kind !== 'state' && there.kind !== 'c') {
       return {
@@ -67,19 +67,19 @@ export class FormerMember {
     }
     const answering = there.kind === 'state' ? `node ${there.state.id}` : 'another node';
     if (answering !== `node ${this.#own.id}`) return alive(`${answering} answers there`);
-    const heard = member.role !== 'spare' && (await this.#isHeard(member.id));
+    const heard = member.role !== 'spare' && (await this.#hasLeaderContact(member.id));
     if (heard === undefined)
       return {
         evidence: 'unclear',
         text: 'there is no leader that could tell whether that member is still running',
       };
     if (heard) return alive('the leader is still in contact with that member');
-    const text = `the leader cannot reach that member; this node replaces it once it has been unreachable for ${PATIENCE_MS / 1_000} s`;
+    const text = `the leader cannot reach that member; this node replaces it once it has been unreachable for ${CONFIRM_MS / 1_000} s`;
     return { evidence: 'gone', text };
   }
 
   /** Whether the leader has contact with the member; undefined = there is no leader at the moment. */
-  async #isHeard(id: NodeId): Promise<boolean | undefined> {
+  async #hasLeaderContact(id: NodeId): Promise<boolean | undefined> {
     const leader = await this.#cluster.leader({ timeoutMs: ASK_MS }).catch(() => undefined);
     const answer = leader && (await askNode(this.#cluster, leader.address));
     // A C dqlite leader does not report its followers, so it must suffice that this node answers at the address.

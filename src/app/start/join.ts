@@ -7,12 +7,12 @@ import {
   withResolvers,
 } from '../../common/base/index.ts';
 import type { Node, NodePlatform } from '../../core/node/index.ts';
-import { askAll, newestMembers, statesOf } from '../../health/index.ts';
+import { askAll, newestMembers, statusReportsOf } from '../../health/index.ts';
 import { clearFlag, readFlags, setFlag } from './flags.ts';
 import { FormerMember, JoinRefused } from './former-member.ts';
 import type { Identity } from './identity.ts';
 import { bootstrapWithPeers } from './peers.ts';
-import { whySilent } from './silent-servers.ts';
+import { whyUnreachable } from './unreachable-servers.ts';
 
 /** A running node, as joining and role management need it. */
 export interface MemberContext extends NodePlatform {
@@ -60,7 +60,7 @@ export function joinCluster(
   const run = async (): Promise<void> => {
     await bootstrap?.ended;
     while (!isStopped) {
-      const reasons = await Promise.all(servers.map((address) => whySilent(network, address)));
+      const reasons = await Promise.all(servers.map((address) => whyUnreachable(network, address)));
       const silent = reasons.flatMap((why, i) =>
         why === undefined ? [] : `${servers[i]} (${why})`,
       );
@@ -109,13 +109,13 @@ async function explain(
   if (refused !== undefined) return new QuorateError('TLS_REFUSED', refused.reason);
   // C dqlite nodes do not report their members, so they are assumed to belong to a cluster.
   const isMember = answers.some(({ kind }) => kind === 'c') || newestMembers(answers).length > 0;
-  const isNew = !isMember && statesOf(answers).length > 0;
+  const isNew = !isMember && statusReportsOf(answers).length > 0;
   return new QuorateError('TIMEOUT', isNew ? NO_CLUSTER : NO_LEADER);
 }
 
 /**
  * Makes one attempt to join the cluster. A dead member with this node's address but another id is removed: it is this
- * computer before it lost its disk, and may have acknowledged entries that are now lost (M15). Likewise, a member with
+ * host before it lost its disk, and may have acknowledged entries that are now lost (M15). Likewise, a member with
  * this node's id counts as this node only if this data directory has recorded sending a request to join.
  */
 async function attempt(

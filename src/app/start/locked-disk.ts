@@ -45,8 +45,8 @@ export class LockedDisk extends DiskLayer {
     } catch (cause) {
       if (!(cause instanceof DiskError)) throw cause;
       if (cause.code !== 'ELOCKED') throw directoryUnusable(cause);
-      const cure = 'Stop that process first, or give this node another directory';
-      throw new QuorateError('DIRECTORY_LOCKED', `${cause.message}. ${cure}`, { cause });
+      const remedy = 'Stop that process first, or give this node another directory';
+      throw new QuorateError('DIRECTORY_LOCKED', `${cause.message}. ${remedy}`, { cause });
     }
   }
 

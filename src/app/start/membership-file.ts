@@ -34,7 +34,7 @@ export async function readAddresses(disk: Disk): Promise<string[]> {
  * Whether this directory was last used by a C dqlite node with the role spare. Such a node has an id but no log, and
  * has never voted or acknowledged entries. Any `quorate-*` file except the lock shows that Quorate has used it.
  */
-export async function wasSpareOfC(disk: Disk, id: NodeId): Promise<boolean> {
+export async function wasDqliteSpare(disk: Disk, id: NodeId): Promise<boolean> {
   const isOurs = (await disk.list()).some(({ name }) => /^quorate-(?!lock)/.test(name));
   if (isOurs) return false;
   return (await readRows(disk)).find((row) => row.ID === id)?.Role === BigInt(ROLE_CODES.spare);

@@ -3,7 +3,7 @@ import type { DirectoryFacts } from '../../core/node/index.ts';
 import type { StartOptions } from '../options.ts';
 import { readFlags } from './flags.ts';
 import { type Identity, readIdentity } from './identity.ts';
-import { wasSpareOfC } from './membership-file.ts';
+import { wasDqliteSpare } from './membership-file.ts';
 import { refuseUnfinished } from './unfinished-restore.ts';
 
 /** How a node starts: it resumes, founds or joins a cluster, waits to be added, or has lost its log ('quarantine'). */
@@ -35,7 +35,7 @@ export async function planStart(
   const known = await readIdentity(disk);
   if (known !== undefined) {
     const { joining, addSent, fresh } = await readFlags(disk);
-    if (!facts.hasEntries && !joining && !fresh && !(await wasSpareOfC(disk, known.id))) {
+    if (!facts.hasEntries && !joining && !fresh && !(await wasDqliteSpare(disk, known.id))) {
       return planEmptied(disk, known, options, newId);
     }
     if (joining && !addSent) {

@@ -7,10 +7,10 @@ import { workText } from '../../common/metrics/index.ts';
 import { formatTable } from '../../common/sql/index.ts';
 import {
   askMembers,
+  assessCluster,
   type ClusterHealth,
-  judge,
   type MemberHealth,
-  statesOf,
+  statusReportsOf,
 } from '../../health/index.ts';
 import type { Command, CommandInput } from '../command.ts';
 import {
@@ -41,7 +41,7 @@ const DATABASES_MAX = 100;
 /** Time limit for reading the locks of a database, in ms. */
 const LOCKS_MS = 2_000;
 /** Hint for when no --servers were given and the default address, the only one tried, does not answer. */
-const NOBODY = `quorate: no node answers at ${DEFAULT_ADDRESS}. If other nodes of the cluster are running, pass the address of one: quorate status -s 127.0.0.1:9002. Otherwise start a node: npx quorate start`;
+const NO_NODE_HINT = `quorate: no node answers at ${DEFAULT_ADDRESS}. If other nodes of the cluster are running, pass the address of one: quorate status -s 127.0.0.1:9002. Otherwise start a node: npx quorate start`;
 const CLEAR_SCREEN = '\u001b[H\u001b[2J';
 
 export const statusCommand: Command = {
@@ -68,15 +68,17 @@ async function runStatus(input: CommandInput): Promise<number> {
   return await withDatabase({ ...connection, database: 'main' }, async ({ cluster }) => {
     for (;;) {
       const asked = await askMembers(cluster, connection.servers, starting);
-      const names = new Set(statesOf(asked.answers.values()).flatMap((state) => state.databases));
+      const names = new Set(
+        statusReportsOf(asked.answers.values()).flatMap((state) => state.databases),
+      );
       const found = await Promise.all(
         [...names].slice(0, DATABASES_MAX).map((name) => locksIn(connection, name)),
       );
-      const status = { ...judge(asked), locks: found.flat() };
+      const status = { ...assessCluster(asked), locks: found.flat() };
       if (input.has('watch') && process.stdout.isTTY) process.stdout.write(CLEAR_SCREEN);
       printResult(input, plain(status), () => textOf(status));
       if (!input.has('servers') && !status.members.some(({ answers }) => answers)) {
-        console.error(NOBODY);
+        console.error(NO_NODE_HINT);
       }
       if (!input.has('watch')) return status.ok ? 0 : 1;
       await delay(WATCH_MS);
@@ -114,11 +116,11 @@ function textOf({ ok, summary, members, backup, locks, warnings }: Status): stri
   );
   const problems = members.flatMap(problemLine);
   const heading = `${ok ? 'OK' : 'NOT OK'}: ${summary}`;
-  const underWay = work.length > 0 ? ['', ...work] : [];
+  const inProgress = work.length > 0 ? ['', ...work] : [];
   const backups = backup === undefined ? [] : ['', backupLine(backup)];
   const held = locks.length > 0 ? ['', ...locks.map(lockLine)] : [];
   const findings = [...problems, ...warnings.flatMap((warning) => ['', `Warning: ${warning}`])];
-  return [heading, '', table.trimEnd(), ...backups, ...held, ...underWay, ...findings].join('\n');
+  return [heading, '', table.trimEnd(), ...backups, ...held, ...inProgress, ...findings].join('\n');
 }
 
 function sizeText(bytes: number | undefined): string {

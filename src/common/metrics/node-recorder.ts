@@ -12,13 +12,13 @@ export class NodeRecorder {
 
   readonly work: WorkTracker;
 
-  /** `tell` is called with the progress of long tasks, such as loading a snapshot. */
+  /** `onProgress` is called with the progress of long tasks, such as loading a snapshot. */
   constructor(
     clock: Clock,
     log: Logger = silent,
-    tell: (work: readonly WorkProgress[]) => void = () => undefined,
+    onProgress: (work: readonly WorkProgress[]) => void = () => undefined,
   ) {
     this.requests = new RequestRecorder(clock);
-    this.work = new WorkTracker(clock, log, tell);
+    this.work = new WorkTracker(clock, log, onProgress);
   }
 }

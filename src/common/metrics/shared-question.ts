@@ -1,7 +1,7 @@
 import { type Clock, withResolvers } from '../base/index.ts';
 
 /** The latest response of another thread. `isCurrent` is false if the thread was too busy to give a new one. */
-export interface LatestAnswer<T> {
+export interface LatestResponse<T> {
   readonly value: T | undefined;
   readonly isCurrent: boolean;
 }
@@ -9,23 +9,23 @@ export interface LatestAnswer<T> {
 /** Lets concurrent callers share one pending request, so that requests to a busy thread do not pile up. */
 export class SharedQuestion<T> {
   readonly #clock: Clock;
-  readonly #patienceMs: number;
+  readonly #timeoutMs: number;
   readonly #ask: () => Promise<T>;
   #last: T | undefined;
-  #asking: Promise<boolean> | undefined;
+  #pending: Promise<boolean> | undefined;
 
-  constructor(clock: Clock, patienceMs: number, ask: () => Promise<T>) {
+  constructor(clock: Clock, timeoutMs: number, ask: () => Promise<T>) {
     this.#clock = clock;
-    this.#patienceMs = patienceMs;
+    this.#timeoutMs = timeoutMs;
     this.#ask = ask;
   }
 
-  /** Resolves within `patienceMs`, with the previous answer if there is no new one. Never rejects. */
-  async latest(): Promise<LatestAnswer<T>> {
-    this.#asking ??= this.#next();
+  /** Resolves within `timeoutMs`, with the previous answer if there is no new one. Never rejects. */
+  async latest(): Promise<LatestResponse<T>> {
+    this.#pending ??= this.#next();
     const { promise, resolve } = withResolvers<boolean>();
-    const timer = this.#clock.after(this.#patienceMs, () => resolve(false));
-    void this.#asking.then(resolve);
+    const timer = this.#clock.after(this.#timeoutMs, () => resolve(false));
+    void this.#pending.then(resolve);
     const isCurrent = await promise;
     timer.cancel();
     return { value: this.#last, isCurrent };
@@ -38,7 +38,7 @@ export class SharedQuestion<T> {
     } catch {
       return false;
     } finally {
-      this.#asking = undefined;
+      this.#pending = undefined;
     }
   }
 }

@@ -2,8 +2,8 @@ import type { Clock, Logger } from '../base/index.ts';
 import type { WorkProgress } from './public.ts';
 
 /** Shortest interval between log messages about progress, in ms. Work that ends sooner is not logged. */
-const SAY_MS = 5_000;
-const TELL_MS = 1_000;
+const LOG_INTERVAL_MS = 5_000;
+const REPORT_INTERVAL_MS = 1_000;
 
 /** Handle with which a long task reports its progress. */
 export interface Work {
@@ -16,38 +16,38 @@ export interface Work {
 export class WorkTracker {
   readonly #clock: Clock;
   readonly #log: Logger;
-  readonly #tell: (work: readonly WorkProgress[]) => void;
-  readonly #running = new Set<Running>();
-  #saidAt = 0;
-  #toldAt = 0;
+  readonly #onProgress: (work: readonly WorkProgress[]) => void;
+  readonly #running = new Set<RunningTask>();
+  #loggedAt = 0;
+  #reportedAt = 0;
   /** Whether the last progress report to the listener had any running task, so that a task's end must be reported. */
-  #hasTold = false;
+  #hasReported = false;
 
-  /** `tell` gets the list of running tasks at most once a second, and at once when a task ends after such a report. */
-  constructor(clock: Clock, log: Logger, tell: (work: readonly WorkProgress[]) => void) {
+  /** `onProgress` gets the list of running tasks at most once a second, and at once when a task ends after such a report. */
+  constructor(clock: Clock, log: Logger, onProgress: (work: readonly WorkProgress[]) => void) {
     this.#clock = clock;
     this.#log = log;
-    this.#tell = tell;
+    this.#onProgress = onProgress;
   }
 
   /** Starts tracking a task. `total` is its size in `unit`; 0 = unknown. */
   begin(task: string, unit: WorkProgress['unit'], total: number): Work {
     const beganAt = this.#clock.now();
     const startedAt = this.#clock.wallMs();
-    const running = { task, unit, total, startedAt, done: 0, wasSaid: false, beganAt };
-    if (this.#running.size === 0) this.#saidAt = this.#toldAt = beganAt;
+    const running = { task, unit, total, startedAt, done: 0, wasLogged: false, beganAt };
+    if (this.#running.size === 0) this.#loggedAt = this.#reportedAt = beganAt;
     this.#running.add(running);
     return {
       advance: (amount) => {
         running.done += amount;
-        this.#look(running);
+        this.#reportIfDue(running);
         return running.done >= total;
       },
       end: () => {
         if (!this.#running.delete(running)) return;
         const seconds = Math.round((this.#clock.now() - beganAt) / 1_000);
-        if (running.wasSaid) this.#log('info', `${task}: done`, { seconds });
-        if (this.#hasTold) this.#tellNow();
+        if (running.wasLogged) this.#log('info', `${task}: done`, { seconds });
+        if (this.#hasReported) this.#report();
       },
     };
   }
@@ -57,31 +57,31 @@ export class WorkTracker {
     return [...this.#running].map((running) => progressOf(running, now));
   }
 
-  #look(running: Running): void {
+  #reportIfDue(running: RunningTask): void {
     const now = this.#clock.now();
-    if (now - this.#toldAt < TELL_MS) return;
-    this.#toldAt = now;
-    this.#tellNow();
-    if (now - this.#saidAt < SAY_MS) return;
-    this.#saidAt = now;
-    running.wasSaid = true;
+    if (now - this.#reportedAt < REPORT_INTERVAL_MS) return;
+    this.#reportedAt = now;
+    this.#report();
+    if (now - this.#loggedAt < LOG_INTERVAL_MS) return;
+    this.#loggedAt = now;
+    running.wasLogged = true;
     this.#log('info', workText(progressOf(running, now)));
   }
 
-  #tellNow(): void {
+  #report(): void {
     const work = this.list();
-    this.#hasTold = work.length > 0;
-    this.#tell(work);
+    this.#hasReported = work.length > 0;
+    this.#onProgress(work);
   }
 }
 
-interface Running extends Pick<WorkProgress, 'task' | 'unit' | 'total' | 'startedAt'> {
+interface RunningTask extends Pick<WorkProgress, 'task' | 'unit' | 'total' | 'startedAt'> {
   done: number;
-  wasSaid: boolean;
+  wasLogged: boolean;
   readonly beganAt: number;
 }
 
-function progressOf({ beganAt, wasSaid: _, ...work }: Running, now: number): WorkProgress {
+function progressOf({ beganAt, wasLogged: _, ...work }: RunningTask, now: number): WorkProgress {
   const { done } = work;
   if (work.total === 0) return work;
   const total = Math.max(work.total, done);

@@ -1,14 +1,14 @@
 import type { HttpContext } from '../context.ts';
-import type { Question } from '../question.ts';
+import type { JsonRequest } from '../json-request.ts';
 
 /** Handles one API call of the dashboard page. `signal` is aborted if the page cancels the call. */
 export type Call = (
-  question: Question,
+  request: JsonRequest,
   context: HttpContext,
   signal: AbortSignal,
 ) => Promise<object>;
 
 /** Whether both the node's options and the caller's token allow changes through the dashboard. */
-export function mayChange({ rights }: Question, { dashboard }: HttpContext): boolean {
+export function mayChange({ rights }: JsonRequest, { dashboard }: HttpContext): boolean {
   return dashboard === 'write' && !rights.readOnly;
 }

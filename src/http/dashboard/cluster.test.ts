@@ -3,7 +3,7 @@ import { logIndex, QuorateError, term } from '../../common/base/index.ts';
 import type { ClusterReport } from '../../dashboard/public.ts';
 import { ALL_RIGHTS } from '../access.ts';
 import type { HttpContext } from '../context.ts';
-import { Question } from '../question.ts';
+import { JsonRequest } from '../json-request.ts';
 import { clusterReporter } from './cluster.ts';
 
 const [OWN, LEADER, THIRD] = ['127.0.0.1:9001', '127.0.0.1:9002', '127.0.0.1:9003'];
@@ -34,7 +34,7 @@ async function report(measured: object): Promise<ClusterReport> {
   };
   const ask = clusterReporter();
   return (await ask(
-    new Question(new Map(), ALL_RIGHTS),
+    new JsonRequest(new Map(), ALL_RIGHTS),
     { ...options, ...context } as HttpContext,
     new AbortController().signal,
   )) as ClusterReport;

@@ -1,10 +1,10 @@
 import type { CallOptions } from '../../client/index.ts';
 import type { Role } from '../../common/base/index.ts';
 import type { ActivityReport, ClusterReport, MemberReport } from '../../dashboard/public.ts';
-import { askMembers, judge, statesOf } from '../../health/index.ts';
+import { askMembers, assessCluster, statusReportsOf } from '../../health/index.ts';
 import type { HttpContext } from '../context.ts';
 import { HttpError } from '../http-error.ts';
-import type { Question } from '../question.ts';
+import type { JsonRequest } from '../json-request.ts';
 import { type Call, mayChange } from './call.ts';
 
 const ROLES: readonly Role[] = ['voter', 'stand-by', 'spare'];
@@ -26,16 +26,16 @@ type SharedReport = Omit<ClusterReport, 'canWrite'>;
 
 /** Health and progress of all members. Pages that ask at the same time get the same answer. */
 export function clusterReporter(): Call {
-  let looking: Promise<SharedReport> | undefined;
-  return async (question, context) => {
-    looking ??= lookAtCluster(context).finally(() => {
-      looking = undefined;
+  let pending: Promise<SharedReport> | undefined;
+  return async (request, context) => {
+    pending ??= reportCluster(context).finally(() => {
+      pending = undefined;
     });
-    return { ...(await looking), canWrite: mayChange(question, context) };
+    return { ...(await pending), canWrite: mayChange(request, context) };
   };
 }
 
-async function lookAtCluster(context: HttpContext): Promise<SharedReport> {
+async function reportCluster(context: HttpContext): Promise<SharedReport> {
   const { nodeAddress, startingWork, client, measurements } = context;
   const { events: _events, slowStatements: _slow, ...node } = await measurements();
   const shared = { at: node.at, address: node.address, node };
@@ -44,22 +44,22 @@ async function lookAtCluster(context: HttpContext): Promise<SharedReport> {
   }
   // A node that is busy or stopped may not answer with the member list, so take the members from its last metrics.
   const known = node.state === 'running' ? [] : node.raft.members.map((member) => member.address);
-  const places = [...new Set([nodeAddress(), ...known])];
+  const addresses = [...new Set([nodeAddress(), ...known])];
   const { cluster } = client();
   const clocks = new Map<string, number>();
   const timed = {
     members: (options?: CallOptions) => cluster.members(options),
-    status: async (place: string, options?: CallOptions) => {
-      const report = await cluster.status(place, options);
-      if (report.profile !== undefined) clocks.set(place, report.profile.at - Date.now());
+    status: async (address: string, options?: CallOptions) => {
+      const report = await cluster.status(address, options);
+      if (report.profile !== undefined) clocks.set(address, report.profile.at - Date.now());
       return report;
     },
   };
-  const asked = await askMembers(timed, places, startingWork);
-  const { ok, summary, members: judged, backup, warnings } = judge(asked);
-  const states = statesOf(asked.answers.values());
+  const asked = await askMembers(timed, addresses, startingWork);
+  const { ok, summary, members: assessed, backup, warnings } = assessCluster(asked);
+  const states = statusReportsOf(asked.answers.values());
   const databases = new Set(states.flatMap((state) => state.databases));
-  const reports = judged.map((member): MemberReport => {
+  const reports = assessed.map((member): MemberReport => {
     const state = states.find((each) => each.address === member.address);
     return {
       ...member,
@@ -94,27 +94,27 @@ export const reportActivity: Call = async (_, { measurements }): Promise<Activit
   return { events, slowStatements: slowStatements.filter(({ sql }) => !OWN.test(sql)) };
 };
 
-export const transferLeadership: Call = async (question, context, signal) => {
-  requireWriting(question, context);
-  await context.client().cluster.transfer(question.id('id'), { signal, timeoutMs: CHANGE_MS });
+export const transferLeadership: Call = async (request, context, signal) => {
+  requireWriting(request, context);
+  await context.client().cluster.transfer(request.id('id'), { signal, timeoutMs: CHANGE_MS });
   return {};
 };
 
-export const assignRole: Call = async (question, context, signal) => {
-  requireWriting(question, context);
-  const wanted = question.text('role');
+export const assignRole: Call = async (request, context, signal) => {
+  requireWriting(request, context);
+  const wanted = request.text('role');
   const role = ROLES.find((each) => each === wanted);
   if (role === undefined)
     throw new HttpError(400, 'BAD_REQUEST', `the role must be one of ${ROLES.join(', ')}`);
   const { cluster } = context.client();
-  await cluster.assign(question.id('id'), role, { signal, timeoutMs: CHANGE_MS });
+  await cluster.assign(request.id('id'), role, { signal, timeoutMs: CHANGE_MS });
   return {};
 };
 
 const READ_ONLY =
   'this dashboard is read-only: to make changes here, start the node with --http-dashboard write';
 
-function requireWriting({ rights }: Question, { dashboard }: HttpContext): void {
+function requireWriting({ rights }: JsonRequest, { dashboard }: HttpContext): void {
   if (dashboard !== 'write') throw new HttpError(403, 'READ_ONLY', READ_ONLY);
   if (rights.readOnly) throw new HttpError(403, 'FORBIDDEN', 'the token is read-only');
 }

@@ -3,7 +3,7 @@ import { LIMITS } from '../../common/base/index.ts';
 import { systemClock } from '../../common/platform/index.ts';
 import type { PastMeasurements } from '../../dashboard/public.ts';
 import { Access } from '../access.ts';
-import { Share } from '../budget.ts';
+import { MemoryReservation } from '../budget.ts';
 import type { HttpContext } from '../context.ts';
 import type { Exchange } from '../exchange.ts';
 import { dashboardService } from './service.ts';
@@ -18,7 +18,7 @@ test('answers that wait for slow clients use no more memory than the port may ha
   const ask = async (): Promise<Exchange> => {
     const exchange: object = {
       request: { headers: { host: '127.0.0.1', 'content-type': 'application/json' }, socket: {} },
-      share: new Share(memory),
+      share: new MemoryReservation(memory),
       body: async () => '{}',
       whileWaiting: (run: (signal: AbortSignal) => Promise<object>) => run(AbortSignal.abort()),
       answer: (status: number) => sent.push(status),

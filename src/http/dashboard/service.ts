@@ -2,7 +2,7 @@ import type { PastMeasurements } from '../../dashboard/public.ts';
 import type { HttpContext } from '../context.ts';
 import type { Exchange } from '../exchange.ts';
 import { BUFFERS_FULL, HttpError } from '../http-error.ts';
-import { parseQuestion } from '../question.ts';
+import { parseJsonRequest } from '../json-request.ts';
 import type { Endpoint, Service } from '../service.ts';
 import type { Call } from './call.ts';
 import { assignRole, clusterReporter, reportActivity, transferLeadership } from './cluster.ts';
@@ -36,8 +36,8 @@ export function dashboardService(context: HttpContext, past: readonly PastMeasur
     assign: assignRole,
     transfer: transferLeadership,
     ticket: async ({ token = '' }) => ({ ticket: tickets.issue(token) }),
-    enter: async (question) => {
-      const token = tickets.redeem(question.text('ticket'));
+    enter: async (request) => {
+      const token = tickets.redeem(request.text('ticket'));
       if (token === undefined) throw new HttpError(401, 'UNAUTHORIZED', OLD_TICKET);
       return { token };
     },
@@ -64,8 +64,8 @@ async function answerCall(exchange: Exchange, call: Call, context: HttpContext):
       'requests to the dashboard API must have the content type application/json',
     );
   }
-  const question = await parseQuestion(exchange);
-  const answer = await exchange.whileWaiting((signal) => call(question, context, signal));
+  const request = await parseJsonRequest(exchange);
+  const answer = await exchange.whileWaiting((signal) => call(request, context, signal));
   const text = JSON.stringify(answer);
   // A response stays in memory until the client has read it, so count it against the HTTP server's memory limit.
   if (!exchange.share.take(text.length)) {

@@ -34,15 +34,15 @@ const READ = { kind: 'batch', mode: 'read' } as const;
 const WRITE = { kind: 'statement', mode: 'write' } as const;
 const NO_VALUES = { kind: 'positional', values: [], exact: true } as const;
 
-export const reportSql: Call = async (question, context, signal): Promise<SqlReport> => {
-  const canWrite = mayChange(question, context);
-  const texts = splitStatements(question.text('sql'));
-  const isPlan = question.flag('isPlan');
-  const mayWrite = canWrite && !isPlan && question.flag('mayWrite');
+export const reportSql: Call = async (request, context, signal): Promise<SqlReport> => {
+  const canWrite = mayChange(request, context);
+  const texts = splitStatements(request.text('sql'));
+  const isPlan = request.flag('isPlan');
+  const mayWrite = canWrite && !isPlan && request.flag('mayWrite');
   const refusal = canWrite ? NOT_ASKED_FOR : READ_ONLY;
   const limits = { signal, timeoutMs: QUERY_MS };
   // Reads are sent to this node's replica, which is opened read-only and so refuses any other statement.
-  const consistency = question.flag('local') ? 'local' : undefined;
+  const consistency = request.flag('local') ? 'local' : undefined;
   const here: CallOptions = { ...limits, readFrom: context.nodeAddress(), consistency };
   if (texts.length > STATEMENTS_MAX) {
     return {
@@ -50,7 +50,7 @@ export const reportSql: Call = async (question, context, signal): Promise<SqlRep
       error: `the dashboard runs at most ${STATEMENTS_MAX} statements at a time: use quorate shell for longer scripts`,
     };
   }
-  return await withDatabase(context, question.database, async (database) => {
+  return await withDatabase(context, request.database, async (database) => {
     if (!mayWrite || texts.every(isPlainRead)) {
       return await runAll(texts, (sql, rows) => {
         const asked = isPlan ? `EXPLAIN QUERY PLAN ${sql}` : sql;
@@ -80,9 +80,9 @@ type RunOne = (sql: string, rows: ShownRows) => Promise<number>;
 
 async function runAll(texts: readonly string[], run: RunOne): Promise<SqlReport> {
   const statements: StatementReport[] = [];
-  let room = ANSWER_MAX;
+  let sizeLeft = ANSWER_MAX;
   for (const sql of texts) {
-    const rows = new ShownRows(room);
+    const rows = new ShownRows(sizeLeft);
     const began = performance.now();
     try {
       const changed = await run(sql, rows);
@@ -91,13 +91,13 @@ async function runAll(texts: readonly string[], run: RunOne): Promise<SqlReport>
     } catch (error) {
       return { statements, error: failureOf(error).message };
     }
-    room -= rows.size;
+    sizeLeft -= rows.size;
   }
   return { statements };
 }
 
 async function runOne(
-  place: Database | DatabaseConnection,
+  target: Database | DatabaseConnection,
   way: Pick<DatabaseRequest, 'kind' | 'mode'>,
   sql: string,
   rows: ShownRows,
@@ -109,7 +109,7 @@ async function runOne(
   const statements = [{ sql, parameters: NO_VALUES }];
   const request = { ...way, statements, rows: () => rows.handler() };
   try {
-    const [result] = await runRaw(place, request, { ...options, signal, integers: 'bigint' });
+    const [result] = await runRaw(target, request, { ...options, signal, integers: 'bigint' });
     rows.columns = result?.columns ?? [];
     return changes(sql) ? (result?.rowsAffected ?? 0) : 0;
   } catch (error) {

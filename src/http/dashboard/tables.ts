@@ -5,7 +5,7 @@ import type { Call } from './call.ts';
 
 const TABLES_MAX = 5_000;
 const COLUMNS_MAX = 50_000;
-const LOOK_MS = 10_000;
+const QUERY_MS = 10_000;
 
 /** SQL condition that excludes the internal tables of SQLite and of Quorate from the dashboard's table list. */
 const OWN =
@@ -41,19 +41,19 @@ const SIZES = `
 type Column = ColumnReport & { readonly tbl: string };
 
 /** Lists tables and columns, read from this node's replica. */
-export const reportTables: Call = (question, context, signal): Promise<TablesReport> => {
-  const look = looking(context, signal);
-  return withDatabase(context, question.database, async (database) => {
+export const reportTables: Call = (request, context, signal): Promise<TablesReport> => {
+  const options = localRead(context, signal);
+  return withDatabase(context, request.database, async (database) => {
     const [tables, [{ n: count }], columns, [{ bytes }], locks] = await Promise.all([
-      database.query<Omit<TableReport, 'columns'>>(TABLES, [], look),
-      database.query<{ n: number }>(COUNT, [], look),
+      database.query<Omit<TableReport, 'columns'>>(TABLES, [], options),
+      database.query<{ n: number }>(COUNT, [], options),
       // An SQL view that refers to a missing table makes this query fail. Then fetch only the columns of tables.
       database
-        .query<Column>(COLUMNS, [], look)
-        .catch(() => database.query<Column>(COLUMNS_OF_TABLES, [], look))
+        .query<Column>(COLUMNS, [], options)
+        .catch(() => database.query<Column>(COLUMNS_OF_TABLES, [], options))
         .catch(() => []),
-      database.query<{ bytes: number }>(BYTES, [], look),
-      heldLocks(database, look),
+      database.query<{ bytes: number }>(BYTES, [], options),
+      heldLocks(database, options),
     ]);
     const byTable = new Map<string, ColumnReport[]>(tables.map(({ name }) => [name, []]));
     for (const { tbl, name, type } of columns) byTable.get(tbl)?.push({ name, type });
@@ -63,13 +63,13 @@ export const reportTables: Call = (question, context, signal): Promise<TablesRep
 };
 
 /** Reports the rows and bytes of each table, computed from its b-tree pages. */
-export const reportSizes: Call = (question, context, signal) => {
-  const look = looking(context, signal);
-  return withDatabase(context, question.database, async (database) => {
-    return { sizes: await database.query<TableSize>(SIZES, [], look) };
+export const reportSizes: Call = (request, context, signal) => {
+  const options = localRead(context, signal);
+  return withDatabase(context, request.database, async (database) => {
+    return { sizes: await database.query<TableSize>(SIZES, [], options) };
   });
 };
 
-function looking({ nodeAddress }: HttpContext, signal: AbortSignal): CallOptions {
-  return { signal, timeoutMs: LOOK_MS, consistency: 'local', readFrom: nodeAddress() };
+function localRead({ nodeAddress }: HttpContext, signal: AbortSignal): CallOptions {
+  return { signal, timeoutMs: QUERY_MS, consistency: 'local', readFrom: nodeAddress() };
 }

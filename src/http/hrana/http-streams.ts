@@ -3,7 +3,7 @@ import type { HttpContext } from '../context.ts';
 import type { Exchange } from '../exchange.ts';
 import { HttpError } from '../http-error.ts';
 import { type Fields, textOf } from './fields.ts';
-import { SqlTexts } from './sql-texts.ts';
+import { StoredSql } from './stored-sql.ts';
 import { SqlStream } from './stream.ts';
 
 /**
@@ -20,11 +20,15 @@ export function newBaton(): string {
 }
 
 /** Handles a POST request of the Hrana protocol. `body` is the request's parsed JSON object. */
-export type Answer = (exchange: Exchange, body: Fields, streams: HttpStreams) => Promise<void>;
+export type HranaHandler = (
+  exchange: Exchange,
+  body: Fields,
+  streams: HttpStreams,
+) => Promise<void>;
 
 export interface HttpStream {
   readonly database: string;
-  readonly texts: SqlTexts;
+  readonly texts: StoredSql;
   readonly sql: SqlStream;
 }
 
@@ -75,7 +79,7 @@ export class HttpStreams {
 
   #open(exchange: Exchange, isResumed: boolean): HttpStream {
     const sql = new SqlStream(this.context, exchange, exchange.rights.readOnly, isResumed);
-    return { database: exchange.database, texts: new SqlTexts(), sql };
+    return { database: exchange.database, texts: new StoredSql(), sql };
   }
 
   #take(baton: string, exchange: Exchange): HttpStream {

@@ -3,11 +3,11 @@ import type { Exchange } from '../exchange.ts';
 import { cursorEntries } from './cursor.ts';
 import { failureOf } from './failure.ts';
 import { type Fields, listOf, ProtocolError, recordOf } from './fields.ts';
-import { type Answer, newBaton } from './http-streams.ts';
+import { type HranaHandler, newBaton } from './http-streams.ts';
 import { decodeBatch, decodeRequest } from './request.ts';
 
 /** `POST v2/pipeline` and `v3/pipeline`: several requests on one stream, answered together. */
-export const answerPipeline: Answer = async (exchange, body, streams) => {
+export const answerPipeline: HranaHandler = async (exchange, body, streams) => {
   const requests = listOf(body.requests, 'requests').map((each) => recordOf(each, 'a request'));
   const results: string[] = [];
   let baton: string | null = null;
@@ -42,7 +42,7 @@ export const answerPipeline: Answer = async (exchange, body, streams) => {
 };
 
 /** `POST v3/cursor`: a batch whose rows are sent while they are read. */
-export const answerCursor: Answer = async (exchange, body, streams) => {
+export const answerCursor: HranaHandler = async (exchange, body, streams) => {
   await streams.use(exchange, body, async ({ sql, texts }) => {
     const baton = newBaton();
     const steps = decodeBatch(body.batch, texts);

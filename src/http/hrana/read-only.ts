@@ -35,7 +35,7 @@ export function beginsReadOnly(sql: string): boolean {
 }
 
 /** Turns any BEGIN into a plain one, so that a read-only transaction does not wait for the write lock. */
-export function withoutTurn(request: DatabaseRequest): DatabaseRequest {
+export function withoutWriteLock(request: DatabaseRequest): DatabaseRequest {
   const [statement] = request.statements;
   if (classify(statement.sql).kind !== 'begin') return request;
   return { ...request, statements: [{ ...statement, sql: 'BEGIN' }] };

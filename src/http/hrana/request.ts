@@ -2,7 +2,7 @@ import type { StatementText } from '../../client/index.ts';
 import { QuorateError, type Value } from '../../common/base/index.ts';
 import { classify, placeholdersOf } from '../../common/sql/index.ts';
 import { type Fields, integerOf, listOf, ProtocolError, recordOf, textOf } from './fields.ts';
-import type { SqlTexts } from './sql-texts.ts';
+import type { StoredSql } from './stored-sql.ts';
 import { decodeValue } from './value.ts';
 
 /** SQLite's limit on the number of parameters in a statement. */
@@ -19,7 +19,7 @@ export function bareStatement(sql: string, wantsRows: boolean): Statement {
   return { sql, values: [], named: [], wantsRows };
 }
 
-function decodeStatement(json: unknown, texts: SqlTexts): Statement {
+function decodeStatement(json: unknown, texts: StoredSql): Statement {
   const statement = recordOf(json, 'a statement');
   return {
     sql: texts.of(statement),
@@ -87,7 +87,7 @@ export interface Step {
 /** Outcome of one statement (step) of a batch; undefined if it was skipped or has not run yet. */
 export type StepEnd = 'ok' | 'error' | undefined;
 
-export function decodeBatch(json: unknown, texts: SqlTexts): readonly Step[] {
+export function decodeBatch(json: unknown, texts: StoredSql): readonly Step[] {
   return listOf(recordOf(json, 'a batch').steps, 'steps').map((each, number) => {
     const step = recordOf(each, 'a step');
     const condition = step.condition ?? undefined;
@@ -155,7 +155,7 @@ export type StreamRequest =
   | { readonly type: 'sequence' | 'describe'; readonly sql: string }
   | { readonly type: 'get_autocommit' };
 
-export function decodeRequest(request: Fields, texts: SqlTexts): StreamRequest {
+export function decodeRequest(request: Fields, texts: StoredSql): StreamRequest {
   const { type } = request;
   switch (type) {
     case 'execute':

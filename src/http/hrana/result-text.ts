@@ -1,6 +1,6 @@
 import type { RowsHandler, StatementResult } from '../../client/index.ts';
 import { LIMITS, type Outcome, QuorateError, type Value } from '../../common/base/index.ts';
-import type { Share } from '../budget.ts';
+import type { MemoryReservation } from '../budget.ts';
 import { valueJson } from './value.ts';
 
 /** Maximum length of an answer, in characters. More rows need a cursor, or several statements. */
@@ -9,13 +9,13 @@ const ANSWER_CHARACTERS = LIMITS.clientMessageBytes;
 /** Turns the rows of a statement into the JSON of its result while they arrive. */
 export class ResultText {
   readonly #wantsRows: boolean;
-  readonly #share: Share;
+  readonly #share: MemoryReservation;
   readonly #abort = new AbortController();
   #rows = '';
   #attempts = 0;
   #tooLarge: string | undefined;
 
-  constructor(wantsRows: boolean, share: Share) {
+  constructor(wantsRows: boolean, share: MemoryReservation) {
     this.#wantsRows = wantsRows;
     this.#share = share;
   }

@@ -1,10 +1,10 @@
 import type { Endpoint, Service } from '../service.ts';
 import { parseRecord } from './fields.ts';
-import type { Answer, HttpStreams } from './http-streams.ts';
+import type { HranaHandler, HttpStreams } from './http-streams.ts';
 import { answerCursor, answerPipeline } from './pipeline.ts';
 import { answerRequest, answerStatements } from './single-request.ts';
 
-const CALLS: Readonly<Record<string, Answer>> = {
+const CALLS: Readonly<Record<string, HranaHandler>> = {
   '': answerStatements,
   'v1/execute': answerRequest('execute'),
   'v1/batch': answerRequest('batch'),

@@ -4,7 +4,7 @@ import type { Exchange } from '../exchange.ts';
 import { HttpError } from '../http-error.ts';
 import { type Failure, failureOf } from './failure.ts';
 import { listOf, ProtocolError, recordOf, textOf } from './fields.ts';
-import type { Answer, HttpStreams } from './http-streams.ts';
+import type { HranaHandler, HttpStreams } from './http-streams.ts';
 import {
   bareStatement,
   type Condition,
@@ -13,11 +13,11 @@ import {
   type Step,
   type StreamRequest,
 } from './request.ts';
-import type { SqlTexts } from './sql-texts.ts';
+import type { StoredSql } from './stored-sql.ts';
 import { decodeValue, floatJson } from './value.ts';
 
 /** `POST v1/execute` and `v1/batch`: one Hrana request on a stream that ends with it. */
-export function answerRequest(type: 'execute' | 'batch'): Answer {
+export function answerRequest(type: 'execute' | 'batch'): HranaHandler {
   return async (exchange, body, streams) => {
     const text = await runAlone(exchange, streams, (texts) =>
       decodeRequest({ ...body, type }, texts),
@@ -43,7 +43,7 @@ interface JsonBatch {
 }
 
 /** `POST /`, from before Hrana: statements in one transaction, with plain JSON values. */
-export const answerStatements: Answer = async (exchange, body, streams) => {
+export const answerStatements: HranaHandler = async (exchange, body, streams) => {
   const statements = listOf(body.statements, 'statements').map(decodeQuery);
   if (statements.some(({ sql }) => classify(sql).control !== undefined)) {
     throw new ProtocolError(
@@ -68,7 +68,7 @@ export const answerStatements: Answer = async (exchange, body, streams) => {
 async function runAlone(
   exchange: Exchange,
   streams: HttpStreams,
-  request: (texts: SqlTexts) => StreamRequest,
+  request: (texts: StoredSql) => StreamRequest,
 ): Promise<string> {
   let response = '';
   await streams.use(exchange, {}, async ({ sql, texts }) => {

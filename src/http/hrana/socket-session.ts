@@ -1,7 +1,7 @@
 import type { RawData, WebSocket } from 'ws';
 import { LIMITS, must, QuorateError, type Timer } from '../../common/base/index.ts';
 import type { Rights } from '../access.ts';
-import { Share } from '../budget.ts';
+import { MemoryReservation } from '../budget.ts';
 import type { HttpContext } from '../context.ts';
 import { BUFFERS_FULL, HttpError } from '../http-error.ts';
 import { piecesOf } from '../pieces.ts';
@@ -9,7 +9,7 @@ import { failureOf } from './failure.ts';
 import { type Fields, integerOf, ProtocolError, parseRecord, recordOf } from './fields.ts';
 import { decodeBatch, decodeRequest } from './request.ts';
 import { type SocketCursor, SocketStream } from './socket-stream.ts';
-import { SqlTexts } from './sql-texts.ts';
+import { StoredSql } from './stored-sql.ts';
 import { type Caller, SqlStream } from './stream.ts';
 
 /** Codes for closing a WebSocket (RFC 6455 §7.4.1). */
@@ -38,7 +38,7 @@ export interface SocketOptions extends Omit<Caller, 'tenant'> {
 export class SocketSession {
   readonly #socket: WebSocket;
   readonly #options: SocketOptions;
-  readonly #texts = new SqlTexts();
+  readonly #texts = new StoredSql();
   readonly #streams = new Map<number, SocketStream>();
   readonly #cursors = new Map<number, Promise<SocketCursor>>();
   /** Rights of the client's token; undefined until its `hello` message is accepted. */
@@ -50,7 +50,7 @@ export class SocketSession {
   /** True after a refused token. Later messages are ignored. */
   #isRefused = false;
   #unanswered = 0;
-  #isHeard = true;
+  #hasResponded = true;
   #isEnding = false;
   /** Until the client's `hello` message is accepted, the handshake timeout. After that, the timer of the next ping. */
   #timer: Timer;
@@ -65,7 +65,7 @@ export class SocketSession {
     this.#timer = clock.after(limits.handshakeMs, () => socket.terminate());
     socket.on('message', (data, isBinary) => this.#receive(data, isBinary));
     socket.on('pong', () => {
-      this.#isHeard = true;
+      this.#hasResponded = true;
     });
     socket.on('close', () => this.#ended());
     // Errors need no handling: `ws` closes the connection, with a close code that tells the client the reason.
@@ -80,7 +80,7 @@ export class SocketSession {
   }
 
   #receive(data: RawData, isBinary: boolean): void {
-    this.#isHeard = true;
+    this.#hasResponded = true;
     if (this.#isRefused || this.#socket.readyState !== this.#socket.OPEN) return;
     if (this.#checking !== undefined) {
       void this.#checking.then(() => this.#receive(data, isBinary));
@@ -109,9 +109,9 @@ export class SocketSession {
     if (this.#rights === undefined)
       throw new ProtocolError('a request was sent before the hello message');
     const id = integerOf(message.request_id, 'request_id');
-    const share = new Share(this.#options.context.memory, this.#rights.tenant);
+    const share = new MemoryReservation(this.#options.context.memory, this.#rights.tenant);
     this.#unanswered++;
-    this.#regulate();
+    this.#applyBackPressure();
     this.#answer(recordOf(message.request, 'a request'), share, characters)
       .then(
         (response) => `{"type":"response_ok","request_id":${id},"response":${response}}`,
@@ -122,7 +122,7 @@ export class SocketSession {
       .finally(() => {
         share.release();
         this.#unanswered--;
-        this.#regulate();
+        this.#applyBackPressure();
         if (this.#isEnding) this.end();
       });
   }
@@ -130,7 +130,7 @@ export class SocketSession {
   #check(checking: Promise<void>): void {
     this.#checking = checking.finally(() => {
       this.#checking = undefined;
-      this.#regulate();
+      this.#applyBackPressure();
     });
     // Pause the socket while the token is checked: clients do not wait for the result, and may send unlimited data.
     this.#socket.pause();
@@ -139,7 +139,7 @@ export class SocketSession {
   async #hello(token: string | undefined): Promise<void> {
     const { context, database } = this.#options;
     try {
-      const rights = await context.access.opening(token, database || context.defaultDatabase);
+      const rights = await context.access.authorize(token, database || context.defaultDatabase);
       if (this.#socket.readyState !== this.#socket.OPEN) return;
       // Open streams keep the rights with which they were opened.
       if (this.#rights !== undefined && this.#rights.readOnly !== rights.readOnly) {
@@ -177,17 +177,17 @@ export class SocketSession {
   }
 
   #ping(): void {
-    if (!this.#isHeard) {
+    if (!this.#hasResponded) {
       this.#socket.terminate();
       return;
     }
-    this.#isHeard = false;
+    this.#hasResponded = false;
     this.#socket.ping();
     this.#timer = this.#options.context.clock.after(PING_MS, () => this.#ping());
   }
 
   /** Async, so that every error becomes a rejection, which the caller sends as an error response. */
-  async #answer(request: Fields, share: Share, characters: number): Promise<string> {
+  async #answer(request: Fields, share: MemoryReservation, characters: number): Promise<string> {
     if (!share.take(characters)) {
       throw new QuorateError('OVERLOADED', BUFFERS_FULL, {
         retryable: true,
@@ -260,7 +260,7 @@ export class SocketSession {
     this.#sent = this.#sent.then(async () => {
       const pieces = piecesOf(text);
       for (const [number, piece] of pieces.entries()) {
-        await this.#give(piece, number === pieces.length - 1);
+        await this.#sendFrame(piece, number === pieces.length - 1);
       }
       this.#unsent -= text.length;
     });
@@ -268,7 +268,7 @@ export class SocketSession {
   }
 
   /** Sends a frame, and ends the connection if the client does not read it. */
-  #give(piece: string | Uint8Array, fin: boolean): Promise<void> {
+  #sendFrame(piece: string | Uint8Array, fin: boolean): Promise<void> {
     const { clock, limits } = this.#options.context;
     return new Promise((resolve) => {
       const stalled = clock.after(limits.messageMs, () => this.#socket.terminate());
@@ -280,7 +280,7 @@ export class SocketSession {
   }
 
   /** Stops reading while there are too many unanswered requests, or too many answers that the client has not read. */
-  #regulate(): void {
+  #applyBackPressure(): void {
     const isFull = this.#unanswered >= UNANSWERED_MAX || this.#unsent > OUTPUT_CHARACTERS;
     if (isFull && !this.#socket.isPaused) this.#socket.pause();
     else if (!isFull && this.#socket.isPaused) this.#socket.resume();

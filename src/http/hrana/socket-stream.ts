@@ -1,5 +1,5 @@
 import { withResolvers } from '../../common/base/index.ts';
-import type { Share } from '../budget.ts';
+import type { MemoryReservation } from '../budget.ts';
 import { cursorEntries } from './cursor.ts';
 import type { Step, StreamRequest } from './request.ts';
 import type { SqlStream } from './stream.ts';
@@ -21,14 +21,14 @@ export class SocketStream {
     this.sql = sql;
   }
 
-  answer(request: StreamRequest, share: Share): Promise<string> {
-    return this.#inTurn((isLast) => this.sql.answer(request, share, isLast));
+  answer(request: StreamRequest, share: MemoryReservation): Promise<string> {
+    return this.#enqueue((isLast) => this.sql.answer(request, share, isLast));
   }
 
   /** Opens a cursor, which has the stream for itself until it is closed. */
   openCursor(steps: readonly Step[]): Promise<SocketCursor> {
     return new Promise((resolve) => {
-      void this.#inTurn(async (isLast) => {
+      void this.#enqueue(async (isLast) => {
         this.#cursor = new SocketCursor(cursorEntries(this.sql, steps));
         resolve(this.#cursor);
         if (isLast) void this.#cursor.close();
@@ -42,11 +42,11 @@ export class SocketStream {
   end(): Promise<void> {
     this.#last = this.#requests;
     void this.#cursor?.close();
-    return this.#inTurn(async () => this.sql.close());
+    return this.#enqueue(async () => this.sql.close());
   }
 
   /** Runs `work` after earlier requests, never synchronously: a close received in the same tick must set `isLast`. */
-  #inTurn<T>(work: (isLast: boolean) => Promise<T>): Promise<T> {
+  #enqueue<T>(work: (isLast: boolean) => Promise<T>): Promise<T> {
     const number = ++this.#requests;
     const result = this.#done.then(() => work(number === this.#last));
     this.#done = result.catch(() => undefined);
@@ -66,13 +66,13 @@ export class SocketCursor {
   }
 
   /** Returns the JSON of a response with at most this number of entries. */
-  fetch(countMax: number, share: Share): Promise<string> {
+  fetch(countMax: number, share: MemoryReservation): Promise<string> {
     const answer = this.#reading.then(() => this.#fetch(countMax, share));
     this.#reading = answer.catch(() => undefined);
     return answer;
   }
 
-  async #fetch(countMax: number, share: Share): Promise<string> {
+  async #fetch(countMax: number, share: MemoryReservation): Promise<string> {
     let text = '';
     for (let count = 0; count < countMax && text.length < FETCH_CHARACTERS; count++) {
       const { done = false, value } = await this.#entries.next();

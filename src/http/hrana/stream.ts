@@ -11,12 +11,12 @@ import {
 } from '../../client/index.ts';
 import { QuorateError } from '../../common/base/index.ts';
 import { classify, droppedTable } from '../../common/sql/index.ts';
-import type { Share } from '../budget.ts';
+import type { MemoryReservation } from '../budget.ts';
+import { type Consumer, enterStream } from '../capacity.ts';
 import type { HttpContext } from '../context.ts';
-import { enterStream, type Occupant } from '../places.ts';
 import { describe } from './description.ts';
 import { failureOf } from './failure.ts';
-import { beginsReadOnly, reading, requireReading, withoutTurn } from './read-only.ts';
+import { beginsReadOnly, reading, requireReading, withoutWriteLock } from './read-only.ts';
 import {
   bareStatement,
   bound,
@@ -42,17 +42,17 @@ const KEEP_OTHERS: StatementText = {
   parameters: { kind: 'positional', values: [] },
 };
 
-interface StepAnswer {
+interface StepResult {
   readonly end: StepEnd;
   /** `result` and `error` are JSON texts. */
   readonly result: string;
   readonly error: string;
 }
 
-const SKIPPED: StepAnswer = { end: undefined, result: 'null', error: 'null' };
+const SKIPPED: StepResult = { end: undefined, result: 'null', error: 'null' };
 
 /** The client of a stream. */
-export interface Caller extends Occupant {
+export interface Caller extends Consumer {
   /** The database named in the client's URL; '' = the default. */
   readonly database: string;
 }
@@ -112,7 +112,7 @@ export class SqlStream {
    * Runs a request and returns its response as JSON. With `isLast`, the stream closes next, so a statement that only
    * changes connection state is refused, as its effect would be lost. Throws QuorateError.
    */
-  async answer(request: StreamRequest, share: Share, isLast: boolean): Promise<string> {
+  async answer(request: StreamRequest, share: MemoryReservation, isLast: boolean): Promise<string> {
     switch (request.type) {
       case 'execute':
         return `{"type":"execute","result":${await this.#execute(request.statement, share, isLast)}}`;
@@ -134,7 +134,7 @@ export class SqlStream {
     }
   }
 
-  async #execute(statement: Statement, share: Share, isLast: boolean): Promise<string> {
+  async #execute(statement: Statement, share: MemoryReservation, isLast: boolean): Promise<string> {
     const text = new ResultText(statement.wantsRows, share);
     const request: DatabaseRequest = {
       kind: 'statement',
@@ -152,7 +152,7 @@ export class SqlStream {
     return text.json(result);
   }
 
-  async #sequence(sql: string, share: Share, isLast: boolean): Promise<void> {
+  async #sequence(sql: string, share: MemoryReservation, isLast: boolean): Promise<void> {
     const parts = partsOf(sql, this.readOnly);
     for (const [number, { text, isStatement }] of parts.entries()) {
       if (isStatement) {
@@ -163,7 +163,7 @@ export class SqlStream {
         );
       } else {
         const connection = await this.#open();
-        await this.#noticing(() => connection.executeMultiple(text));
+        await this.#trackingState(() => connection.executeMultiple(text));
       }
     }
   }
@@ -199,7 +199,7 @@ export class SqlStream {
     if (!this.#isOpen && beginsReadOnly(sql)) {
       await this.#readOnly(connection, true);
     }
-    const result = await this.#noticing(() => runRaw(connection, asked, options));
+    const result = await this.#trackingState(() => runRaw(connection, asked, options));
     this.#isResumed &&= lastOf(result).rowsAffected === 0;
     return lastOf(result);
   }
@@ -214,12 +214,12 @@ export class SqlStream {
     requireReading(sql);
     const connection = await this.#open();
     if (!this.#readsOnly) await this.#readOnly(connection, true);
-    const asked = withoutTurn(request);
-    return lastOf(await this.#noticing(() => runRaw(connection, asked, options)));
+    const asked = withoutWriteLock(request);
+    return lastOf(await this.#trackingState(() => runRaw(connection, asked, options)));
   }
 
   /** Runs `work`, and records whether an error rolled back the transaction or lost the connection. */
-  async #noticing<T>(work: () => Promise<T>): Promise<T> {
+  async #trackingState<T>(work: () => Promise<T>): Promise<T> {
     const wasOpen = this.#isOpen;
     try {
       return await work();
@@ -240,15 +240,15 @@ export class SqlStream {
     this.#readsOnly = value;
   }
 
-  async #batch(steps: readonly Step[], share: Share, isLast: boolean): Promise<string> {
+  async #batch(steps: readonly Step[], share: MemoryReservation, isLast: boolean): Promise<string> {
     if (!this.#isOpen && !this.#readsOnly) {
-      const place = isLast && this.#opening === undefined ? this.database : await this.#open();
-      const whole = await runWholeTransaction(steps, place, share, this.readOnly);
+      const target = isLast && this.#opening === undefined ? this.database : await this.#open();
+      const whole = await runWholeTransaction(steps, target, share, this.readOnly);
       if (whole !== undefined) return whole;
     }
     const ends: StepEnd[] = [];
-    const answers: (StepAnswer | Promise<StepAnswer>)[] = [];
-    const answer = async (statement: Statement): Promise<StepAnswer> => {
+    const answers: (StepResult | Promise<StepResult>)[] = [];
+    const answer = async (statement: Statement): Promise<StepResult> => {
       const endsAll = isLast && statement === steps.at(-1)?.statement;
       try {
         const result = await this.#execute(statement, share, endsAll);

@@ -6,7 +6,7 @@ import {
 } from '../../client/index.ts';
 import { QuorateError } from '../../common/base/index.ts';
 import { classify, droppedTable, type StatementKind } from '../../common/sql/index.ts';
-import type { Share } from '../budget.ts';
+import type { MemoryReservation } from '../budget.ts';
 import { beginsReadOnly } from './read-only.ts';
 import { bound, type Condition, type Step } from './request.ts';
 import { ResultText } from './result-text.ts';
@@ -21,8 +21,8 @@ const EMPTY = '{"cols":[],"rows":[],"affected_row_count":0,"last_insert_rowid":n
  */
 export async function runWholeTransaction(
   steps: readonly Step[],
-  place: Database | DatabaseConnection,
-  share: Share,
+  target: Database | DatabaseConnection,
+  share: MemoryReservation,
   readOnly: boolean,
 ): Promise<string | undefined> {
   const inner = innerSteps(steps);
@@ -41,7 +41,7 @@ export async function runWholeTransaction(
   try {
     const statements = inner.map(({ statement }) => bound(statement));
     const request = { kind: 'batch', mode: isRead ? 'read' : 'write', statements, rows } as const;
-    const results = await runRaw(place, request, { integers: 'bigint' });
+    const results = await runRaw(target, request, { integers: 'bigint' });
     for (const text of texts) text.check(isRead ? undefined : 'committed');
     const done = texts.map((text, i) => text.json(results[i]));
     const isEnded = steps.length > inner.length + 2;

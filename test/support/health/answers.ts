@@ -1,6 +1,6 @@
 import type { NodeStatusReport } from '../../../src/client/index.ts';
 import { logIndex, type Member, term } from '../../../src/common/base/index.ts';
-import type { Answer } from '../../../src/health/answer.ts';
+import type { StatusReply } from '../../../src/health/status-reply.ts';
 
 /** A cluster of three, led by node 1. */
 export const MEMBERS: readonly Member[] = [1n, 2n, 3n].map((id) => ({
@@ -42,6 +42,6 @@ export function stateOf(id: bigint, state: Partial<NodeStatusReport> = {}): Node
 export function answering(
   id: bigint,
   state?: Partial<NodeStatusReport>,
-): readonly [string, Answer] {
+): readonly [string, StatusReply] {
   return [`127.0.0.1:900${id}`, { kind: 'state', state: stateOf(id, state) }];
 }

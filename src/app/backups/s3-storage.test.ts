@@ -1,0 +1,66 @@
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { S3Server } from '../../../test/support/s3-server.ts';
+import { backupName, MANIFEST } from './manifest.ts';
+import { openStorage } from './open-storage.ts';
+import { S3Storage } from './s3-storage.ts';
+
+test('listing a large folder after a file name returns only the first page', async () => {
+  const server = await S3Server.start();
+  try {
+    const storage = new S3Storage({ to: 's3://bucket/here', s3: server.options }, tmpdir());
+    for (const file of ['a', 'b', 'c', 'd', 'e'])
+      await storage.write('one', file, new Uint8Array(1));
+    const filesOf = async (after?: string) => {
+      return [...((await storage.folder('one', undefined, after))?.files.keys() ?? [])];
+    };
+    expect(await filesOf()).toEqual(['a', 'b', 'c', 'd', 'e']);
+    // The server gives two at a time.
+    expect(await filesOf('b')).toEqual(['c', 'd']);
+    expect(await filesOf('e')).toEqual([]);
+  } finally {
+    await server.close();
+  }
+});
+
+test.each(['s3:bucket', 's3:/bucket/x', 'S3:https://s3.example.com/bucket'])(
+  '%s is no directory',
+  async (to) => {
+    await expect(openStorage({ to })).rejects.toThrow(
+      'valid bucket name. Use the form s3://BUCKET/PREFIX',
+    );
+  },
+);
+
+test('a member that has lost its claim does not publish its backup', async () => {
+  const server = await S3Server.start();
+  const staged = mkdtempSync(join(tmpdir(), 'quorate-staged-'));
+  try {
+    for (const file of ['app.sqlite', MANIFEST]) writeFileSync(join(staged, file), '1');
+    const storage = new S3Storage({ to: 's3://bucket/here', s3: server.options }, tmpdir());
+    const database = { name: 'app', file: 'app.sqlite', bytes: 1, sha256: '' };
+    const manifest = {
+      time: 1_000,
+      index: 1,
+      cluster: 'one',
+      period: 0,
+      node: 'n1:1',
+      databases: [database],
+    };
+    const sent: string[][] = [];
+    const overtaken = (): Promise<void> => {
+      sent.push([...server.objects.keys()]);
+      return Promise.reject(new Error('overtaken'));
+    };
+    const { signal } = new AbortController();
+    await expect(storage.publish(staged, manifest, overtaken, signal)).rejects.toThrow('overtaken');
+    const file = `here/${backupName(manifest)}/app.sqlite`;
+    expect(sent).toEqual([[file]]);
+    expect([...server.objects.keys()]).toEqual([file]);
+  } finally {
+    rmSync(staged, { recursive: true, force: true });
+    await server.close();
+  }
+});

@@ -1,0 +1,147 @@
+import { type Cluster, createClient } from '../../client/index.ts';
+import { QuorateError } from '../../common/base/index.ts';
+import { systemClock } from '../../common/platform/index.ts';
+import type { DirectoryFacts, NodePlatform } from '../../core/node/index.ts';
+import { askNode } from '../../health/index.ts';
+import type { StartOptions } from '../options.ts';
+import { isPeer } from './peers.ts';
+import { isAlone, othersToJoin, type StartPlan } from './plan.ts';
+import { whyUnreachable } from './unreachable-servers.ts';
+
+/** How long a starting node keeps asking the servers of `join` whether they belong to a cluster. */
+interface ProbeTimeouts {
+  /** How long to keep asking a server of the option `join` if no process listens at its address. */
+  readonly silentMs: number;
+  /** How long to keep asking a server of the option `join` that listens but does not answer, as while it starts. */
+  startingMs(address: string): number;
+}
+
+const PROBE_MS = 500;
+const RETRY_MS = 100;
+
+/** State of a server. 'member': it belongs to a cluster; 'alone': it answers, but knows no cluster. */
+export interface ServerState {
+  readonly address: string;
+  readonly state: 'member' | 'alone' | 'silent';
+}
+
+/** Asks the servers of `join` before a node bootstraps a cluster or continues alone. Throws ALREADY_BOOTSTRAPPED. */
+export async function checkWithOthers(
+  plan: StartPlan,
+  facts: DirectoryFacts,
+  options: StartOptions,
+  platform: NodePlatform,
+): Promise<StartPlan> {
+  const others = othersToJoin(options);
+  if (others.length === 0) return plan;
+  const { address } = plan.identity;
+  if (plan.mode === 'bootstrap') {
+    // Before founding a cluster, wait for other starting nodes, since one may have restored data. A node waits longer
+    // for addresses that sort before its own. So if two are told to bootstrap a cluster, one does and the other joins it.
+    const startingMs = (other: string): number =>
+      other.toLowerCase() < address.toLowerCase() ? 20_000 : 10_000;
+    const found = await probeServers(platform, others, { silentMs: 2_000, startingMs });
+    return joinInstead(plan, found);
+  }
+  if (plan.mode === 'resume' && isAlone(facts, plan.identity)) {
+    // This node is its cluster's only member, and checks that the others have no second cluster. It waits only briefly,
+    // since a starting node may be waiting for it, but long enough for a busy server to answer.
+    const timeouts = { silentMs: 500, startingMs: () => 3_000 };
+    // Peers cannot have created a cluster without this node, which is on their list.
+    const isIntended = facts.isRestored || options.start === 'bootstrap' || isPeer(options);
+    const found = await probeServers(platform, others, timeouts);
+    checkNotJoining({ directory: platform.disk.path, address, isIntended }, found);
+  }
+  return plan;
+}
+
+/**
+ * Makes a node that was told to bootstrap a cluster join one instead, if another server already belongs to one. `--start
+ * bootstrap` often stays in the configuration, and after the node's disk is wiped it would found a second, empty
+ * cluster, which would answer clients as if their data had never existed.
+ */
+export function joinInstead(plan: StartPlan, found: readonly ServerState[]): StartPlan {
+  const member = found.find(({ state }) => state === 'member');
+  if (member === undefined) return plan;
+  const reason = `not bootstrapping a new cluster: ${member.address} already belongs to a cluster, so this node joins that cluster instead`;
+  return { ...plan, mode: 'join', reason };
+}
+
+/** A node that has founded a cluster and is still its only member. */
+export interface LoneCluster {
+  readonly directory: string;
+  readonly address: string;
+  /** True if the cluster was founded on purpose: by a restore, with `peers` or with `start: 'bootstrap'`. */
+  readonly isIntended: boolean;
+}
+
+/**
+ * Throws ALREADY_BOOTSTRAPPED if this node has a single-member cluster of its own, while the servers in its option
+ * `join` have or may have another. Starting would let it accept writes that the other cluster never gets. It may start
+ * if those servers are only waiting to join it, as after a restore where all nodes get the same `join` list.
+ */
+export function checkNotJoining(
+  { directory, address, isIntended }: LoneCluster,
+  found: readonly ServerState[],
+): void {
+  const member = found.find(({ state }) => state === 'member');
+  const isCertain = found.every(({ state }) => state === 'alone');
+  if (member === undefined && (isIntended || isCertain)) return;
+  const others = found.map((each) => each.address).join(',');
+  const why =
+    member === undefined
+      ? `it is not known whether ${others} belong to a different cluster, because not all of them answer`
+      : `${member.address} belongs to a different cluster`;
+  const howToKeep =
+    member === undefined
+      ? 'list all nodes, this one included, in --peers (peers) instead of --join'
+      : `stop the nodes of the other cluster, rename their data directories, and start them with --join ${address}`;
+  throw new QuorateError(
+    'ALREADY_BOOTSTRAPPED',
+    `${directory} holds a cluster of its own, whose only member is this node, and ${why}. Nothing was changed. To keep using the data in ${directory}: ${howToKeep}. ` +
+      `To join the other nodes instead: rename ${directory} (mv ${directory} ${directory}.old) and start this node again; do not delete the directory, because no other node has its data`,
+  );
+}
+
+/** Asks all servers for their state in parallel, until one is a cluster member or time runs out. Never rejects. */
+async function probeServers(
+  { network, random }: NodePlatform,
+  servers: readonly string[],
+  timeouts: ProbeTimeouts,
+): Promise<readonly ServerState[]> {
+  const client = createClient({ network, random, clock: systemClock, servers });
+  const begin = systemClock.now();
+  let isDecided = false;
+  const probe = async (address: string): Promise<ServerState> => {
+    for (;;) {
+      const leftMs = begin + timeouts.silentMs - systemClock.now();
+      const [state, silence] = await Promise.all([
+        probeServer(client.cluster, address, Math.max(PROBE_MS, leftMs)),
+        whyUnreachable(network, address),
+      ]);
+      isDecided ||= state === 'member';
+      const limitMs = silence === undefined ? timeouts.startingMs(address) : timeouts.silentMs;
+      const isLate = systemClock.now() + RETRY_MS >= begin + limitMs;
+      if (state !== 'silent' || isDecided || isLate) return { address, state };
+      await new Promise<void>((resolve) => systemClock.after(RETRY_MS, resolve));
+    }
+  };
+  return await Promise.all(servers.map(probe)).finally(() => client.close());
+}
+
+/** Asks the server at `address` whether it belongs to a cluster. Never rejects. */
+export async function probeServer(
+  cluster: Pick<Cluster, 'leader' | 'status'>,
+  address: string,
+  timeoutMs: number,
+): Promise<ServerState['state']> {
+  const answer = await askNode(cluster, address, timeoutMs);
+  if (answer.kind === 'state') {
+    const { members, leader } = answer.state;
+    return members.length > 0 || leader !== undefined ? 'member' : 'alone';
+  }
+  // A node running C dqlite does not report its status, so count it as a member if a leader can be found.
+  const isCDqlite = answer.kind === 'c';
+  const leader = isCDqlite && (await cluster.leader({ timeoutMs }).catch(() => undefined));
+  return leader ? 'member' : 'silent';
+}

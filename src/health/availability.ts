@@ -1,0 +1,92 @@
+import type { NodeId, Role } from '../common/base/index.ts';
+import type { WorkProgress } from '../common/metrics/index.ts';
+import type { HealthContext } from './replication-problem.ts';
+
+export interface MemberHealth {
+  /** The node's id; undefined if the node is not a known member and has not reported an id itself. */
+  readonly id: NodeId | undefined;
+  readonly address: string;
+  readonly role: Role | undefined;
+  readonly answers: boolean;
+  /** Whether the member stores what the leader sends, so that it counts for a majority. */
+  readonly stores: boolean;
+  readonly leader: boolean;
+  /** Log entries that the leader has and this node lacks; undefined if unknown. */
+  readonly lag: number | undefined;
+  readonly databases: number | undefined;
+  readonly logBytes: number | undefined;
+  readonly freeBytes: number | undefined;
+  /** Total size of the member's databases, and how much of that is in memory. */
+  readonly dataBytes: number | undefined;
+  readonly dataBytesInMemory: number | undefined;
+  /** Id of the key that encrypts the data directory; '' = not encrypted; undefined = unknown. */
+  readonly encryptionKeyId: string | undefined;
+  readonly work: readonly WorkProgress[];
+  /** What is wrong, and what to do; undefined = nothing. */
+  readonly problem: string | undefined;
+}
+
+export interface Availability {
+  readonly ok: boolean;
+  /** Whether the cluster answers reads that see every acknowledged write. */
+  readonly reads: boolean;
+  readonly writes: boolean;
+  /** Says whether reads and writes work, and how many more voter failures it tolerates. */
+  readonly summary: string;
+}
+
+/** `refused` is the number of nodes that could not be asked because the certificates do not match. */
+export function availabilityOf(
+  members: readonly MemberHealth[],
+  context: HealthContext,
+  refused: number,
+): Availability {
+  const voters = members.filter(({ role }) => role === 'voter');
+  const majority = Math.floor(voters.length / 2) + 1;
+  const answering = voters.filter(({ answers }) => answers).length;
+  const storing = voters.filter(({ stores }) => stores).length;
+  const count = `${answering} of ${voters.length} voters are reachable`;
+  if (refused > 0 && (members.length === 0 || answering < majority)) {
+    return nothingWorks(
+      `STATE UNKNOWN: ${refused} of the nodes refused the TLS connection. Pass the --cert and --key that the cluster uses`,
+    );
+  }
+  if (members.length === 0) {
+    return nothingWorks('no cluster was found: no reachable node is a member of one');
+  }
+  if (answering < majority && context.hasMajority) {
+    return nothingWorks(`nodes are still STARTING, so nothing can be written yet: ${count}`);
+  }
+  if (answering < majority) {
+    return nothingWorks(
+      `NO MAJORITY: ${count}, but a majority is ${majority}. Nothing can be written. Restart the other voters with their data directories. If they are permanently lost, stop a surviving node and run on its host: quorate recover DIRECTORY`,
+    );
+  }
+  if (context.leader === undefined) {
+    return nothingWorks(`NO LEADER at the moment, so nothing can be written: ${count}`);
+  }
+  if (storing < majority) {
+    const needed = `${storing} of ${voters.length} voters can store new writes, but a majority is ${majority}`;
+    return { ...nothingWorks(`NOTHING CAN BE WRITTEN: ${needed}. Reads still work`), reads: true };
+  }
+  const works = { reads: true, writes: true, ok: storing === voters.length };
+  if (voters.length === 1) {
+    const summary =
+      'reads and writes work; there is only one voter, so no other node can take over if it fails';
+    const [only, another] = members;
+    const remedy = `. To add replicas, start nodes with empty data directories: quorate start … --join ${only?.address}`;
+    return { ...works, summary: another === undefined ? summary + remedy : summary };
+  }
+  const healthy = `${storing} of ${voters.length} voters are healthy`;
+  const tolerance = toleranceText(storing - majority, storing < voters.length);
+  return { ...works, summary: `reads and writes work; ${healthy}. The cluster ${tolerance}` };
+}
+
+function toleranceText(failures: number, isDegraded: boolean): string {
+  if (failures === 0) return `CANNOT survive ${isDegraded ? 'another' : 'a'} failure`;
+  return `can survive ${failures} ${isDegraded ? 'more ' : ''}${failures === 1 ? 'failure' : 'failures'}`;
+}
+
+function nothingWorks(summary: string): Availability {
+  return { ok: false, reads: false, writes: false, summary };
+}

@@ -1,0 +1,81 @@
+import { addToCount, QuorateError } from '../common/base/index.ts';
+
+/** Who asks for a connection or stream. */
+export interface Consumer {
+  /** The client's IP address. */
+  readonly client: string;
+  /** See `Rights.tenant`. */
+  readonly tenant: string;
+}
+
+/**
+ * Limits connections or streams in total, per address and per token, so that one client cannot lock out all others.
+ *
+ * A token may hold only as many as it leaves free. Of 512, the first greedy token gets 256 and the next one 128, so
+ * there is room for ordinary tenants even beside several greedy ones behind the same proxy.
+ */
+export class Capacity {
+  readonly max: number;
+  readonly #maxPerClient: number;
+  readonly #perClient = new Map<string, number>();
+  readonly #perTenant = new Map<string, number>();
+  #taken = 0;
+
+  constructor(max: number, maxPerClient: number) {
+    this.max = max;
+    this.#maxPerClient = maxPerClient;
+  }
+
+  /** Counts a connection or stream until `leave`, or returns the limit that is reached. */
+  enter(consumer: Consumer): 'entered' | 'full' | 'share' {
+    const here = this.#perClient.get(consumer.client) ?? 0;
+    const free = Math.min(this.max - this.#taken, this.#maxPerClient - here);
+    if (free <= 0) return 'full';
+    if (free <= (this.#perTenant.get(consumer.tenant) ?? 0)) return 'share';
+    this.#count(consumer, 1);
+    return 'entered';
+  }
+
+  leave(consumer: Consumer): void {
+    this.#count(consumer, -1);
+  }
+
+  #count({ client, tenant }: Consumer, change: 1 | -1): void {
+    this.#taken += change;
+    addToCount(this.#perClient, client, change);
+    if (tenant !== '') addToCount(this.#perTenant, tenant, change);
+  }
+}
+
+const RETRY = { retryable: true, outcome: 'rolled-back' } as const;
+
+/** A token has used up its share. Its status is 429, since after a 503 a load balancer may avoid the node for all. */
+export class ShareExceeded extends QuorateError {
+  constructor(code: 'TOO_MANY_STREAMS' | 'TOO_MANY_REQUESTS', what: string) {
+    super(
+      code,
+      `this token has too many ${what}: one token may use at most half of the capacity that other clients are not using`,
+      RETRY,
+    );
+  }
+}
+
+/** Counts a stream against the limits, and returns the function that releases it. Throws TOO_MANY_STREAMS. */
+export function enterStream(streams: Capacity, { client, tenant }: Consumer): () => void {
+  const answer = streams.enter({ client, tenant });
+  if (answer === 'entered') return () => streams.leave({ client, tenant });
+  if (answer === 'share') throw new ShareExceeded('TOO_MANY_STREAMS', 'open streams');
+  const message = `too many streams are open: the limit is ${streams.max} in total, and half of that for one client IP address`;
+  throw new QuorateError('TOO_MANY_STREAMS', message, RETRY);
+}
+
+/**
+ * Counts a request in progress, or a WebSocket, against its token's share of the connections, and returns the function
+ * that releases it. Idle connections belong to no token, since a proxy uses them for all. Throws TOO_MANY_REQUESTS.
+ */
+export function enterRequest(requests: Capacity, { client, tenant }: Consumer): () => void {
+  if (tenant === '') return () => undefined;
+  if (requests.enter({ client, tenant }) === 'entered')
+    return () => requests.leave({ client, tenant });
+  throw new ShareExceeded('TOO_MANY_REQUESTS', 'unanswered requests and WebSockets');
+}
