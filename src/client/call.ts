@@ -1,8 +1,8 @@
 import {
   type Clock,
   type Deadlines,
+  type Expiring,
   isError,
-  type Limited,
   onAbort,
   QuorateError,
   withResolvers,
@@ -15,7 +15,7 @@ export interface EndListener {
 }
 
 /** Deadline and abort signal of one API call, such as `execute`. They cover all retries of its request together. */
-export class Call implements Limited {
+export class Call implements Expiring {
   readonly clock: Clock;
   readonly deadline: number;
   readonly #deadlines: Deadlines;

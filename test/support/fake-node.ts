@@ -7,10 +7,10 @@ import {
   term,
 } from '../../src/common/base/index.ts';
 import type {
-  ConfirmAnswer,
-  ConfirmQuestion,
-  WhoAnswer,
-  WhoQuestion,
+  ConfirmRequest,
+  ConfirmResponse,
+  WhoRequest,
+  WhoResponse,
 } from '../../src/common/wire/index.ts';
 import type {
   AnswerSink,
@@ -118,7 +118,7 @@ export class FakeNode implements NodeServices {
   images = new Map<string, Uint8Array>();
   changes: string[] = [];
   /** Who questions that other nodes have sent. */
-  readonly askedBy: WhoQuestion[] = [];
+  readonly askedBy: WhoRequest[] = [];
   /** Thrown by the next membership request. */
   refusal: unknown;
   /** Answers requests as they come; without it they wait in `calls`. */
@@ -181,7 +181,7 @@ export class FakeNode implements NodeServices {
       followers: [],
     };
   }
-  who(question: WhoQuestion): WhoAnswer {
+  who(question: WhoRequest): WhoResponse {
     this.askedBy.push(question);
     const { id, address, term: newest, lastIndex } = this.status();
     return {
@@ -216,7 +216,7 @@ export class FakeNode implements NodeServices {
     await this.#change(`read-index ${timeoutMs}`);
     return logIndex(41);
   }
-  confirmVoter({ wantsLease }: ConfirmQuestion): ConfirmAnswer {
+  confirmVoter({ wantsLease }: ConfirmRequest): ConfirmResponse {
     return { term: term(7), commit: logIndex(41), promiseMs: wantsLease ? 300 : 0 };
   }
   add(id: NodeId, address: string): Promise<void> {

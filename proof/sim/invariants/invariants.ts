@@ -4,7 +4,7 @@ import type {
   LogIndex,
   NodeId,
   PlacedDatabase,
-  ReadPlace,
+  ReadStoredPage,
   Term,
 } from '../../../src/common/base/index.ts';
 import type { Recovered } from '../../../src/core/log/index.ts';
@@ -123,7 +123,12 @@ export class Invariants {
   }
 
   /** SNAP: the same holds for the page file that a node starts with. */
-  starts(id: NodeId, index: LogIndex, databases: readonly PlacedDatabase[], read: ReadPlace): void {
+  starts(
+    id: NodeId,
+    index: LogIndex,
+    databases: readonly PlacedDatabase[],
+    read: ReadStoredPage,
+  ): void {
     this.checks++;
     this.#state.checkStart(String(id), index, databases, read);
   }

@@ -2,7 +2,7 @@ import {
   type LogIndex,
   PAGE_SIZE_BYTES,
   type PlacedDatabase,
-  type ReadPlace,
+  type ReadStoredPage,
   utf8,
 } from '../../../src/common/base/index.ts';
 import { decodeCommand, frameImage, SnapshotDecoder } from '../../../src/common/wire/index.ts';
@@ -69,7 +69,7 @@ export class ReferenceState {
     who: string,
     index: LogIndex,
     databases: readonly PlacedDatabase[],
-    read: ReadPlace,
+    read: ReadStoredPage,
   ): void {
     let found = 0;
     for (const { name, places, checksums } of databases) {

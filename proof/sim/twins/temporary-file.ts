@@ -1,7 +1,7 @@
 import {
   must,
   PAGE_SIZE_BYTES,
-  type ReadPlace,
+  type ReadStoredPage,
   type SharedFile,
   type TemporaryFile,
 } from '../../../src/common/base/index.ts';
@@ -61,7 +61,7 @@ export function memoryFile(): TemporaryFile {
 }
 
 /** Returns a function that reads pages of the page file with `readPlace`, and others from temporary files in memory. */
-export function withMemoryFiles(readPlace: ReadPlace): ReadPlace {
+export function withMemoryFiles(readPlace: ReadStoredPage): ReadStoredPage {
   return (place, checksum, target, offset, shared) => {
     if (shared === undefined) readPlace(place, checksum, target, offset);
     else {

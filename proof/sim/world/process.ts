@@ -15,7 +15,7 @@ import {
   type PlacedDatabase,
   type Port,
   QuorateError,
-  type ReadPlace,
+  type ReadStoredPage,
   SeededRandom,
 } from '../../../src/common/base/index.ts';
 import {
@@ -457,7 +457,7 @@ export class SimulatedProcess {
   }
 
   /** Reads a single page synchronously, as programs see the disk. */
-  readonly #readPlace: ReadPlace = (place, checksum, target, offset) => {
+  readonly #readPlace: ReadStoredPage = (place, checksum, target, offset) => {
     const at = place * PAGE_SIZE_BYTES;
     const image = this.disk.content(PAGES_NAME, at, at + PAGE_SIZE_BYTES);
     if (crc32(image) !== checksum) {

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { Clock, Timer } from './clock.ts';
-import { Deadlines, type Limited } from './deadlines.ts';
+import { Deadlines, type Expiring } from './deadlines.ts';
 
 class HandClock implements Clock {
   time = 0;
@@ -30,7 +30,7 @@ class HandClock implements Clock {
   }
 }
 
-function limited(deadline: number, expired: number[]): Limited {
+function limited(deadline: number, expired: number[]): Expiring {
   return { deadline, deadlineNumber: 0, expire: () => void expired.push(deadline) };
 }
 
@@ -61,7 +61,7 @@ test('after rest(), pending deadlines still expire, and no timer remains afterwa
   const done = limited(30_000, expired);
   deadlines.add(done);
   deadlines.add(limited(1_000, expired));
-  deadlines.rest();
+  deadlines.stopWhenIdle();
   clock.pass(1_000);
   expect(expired).toEqual([1_000]);
   deadlines.remove(done);

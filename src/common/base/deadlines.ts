@@ -1,7 +1,7 @@
 import type { Clock, Timer } from './clock.ts';
 
 /** An operation with a deadline. `Deadlines` calls `expire` when the deadline has passed. */
-export interface Limited {
+export interface Expiring {
   /** Expiry time, in ms as returned by `Clock.now()`. */
   readonly deadline: number;
   /** Position in the list of `Deadlines`, from 1; 0 = not in the list. */
@@ -16,7 +16,7 @@ const GRAIN_MS = 10;
 export class Deadlines {
   readonly clock: Clock;
   /** The pending operations, in no order: removing one moves the last one into its place. */
-  readonly #limited: Limited[] = [];
+  readonly #limited: Expiring[] = [];
   #timer: Timer | undefined;
   #timerAt = Number.POSITIVE_INFINITY;
   #stopsWhenIdle = false;
@@ -25,14 +25,14 @@ export class Deadlines {
     this.clock = clock;
   }
 
-  add(limited: Limited): void {
+  add(limited: Expiring): void {
     if (!Number.isFinite(limited.deadline)) return;
     if (limited.deadlineNumber !== 0) return;
     limited.deadlineNumber = this.#limited.push(limited);
     if (limited.deadline < this.#timerAt) this.#arm(limited.deadline);
   }
 
-  remove(limited: Limited): void {
+  remove(limited: Expiring): void {
     const position = limited.deadlineNumber;
     if (position === 0) return;
     limited.deadlineNumber = 0;
@@ -41,11 +41,11 @@ export class Deadlines {
       this.#limited[position - 1] = last;
       last.deadlineNumber = position;
     }
-    if (this.#stopsWhenIdle) this.rest();
+    if (this.#stopsWhenIdle) this.stopWhenIdle();
   }
 
   /** Switches to a mode in which the timer is cancelled whenever no deadline is pending, so the process can exit. */
-  rest(): void {
+  stopWhenIdle(): void {
     this.#stopsWhenIdle = true;
     if (this.#limited.length > 0) return;
     this.#timer?.cancel();

@@ -9,6 +9,6 @@ export const REPLACEMENT_ADVICE =
   'If the other members have no leader, or there are no other members, leave the directory as it is: it may hold the only copy of the data';
 
 /** Advice for a partly damaged log: rejoin the cluster, or else keep the intact part with `quorate recover`. */
-export const REST_ADVICE: string =
+export const RECOVERY_ADVICE: string =
   `${REPLACEMENT_ADVICE}. If the cluster can never elect a leader again, or this is its only node, ` +
   'rebuild the cluster from the remaining data with quorate recover DIRECTORY';

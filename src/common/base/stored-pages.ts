@@ -36,7 +36,7 @@ export const CHECKPOINT_NAME = 'quorate-checkpoint';
  * Synchronously reads the page at position `place` of the page file, or of a temporary `file`, into `target`. Throws if
  * the page is missing or damaged, or if this thread is not allowed to block on the disk.
  */
-export type ReadPlace = (
+export type ReadStoredPage = (
   place: number,
   checksum: number,
   target: Uint8Array,

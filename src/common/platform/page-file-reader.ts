@@ -7,7 +7,7 @@ import {
   PAGE_SIZE_BYTES,
   PAGES_NAME,
   QuorateError,
-  type ReadPlace,
+  type ReadStoredPage,
 } from '../base/index.ts';
 import { crc32 } from '../wire/index.ts';
 import { type DirectoryOptions, StoredFile } from './stored-file.ts';
@@ -35,7 +35,7 @@ export class PageFileReader {
     }
   }
 
-  readonly read: ReadPlace = (place, checksum, target, offset, file) => {
+  readonly read: ReadStoredPage = (place, checksum, target, offset, file) => {
     const image = target.subarray(offset, offset + PAGE_SIZE_BYTES);
     if (file !== undefined) {
       readShared(file, place * PAGE_SIZE_BYTES, image);

@@ -1,5 +1,5 @@
 /** Result of a pragma that Quorate answers itself: one row, keyed by column name. An empty object means no row. */
-export type PragmaAnswer = Readonly<Record<string, string | number>>;
+export type PragmaResult = Readonly<Record<string, string | number>>;
 
 /** Pragmas that, even with an argument, change no setting of the connection: they read or change the database. */
 const STATELESS = new Set(
@@ -35,7 +35,7 @@ export function pragmaMakesState(name: string, argument: string | undefined): bo
  * often send these at startup, but the settings are fixed, or meaningless where writes wait in a queue and are made
  * durable by a replicated log. The name is in lower case.
  */
-export function answerPragma(name: string, argument: string | undefined): PragmaAnswer | undefined {
+export function answerPragma(name: string, argument: string | undefined): PragmaResult | undefined {
   switch (name) {
     case 'journal_mode':
       return { journal_mode: 'wal' };

@@ -9,7 +9,7 @@ export * from './dqlite/response.ts';
 export * from './dqlite/row-set.ts';
 export * from './dqlite/tuple.ts';
 export type { ChangesEnd, TransactionChanges } from './extension/changes.ts';
-export type { ConfirmAnswer, ConfirmQuestion } from './extension/confirm.ts';
+export type { ConfirmRequest, ConfirmResponse } from './extension/confirm.ts';
 export * from './extension/grant.ts';
 export * from './extension/node-request.ts';
 export * from './extension/request.ts';

@@ -1,7 +1,7 @@
 import type { Clock, Random, TemporaryFile } from '../../common/base/index.ts';
-import type { PragmaAnswer } from '../../common/sql/index.ts';
+import type { PragmaResult } from '../../common/sql/index.ts';
 
-export type { PragmaAnswer };
+export type { PragmaResult };
 
 /** Database version to read: 'published' = the newest that Raft has committed, 'head' = even if unreplicated (M4). */
 export type PinPolicy = 'published' | 'head';
@@ -86,7 +86,7 @@ export interface ConnectionHooks {
   /** Called after a schema change was compiled. Return a message to refuse the statement. */
   definition?(sql: string): string | undefined;
   /** Lets the owner answer a pragma (named in lower case) in place of SQLite; undefined = handle it as usual. */
-  pragma?(name: string, argument: string | undefined): PragmaAnswer | undefined;
+  pragma?(name: string, argument: string | undefined): PragmaResult | undefined;
   /**
    * Implements the SQL function quorate_changes(after, tables), which exists only with this hook. Returns the tables
    * that changed between log index `after` and the snapshot that the statement reads, or undefined for NULL. `version`

@@ -1,4 +1,4 @@
-import type { Port, ReadPlace } from '../../common/base/index.ts';
+import type { Port, ReadStoredPage } from '../../common/base/index.ts';
 import { SharedPageReader, SlotMemory } from '../pages/index.ts';
 import type { DirectoryMessage, ReadableStore, ReaderDirectory } from './store-directory.ts';
 
@@ -9,7 +9,7 @@ export class SharedDirectory implements ReaderDirectory {
   readonly #stores = new Map<string, SharedPageReader>();
 
   /** `readPlace` reads pages that are only in the page file (see `SlotMemory`). */
-  constructor(port: Port<never, DirectoryMessage>, readPlace?: ReadPlace) {
+  constructor(port: Port<never, DirectoryMessage>, readPlace?: ReadStoredPage) {
     this.#port = port;
     if (readPlace !== undefined) this.#memory.readPlace = readPlace;
     // If a page lies in an unknown block of shared memory, read the pending messages: one of them delivers that block.

@@ -1,4 +1,4 @@
-import { REST_ADVICE } from '../../common/base/index.ts';
+import { RECOVERY_ADVICE } from '../../common/base/index.ts';
 
 // Log messages about data that this node or another member lacks.
 
@@ -9,7 +9,7 @@ export const MISSING_PAGES =
 
 export const QUARANTINED =
   'this node is quarantined: it may have lost data that it had acknowledged, ' +
-  `so it neither votes nor acknowledges writes. ${REST_ADVICE}`;
+  `so it neither votes nor acknowledges writes. ${RECOVERY_ADVICE}`;
 
 export const MEMBER_LOST_ENTRIES =
   'a member has lost log entries that it had acknowledged: ' +

@@ -2,8 +2,8 @@ import {
   type Disk,
   type Member,
   type NodeId,
+  RECOVERY_ADVICE,
   REPLACEMENT_ADVICE,
-  REST_ADVICE,
 } from '../../common/base/index.ts';
 import {
   type ExaminedFile,
@@ -133,7 +133,7 @@ async function problemsOf(
     problems.push(
       `part of the log may be lost (${loaded.quarantineReason}), ` +
         'so a node that starts with this directory is quarantined: it neither votes nor acknowledges writes. ' +
-        `${REST_ADVICE}`,
+        `${RECOVERY_ADVICE}`,
     );
   }
   const recoveryIndex = await loadRecovery(disk);

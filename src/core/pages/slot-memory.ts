@@ -3,7 +3,7 @@ import {
   must,
   PAGE_SIZE_BYTES,
   QuorateError,
-  type ReadPlace,
+  type ReadStoredPage,
   type SharedFile,
 } from '../../common/base/index.ts';
 import { PageCache, type PageCacheStatistics } from './page-cache.ts';
@@ -77,7 +77,7 @@ export class SlotMemory {
    */
   onMissingPart: (() => void) | undefined;
   /** Reads pages that are not in memory. The default throws, for threads that must not wait for a disk. */
-  readPlace: ReadPlace = () => {
+  readPlace: ReadStoredPage = () => {
     throw new QuorateError('STATEMENT_TOO_LONG', 'a page must be read from the disk');
   };
 

@@ -6,7 +6,7 @@ import {
   logIndex,
   must,
   type Port,
-  type ReadPlace,
+  type ReadStoredPage,
   SeededRandom,
   type TemporaryFile,
   type Timer,
@@ -136,7 +136,7 @@ type Seal = Extract<FromMachine, { readonly kind: 'seal' }>;
 export interface WorldOptions {
   readonly limits?: Partial<Limits>;
   readonly statementMs?: number;
-  readonly readPlace?: ReadPlace;
+  readonly readPlace?: ReadStoredPage;
   /** Gets what a reader on another thread is told. */
   readonly feed?: TestPort<never, DirectoryMessage> | undefined;
   /** See `SlotArenaOptions`. */

@@ -11,7 +11,7 @@ import {
   type NodeId,
   PAGE_SIZE_BYTES,
   PAGES_NAME,
-  type ReadPlace,
+  type ReadStoredPage,
   SeededRandom,
   silent,
 } from '../../../src/common/base/index.ts';
@@ -300,7 +300,7 @@ export class Cluster {
 }
 
 /** Reads pages of the page file, as a node does on a real disk. */
-function readerOf(disk: SimulatedDisk): ReadPlace {
+function readerOf(disk: SimulatedDisk): ReadStoredPage {
   return (place, checksum, target, offset) => {
     const at = place * PAGE_SIZE_BYTES;
     const image = disk.image(PAGES_NAME).content.subarray(at, at + PAGE_SIZE_BYTES);

@@ -84,17 +84,17 @@ const REMEMBERED: Field<Remembered | undefined> = {
 };
 
 /** How a node identifies itself when it asks another one for its identity. */
-export const WHO_QUESTION = {
+export const WHO_REQUEST = {
   id: U64,
   address: STRING,
   /** Identifies the node's current start on its data directory; undefined = not recorded, as after a failed write. */
   start: START,
 };
-export type WhoQuestion = Values<typeof WHO_QUESTION>;
+export type WhoRequest = Values<typeof WHO_REQUEST>;
 
 /** Identity of a node and its cluster, and the end of its log. */
-export const WHO_ANSWER = {
-  ...WHO_QUESTION,
+export const WHO_RESPONSE = {
+  ...WHO_REQUEST,
   /** Name of the cluster, 32 hexadecimal digits; '' = none. */
   cluster: IDENTIFIER,
   /** Abilities of the node, see `ABILITIES`. */
@@ -107,4 +107,4 @@ export const WHO_ANSWER = {
   configuration: CONFIGURATION,
   remembered: REMEMBERED,
 };
-export type WhoAnswer = Values<typeof WHO_ANSWER>;
+export type WhoResponse = Values<typeof WHO_RESPONSE>;

@@ -1,10 +1,10 @@
-import type { Deadlines, Limited } from '../../../common/base/index.ts';
+import type { Deadlines, Expiring } from '../../../common/base/index.ts';
 
 /**
  * A time limit of a transaction, which can also be polled, because no timer fires while a statement blocks the thread.
  * All limits share one timer: they change with each statement, and resetting a timer costs as much as a short query.
  */
-export class Expiry implements Limited {
+export class Expiry implements Expiring {
   deadline = Number.POSITIVE_INFINITY;
   deadlineNumber = 0;
   readonly #deadlines: Deadlines;

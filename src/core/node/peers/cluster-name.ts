@@ -1,5 +1,5 @@
 import { ByteWriter, hexadecimal, type NodeId, randomId } from '../../../common/base/index.ts';
-import { CLUSTER_NAMES, type WhoAnswer } from '../../../common/wire/index.ts';
+import { CLUSTER_NAMES, type WhoResponse } from '../../../common/wire/index.ts';
 import { storeClusterName } from '../../log/index.ts';
 import type { NodeContext } from '../context.ts';
 import type { LeaderHint } from '../contract.ts';
@@ -100,7 +100,7 @@ export class ClusterName {
   }
 }
 
-export function foreignMember({ id, cluster }: WhoAnswer, address: string): string {
+export function foreignMember({ id, cluster }: WhoResponse, address: string): string {
   return (
     `the node at ${address} has the id of member ${id} but belongs to another cluster (${cluster}), ` +
     'so this node exchanges no data with it. If it is meant to replace that member, ' +

@@ -1,5 +1,5 @@
 import { type LogIndex, logIndex, type NodeId } from '../../../common/base/index.ts';
-import type { WhoAnswer } from '../../../common/wire/index.ts';
+import type { WhoResponse } from '../../../common/wire/index.ts';
 import { type KnownNode, storeMembers } from '../../log/index.ts';
 import type { NodeContext } from '../context.ts';
 
@@ -25,7 +25,7 @@ export class MemberRecords {
   }
 
   /** Records a member's number of starts and its features. Ignores a lower number, which indicates an old directory. */
-  recordStart({ id, start, abilities }: Pick<WhoAnswer, 'id' | 'start' | 'abilities'>): void {
+  recordStart({ id, start, abilities }: Pick<WhoResponse, 'id' | 'start' | 'abilities'>): void {
     if (start === undefined) return;
     const known = this.#remembered.get(id);
     if (known?.start.birth !== start.birth) {

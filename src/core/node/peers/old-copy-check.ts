@@ -5,7 +5,7 @@ import {
   sameAddress,
   type Timer,
 } from '../../../common/base/index.ts';
-import { ABILITIES, type WhoAnswer, type WhoQuestion } from '../../../common/wire/index.ts';
+import { ABILITIES, type WhoRequest, type WhoResponse } from '../../../common/wire/index.ts';
 import type { VoteRestriction } from '../../raft/index.ts';
 import { FIRST_RESTORED_INDEX } from '../initial-directory.ts';
 import type { DiallingNode } from './dialler.ts';
@@ -48,10 +48,10 @@ export class OldCopyCheck {
    */
   readonly #askers = new Map<NodeId, bigint | undefined>();
   /** Reports of members that restarted, held back until each has been told what this node remembers about it. */
-  readonly #deferredAnswers = new Map<NodeId, WhoAnswer>();
+  readonly #deferredAnswers = new Map<NodeId, WhoResponse>();
   #isSuspected = false;
   /** Answers from other nodes since this node began to suspect that its directory is old. */
-  readonly #answers = new Map<NodeId, WhoAnswer>();
+  readonly #answers = new Map<NodeId, WhoResponse>();
   /** The error to log if a member has created a new cluster without this node; undefined = that has not happened. */
   #exclusionMessage: string | undefined;
   #isReadmitting = false;
@@ -62,7 +62,7 @@ export class OldCopyCheck {
     this.#starts = starts;
   }
 
-  get question(): WhoQuestion {
+  get question(): WhoRequest {
     const { id, address } = this.#node.options;
     return { id, address, start: this.#starts.record };
   }
@@ -82,7 +82,7 @@ export class OldCopyCheck {
     this.#timer?.cancel();
   }
 
-  answer(question: WhoQuestion): WhoAnswer {
+  answer(question: WhoRequest): WhoResponse {
     const { raft, memory } = this.#node;
     const { term, configurations } = raft;
     const { lastIndex } = raft.log;
@@ -103,7 +103,7 @@ export class OldCopyCheck {
     };
   }
 
-  answered(answer: WhoAnswer, address: string): void {
+  answered(answer: WhoResponse, address: string): void {
     const { options, raft } = this.#node;
     if (this.#node.stopping || answer.id === options.id) return;
     const isMember = raft.configurations.current.members.some(
@@ -126,7 +126,7 @@ export class OldCopyCheck {
    * majority of the old cluster, which must not come back beside the new one (M20). If this node has followed a leader
    * since it started, the old cluster never ended.
    */
-  detectRebuiltCluster(answer: WhoAnswer, address: string): boolean {
+  detectRebuiltCluster(answer: WhoResponse, address: string): boolean {
     const { raft, notice, cluster, hasFollowed, stopping } = this.#node;
     const { id } = this.#node.options;
     const { current, index } = raft.configurations;
@@ -148,7 +148,7 @@ export class OldCopyCheck {
     return true;
   }
 
-  #askedBy({ id, start }: WhoQuestion, member: Member | undefined): void {
+  #askedBy({ id, start }: WhoRequest, member: Member | undefined): void {
     const isNewHere = !this.#askers.has(id);
     this.#askers.delete(id);
     this.#askers.set(id, start?.mark);
@@ -164,7 +164,7 @@ export class OldCopyCheck {
     if (isNewHere && this.#isSuspected) this.#readmit();
   }
 
-  #recordMember(answer: WhoAnswer): void {
+  #recordMember(answer: WhoResponse): void {
     const { id, start } = answer;
     if (start === undefined) return;
     const { memory, raft, streams, consensus } = this.#node;
@@ -178,7 +178,7 @@ export class OldCopyCheck {
   }
 
   /** Records that a member restarted, but only after sending it the previous record, to check its directory against. */
-  #remember(answer: WhoAnswer): void {
+  #remember(answer: WhoResponse): void {
     const { id, start } = answer;
     if (this.#askers.get(id) !== start?.mark) {
       this.#deferredAnswers.set(id, answer);
@@ -206,7 +206,7 @@ export class OldCopyCheck {
     return this.#members.filter(({ id }) => id !== this.#node.options.id);
   }
 
-  #handleOldCopy(witness: WhoAnswer, reason: string): void {
+  #handleOldCopy(witness: WhoResponse, reason: string): void {
     const { options, notice } = this.#node;
     const { id, address, logger } = options;
     this.#answers.set(witness.id, witness);
@@ -233,7 +233,7 @@ export class OldCopyCheck {
     this.#quarantineFor(witness);
   }
 
-  #quarantineFor(witness: WhoAnswer): void {
+  #quarantineFor(witness: WhoResponse): void {
     const { consensus, transport } = this.#node;
     consensus.step({ kind: 'quarantine' });
     // Drop the connections, so that queued votes and acknowledgements are never sent.
@@ -326,7 +326,7 @@ export class OldCopyCheck {
   }
 }
 
-function newerLog(a: WhoAnswer, b: WhoAnswer): WhoAnswer {
+function newerLog(a: WhoResponse, b: WhoResponse): WhoResponse {
   if (a.lastTerm !== b.lastTerm) return a.lastTerm > b.lastTerm ? a : b;
   return a.lastIndex >= b.lastIndex ? a : b;
 }

@@ -5,8 +5,8 @@ import {
   NEW_TRIGGERS,
   OLD_NAMES,
   VECTOR_DEFINITIONS,
-  type WhoAnswer,
-  type WhoQuestion,
+  type WhoRequest,
+  type WhoResponse,
 } from '../../../common/wire/index.ts';
 import type { MemberSoftware } from '../../machine/index.ts';
 import type { NodeContext } from '../context.ts';
@@ -26,7 +26,7 @@ interface KnownMember {
   readonly make: MemberSoftware['make'];
   readonly abilities: bigint;
   /** The member's latest full report of its identity and Raft state; undefined = none since this node started. */
-  readonly who: WhoAnswer | undefined;
+  readonly who: WhoResponse | undefined;
   /** True if it is certain which software the member runs, so that it need not be asked again soon. */
   readonly isCertain: boolean;
   readonly silences: number;
@@ -38,11 +38,11 @@ export interface AskingNode extends NodeContext {
   /** Facts about the other members that survive a restart of this node. */
   readonly memory: MemberRecords;
   readonly oldCopyCheck: {
-    readonly question: WhoQuestion;
+    readonly question: WhoRequest;
     /** Whether a member knows of this node's newest start, because it has asked who this node is. */
     wasAskedBy(id: NodeId): boolean;
   };
-  answered(answer: WhoAnswer, address: string): void;
+  answered(answer: WhoResponse, address: string): void;
   announceMembers(): void;
 }
 

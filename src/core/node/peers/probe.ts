@@ -13,8 +13,8 @@ import {
   encodeExtensionRequest,
   MessageReader,
   PROTOCOL_VERSION,
-  type WhoAnswer,
-  type WhoQuestion,
+  type WhoRequest,
+  type WhoResponse,
   type WireMessage,
 } from '../../../common/wire/index.ts';
 import type { NodeContext } from '../context.ts';
@@ -92,14 +92,14 @@ export type IdentityAnswer =
       readonly kind: 'quorate';
       readonly id: NodeId;
       readonly address: string;
-      readonly who: WhoAnswer | undefined;
+      readonly who: WhoResponse | undefined;
     }
   | { readonly kind: 'c' | 'silent' | 'unreachable' };
 
 /** Asks a node who it is, and leaves the connection open for the caller. Rejects if the node cannot be reached. */
 export async function greet(
   target: ProbeTarget,
-  question: WhoQuestion,
+  question: WhoRequest,
 ): Promise<{ readonly answer: IdentityAnswer; readonly connection: Connection }> {
   /** The result to return if no further message arrives in time. */
   let known: IdentityAnswer = { kind: 'silent' };
@@ -127,7 +127,7 @@ export async function greet(
 /** Asks a node who it is, and closes the connection. Never rejects. */
 export async function probePeer(
   target: ProbeTarget,
-  question: WhoQuestion,
+  question: WhoRequest,
 ): Promise<IdentityAnswer> {
   try {
     const { answer, connection } = await greet(target, question);

@@ -1,5 +1,5 @@
 import { type LogIndex, logIndex, type Timer, term } from '../../../common/base/index.ts';
-import type { ConfirmAnswer, ConfirmQuestion } from '../../../common/wire/index.ts';
+import type { ConfirmRequest, ConfirmResponse } from '../../../common/wire/index.ts';
 import { SharedReadState } from '../shared-reads/shared-read-state.ts';
 import { OtherVoter } from './other-voter.ts';
 import { type ReadStateNode, ReadStateWriter } from './read-state-writer.ts';
@@ -15,7 +15,7 @@ const RETRY_MS = 20;
 /** A lease is renewed for this long after the last read that asked for it, in ms. */
 const KEEP_MS = 1_000;
 
-const REFUSAL: ConfirmAnswer = { term: term(0), commit: logIndex(0), promiseMs: 0 };
+const REFUSAL: ConfirmResponse = { term: term(0), commit: logIndex(0), promiseMs: 0 };
 
 /**
  * The consensus thread's part in reads that one other voter confirms: it answers such questions of other nodes (M25),
@@ -72,7 +72,7 @@ export class ReadLease {
   }
 
   /** Answers another voter at once. */
-  answer({ asker, voter, cluster, wantsLease }: ConfirmQuestion): ConfirmAnswer {
+  answer({ asker, voter, cluster, wantsLease }: ConfirmRequest): ConfirmResponse {
     const { raft, consensus, options } = this.#node;
     const isPartner = this.#shared.read().quorum?.partners.some(({ id }) => id === asker);
     if (isPartner !== true || voter !== raft.id || this.#node.cluster.differs(cluster))

@@ -6,8 +6,8 @@ import {
   type NodeId,
 } from '../../../common/base/index.ts';
 import {
-  type ConfirmAnswer,
-  type ConfirmQuestion,
+  type ConfirmRequest,
+  type ConfirmResponse,
   decodeExtensionResponse,
   EXTENSION_RESPONSE,
   EXTENSION_VERSION,
@@ -29,7 +29,7 @@ export interface LinkPlatform {
 }
 
 /** Receives a voter's answer; undefined = it has refused, or the connection has ended. */
-export type VoterCallback = (answer: ConfirmAnswer | undefined) => void;
+export type VoterCallback = (answer: ConfirmResponse | undefined) => void;
 
 interface Pending {
   readonly request: number;
@@ -57,7 +57,7 @@ export class VoterLink {
   }
 
   /** Sends a question if a prompt answer is likely. Otherwise returns false, and connects in the background. */
-  ask(question: Omit<ConfirmQuestion, 'voter'>, now: number, answered: VoterCallback): boolean {
+  ask(question: Omit<ConfirmRequest, 'voter'>, now: number, answered: VoterCallback): boolean {
     const connection = this.#connection;
     const silentSince = this.#isGreeted ? (this.#pending[0]?.askedAt ?? now) : this.#dialledAt;
     if (connection === undefined) void this.#dial(now);
