@@ -341,7 +341,7 @@ describe('a client that writes back what SELECT * has given it', () => {
   });
 });
 
-describe('rows that the old release writes after the rehearsal', () => {
+describe('rows that the old release writes after the dry run', () => {
   test('can stop the fill, which then leaves the old release as it was', async () => {
     await story(66, async (world) => {
       const first = `create table doc (id integer primary key, body text not null);
@@ -388,7 +388,7 @@ describe('while a change is open', () => {
   const logging = (name: string, when = ''): string =>
     `CREATE TRIGGER ${name} after update on item ${when} begin insert into log values ('${name}'); end`;
 
-  test('triggers of later migrations and repeatable ones fire once, and get their text back', async () => {
+  test('triggers of later migrations and repeatable ones fire once, and get their SQL back', async () => {
     await story(68, async (world) => {
       const old = await serving(world, LOGGED);
       const later = logging('later', 'for each row when 0 or new.id > 0 -- all\n');

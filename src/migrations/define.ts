@@ -4,9 +4,9 @@ import {
   bareBackfillChecksum,
   bareSqlChecksum,
   digestOf,
-  fitsWithOtherEnd,
   formerRenames,
   inLine,
+  matchesWithOtherEnding,
   nameResolver,
   renameTerms,
   sqlChecksum,
@@ -273,12 +273,15 @@ function isSameText(step: Step, { checksum, bare }: RecordedMigration): boolean 
     case 'sql':
       return (
         bare === bareSqlChecksum(step.sql) ||
-        fitsWithOtherEnd(step.sql, (text) => sqlChecksum(text) === checksum)
+        matchesWithOtherEnding(step.sql, (text) => sqlChecksum(text) === checksum)
       );
     case 'batch':
       return (
         bare === bareBackfillChecksum({ ...step, step: step.run }) ||
-        fitsWithOtherEnd(step.run, (text) => backfillChecksum({ ...step, step: text }) === checksum)
+        matchesWithOtherEnding(
+          step.run,
+          (text) => backfillChecksum({ ...step, step: text }) === checksum,
+        )
       );
     case 'code':
       return (step.origin?.lineEndDigests ?? []).some(

@@ -16,7 +16,7 @@ const OLD = defineMigrations({ entries: [USER] });
 const NEW = defineMigrations({ entries: [USER, NAME] });
 const WRITE = 'insert into user default values';
 
-test('with a pending expand migration, the first new copy applies it and serves beside the old ones', () =>
+test('with a pending expand migration, the first new instance applies it and serves beside the old ones', () =>
   story(31, async (world) => {
     const old = ['a', 'b', 'c'].map((id) => new Copy(world, id, OLD));
     await Promise.all(old.map(({ schema }) => schema.ready()));
@@ -30,7 +30,7 @@ test('with a pending expand migration, the first new copy applies it and serves 
     expect(old.slice(1).map((copy) => copy.count('fenced'))).toEqual([0, 0]);
   }));
 
-test('with a breaking migration, restarted copies wait for the old ones, and it is applied once after the last restart', () =>
+test('with a breaking migration, restarted instances wait for the old ones, and it is applied once after the last restart', () =>
   story(32, async (world) => {
     const copies = ['a', 'b', 'c'].map((id) => new Copy(world, id, OLD));
     await Promise.all(copies.map(({ schema }) => schema.ready()));

@@ -13,7 +13,7 @@ const DROP = sqlMigration('0003', 'alter table a drop column y', { kind: 'contra
 const R1 = defineMigrations({ entries: [ONE] });
 const R3 = defineMigrations({ entries: [ONE, TWO, DROP] });
 
-test('triggers are made again before a program serves, and older code leaves them to newer code', () =>
+test('triggers are recreated before an instance serves, and older code leaves them to newer code', () =>
   story(58, async (world) => {
     const made = (body: string) =>
       `drop trigger if exists t; create trigger t after insert on a begin ${body}; end`;
@@ -40,7 +40,7 @@ test('triggers are made again before a program serves, and older code leaves the
 
 const VIEW = 'drop view if exists v; create view v as select x from a';
 
-test('a schema changed by hand prevents no program from serving, but delays a new text of a view', () =>
+test('a schema changed by hand prevents no instance from serving, but delays a new definition of a view', () =>
   story(61, async (world) => {
     const start = (id: string, text: string) =>
       new Copy(world, id, defineMigrations({ entries: [ONE], repeatable: [text] }));
@@ -62,7 +62,7 @@ test('a schema changed by hand prevents no program from serving, but delays a ne
     expect(await view()).toMatch(/where/);
   }));
 
-test('a view dropped by a contract is made again by a serving program if the one that applied it has ended', () =>
+test('a view dropped by a contract is recreated by a serving instance if the one that applied it has ended', () =>
   story(62, async (world) => {
     const drop = sqlMigration('0002', 'drop view v', { kind: 'contract' });
     const later = { ...drop, soakMs: 1e9 };
@@ -81,7 +81,7 @@ test('a view dropped by a contract is made again by a serving program if the one
     expect(await serving.database.query('select * from v')).toEqual([]);
   }));
 
-test('a program waits for its triggers and views while an operator holds them, or the leader is too old for them', () =>
+test('an instance waits for its triggers and views while an operator holds them, or the leader is too old for them', () =>
   story(63, async (world) => {
     const operator = new Copy(world, 'a', R1);
     await operator.schema.ready();
@@ -115,7 +115,7 @@ test('a program waits for its triggers and views while an operator holds them, o
     ]);
   }));
 
-test('a program that leaves migrations to others applies them when told to, up to the given goal', () =>
+test('an instance that leaves migrations to others applies them when told to, up to the given goal', () =>
   story(51, async (world) => {
     const copy = new Copy(world, 'a', R3, { mode: 'wait' });
     const { schema } = copy;
@@ -137,7 +137,7 @@ test('a program that leaves migrations to others applies them when told to, up t
     await expect(schema.wait({ signal })).resolves.toBeUndefined();
   }));
 
-test('the error of a migration ends the wait for it, even for a contract beside which the program serves', () =>
+test('the error of a migration ends the wait for it, even for a contract beside which the instance serves', () =>
   story(52, async (world) => {
     const bad = sqlMigration('0003', 'alter table a drop column nothing', { kind: 'contract' });
     const copy = new Copy(world, 'a', defineMigrations({ entries: [ONE, TWO, bad] }));
@@ -151,7 +151,7 @@ test('the error of a migration ends the wait for it, even for a contract beside 
     expect(status).toMatchObject({ phase: 'idle' });
   }));
 
-test('a waiting program can see who blocks it, and can hold, exclude and release', () =>
+test('a waiting instance can see who blocks it, and can hold, exclude and release', () =>
   story(53, async (world) => {
     const old = new Copy(world, 'old', R1);
     await old.schema.ready();
@@ -267,7 +267,7 @@ test.each(['exclude', 'fail-start'] as const)(
     }),
 );
 
-test('with finalize manual all are upgraded and the contract waits until it is finalized; policies of a program apply if no operator has decided', () =>
+test('with finalize manual all are upgraded and the contract waits until it is finalized; policies of an instance apply if no operator has decided', () =>
   story(55, async (world) => {
     const policy = { finalize: 'manual', undeclaredSessions: 'read-only' } as const;
     const copy = new Copy(world, 'a', R3, { policy });

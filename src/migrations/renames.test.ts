@@ -300,7 +300,7 @@ test('a later rename to the old name waits too, and feeds keep the two columns a
   });
 });
 
-test('a rename that is taken back waits for nobody', async () => {
+test('a rename that is undone waits for nobody', async () => {
   await story(66, async (world) => {
     const one = await started(world, 'one', list(USER));
     const two = await started(world, 'two', list(USER, NAME));

@@ -14,7 +14,7 @@ function applied(database: Database): Promise<object[]> {
   return database.query('select name, chain from __quorate_schema_history order by seq');
 }
 
-test('after a rollback to the old release before the contract, all old copies serve and the schema stays', () =>
+test('after a rollback to the old release before the contract, all old instances serve and the schema stays', () =>
   story(61, async (world) => {
     const operator = world.client('operator').database('app');
     const first = ['a', 'b'].map((id) => new Copy(world, id, R1));

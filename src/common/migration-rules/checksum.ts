@@ -33,7 +33,7 @@ export function bareBackfillChecksum({ table, key, step, verify = '' }: Backfill
 const ENDS = ['', '\n', '\n\n', '\n\n\n', ' ', '  ', ' \n', '  \n', '\n ', '\n  ', '\n    '];
 
 /** Whether `fits` accepts the text once its trailing white space is replaced by one of the common endings in `ENDS`. */
-export function fitsWithOtherEnd(text: string, fits: (text: string) => boolean): boolean {
+export function matchesWithOtherEnding(text: string, fits: (text: string) => boolean): boolean {
   const trimmed = text.trimEnd();
   return ENDS.some((end) => fits(trimmed + end));
 }

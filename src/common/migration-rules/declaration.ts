@@ -2,11 +2,11 @@ import { digestOf } from './manifest.ts';
 
 /**
  * Tells the database which migrations a session's code knows, as a hash of its list of migrations for each namespace.
- * The database stores these when the program registers. Requests carry only `id`, their SHA-256 cut to 32 hex digits.
+ * The database stores these when the instance registers. Requests carry only `id`, their SHA-256 cut to 32 hex digits.
  */
 export interface Declaration {
   readonly id: string;
-  /** For each namespace, the SHA-256 of the program's list of migrations (its manifest). */
+  /** For each namespace, the SHA-256 of the instance's list of migrations (its manifest). */
   readonly manifests: Readonly<Record<string, string>>;
 }
 
@@ -27,6 +27,6 @@ export function declarationOf(manifests: Readonly<Record<string, string>>): Decl
 export const OPERATOR = declarationOf({}).id;
 
 /** Whether a session's declaration id names no migrations, because the session sent none or is an admin tool. */
-export function saysNothing(declaration: string): boolean {
+export function declaresNoMigrations(declaration: string): boolean {
   return declaration === UNDECLARED || declaration === OPERATOR;
 }

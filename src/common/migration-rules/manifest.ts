@@ -12,7 +12,7 @@ export type MigrationKind = 'expand' | 'data' | 'contract' | 'breaking';
 
 export const MIGRATION_KINDS: readonly MigrationKind[] = ['expand', 'data', 'contract', 'breaking'];
 
-/** One migration in a program's list: name, kind and checksum, without the SQL. */
+/** One migration in an instance's list: name, kind and checksum, without the SQL. */
 export interface ManifestEntry {
   /** Unique name within the namespace. */
   readonly name: string;
@@ -53,21 +53,21 @@ export const TASK_SCOPES: readonly TaskScope[] = ['node', 'cluster'];
 /** Used in place of a node id in the record of a task that runs once for the whole cluster. */
 export const WHOLE_CLUSTER = '*';
 
-/** The migrations of one namespace that a program knows, in order. */
+/** The migrations of one namespace that an instance knows, in order. */
 export interface Manifest {
   readonly namespace: string;
   readonly entries: readonly ManifestEntry[];
   /** Summary of the oldest migrations, if the developer has merged (squashed) them and removed them from `entries`. */
   readonly base?: Base | undefined;
-  /** The program can serve once this migration is applied. Default: it needs all but clean-up (`contract`) ones. */
+  /** The instance can serve once this migration is applied. Default: it needs all but clean-up (`contract`) ones. */
   readonly servesFrom?: string | undefined;
 }
 
-/** The oldest migrations, which were squashed and which the program no longer contains. */
+/** The oldest migrations, which were squashed and which the instance no longer contains. */
 export interface Base {
   readonly version: number;
   readonly chain: string;
-  /** Checksums by name of the squashed `contract` migrations. All must be applied before the program starts. */
+  /** Checksums by name of the squashed `contract` migrations. All must be applied before the instance starts. */
   readonly contracts?: Readonly<Record<string, string>> | undefined;
   /** Last release that contains all squashed migrations. An older database must first be upgraded with it. */
   readonly release?: string | undefined;
@@ -97,7 +97,7 @@ export function inLine(entry: ManifestEntry): boolean {
   return entry.kind !== 'contract';
 }
 
-/** A program's list of migrations (manifest) with derived values: its hash, version numbers and hash chain. */
+/** An instance's list of migrations (manifest) with derived values: its hash, version numbers and hash chain. */
 export class Program {
   readonly manifest: Manifest;
   /** SHA-256 of the manifest's normalised JSON (`canonicalText`), which identifies the manifest. */
@@ -108,7 +108,7 @@ export class Program {
   readonly max: number;
   /** Migration that replaces the squashed oldest ones: it brings an empty database straight to version `base`. */
   readonly snapshot: ManifestEntry | undefined;
-  /** Lowest schema version of the database with which the program can serve. */
+  /** Lowest schema version of the database with which the instance can serve. */
   readonly min: number;
   readonly #byName = new Map<string, ManifestEntry>();
   readonly #ordinals = new Map<string, number>();
@@ -177,7 +177,9 @@ export class Program {
     return this.#byName.get(name);
   }
 
-  /** Returns the checksum of a `contract` migration, even a squashed one; undefined if the program does not know it. */
+  /**
+   * Returns the checksum of a `contract` migration, even a squashed one; undefined if the instance does not know it.
+   */
   contract(name: string): string | undefined {
     const { contracts = {} } = this.manifest.base ?? {};
     const squashed = Object.hasOwn(contracts, name) ? contracts[name] : undefined;

@@ -7,7 +7,7 @@ const RECENT_MAX = 1000;
 const RECENT_CHARACTERS_MAX = 2 * STATEMENT_MAX;
 
 /** Splits a list of statements for a message. The long ones travel in a field of their own, which older nodes ignore. */
-export function byLength<T extends { readonly sql: string }>(
+export function splitByLength<T extends { readonly sql: string }>(
   statements: readonly T[],
 ): { readonly short: readonly T[]; readonly long: readonly T[] } {
   return {

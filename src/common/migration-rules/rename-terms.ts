@@ -2,7 +2,7 @@ import type { MigrationKind, RenameTerms } from './manifest.ts';
 import { renamedNames } from './renames.ts';
 import { namesOf } from './script.ts';
 
-/** A migration as a program declares it. `sql` is missing for one that is code or a backfill. */
+/** A migration as an instance declares it. `sql` is missing for one that is code or a backfill. */
 interface Step {
   readonly name: string;
   readonly kind?: MigrationKind | undefined;

@@ -28,7 +28,7 @@ const FLAG = optional(flag, false);
 
 const PARTICIPANT = objectOf({ id: ID, kind: oneOf('node', 'client'), boot: ID, release: REMARK });
 
-/** Identifies the program that sends a request. */
+/** Identifies the instance that sends a request. */
 export type ParticipantClaim = Shaped<typeof PARTICIPANT>;
 
 /** Repeatable SQL to run in the migration's own transaction. An earlier version ignores it. */
@@ -55,7 +55,7 @@ export type Check = Shaped<typeof CHECK>;
 
 const NOTHING: readonly unknown[] = [0, 0n, null];
 
-export function passes([row, more]: readonly (readonly Value[])[]): boolean {
+export function checkPasses([row, more]: readonly (readonly Value[])[]): boolean {
   return row === undefined || (more === undefined && row.length === 1 && NOTHING.includes(row[0]));
 }
 
@@ -115,7 +115,7 @@ const MANIFEST = objectOf({
 });
 
 const PROGRAM: Shape<Program> = (value, name) => new Program(MANIFEST(value, name));
-/** Validates the lists of migrations that a program sends: at least one list, and at most one per namespace. */
+/** Validates the lists of migrations that an instance sends: at least one list, and at most one per namespace. */
 const PROGRAMS: Shape<readonly Program[]> = (value, name) => {
   const programs = listOf(PROGRAM)(value, name);
   const namespaces = new Set(programs.map(({ manifest }) => manifest.namespace));
@@ -123,17 +123,17 @@ const PROGRAMS: Shape<readonly Program[]> = (value, name) => {
   throw badRequest('it contains no list of migrations, or two lists for the same namespace');
 };
 
-const TOLD = { sql: text(1, STATEMENT_MAX), ageMs: count };
-const SENT = objectOf({ ...TOLD, release: REMARK, declaration: WORD, by: WORD });
-const TOLD_LIST = listOf(objectOf(TOLD));
+const REPORTED = { sql: text(1, STATEMENT_MAX), ageMs: count };
+const SENT = objectOf({ ...REPORTED, release: REMARK, declaration: WORD, by: WORD });
+const REPORTED_LIST = listOf(objectOf(REPORTED));
 /**
  * The statements that an application uses: all of them if `all` is set, otherwise only those not reported before. For
- * `long`, see `byLength`.
+ * `long`, see `splitByLength`.
  */
-const STATEMENTS = objectOf({ all: FLAG, texts: TOLD_LIST, long: optional(TOLD_LIST, []) });
+const STATEMENTS = objectOf({ all: FLAG, texts: REPORTED_LIST, long: optional(REPORTED_LIST, []) });
 
-/** Statements that a program reports when it registers. */
-export type ToldStatements = Shaped<typeof STATEMENTS>;
+/** Statements that an instance reports when it registers. */
+export type StatementReport = Shaped<typeof STATEMENTS>;
 
 const CONTROL_ACTIONS = [
   'hold',
@@ -157,9 +157,9 @@ const DECIDED = { by: WORD, reason: REMARK };
 
 const REQUESTS = {
   /**
-   * Registers a program and its migrations. With `pretend`, nothing is written and the response says what would happen.
-   * `databases` makes this database the template of those that match the pattern. Older releases send neither that nor
-   * `statements`.
+   * Registers an instance and its migrations. With `pretend`, nothing is written and the response says what would
+   * happen. `databases` makes this database the template of those that match the pattern. Older releases send neither
+   * that nor `statements`.
    */
   register: {
     participant: PARTICIPANT,
@@ -174,7 +174,7 @@ const REQUESTS = {
   sent: { participant: PARTICIPANT, declaration: WORD, statements: STATEMENTS },
   /**
    * Registers a client that has no list of migrations and names only the newest migration that it needs. The migrations
-   * before that one are taken from the lists that other programs have registered.
+   * before that one are taken from the lists that other instances have registered.
    */
   knows: { id: ID, release: REMARK, name: WORD },
   leave: { id: WORD, boot: WORD },
@@ -186,7 +186,7 @@ const REQUESTS = {
   /**
    * Applies the first step of a column change, which the leader derives from the line `change`. It is no `migrate`
    * request, because an earlier version would run `sql` instead. Without `rehearsal`, nothing is applied: if the step may
-   * run, the answer is 'rehearse'. `failure` is why the rehearsal failed; '' = it passed.
+   * run, the answer is 'rehearse'. `failure` is why the dry run failed; '' = it passed.
    */
   change: {
     ...CLAIM,
@@ -198,17 +198,17 @@ const REQUESTS = {
   },
   batch: { ...CLAIM, ...OPTIONS, ...WITH_REPEATABLE, batch: BATCH },
   /**
-   * Begins the write transaction of a migration that is a function rather than SQL. The program then sends the
-   * function's statements in this session. `checksum` is '' if the program sends none.
+   * Begins the write transaction of a migration that is a function rather than SQL. The instance then sends the
+   * function's statements in this session. `checksum` is '' if the instance sends none.
    */
   begin: { ...CLAIM, ...OPTIONS, ...WITH_REPEATABLE, checksum: REMARK },
   end: { run: WORD },
   /**
-   * Reports why a migration that is a function failed. The function runs in the program, so only the program knows the
-   * reason. `isLate` means that the migration exceeded its time limit.
+   * Reports why a migration that is a function failed. The function runs in the instance, so only the instance knows
+   * the reason. `isLate` means that the migration exceeded its time limit.
    */
   failed: { ...CLAIM, reason: WORD, isLate: FLAG },
-  /** Reports the result of trying a migration on a copy of the data while it waits for older programs to stop. */
+  /** Reports the result of trying a migration on a copy of the data while it waits for older instances to stop. */
   tried: {
     ...CLAIM,
     outcome: oneOf('passed', 'failed', 'unknown'),
@@ -278,7 +278,7 @@ export function parseManifest(json: string): Program {
   return readJson(json, PROGRAM, badRequest);
 }
 
-/** Parses the stored record of which migrations a program knows: for each namespace, a hash of its list. */
+/** Parses the stored record of which migrations an instance knows: for each namespace, a hash of its list. */
 export function parseDeclaration(json: string): Readonly<Record<string, string>> {
   return readJson(json, recordOf(WORD), badRequest);
 }

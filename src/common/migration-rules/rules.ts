@@ -1,8 +1,8 @@
 import { inLine, type ManifestEntry, type Program } from './manifest.ts';
 import type { AppliedMigration, SchemaState } from './state.ts';
 
-/** Why a program may not use a database, or not yet. */
-export interface Unfit {
+/** Why an instance may not use a database, or not yet. */
+export interface Incompatibility {
   readonly code:
     | 'SCHEMA_TOO_NEW'
     | 'SCHEMA_TOO_OLD'
@@ -22,23 +22,27 @@ export interface History {
 }
 
 /**
- * Returns why a program may not use the database; undefined = it may (docs/migrations-reference.md). Three conditions
- * must hold: the program's list of migrations matches the applied ones, the program knows every applied migration that
- * breaks older code, and all migrations that the program needs are applied (MI1).
+ * Returns why an instance may not use the database; undefined = it may (docs/migrations-reference.md). Three conditions
+ * must hold: the instance's list of migrations matches the applied ones, the instance knows every applied migration
+ * that breaks older code, and all migrations that the instance needs are applied (MI1).
  */
-export function unfit(program: Program, state: SchemaState, history: History): Unfit | undefined {
-  return mayNotRegister(program, state, history) ?? tooOld(program, state);
-}
-
-/**
- * Returns why a program may not register with the database; undefined = it may. Unlike `unfit`, this accepts a database
- * that lacks migrations which the program needs, because the program will then apply them or wait for them.
- */
-export function mayNotRegister(
+export function whyIncompatible(
   program: Program,
   state: SchemaState,
   history: History,
-): Unfit | undefined {
+): Incompatibility | undefined {
+  return whyCannotRegister(program, state, history) ?? tooOld(program, state);
+}
+
+/**
+ * Returns why an instance may not register with the database; undefined = it may. Unlike `whyIncompatible`, this
+ * accepts a database that lacks migrations which the instance needs, because it will then apply them or wait for them.
+ */
+export function whyCannotRegister(
+  program: Program,
+  state: SchemaState,
+  history: History,
+): Incompatibility | undefined {
   return (
     epochGap(program, state, history) ??
     diverged(program, state, history) ??
@@ -47,8 +51,12 @@ export function mayNotRegister(
   );
 }
 
-/** Returns an error if the database lacks a migration that was squashed, so that the program cannot apply it. */
-function epochGap(program: Program, state: SchemaState, history: History): Unfit | undefined {
+/** Returns an error if the database lacks a migration that was squashed, so that the instance cannot apply it. */
+function epochGap(
+  program: Program,
+  state: SchemaState,
+  history: History,
+): Incompatibility | undefined {
   if (state.version === 0 || program.base === 0) return undefined;
   const code = 'SCHEMA_EPOCH_GAP';
   if (state.version < program.base) {
@@ -56,52 +64,56 @@ function epochGap(program: Program, state: SchemaState, history: History): Unfit
     const message =
       'the database is at schema version ' +
       `${state.version}${last === undefined ? '' : ` (${last.name}, applied ${origin(last)})`}, ` +
-      `but this build no longer contains the migrations up to version ${program.base}: deploy ${inBetween(program)} first`;
+      `but this build no longer contains the migrations up to version ${program.base}: deploy ${intermediateRelease(program)} first`;
     return { code, message };
   }
   const { contracts = {} } = program.manifest.base ?? {};
   const open = Object.keys(contracts).find((name) => !Object.hasOwn(state.contracts, name));
   if (open === undefined) return undefined;
   const message =
-    `${open} is not applied yet, and this build no longer contains it. Deploy ${inBetween(program)} first, ` +
+    `${open} is not applied yet, and this build no longer contains it. Deploy ${intermediateRelease(program)} first, ` +
     'and wait until that release has applied the migration (quorate migrate status)';
   return { code, message };
 }
 
 /** Names the release that must be deployed first, because it still contains the squashed migrations. */
-function inBetween({ manifest: { base } }: Program): string {
+function intermediateRelease({ manifest: { base } }: Program): string {
   return base?.release === undefined ? 'an intermediate release' : `release ${base.release}`;
 }
 
-function diverged(program: Program, state: SchemaState, history: History): Unfit | undefined {
+function diverged(
+  program: Program,
+  state: SchemaState,
+  history: History,
+): Incompatibility | undefined {
   const common = Math.min(state.version, program.max);
   if (common < program.base) return undefined;
   const chain = common === state.version ? state.chain : history.at(common)?.chain;
   // The hash `chain` is undefined if the database skipped this version by starting from a snapshot (squashed
-  // migrations). A snapshot counts as a breaking migration, so `tooNew` refuses the program in that case.
+  // migrations). A snapshot counts as a breaking migration, so `tooNew` refuses the instance in that case.
   if (common > 0 && chain !== undefined && program.chain(common) !== chain)
     return firstDifference(program, common, history);
   for (const [name, checksum] of Object.entries(state.contracts)) {
     const own = program.contract(name);
     if (own !== undefined && own !== checksum)
-      return different(name, own, checksum, history.contract(name));
+      return checksumMismatch(name, own, checksum, history.contract(name));
   }
   return undefined;
 }
 
-function firstDifference(program: Program, common: number, history: History): Unfit {
+function firstDifference(program: Program, common: number, history: History): Incompatibility {
   for (let version = program.base + 1; version <= common; version++) {
     const own = program.at(version);
     const applied = history.at(version);
     if (own === undefined || applied === undefined) continue;
     if (own.name === applied.name) {
       if (own.checksum === applied.checksum) continue;
-      return different(own.name, own.checksum, applied.checksum, applied);
+      return checksumMismatch(own.name, own.checksum, applied.checksum, applied);
     }
     const isNew = history.named(own.name) === undefined;
     if (isNew && (program.ordinal(applied.name) ?? 0) > version)
       return insertedBefore(own, applied);
-    const message = `migration ${version} is ${own.name} in this build, but ${applied.name} was applied as number ${version} ${origin(applied)}: ${wayBack(program, own, applied)}`;
+    const message = `migration ${version} is ${own.name} in this build, but ${applied.name} was applied as number ${version} ${origin(applied)}: ${historyRemedy(program, own, applied)}`;
     return { code: 'SCHEMA_DIVERGED', message };
   }
   const message =
@@ -111,8 +123,8 @@ function firstDifference(program: Program, common: number, history: History): Un
   return { code: 'SCHEMA_DIVERGED', message };
 }
 
-/** Returns advice on how to fix the program's list of migrations so that it matches the history again. */
-function wayBack(program: Program, own: ManifestEntry, applied: AppliedMigration): string {
+/** Returns advice on how to fix the instance's list of migrations so that it matches the history again. */
+function historyRemedy(program: Program, own: ManifestEntry, applied: AppliedMigration): string {
   if (own.checksum === applied.checksum)
     return `the migration was renamed, so rename it back to ${applied.name}`;
   return program.entry(applied.name) === undefined
@@ -120,7 +132,12 @@ function wayBack(program: Program, own: ManifestEntry, applied: AppliedMigration
     : `move ${applied.name} back to its original position before ${own.name}`;
 }
 
-function different(name: string, own: string, recorded: string, applied?: AppliedMigration): Unfit {
+function checksumMismatch(
+  name: string,
+  own: string,
+  recorded: string,
+  applied?: AppliedMigration,
+): Incompatibility {
   const message =
     `${name} was changed after it was applied${applied === undefined ? '' : ` ${origin(applied)}`}: ` +
     `its checksum is ${own} in this build and ${recorded} in the database. Restore the original migration. ` +
@@ -130,7 +147,7 @@ function different(name: string, own: string, recorded: string, applied?: Applie
 }
 
 /** Returns the error for a migration inserted before applied ones, as by a late merge. It would never be applied. */
-function insertedBefore(own: ManifestEntry, applied: AppliedMigration): Unfit {
+function insertedBefore(own: ManifestEntry, applied: AppliedMigration): Incompatibility {
   const message =
     `${own.name} is not applied, but is listed before ${applied.name}, which was applied ${origin(applied)}: ` +
     'move the new migration to the end of the list, after all applied ones';
@@ -138,10 +155,14 @@ function insertedBefore(own: ManifestEntry, applied: AppliedMigration): Unfit {
 }
 
 /**
- * Returns an error if the program's next migration was already applied with the kind `contract`, but has another kind
- * in this program, which must not rerun or wait for it. Quorate's client avoids this with `Migrations.asRecorded`.
+ * Returns an error if the instance's next migration was already applied with the kind `contract`, but has another kind
+ * in this instance, which must not rerun or wait for it. Quorate's client avoids this with `Migrations.asRecorded`.
  */
-function relabelled(program: Program, state: SchemaState, history: History): Unfit | undefined {
+function relabelled(
+  program: Program,
+  state: SchemaState,
+  history: History,
+): Incompatibility | undefined {
   const next = nextInLine(program, state);
   const applied = next === undefined ? undefined : history.named(next.name);
   if (next === undefined || applied === undefined || applied.version > 0) return undefined;
@@ -151,8 +172,12 @@ function relabelled(program: Program, state: SchemaState, history: History): Unf
   return { code: 'SCHEMA_DIVERGED', message };
 }
 
-function tooNew(program: Program, state: SchemaState, history: History): Unfit | undefined {
-  const because = (what: string, applied: AppliedMigration | undefined): Unfit => {
+function tooNew(
+  program: Program,
+  state: SchemaState,
+  history: History,
+): Incompatibility | undefined {
+  const because = (what: string, applied: AppliedMigration | undefined): Incompatibility => {
     const release = applied?.release ? `release ${applied.release}` : 'the release that applied it';
     const fact = applied ? `${applied.name} was applied ${origin(applied)}` : `${what} was applied`;
     const message = `${fact} and is incompatible with this build, which knows migrations only up to version ${program.max}: deploy ${release} or a newer one`;
@@ -166,7 +191,7 @@ function tooNew(program: Program, state: SchemaState, history: History): Unfit |
     : because(`contract migration ${name}`, history.contract(name));
 }
 
-function tooOld(program: Program, state: SchemaState): Unfit | undefined {
+function tooOld(program: Program, state: SchemaState): Incompatibility | undefined {
   if (state.version >= program.min) return undefined;
   const missing = neededNext(program, state);
   const advice = missing
@@ -176,7 +201,7 @@ function tooOld(program: Program, state: SchemaState): Unfit | undefined {
   return { code: 'SCHEMA_TOO_OLD', message };
 }
 
-/** Returns the name of the first migration that must still be applied before the program can serve. */
+/** Returns the name of the first migration that must still be applied before the instance can serve. */
 export function neededNext(program: Program, { version }: SchemaState): string | undefined {
   if (version >= program.min) return undefined;
   return (version < program.base ? program.snapshot : program.at(version + 1))?.name;
@@ -218,7 +243,7 @@ export function nextInLine(program: Program, state: SchemaState): ManifestEntry 
   return state.version === 0 && program.base > 0 ? program.snapshot : program.at(state.version + 1);
 }
 
-/** Whether a migration of the program is applied. Assumes that the program's list matches the applied migrations. */
+/** Whether a migration of the instance is applied. Assumes that the instance's list matches the applied migrations. */
 export function isApplied(program: Program, state: SchemaState, name: string): boolean {
   const ordinal = program.ordinal(name);
   return ordinal === undefined ? Object.hasOwn(state.contracts, name) : ordinal <= state.version;
@@ -229,7 +254,7 @@ export function hasBarrier(entry: ManifestEntry): boolean {
   return entry.kind === 'contract' || entry.kind === 'breaking';
 }
 
-/** Whether a program has this migration with the same checksum, and so keeps working after it is applied. */
-export function survives(program: Program, entry: ManifestEntry): boolean {
+/** Whether an instance has this migration with the same checksum, and so keeps working after it is applied. */
+export function knowsMigration(program: Program, entry: ManifestEntry): boolean {
   return program.entry(entry.name)?.checksum === entry.checksum;
 }

@@ -15,7 +15,7 @@ export const PARTICIPANT = 'ns, id, kind, boot, state, release, manifest, seen_m
 
 /**
  * Queries that fill `SchemaTables` from one version of the database. The leader runs them inside a transaction;
- * programs can run them on any node.
+ * instances can run them on any node.
  */
 export const TABLE_QUERIES = {
   states: `select ${STATE} from __quorate_schema_state`,
@@ -48,7 +48,7 @@ export interface Attempts {
 }
 
 export interface BrokenCode {
-  /** The older programs whose statements would break, each identified by the hash of its list of migrations. */
+  /** The older instances whose statements would break, each identified by the hash of its list of migrations. */
   readonly manifests: readonly string[];
   /** Message that lists the broken statements and the reason for each. */
   readonly why: string;
@@ -82,9 +82,9 @@ export interface Job {
   readonly done: number;
   /** Failed attempts by the migration's checksum; undefined if only older versions of Quorate have tried it. */
   readonly texts: Readonly<Record<string, Attempts>> | undefined;
-  /** Results of trial runs on a copy of the data, by the hash of the list of migrations that was tried. */
+  /** Results of dry runs on a copy of the data, by the hash of the list of migrations that was tried. */
   readonly trials: Readonly<Record<string, Trial>>;
-  /** Whether all registered programs that have a migration of this name agree on its checksum. */
+  /** Whether all registered instances that have a migration of this name agree on its checksum. */
   readonly isOnlyText: boolean;
 }
 
@@ -92,7 +92,7 @@ export interface Job {
 export interface Situation {
   readonly state: SchemaState;
   readonly participants: readonly Participant[];
-  /** The lists of migrations that the registered programs know, by the hash of each list. */
+  /** The lists of migrations that the registered instances know, by the hash of each list. */
   readonly programs: ReadonlyMap<string, Program>;
   readonly jobs: ReadonlyMap<string, Job>;
   /** For each task that a migration requires outside the database: the ids of the nodes that have done it. */

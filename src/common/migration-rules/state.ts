@@ -22,7 +22,7 @@ export interface SchemaState {
 /** `failed`: a migration has failed too often, and is not tried again automatically. */
 export type Phase = 'idle' | 'backfill' | 'held' | 'failed';
 
-/** The state of a namespace that no program has migrated yet. */
+/** The state of a namespace that no instance has migrated yet. */
 export function emptyState(namespace: string): SchemaState {
   const nothing = { version: 0, floor: 0, chain: EMPTY_CHAIN, fingerprint: '', generation: 0 };
   return { namespace, ...nothing, phase: 'idle', contracts: {} };
@@ -63,7 +63,7 @@ export type MemberState = 'active' | 'draining' | 'excluded';
 export interface Participant {
   readonly id: string;
   readonly kind: 'node' | 'client';
-  /** Random id, different for each start of the program. */
+  /** Random id, different for each start of the instance. */
   readonly boot: string;
   readonly state: MemberState;
   readonly release: string;

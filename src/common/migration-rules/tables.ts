@@ -11,7 +11,7 @@ export function isInternalName(name: string): boolean {
 export const TABLES_FORMAT = 1;
 
 /**
- * The tables that track migrations, created when the first program registers. Their columns never change
+ * The tables that track migrations, created when the first instance registers. Their columns never change
  * (docs/migrations-reference.md). The `fence` table holds one random token, which changes whenever any of them does.
  */
 export const CREATE_TABLES: readonly string[] = [

@@ -3,7 +3,7 @@
  * database that has applied the first of them continues with these, and they keep their places in its history.
  */
 
-/** An entry of a program's list. A rename has its three steps in `formerly`. */
+/** An entry of an instance's list. A rename has its three steps in `formerly`. */
 interface Listed<E> {
   readonly name: string;
   readonly formerly?: readonly E[] | undefined;

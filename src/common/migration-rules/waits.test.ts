@@ -92,7 +92,7 @@ test('after three failures a migration is not tried again; one that took too lon
   expect(waits({ late: { times: 9, again: 1e12 } })).toEqual([]);
 });
 
-test('a member with an unknown program blocks what breaks older code, unless it is excluded', () => {
+test('a member that runs unknown software blocks what breaks older code, unless it is excluded', () => {
   const members = [...MEMBERS, { id: '4', address: '10.0.0.4:9000', make: 'unknown' }] as const;
   const upgraded = { ...situation(), participants: [] };
   const [wait] = waitsOf(upgraded, DROP, presence(members));
@@ -115,7 +115,7 @@ test('a C node, or a member as silent as one, blocks what breaks older code, eve
   expect(obstacles('silent')).toEqual(['member [] ']);
 });
 
-test('a wait for older code states the downtime that the trial run measured', () => {
+test('a wait for older code states the downtime that the dry run measured', () => {
   const trial = (outageMs?: number) =>
     ({ outcome: 'passed', text: '', at: 0, ms: 1, outageMs }) as const;
   const why = (outageMs?: number) => {

@@ -1,13 +1,13 @@
 import { LIMITS } from '../base/index.ts';
 import { type ManifestEntry, WHOLE_CLUSTER } from './manifest.ts';
 import { whyRenameBreaks } from './renames.ts';
-import { hasBarrier, neededNext, survives } from './rules.ts';
+import { hasBarrier, knowsMigration, neededNext } from './rules.ts';
 import { type Attempts, type Job, NO_ATTEMPTS, type Situation, type Trial } from './situation.ts';
 import type { Participant } from './state.ts';
 
 /** Number of failed attempts after which a migration is not tried again automatically (ML4). */
 export const ATTEMPTS_MAX = 3;
-/** Programs that use migrations contact the leader every few seconds. One that is silent this long may be gone. */
+/** Instances that use migrations contact the leader every few seconds. One that is silent this long may be gone. */
 export const SILENT_MS = 15_000;
 /** Longest pause before a migration that took too long is tried again. */
 export const LATE_PAUSE_MS = 600_000;
@@ -195,7 +195,7 @@ export function olderParticipants(
 ): readonly Participant[] {
   return participants.filter(({ state, manifest }) => {
     const program = programs.get(manifest);
-    return state === 'active' && (program === undefined || !survives(program, entry));
+    return state === 'active' && (program === undefined || !knowsMigration(program, entry));
   });
 }
 
@@ -248,7 +248,7 @@ function attemptsAt(job: Job | undefined, { checksum }: ManifestEntry): Attempts
   return job.isOnlyText ? { ...NO_ATTEMPTS, ...job } : NO_ATTEMPTS;
 }
 
-/** Returns the newest trial run of a migration, counting only trials by programs that are still active. */
+/** Returns the newest dry run of a migration, counting only trials by instances that are still active. */
 export function trialOf({ participants, jobs }: Situation, name: string): Trial | undefined {
   const current = new Set(
     participants.filter(({ state }) => state === 'active').map(({ manifest }) => manifest),
@@ -259,7 +259,7 @@ export function trialOf({ participants, jobs }: Situation, name: string): Trial 
     .sort((a, b) => b.at - a.at)[0];
 }
 
-/** Returns the message for a migration that failed in its trial run on a copy of the data. */
+/** Returns the message for a migration that failed in its dry run on a copy of the data. */
 export function failedTrial({ text }: Trial): string {
   return `the migration would fail, so keep the older instances running, and fix the data or the migration. Its dry run reported: ${text}`;
 }
@@ -294,7 +294,7 @@ export function waitsOf(
     mayGo = true,
   ): void => {
     const late = who.map((each) => participantStatus(situation, each, presence));
-    // Suggest the command `exclude` only for nodes that no longer respond. Running programs must be upgraded.
+    // Suggest the command `exclude` only for nodes that no longer respond. Running instances must be upgraded.
     const gone = late.filter((each) => mayGo && each.kind === 'node' && isSilent(each));
     waits.push({
       namespace: state.namespace,

@@ -161,7 +161,7 @@ test('a file of goose is split into the same statements with any line ends', asy
   );
 });
 
-test('drizzle-kit 0.31: order and times of the journal, unchanged texts', async () => {
+test('drizzle-kit 0.31: order and times of the journal, unchanged SQL', async () => {
   const root = fileURLToPath(new URL('../../../testdata/migrations/drizzle', import.meta.url));
   const files: MigrationFiles = { list: (path) => readdir(path), read: (path) => readFile(path) };
   const { format, migrations } = await readFolder(files, root);
@@ -607,7 +607,7 @@ test('Flyway: its setting beside a file says that a placeholder is meant literal
   expect((await fold(tree)).migrations).toHaveLength(1);
 });
 
-test('texts in UTF-16, and lines that end with CR alone', async () => {
+test('files in UTF-16, and lines that end with CR alone', async () => {
   const text = "-- quorate: kind=expand\ninsert into a values ('é');\n";
   const little = new Uint8Array(Buffer.from(`\ufeff${text}`, 'utf16le'));
   const big = new Uint8Array(Buffer.from(little).swap16());

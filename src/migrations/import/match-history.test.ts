@@ -19,7 +19,7 @@ function match(tool: HistoryTool, ...applied: readonly Partial<ForeignMigration>
   return matchHistory({ tool, table: 'its_table', applied: labelled }, migrations);
 }
 
-test('a file with other line ends counts as the same, one with another text does not', () => {
+test('a file with other line ends counts as the same, one with other content does not', () => {
   const name = 'V1__user';
   expect(match('prisma', { name, digest: 'user, CR LF' }).names).toEqual([name]);
   expect(() => match('prisma', { name, digest: 'user, edited' })).toThrow(

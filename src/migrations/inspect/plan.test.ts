@@ -52,7 +52,7 @@ test('a dry run on each node has the same result as the real run, and writes not
     expect(done?.rehearsal?.migrations).toEqual([]);
   }));
 
-test('an error that depends on the data is found before any copy has tried', () =>
+test('an error that depends on the data is found before any instance has tried', () =>
   story(82, async (world) => {
     const outside = world.client('operator').database('app');
     const old = new Copy(world, 'a', R1);

@@ -2,9 +2,9 @@ import { schemaAccess } from '../../client/index.ts';
 import type { AnyDatabase, CallOptions, NamespaceReport, Wait } from '../../client/public.ts';
 import { QuorateError } from '../../common/base/index.ts';
 import {
-  byLength,
   canonicalText,
   effectiveEntry,
+  splitByLength,
   waitsOf,
 } from '../../common/migration-rules/index.ts';
 import type { DryRunReport, SentStatement } from '../../common/migration-rules/public.ts';
@@ -252,7 +252,7 @@ export async function dryRunOf(
     return { name, ...optionsOf(step), ...workOf(step), renames };
   });
   const manifest: unknown = JSON.parse(canonicalText(migrations.program.manifest));
-  const { short, long } = byLength(statements);
+  const { short, long } = splitByLength(statements);
   const request = JSON.stringify({ manifest, steps, statements: short, long });
   const answer = await schemaAccess(database).dryRun(request, { readFrom: 'any', ...call });
   // The report's fields are not validated, because newer Quorate releases only add fields to it.

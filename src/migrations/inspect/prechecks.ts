@@ -1,6 +1,6 @@
 import type { AnyDatabase, CallOptions } from '../../client/public.ts';
 import { QuorateError, type Value } from '../../common/base/index.ts';
-import { passes } from '../../common/migration-rules/index.ts';
+import { checkPasses } from '../../common/migration-rules/index.ts';
 import { firstKeyword, formatLiteral, splitStatements } from '../../common/sql/index.ts';
 import type { Migrations } from '../define.ts';
 import type { Check } from '../steps.ts';
@@ -63,7 +63,7 @@ async function runPrecheck(
     const text = `select * from (${query.replace(/;\s*$/, '')}\n) limit ${ROWS_SHOWN + 1}`;
     const rows = await database.query<Record<string, Value>>(text, [], call);
     const values = rows.map((row) => Object.values(row));
-    return passes(values)
+    return checkPasses(values)
       ? { outcome: 'passed', detail: '' }
       : { outcome: 'failed', detail: shown(values) };
   } catch (error) {

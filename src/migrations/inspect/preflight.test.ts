@@ -58,7 +58,7 @@ test('before its deployment a build learns what it would apply and for whom it w
     expect(held?.waits[0]).toMatchObject({ migration: '0002_b', commands: [['release']] });
   }));
 
-test('preflight reports that a migration needs repair after three failures, even if no running copy knows it', () =>
+test('preflight reports that a migration needs repair after three failures, even if no running instance knows it', () =>
   story(74, async (world) => {
     const outside = world.client('operator').database('app');
     const good = new Copy(world, 'a', R1);

@@ -15,7 +15,7 @@ const BY_OPERATOR = { namespace: 'app', by: 'operator', reason: '' };
 const OLD = defineMigrations({ entries: [TABLE] });
 const NEW = defineMigrations({ entries: [TABLE, OFF] });
 
-test('of three copies, only the dead one is suggested for exclusion', () =>
+test('of three instances, only the dead one is suggested for exclusion', () =>
   story(81, async (world) => {
     const operator = world.client('operator');
     const outside = operator.database('app');
@@ -41,7 +41,7 @@ test('of three copies, only the dead one is suggested for exclusion', () =>
     expect(waits.map(({ commands }) => commands)).toEqual([[['exclude', three]]]);
   }));
 
-test('the status still lists a backfill whose program stopped midway', () =>
+test('the status still lists a backfill whose instance stopped midway', () =>
   story(83, async (world) => {
     const old = new Copy(world, 'old', OLD);
     await old.schema.ready();
@@ -58,7 +58,7 @@ test('the status still lists a backfill whose program stopped midway', () =>
     });
   }));
 
-test('a failed migration is shown after its program has ended, until another one takes its place', () =>
+test('a failed migration is shown after its instance has ended, until another one takes its place', () =>
   story(84, async (world) => {
     const operator = world.client('operator').database('app');
     const failed = async (namespace?: string): Promise<string[]> => {
@@ -89,7 +89,7 @@ test('a failed migration is shown after its program has ended, until another one
     expect(await failed()).toEqual([]);
   }));
 
-test('a running backfill is shown with its rows and with the copies that wait for it', () =>
+test('a running backfill is shown with its rows and with the instances that wait for it', () =>
   story(82, async (world) => {
     const rows = `with recursive n (i) as (select 1 union all select i + 1 from n where i < 50)
       insert into a select i, i, null from n`;

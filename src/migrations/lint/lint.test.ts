@@ -119,7 +119,7 @@ it('names migration and statement', () => {
   ]);
 });
 
-describe('harmless texts have no findings', () => {
+describe('harmless migrations have no findings', () => {
   it.each([
     'create table t(id integer primary key, at text default current_timestamp, r default (random()))',
     "create trigger g after insert on t begin update t set at = datetime('now'); delete from u; end",

@@ -43,7 +43,7 @@ function withoutLeader() {
   return { clock, asked, coordinator };
 }
 
-test('without a leader a program closes within seconds, and tries at least once to deregister', async () => {
+test('without a leader an instance closes within seconds, and tries at least once to deregister', async () => {
   const { clock, asked, coordinator } = withoutLeader();
   const startedAt = clock.now();
   await clock.until(coordinator.close());

@@ -57,7 +57,7 @@ test('white space and comments are no change, so builds with and without them se
     await expect(edited.schema.ready()).rejects.toMatchObject({ code: 'SCHEMA_DIVERGED' });
   }));
 
-test('all copies report an impossible backfill as failed, even after a change of leader; the corrected one begins anew', () =>
+test('all instances report an impossible backfill as failed, even after a change of leader; the corrected one starts again', () =>
   story(93, async (world) => {
     const fill = (set: string): Step => {
       const run = `update account set cents = ${set} where id > :after and id <= :upto`;
@@ -84,7 +84,7 @@ test('all copies report an impossible backfill as failed, even after a change of
     for (const copy of next) expect(await cents(copy)).toBe('6,12');
   }));
 
-test('copies that start later learn the error of a migration in code', () =>
+test('instances that start later learn the error of a migration in code', () =>
   story(94, async (world) => {
     const run = (): Promise<void> => Promise.reject(new Error('the key is missing in the vault'));
     const migrations = list(ACCOUNT, codeMigration('0002_code', { revision: 1, run }));

@@ -59,7 +59,7 @@ test('a migration that does not affect older statements runs at once', async () 
   });
 });
 
-test('a new leader learns what older copies run before it decides', async () => {
+test('a new leader learns what older instances run before it decides', async () => {
   await story(33, async (world) => {
     const old = new Copy(world, 'old', R1);
     await old.schema.ready();

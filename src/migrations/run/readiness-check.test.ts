@@ -17,7 +17,7 @@ const FILL = batchMigration('0002_fill', {
 const R1 = defineMigrations({ entries: [USER] });
 const R2 = defineMigrations({ entries: [USER, EMAIL] });
 
-test('a waiting copy reports that its migration will fail, before the last older copy ends', () =>
+test('a waiting instance reports that its migration will fail, before the last older instance ends', () =>
   story(41, async (world) => {
     const old = new Copy(world, 'old', R1);
     await old.schema.ready();
@@ -40,7 +40,7 @@ test('a waiting copy reports that its migration will fail, before the last older
     await until(world, 'the end of the old copy', () => states() === 'serving,serving');
   }));
 
-test('a new copy is not ready to replace older ones while a backfill runs or a migration was edited', () =>
+test('a new instance is not ready to replace older ones while a backfill runs or a migration was edited', () =>
   story(42, async (world) => {
     const old = new Copy(world, 'old', R1);
     await old.schema.ready();
@@ -59,7 +59,7 @@ test('a new copy is not ready to replace older ones while a backfill runs or a m
     });
   }));
 
-test('a new copy is not ready to replace older ones while its migration fails', () =>
+test('a new instance is not ready to replace older ones while its migration fails', () =>
   story(43, async (world) => {
     const old = new Copy(world, 'old', R1);
     await old.schema.ready();

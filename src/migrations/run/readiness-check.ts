@@ -5,8 +5,8 @@ import {
   type Readiness,
 } from '../../common/base/index.ts';
 import {
+  blockedOnlyByOlderCode,
   type DryRunReport,
-  keptByOlderCode,
   nextInLine,
   schemaReadiness,
   type Trial,
@@ -54,7 +54,7 @@ export class ReadinessCheck {
       const isChange = next !== undefined && changeLineOf(next) !== undefined;
       const upgrade = isChange ? whyChangeWaits(next.name, presence) : undefined;
       if (upgrade !== undefined && situation.state.version < program.min) return notReady(upgrade);
-      const blocked = keptByOlderCode(program, situation, presence) ?? '';
+      const blocked = blockedOnlyByOlderCode(program, situation, presence) ?? '';
       const recorded = situation.jobs.get(blocked)?.trials[program.digest];
       const trial = recorded ?? this.#trials.get(program.digest);
       if (blocked !== '' && !isStillValid(trial, nowMs)) void this.#dryRun(list, blocked);

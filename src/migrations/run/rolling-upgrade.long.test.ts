@@ -45,7 +45,7 @@ function run(world: World, tell: () => Promise<void>): Promise<void> {
   return world.drive(tell(), LIMIT_MS, 'the story');
 }
 
-test('a rename goes through a rolling upgrade of three copies without a failed request (ML3)', async () => {
+test('a rename goes through a rolling upgrade of three instances without a failed request (ML3)', async () => {
   const world = await formed(11);
   await run(world, async () => {
     const copies = ['a', 'b', 'c'].map((id) => new Copy(world, id, R1));
@@ -115,7 +115,7 @@ test('a rename goes through a rolling upgrade of three copies without a failed r
   });
 });
 
-test('all copies start together on an empty database: each migration is applied once, and no copy fails', async () => {
+test('all instances start together on an empty database: each migration is applied once, and no instance fails', async () => {
   const world = await formed(12);
   await run(world, async () => {
     const hash = codeMigration('0002_code', {
@@ -136,7 +136,7 @@ test('all copies start together on an empty database: each migration is applied 
   });
 });
 
-test('a leader dies in the middle: each migration is applied once, in order, and all copies continue (ML1)', async () => {
+test('a leader dies in the middle: each migration is applied once, in order, and all instances continue (ML1)', async () => {
   const world = await formed(13);
   await run(world, async () => {
     const many = Array.from({ length: 12 }, (_, i) =>
@@ -182,7 +182,7 @@ test('a failing migration prevents readiness and names its statement, until it i
   });
 });
 
-test('an absent copy blocks only the contract; the status says so, and an operator excludes it (ML2)', async () => {
+test('an absent instance blocks only the contract; the status says so, and an operator excludes it (ML2)', async () => {
   const world = await formed(15);
   await run(world, async () => {
     const absent = new Copy(world, 'absent', R1);

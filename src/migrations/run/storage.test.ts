@@ -66,7 +66,7 @@ test.each(['leader', 'follower'])(
     }),
 );
 
-test('a lost message about a migration does no harm, because every copy polls the state, and nothing runs twice', () =>
+test('a lost message about a migration does no harm, because every instance polls the state, and nothing runs twice', () =>
   story(43, async (world) => {
     const migrations = defineMigrations({
       entries: [

@@ -10,7 +10,7 @@ import { Coordinator } from './coordinator.ts';
 const WAITING = { namespace: 'app', version: 0, floor: 0, generation: 0, canServe: false };
 const BLOCKED = { code: 'SCHEMA_TOO_OLD', reason: '1 is to be applied next', pending: ['1'] };
 
-test('a program that waits for others registers again as soon as one of them has made progress', async () => {
+test('an instance that waits for others registers again as soon as one of them has made progress', async () => {
   const clock = new TestClock();
   const looks: number[] = [];
   let token = 'a';

@@ -5,7 +5,7 @@ import {
   namesOf,
 } from '../../../common/migration-rules/index.ts';
 import { formatLiteral, quoteIdentifier, wordsOf } from '../../../common/sql/index.ts';
-import { type BatchEffect, type BatchProgress, BEGINNING, type MigrationJob } from './job.ts';
+import { type BatchEffect, type BatchProgress, type MigrationJob, NOT_STARTED } from './job.ts';
 import { changeRows, queryRows, statementFailure } from './query.ts';
 import { countAllRows, mayDelete, triggersOf } from './row-counts.ts';
 import type { SchemaSql } from './sql.ts';
@@ -63,7 +63,7 @@ export function runBackfill(
   if (left === 0) return { complete: true, rows: count, done };
   // Rows still need the backfill. If rows with higher keys were inserted meanwhile, continue with those first.
   if (range?.isLast === false) return continueAt({ after: range.upto, done, batches });
-  if (done > 0) return continueAt(BEGINNING);
+  if (done > 0) return continueAt(NOT_STARTED);
   const why =
     `${name}: the backfill has processed all keys, but its verify query still counts ${left} rows, ` +
     'and its statement changes none of them: fix the statement or the verify query';
@@ -144,14 +144,14 @@ function resume(
   const effect = knownEffect(sql, table, step);
   const { earlier } = job;
   if (earlier === undefined || (!earlier.sameText && !earlier.changed)) {
-    return { progress: BEGINNING, changed: false, writes: effect?.writes };
+    return { progress: NOT_STARTED, changed: false, writes: effect?.writes };
   }
-  const { sameText, changed, mayBeginAnew } = earlier;
+  const { sameText, changed, mayRestart } = earlier;
   if (sameText) return { progress: job.progress, changed, writes: earlier.writes };
   const known = earlier.writes !== undefined && effect !== undefined;
   const writes = known ? [...new Set([...earlier.writes, ...effect.writes])] : undefined;
   const read = writes?.filter((column) => effect?.reads.has(column));
-  if (read?.length === 0 || mayBeginAnew) return { progress: BEGINNING, changed, writes };
+  if (read?.length === 0 || mayRestart) return { progress: NOT_STARTED, changed, writes };
   const why =
     read === undefined
       ? 'restarting it may change those rows a second time'

@@ -44,7 +44,7 @@ export function control(
       break;
     case 'exclude':
     case 'include':
-      admit(store, value, action === 'include');
+      setIncluded(store, value, action === 'include');
       break;
     case 'finalize':
       if (value === '') set('finalized', '*');
@@ -88,7 +88,7 @@ function refuseUnknown(store: SchemaStore, name: string): void {
   throw new QuorateError('MIGRATION_UNKNOWN', why);
 }
 
-function admit(store: SchemaStore, id: string, included: boolean): void {
+function setIncluded(store: SchemaStore, id: string, included: boolean): void {
   const { sql, namespace } = store;
   if (!store.participants().some((each) => each.id === id)) {
     const why = `no instance ${JSON.stringify(id)} is registered in namespace '${namespace}': to list the instances, run quorate migrate status`;

@@ -43,7 +43,7 @@ describe('attempts are counted per version of the SQL', () => {
     expect(cluster.look('select count(*) from __quorate_schema_job')).toBe(0);
   });
 
-  it('a failure that a program reports is recorded only if an attempt has begun', () => {
+  it('a failure that an instance reports is recorded only if an attempt has begun', () => {
     const cluster = new SchemaCluster();
     cluster.register('1', wrong);
     const claim = { namespace: 'app', name: '0001', manifest: wrong.program.digest, by: 'node-1' };
@@ -60,7 +60,7 @@ describe('attempts are counted per version of the SQL', () => {
   });
 });
 
-describe('the progress of a backfill belongs to its text', () => {
+describe('the progress of a backfill belongs to its SQL', () => {
   const TABLE: Step = {
     name: '0001',
     kind: 'expand',
@@ -124,7 +124,7 @@ describe('the progress of a backfill belongs to its text', () => {
     expect(story.cents).toBe('1,2,3,4,500');
   });
 
-  it('a program with the earlier SQL cannot take the backfill over again', () => {
+  it('an instance with the earlier SQL cannot take the backfill over again', () => {
     const wrong = fill('cents = price * 100');
     const story = new Story(wrong);
     const before = story.release;
@@ -162,7 +162,7 @@ describe('the progress of a backfill belongs to its text', () => {
     expect(story.run(corrected)).toBe('done');
   });
 
-  it('after a repair the same text goes on where it was: nothing is done twice', () => {
+  it('after a repair the same SQL goes on where it was: nothing is done twice', () => {
     const add = fill('price = price + 1, cents = price * 10');
     const story = new Story(add);
     for (let i = 0; i < 3; i++) expect(story.run(add)).toBe('MIGRATION_FAILED');
@@ -193,7 +193,7 @@ describe('what release 1 has recorded', () => {
     return { pair, job: store.job({ name: '0002', checksum: one }) };
   }
 
-  it('a backfill that only one text can have begun goes on', () => {
+  it('a backfill that only one version of the SQL can have begun goes on', () => {
     const { job } = begun(one);
     expect(job.earlier).toMatchObject({ sameText: true });
     expect(job.progress).toEqual({ after: 800, done: 800, batches: 8 });

@@ -182,7 +182,7 @@ describe('foreign keys', () => {
 });
 
 describe('backfills', () => {
-  it('keys that are texts of digits are not numbers, and none is left out', () => {
+  it('keys that are strings of digits are not numbers, and none is left out', () => {
     const cluster = new SchemaCluster();
     const step = 'update k set done = 1 where id > :after and id <= :upto';
     const table = 'create table k(id text primary key, done integer) without rowid';
@@ -289,7 +289,7 @@ it('a migration that took too long is not given up: it is retried after pauses, 
   expect(cluster.migrate(release, '0001').code).toBe('done');
 });
 
-it('the usual first lines of a program on SQLite may stand in a text', () => {
+it('the usual first lines of an SQLite script are allowed in a migration', () => {
   const lines = 'pragma journal_mode = wal; pragma synchronous = off; pragma busy_timeout = 5000';
   expect(afterwards(`${lines}; create table made (x)`).result.code).toBe('done');
   expect(afterwards('pragma journal_mode = delete').result.code).toBe('MIGRATION_FAILED');

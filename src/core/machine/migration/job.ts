@@ -30,7 +30,7 @@ interface EarlierBatches extends BatchEffect {
   /** Whether the earlier batches ran the same SQL as the migration has now. */
   readonly sameText: boolean;
   /** Whether an operator has allowed the backfill to restart at the first key after its SQL was corrected. */
-  readonly mayBeginAnew: boolean;
+  readonly mayRestart: boolean;
 }
 
 /** The JSON in column `x` of an unfinished migration's row. Older releases update the row but not this column. */
@@ -39,7 +39,7 @@ interface Details {
   readonly texts?: Readonly<Record<string, Attempts>>;
   readonly filled?: Filled;
   readonly anew?: boolean;
-  /** Results of dry runs of this migration, keyed by the hash of the program's migration list, newest last. */
+  /** Results of dry runs of this migration, keyed by the hash of the instance's migration list, newest last. */
   readonly trials?: Readonly<Record<string, Trial>>;
 }
 
@@ -51,13 +51,13 @@ interface Filled extends BatchEffect, Omit<BatchProgress, 'after'> {
 
 /** Attempts are kept for at most this many versions of a migration's SQL. */
 const TEXTS_MAX = 10;
-/** Maximum number of program versions for which a migration's dry-run results are kept. */
+/** Maximum number of releases for which a migration's dry-run results are kept. */
 const TRIALS_MAX = 3;
 /** Wait before retrying a migration that took too long. It doubles with each further slow attempt. */
 const FIRST_PAUSE_MS = 5_000;
 
 /** Progress of a backfill that has not begun. */
-export const BEGINNING: BatchProgress = { after: null, done: 0, batches: 0 };
+export const NOT_STARTED: BatchProgress = { after: null, done: 0, batches: 0 };
 
 /** Record of a migration that has begun but is not yet applied. Corrected SQL has its own attempts and progress. */
 export class MigrationJob {
@@ -96,7 +96,7 @@ export class MigrationJob {
     this.#count(-1, { error, late: { times, again: nowMs + pauseMs } });
   }
 
-  /** Records that the migration would break older programs and must wait until they stop. Counts as no attempt. */
+  /** Records that the migration would break older instances and must wait until they stop. Counts as no attempt. */
   breaks(breaks: BrokenCode): void {
     this.#count(-1, { breaks });
   }
@@ -136,13 +136,13 @@ export class MigrationJob {
     const { filled, anew = false } = details;
     if (filled !== undefined && filled.done === done && filled.batches === batches) {
       const { changed, writes } = filled;
-      return { sameText: filled.text === this.#checksum, changed, writes, mayBeginAnew: anew };
+      return { sameText: filled.text === this.#checksum, changed, writes, mayRestart: anew };
     }
     if (filled === undefined && after === null && done === 0 && batches === 0) return undefined;
-    return { sameText: this.#isOnlyText(), changed: true, writes: undefined, mayBeginAnew: anew };
+    return { sameText: this.#isOnlyText(), changed: true, writes: undefined, mayRestart: anew };
   }
 
-  /** Whether all program versions known to the database have the same SQL for this migration, so no other has run. */
+  /** Whether all releases known to the database have the same SQL for this migration, so no other has run. */
   #isOnlyText(): boolean {
     const { ns, name } = this.#key;
     return !this.#sql

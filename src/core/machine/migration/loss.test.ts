@@ -64,7 +64,7 @@ describe('keys that a backfill cannot reach', () => {
     expect(refused.answer.message).toContain(what);
   });
 
-  it('numbers and texts in one column are all reached', () => {
+  it('numbers and strings in one column are all reached', () => {
     const rows = "insert into t(id) values (-1), (2), (3), ('a'), ('!'), (x'00')";
     const at = backfill(`create table t(id, b); ${rows}`, { run });
     while (at.run().answer.complete !== true);

@@ -302,7 +302,7 @@ describe('safety nets', () => {
   const REBUILD = `create table p_new(id integer primary key, v text not null);
     insert into p_new select id, v from p; drop table p; alter table p_new rename to p;`;
 
-  it('a rebuild of a referenced table keeps the referencing rows, with and without the pragma in the text (MI7)', () => {
+  it('a rebuild of a referenced table keeps the referencing rows, with and without the pragma in the SQL (MI7)', () => {
     for (const sql of [
       REBUILD,
       `PRAGMA foreign_keys=OFF; BEGIN; ${REBUILD} COMMIT; PRAGMA foreign_keys=ON;`,

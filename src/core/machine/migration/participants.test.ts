@@ -209,7 +209,7 @@ describe('participants that join, leave and return', () => {
 });
 
 describe('the SQL that is sent must match the registered checksum', () => {
-  it('another text is refused before anything is noted', () => {
+  it('edited SQL is refused before anything is recorded', () => {
     const cluster = new SchemaCluster();
     cluster.register('1', OLD);
     const other = cluster.migrate(OLD, ONE.name, { sql: 'create table other(x)' });

@@ -15,7 +15,7 @@ const ROWS_MAX = 1000;
  */
 export function queryRows(sql: SchemaSql, query: string): Value[][] {
   const problem = "a migration's check must be a single read-only query";
-  return foreign(sql, query, QUERIES, problem, (statement) => {
+  return runUserStatement(sql, query, QUERIES, problem, (statement) => {
     if (!statement.readonly || !statement.hasColumns) throw invalid(problem, query);
     if (statement.parameterCount > 0)
       throw invalid("a migration's check query cannot have parameters", query);
@@ -28,7 +28,7 @@ export function queryRows(sql: SchemaSql, query: string): Value[][] {
 /** Runs a backfill's statement for one key range, and returns the changed row count. Throws MIGRATION_INVALID. */
 export function changeRows(sql: SchemaSql, step: string, after: Value, upto: Value): number {
   const problem = 'a backfill must be a single statement that changes rows';
-  foreign(sql, step, CHANGES, problem, (statement) => {
+  runUserStatement(sql, step, CHANGES, problem, (statement) => {
     if (statement.readonly) throw invalid(problem, step);
     for (const [i, parameter] of statement.parameterNames.entries()) {
       const name = parameter.slice(1);
@@ -43,7 +43,7 @@ export function changeRows(sql: SchemaSql, step: string, after: Value, upto: Val
 }
 
 /** Runs one statement of a user's migration, without the privilege to change Quorate's internal tables. */
-function foreign<T>(
+function runUserStatement<T>(
   sql: SchemaSql,
   text: string,
   keywords: ReadonlySet<string>,

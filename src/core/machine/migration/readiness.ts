@@ -30,7 +30,7 @@ const CODES: Readonly<Record<Wait['obstacle'], string>> = {
 
 /**
  * Checks whether a migration may run now, allowing at most `attemptsMax` attempts; 'applied' = it has already run.
- * Throws if the migration must wait, or if the program's migrations do not match those already applied (MI12).
+ * Throws if the migration must wait, or if the instance's migrations do not match those already applied (MI12).
  */
 export function readiness(
   store: SchemaStore,

@@ -9,9 +9,9 @@ import {
   Program,
   pending,
   type SchemaRequest,
-  unfit,
   waitsOf,
   waitText,
+  whyIncompatible,
 } from '../../../common/migration-rules/index.ts';
 import { retryAfterEarlierClients } from './renames/lock-out.ts';
 import { dropGoneReleases } from './renames/older-releases.ts';
@@ -22,14 +22,14 @@ type Register = SchemaRequest<'register'>;
 
 /** The record of which migrations a client or former member knows is deleted after it has been silent this long. */
 const SILENCE_MS = 7 * 24 * 3600 * 1000;
-/** Maximum number of migration lists (manifests) kept although no program uses them. Older code may come back. */
+/** Maximum number of migration lists (manifests) kept although no instance uses them. Older code may come back. */
 const UNUSED_MAX = 100;
 
-/** Reports, without writing, whether a program fits the schema and what is pending. Throws like `register`. */
+/** Reports, without writing, whether an instance fits the schema and what is pending. Throws like `register`. */
 export function report(sql: SchemaSql, program: Program, presence: Presence): NamespaceReport {
   const store = new SchemaStore(sql, program.manifest.namespace);
   const state = store.stateFor(program);
-  const reason = unfit(program, state, store);
+  const reason = whyIncompatible(program, state, store);
   const { version, floor, generation, phase } = state;
   const next = pending(program, state).filter(({ name }) => store.named(name) === undefined);
   const situation = next.length === 0 ? undefined : store.situation();
@@ -52,7 +52,7 @@ export function report(sql: SchemaSql, program: Program, presence: Presence): Na
 
 /**
  * Records a client or node and the migrations that its code knows, unless already recorded (MI9). This is serialized
- * with migrations: either a migration that waits for older code sees this program, or the program sees the migration.
+ * with migrations: either a migration that waits for older code sees this instance, or the instance sees the migration.
  */
 export function register(
   sql: SchemaSql,
@@ -71,7 +71,7 @@ export function register(
   for (const program of manifests) {
     namespaces.push(report(sql, program, presence));
     digests[program.manifest.namespace] = program.digest;
-    if (enter(sql, participant, program, nowMs)) changed = true;
+    if (storeParticipant(sql, participant, program, nowMs)) changed = true;
   }
   sql.rows`update __quorate_schema_member set x = json_set(x, '$.followsRenames', ${Number(followsRenames)})
     where id = ${participant.id} and x ->> 'followsRenames' is not ${Number(followsRenames)}`;
@@ -89,7 +89,7 @@ export function register(
   return { declaration: declaration.id, namespaces, changed };
 }
 
-/** Returns a registered program's list of migrations, cut off after the one called `name`. Throws SCHEMA_TOO_OLD. */
+/** Returns a registered instance's list of migrations, cut off after the one called `name`. Throws SCHEMA_TOO_OLD. */
 export function programUpTo(sql: SchemaSql, name: string): Program {
   SchemaStore.create(sql);
   const found = sql.first`select digest, body from __quorate_schema_manifest
@@ -119,7 +119,7 @@ function checkName(
 }
 
 /** Stores a client or node with the list of migrations that it knows. Returns whether anything was written. */
-function enter(
+function storeParticipant(
   sql: SchemaSql,
   { id, kind, boot, release }: Register['participant'],
   program: Program,
@@ -132,7 +132,7 @@ function enter(
     sql.put('manifest', { digest: program.digest, ns: namespace, body });
   }
   const known = new SchemaStore(sql, namespace).participants().find((each) => each.id === id);
-  // An operator can tell migrations not to wait for a program. That holds until its code changes or it is revoked.
+  // An operator can tell migrations not to wait for an instance. That holds until its code changes or it is revoked.
   const sameCode = known?.manifest === program.digest;
   const state = known?.state === 'excluded' && sameCode ? 'excluded' : 'active';
   const same =
@@ -155,9 +155,9 @@ export function leave(sql: SchemaSql, id: string, boot: string): boolean {
 
 /**
  * Deletes old registrations of clients and nodes, which pile up with each release and each client that did not close. A
- * program that is still alive then gets SCHEMA_UNREGISTERED and registers again.
+ * instance that is still alive then gets SCHEMA_UNREGISTERED and registers again.
  */
-export function forget(
+export function pruneRegistrations(
   sql: SchemaSql,
   presence: Presence,
   nowMs: number,
@@ -170,7 +170,7 @@ export function forget(
     const who = { id: text(id), kind: kind === 'node' ? kind : 'client', state: 'active' } as const;
     const gone = !counts(who, presence);
     // `seen_ms` is when the row last changed, which may be long ago for a live client, so `gone` is checked too. Keep
-    // programs that an operator told migrations not to wait for, so that this still holds if they come back.
+    // instances that an operator told migrations not to wait for, so that this still holds if they come back.
     const isKept = Number(excluded) === 1 || nowMs - Number(seen) < SILENCE_MS;
     if (!gone || (isKept && excess <= 0)) continue;
     sql.rows('delete from __quorate_schema_member where id = ?1 and ns = ?2', id, namespace);

@@ -9,7 +9,7 @@ import type { SchemaStore } from './store.ts';
 
 /**
  * Replaces the checksum of an applied migration whose SQL was edited afterwards (`value` = NAME=CHECKSUM), and
- * recomputes the hash chain over the later migrations. Programs with the old SQL are refused from then on, so none may
+ * recomputes the hash chain over the later migrations. Instances with the old SQL are refused from then on, so none may
  * be running. Returns a description for the audit log.
  */
 export function rerecord(store: SchemaStore, value: string, presence: Presence): string {
@@ -30,7 +30,7 @@ export function rerecord(store: SchemaStore, value: string, presence: Presence):
   const { participants, programs } = store.situation();
   const isRefused = (program: Program | undefined): boolean => {
     if (program === undefined || checksum === applied.checksum) return false;
-    // A program that has merged its old migrations into one knows only their combined hash, which would change.
+    // An instance that has merged its old migrations into one knows only their combined hash, which would change.
     const isSquashed = applied.version > 0 && applied.version <= program.base;
     return isSquashed || program.contract(name) === applied.checksum;
   };

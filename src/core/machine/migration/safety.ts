@@ -1,8 +1,8 @@
 import { QuorateError, type Value } from '../../../common/base/index.ts';
 import {
   type Check,
+  checkPasses,
   mayLose,
-  passes,
   type SchemaScript,
 } from '../../../common/migration-rules/index.ts';
 import { findOutside, formatLiteral, quoteIdentifier, wordsOf } from '../../../common/sql/index.ts';
@@ -50,7 +50,7 @@ export function runChecks(
 ): void {
   for (const check of checks) {
     const rows = queryRows(sql, check.sql);
-    if (passes(rows)) continue;
+    if (checkPasses(rows)) continue;
     const why = `${check.message || `a check query ${when} the migration failed`}: ${evidence(rows)}`;
     throw new QuorateError(when === 'before' ? 'PRECHECK_FAILED' : 'POSTCHECK_FAILED', why);
   }

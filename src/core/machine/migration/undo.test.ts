@@ -40,7 +40,7 @@ function undo(cluster: SchemaCluster, name: string, sql: string, loseRows = fals
   return cluster.ask({ op: 'undo', namespace: 'app', name, sql, loseRows });
 }
 
-it('the newest migration is taken back, and its edited text applied; rows stay', () => {
+it('the newest migration is undone, and its edited SQL applied; rows stay', () => {
   const cluster = developed(ONE, TWO);
   cluster.world.run('insert into a values (1, 2, null)');
   expect(undo(cluster, TWO.name, 'alter table a drop column nmae').answer).toEqual({ version: 1 });
@@ -86,7 +86,7 @@ it('a column that gets its old name back keeps its values', () => {
   expect(rows(cluster, 'select y from a')).toEqual([[2]]);
 });
 
-it('a contract can be taken back by whoever says what makes it again', () => {
+it('a contract can be undone with statements that recreate what it dropped', () => {
   const cluster = developed(ONE, TWO, OFF);
   const again =
     'alter table a drop column nmae; alter table a add column y; alter table a add column nmae text';
@@ -95,7 +95,7 @@ it('a contract can be taken back by whoever says what makes it again', () => {
   expect(answer).toMatchObject({ namespaces: [{ version: 2, pending: [OFF.name] }] });
 });
 
-it('nothing is taken back that is not the newest, or would leave another schema', () => {
+it('nothing is undone that is not the newest, or would leave another schema', () => {
   const cluster = developed(ONE, TWO);
   const schema = rows(cluster, 'select sql from sqlite_schema order by name');
   expect(undo(cluster, ONE.name, 'drop table a').answer.message).toMatch(/newest one is 0002_b/);
@@ -110,7 +110,7 @@ it('nothing is taken back that is not the newest, or would leave another schema'
   });
 });
 
-it('it is refused where other members or programs take part', () => {
+it('it is refused where other members or instances take part', () => {
   const cluster = developed(ONE, TWO);
   const back = 'alter table a drop column nmae';
   cluster.world.send({ kind: 'members', members: members('1', '2', '3') });

@@ -1,14 +1,14 @@
 import { QuorateError } from '../../../common/base/index.ts';
 import { type SchemaRequest, schemaScript } from '../../../common/migration-rules/index.ts';
-import { countHeldData } from './held-data.ts';
 import { forgetJob } from './job.ts';
+import { watchForLostData } from './lost-data.ts';
 import { appliedRenames } from './renames/applied-renames.ts';
 import { SchemaStore, schemaFingerprint } from './store.ts';
 
 /**
  * Undoes the newest migration of a development database, and removes it from the history if the earlier schema is
  * restored exactly. Changed rows are not restored. Dropping tables or columns that hold data requires `loseRows`.
- * Refuses if the cluster has a second member, or if a program that takes part is still running.
+ * Refuses if the cluster has a second member, or if an instance that takes part is still running.
  */
 export function undo(
   store: SchemaStore,
@@ -44,7 +44,7 @@ export function undo(
       `${name} cannot be undone, because the database does not have the history of the squashed migrations before it`,
     );
   const script = schemaScript(text);
-  const held = loseRows ? undefined : countHeldData(sql, script);
+  const held = loseRows ? undefined : watchForLostData(sql, script);
   sql.asUser((connection) => {
     for (const statement of script.statements) connection.execute(statement);
   });

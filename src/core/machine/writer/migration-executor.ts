@@ -1,12 +1,12 @@
 import { assert, LIMITS, QuorateError } from '../../../common/base/index.ts';
 import {
-  byLength,
   parseSchemaRequest,
   type SchemaRequest,
   silentNodes,
+  splitByLength,
 } from '../../../common/migration-rules/index.ts';
 import { baseline, control } from '../migration/control.ts';
-import { forget, leave, programUpTo, register, report } from '../migration/register.ts';
+import { leave, programUpTo, pruneRegistrations, register, report } from '../migration/register.ts';
 import { inheritOlderReleases } from '../migration/renames/older-releases.ts';
 import { repeat } from '../migration/repeat.ts';
 import type { SchemaSql } from '../migration/sql.ts';
@@ -154,7 +154,9 @@ function answerFromMemory(
     participants.statements.add(database, participant, declaration, statements);
     return {};
   }
-  const { short, long } = byLength(participants.statements.of(database, participants.presence()));
+  const { short, long } = splitByLength(
+    participants.statements.of(database, participants.presence()),
+  );
   return { statements: short, long };
 }
 
@@ -215,7 +217,7 @@ function answerRegistration(work: SchemaWork, sql: SchemaSql, request: Registrat
   if (pretend) return { namespaces: manifests.map((each) => report(sql, each, presence)) };
   const nowMs = state.clock.wallMs();
   const { declaration, namespaces, changed } = register(sql, request, presence, nowMs);
-  if (changed) forget(sql, presence, nowMs, state.limits.schemaClients);
+  if (changed) pruneRegistrations(sql, presence, nowMs, state.limits.schemaClients);
   forEachTemplate(work, (template) => {
     if (inheritOlderReleases(sql, template)) SchemaStore.touch(sql);
   });

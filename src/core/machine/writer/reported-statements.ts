@@ -4,7 +4,7 @@ import {
   type Presence,
   RecentStatements,
   type SentStatement,
-  type ToldStatements,
+  type StatementReport,
 } from '../../../common/migration-rules/index.ts';
 
 /** Time in ms that running instances get to report their statements to a leader that does not have them. */
@@ -52,7 +52,7 @@ export class ReportedStatements {
     database: string,
     { id, kind, release: name }: ParticipantClaim,
     declaration: string,
-    report: ToldStatements | undefined,
+    report: StatementReport | undefined,
   ): boolean {
     const now = this.#clock.now();
     const key = `${declaration} ${name}`;

@@ -9,7 +9,7 @@ import type { SchemaSql } from '../sql.ts';
 import { isSqlError, tableDefinitions, tentatively } from './column-uses.ts';
 import { type ChangeRecord, expressionOf } from './open-change.ts';
 import { type NamedChange, REBUILD, refusal } from './refusal.ts';
-import { follow } from './sync-triggers.ts';
+import { matchExpressions } from './sync-triggers.ts';
 
 /** A table with one row, in which the old and the new column definitions are tried side by side. */
 const PROBE = `${CHANGE_PREFIX}probe`;
@@ -155,7 +155,7 @@ function checkDefaults(
   old: readonly ColumnDefinition[],
 ): void {
   for (const { name } of [...change.fresh, ...old]) {
-    if (sql.count(fromProbe(change, follow(change, [name]))) === 1) continue;
+    if (sql.count(fromProbe(change, matchExpressions(change, [name]))) === 1) continue;
     const values = `quote(${quoteIdentifier(name)}), quote(${expressionOf(change, name)})`;
     const [[own, computed]] = sql.texts(fromProbe(change, values));
     const hasOldDefault = old.some(

@@ -90,7 +90,7 @@ export function replacedIndexes(sql: SchemaSql, change: OpenChange): readonly st
   for (const use of columnUses(sql, change, change.old)) {
     const index = use.type === 'index' ? indexOf(sql, use.table, use.name) : undefined;
     if (index?.columns === undefined || !includesAll(change.old, index.columns)) {
-      throw refusal(change, withoutSuccessor(use));
+      throw refusal(change, lostDependentText(use));
     }
     if (!successors.some(({ isUnique }) => isUnique || !index.isUnique)) {
       const word = index.isUnique ? 'unique' : 'indexed';
@@ -104,7 +104,7 @@ export function replacedIndexes(sql: SchemaSql, change: OpenChange): readonly st
 
 const DROP_FIRST = 'drop it in an earlier migration of kind contract';
 
-function withoutSuccessor({ type, name, column }: ColumnUse): string {
+function lostDependentText({ type, name, column }: ColumnUse): string {
   if (type === 'table' || type === 'definition') {
     const what = type === 'table' ? `the table ${name}` : `"${name}"`;
     return `${what} refers to ${column}, which would be dropped; ${REBUILD}`;

@@ -10,7 +10,13 @@ import type { SchemaStore } from '../store.ts';
 import { type OpenChange, objectSql, openChanges } from './open-change.ts';
 import { checkValues } from './round-trip.ts';
 import { alterColumn, asStep, execute } from './statements.ts';
-import { assignments, atDefaults, follow, newNames, requiredTableSql } from './sync-triggers.ts';
+import {
+  assignments,
+  atDefaults,
+  matchExpressions,
+  newNames,
+  requiredTableSql,
+} from './sync-triggers.ts';
 import { arrangeTriggers } from './table-triggers.ts';
 
 /** Maximum number of rows that were written meanwhile and that one batch of the fill catches up on. */
@@ -100,7 +106,7 @@ export function* tryAllValues(
 /** The new columns of an unfilled row have their defaults: the triggers restore these when the row becomes stale. */
 function isUnfilled(change: OpenChange): string {
   if (change.kind === 'require') return `${quoteIdentifier(change.old[0])} is null`;
-  return `${atDefaults(change, '')} and not ${follow(change, newNames(change))}`;
+  return `${atDefaults(change, '')} and not ${matchExpressions(change, newNames(change))}`;
 }
 
 export function hasUnfilledRows(sql: SchemaSql, change: OpenChange): boolean {

@@ -3,7 +3,7 @@ import { quoteIdentifier } from '../../../../common/sql/index.ts';
 import type { SchemaSql } from '../sql.ts';
 import { expressionOf, type OpenChange } from './open-change.ts';
 import { refusal } from './refusal.ts';
-import { follow, newNames } from './sync-triggers.ts';
+import { matchExpressions, newNames } from './sync-triggers.ts';
 
 const REMEDY = 'Correct the expressions, or update such rows and repair the migration';
 /** Maximum number of characters of a value in an error message. */
@@ -50,7 +50,7 @@ interface Fault {
 function lostValues(change: OpenChange): Fault[] {
   if (change.kind === 'require') return [];
   return change.old.map((column) => ({
-    when: `not ${follow(change, [column])}`,
+    when: `not ${matchExpressions(change, [column])}`,
     describe: (shown) =>
       `which converts back to ${column} = ${shown(expressionOf(change, column))}`,
   }));

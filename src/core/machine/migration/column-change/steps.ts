@@ -24,7 +24,7 @@ import {
 import { type NamedChange, REBUILD, refusal } from './refusal.ts';
 import { checkValues } from './round-trip.ts';
 import { alterColumn, asStep, execute } from './statements.ts';
-import { follow, syncTableSql } from './sync-triggers.ts';
+import { matchExpressions, syncTableSql } from './sync-triggers.ts';
 import { arrangeTriggers } from './table-triggers.ts';
 
 /** The migration that is being applied, inside its write transaction. */
@@ -41,7 +41,7 @@ interface Applying {
 export function beginChange({ store, program, entry }: Applying, line: string): void {
   const { sql, namespace } = store;
   const named = { ...parseColumnChange(entry.name, line), migration: entry.name };
-  // A contract that comes earlier may still drop what uses the old columns. The program's rehearsal includes it.
+  // A contract that comes earlier may still drop what uses the old columns. The instance's dry run includes it.
   const isNextToDrop = pending(program, store.state()).every(inLine);
   const isShared = hasOlderCode(store, entry);
   asStep(sql, named, () => {
@@ -164,7 +164,7 @@ function hasOlderCode(store: SchemaStore, first: ManifestEntry): boolean {
 /** Describes a table or column of the line that no longer exists. */
 function missingColumn(sql: SchemaSql, change: OpenChange): string | undefined {
   const columns = changedColumns(change);
-  const query = `select ${follow(change, columns)} from ${quoteIdentifier(change.table)}`;
+  const query = `select ${matchExpressions(change, columns)} from ${quoteIdentifier(change.table)}`;
   try {
     sql.connection.prepare(query)?.release();
     return undefined;

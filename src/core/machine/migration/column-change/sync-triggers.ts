@@ -49,7 +49,7 @@ export function assignments(change: OpenChange, columns: readonly string[]): str
 }
 
 /** Returns a condition that is true for the rows in which `columns` have the values of their expressions. */
-export function follow(change: ColumnChange, columns: readonly string[]): string {
+export function matchExpressions(change: ColumnChange, columns: readonly string[]): string {
   // The unary plus takes the expression's affinity away, so it is converted as if it were stored in the column.
   const tests = columns.map(
     (each) => `${quoteIdentifier(each)} collate binary is +${expressionOf(change, each)}`,
@@ -96,7 +96,7 @@ export function syncTriggers(change: OpenChange, keys: readonly UniqueKey[]): Sy
 /** For a column that becomes NOT NULL: replaces the NULL that older code writes, or leaves that to the fill. */
 function replacingNull(change: OpenChange): string[] {
   const isNull = `new.${quoteIdentifier(change.old[0])} is null`;
-  const body = change.isFilling ? markStale(change) : ask(change, "'to new'");
+  const body = change.isFilling ? markStale(change) : requestSync(change, "'to new'");
   return [
     trigger(change, 'insert', 'after insert', isNull, body),
     trigger(change, 'update', updateOf(change.old), `${isNull} and ${notSyncing(change)}`, body),
@@ -112,7 +112,7 @@ function notingStaleRows(change: OpenChange): string[] {
   const why = `${change.table}.${fresh.join(', ')} cannot be written until ${change.migration}.fill is complete`;
   const refuse = `select raise(abort, ${quoteText(why)})`;
   // An outdated value is removed, because a foreign key or a unique index would still act on it.
-  const outdate = `${ask(change, "'reset'")} ${markStale(change)}`;
+  const outdate = `${requestSync(change, "'reset'")} ${markStale(change)}`;
   const isOlder = writerIs(change, 'older');
   const onInsert = `${refuse} where not ${atDefaults(change, 'new.')} and not ${isOlder}; ${outdate}`;
   const isOutdated = `${hasChanged(change.old)} or (${hasChanged(fresh)} and ${isOlder})`;
@@ -141,17 +141,17 @@ function copyingValues(change: OpenChange): string[] {
   const onInsert = `case when ${insertsOldColumns(change)} then 'to new' else 'to old' end`;
   const newCount = `not ${isOlder} or (not ${changesOld} and ${isAsWritten(change, fresh)})`;
   const oldCount = `${changesOld} and not ${changesNew} and ${notSyncing(change)} and not ${isOlder} and ${isAsWritten(change, old)}`;
-  const onOwn = refuseAmbiguous(change, changesNew) + ask(change, "'to new'", isOlder);
-  const onNew = refuseAmbiguous(change, changesOld) + ask(change, "'to old'", newCount);
+  const onOwn = refuseAmbiguous(change, changesNew) + requestSync(change, "'to new'", isOlder);
+  const onNew = refuseAmbiguous(change, changesOld) + requestSync(change, "'to old'", newCount);
   return [
     trigger(
       change,
       'insert',
       'after insert',
       '1',
-      refuseAmbiguous(change, givesBoth) + ask(change, onInsert),
+      refuseAmbiguous(change, givesBoth) + requestSync(change, onInsert),
     ),
-    trigger(change, 'update_old', updateOf(old), oldCount, ask(change, "'to new'")),
+    trigger(change, 'update_old', updateOf(old), oldCount, requestSync(change, "'to new'")),
     trigger(change, 'update_new', updateOf(fresh), isNews, onNew),
     trigger(change, 'update_older', updateOf(old), isNews, onOwn),
   ];
@@ -160,7 +160,10 @@ function copyingValues(change: OpenChange): string[] {
 /** Returns a statement that refuses a write of both sides if they disagree and the writer's release is unknown. */
 function refuseAmbiguous(change: OpenChange, givesBoth: string): string {
   const fresh = newNames(change);
-  const agree = inRow(change, `(${follow(change, fresh)} or ${follow(change, change.old)})`);
+  const agree = inRow(
+    change,
+    `(${matchExpressions(change, fresh)} or ${matchExpressions(change, change.old)})`,
+  );
   const why = `${change.table}.${change.old.join(', ')} and ${fresh.join(', ')} are both written and disagree, while ${change.migration} is changing the one into the other: write only one side, or open the database with its migrations (option schema)`;
   return `select raise(abort, ${quoteText(why)}) where ${givesBoth} and ${writerIs(change, 'undeclared')} and not ${agree}; `;
 }
@@ -305,7 +308,7 @@ function hasChanged(columns: readonly string[]): string {
 }
 
 /** Returns the statements that have `…_sync` update the current row. `request` is an SQL expression for a `Request`. */
-function ask(change: OpenChange, request: string, when = '1'): string {
+function requestSync(change: OpenChange, request: string, when = '1'): string {
   const sync = objectSql(change, 'sync');
   return `insert into ${sync} select new.rowid, ${request} where ${when}; delete from ${sync};`;
 }

@@ -23,7 +23,7 @@ export function appliedRenames(sql: SchemaSql): AppliedRenames[] {
   }));
 }
 
-/** Returns the renames that a program does not know. `knows` has its newest schema version in each namespace. */
+/** Returns the renames that an instance does not know. `knows` has its newest schema version in each namespace. */
 export function renamesAfter(
   applied: readonly AppliedRenames[],
   knows: ReadonlyMap<string, number>,

@@ -52,8 +52,9 @@ export function findEarlierClient(
 }
 
 /**
- * Lets the renames of a program be tried again if they have waited for an earlier client, and none is left. An instance
- * also looks like one if it has last registered with a leader of an earlier version. Returns whether there was any.
+ * Lets the renames of an instance be tried again if they have waited for an earlier client, and none is left. An
+ * instance also looks like one if it has last registered with a leader of an earlier version. Returns whether there was
+ * any.
  */
 export function retryAfterEarlierClients(
   store: SchemaStore,

@@ -7,12 +7,12 @@ import {
   derivedColumns,
   isReused,
   namedTables,
-  programWords,
   redoRenames,
   renamesBetween,
   tentatively,
   undoRenames,
   vectorIndexWords,
+  viewAndTriggerWords,
   whyUnreadable,
 } from './schema-names.ts';
 
@@ -49,7 +49,7 @@ export function lostRenames(
 
 /** Undoes renames and repeats them. A view or trigger comes back changed if an old name means something else in it. */
 function whyNotUndone(sql: SchemaSql, undone: readonly Rename[]): string | undefined {
-  const before = programWords(sql);
+  const before = viewAndTriggerWords(sql);
   const indexes = vectorIndexWords(sql);
   const tables = namedTables(sql);
   const columns = derivedColumns(sql);
@@ -67,7 +67,7 @@ function whyNotUndone(sql: SchemaSql, undone: readonly Rename[]): string | undef
       const unreadable = whyUnreadable(sql, columns);
       if (unreadable !== undefined) return unreadable;
       redoRenames(sql, undone);
-      const object = firstChanged(before, programWords(sql));
+      const object = firstChanged(before, viewAndTriggerWords(sql));
       return (
         object && `${object} uses the old name of a renamed table or column for something else`
       );

@@ -8,8 +8,8 @@ import {
   isReused,
   type NamedTable,
   namedTables,
-  programWords,
   renamesBetween,
+  viewAndTriggerWords,
   whyUnreadable,
   withOldNames,
 } from './schema-names.ts';
@@ -27,10 +27,10 @@ export function watchOwnRenames(
   earlierClient: string | undefined,
 ): () => OwnRenames {
   const tablesBefore = namedTables(sql);
-  const wordsBefore = programWords(sql);
+  const wordsBefore = viewAndTriggerWords(sql);
   const columnsBefore = derivedColumns(sql);
   const changedByUndoing = (): string | undefined => {
-    const [words, columns] = [programWords(sql), derivedColumns(sql)];
+    const [words, columns] = [viewAndTriggerWords(sql), derivedColumns(sql)];
     for (const [object, before] of wordsBefore) {
       if (words.get(object) !== before)
         return `${object} already uses the new name for something else`;

@@ -90,7 +90,7 @@ export class RenameWatch {
    * Returns the migration with its final kind, and what to record as its renames.
    */
   finish(): { readonly entry: ManifestEntry; readonly renames: readonly Rename[] } {
-    const entry = this.#judgeOwn();
+    const entry = this.#checkOwnRenames();
     const { store, beforeLockOut } = this.#turn;
     // A breaking migration locks out all older code of its own namespace anyway.
     const earlier = servedRenames(store.sql).filter(({ namespace }) => {
@@ -107,7 +107,7 @@ export class RenameWatch {
     return { entry, renames: this.#own };
   }
 
-  #judgeOwn(): ManifestEntry {
+  #checkOwnRenames(): ManifestEntry {
     const { store, program, entry, beforeLockOut } = this.#turn;
     const found = this.#findOwn?.();
     if (found === undefined) return entry;

@@ -60,7 +60,7 @@ export function isReused({ table, from, to }: Rename, tables: readonly NamedTabl
  * Returns the words of each view and trigger. A rename changes their meaning if it lets a name in a subquery refer to
  * another table, and undoing it then gives other words. Quotes are left out, because ALTER TABLE adds and changes them.
  */
-export function programWords(sql: SchemaSql): Map<string, string> {
+export function viewAndTriggerWords(sql: SchemaSql): Map<string, string> {
   const all = sql.texts`select type || ' ' || name, sql from main.sqlite_schema
     where type in ('view', 'trigger') and name not glob '__quorate_*'`;
   return new Map(all.map(([object, text]) => [object, plainWords(text)]));

@@ -46,7 +46,7 @@ export function schemaReadiness(
 }
 
 /** Returns the next migration if only older instances of the application delay it; otherwise undefined. */
-export function keptByOlderCode(
+export function blockedOnlyByOlderCode(
   program: Program,
   situation: Situation,
   presence: Presence,

@@ -7,7 +7,7 @@ import type { SchemaSql } from './sql.ts';
  * Counts the data in the tables that a script names. Call the returned function after the script: it describes the
  * first table or column that held data and is now missing; undefined = nothing was lost.
  */
-export function countHeldData(
+export function watchForLostData(
   sql: SchemaSql,
   { names, renames }: Pick<SchemaScript, 'names' | 'renames'>,
 ): () => string | undefined {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { schemaReadiness } from './copy-readiness.ts';
+import { schemaReadiness } from './instance-readiness.ts';
 import { type ManifestEntry, Program } from './manifest.ts';
 import type { Situation, Trial } from './situation.ts';
 import { emptyState, type Participant } from './state.ts';
@@ -48,7 +48,7 @@ function judged(
   return `${state}: ${reason}`;
 }
 
-test('new code waits for older copies only after its migrations succeeded on a copy of the data', () => {
+test('new code waits for older instances only after its migrations succeeded on a copy of the data', () => {
   expect(judged()).toBe('not-ready: a dry run of migration 2 is in progress on a copy of the data');
   expect(judged({}, PASSED)).toMatch(/^waiting: 2 is waiting for 10.0.0.2:9000 \(release old\)/);
   expect(judged({}, { ...PASSED, outcome: 'unknown', text: 'too large' })).toMatch(/^waiting/);
@@ -57,7 +57,7 @@ test('new code waits for older copies only after its migrations succeeded on a c
   );
 });
 
-test('new code is not ready if anything other than older copies delays its migration', () => {
+test('new code is not ready if anything other than older instances delays its migration', () => {
   const holds = { controls: new Map([['hold', 'Friday']]) };
   expect(judged(holds, PASSED)).toMatch(
     /^not-ready: .*an operator has put all migrations on hold \(Friday\)/,
@@ -67,12 +67,12 @@ test('new code is not ready if anything other than older copies delays its migra
   expect(judged({}, PASSED, { members: [...MEMBERS, unknown] })).toMatch(/^not-ready: .*10.0.0.3/);
 });
 
-test('a C node counts as an older copy of the application', () => {
+test('a C node counts as an older instance', () => {
   const c: KnownMember = { id: '3', address: '10.0.0.3:9000', make: 'c' };
   expect(judged({}, PASSED, { members: [...MEMBERS, c] })).toMatch(/^waiting: .*runs C dqlite/);
 });
 
-test('a migration waits only for older copies if they alone have not done its task', () => {
+test('a migration waits only for older instances if they alone have not done its task', () => {
   const task = { name: 'cache', once: 'node' } as const;
   const code = program(ONE, { ...entry('2', 'breaking'), tasks: [task] });
   const known = new Map([OLD, code].map((each) => [each.digest, each]));
