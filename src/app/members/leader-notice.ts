@@ -58,7 +58,7 @@ export class LeaderNotice {
     this.#leaderlessSince = isLeaderless ? (this.#leaderlessSince ?? now) : undefined;
     if (wasLeaderless && !isLeaderless) {
       spare(false);
-      notice.over('this node is in contact with a leader again, and can serve clients');
+      notice.resolved('this node is in contact with a leader again, and can serve clients');
     }
     if (now < this.#askAgainAt) return;
     if (this.#leaderlessSince === undefined) await this.#checkSplitBrain(status, now);
@@ -75,7 +75,7 @@ export class LeaderNotice {
     if (isSpare !== undefined) spare(isSpare);
     if (isSpare === true) this.#askAgainAt = now + SPARE_MS;
     else if (isEarly) this.#askAgainAt = since + WARN_AFTER_MS;
-    if (why !== undefined && (isCertain || !isEarly)) notice.say(why);
+    if (why !== undefined && (isCertain || !isEarly)) notice.log(why);
   }
 
   async #checkSplitBrain(status: NodeStatus, now: number): Promise<void> {
@@ -88,6 +88,6 @@ export class LeaderNotice {
     if (!isMember || others.length === 0) return;
     this.#askAgainAt = now + SPLIT_BRAIN_CHECK_MS;
     const warning = splitBrainWarning(status, await ask(others));
-    if (warning !== undefined) notice.say(warning);
+    if (warning !== undefined) notice.log(warning);
   }
 }

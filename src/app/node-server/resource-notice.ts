@@ -26,7 +26,7 @@ export function watchResources(
   const upcoming = new Notice(clock, log, DAY_MS);
   const full = new Notice(clock, log);
   const logFull = (): void => {
-    full.say('the disk is full: this node cannot store writes until you free some space');
+    full.log('the disk is full: this node cannot store writes until you free some space');
   };
   node.on((event) => {
     if (event.kind === 'disk' && event.state === 'full') logFull();
@@ -49,9 +49,9 @@ export function watchResources(
     if (status.diskFull) logFull();
     // A cleared `diskFull` is not enough: a small write such as a vote clears it while log writes would still fail.
     else if (freeBytes >= USABLE_BYTES)
-      full.over('the disk has free space again: this node has resumed storing writes');
+      full.resolved('the disk has free space again: this node has resumed storing writes');
     for (const { level, text } of resourceWarnings(status)) {
-      upcoming.say(`this node ${text}`, undefined, level);
+      upcoming.log(`this node ${text}`, undefined, level);
     }
     timer = clock.after(EVERY_MS, () => void check());
   };

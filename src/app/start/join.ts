@@ -66,7 +66,7 @@ export function joinCluster(
       );
       const isAlone = silent.length === servers.length;
       // If no listed server is reachable, log that at once. Still try to join: the client may know other members.
-      if (isAlone && !isStopped) notice.say(waitingFor(undefined, silent));
+      if (isAlone && !isStopped) notice.log(waitingFor(undefined, silent));
       try {
         await attempt(client.cluster, context, identity, former);
         await clearFlag(disk, 'joining');
@@ -80,7 +80,7 @@ export function joinCluster(
         }
         const reason = isAlone ? undefined : await explain(client.cluster, servers, error);
         if (isStopped) return;
-        notice.say(waitingFor(reason, silent));
+        notice.log(waitingFor(reason, silent));
         await new Promise<void>((resolve) => clock.after(RETRY_MS, resolve));
       }
     }

@@ -4,7 +4,7 @@ import {
   type Clock,
   type Connection,
   type Network,
-  STARTING_QUESTION,
+  STARTUP_PROGRESS_REQUEST,
   utf8,
 } from '../../common/base/index.ts';
 import type { WorkProgress } from '../../common/metrics/index.ts';
@@ -15,7 +15,7 @@ import {
   type TlsOptions,
 } from '../../common/platform/index.ts';
 
-const QUESTION = new ByteWriter(8).u64(STARTING_QUESTION).finish();
+const QUESTION = new ByteWriter(8).u64(STARTUP_PROGRESS_REQUEST).finish();
 const ANSWER_BYTES = 64 * 1024;
 /** Time limit when asking a node that is still starting for its progress. */
 const ANSWER_MS = 1_000;

@@ -17,7 +17,7 @@ export class Notice {
   }
 
   /** Logs the message unless it was logged recently. Returns whether it was logged. */
-  say(sentence: string, fields?: Parameters<Logger>[2], level: LogLevel = 'warn'): boolean {
+  log(sentence: string, fields?: Parameters<Logger>[2], level: LogLevel = 'warn'): boolean {
     const now = this.#clock.now();
     for (const [logged, at] of this.#loggedAt) {
       if (now - at >= this.#repeatMs) this.#loggedAt.delete(logged);
@@ -29,7 +29,7 @@ export class Notice {
   }
 
   /** Logs that the condition has ended, but only if the condition itself was logged. */
-  over(sentence: string): void {
+  resolved(sentence: string): void {
     if (this.#loggedAt.size === 0) return;
     this.#loggedAt.clear();
     this.#logger('info', sentence);

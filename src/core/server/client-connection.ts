@@ -5,7 +5,7 @@ import {
   DecodeError,
   isError,
   type NodeId,
-  STARTING_QUESTION,
+  STARTUP_PROGRESS_REQUEST,
   type Timer,
 } from '../../common/base/index.ts';
 import {
@@ -206,8 +206,11 @@ export class ClientConnection implements SessionOutput, ConnectionEvents {
       this.#isGreeted = true;
       this.isLegacy = version === PROTOCOL_VERSION_LEGACY;
     } else {
-      // Close on an unknown protocol version. Don't log STARTING_QUESTION, which only asks if a node is still starting.
-      this.end(version === STARTING_QUESTION ? '' : `unsupported protocol version ${version}`);
+      // Close on an unknown protocol version. Don't log STARTUP_PROGRESS_REQUEST, which only asks if a node is still
+      // starting.
+      this.end(
+        version === STARTUP_PROGRESS_REQUEST ? '' : `unsupported protocol version ${version}`,
+      );
     }
   }
 

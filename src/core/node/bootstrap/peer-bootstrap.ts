@@ -80,7 +80,7 @@ export class PeerBootstrap {
       if (outcome === 'created') return this.#reportUntilComplete();
       if (outcome === 'join') break;
       const isStuck = isLate && outcome !== 'again';
-      if (isStuck) this.#notice.say(`waiting for a cluster: ${outcome.reason}`);
+      if (isStuck) this.#notice.log(`waiting for a cluster: ${outcome.reason}`);
       const pause = withResolvers<undefined>();
       const timer = clock.after(isStuck ? SLOW_ROUND_MS : ROUND_MS, () => pause.resolve(undefined));
       await Promise.race([pause.promise, this.#stopping.promise]);

@@ -79,7 +79,7 @@ export class PeerDialler {
   }
 
   #warn(id: NodeId, address: string, found: NodeId): boolean {
-    return this.#node.notice.say(
+    return this.#node.notice.log(
       `node ${found} answers at ${address}, the address of member ${id}, so this node sends nothing there. ` +
         'If that member lost its data directory and the new node was started with --join or --peers, ' +
         'the new node replaces it automatically. If the address now belongs to another cluster, remove the member: ' +

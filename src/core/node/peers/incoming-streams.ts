@@ -191,7 +191,7 @@ class IncomingStream implements ConnectionEvents, RaftDecoderEvents {
   #warn(): void {
     // Do not warn while waiting to join: messages may still arrive for an earlier member at this node's address.
     if (!this.#node.isMember(this.#node.options.id)) return;
-    this.#node.notice.say(NON_MEMBER_IGNORED, { peer: this.from.id, address: this.from.address });
+    this.#node.notice.log(NON_MEMBER_IGNORED, { peer: this.from.id, address: this.from.address });
   }
 
   // — incoming data —

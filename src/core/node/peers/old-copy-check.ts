@@ -143,7 +143,7 @@ export class OldCopyCheck {
       `the cluster at ${address} has continued without this node: ` +
       'that cluster was recovered after losing its majority, was restored from a backup, or has removed this node. ' +
       `This node is quarantined, so that the old cluster cannot come back beside the new one. To rejoin, ${REJOIN_ADVICE}`;
-    notice.say(this.#exclusionMessage, { id }, 'error');
+    notice.log(this.#exclusionMessage, { id }, 'error');
     if (!this.#isSuspected && !raft.quarantined) this.#quarantineFor(answer);
     return true;
   }
@@ -213,7 +213,7 @@ export class OldCopyCheck {
     // A sole voter carries on despite its old directory, as no other node can lead. Non-voters may lose entries.
     if (this.#others.every(({ role }) => role !== 'voter')) {
       this.#answers.clear();
-      notice.say(
+      notice.log(
         'this node is the only voter, and runs on an old copy of its data directory: ' +
           `according to ${witness.address}, ${reason}. ` +
           'This node lacks the writes made since that copy, but that member may have them: ' +
@@ -271,7 +271,7 @@ export class OldCopyCheck {
     const { options, raft, notice } = this.#node;
     const { id } = options;
     if (this.#exclusionMessage !== undefined) {
-      notice.say(this.#exclusionMessage, { id }, 'error');
+      notice.log(this.#exclusionMessage, { id }, 'error');
       return;
     }
     // Log nothing if this node was removed from the cluster, because its removal is reported elsewhere.
@@ -285,7 +285,7 @@ export class OldCopyCheck {
         : `this node is quarantined, because the cluster lists it at another address (${listed}), ` +
           'so it may be a clone of the member there. ' +
           'Start it at that address, or rename its data directory and start it with --join';
-    notice.say(raft.isOnlyVoter ? WAS_ONLY_VOTER : text, { id });
+    notice.log(raft.isOnlyVoter ? WAS_ONLY_VOTER : text, { id });
   }
 
   /** Lets this node vote again once all members have answered. Tells Raft the highest term and newest log reported. */

@@ -54,7 +54,7 @@ export abstract class CutTask {
 export function reportFailure(node: NodeContext, what: string, error: unknown): void {
   if (node.stopping) return;
   if (error instanceof QuorateError && error.code === 'DISK_FAILED') node.fatal(error);
-  else node.notice.say(what, { reason: messageOf(error) });
+  else node.notice.log(what, { reason: messageOf(error) });
 }
 
 /** Pauses as long as the last step of a task took, at most 20 ms, to leave threads and disk to other work. */
