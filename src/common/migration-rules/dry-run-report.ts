@@ -34,7 +34,7 @@ export interface MigrationDryRun {
   readonly stallMs: number;
   /** Longest time for which the migration is allowed to block other writers. */
   readonly stallLimitMs: number;
-  /** Tables whose number of rows changed; null = the table does not exist. */
+  /** Tables whose number of rows changed, a renamed one under its new name; null = the table does not exist. */
   readonly rows: readonly RowChange[];
   /** Number of rows whose foreign key points nowhere. */
   readonly violationsBefore: number;

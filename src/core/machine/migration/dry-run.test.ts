@@ -140,6 +140,67 @@ describe('a dry run', () => {
     expect(stage.cluster.world.seals).toEqual([]);
   });
 
+  it.each<[sql: string, changes: string[], rows?: MigrationDryRun['rows']]>([
+    ['alter table user rename column name to nick', ['column user.name renamed to nick']],
+    ['alter table user rename name to Name', ['column user.name renamed to Name']],
+    ['alter table post rename to article', ['table post renamed to article']],
+    [
+      'alter table post rename to a; alter table a rename user to author; alter table a rename to b; insert into b(author) values (3)',
+      ['table post renamed to b', 'column b.user renamed to author'],
+      [{ table: 'b', before: 2, after: 3 }],
+    ],
+    [
+      'alter table post rename id to x; alter table post rename user to id; alter table post rename x to user',
+      ['column post.id renamed to user', 'column post.user renamed to id'],
+    ],
+    ['alter table user rename name to x; alter table user rename x to name', []],
+    [
+      'alter table user rename name to nick; alter table user add name text',
+      ['column user.name renamed to nick', 'column user.name added (text)'],
+    ],
+    [
+      'alter table post rename to old; create table post(id)',
+      ['table post renamed to old', 'table post added'],
+      [{ table: 'post', before: null, after: 0 }],
+    ],
+    // The new column has the position and type of the dropped one, and the new table its row in sqlite_schema.
+    [
+      'alter table user drop name; alter table user add x text; alter table user rename x to nick',
+      ['column user.name dropped', 'column user.nick added (text)'],
+    ],
+    [
+      'create table t(a); alter table post rename to x; drop table x; drop table t; create table article(id integer primary key, user)',
+      ['table post dropped', 'table article added'],
+      [
+        { table: 'post', before: 2, after: null },
+        { table: 'article', before: null, after: 0 },
+      ],
+    ],
+    [
+      'alter table user drop name; alter table user rename id to name',
+      ['column user.name dropped', 'column user.id renamed to name', 'table post changed'],
+    ],
+    // A rebuild renames only its temporary table.
+    [
+      'create table x(id integer primary key, user text); insert into x select * from post; drop table post; alter table x rename to post',
+      ['column post.user changed: no type → text'],
+    ],
+  ])('tells renames from drops: %s', (sql, changes, rows = []) => {
+    const stage = new Stage({ name: '0002', kind: 'breaking', sql });
+    stage.more = { '0002': { mayLoseRows: ['*'] } };
+    expect(stage.one()).toMatchObject({ outcome: 'applied', changes, rows });
+  });
+
+  it('reports the rename of a full-text index without dropping its internal tables', () => {
+    const stage = new Stage(
+      { name: '0002', kind: 'expand', sql: 'create virtual table a using fts5(body)' },
+      { name: '0003', kind: 'breaking', sql: 'alter table a rename to b' },
+    );
+    const { changes, rows } = stage.one('0003');
+    expect(changes).toContain('table a renamed to b');
+    expect([changes.filter((line) => !line.includes(' renamed to ')), rows]).toEqual([[], []]);
+  });
+
   it('counts as the real run counts: pages of the history and of the entry, and the fingerprint', () => {
     const fill: Step = {
       name: '0002',

@@ -3,6 +3,7 @@ import {
   failureOf,
   type Limits,
   limitNamed,
+  must,
   PAGE_SIZE_BYTES,
   QuorateError,
   SQLITE,
@@ -27,6 +28,7 @@ import type { Connection, Engine } from '../../engine/index.ts';
 import { ForkStore, type PageSource } from '../../pages/index.ts';
 import { tryAllValues } from './column-change/fill.ts';
 import { changeOfStep } from './column-change/steps.ts';
+import { NameTracker, type NewNames, pairNames } from './renames/name-tracker.ts';
 import type { LockOut } from './renames/rename-watch.ts';
 import { countRows, userTables } from './row-counts.ts';
 import { schemaDifference, schemaShape } from './schema-difference.ts';
@@ -168,6 +170,7 @@ class OrderedDryRun {
       );
     }
     const shape = schemaShape(this.#sql);
+    const names = new NameTracker(this.#sql);
     const violationsBefore = this.#violations();
     const result: Result = { ...skipped(entry, ''), outcome: 'applied' };
     const longest = { ms: 0, pages: 0 };
@@ -179,7 +182,7 @@ class OrderedDryRun {
       started = this.#clock.now();
       for (let over = false; !over; ) {
         const begun = this.#clock.now();
-        over = this.#step(entry, step, result);
+        over = this.#step(entry, step, result, names);
         longest.ms = Math.max(longest.ms, this.#clock.now() - begun);
         longest.pages = Math.max(longest.pages, this.#written);
         result.entryPages += this.#written;
@@ -195,16 +198,16 @@ class OrderedDryRun {
       entryBytes: result.entryPages * PAGE_SIZE_BYTES,
       stallMs: Math.ceil(longest.ms + (longest.pages * PAGE_SIZE_BYTES) / BYTES_PER_MS),
       stallLimitMs: stallLimit(step),
-      rows: rowChanges(before, this.#rows()),
+      rows: rowChanges(before, this.#rows(), names.tableNames),
       violationsBefore,
       violationsAfter: this.#violations(),
       fingerprint: schemaFingerprint(this.#sql),
-      changes: schemaDifference(shape, schemaShape(this.#sql)),
+      changes: schemaDifference(shape, schemaShape(this.#sql), names),
     };
   }
 
   /** Runs a migration's SQL, or one batch of a backfill, and updates `result`. True = the migration is complete. */
-  #step(entry: ManifestEntry, step: DryRunStep, result: Result): boolean {
+  #step(entry: ManifestEntry, step: DryRunStep, result: Result, names: NameTracker): boolean {
     const store = this.#store;
     const clock = this.#clock;
     const { sql } = store;
@@ -236,8 +239,9 @@ class OrderedDryRun {
     };
     sql.transaction(() => store.job(entry).attempt(''));
     prepare(this.connection, script, step);
+    const afterStatement = names.follow(script);
     const { statements, pages } = sql.transaction(() =>
-      carryOut({ ...turn, entry: tried, older, beforeLockOut }, script),
+      carryOut({ ...turn, entry: tried, older, beforeLockOut, afterStatement }, script),
     );
     Object.assign(result, { statements, pages });
     return true;
@@ -296,9 +300,16 @@ function skipped({ name, kind }: ManifestEntry, message: string): MigrationDryRu
   return { name, kind, outcome: 'skipped', code: '', message, ...nothing };
 }
 
-function rowChanges(before: RowCounts, after: RowCounts): RowChange[] {
-  return [...new Set([...before.keys(), ...after.keys()])]
-    .map((table) => ({ table, before: before.get(table) ?? null, after: after.get(table) ?? null }))
+/** A renamed table is listed under its new name, and only if its number of rows has changed. */
+function rowChanges(before: RowCounts, after: RowCounts, tableNames: NewNames): RowChange[] {
+  const count = (counts: RowCounts, table: string | undefined): number | null =>
+    table === undefined ? null : must(counts.get(table));
+  return pairNames(before.keys(), after.keys(), tableNames)
+    .map(({ from, to }) => ({
+      table: must(to ?? from),
+      before: count(before, from),
+      after: count(after, to),
+    }))
     .filter((change) => change.before !== change.after);
 }
 
