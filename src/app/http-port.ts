@@ -6,7 +6,7 @@ import {
   QuorateError,
   type Readiness,
 } from '../common/base/index.ts';
-import { type NodeMeasurements, SharedQuestion } from '../common/metrics/index.ts';
+import { type NodeMeasurements, SharedRequest } from '../common/metrics/index.ts';
 import { type LiveCredentials, systemClock } from '../common/platform/index.ts';
 import type { HttpServer } from '../http/index.ts';
 import type { QuorateNode, StartOptions } from './options.ts';
@@ -27,7 +27,7 @@ export class HttpPort {
   #server: HttpServer | undefined;
   #served: ServedNode | undefined;
   #isStopping = false;
-  readonly #readinessRequest = new SharedQuestion(systemClock, READINESS_TIMEOUT_MS, () =>
+  readonly #readinessRequest = new SharedRequest(systemClock, READINESS_TIMEOUT_MS, () =>
     this.#node.readiness(),
   );
 

@@ -6,7 +6,7 @@ import {
   type NodeProfile,
   type NodeReport,
   RecentEvents,
-  SharedQuestion,
+  SharedRequest,
   type WorkProgress,
 } from '../common/metrics/index.ts';
 import { Credentials, parseFileKeys, systemClock } from '../common/platform/index.ts';
@@ -35,7 +35,7 @@ export class Measurements {
   profile: NodeProfile;
   readonly #events = new RecentEvents();
   #address: string;
-  #reportRequest: SharedQuestion<NodeReport> | undefined;
+  #reportRequest: SharedRequest<NodeReport> | undefined;
   #work: readonly WorkProgress[] = [];
   #hasStopped = false;
   /** Latencies of the reads that the application ran directly on its own thread, without a request to the node. */
@@ -83,7 +83,7 @@ export class Measurements {
   serve(node: NodeServerHandle): void {
     this.#address = node.address;
     this.#ownReads = node.inProcess.reads;
-    this.#reportRequest = new SharedQuestion(systemClock, ANSWER_MS, () => node.report());
+    this.#reportRequest = new SharedRequest(systemClock, ANSWER_MS, () => node.report());
   }
 
   /** Reports the state 'stopped' from now on. Call this when the application has closed the node. */

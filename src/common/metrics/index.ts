@@ -6,5 +6,5 @@ export type { NodeReport } from './node-report.ts';
 export type * from './public.ts';
 export { RecentEvents } from './recent-events.ts';
 export { type RequestRecorder, SLOW_MS } from './request-recorder.ts';
-export { SharedQuestion } from './shared-question.ts';
+export { SharedRequest } from './shared-request.ts';
 export { type Work, WorkTracker, workText } from './work-tracker.ts';

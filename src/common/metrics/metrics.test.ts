@@ -3,7 +3,7 @@ import { TestClock } from '../../../test/fakes/test-clock.ts';
 import type { WorkProgress } from './public.ts';
 import { RecentEvents } from './recent-events.ts';
 import { RequestRecorder } from './request-recorder.ts';
-import { SharedQuestion } from './shared-question.ts';
+import { SharedRequest } from './shared-request.ts';
 import { WorkTracker } from './work-tracker.ts';
 
 test('an endless number of texts and codes uses no further memory', () => {
@@ -38,7 +38,7 @@ test('a node that does not answer is asked only once, and its previous answer is
   const clock = new TestClock();
   const answers: ((value: number) => void)[] = [];
   const ask = () => new Promise<number>((resolve) => answers.push(resolve));
-  const question = new SharedQuestion(clock, 100, ask);
+  const question = new SharedRequest(clock, 100, ask);
   const first = question.latest();
   answers[0](1);
   expect(await first).toEqual({ value: 1, isCurrent: true });

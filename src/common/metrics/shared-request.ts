@@ -7,7 +7,7 @@ export interface LatestResponse<T> {
 }
 
 /** Lets concurrent callers share one pending request, so that requests to a busy thread do not pile up. */
-export class SharedQuestion<T> {
+export class SharedRequest<T> {
   readonly #clock: Clock;
   readonly #timeoutMs: number;
   readonly #ask: () => Promise<T>;
