@@ -1,4 +1,4 @@
-import { limitFlag } from '../common/base/index.ts';
+import { durationText, limitFlag } from '../common/base/index.ts';
 import type { StartOptions } from './options.ts';
 
 /** The value of each flag: `true` for a flag without a value; `false` or undefined if the flag is not set. */
@@ -70,9 +70,8 @@ function httpFlags({ http }: StartOptions): Flags {
 
 function backupFlags({ backup }: StartOptions): Flags {
   if (backup === undefined) return {};
-  const seconds = Math.round(backup.everyMs / 1_000);
   return {
-    '--backup-every': seconds % 60 === 0 ? `${seconds / 60}m` : `${seconds}s`,
+    '--backup-every': durationText(backup.everyMs),
     '--backup-to': 'DESTINATION',
     '--backup-log': backup.log === false && 'off',
     '--keep': backup.keep,

@@ -65,6 +65,13 @@ export function availabilityOf(
   if (context.leader === undefined) {
     return nothingWorks(`NO LEADER at the moment, so nothing can be written: ${count}`);
   }
+  // Followers name a dead leader until their election timeout ends. They also name one that only the caller cannot reach.
+  const silentLeader = members.find(({ leader, answers }) => leader && !answers);
+  if (silentLeader !== undefined) {
+    return nothingWorks(
+      `THE LEADER DOES NOT ANSWER (${silentLeader.address}): ${count}. If it is down, an election is expected within seconds, and reads and writes wait for it. If this message persists, the other voters still reach the leader, but this host does not`,
+    );
+  }
   if (storing < majority) {
     const needed = `${storing} of ${voters.length} voters can store new writes, but a majority is ${majority}`;
     return { ...nothingWorks(`NOTHING CAN BE WRITTEN: ${needed}. Reads still work`), reads: true };

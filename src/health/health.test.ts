@@ -98,6 +98,15 @@ describe('a cluster of three', () => {
     });
   });
 
+  test('does not claim that writes work while the followers name a leader that does not answer', () => {
+    const health = judge(MEMBERS, new Map([silent(1n), answering(2n), answering(3n)]));
+    expect(health).toMatchObject({ ok: false, reads: false, writes: false });
+    expect(health.summary).toMatch(
+      /^THE LEADER DOES NOT ANSWER \(127.0.0.1:9001\): 2 of 3 .* an election is expected .* this host does not$/,
+    );
+    expect(health.members[0]?.problem).toContain('replace the words in capitals');
+  });
+
   test('first says that nothing can be written', () => {
     const lonely = answering(2n, { leader: undefined });
     const health = judge(MEMBERS, new Map([silent(1n), lonely, silent(3n)]));

@@ -34,7 +34,7 @@ export function replicationProblem(
   switch (answer.kind) {
     case 'none': {
       const command = replacementCommand(member.address, others, options);
-      const ifLost = `If its disk or host is lost, start a replacement at the same address: ${command}`;
+      const ifLost = `If its disk or host is lost, start a replacement at the same address (replace the words in capitals with your own values): ${command}`;
       return `does not answer (${answer.reason}): restart the node. ${hasMajority ? ifLost : WAIT_FOR_MAJORITY}`;
     }
     case 'other': {

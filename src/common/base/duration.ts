@@ -15,6 +15,15 @@ export function durationMs(text: string): number | undefined {
   return Number.isInteger(ms) ? ms : undefined;
 }
 
+/** The inverse of `durationMs`. Uses the largest unit that gives a whole number, such as `1h` or `90m`. */
+export function durationText(ms: number): string {
+  const [unit, unitMs] = Object.entries(UNITS_MS).findLast(([, each]) => ms % each === 0) ?? [
+    'ms',
+    1,
+  ];
+  return `${ms / unitMs}${unit}`;
+}
+
 const UNITS = [
   ['days', 86_400_000],
   ['hours', 3_600_000],
