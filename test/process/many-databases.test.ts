@@ -95,7 +95,9 @@ test('status, check and up for a pattern respect the instances that use a templa
   writeFileSync(join(folder, '0002_star.sql'), 'alter table note add column star integer;');
   const waiting = await quorateInProcess(check);
   expect(waiting.code).toBe(3);
-  expect(waiting.stdout).toMatch(/^tenant-template\n {2}app: version 1, this build would wait/m);
+  expect(waiting.stdout).toMatch(
+    /^tenant-template\n {2}namespace app: version 1, this build would wait/m,
+  );
   expect(waiting.stdout).toContain('table note has 3 columns but 2 values were supplied');
 
   writeFileSync(join(folder, '0002_star.sql'), 'create unique index one on note (text);');
@@ -108,7 +110,7 @@ test('status, check and up for a pattern respect the instances that use a templa
   expect(up).toMatchObject({ code: 0, stdout: 'migrated 10 databases\n' });
   const status = await quorateInProcess(['migrate', 'status', ...pattern]);
   expect(status.stdout).toMatch(
-    /^tenant-0, .* more\n {2}app: version 2, last applied: 0002_star\n$/,
+    /^tenant-0, .* more\n {2}namespace app: version 2, last applied: 0002_star\n$/,
   );
   await request.execute("insert into note values (null, 'again')");
 });

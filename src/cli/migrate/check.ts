@@ -177,7 +177,7 @@ export function planLines(plan: MigrationPlan, target: CommandTarget): readonly 
     ...findingLines(plan.findings),
   ];
   return [
-    printable(`${namespace}: ${at}${VERDICTS[verdict]}${canServe ? ' immediately' : ''}`),
+    printable(`namespace ${namespace}: ${at}${VERDICTS[verdict]}${canServe ? ' immediately' : ''}`),
     ...lines.map((line) => `  ${line}`),
   ];
 }

@@ -89,7 +89,7 @@ function summary(
     const last = applied[0] === undefined ? '' : `, last applied: ${applied[0].name}`;
     const failed = [...pending, ...failures.filter((each) => each.namespace === namespace)];
     return [
-      `${namespace}: version ${version}${last}`,
+      `namespace ${namespace}: version ${version}${last}`,
       ...failed.flatMap(({ name, error }) =>
         error === '' ? [] : `  ${name} has failed: ${error}`,
       ),

@@ -43,5 +43,5 @@ export function boardOf(
 function headline({ namespace, version, participants, pending }: NamespaceStatus): string {
   const known = Math.max(version, ...participants.map(({ knows }) => knows));
   const next = pending.length === 0 ? 'nothing' : pending.map(({ name }) => name).join(', ');
-  return printable(`${namespace}: version ${version} of ${known}, next: ${next}`);
+  return printable(`namespace ${namespace}: version ${version} of ${known}, next: ${next}`);
 }

@@ -13,7 +13,7 @@ import { verifyText } from '../verify.ts';
 import { boardOf } from './board.ts';
 import { eventJson, eventText } from './event.ts';
 import { statusText } from './status.ts';
-import { waitJson, waitLines } from './wait.ts';
+import { timeText, waitJson, waitLines } from './wait.ts';
 
 const TARGET = { servers: 'a:1,b:2', database: 'app', tls: [] };
 
@@ -112,7 +112,7 @@ test('the live display and the status show how to unblock each waiting migration
   ]);
   expect(boardOf({ statuses: [STATUS], waits: [WAIT] }, TARGET, refusals)).toEqual({
     lines: [
-      'app: version 4 of 5, next: 0004_fill, 0005_drop',
+      'namespace app: version 4 of 5, next: 0004_fill, 0005_drop',
       ...waitLines(WAIT, TARGET),
       '0006_x is waiting: a client of which the tables know nothing',
     ],
@@ -193,7 +193,7 @@ test('check: the worst namespace determines the exit code', () => {
   expect(checkExit([fine, waits])).toBe(3);
   expect(checkExit([refused, waits])).toBe(4);
   expect(planLines(fine, TARGET).slice(0, 3)).toEqual([
-    'app: version 4, this build would be able to serve',
+    'namespace app: version 4, this build would be able to serve',
     '  migrations to apply: 0005_drop (contract)',
     '  0005_drop is waiting: their code would break',
   ]);
@@ -213,7 +213,7 @@ test('check: the worst namespace determines the exit code', () => {
     '    no',
   ]);
   expect(planLines(refused, TARGET)).toEqual([
-    'app: this build would be REFUSED',
+    'namespace app: this build would be REFUSED',
     '  SCHEMA_TOO_NEW: 0005_drop breaks this build',
   ]);
 });
@@ -229,4 +229,8 @@ test('verify shows the problems and how to solve them', () => {
   expect(text).toMatch(/ok .* integrity .* sound/);
   expect(text).toMatch(/BAD .* drift .* changed/);
   expect(text.split('\n').at(-1)).toBe('$ quorate migrate accept-drift -s a:1,b:2 -d app');
+});
+
+test('a time has its zone and no space, so that it can be pasted after restore --at', () => {
+  expect(timeText(Date.parse('2026-12-20T14:00:05.900Z'))).toBe('2026-12-20T14:00:05Z');
 });

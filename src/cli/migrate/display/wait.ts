@@ -46,7 +46,7 @@ export function lastContactText(participant: ParticipantStatus): string {
   return isSilent(participant) ? `none for ${roughDuration(silentMs)}` : 'now';
 }
 
-/** Returns a time in UTC, to the second; '' for 0. */
+/** Returns a time in UTC, to the second, in a form that `restore --at` accepts; '' for 0. */
 export function timeText(ms: number): string {
-  return ms > 0 ? new Date(ms).toISOString().replace('T', ' ').slice(0, 19) : '';
+  return ms > 0 ? `${new Date(ms).toISOString().slice(0, 19)}Z` : '';
 }
