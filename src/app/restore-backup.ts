@@ -12,6 +12,8 @@ import type { RestoreOptions, RestoreResult, S3Options } from './options.ts';
 import { restoreDatabases } from './restore-databases.ts';
 
 const PARALLEL = 8;
+/** If the archived log has not reached a time this close to the present, it probably will in a moment. */
+const RECENT_MS = 60_000;
 
 /** The path of a SQLite file for each name of a database. */
 type Files = RestoreOptions['databases'];
@@ -161,9 +163,14 @@ function checkReached({ manifest, chain }: LoggedBackup, at: number): void {
   // A backup made with `--backup-log off` never gets a log, and a note says so.
   if (at <= end || manifest.logAfter === undefined) return;
   const [last, wanted] = [end, at].map((time) => new Date(time).toISOString());
+  const gap = `last change in the backups is from ${last}, so writes between then and ${wanted} may be missing`;
+  const advice =
+    Math.abs(Date.now() - at) < RECENT_MS
+      ? `try again in a few seconds, because the log is archived every 5 seconds. The ${gap}`
+      : `the ${gap}. Check the time and its time zone, and whether quorate status reports a backup problem`;
   throw new QuorateError(
     'BACKUP_NOT_FOUND',
-    `the last change in the backups is from ${last}, so writes between then and ${wanted} may be missing. Check the time and its time zone. The log is archived every 5 seconds unless quorate status reports a problem, so try again, or restore the latest archived state with --at ${last}`,
+    `${advice}. If nothing was written since, --at ${last} restores the latest state, including that last change. To undo that change, choose a time one second earlier`,
   );
 }
 

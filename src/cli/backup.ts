@@ -6,7 +6,7 @@ import type { ClusterDatabase } from '../migrations/index.ts';
 import { type Command, type CommandInput, checkAddress, UsageError } from './command.ts';
 import { CONNECTION_OPTIONS, connectionOf, tlsOf, withDatabase } from './connection.ts';
 import { isPattern, runEach } from './each-database.ts';
-import { copyPages, megabytes } from './page-progress.ts';
+import { copyPages, pagesText } from './page-progress.ts';
 import { withWaitingNotice } from './waiting-notice.ts';
 
 export const backupCommand: Command = {
@@ -77,7 +77,7 @@ async function runBackup(input: CommandInput): Promise<number> {
         }),
       );
       if (input.has('json')) return JSON.stringify({ database: name, file, index, pages });
-      return `${name}: ${megabytes(pages)} MB in ${file}`;
+      return `${name}: ${pagesText(pages)} in ${file}`;
     });
   try {
     return await withDatabase({ ...connection, database: name }, save);

@@ -1,7 +1,7 @@
 import { printable } from '../common/base/index.ts';
 import { type Command, type CommandInput, UsageError } from './command.ts';
 import { CONNECTION_OPTIONS, connectionOf, withDatabase } from './connection.ts';
-import { megabytes } from './page-progress.ts';
+import { pagesText } from './page-progress.ts';
 import { withRestoreProgress } from './restore-progress.ts';
 
 export const copyCommand: Command = {
@@ -41,7 +41,7 @@ async function runCopy(input: CommandInput): Promise<number> {
           signal,
           progress: progress.pagesOf(to),
         });
-        const text = printable(`copied ${from} to ${to}: ${megabytes(copied.pages)} MB`);
+        const text = printable(`copied ${from} to ${to}: ${pagesText(copied.pages)}`);
         progress.print(input.has('json') ? JSON.stringify(copied) : text);
         return 0;
       },

@@ -2,7 +2,7 @@ import { type DumpResult, dumpDatabase } from '../app/index.ts';
 import { printableLines } from '../common/base/index.ts';
 import { type Command, type CommandInput, UsageError } from './command.ts';
 import { KEY_FILE_OPTION, keyFileOf } from './connection.ts';
-import { copyPages, megabytes } from './page-progress.ts';
+import { copyPages, pagesText } from './page-progress.ts';
 
 export const dumpCommand: Command = {
   name: 'dump',
@@ -44,7 +44,7 @@ async function runDump(input: CommandInput): Promise<number> {
     });
     isIntact = result.problem === undefined;
     if (input.has('json')) return JSON.stringify({ database, file, ...result });
-    const saved = `${database}: ${megabytes(result.pages)} MB in ${file}`;
+    const saved = `${database}: ${pagesText(result.pages)} in ${file}`;
     return printableLines([saved, ...remarks(result, file)].join('\n'));
   });
   return code === 0 && !isIntact ? 1 : code;

@@ -21,3 +21,10 @@ export function copyPages(
 export function megabytes(pages: number): string {
   return (pages / MEGABYTE_PAGES).toFixed(1);
 }
+
+/** Formats the size of some pages with a unit that suits it. */
+export function pagesText(pages: number): string {
+  return pages < MEGABYTE_PAGES
+    ? `${(pages * 1024) / MEGABYTE_PAGES} KB`
+    : `${megabytes(pages)} MB`;
+}

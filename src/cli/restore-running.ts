@@ -5,7 +5,7 @@ import { s3Of } from './backup-options.ts';
 import { type CommandInput, UsageError } from './command.ts';
 import { connectionOf, keyFileOf, withDatabase } from './connection.ts';
 import { isPattern } from './each-database.ts';
-import { megabytes } from './page-progress.ts';
+import { pagesText } from './page-progress.ts';
 import { type RestoreProgress, withRestoreProgress } from './restore-progress.ts';
 import { withWaitingNotice } from './waiting-notice.ts';
 
@@ -86,7 +86,7 @@ async function restoreAll(run: RestoreRun, options: DatabaseRestoreOptions): Pro
   for (const note of notes) progress.warn(note);
   if (backup !== undefined && !isJson) {
     const log =
-      loggedTo === undefined ? '' : `, and its log up to ${new Date(loggedTo).toISOString()}`;
+      loggedTo === undefined ? '' : `: restoring the state at ${new Date(loggedTo).toISOString()}`;
     progress.print(`backup ${backup}${log}`);
   }
   for (const [at, name] of names.entries()) {
@@ -127,7 +127,7 @@ function describeResult({ database, pages, changedPages, tables }: DatabaseResto
   const lines = tables.map(
     ({ table, rows }) => `restored table ${table} in ${database}: ${rowCount(rows)}`,
   );
-  const whole = `restored ${database}: ${megabytes(pages)} MB, of which ${megabytes(changedPages)} MB had to be written`;
+  const whole = `restored ${database}: ${pagesText(pages)}, of which ${pagesText(changedPages)} had to be written`;
   return (lines.length === 0 ? [whole] : lines).map(printable).join('\n');
 }
 

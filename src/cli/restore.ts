@@ -19,13 +19,15 @@ import {
 import { BACKUP_KEY_OPTION, CONNECTION_OPTIONS, KEY_FILE_OPTION, keyFileOf } from './connection.ts';
 import { isPattern } from './each-database.ts';
 import { printResult } from './output.ts';
-import { copyPages, megabytes } from './page-progress.ts';
+import { copyPages, megabytes, pagesText } from './page-progress.ts';
 import { RUNNING_OPTIONS, type RunningRestore, restoreIntoCluster } from './restore-running.ts';
 
 /** With more databases than this, only their count and total size are printed. */
 const LISTED_MAX = 50;
 const AT_NEEDS_BACKUPS =
   '--at needs a backup directory or s3://BUCKET/PREFIX as the source, not a SQLite file';
+const LATER_DATABASES =
+  'A database created after a backup is not listed, but can be restored from the archived log of that backup.';
 
 const NEW_CLUSTER_OPTIONS = {
   '--dir D': 'data directory for the first node; it must be empty or missing',
@@ -39,7 +41,7 @@ const NEW_CLUSTER_OPTIONS = {
 const SOURCE_OPTIONS = {
   '--list': 'list the backups instead of restoring one',
   '--at TIME':
-    'restore the state at this point in time, such as 2026-12-20T14:00:05Z; default: the latest state',
+    'restore the state at this point in time, such as 2026-12-20T14:00:05Z; writes from up to one second before it can be lost too; default: the latest state',
   "--only DATABASE|'PATTERN' …":
     "databases to restore, such as app or 'customer-*'; may be repeated; default with --dir: all",
   ...BACKUP_KEY_OPTION,
@@ -131,7 +133,7 @@ async function runRestore(input: CommandInput): Promise<number> {
     for (const each of restored.notes) console.error(printable(`quorate: ${each}`));
     if (input.has('json')) return JSON.stringify(restored);
     const moment = isoOf(restored.loggedTo);
-    const log = moment === undefined ? '' : `, and its log up to ${moment}`;
+    const log = moment === undefined ? '' : `: restored to the state at ${moment}`;
     return `backup ${restored.backup}${log}\n${describeNewCluster(options, restored)}`;
   });
 }
@@ -170,8 +172,8 @@ function describeNewCluster(
   const pages = databases.reduce((sum, each) => sum + each.pages, 0);
   return [
     ...(databases.length > LISTED_MAX
-      ? [`${databases.length} databases: ${megabytes(pages)} MB`]
-      : databases.map((each) => `${printable(each.name)}: ${megabytes(each.pages)} MB`)),
+      ? [`${databases.length} databases: ${pagesText(pages)}`]
+      : databases.map((each) => `${printable(each.name)}: ${pagesText(each.pages)}`)),
     `now start the node with its usual options, including these: quorate start --dir ${dir} --address ${address}`,
   ].join('\n');
 }
@@ -203,8 +205,13 @@ async function showBackups(input: CommandInput, from: string | undefined): Promi
     return [...times, size, problem ?? names ?? '', name];
   });
   const headers = ['time', 'log until', 'MB', 'databases', 'backup'];
-  const table = formatTable(headers, rows, { mode: 'column' });
-  printResult(input, plain, () => (rows.length === 0 ? `no backups in ${printable(from)}` : table));
+  const table = formatTable(headers, rows, { mode: 'column' }).trimEnd();
+  const note = backups.some(({ loggedTo }) => loggedTo !== undefined)
+    ? `\n\n${LATER_DATABASES}`
+    : '';
+  printResult(input, plain, () =>
+    rows.length === 0 ? `no backups in ${printable(from)}` : table + note,
+  );
   return 0;
 }
 

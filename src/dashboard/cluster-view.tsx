@@ -26,7 +26,7 @@ export function ClusterView({ live, cluster }: ViewProps) {
         <div>
           <h1>{isStale ? 'Status unknown' : ok ? 'Healthy' : 'Needs attention'}</h1>
           <p>{isStale ? `Last known status, from ${timeText(cluster.at)}: ${summary}` : summary}</p>
-          {backup !== undefined && <p class="quiet">{backupText(backup)}</p>}
+          {backup !== undefined && <p class="quiet">{backupText(backup, cluster)}</p>}
         </div>
       </section>
       {unhealthy.map(({ address, problem }) => (
@@ -66,8 +66,15 @@ export function ClusterView({ live, cluster }: ViewProps) {
   );
 }
 
-function backupText({ last, loggedTo }: NonNullable<ClusterReport['backup']>): string {
-  if (last === '') return 'No backup has been reported yet';
+function backupText(
+  { last, loggedTo }: NonNullable<ClusterReport['backup']>,
+  { ok, databases }: ClusterReport,
+): string {
+  if (last === '') {
+    return ok && databases.length === 0
+      ? 'No backup yet, because the cluster has no databases'
+      : 'No backup has been reported yet';
+  }
   const log = loggedTo === undefined ? '' : `, with the log archived up to ${timeText(loggedTo)}`;
   return `Newest backup: ${last}${log}`;
 }

@@ -222,7 +222,7 @@ test('the command line restores files and tables, and copies', async () => {
   );
   expect(await quorate('copy', 'cli', 'cli-2')).toEqual({
     code: 0,
-    said: 'copied cli to cli-2: 0.0 MB',
+    said: expect.stringMatching(/^copied cli to cli-2: \d+ KB$/),
   });
   expect(await quorate('copy', 'cli', 'cli-2')).toMatchObject({
     code: 1,
@@ -263,6 +263,7 @@ test('a pattern restores several databases from encrypted backups, also deleted 
     const loggedTo = Date.parse(JSON.parse(listed.said).at(-1)?.loggedTo);
     return loggedTo > written + 1_500 ? new Date(loggedTo).toISOString() : undefined;
   });
+  expect((await answerOf(['restore', '--list', backups])).said).toContain('is not listed, but');
   await a.execute('delete from t');
   await b.deleteDatabase();
   const args = ['--at', at, '--backup-key-file', keyFile, '--json', backups];
@@ -285,6 +286,9 @@ test('a moment that the backups have not reached is refused, since earlier write
   const refusal = await db.restore(backups, options).catch((error) => error);
   expect(refusal).toMatchObject({ code: 'BACKUP_NOT_FOUND' });
   expect(await db.query('select v from t')).toEqual([{ v: 2 }]);
+  expect(refusal.message).toMatch(/^the last change .* Check the time and its time zone/);
+  const soon = db.restore(backups, { ...options, at: Date.now() + 30_000 });
+  await expect(soon).rejects.toThrow(/^try again in a few seconds/);
   const at = new Date(/--at (\S+Z)/.exec(refusal.message)?.[1] ?? '');
   await db.restore(backups, { ...options, at, as: 'behind' });
   expect(await node.database('behind').query('select id from t')).toEqual([{ id: 1 }]);

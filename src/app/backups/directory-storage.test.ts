@@ -97,3 +97,13 @@ test('the backup log leaves some free space on the disk', () => {
   expect(leavesFreeSpace(disk(4_000, 11), 2 ** 20)).toBe(true);
   expect(leavesFreeSpace(disk(4_000, 10), 2 ** 20)).toBe(false);
 });
+
+test('a missing directory is blamed on the disk only if its parent is missing too', async () => {
+  await expect(new DirectoryStorage(join(root, 'new')).folders()).rejects.toMatchObject({
+    code: 'FILE_FAILED',
+    message: expect.stringContaining('no backup until it has a database'),
+  });
+  await expect(new DirectoryStorage(join(root, 'disk', 'new')).folders()).rejects.toThrow(
+    'it does not exist; check whether its disk is mounted',
+  );
+});

@@ -169,17 +169,32 @@ export class DirectoryStorage implements BackupStorage {
     });
   }
 
+  /** Whether the backup directory is missing although its parent exists, as it is before the first backup. */
+  async #hasOnlyParent(): Promise<boolean> {
+    const exists = (path: string): Promise<boolean> =>
+      fs.access(path).then(
+        () => true,
+        () => false,
+      );
+    return !(await exists(this.url)) && (await exists(dirname(this.url)));
+  }
+
   async #run<T>(doing: 'read' | 'written', work: () => Promise<T>): Promise<T> {
     try {
       return await work();
     } catch (error) {
       if (error instanceof QuorateError) throw error;
       const code = isDiskFull(error) ? 'DISK_FULL' : 'FILE_FAILED';
-      const why = REMEDIES[codeOf(error)] ?? String(error);
+      const isUnused =
+        doing === 'read' && codeOf(error) === 'ENOENT' && (await this.#hasOnlyParent());
+      const why = isUnused ? NOT_CREATED : (REMEDIES[codeOf(error)] ?? String(error));
       throw new QuorateError(code, `${this.url} cannot be ${doing}: ${why}`, { cause: error });
     }
   }
 }
+
+const NOT_CREATED =
+  'it does not exist. The first backup creates it, and a cluster takes no backup until it has a database. If you expect backups here, check the path, quorate status, and whether the disk is mounted';
 
 const REMEDIES: Readonly<Record<string, string>> = {
   ENOSPC: 'its disk is full; free some space, or keep fewer backups',

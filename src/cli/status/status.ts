@@ -117,7 +117,7 @@ function textOf({ ok, summary, members, backup, locks, warnings }: Status): stri
   const problems = members.flatMap(problemLine);
   const heading = `${ok ? 'OK' : 'NOT OK'}: ${summary}`;
   const inProgress = work.length > 0 ? ['', ...work] : [];
-  const backups = backup === undefined ? [] : ['', backupLine(backup)];
+  const backups = backup === undefined ? [] : ['', backupLine(backup, members)];
   const held = locks.length > 0 ? ['', ...locks.map(lockLine)] : [];
   const findings = [...problems, ...warnings.flatMap((warning) => ['', `Warning: ${warning}`])];
   return [heading, '', table.trimEnd(), ...backups, ...held, ...inProgress, ...findings].join('\n');
@@ -135,8 +135,16 @@ function shareText({ dataBytes, dataBytesInMemory = 0 }: MemberHealth): string {
   return `${Math.round(100 * share)} %`;
 }
 
-function backupLine({ last, loggedTo }: NonNullable<ClusterHealth['backup']>): string {
-  if (last === '') return 'no backup has been reported yet';
+function backupLine(
+  { last, loggedTo }: NonNullable<ClusterHealth['backup']>,
+  members: readonly MemberHealth[],
+): string {
+  if (last === '') {
+    const isEmpty = members.some(({ leader, databases }) => leader && databases === 0);
+    return isEmpty
+      ? 'no backup yet, because the cluster has no databases. The first backup starts a few seconds after one is created'
+      : 'no backup has been reported yet';
+  }
   const log =
     loggedTo === undefined
       ? ''
