@@ -103,7 +103,7 @@ test('a missing directory is blamed on the disk only if its parent is missing to
     code: 'FILE_FAILED',
     message: expect.stringContaining('no backup until it has a database'),
   });
-  await expect(new DirectoryStorage(join(root, 'disk', 'new')).folders()).rejects.toThrow(
+  await expect(new DirectoryStorage(join(root, 'gone', 'new')).folders()).rejects.toThrow(
     'it does not exist; check whether its disk is mounted',
   );
 });
