@@ -197,3 +197,28 @@ it.each(Array.from({ length: SCHEMAS }, (_, i) => FIRST_SEED + i))(
     expect(counts.answered).toBeGreaterThan(counts.meant / 2);
   },
 );
+
+describe('a statement with old names in which the new name would be ambiguous', () => {
+  it.each([
+    ['select full_name from user join pet on owner = id', ['Ada']],
+    ['select name, "full_name" from "user" as "u" left join pet p on owner = id', ['Rex', 'Ada']],
+    ["select id from pet, user where full_name = 'Ada' and name = 'Rex'", [1]],
+    ['select u.full_name, p.name from user u, pet p order by name', ['Ada', 'Rex']],
+    ['select full_name from pet, user u', ['Ada']],
+    [
+      'update pet set name = name || full_name from user where owner = id returning name',
+      ['RexAda'],
+    ],
+    ['update user set full_name = full_name || name from pet returning full_name', ['AdaRex']],
+    ['insert into pet (name) select full_name from user join pet returning name', ['Ada']],
+  ])('keeps its meaning: %s', (sql, row) => {
+    expect(answer(undeclared(USER, COLUMN), sql)).toEqual([row]);
+  });
+
+  it('keeps its meaning if the table is renamed too', () => {
+    const table = { table: undefined, from: 'user', to: 'person' };
+    const either = undeclared(`${USER}; alter table user rename to person`, [table, ...COLUMN]);
+    const sql = 'select full_name, name from pet, user where owner = id';
+    expect(answer(either, sql)).toEqual([['Ada', 'Rex']]);
+  });
+});

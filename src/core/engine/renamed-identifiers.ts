@@ -1,6 +1,7 @@
 import { find, type Rename, type Word, wordsOf } from '../../common/sql/index.ts';
+import { qualifiersIn, unqualifiedIn } from './qualifiers.ts';
 
-/** Maximum number of texts that are proposed in each of the two rounds of `candidates`. */
+/** Maximum number of texts that are proposed in each of the three rounds of `candidates`. */
 const PROPOSALS_MAX = 128;
 
 /** Tokens that may stand for a name. SQLite also accepts a string where it expects one. */
@@ -74,7 +75,8 @@ export class RenamedIdentifiers {
   /**
    * Yields guesses at how a statement with old names is written with the stored ones, beginning with the unchanged
    * text. An old name may also be that of another table's column, an alias or a function, so only SQLite can tell which
-   * guess is right. The first round treats alike all tokens that look alike, and the second varies each on its own.
+   * guess is right. The first round treats alike all tokens that look alike, the second varies each on its own, and
+   * the third also qualifies the columns that the rename may have made ambiguous.
    */
   *candidates(sql: string): Generator<string> {
     const words = wordsOf(sql);
@@ -84,41 +86,63 @@ export class RenamedIdentifiers {
       if (!names) return [];
       const qualifier = words[at - 1]?.text === '.' ? words[at - 2]?.text : '';
       const context = [qualifier, sql.slice(word.start, word.end), words[at + 1]?.text === '('];
-      return { word, names, context: JSON.stringify(context) };
+      return { word, spellings: names.map(backquoted), context: JSON.stringify(context) };
     });
     yield sql;
     yield* variations(sql, occurrences);
-    if (new Set(occurrences.map(({ context }) => context)).size === occurrences.length) return;
-    yield* variations(
-      sql,
-      occurrences.map((occurrence, i) => ({ ...occurrence, context: String(i) })),
-    );
+    if (new Set(occurrences.map(({ context }) => context)).size < occurrences.length) {
+      yield* variations(
+        sql,
+        occurrences.map((occurrence, i) => ({ ...occurrence, context: String(i) })),
+      );
+    }
+    const qualified = this.#qualified(words);
+    if (qualified.length === 0) return;
+    const taken = new Set(qualified.map(({ word }) => word));
+    yield* variations(sql, [...qualified, ...occurrences.filter(({ word }) => !taken.has(word))]);
+  }
+
+  /** Returns the unqualified old and new names of columns, each with the tables that it may belong to. */
+  #qualified(words: readonly Word[]): Occurrence[] {
+    const isTable = (name: string): boolean => this.#tables.has(name) || this.isOldTable(name);
+    const qualifiers = qualifiersIn(words, isTable).flatMap((name) => {
+      return (this.isOldTable(name) && this.#successors.get(name)) || name;
+    });
+    return [...unqualifiedIn(words)].flatMap((word) => {
+      const { text } = word;
+      if (this.isOldTable(text) || !(this.isOldName(text) || this.isNewName(text))) return [];
+      const spellings = (this.#successors.get(text) ?? [text]).map(backquoted).flatMap((name) => {
+        return [...qualifiers.map((table) => `${backquoted(table)}.${name}`), name];
+      });
+      return { word, spellings, context: text };
+    });
   }
 }
 
-/** A token that spells an old name, and the stored names that it may stand for. */
+/** A token that spells a renamed name, and the SQL that may replace it. */
 interface Occurrence {
   readonly word: Word;
-  readonly names: readonly string[];
+  readonly spellings: readonly string[];
   /** Occurrences with the same context get the same replacement. */
   readonly context: string;
 }
 
 /** Yields the text with each combination of replacements, beginning with the one that replaces every occurrence. */
 function* variations(sql: string, occurrences: readonly Occurrence[]): Generator<string> {
-  const groups = new Map(occurrences.map(({ context, names }) => [context, names]));
+  const inOrder = occurrences.toSorted((a, b) => a.word.start - b.word.start);
+  const groups = new Map(occurrences.map(({ context, spellings }) => [context, spellings]));
   for (let number = 0; number < PROPOSALS_MAX; number++) {
-    // Each group is one digit of `number`. Its highest value, which has no name, keeps the token as it is.
+    // Each group is one digit of `number`. Its highest value, which has no spelling, keeps the token as it is.
     const chosen = new Map<string, string | undefined>();
     let rest = number;
-    for (const [context, names] of groups) {
-      chosen.set(context, names[rest % (names.length + 1)]);
-      rest = Math.floor(rest / (names.length + 1));
+    for (const [context, spellings] of groups) {
+      chosen.set(context, spellings[rest % (spellings.length + 1)]);
+      rest = Math.floor(rest / (spellings.length + 1));
     }
     if (rest > 0) return;
     yield withReplacedTokens(
       sql,
-      occurrences.map(({ word, context }) => [word, chosen.get(context)]),
+      inOrder.map(({ word, context }) => [word, chosen.get(context)]),
     );
   }
 }
@@ -128,21 +152,25 @@ export function withBackquotes(sql: string, isChosen: (name: string) => boolean)
   const chosen = wordsOf(sql).filter((word) => word.doubleQuoted && isChosen(word.written));
   return withReplacedTokens(
     sql,
-    chosen.map((word) => [word, word.written]),
+    chosen.map((word) => [word, backquoted(word.written)]),
   );
 }
 
-/** Replaces tokens with names. A token without a name stays as it is. */
+/** Quotes a name with backquotes, because SQLite would read an unknown name in double quotes as a string. */
+function backquoted(name: string): string {
+  return `\`${name.replaceAll('`', '``')}\``;
+}
+
+/** Replaces tokens, which must be in the order of the statement. A token without a spelling stays as it is. */
 function withReplacedTokens(
   sql: string,
-  names: readonly (readonly [Word, string | undefined])[],
+  spellings: readonly (readonly [Word, string | undefined])[],
 ): string {
   let text = '';
   let copied = 0;
-  for (const [word, name] of names) {
-    if (name === undefined) continue;
-    // Backquotes, because SQLite would read an unknown name in double quotes as a string.
-    text += `${sql.slice(copied, word.start)} \`${name.replaceAll('`', '``')}\` `;
+  for (const [word, spelling] of spellings) {
+    if (spelling === undefined) continue;
+    text += `${sql.slice(copied, word.start)} ${spelling} `;
     copied = word.end;
   }
   return text + sql.slice(copied);
