@@ -16,8 +16,8 @@ import {
 } from './catalog.ts';
 import type { Comparison, Reasons, SchemaChange } from './comparison.ts';
 import { inSavepoint, refusalIn } from './compile.ts';
-import { acceptsDefaults } from './default-values.ts';
-import { spelling } from './generated-columns.ts';
+import { acceptsDefaults, fitsType, isStrict } from './default-values.ts';
+import { namesInExpression, spelling } from './generated-columns.ts';
 
 const ROWID: ReadonlySet<string> = new Set(['rowid', 'oid', '_rowid_']);
 
@@ -42,7 +42,8 @@ export function changedRules(change: SchemaChange, comparisons: readonly Compari
     if (object.type === 'trigger') return refusingTrigger(object, old);
     if (old === undefined) return [];
     if (object.type === 'view') return otherQuery(change, object, old);
-    return object.type === 'table' ? newChecks(change, object, old) : [];
+    if (object.type !== 'table') return [];
+    return [...mistypedDefaults(change, object), ...newChecks(change, object, old)];
   });
   return new Map(
     comparisons.flatMap((comparison) => {
@@ -70,6 +71,20 @@ function refusingTrigger(
   return [{ reason, concerns: ({ after }) => after.sources.has(name) }];
 }
 
+/** While a STRICT table is empty, ADD COLUMN accepts a default that does not fit the column's type. */
+function mistypedDefaults(change: SchemaChange, { name: table }: SchemaObject): Rule[] {
+  const { sql, before, after } = change;
+  if (!isStrict(sql, table)) return [];
+  return addedColumns(table, before, after).flatMap((column) => {
+    const fallback = after.tables.get(table)?.columns.get(column)?.fallback;
+    if (fallback === undefined || fitsType(change, table, column, fallback)) return [];
+    return {
+      reason: `the default of ${table}.${column} does not have the column's type`,
+      concerns: ({ before: { inserts } }: Comparison) => inserts.has(table),
+    };
+  });
+}
+
 function newChecks(
   change: SchemaChange,
   { name: table, definition }: SchemaObject,
@@ -80,9 +95,9 @@ function newChecks(
   const added = addedColumns(table, before, after);
   const known = checksOf(old.definition);
   return checksOf(definition).flatMap((check) => {
-    const used = check
-      .map(({ written }) => written.toLowerCase())
-      .filter((word) => now?.columns.has(word) || ROWID.has(word));
+    const used = namesInExpression(check).filter(
+      (word) => now?.columns.has(word) || ROWID.has(word),
+    );
     const isRecomputed = used.some((column) => hasNewFormula(table, column, before, after));
     if (!isRecomputed && known.some((each) => implies(each, check))) return [];
     const text = definition.slice(check[0].start, check.at(-1)?.end);

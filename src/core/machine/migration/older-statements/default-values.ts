@@ -1,4 +1,5 @@
-import { quoteIdentifier } from '../../../../common/sql/index.ts';
+import { quoteIdentifier, wordsOf } from '../../../../common/sql/index.ts';
+import type { SchemaSql } from '../sql.ts';
 import type { ForeignKey } from './catalog.ts';
 import type { SchemaChange } from './comparison.ts';
 import { inSavepoint, refusalIn } from './compile.ts';
@@ -15,15 +16,41 @@ export function acceptsDefaults(
   columns: readonly string[],
   check: string,
 ): boolean {
-  const { connection } = sql;
   const known = after.tables.get(table)?.columns;
-  const definitions = [...new Set(columns)].map((column) => known?.get(column)?.definition);
-  // It has the name of the real table, since the CHECK may qualify its columns.
+  const definitions = [...new Set(columns)].map((column) => known?.get(column)?.definition ?? '');
+  return acceptsDefaultRow(sql, table, [...definitions, `check (${check})`]);
+}
+
+/** Whether a column of a STRICT table can store its default. */
+export function fitsType(
+  { sql }: SchemaChange,
+  table: string,
+  column: string,
+  fallback: string,
+): boolean {
+  const [[type]] =
+    sql.texts`select type from pragma_table_xinfo(${table}, 'main') where name = ${column} collate nocase`;
+  // The pragma omits the parentheses around an expression, but a word that stands for a string must have none.
+  const value = wordsOf(fallback).length === 1 ? fallback : `(${fallback})`;
+  return acceptsDefaultRow(sql, table, [`value ${type} default ${value}`]);
+}
+
+export function isStrict(sql: SchemaSql, table: string): boolean {
+  return (
+    sql.texts`select 1 from pragma_table_list(${table}) where schema = 'main' and strict`.length > 0
+  );
+}
+
+/** Whether a table with these columns and constraints, and as strict as the real one, accepts a row of defaults. */
+function acceptsDefaultRow(sql: SchemaSql, table: string, definitions: readonly string[]): boolean {
+  const { connection } = sql;
+  // It has the name of the real table, since a CHECK may qualify its columns.
   const probe = `temp.${quoteIdentifier(table)}`;
-  const parts = ['"quorate probe"', ...definitions, `check (${check})`];
+  const parts = ['"quorate probe" any', ...definitions];
+  const create = `create table ${probe} (${parts.join(', ')}) ${isStrict(sql, table) ? 'strict' : ''}`;
   try {
     inSavepoint(sql, () => {
-      connection.execute(`create table ${probe} (${parts.join(', ')})`, 'names-and-texts');
+      connection.execute(create, 'names-and-texts');
       connection.withoutForeignKeys(() => {
         connection.execute(`insert or abort into ${probe} default values`);
       });

@@ -1,4 +1,4 @@
-import { findOutside, partsIn, type Word } from '../../../../common/sql/index.ts';
+import { findOutside, isAt, partsIn, type Word } from '../../../../common/sql/index.ts';
 
 /** How SQLite computes a generated column. No pragma describes that. */
 export interface Formula {
@@ -21,9 +21,16 @@ export function formulaOf(
     const as = findOutside(definition, ['as']);
     const [expression = []] = as < 0 ? [] : partsIn(definition, as + 1);
     expressions.push(expression);
-    for (const { written } of expression) names.add(written.toLowerCase());
+    for (const each of namesInExpression(expression)) names.add(each);
   }
   return { spelling: spelling(expressions.flat()), names };
+}
+
+/** Returns the tokens of an expression that may name a column, in lower case. A string does so only after a dot. */
+export function namesInExpression(expression: readonly Word[]): string[] {
+  return expression
+    .filter(({ kind }, at) => kind !== 'text' || isAt(expression, at - 1, '.'))
+    .map(({ written }) => written.toLowerCase());
 }
 
 /** Returns a string that is equal for two lists of tokens if they differ only in quotes, case and white space. */

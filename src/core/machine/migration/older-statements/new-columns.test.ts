@@ -70,6 +70,7 @@ test.each([
   [add('level check (level is not null)'), 'CHECK (level is not null)'],
   [add("level text collate nocase default 'A' check (user.level <> 'a')"), 'CHECK'],
   [add('level check (rowid < 9)'), 'CHECK (rowid < 9)'],
+  [add("level check (user.'rowid' < 9)"), 'CHECK'],
   [add('team default 2 references team'), 'must now refer to a row of team'],
 ])('%s, which an empty table accepts, waits for each INSERT', (migration, reason) => {
   expectWaits(migration, [INSERT], reason);
@@ -80,7 +81,22 @@ test.each([
   `${add('host as (substr(email, 3))')} create index i on user (host)`,
   add("level integer default '1' check (level = 1)"),
   add('level check (level > 0)'),
+  add("contact text not null default 'email' check (contact in ('email', 'phone'))"),
   add('team default 1 references team check (team > 0)'),
 ])('%s does not wait', (migration) => {
   expectWaits(migration, [], '');
+});
+
+test('a string in a generated column is not the column of that name', () => {
+  expectWaits(add("host as (email ->> 'age') not null"), [INSERT, SET_EMAIL], 'user.host');
+});
+
+test('a default is tried with the types of a STRICT table', () => {
+  const strict = 'create table user (id integer primary key, email text, age integer) strict';
+  expectWaits(add("level integer not null default ''"), [INSERT], 'user.level', strict);
+  expectWaits(add("level any default '1' check (level = 1)"), [INSERT], 'CHECK', strict);
+  expectWaits(add("level integer not null default '1' check (level = 1)"), [], '', strict);
+  for (const column of ['integer', 'real default -1', 'text default (1 + 1)', 'text default "a"']) {
+    expectWaits(add(`level ${column}`), [], '', strict);
+  }
 });
