@@ -107,8 +107,8 @@ export const schema = [
       ],
       [
         'core/machine/writer/migration-attempts.ts',
-        'carryOut(turn, script);',
-        `carryOut(turn, script, () => { ${APART} });`,
+        'applyScript(context, script);',
+        `applyScript(context, script, () => { ${APART} });`,
       ],
     ],
   },
@@ -139,8 +139,8 @@ export const schema = [
       ],
       [
         'core/machine/writer/migration-attempts.ts',
-        'carryOutBatch(turn, request.batch);',
-        `carryOutBatch(turn, request.batch, () => { ${APART} });`,
+        'applyBatch(context, request.batch);',
+        `applyBatch(context, request.batch, () => { ${APART} });`,
       ],
     ],
   },

@@ -250,7 +250,7 @@ export function isApplied(program: Program, state: SchemaState, name: string): b
 }
 
 /** Whether all older code must have stopped before this migration can run. */
-export function hasBarrier(entry: ManifestEntry): boolean {
+export function breaksOlderCode(entry: ManifestEntry): boolean {
   return entry.kind === 'contract' || entry.kind === 'breaking';
 }
 

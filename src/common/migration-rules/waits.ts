@@ -1,7 +1,7 @@
 import { LIMITS } from '../base/index.ts';
 import { type ManifestEntry, WHOLE_CLUSTER } from './manifest.ts';
 import { whyRenameBreaks } from './renames.ts';
-import { hasBarrier, knowsMigration, neededNext } from './rules.ts';
+import { breaksOlderCode, knowsMigration, neededNext } from './rules.ts';
 import { type Attempts, type Job, NO_ATTEMPTS, type Situation, type Trial } from './situation.ts';
 import type { Participant } from './state.ts';
 
@@ -182,7 +182,7 @@ function renameObstacle(
 /** Returns active participants whose code would not work after a migration. */
 export function blockers(situation: Situation, entry: ManifestEntry): readonly Participant[] {
   const older = olderParticipants(situation, entry);
-  if (hasBarrier(entry)) return older;
+  if (breaksOlderCode(entry)) return older;
   const { breaks } = attemptsAt(situation.jobs.get(entry.name), entry);
   if (breaks === undefined || mayBreakOlderCode(situation, entry)) return [];
   return older.filter(({ manifest }) => breaks.manifests.includes(manifest));
@@ -311,7 +311,7 @@ export function waitsOf(
     add('hold', `an operator has put all migrations on hold${reason}`, [['release']]);
   }
   const mayBreak = controls.get('finalized') === '*' || mayBreakOlderCode(situation, entry);
-  if (hasBarrier(entry) && controls.get('finalize-policy') === 'manual' && !mayBreak) {
+  if (breaksOlderCode(entry) && controls.get('finalize-policy') === 'manual' && !mayBreak) {
     const why = 'the migration breaks older code, so an operator must approve it';
     add('finalize', why, [['release', name]]);
   }
@@ -328,7 +328,7 @@ export function waitsOf(
       ['repair', name],
     ]);
   }
-  if (hasBarrier(entry) && !isPermitted(situation, 'override-fence', entry)) {
+  if (breaksOlderCode(entry) && !isPermitted(situation, 'override-fence', entry)) {
     for (const [id, make] of presence.unfenced) {
       // Ignore a member that an operator has excluded from migrations only if the leader never reached it. A member
       // that accepts connections is still running.

@@ -10,10 +10,10 @@ import {
 } from '../../../common/base/index.ts';
 import {
   type BrokenStatement,
+  breaksOlderCode,
   type DryRunReport,
   type DryRunRequest,
   type DryRunStep,
-  hasBarrier,
   inLine,
   type ManifestEntry,
   type MigrationDryRun,
@@ -34,7 +34,7 @@ import { countRows, userTables } from './row-counts.ts';
 import { schemaDifference, schemaShape } from './schema-difference.ts';
 import { SchemaSql } from './sql.ts';
 import { SchemaStore, schemaFingerprint } from './store.ts';
-import { carryOut, carryOutBatch, prepare } from './transaction.ts';
+import { applyBatch, applyScript, prepare } from './transaction.ts';
 
 /** Assumed replication speed in bytes per millisecond (20 MB/s). The report states this assumption. */
 const BYTES_PER_MS = 20_000;
@@ -54,7 +54,7 @@ type RowCounts = ReadonlyMap<string, number>;
 /** A mutable report, filled in while the migration runs. */
 type Result = { -readonly [K in keyof MigrationDryRun]: MigrationDryRun[K] };
 
-interface Outcome extends Pick<DryRunReport, 'index' | 'version' | 'migrations'> {
+interface OrderResult extends Pick<DryRunReport, 'index' | 'version' | 'migrations'> {
   /** Final schema, row counts and failures as lines of text, to compare dry runs with different migration orders. */
   readonly sum: readonly string[];
 }
@@ -62,7 +62,7 @@ interface Outcome extends Pick<DryRunReport, 'index' | 'version' | 'migrations'>
 /**
  * Tries all pending migrations on a copy of a committed version, with the same code that runs them, and reports the
  * results. Yields between migrations and between batches, so that others may use the thread. Throws QuorateError: why
- * the program may not register, REHEARSAL_TOO_LARGE, SNAPSHOT_TOO_OLD, and whatever ends the request.
+ * the instance may not register, REHEARSAL_TOO_LARGE, SNAPSHOT_TOO_OLD, and whatever ends the request.
  */
 export function* dryRunSteps(
   platform: DryRunPlatform,
@@ -72,7 +72,7 @@ export function* dryRunSteps(
   const pin = source.pinPublished();
   const pagesMax = Math.ceil(platform.limits.rehearsalBytes / PAGE_SIZE_BYTES);
   // Both migration orders are tried on the same database version, so concurrent writes cannot cause a difference.
-  function* tryAll(order: Order): Generator<undefined, Outcome> {
+  function* tryAll(order: Order): Generator<undefined, OrderResult> {
     const copy = new ForkStore(source.memory, pagesMax);
     copy.begin(pin.version, pin);
     const dryRun = new OrderedDryRun(platform, copy, request);
@@ -84,7 +84,7 @@ export function* dryRunSteps(
   }
   try {
     const { index, version, migrations, sum } = yield* tryAll('early');
-    const late = canFloat(migrations) ? differences(sum, (yield* tryAll('late')).sum) : undefined;
+    const late = canReorder(migrations) ? differences(sum, (yield* tryAll('late')).sum) : undefined;
     const { namespace } = request.manifest.manifest;
     return { index, namespace, version, migrations, bytesPerMs: BYTES_PER_MS, late };
   } finally {
@@ -120,7 +120,7 @@ class OrderedDryRun {
     this.#store = new SchemaStore(this.#sql, request.manifest.manifest.namespace);
   }
 
-  *run(order: Order): Generator<undefined, Outcome> {
+  *run(order: Order): Generator<undefined, OrderResult> {
     const { index } = this.#copy.head;
     this.#sql.transaction(() => SchemaStore.create(this.#sql));
     const { version } = this.#store.stateFor(this.#request.manifest);
@@ -214,24 +214,24 @@ class OrderedDryRun {
     const program = this.#request.manifest;
     const author = { run: 'rehearsal', by: 'rehearsal', release: '' };
     const request = { ...step, ...author, namespace: store.namespace, manifest: program.digest };
-    const turn = { store, program, entry, request, clock, startedMs: clock.wallMs() };
+    const context = { store, program, entry, request, clock, startedMs: clock.wallMs() };
     const { batch } = step;
     this.#written = 0;
     if (batch !== undefined) {
-      const { rows, pages = 0, complete } = sql.transaction(() => carryOutBatch(turn, batch));
+      const { rows, pages = 0, complete } = sql.transaction(() => applyBatch(context, batch));
       result.changedRows += rows;
       result.batches++;
       result.pages = pages;
       return complete;
     }
     const script = schemaScript(step.sql);
-    const tell = (broken: readonly BrokenStatement[]): void => {
+    const onBroken = (broken: readonly BrokenStatement[]): void => {
       result.broken = broken;
     };
     const { renames } = step;
     const tried: ManifestEntry =
       renames === undefined ? entry : { ...entry, kind: 'expand', renames };
-    const older = { statements: this.#olderStatements(tried), tell };
+    const older = { statements: this.#olderStatements(tried), onBroken };
     result.kind = tried.kind;
     const beforeLockOut = ({ why, isBreaking }: LockOut): void => {
       if (isBreaking) result.kind = 'breaking';
@@ -241,16 +241,16 @@ class OrderedDryRun {
     prepare(this.connection, script, step);
     const afterStatement = names.follow(script);
     const { statements, pages } = sql.transaction(() =>
-      carryOut({ ...turn, entry: tried, older, beforeLockOut, afterStatement }, script),
+      applyScript({ ...context, entry: tried, older, beforeLockOut, afterStatement }, script),
     );
     Object.assign(result, { statements, pages });
     return true;
   }
 
-  /** Returns the statements that older programs may still send; none if the migration waits for them to stop. */
+  /** Returns the statements that older instances may still send; none if the migration waits for them to stop. */
   #olderStatements(entry: ManifestEntry): readonly SentStatement[] {
     const { statements } = this.#request;
-    if (statements.length === 0 || hasBarrier(entry)) return [];
+    if (statements.length === 0 || breaksOlderCode(entry)) return [];
     const older = olderParticipants(this.#store.situation(), entry).map(({ manifest }) => manifest);
     const declarations = [...new Set(statements.map(({ declaration }) => declaration))];
     const wanted = declarations.filter((each) => older.includes(this.#store.manifestOf(each)));
@@ -314,7 +314,7 @@ function rowChanges(before: RowCounts, after: RowCounts, tableNames: NewNames): 
 }
 
 /** Whether the order of migrations can vary: a `contract` migration is followed by one of another kind. */
-function canFloat(tried: readonly MigrationDryRun[]): boolean {
+function canReorder(tried: readonly MigrationDryRun[]): boolean {
   const run = tried.filter(({ outcome }) => outcome !== 'skipped');
   const first = run.findIndex(({ kind }) => kind === 'contract');
   return first >= 0 && run.slice(first).some(({ kind }) => kind !== 'contract');

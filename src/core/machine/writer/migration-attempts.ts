@@ -11,10 +11,10 @@ import {
   type BrokenCode,
   type BrokenStatement,
   backfillChecksum,
+  breaksOlderCode,
   brokenText,
   counts,
   effectiveEntry,
-  hasBarrier,
   isApplied,
   type ManifestEntry,
   MIGRATION_FAILURES,
@@ -39,11 +39,11 @@ import { repeat } from '../migration/repeat.ts';
 import { SchemaSql } from '../migration/sql.ts';
 import { SchemaStore } from '../migration/store.ts';
 import {
-  carryOut,
-  carryOutBatch,
+  applyBatch,
+  applyScript,
+  type MigrationContext,
   prepare,
   SchemaTransaction,
-  type Turn,
 } from '../migration/transaction.ts';
 import { DQLITE } from '../statement/failure.ts';
 import type { MachineDatabase } from './database.ts';
@@ -108,8 +108,8 @@ export function migrate(work: SchemaWork, request: SchemaRequest<'migrate' | 'ch
   if (objection) throw new QuorateError('PRECHECK_FAILED', objection);
   prepare(work.connection, script, request);
   return writeWithin(work, stallLimit(request), (sql) => {
-    const turn = notedTurn(work, sql, request);
-    return turn === undefined ? already(sql, request) : carryOut(turn, script);
+    const context = notedContext(work, sql, request);
+    return context === undefined ? already(sql, request) : applyScript(context, script);
   });
 }
 
@@ -117,9 +117,9 @@ export function migrate(work: SchemaWork, request: SchemaRequest<'migrate' | 'ch
 export function beginColumnChange(work: SchemaWork, request: SchemaRequest<'change'>): object {
   if (request.rehearsal !== undefined) return migrate(work, request);
   const look = (sql: SchemaSql): object => {
-    const turn = turnOf(work, sql, request, sqlChecksum(request.sql));
-    if (turn === undefined) return already(sql, request);
-    refuseAheadOfTemplate(work, turn);
+    const context = contextOf(work, sql, request, sqlChecksum(request.sql));
+    if (context === undefined) return already(sql, request);
+    refuseAheadOfTemplate(work, context);
     const why = whyChangeWaits(request.name, work.participants.presence());
     if (why !== undefined) throw new QuorateError('MIGRATION_BLOCKED', why);
     return { outcome: 'rehearse' };
@@ -130,11 +130,11 @@ export function beginColumnChange(work: SchemaWork, request: SchemaRequest<'chan
 /** Runs one batch of a backfill. Unlike other migrations, it is recorded as an attempt only if it fails. */
 export function batch(work: SchemaWork, request: SchemaRequest<'batch'>): object {
   return writeWithin(work, stallLimit(request), (sql) => {
-    const turn = turnOf(work, sql, request, backfillChecksum(request.batch));
-    if (turn === undefined) return { ...already(sql, request), complete: true };
-    refuseAheadOfTemplate(work, turn);
-    turn.store.reopen();
-    return carryOutBatch(turn, request.batch);
+    const context = contextOf(work, sql, request, backfillChecksum(request.batch));
+    if (context === undefined) return { ...already(sql, request), complete: true };
+    refuseAheadOfTemplate(work, context);
+    context.store.reopen();
+    return applyBatch(context, request.batch);
   });
 }
 
@@ -154,8 +154,8 @@ export function begin(work: SchemaWork, request: SchemaRequest<'begin'>): object
   const transaction = state.guard.run(job, () => {
     connection.privileged = true;
     connection.execute('BEGIN IMMEDIATE');
-    const turn = notedTurn(work, new SchemaSql(connection), request);
-    return new SchemaTransaction(must(turn), undefined);
+    const context = notedContext(work, new SchemaSql(connection), request);
+    return new SchemaTransaction(must(context), undefined);
   });
   connection.privileged = false;
   session.migration = transaction;
@@ -175,21 +175,21 @@ export function begin(work: SchemaWork, request: SchemaRequest<'begin'>): object
  */
 function noteAttempt(work: SchemaWork, request: Request, checksum: string): object | undefined {
   const applied = write(work, (sql) => {
-    const turn = turnOf(work, sql, request, checksum);
-    if (turn === undefined) return already(sql, request);
-    refuseAheadOfTemplate(work, turn);
+    const context = contextOf(work, sql, request, checksum);
+    if (context === undefined) return already(sql, request);
+    refuseAheadOfTemplate(work, context);
     const { statements } = work.participants;
-    const silent = olderCode(work, turn).find(({ id }) =>
+    const silent = olderCode(work, context).find(({ id }) =>
       statements.isAwaited(work.database.name, id),
     );
     if (silent !== undefined) {
       const why = `${request.name} is waiting a few seconds for instance ${who(silent.id, silent.release)} to tell the new leader which SQL statements it runs`;
       throw new QuorateError('MIGRATION_BLOCKED', why);
     }
-    turn.store.reopen();
+    context.store.reopen();
     // Store this error in advance. It stays as the attempt's result if the instance or the leader dies midway.
     const error = `the migration did not finish, because either the leader or the instance that requested it, ${who(request.by, request.release)}, stopped`;
-    turn.store.job(turn.entry).attempt(error);
+    context.store.job(context.entry).attempt(error);
     return undefined;
   });
   work.state.sealer.sealAll();
@@ -200,7 +200,10 @@ function noteAttempt(work: SchemaWork, request: Request, checksum: string): obje
  * Throws MIGRATION_BLOCKED if the database follows a template that lacks the migration. The instances that use the
  * database are registered only in the template, so only there can a migration wait for them.
  */
-function refuseAheadOfTemplate(work: SchemaWork, { store, program, entry }: Turn): void {
+function refuseAheadOfTemplate(
+  work: SchemaWork,
+  { store, program, entry }: MigrationContext,
+): void {
   forEachTemplate(work, (sql, name) => {
     const template = new SchemaStore(sql, store.namespace);
     const isUsed = template.participants().length > 0;
@@ -234,13 +237,13 @@ function who(id: string, release: string): string {
  * Checks that the migration may run now; undefined = it is already applied. `checksum` is that of the SQL that was
  * sent; '' = do not compare. Throws the errors of `readiness`.
  */
-function turnOf(
+function contextOf(
   { state: { clock }, participants }: SchemaWork,
   sql: SchemaSql,
   request: Request,
   checksum: string,
   attemptsMax = ATTEMPTS_MAX,
-): Turn | undefined {
+): MigrationContext | undefined {
   const { namespace, name } = request;
   const startedMs = clock.wallMs();
   const store = new SchemaStore(sql, namespace);
@@ -263,9 +266,9 @@ function turnOf(
       ? effectiveEntry(store.situation(), { ...entry, renames }, presence)
       : entry;
   if (readiness(store, program, effective, presence, attemptsMax) === 'applied') return undefined;
-  const turn = { store, program, entry: effective, request, clock, startedMs };
+  const context = { store, program, entry: effective, request, clock, startedMs };
   const beforeLockOut = (lockOut: LockOut): void => {
-    const broken = waitForLockOut(turn, lockOut, presence);
+    const broken = waitForLockOut(context, lockOut, presence);
     if (broken !== undefined) throw new BreaksOlderCode(name, broken);
   };
   const { repeatable, by } = request;
@@ -274,30 +277,39 @@ function turnOf(
       repeat(sql, { namespace, sql: repeatable, by, again: false }, presence);
   };
   const earlierClient = renames && findEarlierClient(store, entry, presence);
-  return { ...turn, beforeLockOut, afterRecord, earlierClient };
+  return { ...context, beforeLockOut, afterRecord, earlierClient };
 }
 
 /**
  * Checks again that the migration may run, now in its own transaction and with this attempt already counted. Also makes
  * it fail with BreaksOlderCode if it breaks a statement that an older release of the application sent recently.
  */
-function notedTurn(work: SchemaWork, sql: SchemaSql, request: Request): Turn | undefined {
-  const turn = turnOf(work, sql, request, '', ATTEMPTS_MAX + 1);
-  if (turn === undefined) return undefined;
-  const tell = (broken: readonly BrokenStatement[]): void => {
-    const manifests = new Set(broken.map(({ declaration }) => turn.store.manifestOf(declaration)));
+function notedContext(
+  work: SchemaWork,
+  sql: SchemaSql,
+  request: Request,
+): MigrationContext | undefined {
+  const context = contextOf(work, sql, request, '', ATTEMPTS_MAX + 1);
+  if (context === undefined) return undefined;
+  const onBroken = (broken: readonly BrokenStatement[]): void => {
+    const manifests = new Set(
+      broken.map(({ declaration }) => context.store.manifestOf(declaration)),
+    );
     const why = brokenText(request.name, broken);
     throw new BreaksOlderCode(request.name, { manifests: [...manifests], why });
   };
-  const ids = olderCode(work, turn).map(({ id }) => id);
+  const ids = olderCode(work, context).map(({ id }) => id);
   const { participants, database } = work;
   const statements = participants.statements.of(database.name, participants.presence(), ids);
-  return { ...turn, older: { statements, tell } };
+  return { ...context, older: { statements, onBroken } };
 }
 
 /** Returns the instances that do not know the migration but may keep running while it is applied. */
-function olderCode({ participants }: SchemaWork, { store, entry }: Turn): readonly Participant[] {
-  if (hasBarrier(entry)) return [];
+function olderCode(
+  { participants }: SchemaWork,
+  { store, entry }: MigrationContext,
+): readonly Participant[] {
+  if (breaksOlderCode(entry)) return [];
   const situation = store.situation();
   if (mayBreakOlderCode(situation, entry)) return [];
   const presence = participants.presence();

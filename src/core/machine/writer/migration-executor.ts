@@ -98,7 +98,7 @@ export class MigrationExecutor {
     const state = this.#state;
     const { session } = job;
     const { ownConnection: connection, migration } = session;
-    if (connection === undefined || migration?.turn.request.run !== run) {
+    if (connection === undefined || migration?.context.request.run !== run) {
       throw new QuorateError(
         'SCHEMA_BAD_REQUEST',
         'cannot finish the migration, because it is not running in this session',
@@ -118,7 +118,7 @@ export class MigrationExecutor {
       if (!connection.autocommit) connection.execute('ROLLBACK');
     }
     job.observe(state.guard.takeChanged() ? state.committed(database) : base);
-    const { request } = migration.turn;
+    const { request } = migration.context;
     const work = { state, participants: this.#participants, job, database, connection };
     const reason = failed === undefined ? undefined : reasonOf(work, request, failed);
     // The client asked to end the transaction, so pass no failure: the session must not wait for a ROLLBACK.

@@ -11,11 +11,11 @@ import {
   waitsOf,
 } from '../../../../common/migration-rules/index.ts';
 import { SchemaStore } from '../store.ts';
-import type { LockOut, RenameTurn } from './rename-watch.ts';
+import type { LockOut, RenameContext } from './rename-watch.ts';
 
 /** Returns why a running migration must wait before it locks out older code; undefined = it need not. */
 export function waitForLockOut(
-  { store, entry }: RenameTurn,
+  { store, entry }: RenameContext,
   { namespace, version, why, isBreaking }: LockOut,
   presence: Presence,
 ): BrokenCode | undefined {

@@ -25,7 +25,7 @@ export interface LockOut {
 }
 
 /** The parts of a running migration that concern renames. */
-export interface RenameTurn {
+export interface RenameContext {
   readonly store: SchemaStore;
   readonly program: Program;
   /** The migration, with the kind that applies now (`effectiveEntry`). */
@@ -38,16 +38,16 @@ export interface RenameTurn {
 
 /** Follows one migration, to keep serving older code the names that it knows or to lock that code out (MI13). */
 export class RenameWatch {
-  readonly #turn: RenameTurn;
+  readonly #context: RenameContext;
   readonly #script: SchemaScript | undefined;
   readonly #findOwn: (() => OwnRenames) | undefined;
   /** What the migration has renamed, in the order in which it is undone. Known after `finish`. */
   #own: readonly Rename[] = [];
 
   /** Call this before the migration's statements. No `script` = it is code. */
-  constructor(turn: RenameTurn, script: SchemaScript | undefined) {
-    const { store, entry, earlierClient } = turn;
-    this.#turn = turn;
+  constructor(context: RenameContext, script: SchemaScript | undefined) {
+    const { store, entry, earlierClient } = context;
+    this.#context = context;
     this.#script = script;
     const keepsNames = entry.renames !== undefined && entry.kind === 'expand';
     this.#findOwn =
@@ -56,7 +56,7 @@ export class RenameWatch {
 
   /** Like `watchStatements`, but compiles the statements of each release with the names that it knows. */
   watchStatements(statements: readonly SentStatement[]): () => readonly BrokenStatement[] {
-    const { store } = this.#turn;
+    const { store } = this.#context;
     const { sql } = store;
     // After nothing but renames, older code has the very schema that it had, or else it is locked out.
     if (this.#findOwn !== undefined && this.#script?.statements.every(isRename)) return () => [];
@@ -91,7 +91,7 @@ export class RenameWatch {
    */
   finish(): { readonly entry: ManifestEntry; readonly renames: readonly Rename[] } {
     const entry = this.#checkOwnRenames();
-    const { store, beforeLockOut } = this.#turn;
+    const { store, beforeLockOut } = this.#context;
     // A breaking migration locks out all older code of its own namespace anyway.
     const earlier = servedRenames(store.sql).filter(({ namespace }) => {
       return entry.kind !== 'breaking' || namespace !== store.namespace;
@@ -108,7 +108,7 @@ export class RenameWatch {
   }
 
   #checkOwnRenames(): ManifestEntry {
-    const { store, program, entry, beforeLockOut } = this.#turn;
+    const { store, program, entry, beforeLockOut } = this.#context;
     const found = this.#findOwn?.();
     if (found === undefined) return entry;
     if ('renames' in found) {
