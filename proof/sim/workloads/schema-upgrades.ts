@@ -323,7 +323,9 @@ export class SchemaUpgrades implements Workload {
   #hasSilentEarlierClient({ members }: SchemaView): boolean {
     return members.some(({ id, state, looksEarlier }) => {
       const place = this.#places.find((each) => each.id === id);
-      return looksEarlier === true && state === 'active' && place?.copy === undefined;
+      // The edited release is refused, so it leaves the registration of its predecessor in place.
+      const isGone = place?.copy === undefined || place.copy.release === EDITED_RELEASE;
+      return looksEarlier === true && state === 'active' && isGone;
     });
   }
 
