@@ -161,7 +161,7 @@ test.concurrent.each(Array.from({ length: SCHEMAS }, (_, i) => FIRST_SEED + i))(
     const fresh = release(name, [schema.sql, rename], seed % 2 === 1);
     if (mustWait(schema)) {
       for await (const event of fresh.schema?.watch() ?? []) {
-        if (event.kind === 'blocked' && /cannot keep the old names/.test(event.error.message))
+        if (event.kind === 'blocked' && /cannot keep using the old names/.test(event.error.message))
           break;
         expect(event.kind).not.toBe('committed');
       }
