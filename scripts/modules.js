@@ -85,7 +85,9 @@ function checkFileCycles() {
 }
 
 const specifiersOf = (text) =>
-  [...text.matchAll(/(?:from|import)\s*\(?\s*['"]([^'"]+)['"]/g)].map((match) => match[1]);
+  [...text.matchAll(/(?<!['"])\b(?:from|import)\s*\(?\s*['"]([^'"]+)['"]/g)].map(
+    (match) => match[1],
+  );
 
 /** The product must not depend on the code that tests it. Returns false if `file` does. */
 function checkStaysInSrc(file, text) {
