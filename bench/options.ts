@@ -34,7 +34,7 @@ const DEFAULTS = {
   publish: {
     rows: PUBLISHED_ROWS,
     compare: 'postgresql,c-dqlite',
-    rounds: 5,
+    rounds: 9,
     seconds: 0.6,
     warmUp: 16,
   },
@@ -61,7 +61,7 @@ what is no rate, then how each contestant was set up.
   --limit S         ends the bench, with what it has, when a row takes longer (default 3600)
   --quick           does it all work? 1 round of 0.4 s, too short for figures, of the rows
                     ${inLines(QUICK)}
-  --publish         measures the rows of the manual beside PostgreSQL and C dqlite, in 5 rounds of 0.6 s, and writes the figures
+  --publish         measures the rows of the manual beside PostgreSQL and C dqlite, in 9 rounds of 0.6 s, and writes the figures
                     into README.md, docs/performance.md and bench/results
   --dir DIRECTORY   where data is put; on a real disk (default bench/data)
   --out DIRECTORY   where table.md, table.json, table.svg and latencies.svg are put (default bench/results/latest)
