@@ -75,7 +75,11 @@ export class SchemaMeter {
         'Schema version of the newest applied migration that locks out older code.',
         of(({ floor }) => floor),
       ],
-      ['pending', 'Number of migrations that are due next.', of(({ pending }) => pending.length)],
+      [
+        'pending',
+        'Number of pending migrations that are next in line, including delayed ones.',
+        of(({ pending }) => pending.length),
+      ],
       [
         'participants',
         'Number of application instances that have registered their migrations, by state.',

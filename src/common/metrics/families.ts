@@ -32,7 +32,7 @@ function ofNode(measured: NodeMeasurements): Metrics {
       [{ labels: { version, address }, value: 1 }],
     ],
     quorate_state: [
-      '1 for the current state of the node. In the state busy, the node is not responding, and the other metrics keep their last known values.',
+      'State of the node: 1 for the current state, 0 for the others. While the state is busy, the node is not responding, and the other metrics keep their last known values.',
       STATES.map((each) => ({ labels: { state: each }, value: each === state ? 1 : 0 })),
     ],
     quorate_start_time_seconds: [

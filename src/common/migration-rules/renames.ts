@@ -20,8 +20,8 @@ export function whyRenameBreaks(
     return `the earlier migration ${contract} uses the old names and is not applied yet`;
   if (unable.length === 0) return undefined;
   return (
-    `the rename cannot keep the old names available on ${unable.join(', ')}, ` +
-    'which runs C dqlite or an earlier version of Quorate, or has not been reached'
+    `the rename cannot keep the old names available on ${unable.join(', ')}: ` +
+    'that member runs C dqlite or an earlier version of Quorate, or the leader has not reached it'
   );
 }
 

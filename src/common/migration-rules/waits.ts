@@ -318,7 +318,11 @@ export function waitsOf(
   const { attempts, error, replaced, late, breaks } = attemptsAt(jobs.get(name), entry);
   if (replaced) {
     const why = 'a newer build contains an edited version of this migration: deploy that build';
-    add('repair', `${why}, or repair the migration to go back to this version`, [['repair', name]]);
+    add(
+      'repair',
+      `${why}, or repair the migration to go back to the version from before that edit`,
+      [['repair', name]],
+    );
   } else if (attempts >= attemptsMax) {
     const why = `the migration failed ${attempts} times and will not be retried automatically. The last error: ${error}`;
     add('repair', why, [['repair', name]]);

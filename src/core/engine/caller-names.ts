@@ -314,7 +314,7 @@ function cannotDefine(): QuorateError {
 function namesLost(cause: QuorateError | undefined): QuorateError {
   const reason = cause === undefined ? '' : ` (${cause.message})`;
   return renamed(
-    `this release of the application uses table or column names that a newer release has renamed, and the old names do not work here because the schema was changed since${reason}: run the statement in a transaction that does not change the schema, or deploy the newer release`,
+    `this release of the application uses table or column names that a newer release has renamed. Because of a later schema change, the old names do not work for this statement${reason}: run the statement in a transaction that does not change the schema, or deploy the newer release`,
   );
 }
 

@@ -62,8 +62,8 @@ function databaseFull(pages: number): FileRefusal {
   const limit = `its limit of ${pages} pages of 4 KiB (${limitNamed('databasePages')})`;
   const message =
     pages === LIMITS.smallDatabasePages
-      ? `the database would exceed 4 GiB, which is either ${limit} or the maximum for a cluster member that runs ` +
-        'an older version of Quorate or C dqlite: delete some data, raise the limit, or upgrade all members'
+      ? `the database would exceed 4 GiB. Either that is ${limit}, or a cluster member runs ` +
+        'an older version of Quorate or C dqlite and cannot store more: delete some data, raise the limit, or upgrade all members'
       : `the database would exceed ${limit}: delete some data, or raise the limit`;
   return { code: 'SQLITE_FULL', message, codes: [SQLITE.FULL] };
 }

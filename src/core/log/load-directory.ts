@@ -183,7 +183,7 @@ async function load(source: Source): Promise<LoadedDirectory | undefined> {
   if (wasReplaced && floor !== undefined) {
     notes.push(
       "the log was rewritten by dqlite's .reconfigure command, " +
-        'so this node does not check it for entries that it acknowledged before that recovery',
+        'so this node does not check whether entries acknowledged before that recovery are missing',
     );
     cleanup.leftovers.push(FLOOR_FILE.name, MEMBERS_NAME, COMMIT_FILE.name, CHECKPOINT_NAME);
   }

@@ -4,7 +4,7 @@ import { RECOVERY_ADVICE } from '../../common/base/index.ts';
 
 export const MISSING_PAGES =
   'a log entry from another leader grew a database without including all of the new pages. ' +
-  'This node treats them as empty, which is harmless, but they can crash a C dqlite node each time it starts. ' +
+  'This node treats the missing pages as empty, which is harmless. A C dqlite node, however, may crash on them each time it starts. ' +
   'If that happens, let that node rejoin with an empty data directory, so that it gets a snapshot with all pages';
 
 export const QUARANTINED =

@@ -63,7 +63,7 @@ export class TransactionParts {
     const gathered = this.#database === database ? this.#pages : [];
     if (gathered.length !== before) {
       throw new DecodeError(
-        `the entry continues a transaction after ${before} pages, but the earlier entries have ${gathered.length}`,
+        `the entry continues a transaction after ${before} pages, but the earlier entries hold ${gathered.length} pages of that transaction`,
       );
     }
     if (isLast && before === 0) return pages;

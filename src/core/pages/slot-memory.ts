@@ -78,7 +78,10 @@ export class SlotMemory {
   onMissingPart: (() => void) | undefined;
   /** Reads pages that are not in memory. The default throws, for threads that must not wait for a disk. */
   readPlace: ReadStoredPage = () => {
-    throw new QuorateError('STATEMENT_TOO_LONG', 'a page must be read from the disk');
+    throw new QuorateError(
+      'STATEMENT_TOO_LONG',
+      'the query cannot run on this thread, which must not wait for the disk: it needs a page that is not in memory',
+    );
   };
 
   /** Statistics of the cache for pages from the page file; undefined = there is no cache. */

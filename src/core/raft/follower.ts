@@ -26,7 +26,9 @@ export function checkMessage(message: PlainMessage): void {
   let previous: number = message.previousTerm;
   for (const entry of message.entries) {
     if (!mayFollow(entry, previous) || entry.term === 0) {
-      throw new DecodeError('the terms of the log entries in the message are zero or decrease');
+      throw new DecodeError(
+        'a log entry in the message has term 0, or a lower term than the entry before it',
+      );
     }
     previous = entry.term;
     if (entry.type === 'configuration') decodeConfiguration(entry.data);

@@ -65,7 +65,7 @@ export function differences(
     const declared = own?.checksum ?? (place === version ? program.snapshot?.checksum : checksum);
     if (declared === undefined || declared === checksum) return [];
     const [now, then] = [declared, checksum].map((digits) => digits.slice(0, 12));
-    const text = `${name} was edited after it was applied: checksum ${now}…, applied ${then}…`;
+    const text = `${name} was edited after it was applied: its checksum is now ${now}…, but was ${then}…`;
     return { text, command: ['rerecord', name] };
   });
 }

@@ -100,6 +100,6 @@ function adviceFor(step: Step): string {
     }
   }
   return sql !== '' && onlyDrops(sql)
-    ? 'if only older code uses what is dropped, add -- quorate: kind=contract, so that new instances can serve immediately'
+    ? 'if only older code uses the dropped objects, add -- quorate: kind=contract, so that new instances need not wait for this migration'
     : 'if older code keeps working after this migration, add -- quorate: kind=expand';
 }

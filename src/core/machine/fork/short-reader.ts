@@ -77,7 +77,10 @@ export class ShortReader {
       const run = new StatementRun(statement, format, work.rows);
       const rows = run.advance();
       if (!run.done)
-        throw new QuorateError('STATEMENT_TOO_LONG', 'the result is too large for a short read');
+        throw new QuorateError(
+          'STATEMENT_TOO_LONG',
+          'the result is too large to be read on this thread',
+        );
       return { rows, result: resultOf(format, NO_COUNTERS, 0, statement) };
     });
     if (answer === undefined) return undefined;

@@ -66,7 +66,7 @@ export function runBackfill(
   if (done > 0) return continueAt(NOT_STARTED);
   const why =
     `${name}: the backfill has processed all keys, but its verify query still counts ${left} rows, ` +
-    'and its statement changes none of them: fix the statement or the verify query';
+    'and the backfill statement changes none of those rows: fix the statement or the verify query';
   throw new QuorateError('BACKFILL_INCOMPLETE', why);
 }
 

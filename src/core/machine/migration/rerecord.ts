@@ -80,6 +80,6 @@ function put({ sql }: SchemaStore, sequence: number, checksum: string, chain: st
 function unlinked(version: number): QuorateError {
   const why =
     `the checksum of migration ${version} cannot be replaced, ` +
-    'because the database does not have the history before it: restore the original migration';
+    'because the database has no record of the earlier migrations: restore the original migration';
   return new QuorateError('SCHEMA_BAD_REQUEST', why);
 }

@@ -216,7 +216,8 @@ export class OldCopyCheck {
       notice.log(
         'this node is the only voter, and runs on an old copy of its data directory: ' +
           `according to ${witness.address}, ${reason}. ` +
-          'This node lacks the writes made since that copy, but that member may have them: ' +
+          'This node lacks the writes made since that copy, but ' +
+          `the member at ${witness.address} may have them: ` +
           'save them with quorate backup --from. Then remove that member, and let it rejoin with an empty data directory',
         { id },
         'error',

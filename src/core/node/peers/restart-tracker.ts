@@ -71,7 +71,7 @@ export class RestartTracker {
     }
     const mark = marks[marks.length - 1 - (starts - start.starts)];
     if (mark !== undefined && mark !== start.mark) {
-      return `start number ${start.starts} of this node was not the one that its directory records`;
+      return `this node's start number ${start.starts} happened on a different copy of its data directory`;
     }
     if (acknowledged > lastIndex && acknowledged > waivedUpTo) {
       return `this node acknowledged entry ${acknowledged}, but its log ends at entry ${lastIndex}`;

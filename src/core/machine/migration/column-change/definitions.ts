@@ -88,7 +88,7 @@ function createProbe(sql: SchemaSql, change: NamedChange, all: readonly ColumnDe
     } catch (error) {
       if (!isSqlError(error)) throw error;
       const why =
-        `the definition of ${name} (${definition}) does not work while one release omits the column: ${error.message}. ` +
+        `the definition of ${name} (${definition}) does not work while one release omits the column from its INSERT statements: ${error.message}. ` +
         'A default must be constant and cannot be combined with a foreign key. ' +
         `A CHECK constraint may use only its own column, and must accept the default, or NULL if there is none. Otherwise ${REBUILD}`;
       throw refusal(change, why);
@@ -165,7 +165,7 @@ function checkDefaults(
       hasOldDefault && !change.old.includes(name)
         ? `to keep the old default, add "default ${computed}" to the definition of ${name}`
         : 'make the defaults and the expressions agree';
-    const why = `in a row inserted without these columns, ${name} would be ${own} by its default but ${computed} by its expression; ${remedy}`;
+    const why = `in a row inserted without these columns, the default of ${name} gives ${own}, but its expression gives ${computed}; ${remedy}`;
     throw refusal(change, why);
   }
 }

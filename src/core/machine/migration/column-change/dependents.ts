@@ -28,7 +28,7 @@ export function inexactDependent(sql: SchemaSql, change: OpenChange): string | u
     // A column that becomes NOT NULL is written by both releases, so constraints and indexes see what they wrote.
     if (change.kind === 'require') continue;
     if (type === 'trigger' && insertsAgain(sql, change.table, name)) {
-      return `the trigger ${name} uses ${column}, and an INSERT into ${change.table} fires it and inserts there again`;
+      return `the trigger ${name} uses ${column}, and inserts into ${change.table} when an INSERT into that same table fires it`;
     }
     if (type === 'definition') {
       return `"${name}" in the definition of ${table} uses ${column}, and would see an outdated value when the other release writes`;
