@@ -48,7 +48,7 @@ export function checkedOptions(given: NodeOptions | TemporaryNodeOptions): Start
   if (election < LIMITS.electionTimeoutMinMs) {
     throw new QuorateError(
       'OPTIONS',
-      `the election timeout must be ${LIMITS.electionTimeoutMinMs} ms or more, not ${election}: it must be longer than the lease of a leader`,
+      `the election timeout must be ${LIMITS.electionTimeoutMinMs} ms or more, not ${election}: a shorter timeout could expire while the leader still holds its read lease`,
     );
   }
   const { readers = 2 } = options;

@@ -11,7 +11,7 @@ export const copyCommand: Command = {
   description:
     'Copies the database FROM page by page, as it is at one moment, including its user_version and its migration ' +
     'history. Reads and writes continue meanwhile. The new database TO appears either complete or not at all. ' +
-    'Application locks that are held in FROM are free in TO.',
+    'If the application holds a lock in FROM, that lock is not held in TO.',
   options: {
     ...CONNECTION_OPTIONS,
     '--replace': 'replace TO if it exists',

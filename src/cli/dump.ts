@@ -13,7 +13,7 @@ export const dumpCommand: Command = {
     'running. FILE appears either complete or not at all, and is verified with integrity_check. An existing file ' +
     'is never replaced.\n\n' +
     "The dump includes everything in this node's log. A single data directory cannot prove that its newest log " +
-    'entries were committed, but after the loss of a majority you usually want them, because they can include ' +
+    'entries were committed. After the loss of a majority you usually want those entries, because they can include ' +
     'acknowledged writes. The command reports such entries, and --committed-only leaves them out.',
   options: {
     ...KEY_FILE_OPTION,

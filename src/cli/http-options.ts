@@ -5,11 +5,12 @@ import { contentOf } from './connection.ts';
 export const HTTP_OPTIONS: Options = {
   '--http HOST:PORT':
     'serve libSQL clients (over HTTP and WebSocket), health checks, metrics and the dashboard at this address',
-  '--http-token-file FILE': 'require one of the tokens in this file, which has one token per line',
+  '--http-token-file FILE':
+    'file of access tokens, one per line; HTTP clients must then present a token',
   '--http-dashboard read|write|off':
     'whether the dashboard is read-only (the default), can also write, or is off; open it with quorate dashboard',
   '--http-consistency LEVEL': 'consistency of reads over HTTP: linearizable (default) or lease',
-  '--http-database NAME': 'database for URLs that have no path; default: app',
+  '--http-database NAME': "database to use when a client's URL has no path; default: app",
   '--http-url URL': 'URL that reaches this particular node, for clients behind a load balancer',
 };
 

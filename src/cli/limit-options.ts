@@ -34,19 +34,19 @@ const HELP = {
   rehearsalBytes: 'maximum amount of data that a dry run of migrations can write',
   schemaClients: 'maximum number of clients that have registered their migrations',
   gateBytes:
-    'new transactions wait while the responses to uncommitted writes take more memory than this',
+    'maximum memory for responses that are held until their writes commit; above it, new transactions wait',
   unsealedPages:
-    'new transactions wait while the changed pages that are not yet in a log entry exceed this size',
+    'maximum size of the changed pages that are not in the log yet; above it, new transactions wait',
   entryPages:
     'maximum size of the pages in one log entry; a larger transaction is split into several entries',
-  sealBytes:
-    'size of changed pages at which the leader writes a log entry instead of batching more changes',
+  sealBytes: 'batch size: the leader writes a log entry once the changed pages reach this size',
   sealWindow: 'maximum number of uncommitted log entries with page changes',
-  engineBytes: 'a SQLite instance whose memory exceeds this size is replaced once it is idle',
+  engineBytes:
+    'memory threshold for a SQLite instance; a larger instance is replaced once it is idle',
   logMemoryBytes:
     'how much of the committed log is kept in memory (4MiB if --memory is below 128MiB)',
   logTailBytes:
-    'how much of the log is kept after a snapshot so that lagging members can catch up, up to --snapshot-trailing entries',
+    'how much of the log is kept after a snapshot so that lagging members can catch up; --snapshot-trailing also limits the number of entries',
   snapshotLogBytes:
     'take a snapshot when the log has grown by this much, or by the size of the last snapshot if that is larger',
   snapshotLogEntries:

@@ -72,7 +72,7 @@ function describe({ survivors, chosen, member, outside }: RecoveryPlan): string 
     const addresses = outside.map(({ address }) => address).join(', ');
     lines.push(
       `2. These members are not part of the new cluster: ${addresses}.`,
-      '   If they start with their old data directories, the new cluster ignores them, and they cannot become leader while they can reach this node.',
+      '   If they start with their old data directories, the new cluster ignores them, and none of them can become leader as long as it can reach the recovered node.',
     );
   }
   for (const { name, id, ok } of survivors) {

@@ -41,7 +41,7 @@ const NEW_CLUSTER_OPTIONS = {
 const SOURCE_OPTIONS = {
   '--list': 'list the backups instead of restoring one',
   '--at TIME':
-    'restore the state at this point in time, such as 2026-12-20T14:00:05Z; writes from up to one second before it can be lost too; default: the latest state',
+    'restore the state at this point in time, such as 2026-12-20T14:00:05Z; writes from the last second before that time may be missing; default: the latest state',
   "--only DATABASE|'PATTERN' …":
     "databases to restore, such as app or 'customer-*'; may be repeated; default with --dir: all",
   ...BACKUP_KEY_OPTION,

@@ -60,20 +60,20 @@ const NODE_OPTIONS: Options = {
 
 const CLUSTER_OPTIONS: Options = {
   '--peers HOST:PORT,…': 'all nodes of the cluster, including this one',
-  '--join HOST:PORT,…': 'instead of --peers: members of an existing cluster to join',
+  '--join HOST:PORT,…': 'members of an existing cluster to join; an alternative to --peers',
   '--voters N':
     'number of members that vote; default: 3. With 5, the cluster survives the loss of two. Use the same value on all nodes',
   '--standbys N': 'number of members that have all the data but do not vote; default: 3',
   '--failure-domain N':
-    "number of this node's rack or zone; voters are spread across failure domains",
+    "a number that identifies this node's rack or zone; voters are spread across failure domains",
 };
 
 const MANUAL_MEMBERSHIP_OPTIONS: Options = {
   '--start MODE':
-    'instead of --peers: what a node with an empty data directory does. auto (default) joins if --join is given, and otherwise creates a cluster. wait waits until a client adds the node, and needs --id. bootstrap creates a cluster; use it for the first start only, because a node that has lost its disk can create a second cluster',
+    'how a node with an empty data directory starts; an alternative to --peers. "auto" (default): join a cluster if --join is given, otherwise create one. "wait": wait until a client adds the node; needs --id. "bootstrap": create a cluster. Use "bootstrap" for the first start only, because a node that has lost its disk can create a second cluster',
   '--id N': 'id of a new node; default: random',
   '--roles auto|manual':
-    'whether the leader assigns roles (auto, the default), or you do with quorate cluster assign',
+    'who assigns member roles. "auto" (default): the leader. "manual": you, with quorate cluster assign',
 };
 
 const SECURITY_OPTIONS: Options = {
@@ -110,7 +110,7 @@ const TUNING_OPTIONS: Options = {
     'number of log entries between snapshots; default: depends on the size of the log',
   '--snapshot-trailing N':
     'number of log entries that are kept after a snapshot, so that lagging members can catch up',
-  '--threads on|off': 'off runs everything on one thread; default: on',
+  '--threads on|off': 'use worker threads; with "off", everything runs on one thread; default: on',
   '--readers N': 'number of reader threads; default: 2, or 1 if --memory is below 128MiB',
   '--dqlite-reads LEVEL':
     'read consistency for clients of the dqlite protocol: linearizable (default) or lease',

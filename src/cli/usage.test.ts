@@ -150,7 +150,7 @@ describe('wrong use ends with 2, says what is wrong, and prints the usage', () =
     [['migrate', 'up', '-m', 'm', '--phase', 'contract'], '--phase must be expand or all'],
     [['migrate', 'up', '-m', 'm', '--timeout', '0'], '--timeout must be a whole number'],
     [['migrate', 'up', '-m', 'm', '--format', 'x'], '--format must be one of'],
-    [['migrate', 'wait', '--to', '1', '--ready'], 'exclude each other'],
+    [['migrate', 'wait', '--to', '1', '--ready'], '--finalized cannot be combined'],
     [['migrate', 'wait', '--ready', '-d', 'a'], '--migrations is required'],
     [['migrate', 'wait', '--finalized', '-d', 'a'], '--servers is required'],
     [['migrate', 'preflight', '-d', 'a'], '--migrations is required'],

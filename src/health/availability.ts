@@ -69,7 +69,7 @@ export function availabilityOf(
   const silentLeader = members.find(({ leader, answers }) => leader && !answers);
   if (silentLeader !== undefined) {
     return nothingWorks(
-      `THE LEADER DOES NOT ANSWER (${silentLeader.address}): ${count}. If it is down, an election is expected within seconds, and reads and writes wait for it. If this message persists, the other voters still reach the leader, but this host does not`,
+      `THE LEADER DOES NOT ANSWER (${silentLeader.address}): ${count}. If it is down, an election is expected within seconds, and reads and writes wait for the new leader. If this message persists, then the other voters can still reach the leader, but this host cannot`,
     );
   }
   if (storing < majority) {

@@ -102,7 +102,7 @@ describe('a cluster of three', () => {
     const health = judge(MEMBERS, new Map([silent(1n), answering(2n), answering(3n)]));
     expect(health).toMatchObject({ ok: false, reads: false, writes: false });
     expect(health.summary).toMatch(
-      /^THE LEADER DOES NOT ANSWER \(127.0.0.1:9001\): 2 of 3 .* an election is expected .* this host does not$/,
+      /^THE LEADER DOES NOT ANSWER \(127.0.0.1:9001\): 2 of 3 .* an election is expected .* this host cannot$/,
     );
     expect(health.members[0]?.problem).toContain('replace the words in capitals');
   });
@@ -243,7 +243,9 @@ describe('a cluster of three', () => {
     const stranger = answering(4n, { members: [], memberRole: undefined, leader: undefined });
     const health = judge(MEMBERS, new Map([answering(1n), answering(2n), answering(3n), stranger]));
     expect(health.ok).toBe(false);
-    expect(health.members[3]?.problem).toMatch(/^is not a member of a cluster yet: see its log/);
+    expect(health.members[3]?.problem).toMatch(
+      /^is not a member of a cluster yet: its log output says/,
+    );
   });
 
   test('says how members left out of a recovery return', () => {

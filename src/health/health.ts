@@ -189,8 +189,7 @@ function nonMemberProblem(answer: StatusReply, members: readonly Member[]): stri
   const silent = answer.kind === 'none' ? `does not answer (${answer.reason})` : '';
   if (silent !== '' && members.length === 0) return silent;
   const isNew = answer.kind === 'state' && answer.state.members.length === 0;
-  if (isNew)
-    return 'is not a member of a cluster yet: see its log output for what it is waiting for';
+  if (isNew) return 'is not a member of a cluster yet: its log output says what it is waiting for';
   const remedy = `to add it, ${rejoinAdvice(members.map(({ address }) => address))}`;
   return `${silent === '' ? 'is' : `${silent}, and is`} not a member of this cluster: ${remedy}`;
 }

@@ -157,7 +157,7 @@ export class Access {
   checkHost({ headers, socket }: IncomingMessage): void {
     const host = hostOf(headers.host ?? '');
     if (this.#isOwnName(host, socket)) return;
-    const message = `the host name "${host}" is not allowed, as a protection against DNS rebinding: use the IP address of the node, or start the node with this name in --http-url or with --http-token-file`;
+    const message = `the host name "${host}" is not allowed, as a protection against DNS rebinding: use the IP address of the node. To allow the name, put it in the node's --http-url, or require tokens with --http-token-file`;
     throw new HttpError(403, 'HOST_REFUSED', message);
   }
 

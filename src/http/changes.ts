@@ -155,7 +155,7 @@ function indexOf(text: string): number {
   throw new HttpError(
     400,
     'BAD_REQUEST',
-    `after (or Last-Event-ID) must be the index of a change or of a query result, not "${text}"`,
+    `the parameter "after" (or the header Last-Event-ID) must be the index of a change or of a query result, not "${text}"`,
   );
 }
 

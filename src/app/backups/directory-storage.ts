@@ -194,7 +194,7 @@ export class DirectoryStorage implements BackupStorage {
 }
 
 const NOT_CREATED =
-  'it does not exist. The first backup creates it, and a cluster takes no backup until it has a database. If you expect backups here, check the path, quorate status, and whether the disk is mounted';
+  'it does not exist. The first backup creates it, and a cluster takes no backup until it has a database. If you expect backups here, check that the path is right and the disk is mounted, and run quorate status';
 
 const REMEDIES: Readonly<Record<string, string>> = {
   ENOSPC: 'its disk is full; free some space, or keep fewer backups',

@@ -108,7 +108,7 @@ function survivorInFile(name: string, text: string): Survivor {
   } catch (cause) {
     throw new QuorateError(
       'OPTIONS',
-      `${name} does not contain the output of "quorate inspect DIR --json"; pass a file with that output, a data directory, or the end of a log as TERM:INDEX`,
+      `${name} does not contain the output of "quorate inspect DIR --json"; pass a file with that output, a data directory, or the node's last log entry as TERM:INDEX`,
       { cause },
     );
   }

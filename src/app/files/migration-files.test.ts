@@ -219,9 +219,7 @@ test('a directory that cannot be a history is refused with advice', async () => 
   const backfill = folder({ '1_a.data.sql': 'update a set x = 1;' });
   await expect(migrationsFromFolder(backfill)).rejects.toMatchObject({
     code: 'BAD_MIGRATIONS',
-    message: expect.stringMatching(
-      /^1_a\.data\.sql has the kind data \(a batched backfill\).*table=/,
-    ),
+    message: expect.stringMatching(/^1_a\.data\.sql is a batched backfill \(kind=data\).*table=/),
   });
   const repeated = folder({ 'V1__a.sql': 'create table a (x);', 'R__v.sql': 'select 1;' });
   expect((await migrationsFromFolder(repeated)).repeatable).toBe('select 1;');

@@ -74,7 +74,7 @@ export class FormerMember {
         text: 'there is no leader that could tell whether that member is still running',
       };
     if (heard) return alive('the leader is still in contact with that member');
-    const text = `the leader cannot reach that member; this node replaces it once it has been unreachable for ${CONFIRM_MS / 1_000} s`;
+    const text = `the leader cannot reach that member; this node takes over once the member has been unreachable for ${CONFIRM_MS / 1_000} s`;
     return { evidence: 'gone', text };
   }
 

@@ -31,7 +31,7 @@ const NO_LEADER =
   `start all members that still have their data directories. ${LOST}`;
 const NO_CLUSTER =
   'no node that answers is a member of a cluster. To create a new cluster, start every node with --peers and the addresses of all nodes, ' +
-  'instead of --join (or add --start bootstrap on exactly one node, for its first start only). Otherwise start the members that still have their data directories';
+  'instead of --join. Alternatively, add --start bootstrap on exactly one node, for its first start only. If the cluster already exists, start the members that still have their data directories';
 
 export interface Joining {
   /** Resolves to undefined when the node is a member, or to the reason why it will never be one. */

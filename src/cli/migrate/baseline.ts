@@ -11,8 +11,8 @@ export const baselineCommand: Command = {
   usage:
     'quorate migrate baseline -m PATH [--from TOOL | --at NAME] -s HOST:PORT,… -d DATABASE [options]',
   description: [
-    'Reads the history table of another migration tool, compares it with --migrations, ' +
-      'and records the migrations that the tool has applied as applied in Quorate. Run it once, ' +
+    'Reads the history table of another migration tool, compares it with your migration files (-m), ' +
+      'and records in Quorate which migrations that tool has already applied. Run this command once, ' +
       'before the first instance of the new build starts.',
     'The command fails if an applied migration is missing, was edited afterwards, has failed, or follows one that was skipped.',
   ].join('\n\n'),

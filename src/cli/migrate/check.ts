@@ -42,8 +42,8 @@ export const checkCommand: Command = {
   usage:
     "quorate migrate check -m PATH [-s HOST:PORT,… -d DATABASE|'PATTERN' [--dry-run]] [options]",
   description: [
-    'Without --servers, checks only the SQL, for statements that lose data, break older code or cannot run. ' +
-      'With a database, also reports whether this build could serve, which migrations it would apply, and which instances they would wait for.',
+    'Without --servers, only searches the SQL for statements that lose data, break older code or cannot run. ' +
+      'With a database, also reports whether this build of the application could use the database, which migrations it would apply, and which running instances would block them.',
     'With --dry-run, one node applies the pending migrations to a private copy of its data, ' +
       'and reports what changes, what fails, and how long writers would be blocked.',
     'The database is not modified. docs/migrations-reference.md explains the findings.',
@@ -55,7 +55,7 @@ export const checkCommand: Command = {
     ...SOURCE_OPTIONS,
     ...COMMON_OPTIONS,
     '--since NAME':
-      'without --servers: report only the migrations after this one, or those changed since this git reference',
+      'report only the migrations after the migration NAME, or those changed since the git reference NAME; for use without --servers',
     '--dry-run': 'apply the pending migrations to a private copy of the live data',
     '--on HOST:PORT': 'the node that does the dry run; default: a follower',
     ...timeoutOption('10m'),
@@ -157,7 +157,7 @@ export function checkExit(plans: readonly Pick<MigrationPlan, 'ok' | 'verdict'>[
 }
 
 const VERDICTS = {
-  fine: 'this build would be able to serve',
+  fine: 'this build would be able to use the database',
   waits: 'this build would wait for a blocked migration',
   refused: 'this build would be REFUSED',
 } as const;

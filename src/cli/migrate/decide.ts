@@ -30,7 +30,7 @@ export const decisionCommands: readonly Command[] = [
   ),
   decisionCommand(
     `release [${BREAKING}|MIGRATION]`,
-    'end a hold, or allow one migration to break older code',
+    'resume the migrations that "hold" paused, or allow one migration to break older code',
     ([what = '']) => {
       if (what === BREAKING) return ['finalize-policy', 'auto'];
       return what === '' ? ['release', ''] : ['finalize', what];
@@ -39,7 +39,7 @@ export const decisionCommands: readonly Command[] = [
   plainCommand(
     'exclude',
     'INSTANCE',
-    'stop waiting for an instance; it is locked out if it returns with incompatible code',
+    'stop migrations from waiting for an application instance, which is locked out if it returns with incompatible code',
   ),
   plainCommand('repair', 'MIGRATION', 'retry a failed migration now'),
   decisionCommand(
@@ -50,11 +50,11 @@ export const decisionCommands: readonly Command[] = [
   plainCommand('accept-drift', '', 'accept schema changes that were made outside of migrations'),
   decisionCommand(
     'policy undeclared allow|read-only|refuse, or ddl allow|migrations-only',
-    'restrict clients that declare no migrations, such as the shell (undeclared), or schema changes outside of migrations (ddl)',
+    'set a policy: "undeclared" restricts clients that declare no migrations, such as the shell; "ddl" restricts schema changes outside of migrations',
     ([name = '', value = '']) => {
       const policy = POLICIES.find((each) => each === name);
       if (policy !== undefined) return [`${policy}-policy`, value];
-      throw new UsageError('the policy must be undeclared or ddl');
+      throw new UsageError('the policy name must be "undeclared" or "ddl"');
     },
   ),
 ];

@@ -84,7 +84,7 @@ async function withServer(
   if (dir === undefined) {
     if (input.has('servers')) return await run(input);
     throw new UsageError(
-      'pass either --dir or --servers: --dir names the data directory of a stopped application, and --servers the address of a running node',
+      'pass either --dir or --servers: --dir names the data directory of a stopped application, and --servers names the address of a running node',
     );
   }
   if (input.has('servers')) throw new UsageError('--dir and --servers cannot be combined');

@@ -40,7 +40,9 @@ export async function declaredMigrations(input: CommandInput): Promise<readonly 
 export async function oneDeclared(input: CommandInput): Promise<Migrations> {
   const [migrations, other] = await declaredMigrations(input);
   if (migrations !== undefined && other === undefined) return migrations;
-  throw new UsageError('--migrations contains several namespaces: choose one with -n');
+  throw new UsageError(
+    'the migrations given with -m belong to several namespaces: choose one with -n',
+  );
 }
 
 export function formatOf(input: CommandInput): FolderFormat | 'modules' | undefined {

@@ -38,8 +38,8 @@ export const upCommand: Command = {
   summary: 'apply pending migrations, and wait for any that are blocked',
   usage: "quorate migrate up -m PATH -s HOST:PORT,… -d DATABASE|'PATTERN' [options]",
   description: [
-    'Registers like an instance of the application that declares these migrations, ' +
-      'and applies each one as soon as it is allowed to. While a migration is blocked, ' +
+    'Registers the migrations with the cluster, as an instance of your application would, ' +
+      'and applies each one as soon as nothing blocks it. While a migration is blocked, ' +
       'shows what it is waiting for and which command would unblock it.',
     'A migration that breaks older code is not applied while older instances are running. ' +
       'You can stop the command safely with Ctrl-C at any time.',
@@ -117,8 +117,8 @@ function refuseWithoutHandle(migrations: Migrations): void {
     const step = migrations.step(name);
     if (step?.step !== 'code' || step.withoutHandle !== true) continue;
     throw new UsageError(
-      `${printable(name)} needs a query builder, which the command line cannot provide: apply it from the application, ` +
-        'with migrationsFromFolder(directory, { handle }), or pass -m a module that exports the result of that call as `migrations`',
+      `${printable(name)} needs a query builder, which the command line cannot provide: apply the migration from the application, ` +
+        'with migrationsFromFolder(directory, { handle }). Or export the result of that call from a module as `migrations`, and pass the module with -m',
     );
   }
 }

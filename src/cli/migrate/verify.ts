@@ -28,7 +28,7 @@ export const verifyCommand: Command = {
   summary: 'check that the database matches its migrations and is intact',
   usage: "quorate migrate verify [-m PATH] -s HOST:PORT,… -d DATABASE|'PATTERN' [options]",
   description: [
-    'Checks the migration history, the checksums of --migrations, schema changes made outside of migrations, ' +
+    'Checks the migration history, the checksums of the migrations given with -m, schema changes made outside of migrations, ' +
       'and foreign keys. Also runs integrity_check, which reads the whole database on the leader.',
     "Lists the finished tasks and each node's progress. The database is not modified.",
     'Exit codes: 0 if all checks pass, 4 if one fails.',

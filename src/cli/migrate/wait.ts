@@ -28,7 +28,8 @@ export const waitCommand: Command = {
     ...COMMON_OPTIONS,
     '--to N':
       'wait until this schema version is reached, or the migration with this name is applied',
-    '--ready': 'wait until a build with these --migrations can serve',
+    '--ready':
+      'wait until the database is ready for an application that declares the migrations given with -m',
     '--finalized':
       'wait until all migrations, including contract migrations, are applied (default)',
     ...SOURCE_OPTIONS,
@@ -41,7 +42,7 @@ export const waitCommand: Command = {
 async function runWait(input: CommandInput): Promise<number> {
   const timeoutMs = timeoutOf(input);
   if (['to', 'ready', 'finalized'].filter((name) => input.has(name)).length > 1) {
-    throw new UsageError('--to, --ready and --finalized exclude each other');
+    throw new UsageError('--to, --ready and --finalized cannot be combined');
   }
   const to = input.text('to');
   const isKnown = input.has('ready') || input.has('migrations');

@@ -48,7 +48,7 @@ test('an index that the cluster has never had is refused, since it comes from an
     await database.execute('create table item (x)');
     const changes = database.changes({ after: 1_000_000 });
     await expect(changes.next()).rejects.toMatchObject({ code: 'SESSION_AHEAD' });
-    expect(() => database.changes({ after: -1 })).toThrow(/^after must be .*, not -1$/);
+    expect(() => database.changes({ after: -1 })).toThrow(/^the option after must be .*, not -1$/);
   }));
 
 test('a live query yields its rows again when they have changed, until its table is gone', () =>

@@ -73,7 +73,7 @@ export class TableChanges {
   follow({ after, tables, signal }: ChangesOptions): AsyncIterableIterator<Change> {
     if (after !== undefined && !(Number.isSafeInteger(after) && after >= 0)) {
       throw invalidArgument(
-        `after must be the index of an earlier change or query result, not ${after}`,
+        `the option after must be the index of an earlier change or query result, not ${after}`,
       );
     }
     if (tables !== undefined) checkTableNames('tables', tables);

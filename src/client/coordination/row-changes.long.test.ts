@@ -92,7 +92,7 @@ test('a listener that returns too late is told so, and its table must exist', ()
     });
     expect(() => database.changes({ rows: [] })).toThrow('rows must name at least one table');
     expect(() => database.changes({ rows: ['item'], after: -1 })).toThrow(
-      /^after must be .*, not -1$/,
+      /^the option after must be .*, not -1$/,
     );
   }));
 

@@ -73,10 +73,12 @@ export function followRows(
   checkTableNames('rows', rows);
   if (rows.length === 0)
     throw invalidArgument(
-      'rows must name at least one table whose changed rows you want to receive',
+      'the option rows must name at least one table whose changed rows you want to receive',
     );
   if (after !== undefined && !(Number.isSafeInteger(after) && after >= 0)) {
-    throw invalidArgument(`after must be 0 or the index of an earlier row change, not ${after}`);
+    throw invalidArgument(
+      `the option after must be 0 or the index of an earlier row change, not ${after}`,
+    );
   }
   const given = rows.map(withoutSchema);
   // Start logging now, so that changes made before the caller first reads the iterator are reported too.

@@ -22,7 +22,7 @@ export function scheduleOf({ every, at, timeZone }: JobOptions): Schedule {
   const everyMs = durationMs(every);
   if (everyMs === undefined || !EVERY.test(every)) {
     throw invalidArgument(
-      `every must be a number followed by s, m, h or d, such as '90s' or '1h', not '${every}'`,
+      `the option 'every' must be a number followed by s, m, h or d, such as '90s' or '1h', not '${every}'`,
     );
   }
   if (at === undefined) {
@@ -40,9 +40,11 @@ export function scheduleOf({ every, at, timeZone }: JobOptions): Schedule {
   }
   const [, hours, minutes] = AT.exec(at) ?? [];
   if (hours === undefined)
-    throw invalidArgument(`at must be a time of day such as '03:00' or '18:30', not '${at}'`);
+    throw invalidArgument(
+      `the option 'at' must be a time of day such as '03:00' or '18:30', not '${at}'`,
+    );
   if (everyMs !== DAY_MS)
-    throw invalidArgument("at sets a time of day, so it requires every: '1d'");
+    throw invalidArgument("the option 'at' sets a time of day, so it requires every: '1d'");
   return daily(Number(hours) * 3_600_000 + Number(minutes) * 60_000, timeZone ?? 'UTC');
 }
 

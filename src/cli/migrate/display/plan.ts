@@ -15,7 +15,7 @@ export function findingLines(findings: readonly LintFinding[]): readonly string[
 export function dryRunLines({ migrations, index, bytesPerMs }: DryRun): readonly string[] {
   if (migrations.length === 0) return ['dry run: no migration is pending'];
   return [
-    `dry run on a copy of the data at log index ${index}; the time that writers are blocked assumes replication at ${bytesPerMs / 1000} MB/s`,
+    `dry run on a copy of the data at log index ${index}; the estimates of how long writers are blocked assume replication at ${bytesPerMs / 1000} MB/s`,
     ...migrations.flatMap((each) => triedLines(each).map((line) => printable(`  ${line}`))),
   ];
 }

@@ -193,7 +193,7 @@ test('check: the worst namespace determines the exit code', () => {
   expect(checkExit([fine, waits])).toBe(3);
   expect(checkExit([refused, waits])).toBe(4);
   expect(planLines(fine, TARGET).slice(0, 3)).toEqual([
-    'namespace app: version 4, this build would be able to serve',
+    'namespace app: version 4, this build would be able to use the database',
     '  migrations to apply: 0005_drop (contract)',
     '  0005_drop is waiting: their code would break',
   ]);

@@ -198,7 +198,7 @@ test.each<[string, string, RegExp]>([
     'a\tb\n1\t"y" z\n2\t"x"\n',
     /line 3, column \d: the cell "x" is enclosed in quotes/,
   ],
-  ['quotes that are not doubled', 'a;b\n"y "or" z";1\n', /line 2, column 1: .*as two quotes/],
+  ['quotes that are not doubled', 'a;b\n"y "or" z";1\n', /line 2, column 1: .*double each quote/],
   [
     'single quotes in two rows',
     'a\tb\n"x\t1\ny"\t2\n',

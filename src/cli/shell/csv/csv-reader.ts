@@ -133,7 +133,7 @@ export class CsvReader {
     if (this.#quotesLine !== undefined && this.#quotes === 'data' && ENCLOSED.test(cell)) {
       throw this.#syntaxError(
         this.#line,
-        `the cell ${cell.slice(0, 40)} is enclosed in quotes, but line ${this.#quotesLine} uses a quote as data. Write a quote inside a quoted cell as two quotes. ${PLAIN_QUOTES}`,
+        `the cell ${cell.slice(0, 40)} is enclosed in quotes, but line ${this.#quotesLine} uses a quote as data. Inside a quoted cell, double each quote (""). ${PLAIN_QUOTES}`,
       );
     }
     this.#cells.push(cell);
@@ -177,7 +177,7 @@ export class CsvReader {
     if (this.#quotes === 'enclose') {
       throw this.#syntaxError(
         line,
-        `unexpected characters after the closing quote of a cell: ${trailing.slice(0, 20)}. Line ${this.#quotesLine} shows that this file encloses cells in quotes, so write a quote inside a cell as two quotes. ${PLAIN_QUOTES}`,
+        `unexpected characters after the closing quote of a cell: ${trailing.slice(0, 20)}. Line ${this.#quotesLine} shows that this file encloses cells in quotes, so each quote inside a cell must be doubled (""). ${PLAIN_QUOTES}`,
       );
     }
     this.#quotes = 'data';
