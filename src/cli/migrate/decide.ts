@@ -65,7 +65,7 @@ export const hiddenDecisionCommands: readonly Command[] = [
   plainCommand(
     'override',
     'MIGRATION',
-    'apply a migration although a member runs C dqlite, which cannot lock out older code',
+    'apply a migration even if a member runs C dqlite instead of Quorate; such a member cannot keep older application code from using the new schema',
   ),
   plainCommand('finalize', 'MIGRATION', 'the same as release MIGRATION'),
   plainCommand(

@@ -255,7 +255,7 @@ function check(manifest: Manifest): void {
     if (!right)
       throw bad(
         manifest,
-        'the option "base" needs a version above 0 and a valid chain hash: use the object that baseAt() returns',
+        'the option "base" needs a version above 0 and a valid checksum in "chain": use the object that baseAt() returns',
       );
   }
   const { contracts = {}, snapshot } = base ?? {};

@@ -118,8 +118,8 @@ function firstDifference(program: Program, common: number, history: History): In
   }
   const message =
     `the database and this build have different migration histories up to version ${program.base}. ` +
-    `The database's chain hash at that version is ${history.at(program.base)?.chain ?? 'not known'}. ` +
-    'If only comments or whitespace were changed before the migrations were squashed, use this hash as base.chain';
+    `The checksum of the database's migrations up to that version is ${history.at(program.base)?.chain ?? 'not known'}. ` +
+    'If only comments or whitespace were changed before the migrations were squashed, set base.chain in defineMigrations() to this checksum';
   return { code: 'SCHEMA_DIVERGED', message };
 }
 

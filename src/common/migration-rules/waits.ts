@@ -370,13 +370,13 @@ export const DRIFTED =
   'the schema was changed outside of migrations: undo that change, or accept it with accept-drift';
 
 const IS_C =
-  'runs C dqlite, which cannot lock out the older code that this migration breaks: replace it with a Quorate node, or override this check';
+  'runs C dqlite, which cannot keep older application code from using the new schema: replace it with a Quorate node, or override this check';
 const MAY_BE_C = {
   silent:
-    'does not report which software it runs. It may be C dqlite, which cannot lock out the older code that this migration breaks',
+    'does not report which software it runs. It may be C dqlite, which cannot keep older application code from using the new schema',
   unknown:
     'has never been reached by the leader. It may run C dqlite, ' +
-    'which cannot lock out the older code that this migration breaks: start that node, or remove it from the cluster if it is gone for good',
+    'which cannot keep older application code from using the new schema: start that node, or remove it from the cluster if it is gone for good',
 };
 
 /** Whether a retry time is in the future. A time beyond the longest pause comes from a wrong clock, and is ignored. */

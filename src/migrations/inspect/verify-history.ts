@@ -22,7 +22,9 @@ export function brokenHistory(
       );
     }
     if (known !== undefined && chainOf(known, row) !== row.chain) {
-      problems.push(`the chain hash of ${row.name} does not match the migrations before it`);
+      problems.push(
+        `the history checksum stored with ${row.name} does not match the migrations before it`,
+      );
     }
     before = row;
   }

@@ -71,7 +71,7 @@ export class RestartTracker {
     }
     const mark = marks[marks.length - 1 - (starts - start.starts)];
     if (mark !== undefined && mark !== start.mark) {
-      return `this node's start number ${start.starts} happened on a different copy of its data directory`;
+      return `this node was once started from a different copy of its data directory (start ${start.starts} of ${starts})`;
     }
     if (acknowledged > lastIndex && acknowledged > waivedUpTo) {
       return `this node acknowledged entry ${acknowledged}, but its log ends at entry ${lastIndex}`;

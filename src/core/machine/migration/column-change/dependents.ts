@@ -23,7 +23,7 @@ export function inexactDependent(sql: SchemaSql, change: OpenChange): string | u
       return `the expression of another column change that is still in progress reads ${column}`;
     }
     if (type === 'trigger' && sameName(table, change.table)) {
-      return `the trigger ${name} uses ${column}, and would see an outdated value when the other release writes`;
+      return `the trigger ${name} uses ${column}, and would see an outdated value while the old and the new application release are both writing`;
     }
     // A column that becomes NOT NULL is written by both releases, so constraints and indexes see what they wrote.
     if (change.kind === 'require') continue;
@@ -31,10 +31,10 @@ export function inexactDependent(sql: SchemaSql, change: OpenChange): string | u
       return `the trigger ${name} uses ${column}, and inserts into ${change.table} when an INSERT into that same table fires it`;
     }
     if (type === 'definition') {
-      return `"${name}" in the definition of ${table} uses ${column}, and would see an outdated value when the other release writes`;
+      return `"${name}" in the definition of ${table} uses ${column}, and would see an outdated value while the old and the new application release are both writing`;
     }
     if (type === 'index' && !isSafeIndex(sql, change, indexOf(sql, table, name))) {
-      return `the unique index ${name} combines ${column} with a default, an expression or other columns, and would find false conflicts when the other release writes`;
+      return `the unique index ${name} combines ${column} with a default, an expression or other columns, and would find false conflicts while the old and the new application release are both writing`;
     }
   }
   return change.kind === 'require' ? constantInUniqueIndex(sql, change) : undefined;
