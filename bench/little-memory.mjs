@@ -9,7 +9,7 @@ import process from 'node:process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs, promisify } from 'node:util';
 import { connect } from 'quorate';
-import { computer, freeAddress, PROGRAM, startNode } from './servers/command-node.mjs';
+import { describeHost, freeAddress, PROGRAM, startNode } from './servers/command-node.mjs';
 
 const { values } = parseArgs({
   options: {
@@ -94,7 +94,7 @@ try {
   for (const [name, drill] of Object.entries(DRILLS)) {
     if (new RegExp(values.only).test(name)) await measure(name, drill);
   }
-  console.log(`${computer()}\nat most ${most} MB; the goal is ${values.goal}`);
+  console.log(`${describeHost()}\nat most ${most} MB; the goal is ${values.goal}`);
 } finally {
   await db.close();
   await Promise.all(nodes.map((node) => node.kill()));

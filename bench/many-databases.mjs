@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import process from 'node:process';
 import { parseArgs } from 'node:util';
 import { connect, forEachDatabase } from 'quorate';
-import { computer, freeAddress, startNode } from './servers/command-node.mjs';
+import { describeHost, freeAddress, startNode } from './servers/command-node.mjs';
 
 const { values } = parseArgs({
   options: {
@@ -119,7 +119,7 @@ function start(...more) {
 }
 
 function report() {
-  const machine = computer();
+  const machine = describeHost();
   console.log(`${machine}\n`);
   for (const [name, value] of Object.entries(figures)) console.log(name.padEnd(60), value);
   mkdirSync(values.out, { recursive: true });

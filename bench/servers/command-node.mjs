@@ -65,8 +65,8 @@ export async function freeAddress() {
   return `127.0.0.1:${port}`;
 }
 
-/** Describes the computer that a measurement runs on, and how busy it is. */
-export function computer() {
+/** Describes the host that a measurement runs on, and how busy it is. */
+export function describeHost() {
   const model = cpus()[0]?.model.trim() ?? arch();
   return `${cpus().length} x ${model}, Linux ${release()}, Node ${process.version}, load ${loadavg()[0].toFixed(1)}`;
 }

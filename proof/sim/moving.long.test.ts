@@ -4,7 +4,7 @@ import { loadSqlite, sha256, turn } from './platform.ts';
 import { drawProfile } from './profile/profile.ts';
 import { DATABASE, World } from './world/world.ts';
 
-test('a computer that returns at another address is reached there once the cluster knows it', async () => {
+test('a host that returns at another address is reached there once the cluster knows it', async () => {
   const profile = { ...drawProfile(new SeededRandom(9), 'calm'), addresses: 4 };
   const world = new World({ module: loadSqlite(), hash: sha256, turn }, 9, profile);
   await world.form();

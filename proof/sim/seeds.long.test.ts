@@ -17,13 +17,13 @@ describe('fixed seeds', () => {
   });
 });
 
-test('computers that are reset to old disks return', async () => {
+test('hosts that are reset to old disks return', async () => {
   const report = await runSeed({ ...platform, seed: 1, hours: 0.005, profileName: 'old-disks' });
   expect(report.faults).toBeGreaterThan(1);
   expect(report.acknowledged).toBeGreaterThan(5);
 });
 
-test('a run ends even if a computer is killed while others wait for its start', async () => {
+test('a run ends even if a host is killed while others wait for its start', async () => {
   const options = { seed: 5_510_078, hours: 0.008, profileName: 'old-disks' } as const;
   await runSeed({ ...platform, ...options });
 });

@@ -253,6 +253,6 @@ test.each([
 ])('on the tables of generated programs, the program itself runs: %s', async (sql) => {
   const db = node.database(`t${++last}`);
   for (const each of SCHEMA) await db.execute(each);
-  // In between the event loop has its turn, on a busy computer after each statement.
+  // In between the event loop has its turn, on a busy machine after each statement.
   await expect.poll(() => answeredHere(db, sql)).toBeGreaterThan(0);
 });

@@ -11,7 +11,7 @@ const PLACES = [
 ];
 export const CHROMIUM = PLACES.find((path) => path !== '' && existsSync(path));
 
-/** It looks up no name and calls nobody but this computer. */
+/** It looks up no name and calls nobody but this host. */
 const ALONE = [
   '--no-sandbox',
   '--disable-background-networking',

@@ -187,7 +187,7 @@ export async function freePort(): Promise<number> {
   }
 }
 
-/** Tries until it holds; the last failure is thrown after `limitMs`, which is for a busy computer. */
+/** Tries until it holds; the last failure is thrown after `limitMs`, which is for a busy machine. */
 export async function eventually<T>(
   what: string,
   attempt: () => Promise<T | undefined>,

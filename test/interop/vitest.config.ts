@@ -11,7 +11,7 @@ export default defineConfig({
   test: {
     include: ['test/interop/**/*.test.ts', 'test/process/**/*.test.ts'],
     testTimeout: 300_000,
-    // One second is too short on a busy computer.
+    // One second is too short on a busy machine.
     expect: { poll: { timeout: 20_000 } },
     hookTimeout: 300_000,
     maxWorkers: 2,

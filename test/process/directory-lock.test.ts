@@ -62,12 +62,12 @@ describe.runIf(canUnshare)('a data directory on a volume of two containers', () 
     await third.stop('SIGKILL');
   });
 
-  test('a node that was paused while another computer took over writes nothing more', async () => {
+  test('a node that was paused while another host took over writes nothing more', async () => {
     const dir = join(root, 'frozen');
     const frozen = container(dir, 'frozen');
     await frozen.says('frozen acknowledged 3');
     frozen.signal('SIGSTOP');
-    // As if it ran on another computer, where nobody can ask for the process.
+    // As if it ran on another host, where nobody can ask for the process.
     const claim = readdirSync(dir).find((name) => /^quorate-lock-[\w-]+$/.test(name)) ?? '';
     const elsewhere = claim.replace(/-[0-9a-f]{8}-/, '-ffffffff-');
     renameSync(join(dir, claim), join(dir, elsewhere));

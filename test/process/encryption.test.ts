@@ -110,7 +110,7 @@ test("a data directory never contains the application's data as plain text", asy
 });
 
 test('members change to encryption in new directories, and from one key to the next', async () => {
-  // Without threads, `ROWS` could exceed the time limit of a statement on a busy computer.
+  // Without threads, `ROWS` could exceed the time limit of a statement on a busy machine.
   const plain = await startInProcess(join(root, 'plain'), { threads: true });
   const run = (address: string, sql: string) =>
     quorateInProcess(['shell', '-s', address, '--mode', 'csv', 'app', sql]);
@@ -258,7 +258,7 @@ test('errors about keys say how to fix them', async () => {
     /is inside the data directory/,
   );
   expect((await quorate(['inspect', directory])).stderr).toMatch(/is encrypted with key/);
-  // Another computer needs the key only.
+  // Another host needs the key only.
   const copy = join(root, 'copy');
   cpSync(directory, copy, { recursive: true });
   expect(await quorateInProcess(['inspect', copy, '--key-file', NEW])).toMatchObject({ code: 0 });

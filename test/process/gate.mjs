@@ -1,5 +1,5 @@
 // Quorate's command line, which begins when it gets SIGUSR2. Before that it says that its code is loaded: so several begin at the same moment, however busy
-// the computer is.
+// the host is.
 import { once } from 'node:events';
 import process from 'node:process';
 import '../../dist/app/quorate-cli.js';

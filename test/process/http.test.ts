@@ -46,7 +46,7 @@ const execute = (sql: string): object => ({ type: 'execute', stmt: { sql } });
 const close = { type: 'close' };
 
 test('every node takes every call; when the leader dies, its transaction has no effect and no partial answer looks complete', async () => {
-  // On a busy computer another one than the founder may lead by now.
+  // On a busy machine another one than the founder may lead by now.
   const leader = await nodes[0].node.cluster.leader();
   const place = nodes.findIndex(({ node }) => node.address === leader?.address);
   nodes.unshift(...nodes.splice(place, 1));

@@ -124,7 +124,7 @@ test('the only voter lost its disk and waits to join again: the stand-by says wh
   expect(await listMembers(all)).toHaveLength(2);
 });
 
-test('a clone of a computer does not vote beside the original, also when its address was corrected in the directory', async () => {
+test('a clone of a host does not vote beside the original, also when its address was corrected in the directory', async () => {
   const { all } = await startCluster(3);
   const [original = ''] = all.split(',');
   const address = `127.0.0.1:${await freePort()}`;

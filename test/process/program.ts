@@ -203,7 +203,7 @@ export async function startInProcess(
   const node = await startNode({
     dir,
     threads: false,
-    // Without threads a statement may take half of this time, and the computer may be busy.
+    // Without threads a statement may take half of this time, and the host may be busy.
     electionTimeoutMs: 2_000,
     log: () => undefined,
     ...options,

@@ -33,7 +33,7 @@ async function install(): Promise<{ installed: string; dir: string; address: str
   return { installed, dir: join(parent, 'data'), address: `127.0.0.1:${await freePort()}` };
 }
 
-/** Lets the SQL thread load its code a second late, as on a busy computer. */
+/** Lets the SQL thread load its code a second late, as on a busy machine. */
 function delaySqlThread(installed: string): void {
   const file = join(installed, 'dist/app/sql-thread.js');
   renameSync(file, join(installed, 'dist/app/late.js'));
@@ -44,7 +44,7 @@ test.each([
   ['an idle', () => undefined],
   ['a busy', delaySqlThread],
 ])(
-  'a node on %s computer still answers long queries if an update removes its package right after the start',
+  'a node on %s host still answers long queries if an update removes its package right after the start',
   async (_computer, prepare) => {
     const { installed, dir, address } = await install();
     prepare(installed);

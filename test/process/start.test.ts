@@ -171,7 +171,7 @@ describe('what it refuses to start on', () => {
     await new Promise((resolve) => blocker.close(resolve));
   });
 
-  test('an address of another computer', async () => {
+  test('an address of another host', async () => {
     expect(await refused(newDirectory(), ['--insecure'], '192.0.2.1:9001')).toContain(
       'CANNOT_LISTEN',
     );

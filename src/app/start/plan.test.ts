@@ -33,7 +33,7 @@ test('a directory is resumed under the id and the address it belongs to', async 
   expect(await plan({ address: '127.0.0.1:9001', id: 7n })).toMatchObject(expected);
 });
 
-test('another address is refused, with advice for moving the computer', async () => {
+test('another address is refused, with advice for moving the host', async () => {
   await expect(plan({ address: '127.0.0.1:9002' })).rejects.toMatchObject({
     code: 'DIRECTORY_OF_ANOTHER_NODE',
     message: expect.stringMatching(

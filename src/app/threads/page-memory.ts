@@ -37,7 +37,7 @@ export function resourcesOf(options: StartOptions, log: Logger): Resources {
  * for SQLite, and for the system's cache, which contains the same pages.
  */
 function pageMemory(): number {
-  // The memory limit of this process. Without a limit, Node reports 0, or more than the computer has.
+  // The memory limit of this process. Without a limit, Node reports 0, or more than the host has.
   const bound = process.constrainedMemory() || Number.POSITIVE_INFINITY;
   return Math.max(PAGE_MEMORY_MIN, Math.floor(Math.min(bound, totalmem()) / 4));
 }

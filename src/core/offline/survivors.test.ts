@@ -34,7 +34,7 @@ test('the term of the last entry counts more than its index', () => {
 describe('refused, with the reason:', () => {
   test.each<[string, readonly Survivor[], RegExp]>([
     [
-      'another computer has more',
+      'another host has more',
       [survivor(1, '3:900'), survivor(2, '3:901', { dir: undefined })],
       /n2 has the newest log: run quorate recover on that host/,
     ],

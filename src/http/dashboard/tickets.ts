@@ -5,7 +5,7 @@ const VALID_MS = 60_000;
 const TICKETS_MAX = 100;
 
 /**
- * Passes a token to a browser without putting it into a URL, which other users of the computer can see and which stays
+ * Passes a token to a browser without putting it into a URL, which other users of the host can see and which stays
  * in the browser history. The URL contains a ticket instead, valid for one use within a minute.
  */
 export class Tickets {

@@ -17,7 +17,7 @@ const FINAL = /failed|was changed after it was applied|is incompatible with this
 /** A migration that has failed is tried again within this time. */
 const STAYS_MS = 5_000;
 const REQUESTS_EVERY_MS = 50;
-/** So many bad answers in a row take a copy out of the load balancer, as usual: on a busy computer one may be late. */
+/** So many bad answers in a row take a copy out of the load balancer, as usual: on a busy machine one may be late. */
 const MISSES_MAX = 3;
 /** Rows share their names, so that these are not unique. */
 const NAMES = 50;
