@@ -212,6 +212,19 @@ const SURROUNDINGS = {
     },
     command: ['prisma', 'generate'],
   },
+  'many-databases-2': {
+    files: {
+      'cluster.crt': read('testdata/tls/shared.crt'),
+      'cluster.key': read('testdata/tls/shared.key'),
+      'migrations/0001_note.sql': 'CREATE TABLE note (id INTEGER PRIMARY KEY);',
+    },
+    before: `import { startNode } from 'quorate';
+      const [cert, key] = [readFileSync('cluster.crt', 'utf8'), readFileSync('cluster.key', 'utf8')];
+      const node = await startNode({ dir: 'data', address: '127.0.0.1:9001', tls: { cert, key } });`,
+    after: `await template.query('SELECT id FROM note');
+      await template.close();
+      await node.close();`,
+  },
   'sql-foreign-keys': {
     before: `${START}await db.execute('CREATE TABLE parent (id INTEGER PRIMARY KEY, name TEXT)');`,
   },

@@ -60,7 +60,9 @@ test('three make a cluster, which goes on without its leader', async () => {
 
 test('an option that a temporary node does not support is refused', async () => {
   const options = { temporary: true, dir: 'data' } as const;
-  const message = expect.stringMatching(/a temporary node .* has no option dir; it has temporary/);
+  const message = expect.stringMatching(
+    /a temporary node .* does not support the option dir; its options are temporary/,
+  );
   await expect(startNode(options)).rejects.toMatchObject({ code: 'INVALID_ARGUMENT', message });
 });
 

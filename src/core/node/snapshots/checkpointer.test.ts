@@ -54,7 +54,7 @@ it('a checkpoint begins before the log is durable, and after a full disk the nex
       },
     },
     replica: { applyQueue: queue },
-    notice: { say: (_: string, { reason }: { reason: string }) => failures.push(reason) },
+    notice: { log: (_: string, { reason }: { reason: string }) => failures.push(reason) },
   };
   const checkpointer = new Checkpointer(node as unknown as CuttingNode);
   const commit = async (times: number): Promise<void> => {

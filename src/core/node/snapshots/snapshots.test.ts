@@ -15,7 +15,7 @@ test('the sender of a snapshot does not wait for a node that cannot begin to rec
     replica: { applyQueue: { resume: () => undefined } },
     leader: undefined,
     cluster: { store: () => Promise.reject(new Error('no room')) },
-    notice: { say: () => true },
+    notice: { log: () => true },
     consensus: { step: (event: unknown) => steps.push(event) },
   };
   const snapshots = new Snapshots(node as unknown as ConstructorParameters<typeof Snapshots>[0]);

@@ -92,7 +92,7 @@ async function ahead(thresholds: Partial<SnapshotThresholds> = {}) {
       },
     },
     emit: () => undefined,
-    notice: { say: (what: string) => failures.push(what) },
+    notice: { log: (what: string) => failures.push(what) },
     fatal: (error: unknown) => failures.push(error),
   };
   const taker = new SnapshotTaker(node as unknown as CuttingNode);
