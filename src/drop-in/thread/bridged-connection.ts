@@ -1,6 +1,7 @@
 import {
   DriverConnection,
   mayWrite,
+  ObjectsLostError,
   openInMemory,
   PARAMETERS_MAX,
   runScript,
@@ -21,8 +22,6 @@ interface Place {
   readonly watch?: LeaderWatch;
   close?(): Promise<void>;
 }
-
-const LOST_STATE: ReadonlySet<string> = new Set(['CONNECTION_LOST', 'SESSION_STATE']);
 
 /** For each database, the connection of this thread whose transaction has the write lock. */
 const writers = new WeakMap<Database, BridgedConnection>();
@@ -91,12 +90,11 @@ export class BridgedConnection {
     if (control?.isAlone === true || /^sqlite_(master|schema)$/.test(target?.name ?? ''))
       return false;
     const explain = kind === 'explain' ? sql : `EXPLAIN QUERY PLAN ${sql}`;
-    const hadState = this.state === 'customized';
     try {
       await this.#watched(() => this.#connection.execute(explain, argumentsOf(sql, [])));
     } catch (error) {
       // The loss of temporary objects is reported only once. Without it, the statement could reach a table that one hid.
-      if (hadState && error instanceof QuorateError && LOST_STATE.has(error.code)) throw error;
+      if (error instanceof ObjectsLostError) throw error;
       onlyMistakes(error);
     }
     return statement.isRead || statement.hasReturning();
