@@ -1,4 +1,5 @@
 import { QuorateError } from '../../common/base/index.ts';
+import { replaceFile } from '../../common/platform/index.ts';
 import { splitStatements } from '../../common/sql/index.ts';
 import { type Callback, notify } from '../callbacks/arguments.ts';
 import type { StatementHost } from '../callbacks/callback-statement.ts';
@@ -53,9 +54,10 @@ export class Sqlite3Connection implements StatementHost {
     else yield* (await this.execute<R>(text, parameters)).rows;
   }
 
-  /** Writes the database to a new file, and returns its number of pages. */
-  async copyTo(file: unknown): Promise<number> {
-    return await writeCopy(this.#open().database, file);
+  /** Replaces a file by a copy of the database, and returns its number of pages. */
+  async copyTo(file: string): Promise<number> {
+    const { database } = this.#open();
+    return await replaceFile(file, (partial) => writeCopy(database, partial));
   }
 
   /** Throws the error if the call has no callback. */

@@ -5,6 +5,7 @@ const SQLITE_CODES: Readonly<Record<string, string>> = {
   PARAMETERS: 'SQLITE_RANGE',
   EMPTY_STATEMENT: 'SQLITE_MISUSE',
   TRANSACTION_OPEN: 'SQLITE_ERROR',
+  NOT_A_DATABASE: 'SQLITE_NOTADB',
 };
 const NUMBERS: Readonly<Record<string, number>> = RESULT_CODES;
 

@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
@@ -297,7 +297,7 @@ test(':memory: is a database of its own for each connection', async () => {
   for (const db of both) await new Promise((resolve) => db.close(resolve));
 });
 
-test('VACUUM INTO and backup write a file that can be restored, and replace none', async () => {
+test('VACUUM INTO and backup write a file that can be restored, and only backup replaces one', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'quorate-sqlite3-'));
   onTestFinished(() => rmSync(directory, { recursive: true }));
   const db = await open();
@@ -311,6 +311,14 @@ test('VACUUM INTO and backup write a file that can be restored, and replace none
   expect(await vacuum()).toMatchObject({
     error: { message: 'SQLITE_ERROR: output file already exists' },
   });
+  const backUp = (file: string) =>
+    new Promise((resolve) => db.backup(join(directory, file)).step(-1, resolve));
+  await call(db, 'run', "update shop set name = 'older'");
+  expect(await backUp('two.db')).toBeNull();
+  await call(db, 'run', "update shop set name = 'a'");
+  writeFileSync(join(directory, 'notes.txt'), 'not a database');
+  expect(await backUp('notes.txt')).toMatchObject({ code: 'SQLITE_NOTADB' });
+  expect(readFileSync(join(directory, 'notes.txt'), 'utf8')).toBe('not a database');
   const backup = db.backup(join(directory, 'two.db'));
   const stepped = await new Promise((resolve) => backup.step(1, (...args) => resolve(args)));
   expect([stepped, backup.completed, backup.remaining, backup.idle]).toEqual([

@@ -2,6 +2,7 @@ import { resolve } from 'node:path';
 import process from 'node:process';
 import type { ColumnOrigin } from '../../app/index.ts';
 import { QuorateError, type Value } from '../../common/base/index.ts';
+import { replaceFile } from '../../common/platform/index.ts';
 import { classify } from '../../common/sql/index.ts';
 import type {
   Answer,
@@ -13,7 +14,6 @@ import type {
 } from '../protocol.ts';
 import { type Settings, settingsOf } from '../settings.ts';
 import { Bridge, resultOf } from './bridge.ts';
-import { replaceFile } from './replace-file.ts';
 import { type SqliteFailure, sqliteFailure } from './sqlite-failure.ts';
 
 export interface ConnectionOptions extends Omit<OpenOptions, 'source'> {
@@ -141,7 +141,7 @@ export class SyncConnection {
    */
   async backup(path: string, copied: (pages: number) => void): Promise<number> {
     try {
-      return await replaceFile(resolve(path), async (partial) => {
+      return await replaceFile(path, async (partial) => {
         const pages = resultOf<'copy'>(await Bridge.get().request('copy', [this.#id, partial]));
         copied(pages);
         return pages;

@@ -4,8 +4,7 @@ import { join } from 'node:path';
 import { writeCopy } from '../../adapters/index.ts';
 import type { Database } from '../../client/index.ts';
 import { QuorateError } from '../../common/base/index.ts';
-import { makeTemporary } from '../../common/platform/index.ts';
-import { cannotOpen } from '../sqlite-file.ts';
+import { cannotOpen, makeTemporary } from '../../common/platform/index.ts';
 
 /** The two bytes of the header that are 2 in WAL mode, in which SQLite cannot open a database from memory. */
 const FORMAT_VERSIONS_AT = 18;

@@ -2,9 +2,9 @@ import { lstatSync, readlinkSync, realpathSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { type QuorateError, shellWord } from '../../common/base/index.ts';
+import { cannotOpen, contentOf, leavePlaceholder } from '../../common/platform/index.ts';
 import { requireInstalled } from '../../host/index.ts';
 import type { ReplicatedFile } from '../protocol.ts';
-import { cannotOpen, contentOf, leavePlaceholder } from '../sqlite-file.ts';
 import type { ClusterAccess } from './cluster-access.ts';
 import { report } from './standard-error.ts';
 

@@ -1,5 +1,5 @@
 import { appendFileSync, closeSync, openSync, readSync, realpathSync, statSync } from 'node:fs';
-import { QuorateError, SQLITE_MAGIC } from '../common/base/index.ts';
+import { QuorateError, SQLITE_MAGIC } from '../base/index.ts';
 
 /** The start of a SQLite file: its header, and that of the root page of its schema. See sqlite.org/fileformat.html. */
 const HEAD_BYTES = 108;

@@ -1,14 +1,15 @@
 import { randomUUID } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { rename, rm } from 'node:fs/promises';
-import { dirname } from 'node:path';
-import { cannotOpen, contentOf } from '../sqlite-file.ts';
+import { dirname, resolve } from 'node:path';
+import { cannotOpen, contentOf } from './sqlite-file.ts';
 
 /** Replaces a SQLite file by the one that `write` creates. The old file stays until the new one is complete. */
 export async function replaceFile<T>(
-  path: string,
+  file: string,
   write: (path: string) => Promise<T>,
 ): Promise<T> {
+  const path = resolve(file);
   // Like SQLite, create no directory, and refuse to overwrite another kind of file.
   if (!existsSync(dirname(path))) throw cannotOpen();
   contentOf(path);
