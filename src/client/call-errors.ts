@@ -27,6 +27,25 @@ export function withoutTransaction(error: QuorateError): QuorateError {
   return error;
 }
 
+/**
+ * The error of a script that has left changes before one of its statements failed. Its outcome is 'unknown', since neither
+ * 'committed' nor 'rolled-back' is true of the whole script, and running it again would apply those changes twice.
+ */
+export class PartialScriptError extends QuorateError {
+  declare readonly cause: QuorateError;
+
+  constructor(cause: QuorateError) {
+    super(cause.code, cause.message, { ...cause, cause, outcome: 'unknown', retryable: false });
+    const known = details.get(cause);
+    if (known !== undefined) details.set(this, known);
+  }
+}
+
+/** Returns the error of the failed statement alone, for interfaces that report a script's failure as SQLite does. */
+export function statementErrorOf(error: QuorateError): QuorateError {
+  return error instanceof PartialScriptError ? error.cause : error;
+}
+
 const CODE = /^[A-Z][A-Z0-9_]{0,63}$/;
 
 /** Converts a failure from the server into the error for the caller. */

@@ -76,6 +76,8 @@ export interface Request {
 export interface Failure extends QuorateErrorOptions {
   readonly code: QuorateError['code'];
   readonly message: string;
+  /** True if this is the error of a statement in a script that has left changes before it. */
+  readonly isPartial?: boolean;
 }
 
 export interface Answer {

@@ -200,6 +200,26 @@ describe('a stream over HTTP', () => {
     expect(aware.response.result.affected_row_count).toBe(1);
   });
 
+  test('does not deny the changes of a script that has partly run', async () => {
+    const errorOf = async (sql: string): Promise<string> => {
+      const requests = [{ type: 'sequence', sql }, { type: 'close' }];
+      return (await port.post('/v3/pipeline', { requests })).json.results[0].error.message;
+    };
+    const write = 'insert into item (amount) values (1)';
+    await port.run(
+      'create table owner (id integer primary key)',
+      'create table pet (owner references owner on delete cascade)',
+      'insert into owner values (1)',
+      'insert into pet values (1)',
+    );
+    expect(await errorOf('select 1; drop table owner')).toMatch(/no changes were committed\)$/);
+    expect(await errorOf(`${write}; drop table owner`)).toMatch(
+      /may or may not have been committed/,
+    );
+    expect(await errorOf(`${write}; select * from missing`)).toBe('no such table: missing');
+    await port.run('delete from item');
+  });
+
   test('keeps the state of its SQLite connection, and loses it at its end', async () => {
     const results = await port.run(
       'create temp table mine (x)',

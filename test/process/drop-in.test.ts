@@ -44,6 +44,18 @@ async function run(code: string, env = remote): Promise<unknown[]> {
   return JSON.parse(finished.stdout);
 }
 
+test('a failed exec has the code of its statement, and says whether earlier ones stay', async () => {
+  const printed = await run(`
+    const db = new Database('script.db');
+    const ending = (sql) => { try { db.exec(sql); } catch ({ code, cause }) { return [code, cause.outcome]; } };
+    db.exec('CREATE TABLE t (x UNIQUE)');
+    print(ending('INSERT INTO t VALUES (1); SELECT * FROM missing'), ending('SELECT 1; INSERT INTO t VALUES (1)'));`);
+  expect(printed).toEqual([
+    ['SQLITE_ERROR', 'unknown'],
+    ['SQLITE_CONSTRAINT_UNIQUE', 'rolled-back'],
+  ]);
+});
+
 describe('files', () => {
   test('the name chooses the database, the file is a placeholder, and :memory: is private', async () => {
     const printed = await run(`

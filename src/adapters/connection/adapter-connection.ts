@@ -1,13 +1,14 @@
-import type {
-  Args,
-  CallOptions,
-  Integers,
-  ResultSet,
-  Row,
-  Transaction,
-  Transactional,
-  TransactionMode,
-  TransactionOptions,
+import {
+  type Args,
+  type CallOptions,
+  changesData,
+  type Integers,
+  type ResultSet,
+  type Row,
+  type Transaction,
+  type Transactional,
+  type TransactionMode,
+  type TransactionOptions,
 } from '../../client/index.ts';
 import { QuorateError, quorateErrorOf, type Value } from '../../common/base/index.ts';
 import {
@@ -18,7 +19,7 @@ import {
   withQuotedStrings,
 } from '../../common/sql/index.ts';
 import { AdapterDatabase, type Route } from './adapter-database.ts';
-import { type AdapterTransaction, changesData, openSavepoint } from './adapter-transaction.ts';
+import { type AdapterTransaction, openSavepoint } from './adapter-transaction.ts';
 import { CallOrder } from './call-order.ts';
 import { copiedTable, droppedTable } from './copied-table.ts';
 import { isDatabase, mayChangeState, SessionState } from './session-state.ts';

@@ -1,16 +1,17 @@
-import type {
-  Args,
-  BatchStatement,
-  CallOptions,
-  ResultSet,
-  Row,
-  Transactional,
-  TransactionMode,
-  TransactionOptions,
+import {
+  type Args,
+  type BatchStatement,
+  type CallOptions,
+  changesData,
+  type ResultSet,
+  type Row,
+  type Transactional,
+  type TransactionMode,
+  type TransactionOptions,
 } from '../../client/index.ts';
 import { QuorateError } from '../../common/base/index.ts';
 import { classify, type StatementKind } from '../../common/sql/index.ts';
-import { AdapterTransaction, changesData } from './adapter-transaction.ts';
+import { AdapterTransaction } from './adapter-transaction.ts';
 import {
   harmlessToRepeat,
   hasUnknownOutcome,

@@ -1,29 +1,16 @@
-import type {
-  Args,
-  BatchStatement,
-  CallOptions,
-  ResultSet,
-  Row,
-  Transaction,
-  Transactional,
+import {
+  type Args,
+  type BatchStatement,
+  type CallOptions,
+  changesData,
+  type ResultSet,
+  type Row,
+  type Transaction,
+  type Transactional,
 } from '../../client/index.ts';
 import { QuorateError, withResolvers } from '../../common/base/index.ts';
-import { classify } from '../../common/sql/index.ts';
 import { harmlessToRepeat, hasUnknownOutcome } from './failover.ts';
 import { Marker } from './marker.ts';
-
-/** The pragmas that store a value of the application in the database. */
-const STORING_PRAGMAS: ReadonlySet<string> = new Set(['user_version', 'application_id']);
-
-/**
- * Whether a statement may change the application's data or schema. All others, such as VACUUM, ANALYZE and settings, may
- * run twice without harm.
- */
-export function changesData(sql: string): boolean {
-  const { kind, isDml, target, pragma } = classify(sql);
-  if (kind === 'pragma') return pragma?.value !== undefined && STORING_PRAGMAS.has(pragma.name);
-  return isDml || (target !== undefined && target.schema !== 'temp');
-}
 
 /** A transaction of an adapter. It can find out the true result of a COMMIT whose answer was lost. */
 export class AdapterTransaction<D extends object = Row> {

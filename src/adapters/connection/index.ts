@@ -6,9 +6,9 @@ export {
   mayWrite,
 } from './adapter-connection.ts';
 export { AdapterDatabase, countersLost, type Route } from './adapter-database.ts';
-export { type AdapterTransaction, changesData } from './adapter-transaction.ts';
+export type { AdapterTransaction } from './adapter-transaction.ts';
 export { harmlessToRepeat, isRepeatable, repeating } from './failover.ts';
 export { withFirstRow } from './first-row.ts';
-export { executeScript, PARTLY_COMMITTED, runScript } from './script.ts';
+export { executeScript, runScript } from './script.ts';
 export { ObjectsLostError } from './session-state.ts';
 export * from './values.ts';

@@ -1,22 +1,16 @@
-import { failureDetails, type Transactional } from '../../client/index.ts';
-import { QuorateError, type QuorateErrorOptions } from '../../common/base/index.ts';
+import { scriptFailure, type Transactional } from '../../client/index.ts';
+import { QuorateError } from '../../common/base/index.ts';
 import { classify, placeholdersOf, splitStatements } from '../../common/sql/index.ts';
 import { AdapterConnection } from './adapter-connection.ts';
-import { changesData } from './adapter-transaction.ts';
 import { isRepeatable, repeating, withDetails } from './failover.ts';
 import { createsObject } from './session-state.ts';
 
 /** An emulated connection, on which nothing else runs during the script. */
 export interface ScriptConnection {
   readonly inTransaction: boolean;
+  readonly isAborted: boolean;
   execute(sql: string, values: readonly unknown[]): Promise<unknown>;
 }
-
-/**
- * What an adapter's error says once its script has committed a write. Only a part of the script has taken effect, so a
- * program that repeats a call after 'rolled-back' would apply that part twice.
- */
-export const PARTLY_COMMITTED = { outcome: 'unknown', retryable: false } as const;
 
 /**
  * Runs a script for an adapter that has no connection of its own. If `settles` is true, its statements run one by one, so
@@ -28,55 +22,36 @@ export async function executeScript(
   settles = false,
 ): Promise<void> {
   if (!settles || splitStatements(sql).some(needsWholeScript))
-    return await sendWhole(database, sql);
+    return await database.executeMultiple(sql);
   const connection = new AdapterConnection({
     database: database as Transactional,
     settleOutcomes: true,
   });
   try {
-    const hasCommitted = await runScript(database, sql, connection, PARTLY_COMMITTED);
-    if (connection.inTransaction) throw leftOpen(hasCommitted ? PARTLY_COMMITTED : {});
+    await runScript(database, sql, connection, true);
   } finally {
     await connection.release('the end of the script');
   }
 }
 
-async function sendWhole(database: Transactional<object>, sql: string): Promise<void> {
-  try {
-    await database.executeMultiple(sql);
-  } catch (error) {
-    if (!(error instanceof QuorateError)) throw error;
-    const ran = splitStatements(sql).slice(0, failureDetails(error)?.statementsInEffect ?? 0);
-    throw mayHaveCommitted(ran) ? withDetails(error, PARTLY_COMMITTED) : error;
-  }
-}
-
-/** Whether the statements that ran before a failure include a write, apart from a transaction that was still open. */
-function mayHaveCommitted(ran: readonly string[]): boolean {
-  const kinds = ran.map((sql) => classify(sql).kind);
-  const begin = kinds.lastIndexOf('begin');
-  const isOpen = begin > Math.max(kinds.lastIndexOf('commit'), kinds.lastIndexOf('rollback'));
-  return (isOpen ? ran.slice(0, begin) : ran).some(changesData);
-}
-
 /**
  * Runs the statements of a script one by one. A script shows no results, so a transaction that it has begun is repeated
- * if a failover rolls it back. An error has the `statementIndex`, and also `afterCommit` once a write has been committed.
- * Returns whether one has.
+ * if a failover rolls it back. An error has the `statementIndex`. If the connection `endsWithScript`, a transaction that
+ * stays open is lost, which is an error.
  */
 export async function runScript(
   database: Transactional<object>,
   sql: string,
   connection: ScriptConnection,
-  afterCommit: QuorateErrorOptions = { retryable: false },
-): Promise<boolean> {
+  endsWithScript = false,
+): Promise<void> {
   const statements = splitStatements(sql);
+  const wasInTransaction = connection.inTransaction;
   // The lost attempt has changed the counters, so a second one might read other values.
   const mayRepeat = statements.some(readsCounters) ? () => false : isRepeatable;
   /** The statements before `first` are committed, and `next` is the one that runs. */
   let first = 0;
   let next = 0;
-  let hasCommitted = false;
   const runUntilCommitted = async (): Promise<void> => {
     if (next > first && connection.inTransaction) await connection.execute('ROLLBACK', []);
     next = first;
@@ -89,12 +64,16 @@ export async function runScript(
       const isOwn = !connection.inTransaction;
       const isLost = (error: unknown): boolean => isOwn && next > first && mayRepeat(error);
       await repeating(database, isLost, undefined, runUntilCommitted);
-      hasCommitted ||= !connection.inTransaction && statements.slice(first, next).some(changesData);
     }
-    return hasCommitted;
+    if (endsWithScript && connection.inTransaction) throw leftOpen();
   } catch (error) {
     if (!(error instanceof QuorateError)) throw error;
-    throw withDetails(error, { statementIndex: next, ...(hasCommitted && afterCommit) });
+    const statementIndex = next < statements.length ? next : undefined;
+    throw scriptFailure(withDetails(error, { statementIndex }), {
+      ran: statements.slice(0, next),
+      wasInTransaction,
+      isInTransaction: connection.inTransaction && !connection.isAborted && !endsWithScript,
+    });
   }
 }
 
@@ -107,10 +86,9 @@ function needsWholeScript(sql: string): boolean {
   return readsCounters(sql) || createsObject(sql) || placeholdersOf(sql).count > 0;
 }
 
-function leftOpen(details: QuorateErrorOptions): QuorateError {
+function leftOpen(): QuorateError {
   return new QuorateError(
     'TRANSACTION_OPEN',
     'the script left a transaction open, so that transaction was rolled back: end it with COMMIT in the same script',
-    details,
   );
 }

@@ -7,7 +7,6 @@ import { CallbackQueue } from '../callbacks/queue.ts';
 import {
   type AdapterResult,
   isStreamable,
-  PARTLY_COMMITTED,
   type Parameters,
   plainRow,
   runScript,
@@ -34,6 +33,10 @@ export class Sqlite3Connection implements StatementHost {
     return this.#open().inTransaction;
   }
 
+  get isAborted(): boolean {
+    return this.#open().isAborted;
+  }
+
   #open(): DriverConnection {
     if (this.#opened === undefined) throw new QuorateError('SQLITE_MISUSE', 'Database is closed');
     return this.#opened;
@@ -46,7 +49,7 @@ export class Sqlite3Connection implements StatementHost {
 
   /** Sends the statements one by one, since a script may begin a transaction and leave it open. */
   async executeScript(sql: string): Promise<void> {
-    await runScript(this.#open().database, sql, this, PARTLY_COMMITTED);
+    await runScript(this.#open().database, sql, this);
   }
 
   async *stream<R>(text: string, parameters: Parameters): AsyncGenerator<R, undefined> {

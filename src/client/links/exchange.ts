@@ -69,6 +69,8 @@ export class Exchange implements Pending, Waiter, EndListener {
   #buffersAll = false;
   /** Error from decoding the rows, such as INTEGER_RANGE. Once it is set, further rows are dropped. */
   refused: QuorateError | undefined;
+  /** True once the server has answered that a transaction is open after this request. */
+  leftTransactionOpen = false;
 
   constructor(
     port: ExchangePort,
@@ -118,7 +120,10 @@ export class Exchange implements Pending, Waiter, EndListener {
     if (isError(result)) {
       const wasSeen = !(result instanceof Goodbye);
       this.#answer.reject(new NotAnswered(result.message, wasSeen, this.call.ended, result));
-    } else this.#answer.resolve(result);
+    } else {
+      this.leftTransactionOpen = 'inTransaction' in result && result.inTransaction;
+      this.#answer.resolve(result);
+    }
   }
 
   callEnded(reason: QuorateError): void {

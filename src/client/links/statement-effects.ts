@@ -12,6 +12,19 @@ export function mayWrite({ kind, mode, statements }: RequestStatements): boolean
   return kind !== 'dry-run' && mode !== 'read';
 }
 
+/** The pragmas that store a value of the application in the database. */
+const STORING_PRAGMAS: ReadonlySet<string> = new Set(['user_version', 'application_id']);
+
+/**
+ * Whether a statement may change the application's data or schema. All others, such as VACUUM, ANALYZE and settings, may
+ * run twice without harm.
+ */
+export function changesData(sql: string): boolean {
+  const { kind, isDml, target, pragma } = classify(sql);
+  if (kind === 'pragma') return pragma?.value !== undefined && STORING_PRAGMAS.has(pragma.name);
+  return isDml || (target !== undefined && target.schema !== 'temp');
+}
+
 /** Throws SQLITE_READONLY unless a request surely changes nothing. For servers that do not enforce read-only mode. */
 export function refuseWrites({ kind, statements: [{ sql }] }: RequestStatements): void {
   const { isRead, control } = classify(sql);

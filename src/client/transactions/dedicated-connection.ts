@@ -5,6 +5,7 @@ import {
   invalidArgument,
   isInterruption,
   NotAnswered,
+  statementErrorOf,
   withOutcome,
 } from '../call-errors.ts';
 import type { Attempt, Dispatcher, Task } from '../links/dispatcher.ts';
@@ -113,11 +114,12 @@ export class DedicatedConnection implements Endpoint {
 
   #errorForCaller(error: unknown, run: RunRequest): unknown {
     if (!(error instanceof QuorateError)) return error;
+    const outcome = error.outcome ?? 'rolled-back';
     if (this.#isLoss(error, run)) {
       this.#lost = error;
-      return this.#lostError();
+      return withOutcome(this.#lostError(), outcome);
     }
-    return error.code === 'TX_ABORTED' ? withOutcome(error, 'rolled-back') : error;
+    return error.code === 'TX_ABORTED' ? withOutcome(error, outcome) : error;
   }
 
   /** Cleans up after a failed call: if the call began a transaction but had no other effect, rolls that back. */
@@ -140,7 +142,8 @@ export class DedicatedConnection implements Endpoint {
     else this.#rollBack();
   }
 
-  #isLoss({ code, retryable }: QuorateError, run: RunRequest): boolean {
+  #isLoss(error: QuorateError, run: RunRequest): boolean {
+    const { code, retryable } = statementErrorOf(error);
     if (code !== 'TX_ABORTED') return code === 'NOT_LEADER' || code === 'STREAM_NOT_FOUND';
     // TX_ABORTED outside a transaction means that the connection is lost. Inside a transaction it means that only if it
     // is the answer to the application's COMMIT or ROLLBACK and is retryable, which shows that the node lost

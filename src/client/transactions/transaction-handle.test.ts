@@ -125,7 +125,7 @@ test('a script that commits and then fails is not reported as rolled back', asyn
   const tx = await cluster.clock.until(db.transaction('write'));
   const error = await failure(cluster, tx.executeMultiple('insert 1; commit; nonsense'));
   expect(error.code).toBe('SQLITE_ERROR');
-  expect(error.outcome).toBeUndefined();
+  expect(error.outcome).toBe('unknown');
   expect((await failure(cluster, tx.execute('insert 2'))).outcome).not.toBe('rolled-back');
 });
 

@@ -6,6 +6,7 @@ import {
   Worker,
 } from 'node:worker_threads';
 import { LeasedReader } from '../../app/index.ts';
+import { PartialScriptError } from '../../client/index.ts';
 import { QuorateError } from '../../common/base/index.ts';
 import { threadOptions } from '../../common/platform/index.ts';
 import { requireInstalled } from '../../host/index.ts';
@@ -108,8 +109,9 @@ export class Bridge {
 
 /** Returns the result of a call, or throws its QuorateError. */
 export function resultOf<K extends keyof Calls>({ value, failure }: Answer): ReturnType<Calls[K]> {
-  if (failure !== undefined) throw new QuorateError(failure.code, failure.message, failure);
-  return value as ReturnType<Calls[K]>;
+  if (failure === undefined) return value as ReturnType<Calls[K]>;
+  const error = new QuorateError(failure.code, failure.message, failure);
+  throw failure.isPartial === true ? new PartialScriptError(error) : error;
 }
 
 /** Programs use their database in listeners of 'exit', which they add later. A listener of ours would run too early. */

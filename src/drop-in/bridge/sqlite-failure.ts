@@ -1,3 +1,4 @@
+import { statementErrorOf } from '../../client/index.ts';
 import { extendedName, QuorateError, SQLITE } from '../../common/base/index.ts';
 
 /** An error as SQLite would report it. Each driver makes its own kind of error from this. */
@@ -9,12 +10,12 @@ export interface SqliteFailure {
   readonly cause: QuorateError;
 }
 
-/** Transient errors. They are not `retryable` in a script that has committed something, but SQLite's code is the same. */
+/** Errors that SQLite would report as SQLITE_BUSY, even where they are not `retryable`. */
 const BUSY: ReadonlySet<string> = new Set(['TX_ABORTED', 'TIMEOUT', 'WRITE_QUEUE_TIMEOUT']);
 const LOCKED = 'database is locked';
 
 export function sqliteFailure(cause: QuorateError): SqliteFailure {
-  const number = numberOf(cause);
+  const number = numberOf(statementErrorOf(cause));
   return { number, code: extendedName(number), message: messageOf(number, cause), cause };
 }
 

@@ -1,4 +1,5 @@
 import { workerData } from 'node:worker_threads';
+import { PartialScriptError } from '../../client/index.ts';
 import { isError, must, QuorateError } from '../../common/base/index.ts';
 import {
   type Answer,
@@ -74,6 +75,7 @@ function failureOf(error: unknown): Failure {
     const message = isError(error) ? error.message : String(error);
     return { code: 'INTERNAL', message, outcome: 'unknown' };
   }
+  if (error instanceof PartialScriptError) return { ...failureOf(error.cause), isPartial: true };
   const { code, message, retryable, outcome, extendedCode, rawCode } = error;
   return { code, message, retryable, outcome, extendedCode, rawCode };
 }

@@ -127,6 +127,9 @@ export class BridgedConnection {
       get inTransaction() {
         return connection.inTransaction;
       },
+      get isAborted() {
+        return connection.isAborted;
+      },
     };
     await runScript(this.#place.database, script, statements);
   }

@@ -1,3 +1,4 @@
+import { statementErrorOf } from '../../client/index.ts';
 import { QuorateError } from '../../common/base/index.ts';
 import { HttpError, stoppingError } from '../http-error.ts';
 
@@ -30,7 +31,8 @@ export function failureOf(error: unknown): Failure {
   if (error.code === 'CLOSED') return failureOf(stoppingError(error));
   const { code, outcome } = error;
   const message = TEXTS[code]?.(error.message) ?? error.message;
-  if (outcome === undefined || (code.startsWith('SQLITE_') && outcome === 'rolled-back')) {
+  const ofStatement = statementErrorOf(error).outcome ?? 'rolled-back';
+  if (outcome === undefined || (code.startsWith('SQLITE_') && ofStatement === 'rolled-back')) {
     return { message, code };
   }
   return { message: `${message} (${OUTCOMES[outcome]})`, code };

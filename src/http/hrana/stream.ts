@@ -8,9 +8,11 @@ import {
   runRaw,
   type StatementResult,
   type StatementText,
+  scriptFailure,
+  statementErrorOf,
 } from '../../client/index.ts';
 import { QuorateError } from '../../common/base/index.ts';
-import { classify, droppedTable } from '../../common/sql/index.ts';
+import { classify, droppedTable, splitStatements } from '../../common/sql/index.ts';
 import type { MemoryReservation } from '../budget.ts';
 import { type Consumer, enterStream } from '../capacity.ts';
 import type { HttpContext } from '../http-context.ts';
@@ -27,7 +29,7 @@ import {
 } from './hrana-request.ts';
 import { beginsReadOnly, reading, requireReading, withoutWriteLock } from './read-only.ts';
 import { ResultText } from './result-text.ts';
-import { partsOf } from './script-parts.ts';
+import { partsOf, type ScriptPart } from './script-parts.ts';
 import { runWholeTransaction } from './whole-transaction.ts';
 
 /** Number of a batch's statements that are sent before the first is answered. */
@@ -154,17 +156,28 @@ export class SqlStream {
 
   async #sequence(sql: string, share: MemoryReservation, isLast: boolean): Promise<void> {
     const parts = partsOf(sql, this.readOnly);
-    for (const [number, { text, isStatement }] of parts.entries()) {
-      if (isStatement) {
-        await this.#execute(
-          bareStatement(text, false),
-          share,
-          isLast && number === parts.length - 1,
-        );
-      } else {
-        const connection = await this.#open();
-        await this.#trackingState(() => connection.executeMultiple(text));
+    const wasInTransaction = !this.isAutocommit;
+    for (const [number, part] of parts.entries()) {
+      try {
+        await this.#runPart(part, share, isLast && number === parts.length - 1);
+      } catch (error) {
+        if (!(error instanceof QuorateError)) throw error;
+        const ran = parts.slice(0, number).flatMap(({ text }) => splitStatements(text));
+        const isInTransaction = !this.isAutocommit && !this.isLost;
+        throw scriptFailure(error, { ran, wasInTransaction, isInTransaction });
       }
+    }
+  }
+
+  async #runPart(
+    { text, isStatement }: ScriptPart,
+    share: MemoryReservation,
+    isLast: boolean,
+  ): Promise<void> {
+    if (isStatement) await this.#execute(bareStatement(text, false), share, isLast);
+    else {
+      const connection = await this.#open();
+      await this.#trackingState(() => connection.executeMultiple(text));
     }
   }
 
@@ -225,7 +238,7 @@ export class SqlStream {
       return await work();
     } catch (error) {
       if (error instanceof QuorateError) {
-        this.#isRolledBack = wasOpen && error.outcome === 'rolled-back';
+        this.#isRolledBack = wasOpen && statementErrorOf(error).outcome === 'rolled-back';
         this.isLost ||= error.code === 'CONNECTION_LOST';
         this.#hasState ||= wasOpen && this.isLost;
       }
