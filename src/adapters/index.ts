@@ -4,6 +4,7 @@ export {
   DriverConnection,
   type OpenedDatabase,
   openInMemory,
+  withoutFileSetting,
   writeCopy,
 } from './driver/index.ts';
 export { rejectFailedCommits } from './knex/failed-commits.ts';

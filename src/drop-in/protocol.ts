@@ -7,6 +7,11 @@ import type { Settings } from './settings.ts';
 export const MESSAGES = 0;
 export const HAS_ENDED = 1;
 
+/** Positions in the `progress` of a copy, which both threads share. The caller sets the last to 1 to end the copy. */
+export const COPIED_PAGES = 0;
+export const TOTAL_PAGES = 1;
+export const IS_CANCELLED = 2;
+
 export interface ThreadData {
   readonly port: MessagePort;
   readonly signals: Int32Array;
@@ -59,7 +64,7 @@ export interface Calls {
   columns(id: number, sql: string): ColumnOrigin[];
   serialize(id: number): Uint8Array;
   /** Writes the committed database to a new file, and returns its number of pages. */
-  copy(id: number, path: string): number;
+  copy(id: number, path: string, progress: Int32Array): number;
   close(id: number): void;
   stop(): void;
 }

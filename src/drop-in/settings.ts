@@ -102,6 +102,18 @@ function consistencyOf(variables: Environment): Settings['consistency'] {
   throw invalid(`QUORATE_CONSISTENCY is "${level}", but must be linearizable, lease or session`);
 }
 
+/** Returns an error in which the variables for TLS replace the options and flags, which a program here cannot set. */
+export function withVariableNames(error: QuorateError): QuorateError {
+  if (error.code !== 'TLS_REFUSED' && error.code !== 'BAD_CERTIFICATE') return error;
+  const message = error.message
+    .replace('pass the option tls, or --cert and --key', 'set QUORATE_CERT and QUORATE_KEY')
+    .replace(
+      /\btls\.(cert|key|ca)\b(?: \(--\1\)|, --\1)?/g,
+      (_, name) => `QUORATE_${name.toUpperCase()}`,
+    );
+  return new QuorateError(error.code, message, error);
+}
+
 function invalid(message: string): QuorateError {
   return new QuorateError('OPTIONS', message);
 }

@@ -101,6 +101,12 @@ describe.skipIf(missing !== undefined)(
       expect(await node.cluster.databases('ours-*')).toHaveLength(4);
     });
 
+    test('backups report the same steps', async () => {
+      const real = await run(['backups.mjs']);
+      expect(real).toMatchObject({ ...SUCCESS, stdout: expect.stringContaining('remainingPages') });
+      expect(await run(['--import', 'quorate/register', 'backups.mjs'])).toEqual(real);
+    });
+
     test('the real drivers refuse the file of a replicated database', async () => {
       const writing = (name: string) => `new (${name})('bypassed.db').exec('CREATE TABLE t (x)')`;
       const drivers = ["require('better-sqlite3')", "require('node:sqlite').DatabaseSync"];

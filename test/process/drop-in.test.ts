@@ -1,5 +1,6 @@
 import { copyFileSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type QuorateNode, startNode } from '../../dist/index.js';
 import { freePort } from '../interop/processes.ts';
@@ -139,6 +140,35 @@ describe('files', () => {
       print(kept, rows(fs.readFileSync('copy.db')), rows(db.serialize()), fs.readdirSync('.').filter((name) => name.startsWith('copy')));`);
     expect(printed).toEqual([[1], [1, 2], [1, 2], ['copy.db']]);
   });
+
+  test('a backup opens as a read-only copy, and cannot take the place of a placeholder', async () => {
+    const printed = await run(`
+      const db = new Database('checked.db');
+      db.exec('CREATE TABLE t (x); INSERT INTO t VALUES (1)');
+      fs.mkdirSync('backups');
+      await db.backup('backups/checked.db');
+      db.exec('INSERT INTO t VALUES (2)');
+      const copy = new Database('backups/checked.db');
+      const rows = (from) => from.prepare('SELECT x FROM t').pluck().all();
+      print(rows(copy), copy.pragma('integrity_check', { simple: true }), failure(() => copy.exec('DELETE FROM t')).code,
+        await copy.backup('checked.db').catch(({ message }) => message), rows(new Database('checked.db')));`);
+    const refusal = expect.stringContaining('stands for a Quorate database');
+    expect(printed).toEqual([[1], 'ok', 'SQLITE_READONLY', refusal, [1, 2]]);
+  });
+
+  test('closing the connection during a backup gives an error or the whole copy, never an empty one', async () => {
+    const printed = await run(`
+      import { backup, DatabaseSync } from 'node:sqlite';
+      const [better, node] = [new Database(':memory:'), new DatabaseSync(':memory:')];
+      for (const db of [better, node]) db.exec('CREATE TABLE t (x); INSERT INTO t VALUES (1)');
+      const ended = Promise.allSettled([better.backup('closed.db'), backup(node, 'whole-copy.db')]);
+      node.close();
+      better.close();
+      const [{ reason }, { value }] = await ended;
+      print(reason?.message, fs.readdirSync('.').filter((name) => name.startsWith('closed')), value,
+        new Database('whole-copy.db').prepare('SELECT x FROM t').all());`);
+    expect(printed).toEqual(['The database connection is not open', [], 2, [{ x: 1 }]]);
+  });
 });
 
 test('a second handle reads beside an open transaction, and its write fails without waiting for the lock', async () => {
@@ -189,10 +219,33 @@ test('pragmas report what is in force', async () => {
   const printed = await run(`
     const db = new Database('pragmas.db');
     db.exec('PRAGMA synchronous = OFF; PRAGMA cache_size = 7; PRAGMA busy_timeout = 9000; PRAGMA journal_mode = DELETE');
+    db.prepare('PRAGMA soft_heap_limit = 1').get();
     const read = (from, name) => from.pragma(name, { simple: true });
     print(...['synchronous', 'cache_size', 'busy_timeout', 'journal_mode'].map((name) => read(db, name)),
-      read(new Database(':memory:'), 'journal_mode'));`);
-  expect(printed).toEqual([2, 7, 9000, 'wal', 'memory']);
+      read(new Database(':memory:'), 'journal_mode'), read(db, 'soft_heap_limit') > 1);`);
+  expect(printed).toEqual([2, 7, 9000, 'wal', 'memory', true]);
+});
+
+test('errors about TLS name the variables, not options or flags', async () => {
+  const file = (name: string): string =>
+    fileURLToPath(new URL(`../../testdata/tls/${name}`, import.meta.url));
+  const tls = { cert: readFileSync(file('shared.crt')), key: readFileSync(file('shared.key')) };
+  const address = await freeAddress();
+  const secured = await startNode({ dir: join(project.root, 'secured'), address, tls });
+  try {
+    const code = `
+      import sqlite3 from 'sqlite3';
+      const error = await new Promise((done) => new sqlite3.Database('tls.db', done));
+      print(error.message, failure(() => new Database('tls.db').exec('CREATE TABLE t (x)')).message);`;
+    const env = { QUORATE_SERVERS: address };
+    const missing = expect.stringMatching(/requires TLS.*: set QUORATE_CERT and QUORATE_KEY$/);
+    expect(await run(code, env)).toEqual([missing, missing]);
+    const swapped = { QUORATE_CERT: file('shared.key'), QUORATE_KEY: file('shared.crt') };
+    const invalid = 'QUORATE_CERT contains no PEM certificate';
+    expect(await run(code, { ...env, ...swapped })).toEqual([invalid, invalid]);
+  } finally {
+    await secured.close();
+  }
 });
 
 test.for([

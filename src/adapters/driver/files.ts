@@ -1,15 +1,16 @@
-import { databaseHandleOf, type Transactional } from '../../client/index.ts';
+import { type BackupOptions, databaseHandleOf, type Transactional } from '../../client/index.ts';
 import { QuorateError } from '../../common/base/index.ts';
 import { classify, findOutside, wordsOf } from '../../common/sql/index.ts';
 import { isRepeatable, repeating } from '../connection/index.ts';
 
 /* What a driver does with the database's file. A replicated database has none, and the leader never writes one. */
 
-/** Pragmas about files whose other values the cluster refuses, and a harmless statement with the same kind of result. */
+/** Pragmas about files and caches whose other values the cluster refuses, and a harmless statement with the same kind of result. */
 const FILE_PRAGMAS: ReadonlyMap<string, string> = new Map([
   ['journal_mode', 'PRAGMA journal_mode'],
   ['locking_mode', 'PRAGMA locking_mode'],
   ['page_size', 'PRAGMA page_size = 4096'],
+  ['soft_heap_limit', 'PRAGMA soft_heap_limit'],
   ['temp_store_directory', 'PRAGMA temp_store = 0'],
   ['data_store_directory', 'PRAGMA temp_store = 0'],
 ]);
@@ -34,10 +35,14 @@ export function vacuumTarget(sql: string): string | undefined {
 }
 
 /** Writes the committed state of a database to a new file, from this process. Returns the number of pages. */
-export async function writeCopy(database: Transactional, file: unknown): Promise<number> {
+export async function writeCopy(
+  database: Transactional,
+  file: unknown,
+  options?: BackupOptions,
+): Promise<number> {
   if (typeof file !== 'string') throw new QuorateError('SQLITE_ERROR', 'non-text filename');
   try {
-    const backUp = () => databaseHandleOf(database).backup(file);
+    const backUp = () => databaseHandleOf(database).backup(file, options);
     let repeatsLeft = COPY_REPEATS;
     const mayRepeat = (error: unknown): boolean => isRepeatable(error) && repeatsLeft-- > 0;
     return (await repeating(database, mayRepeat, undefined, backUp)).pages;

@@ -1,3 +1,3 @@
 export { DriverConnection } from './driver-connection.ts';
-export { writeCopy } from './files.ts';
+export { withoutFileSetting, writeCopy } from './files.ts';
 export { type OpenedDatabase, openInMemory } from './in-memory.ts';

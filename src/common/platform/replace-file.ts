@@ -12,7 +12,11 @@ export async function replaceFile<T>(
   const path = resolve(file);
   // Like SQLite, create no directory, and refuse to overwrite another kind of file.
   if (!existsSync(dirname(path))) throw cannotOpen();
-  contentOf(path);
+  if (contentOf(path) === 'placeholder') {
+    throw cannotOpen(
+      `${path} stands for a Quorate database, which a backup to that file would not change: use another file, and quorate restore to replace the database`,
+    );
+  }
   const partial = `${path}.${randomUUID()}`;
   try {
     const result = await write(partial);

@@ -27,7 +27,7 @@ export function leavePlaceholder(path: string): void {
 }
 
 /** Finds out whether a SQLite file has any table, without changing it. Throws NOT_A_DATABASE and SQLITE_CANTOPEN. */
-export function contentOf(path: string): 'missing' | 'empty' | 'data' {
+export function contentOf(path: string): 'missing' | 'placeholder' | 'empty' | 'data' {
   const head = Buffer.alloc(HEAD_BYTES);
   try {
     const found = statSync(path, { throwIfNoEntry: false });
@@ -44,7 +44,7 @@ export function contentOf(path: string): 'missing' | 'empty' | 'data' {
     throw cannotOpen();
   }
   const start = head.toString('latin1');
-  if (start.startsWith(PLACEHOLDER)) return 'empty';
+  if (start.startsWith(PLACEHOLDER)) return 'placeholder';
   if (!start.startsWith(SQLITE_MAGIC)) {
     throw new QuorateError('NOT_A_DATABASE', 'file is not a database');
   }

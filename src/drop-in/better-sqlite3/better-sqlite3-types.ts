@@ -77,7 +77,7 @@ export interface Database {
   exec(sql: string): this;
   pragma(source: string, options?: { readonly simple?: boolean | undefined }): unknown;
   explain(sql: string): unknown[];
-  /** Writes the committed data to a file of this machine, without blocking. `progress` is called once. */
+  /** Writes the committed data to a file of this machine, without blocking. */
   backup(
     file: string,
     options?: {

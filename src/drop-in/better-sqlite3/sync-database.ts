@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { isBytes } from '../../common/base/index.ts';
 import { splitStatements } from '../../common/sql/index.ts';
-import { bytesOf, parameterNames, refusal, SyncConnection } from '../bridge/index.ts';
+import { bytesOf, parameterNames, refusal, type Steps, SyncConnection } from '../bridge/index.ts';
 import type * as Types from './better-sqlite3-types.ts';
 import {
   booleanOption,
@@ -17,6 +17,7 @@ import { sqliteErrorOf } from './sqlite-error.ts';
 import { Statement } from './sync-statement.ts';
 import { transactionOf } from './transaction-function.ts';
 
+const BACKUP_RATE = 100;
 const CACHE_SIZE = -16_000;
 const TIMEOUT_MS = 5_000;
 const TIMEOUT_MS_MAX = 2 ** 31 - 1;
@@ -141,13 +142,7 @@ export class SyncDatabase implements Types.Database {
       throw new TypeError('Cannot save backup because the directory does not exist');
     }
     this.#handle.checkUsable();
-    const totalPages = await this.#handle.connection.backup(path, (pages) => {
-      // The answer is the size of the next step, but there is only one.
-      const answer = progress?.({ totalPages: pages, remainingPages: pages });
-      if (answer !== undefined && (typeof answer !== 'number' || Number.isNaN(answer))) {
-        throw new TypeError('Expected progress callback to return a number or undefined');
-      }
-    });
+    const totalPages = await this.#handle.connection.backup(path, stepsOf(this.#handle, progress));
     return { totalPages, remainingPages: 0 };
   }
 
@@ -196,6 +191,23 @@ export class SyncDatabase implements Types.Database {
     this.#handle.checkUsable();
     throw refusal('extensions');
   }
+}
+
+/** The package's first step copies nothing. `progress` may return the size of the following ones, and 0 to pause. */
+function stepsOf(handle: Handle, progress: ((state: unknown) => unknown) | undefined): Steps {
+  let rate = BACKUP_RATE;
+  return {
+    first: 0,
+    after(state) {
+      handle.checkUsable();
+      const answer = progress?.(state);
+      if (answer === undefined) return rate;
+      if (typeof answer !== 'number' || Number.isNaN(answer))
+        throw new TypeError('Expected progress callback to return a number or undefined');
+      rate = Math.max(0, Math.round(answer));
+      return rate;
+    },
+  };
 }
 
 function timeoutOf(value: unknown): number {

@@ -1,3 +1,4 @@
+import { existsSync, readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import process from 'node:process';
 import type { ColumnOrigin } from '../../app/index.ts';
@@ -15,6 +16,7 @@ import type {
 import { type Settings, settingsOf } from '../settings.ts';
 import { Bridge, resultOf } from './bridge.ts';
 import { type SqliteFailure, sqliteFailure } from './sqlite-failure.ts';
+import { copyInSteps, type Steps } from './stepped-copy.ts';
 
 export interface ConnectionOptions extends Omit<OpenOptions, 'source'> {
   /** The file's path; for a database in memory, its initial content. */
@@ -39,6 +41,8 @@ const CHANGES_SCHEMA: ReadonlySet<string> = new Set([
 
 /** As in the drivers, a connection that the program has dropped is closed, and its transaction rolled back. */
 const dropped = new FinalizationRegistry<number>((id) => Bridge.get().post('close', [id]));
+/** The paths of the backups that this thread has written. */
+const backups = new Set<string>();
 let connections = 0;
 let settings: Settings | undefined;
 
@@ -50,6 +54,14 @@ export function processSettings(): Settings {
 
 export function replicatedFile(path: string, mustExist: boolean): ReplicatedFile {
   return { settings: processSettings(), path: resolve(path), mustExist };
+}
+
+/** Programs open their backup to check it. That gives a private copy, which is read-only, since writes would be lost. */
+function openOptionsOf({ source, mustExist, ...rest }: ConnectionOptions): OpenOptions {
+  if (typeof source !== 'string') return { ...rest, source };
+  if (backups.has(resolve(source)) && existsSync(source))
+    return { ...rest, source: readFileSync(source), isReadOnly: true };
+  return { ...rest, source: replicatedFile(source, mustExist) };
 }
 
 /** One SQLite connection with blocking calls, on which both drivers are built. A JavaScript number is bound as REAL. */
@@ -65,10 +77,8 @@ export class SyncConnection {
 
   /** All methods throw what `errorOf` returns. */
   constructor(options: ConnectionOptions, errorOf: (failure: SqliteFailure) => Error) {
-    const { source, mustExist, ...rest } = options;
     this.#errorOf = errorOf;
-    const opened = typeof source === 'string' ? replicatedFile(source, mustExist) : source;
-    this.#name = this.#call('open', [this.#id, { ...rest, source: opened }]);
+    this.#name = this.#call('open', [this.#id, openOptionsOf(options)]);
     dropped.register(this, this.#id, this);
   }
 
@@ -135,17 +145,17 @@ export class SyncConnection {
     return this.#call('serialize', [this.#id]);
   }
 
-  /**
-   * Replaces a file by a copy of the committed database, without blocking. Returns its number of pages. `copied` is
-   * called before the copy takes the file's place, and can prevent that by throwing.
-   */
-  async backup(path: string, copied: (pages: number) => void): Promise<number> {
+  /** Replaces a file by a copy of the committed database, without blocking. Returns its number of pages. */
+  async backup(file: string, steps: Steps): Promise<number> {
+    const path = resolve(file);
+    const copyTo = (partial: string) => (progress: Int32Array) =>
+      Bridge.get()
+        .request('copy', [this.#id, partial, progress])
+        .then(resultOf<'copy'>);
     try {
-      return await replaceFile(path, async (partial) => {
-        const pages = resultOf<'copy'>(await Bridge.get().request('copy', [this.#id, partial]));
-        copied(pages);
-        return pages;
-      });
+      const pages = await replaceFile(path, (partial) => copyInSteps(copyTo(partial), steps));
+      backups.add(path);
+      return pages;
     } catch (error) {
       throw this.#converted(error);
     }

@@ -139,8 +139,16 @@ export class DatabaseSync implements Types.DatabaseSync {
         throw refusal('attached');
     }
     if (file === undefined) throw invalidValue('The "path" argument must name a file.');
-    return connection.backup(file, (totalPages) => {
-      if (totalPages > rate) progress({ totalPages, remainingPages: totalPages - rate });
+    if (rate <= 0) {
+      const error = new RangeError('The "options.rate" argument must be a positive integer.');
+      throw withCode('ERR_OUT_OF_RANGE', error);
+    }
+    return connection.backup(file, {
+      first: rate,
+      after(state) {
+        progress(state);
+        return rate;
+      },
     });
   };
 

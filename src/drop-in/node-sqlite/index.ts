@@ -3,6 +3,7 @@
  * @module quorate/node-sqlite
  */
 import * as database from './database-sync.ts';
+import { withCode } from './node-errors.ts';
 import type * as Types from './node-sqlite-types.ts';
 import * as statement from './statement-sync.ts';
 
@@ -28,7 +29,13 @@ export type DatabaseSync = Types.DatabaseSync;
 export const DatabaseSync: new (
   path: Types.DatabasePath,
   options?: Types.DatabaseSyncOptions,
-) => DatabaseSync = database.DatabaseSync;
+) => DatabaseSync = new Proxy(database.DatabaseSync, {
+  apply() {
+    const error = new TypeError('Cannot call constructor without `new`');
+    throw withCode('ERR_CONSTRUCT_CALL_REQUIRED', error);
+  },
+});
+DatabaseSync.prototype.constructor = DatabaseSync;
 
 export type StatementSync = Types.StatementSync;
 /** The class of the statements that `prepare` returns. */

@@ -99,7 +99,7 @@ export interface DatabaseSync extends Disposable {
   deserialize(...args: unknown[]): never;
 }
 
-/** Options of `backup`. `progress` is called once, if the database has more than `rate` pages (default 100). */
+/** Options of `backup`. `progress` is called after every `rate` pages (default 100), except at the end. */
 export interface BackupOptions {
   readonly source?: string | undefined;
   readonly target?: string | undefined;

@@ -9,7 +9,7 @@ import {
   type Request,
   type ThreadData,
 } from '../protocol.ts';
-import type { Settings } from '../settings.ts';
+import { type Settings, withVariableNames } from '../settings.ts';
 import { BridgedConnection } from './bridged-connection.ts';
 import { ClusterAccess } from './cluster-access.ts';
 import { DatabaseFiles } from './database-files.ts';
@@ -51,7 +51,7 @@ const handlers: Handlers = {
   exec: (id, script) => connectionOf(id).exec(script),
   columns: (id, sql) => connectionOf(id).columns(sql),
   serialize: (id) => connectionOf(id).serialize(),
-  copy: (id, path) => connectionOf(id).copy(path),
+  copy: (id, path, progress) => connectionOf(id).copy(path, progress),
   async close(id) {
     const connection = connections.get(id);
     connections.delete(id);
@@ -76,7 +76,7 @@ function failureOf(error: unknown): Failure {
     return { code: 'INTERNAL', message, outcome: 'unknown' };
   }
   if (error instanceof PartialScriptError) return { ...failureOf(error.cause), isPartial: true };
-  const { code, message, retryable, outcome, extendedCode, rawCode } = error;
+  const { code, message, retryable, outcome, extendedCode, rawCode } = withVariableNames(error);
   return { code, message, retryable, outcome, extendedCode, rawCode };
 }
 

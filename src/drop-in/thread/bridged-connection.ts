@@ -6,12 +6,21 @@ import {
   PARAMETERS_MAX,
   runScript,
   withFirstRow,
+  withoutFileSetting,
 } from '../../adapters/index.ts';
 import { type ColumnOrigin, columnOrigins, DEFINITIONS } from '../../app/index.ts';
 import { type Database, ExactValues } from '../../client/index.ts';
 import { isBytes, QuorateError, SQLITE, type Value } from '../../common/base/index.ts';
 import { classify, placeholdersOf } from '../../common/sql/index.ts';
-import type { Answer, OpenOptions, ResultForm, RunResult } from '../protocol.ts';
+import {
+  type Answer,
+  COPIED_PAGES,
+  IS_CANCELLED,
+  type OpenOptions,
+  type ResultForm,
+  type RunResult,
+  TOTAL_PAGES,
+} from '../protocol.ts';
 import type { ClusterAccess } from './cluster-access.ts';
 import { copy, deserialize, serialized } from './copies.ts';
 import type { LeaderWatch } from './leader-watch.ts';
@@ -33,6 +42,8 @@ export class BridgedConnection {
   readonly #isReadOnly: boolean;
   /** Settings that the cluster accepts and ignores, and that programs read back. */
   readonly #settings: { busy_timeout: number; cache_size: number };
+  /** Settles when all copies have ended. */
+  #copies: Promise<unknown> = Promise.resolve();
 
   static async replicated(
     cluster: ClusterAccess,
@@ -86,7 +97,7 @@ export class BridgedConnection {
     const statement = classify(sql);
     const { kind, control, target } = statement;
     // EXPLAIN would run a pragma, and the adapter itself runs an edit of the schema.
-    if (kind === 'pragma') return await this.#pragmaHasColumns(sql);
+    if (kind === 'pragma') return await this.#pragmaHasColumns(withoutFileSetting(sql));
     if (control?.isAlone === true || /^sqlite_(master|schema)$/.test(target?.name ?? ''))
       return false;
     const explain = kind === 'explain' ? sql : `EXPLAIN QUERY PLAN ${sql}`;
@@ -108,7 +119,7 @@ export class BridgedConnection {
     );
     if (described !== undefined) return described.columns.length > 0;
     // The cluster describes no setting that needs a dedicated connection, or that it refuses.
-    return pragma?.value === undefined || pragma.name.endsWith('_mode');
+    return pragma?.value === undefined;
   }
 
   async run(sql: string, values: readonly Value[], form: ResultForm): Promise<RunResult> {
@@ -217,15 +228,26 @@ export class BridgedConnection {
     return await this.#watched(() => serialized(database));
   }
 
-  copy(path: string): Promise<number> {
-    return this.#watched(() => copy(this.#place.database, path));
+  copy(path: string, shared: Int32Array): Promise<number> {
+    const progress = (copiedPages: number, totalPages: number): void => {
+      if (Atomics.load(shared, IS_CANCELLED) === 1)
+        throw new QuorateError('ABORTED', 'the backup was cancelled');
+      Atomics.store(shared, TOTAL_PAGES, totalPages);
+      Atomics.store(shared, COPIED_PAGES, copiedPages);
+    };
+    const copying = this.#watched(() => copy(this.#place.database, path, { progress }));
+    this.#copies = Promise.allSettled([this.#copies, copying]).then(() => undefined);
+    return copying;
   }
 
   async close(): Promise<void> {
     const { database } = this.#place;
     if (writers.get(database) === this) writers.delete(database);
     await this.#watched(() => this.#connection.close(), true);
-    await this.#place.close?.();
+    if (this.#place.close === undefined) return;
+    // This deletes a database in memory, of which a backup that is under way would then find nothing.
+    await this.#copies;
+    await this.#place.close();
   }
 }
 

@@ -2,7 +2,7 @@ import { readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { writeCopy } from '../../adapters/index.ts';
-import type { Database } from '../../client/index.ts';
+import type { BackupOptions, Database } from '../../client/index.ts';
 import { QuorateError } from '../../common/base/index.ts';
 import { cannotOpen, makeTemporary } from '../../common/platform/index.ts';
 
@@ -10,8 +10,8 @@ import { cannotOpen, makeTemporary } from '../../common/platform/index.ts';
 const FORMAT_VERSIONS_AT = 18;
 
 /** Writes the committed database to a new file, and returns its number of pages. */
-export function copy(database: Database, path: string): Promise<number> {
-  return writeCopy(database, path).catch(async (error: unknown) => {
+export function copy(database: Database, path: string, options?: BackupOptions): Promise<number> {
+  return writeCopy(database, path, options).catch(async (error: unknown) => {
     if (!(error instanceof QuorateError) || error.code !== 'DATABASE_NOT_FOUND') throw error;
     // Nothing has been written yet. To SQLite, an empty file is an empty database.
     await writeFile(path, '').catch(() => Promise.reject(cannotOpen()));

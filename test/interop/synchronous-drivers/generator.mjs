@@ -14,6 +14,12 @@ export const SCHEMA = `
   CREATE TABLE counted (id INTEGER PRIMARY KEY);
   CREATE VIEW owned AS SELECT owner.name, item.label FROM item JOIN owner ON owner.id = item.owner;
   CREATE TRIGGER veto BEFORE INSERT ON item WHEN new.label = 'veto' BEGIN SELECT RAISE(ROLLBACK, 'vetoed'); END;
+  CREATE TABLE audit (id, changed);
+  CREATE TRIGGER audited AFTER INSERT ON exact BEGIN INSERT INTO audit VALUES (last_insert_rowid(), NULL); END;
+  CREATE TRIGGER adding INSTEAD OF INSERT ON owned BEGIN
+    INSERT INTO item (owner, label) VALUES (1, new.label);
+    INSERT INTO audit VALUES (last_insert_rowid(), changes());
+  END;
   INSERT INTO owner (name) VALUES ('a'), ('b'), ('c');
 `;
 
@@ -63,6 +69,8 @@ const STATEMENTS = [
   'SELECT :a, @b, $a',
   'SELECT count(*), max(id) FROM item',
   'SELECT * FROM exact',
+  'INSERT INTO owned (label) VALUES (?)',
+  'SELECT * FROM audit',
   'SELECT 9007199254740993 AS big, 1.0 AS real',
   'SELECT "missing" FROM owner',
   'SELECT * FROM extra',
