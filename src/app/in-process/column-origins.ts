@@ -12,12 +12,18 @@ export interface ColumnOrigin {
   readonly type: string | null;
 }
 
-/** Selects the statements that create a connection's tables and views, and the indexes that a query may name. */
+/**
+ * Selects the statements that create a connection's tables and views, the indexes that a query may name, and the triggers
+ * without which a view cannot be written to.
+ */
 export const DEFINITIONS = `
-  SELECT sql FROM main.sqlite_schema WHERE sql NOT NULL AND type <> 'trigger'
-  UNION ALL
-  SELECT iif(type = 'index', sql, 'CREATE TEMP' || substr(sql, 7)) FROM temp.sqlite_schema
-  WHERE sql NOT NULL AND type <> 'trigger'`;
+  WITH object AS (
+    SELECT type, name, tbl_name, sql FROM main.sqlite_schema
+    UNION ALL
+    SELECT type, name, tbl_name, iif(type = 'index', sql, 'CREATE TEMP' || substr(sql, 7)) FROM temp.sqlite_schema
+  )
+  SELECT sql FROM object WHERE sql NOT NULL
+    AND (type <> 'trigger' OR tbl_name COLLATE NOCASE IN (SELECT name FROM object WHERE type = 'view'))`;
 
 let engine: Engine | undefined;
 /** The empty database that was made last, and its definitions. */
