@@ -112,6 +112,19 @@ test('a COMMIT with an unknown outcome stays unknown, even if the function ignor
   expect(runs).toBe(1);
 });
 
+test('a loss of leadership closes the transaction, even if the node still has it', async () => {
+  const cluster = new FakeCluster();
+  obey(cluster.a, (request, peer) => {
+    if (request.kind !== 'script') return false;
+    const lost = { code: 'LEADERSHIP_LOST', outcome: 'rolled-back', retryable: true } as const;
+    peer.fail(request.request, { ...lost, inTransaction: true });
+    return true;
+  });
+  const tx = await cluster.clock.until(cluster.client.database('d').transaction('write'));
+  expect((await failure(cluster, tx.executeMultiple('insert 1'))).outcome).toBe('rolled-back');
+  expect(tx.closed).toBe(true);
+});
+
 test('a script that commits and then fails is not reported as rolled back', async () => {
   const cluster = new FakeCluster();
   obey(cluster.a, (request, peer) => {
