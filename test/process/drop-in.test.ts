@@ -199,13 +199,13 @@ test('what cannot work is refused with its reason', async () => {
   expect(printed).toEqual([refusal, refusal, refusal, refusal, refusal]);
 });
 
-test('prepare reports a lost temporary table, so that no statement reaches the table that it hid', async () => {
+test('a temporary table outlasts its transaction, and still hides the table of its name', async () => {
   const printed = await run(`
     const db = new Database('hidden.db');
     db.exec('CREATE TABLE t (x); INSERT INTO t VALUES (1)');
     db.transaction(() => db.prepare('CREATE TEMP TABLE t (x)').run())();
-    print(failure(() => db.prepare('DELETE FROM t').run())?.message, db.prepare('SELECT x FROM t').all());`);
-  expect(printed).toEqual([expect.stringContaining('ended with the transaction'), [{ x: 1 }]]);
+    print(db.prepare('DELETE FROM t').run().changes, db.prepare('SELECT x FROM main.t').all());`);
+  expect(printed).toEqual([0, [{ x: 1 }]]);
 });
 
 test('the classes have the names of the real ones, by which logs and libraries know them', async () => {

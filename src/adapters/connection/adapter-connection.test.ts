@@ -142,31 +142,85 @@ test('a pragma that is set in a transaction outlasts it, as in SQLite', async ()
 });
 
 test.each([
-  ['table ITEM', 'create temp table ITEM (name)'],
-  ['view item', 'create temp view item as select 1 as name'],
-  [
-    'trigger keep',
-    'create temp trigger keep before delete on item begin select raise(ignore); end',
-  ],
-])('no statement silently misses the temporary %s of a transaction', async (object, create) => {
-  const { run, names } = await open();
-  for (const sql of [INSERT, 'BEGIN', create, 'COMMIT']) await run(sql);
-  await expect(run('delete from item')).rejects.toMatchObject({
-    code: 'SESSION_STATE',
-    message: expect.stringContaining(`the temporary ${object} ended`),
-  });
+  'create temp table ITEM (name)',
+  'create temp trigger keep before delete on item begin select raise(ignore); end',
+])('what a transaction has created outlasts its COMMIT: %s', async (create) => {
+  const { connection, run, names } = await open();
+  for (const sql of [INSERT, 'BEGIN', create, 'COMMIT', 'delete from item']) await run(sql);
+  for (const sql of ['BEGIN', 'delete from item', 'COMMIT']) await run(sql);
   expect(await names()).toEqual(['lamp']);
-  expect((await run('select name from item')).rows).toEqual([{ name: 'lamp' }]);
+  await connection.release();
+  await run('delete from item');
+  expect(await names()).toEqual([]);
 });
 
+test.each([false, true])(
+  'so do objects whose creation is not awaited, pipelined: %s',
+  async (pipelined) => {
+    const database = node.database(`kept-${pipelined}`, { pipelined });
+    await database.execute('create table item (n)');
+    const connection = new AdapterConnection({ database, transaction: { idleMs: 9_000 } });
+    const run = (sql: string) => connection.execute(sql, []);
+    await run('BEGIN');
+    const statements = ['insert into item values (1)', 'create temp table kept as select 7 as n'];
+    await Promise.all([...statements, "attach '' as more", 'COMMIT'].map(run));
+    for (const sql of ['BEGIN', 'insert into item select n from kept', 'drop table kept', 'COMMIT'])
+      await run(sql);
+    await run('create table more.other (n)');
+    expect(await database.query('select n from item')).toEqual([{ n: 1 }, { n: 7 }]);
+    await run('detach more');
+    expect(connection.isPlain).toBe(true);
+  },
+);
+
 test.each([
-  [['BEGIN', 'create temp table scratch (n)', 'COMMIT']],
   [['BEGIN', 'create temp table item (n)', 'drop table item', 'COMMIT']],
   [['BEGIN', 'create temp table item (n)', 'ROLLBACK', 'BEGIN', 'COMMIT']],
-])('no loss is reported after %j', async (statements) => {
-  const { run, names } = await open();
+  [['BEGIN', 'SAVEPOINT a', 'create temp table item (n)', 'ROLLBACK TO a', 'COMMIT']],
+  [['BEGIN', 'create temp table item (n)', 'COMMIT', 'drop table item']],
+  [
+    [
+      'create temp table item (n integer primary key autoincrement)',
+      'BEGIN',
+      'drop table item',
+      'COMMIT',
+    ],
+  ],
+])('no dedicated connection stays after %j', async (statements) => {
+  const { connection, run, names } = await open();
   for (const sql of [...statements, INSERT]) await run(sql);
   expect(await names()).toEqual(['lamp']);
+  expect(connection.isPlain).toBe(true);
+});
+
+test('a temporary table survives a COMMIT that a deferred constraint refuses', async () => {
+  const { connection, run } = await open();
+  await run('create table part (item references item deferrable initially deferred)');
+  for (const sql of ['BEGIN', 'create temp table kept (n)', 'insert into part values (1)'])
+    await run(sql);
+  await expect(run('COMMIT')).rejects.toMatchObject({ code: 'SQLITE_CONSTRAINT' });
+  for (const sql of [INSERT, 'COMMIT', 'select * from kept']) await run(sql);
+  expect(connection.isPlain).toBe(false);
+  await connection.release();
+});
+
+test('foreign keys stay on after a transaction that has left a temporary table', async () => {
+  const { connection, run } = await open();
+  await run('create table part (item references item)');
+  for (const sql of ['BEGIN', 'pragma foreign_keys = off', 'create temp table kept (n)', 'COMMIT'])
+    await run(sql);
+  await expect(run('insert into part values (1)')).rejects.toThrow('FOREIGN KEY');
+  await connection.release();
+});
+
+test('a read-only transaction commits after it has refused a temporary table', async () => {
+  const { connection, run } = await open();
+  await run('BEGIN READONLY');
+  await expect(run('create temp table kept (n)')).rejects.toMatchObject({
+    code: 'SQLITE_READONLY',
+  });
+  await run('COMMIT');
+  expect(connection.isPlain).toBe(true);
 });
 
 test.each([[[]], [['BEGIN', 'COMMIT']]])('a renamed temporary table stays: %j', async (around) => {

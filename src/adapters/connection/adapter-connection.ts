@@ -96,7 +96,7 @@ export class AdapterConnection {
         ? database
         : {
             database: new AdapterDatabase(database, settleOutcomes),
-            session: new SessionState(database),
+            session: new SessionState(database, settings.transaction?.idleMs),
           };
   }
 
@@ -174,6 +174,7 @@ export class AdapterConnection {
     const begun = this.#begun();
     const sent = this.#textToSend(sql);
     const isCopied = this.#copied !== undefined && droppedTable(sql) === this.#copied;
+    if (begun !== undefined) this.#session?.sendsIn(begun.transaction, sql);
     try {
       if (isCopied) return await this.#dropCopied(sql, begun);
       const result = await (begun === undefined

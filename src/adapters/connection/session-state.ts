@@ -2,6 +2,8 @@ import {
   concernsConnection,
   type Database,
   type DatabaseConnection,
+  type Executor,
+  keepConnection,
   type Transactional,
 } from '../../client/index.ts';
 import { QuorateError } from '../../common/base/index.ts';
@@ -13,10 +15,9 @@ import { harmlessToRepeat, hasUnknownOutcome, isFailover, withoutEffect } from '
 const OBJECTS_LOST =
   'the statement was not run, because the connection to the leader was lost, and with it the temporary tables, views and triggers and the attached databases: create them again. Pragmas have been kept';
 
-/** Temporary objects without which later statements would not fail, but silently do something else. */
-const SILENTLY_MISSED = `SELECT type || ' ' || name FROM temp.sqlite_schema WHERE CASE type
-  WHEN 'trigger' THEN tbl_name COLLATE NOCASE NOT IN (SELECT name FROM temp.sqlite_schema)
-  ELSE name NOT GLOB 'sqlite_*' AND name COLLATE NOCASE IN (SELECT name FROM main.sqlite_schema) END`;
+/** Returns a row if the connection has a temporary object or an attached database. */
+const ANY_OBJECT = `SELECT 1 FROM temp.sqlite_schema WHERE name NOT GLOB 'sqlite_*'
+  UNION ALL SELECT 1 FROM pragma_database_list WHERE name NOT IN ('main', 'temp') LIMIT 1`;
 
 /** Pragmas that have no effect beyond a transaction in which they are set. */
 const END_WITH_TRANSACTION: ReadonlySet<string> = new Set(['foreign_keys', 'defer_foreign_keys']);
@@ -31,26 +32,35 @@ export class ObjectsLostError extends QuorateError {}
  */
 export class SessionState {
   readonly #database: Transactional;
+  readonly #idleMs: number | undefined;
   /** The latest statement for each pragma that does not have its default value. */
   readonly #settings = new Map<string, string>();
-  /** The temporary objects and attached databases that may exist, by `objectOf`. */
-  readonly #objects = new Set<string>();
+  /** Whether there are temporary objects or attached databases, as SQLite has last said. */
+  #hasObjects = false;
+  /** Whether there is state that can be neither repeated nor listed, such as a pragma of the schema `temp`. */
+  #hasOtherState = false;
   /** The error that reports the loss of such objects, until the application has got it. */
   #loss: QuorateError | undefined;
-  /** Whether a transaction without a dedicated connection may have created temporary objects. */
-  #hasShortLivedObjects = false;
+  /** The latest transaction that may have created or dropped such objects. */
+  #changesObjects: AdapterTransaction | undefined;
   #dedicated: DatabaseConnection | undefined;
   /** True from the loss of a dedicated connection, and with it of `changes()` and the like, until the next write. */
   #lacksCounters = false;
   /** The error that the latest statement would have had without a connection, if nothing has used its setting yet. */
   unused: QuorateError | undefined;
 
-  constructor(database: Transactional) {
+  /** `idleMs` is the option of the connection's transactions. */
+  constructor(database: Transactional, idleMs?: number) {
+    this.#idleMs = idleMs;
     this.#database = database;
   }
 
   get isEmpty(): boolean {
-    return this.#settings.size === 0 && this.#objects.size === 0 && this.#loss === undefined;
+    return this.#settings.size === 0 && !this.#hasUnrepeatableState && this.#loss === undefined;
+  }
+
+  get #hasUnrepeatableState(): boolean {
+    return this.#hasObjects || this.#hasOtherState;
   }
 
   /** Makes one attempt of the statement `sql` outside a transaction, with this state, and notes what it changes. */
@@ -73,12 +83,17 @@ export class SessionState {
     }
     try {
       const result = await this.#onDedicated(sql, attempt);
-      if (setting === undefined) {
-        if (refusal !== undefined || createsObject(sql)) this.#objects.add(objectOf(sql));
-        else if (dropsTemporary(sql)) this.#objects.delete(objectOf(sql));
-        else this.#noteAlter(sql);
-      } else if (refusal === undefined) this.#settings.delete(setting);
+      if (setting === undefined)
+        this.#hasOtherState ||= refusal !== undefined && !createsObject(sql);
+      else if (refusal === undefined) this.#settings.delete(setting);
       else this.#settings.set(setting, sql);
+      // An ATTACH outlasts a ROLLBACK, so also ask before the dedicated connection is given up.
+      if (this.#dedicated !== undefined && (this.#mayChangeObjects(sql) || this.isEmpty)) {
+        // If the leader is lost just now, the next statement finds that out.
+        this.#hasObjects = await hasObjects(this.#dedicated).catch(
+          () => this.#hasObjects || createsObject(sql),
+        );
+      }
       if (wasEmpty) this.unused = refusal;
       return result;
     } finally {
@@ -86,29 +101,42 @@ export class SessionState {
     }
   }
 
-  /** Notes what a statement in a transaction leaves behind for the time after it. */
+  #mayChangeObjects(sql: string): boolean {
+    const { kind } = classify(sql);
+    return createsObject(sql) || (this.#hasObjects && (kind === 'drop' || kind === 'detach'));
+  }
+
+  /** Called before a statement is sent in a transaction, since the application may commit without awaiting it. */
+  sendsIn(transaction: AdapterTransaction, sql: string): void {
+    if (this.#mayChangeObjects(sql)) this.#changesObjects = transaction;
+  }
+
+  /** Notes a setting that a statement in a transaction leaves behind for the time after it. */
   ranInTransaction(sql: string): void {
     if (!isDatabase(this.#database)) return;
-    if (!createsObject(sql)) this.#noteAlter(sql);
-    else if (this.#dedicated === undefined) this.#hasShortLivedObjects = true;
-    else this.#objects.add(objectOf(sql));
     const setting = settingOf(sql);
     if (setting === undefined || END_WITH_TRANSACTION.has(setting)) return;
     if (concernsConnection(sql) || this.#settings.has(setting)) this.#settings.set(setting, sql);
   }
 
-  /** A temporary table may now have another name, so a DROP of the old one no longer shows that it is gone. */
-  #noteAlter(sql: string): void {
-    if (classify(sql).kind === 'alter' && this.#objects.has(objectOf(sql))) this.#objects.add('');
-  }
-
-  /** Commits a transaction. If it has no dedicated connection, the temporary objects that it has created end with it. */
+  /** Commits a transaction. If it leaves the first temporary objects, its connection becomes the dedicated one. */
   async commit(transaction: AdapterTransaction): Promise<void> {
-    const mayLose = this.#hasShortLivedObjects && this.#dedicated === undefined;
-    const missed = mayLose && !transaction.handle.closed && (await silentlyMissed(transaction));
-    await transaction.commit();
-    this.#hasShortLivedObjects = false;
-    if (missed) this.#loss = endedWithTransaction(missed);
+    const database = this.#database;
+    const { handle } = transaction;
+    const commit = (): Promise<void> => transaction.commit();
+    if (transaction !== this.#changesObjects || handle.closed || !isDatabase(database))
+      return await commit();
+    const leavesObjects = await hasObjects(handle);
+    try {
+      if (!leavesObjects || this.#dedicated !== undefined) await commit();
+      else this.#dedicated = await keepConnection(database, handle, this.#idleMs, commit);
+    } catch (error) {
+      if (leavesObjects && hasUnknownOutcome(error)) await this.#lose(error, true);
+      throw error;
+    }
+    // The emulated connection may have been closed meanwhile.
+    this.#hasObjects = leavesObjects && transaction === this.#changesObjects;
+    if (this.isEmpty) await this.#disconnect();
   }
 
   async #onDedicated<T>(sql: string, attempt: (on: Transactional) => Promise<T>): Promise<T> {
@@ -123,14 +151,20 @@ export class SessionState {
       // A statement that may have changed the connection's state without saying so makes the connection useless too.
       const isInDoubt = hasUnknownOutcome(error) && mayChangeState(sql);
       if (!isFailover(error) && !isInDoubt) throw error;
-      if (this.#objects.size > 0) this.#loss = objectsLost(error);
-      this.#objects.clear();
-      this.#lacksCounters = true;
-      await this.#disconnect();
+      await this.#lose(error, this.#hasUnrepeatableState);
       if (error.outcome === 'unknown') throw error;
       this.#reportLoss();
       throw withoutEffect(error);
     }
+  }
+
+  /** Gives up the dedicated connection. If it `hadObjects`, the next statement reports their loss. */
+  async #lose(cause: QuorateError, hadObjects: boolean): Promise<void> {
+    if (hadObjects) this.#loss = objectsLost(cause);
+    this.#hasObjects = false;
+    this.#hasOtherState = false;
+    this.#lacksCounters = true;
+    await this.#disconnect();
   }
 
   #reportLoss(): void {
@@ -143,7 +177,7 @@ export class SessionState {
   async #connect(): Promise<DatabaseConnection> {
     const database = this.#database;
     if (!isDatabase(database)) throw new QuorateError('INTERNAL', 'settings without a database');
-    const dedicated = await database.connection();
+    const dedicated = await database.connection({ idleMs: this.#idleMs });
     try {
       for (const [name, sql] of this.#settings) {
         // SQLite switches this one off at the next commit.
@@ -166,9 +200,10 @@ export class SessionState {
   /** Returns to the state of a new connection. */
   async reset(): Promise<void> {
     this.#settings.clear();
-    this.#objects.clear();
+    this.#hasObjects = false;
+    this.#hasOtherState = false;
+    this.#changesObjects = undefined;
     this.#loss = undefined;
-    this.#hasShortLivedObjects = false;
     this.#lacksCounters = false;
     this.unused = undefined;
     await this.#disconnect();
@@ -179,17 +214,8 @@ function objectsLost(cause: QuorateError): QuorateError {
   return new ObjectsLostError('CONNECTION_LOST', OBJECTS_LOST, { outcome: 'rolled-back', cause });
 }
 
-async function silentlyMissed({ handle }: AdapterTransaction): Promise<string> {
-  const { rows } = await handle.execute(SILENTLY_MISSED, [], { rows: 'indexed' });
-  return rows.map((row) => row[0]).join(', ');
-}
-
-function endedWithTransaction(objects: string): QuorateError {
-  return new ObjectsLostError(
-    'SESSION_STATE',
-    `the statement was not run, because the temporary ${objects} ended with the transaction that created it: create temporary objects before BEGIN to keep them, or drop them before COMMIT`,
-    { outcome: 'rolled-back' },
-  );
+async function hasObjects(on: Executor): Promise<boolean> {
+  return (await on.first(ANY_OBJECT)) !== undefined;
 }
 
 /** Whether a statement may change the state of its connection. Reading it, as `changes()` does, does not count. */
@@ -208,18 +234,6 @@ function settingOf(sql: string): string | undefined {
 export function createsObject(sql: string): boolean {
   const { kind, target } = classify(sql);
   return kind === 'attach' || (kind === 'create' && target?.schema === 'temp');
-}
-
-/** Whether a statement drops the temporary object of its name if there is one, since those hide all others. */
-function dropsTemporary(sql: string): boolean {
-  const { kind, target } = classify(sql);
-  return kind === 'drop' && (target?.schema ?? 'temp') === 'temp';
-}
-
-/** Names the object of CREATE, ALTER or DROP. Other state, such as an attached database, is '', and is taken to stay. */
-function objectOf(sql: string): string {
-  const { target } = classify(sql);
-  return target === undefined ? '' : `${target.type} ${target.name}`;
 }
 
 export function isDatabase(target: object): target is Database {

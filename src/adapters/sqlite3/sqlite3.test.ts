@@ -241,9 +241,12 @@ test('exec does not report a rollback once it has committed a write', async () =
 
 test('prepare passes on the one error about a lost temporary table', async () => {
   const db = await open();
-  for (const sql of ['begin', 'create temp table shop (id)', 'commit']) await call(db, 'run', sql);
+  const connect = vi.spyOn(database, 'connection');
+  await call(db, 'run', 'create temp table shop (id)');
+  const lost = new QuorateError('CONNECTION_LOST', 'lost', { outcome: 'rolled-back' });
+  vi.spyOn(await connect.mock.results[0].value, 'execute').mockRejectedValue(lost);
   const prepared = new Promise((resolve) => db.prepare('delete from shop', resolve));
-  expect(await prepared).toMatchObject({ code: 'SESSION_STATE' });
+  expect(await prepared).toMatchObject({ message: expect.stringContaining('temporary tables') });
 });
 
 test('a statement emits the error of a call without a callback', async () => {

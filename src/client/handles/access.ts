@@ -3,11 +3,13 @@ import type { StatementResult } from '../../common/wire/index.ts';
 import type { DatabaseRequest } from '../links/link.ts';
 import { NO_OPTIONS } from '../options.ts';
 import { ExecutorBase } from '../statements/executor.ts';
+import { TransactionHandle } from '../transactions/transaction-handle.ts';
 import type {
   AnyDatabase,
   CallOptions,
   Database,
   DatabaseConnection,
+  Transaction,
   Transactional,
 } from '../types/index.ts';
 import { DatabaseHandle } from './database-handle.ts';
@@ -45,6 +47,20 @@ export async function runRaw(
 export function databaseHandleOf(handle: Transactional<object>): DatabaseHandle {
   const { databaseHandle } = requireInstance(handle, TransactionalHandle);
   return requireInstance(databaseHandle, DatabaseHandle);
+}
+
+/**
+ * Runs `commit`, which commits a transaction of `database`, and returns the transaction's SQLite connection, with its
+ * temporary objects, as a dedicated connection. `idleMs` is the option with which the transaction was begun.
+ */
+export async function keepConnection(
+  database: Database,
+  transaction: Transaction,
+  idleMs: number | undefined,
+  commit: () => Promise<void>,
+): Promise<DatabaseConnection> {
+  const stream = await requireInstance(transaction, TransactionHandle).keepStream(commit);
+  return databaseHandleOf(database).connectionOn(stream, idleMs ?? 0);
 }
 
 /** Calls `use` with a database of the same cluster as `handle`, over the same connections. */

@@ -11,7 +11,7 @@ import { followRows } from '../coordination/row-changes.ts';
 import { checkChangesOptions, TableChanges } from '../coordination/table-changes.ts';
 import { DatabaseReader, type LocalMode, type LocalView } from '../in-process/local-reader.ts';
 import { CANCEL_ANSWER_MS } from '../links/exchange.ts';
-import type { RunRequest } from '../links/link.ts';
+import type { LinkStream } from '../links/link.ts';
 import { checkBackupOptions, NO_OPTIONS } from '../options.ts';
 import { checkCopyArguments, checkRestoreArguments } from '../restore/restore-options.ts';
 import { sendRestore } from '../restore/send-restore.ts';
@@ -127,19 +127,19 @@ export class DatabaseHandle extends TransactionalHandle implements Database {
     const accepting = this.declaration.untilAccepted(options);
     if (accepting !== undefined) await accepting;
     const opened = { database: this.name, idleMs: options.idleMs ?? 0, readOnly: false };
-    const control = (sql: string): RunRequest => this.runOf(controlRequest(sql), NO_OPTIONS);
     // Open the connection with `select changes()`, which only a leader answers, so that it ends up at the leader.
+    const first = this.runOf(controlRequest('select changes()'), NO_OPTIONS);
     const stream = await this.within(options, (call) =>
-      beginStream(this.context, opened, control('select changes()'), call),
+      beginStream(this.context, opened, first, call),
     );
+    return this.connectionOn(stream, opened.idleMs);
+  }
+
+  /** Makes a dedicated connection of a stream that has no open transaction. */
+  connectionOn(stream: LinkStream, idleMs: number): DatabaseConnection {
+    const rollback = this.runOf(controlRequest('rollback'), NO_OPTIONS);
     const { deadlines } = this.context;
-    const connection = new DedicatedConnection(
-      stream,
-      deadlines,
-      opened.idleMs,
-      control('rollback'),
-    );
-    return new ConnectionHandle(this, connection);
+    return new ConnectionHandle(this, new DedicatedConnection(stream, deadlines, idleMs, rollback));
   }
 
   lock<T>(name: string, options: LockOptions, run: (lock: Lock) => Promise<T>): Promise<T> {

@@ -137,7 +137,8 @@ export class BorrowingStream implements LinkStream {
   /** Whether the open transaction runs here, and its COMMIT confirms what it reads (M30). */
   get isPipelined(): boolean {
     const mayHold = this.#transaction !== undefined && this.#loan?.grant.mayHold === true;
-    return mayHold && this.#options.pipelined === true;
+    // A stream with state has outlived its pipelined transaction, as a dedicated connection.
+    return mayHold && this.#options.pipelined === true && this.#isStateless;
   }
 
   run(run: RunRequest, call: Call): Promise<RunResponse> {

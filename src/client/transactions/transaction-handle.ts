@@ -7,7 +7,7 @@ import {
   NotAnswered,
   withOutcome,
 } from '../call-errors.ts';
-import type { DatabaseRequest, RunRequest, RunResponse } from '../links/link.ts';
+import type { DatabaseRequest, LinkStream, RunRequest, RunResponse } from '../links/link.ts';
 import { transactionEnd } from '../links/statement-effects.ts';
 import { NO_OPTIONS } from '../options.ts';
 import { toStatements } from '../rows/values.ts';
@@ -115,6 +115,18 @@ export class TransactionHandle extends ExecutorBase implements Transaction {
     const { ending } = this.#server;
     if (ending?.end === 'commit') await ending.done;
     else await this.#control('commit');
+  }
+
+  /** Runs `commit`, which commits this transaction, and returns the transaction's stream instead of closing it. */
+  async keepStream(commit: () => Promise<void>): Promise<LinkStream> {
+    const server = this.#server;
+    server.keepsStream = true;
+    try {
+      await commit();
+      return server.stream;
+    } finally {
+      server.keepsStream = false;
+    }
   }
 
   async rollback(): Promise<void> {
