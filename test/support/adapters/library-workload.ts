@@ -26,6 +26,26 @@ const STATEMENTS = [
   'drop index by_name#',
 ];
 
+/** The table that hides `child#`, and the trigger, change what other statements do without making them fail. */
+const TEMPORARY = [
+  'create temp table scratch as select $ as n',
+  'create temp table child# (id integer primary key, parent integer)',
+  'create temp trigger counts after insert on child# begin update parent# set n = n + 1; end',
+  'create temp view names as select name from parent#',
+  'insert into scratch values ($)',
+  'select * from scratch',
+  'select count(*) from names',
+  'alter table scratch rename to renamed',
+  'drop table scratch',
+  'drop table renamed',
+  'drop table temp.child#',
+  'drop trigger counts',
+  'drop view names',
+];
+const CLEAN_UP = `drop table if exists scratch; drop table if exists renamed; drop trigger if exists counts;
+  drop table if exists temp.child#; drop view if exists names`;
+const FAILING = ['select * from missing', 'insert into parent# (n) values (-$)'];
+
 /** One application: a connection, and tables that nobody else uses. */
 class Application {
   readonly connection: CheckedConnection;
@@ -49,11 +69,16 @@ class Application {
     return randomBelow(this.#actor.random, limit);
   }
 
+  #pick(templates: readonly string[]): string {
+    return templates[this.#below(templates.length)];
+  }
+
+  #filled(template: string): string {
+    return template.replaceAll('#', this.suffix).replaceAll('$', () => `${1 + this.#below(6)}`);
+  }
+
   #run(template: string): Promise<boolean> {
-    const sql = template
-      .replaceAll('#', this.suffix)
-      .replaceAll('$', () => `${1 + this.#below(6)}`);
-    return this.connection.run(sql);
+    return this.connection.run(this.#filled(template));
   }
 
   async step(): Promise<unknown> {
@@ -66,41 +91,59 @@ class Application {
       if (await this.#run(create)) this.#tablesCreated++;
       return;
     }
-    const kind = this.#below(20);
+    const kind = this.#below(24);
     if (kind < 2) return await this.#pragma(PRAGMAS);
-    if (kind < 3) return await this.#temporaryTable();
+    if (kind < 3) return await this.#run(this.#pick(TEMPORARY));
     if (kind < 12) return await this.#statement();
     if (kind < 14) return await this.#knex(0);
     if (kind < 16) return await this.#typeorm();
-    return await (kind < 18 ? this.#sequelize() : this.#careless());
+    if (kind < 18) return await this.#sequelize();
+    if (kind < 20) return await this.#careless();
+    if (kind < 21) return await this.connection.sendScript(this.#script(STATEMENTS, true));
+    await this.#exec(kind < 22 ? CLEAN_UP : this.#script([...STATEMENTS, ...TEMPORARY], true));
+    return this.connection.inTransaction && (await this.#run(this.#pick(['COMMIT', 'ROLLBACK'])));
   }
 
   #pragma(names: readonly string[]): Promise<boolean> {
-    return this.#run(`pragma ${names[this.#below(names.length)]} = ${this.#below(2)}`);
+    return this.#run(`pragma ${this.#pick(names)} = ${this.#below(2)}`);
   }
 
   #statement(): Promise<boolean> {
-    return this.#run(STATEMENTS[this.#below(STATEMENTS.length)]);
+    return this.#run(this.#pick(STATEMENTS));
   }
 
-  async #temporaryTable(): Promise<void> {
-    const { connection } = this;
-    if (!connection.hasTemporaryTable) {
-      connection.hasTemporaryTable = await this.#run('create temp table scratch as select $ as n');
-    } else if (this.#below(2) === 0) await this.#run('select * from scratch');
-    else if (await this.#run('drop table scratch')) connection.hasTemporaryTable = false;
+  /** Draws a script. Half of them have a statement that fails, and some have a transaction if they `mayBegin` one. */
+  #script(templates: readonly string[], mayBegin: boolean): string {
+    const statements = Array.from({ length: 2 + this.#below(3) }, () => this.#pick(templates));
+    const anywhere = (): number => this.#below(statements.length + 1);
+    if (this.#below(2) === 0) statements.splice(anywhere(), 0, this.#pick(FAILING));
+    if (mayBegin && this.#below(2) === 0) {
+      const [begin, commit] = [anywhere(), anywhere()].sort();
+      statements.splice(commit, 0, 'commit');
+      statements.splice(begin, 0, 'begin');
+    }
+    return this.#filled(statements.join('\n;'));
+  }
+
+  #exec(script: string): Promise<boolean> {
+    return this.connection.runScript(this.#filled(script), this.tables);
   }
 
   /** The callback of a transaction. It goes on after a failed nested transaction, and stops at any other failure. */
   async #body(nested: () => Promise<unknown>): Promise<boolean> {
     for (let left = this.#below(4); left > 0; left--) {
-      const kind = this.#below(12);
+      const kind = this.#below(15);
       if (kind < 2) await nested();
       else if (kind < 3) await this.#actor.pause();
-      else if (!(await (kind < 4 ? this.#pragma(PRAGMAS.slice(2)) : this.#statement())))
-        return false;
+      else if (!(await this.#work(kind))) return false;
     }
     return this.#below(8) > 0;
+  }
+
+  #work(kind: number): Promise<boolean> {
+    if (kind < 4) return this.#pragma(PRAGMAS.slice(2));
+    if (kind < 6) return this.#run(this.#pick(TEMPORARY));
+    return kind < 7 ? this.#exec(this.#script(STATEMENTS, false)) : this.#statement();
   }
 
   /** Knex sends nothing after a failed BEGIN or COMMIT, and no RELEASE after ROLLBACK TO. */
@@ -128,8 +171,7 @@ class Application {
       (await this.#body(() => this.#typeorm())) &&
       (await send('COMMIT', 'RELEASE SAVEPOINT', -1));
     if (!isCommitted) await send('ROLLBACK', 'ROLLBACK TO SAVEPOINT', -1);
-    if (this.#depth !== before)
-      throw new Violation('TX', 'TypeORM has lost count of its savepoints');
+    if (this.#depth !== before) this.connection.fail('TypeORM has lost count of its savepoints');
   }
 
   /** Sequelize begins without the write lock, and never releases a savepoint. */
@@ -151,7 +193,14 @@ class Application {
 }
 
 export class LibraryWorkload {
-  readonly counts: Counts = { statements: 0, lostTransactions: 0, lostObjects: 0, unsettled: 0 };
+  readonly counts: Counts = {
+    statements: 0,
+    lostTransactions: 0,
+    lostObjects: 0,
+    keptObjects: 0,
+    partialScripts: 0,
+    unsettled: 0,
+  };
   readonly #applications = new Map<number, Application>();
   #started = 0;
 
@@ -172,7 +221,7 @@ export class LibraryWorkload {
   async check(database: Database): Promise<void> {
     for (const { connection, tables } of this.#applications.values()) {
       for (const table of tables) {
-        const sql = `select * from ${table} order by id`;
+        const sql = `select * from main.${table} order by id`;
         const stored = JSON.stringify((await database.query(sql)).map((row) => [...row]));
         const expected = JSON.stringify(connection.model.run(sql).rows);
         if (stored !== expected)
