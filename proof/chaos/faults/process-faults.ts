@@ -64,7 +64,12 @@ export const fillDisk: Fault = async (context) => {
   for (const machine of machines) machine.disk?.fill();
   return async () => {
     context.note(`room on the disk of ${names(machines)}`);
-    for (const machine of machines) machine.disk?.relieve();
+    for (const { name, disk } of machines) {
+      disk?.relieve();
+      if (disk?.isOutgrown !== true) continue;
+      context.note(`the disk of ${name} is enlarged`);
+      disk.enlarge();
+    }
     await Promise.all(machines.map((machine) => startAgain(context, machine)));
   };
 };

@@ -81,8 +81,13 @@ test('long work reports its progress every few seconds, short work does not', as
   expect(told).toHaveLength(12);
   expect(told.at(-1)).toMatchObject([{ done: 1.2e9, total: 2e9, remainingMs: 8_000 }]);
   work.end();
-  expect(said).toHaveLength(3);
+  expect(said.slice(2)).toEqual(['loading the databases: stopped before the end']);
   expect(told.at(-1)).toEqual([]);
+  const whole = tracker.begin('taking a snapshot', 'bytes', 10);
+  await clock.advance(6_000);
+  whole.advance(10);
+  whole.end();
+  expect(said.at(-1)).toBe('taking a snapshot: done');
   expect(tracker.list()).toEqual([]);
   expect(clock.timers).toBe(0);
 });

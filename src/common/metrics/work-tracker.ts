@@ -47,7 +47,8 @@ export class WorkTracker {
       end: () => {
         if (!this.#running.delete(running)) return;
         const seconds = Math.round((this.#clock.now() - beganAt) / 1_000);
-        if (running.wasLogged) this.#log('info', `${task}: done`, { seconds });
+        const ending = running.done >= total ? 'done' : 'stopped before the end';
+        if (running.wasLogged) this.#log('info', `${task}: ${ending}`, { seconds });
         if (this.#hasReported) this.#report();
       },
     };

@@ -162,8 +162,12 @@ export class SnapshotTaker extends CutTask {
     const outrunBytes = this.#logBytes + Math.max(this.thresholds.logBytes, bytes) / 2;
     const writer = await log.beginSnapshot(info, bytes, trailing);
     const work = recorder.work.begin('taking a snapshot', 'bytes', bytes);
+    const write = async (content: Uint8Array): Promise<void> => {
+      await writer.write(content);
+      work.advance(content.length);
+    };
     try {
-      await writer.write(encodeSnapshotHeader(cut.databases.length));
+      await write(encodeSnapshotHeader(cut.databases.length));
       let pieces: readonly ChangedPages[] = [];
       for (;;) {
         this.#checkWanted();
@@ -171,11 +175,8 @@ export class SnapshotTaker extends CutTask {
         pieces = await calls.nextPages('read-cut', cut.id, pieces);
         if (pieces.length === 0) break;
         for (const { database, pages, numbers, images } of pieces) {
-          if (numbers[0] === 1) {
-            await writer.write(encodeSnapshotDatabase({ name: database, pages }));
-          }
-          await writer.write(images);
-          work.advance(images.length);
+          if (numbers[0] === 1) await write(encodeSnapshotDatabase({ name: database, pages }));
+          await write(images);
         }
         // Pause between chunks of the snapshot, unless the log is growing too fast: new writes pile up in the log and
         // in memory until the snapshot is done.
