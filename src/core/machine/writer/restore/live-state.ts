@@ -17,9 +17,8 @@ const OBJECTS = `
   and (name glob '${LOCKS}*' or name glob '__quorate_fence*' or name glob '__quorate_job*') order by rowid`;
 const LAST_TOKEN = `select seq from sqlite_sequence where name = '${LOCKS}'`;
 const NODES = "select id from __quorate_schema_member where kind = 'node' and state = 'active'";
-const SQLITE_NOTADB = 26;
 /** The result codes of a database that SQLite cannot read. */
-const UNREADABLE: ReadonlySet<number> = new Set([SQLITE.ERROR, SQLITE.CORRUPT, SQLITE_NOTADB]);
+const UNREADABLE: ReadonlySet<number> = new Set([SQLITE.ERROR, SQLITE.CORRUPT, SQLITE.NOTADB]);
 
 /** What a restore needs to know of the database that it replaces. */
 export interface LiveState {
