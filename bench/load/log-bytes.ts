@@ -4,6 +4,7 @@ import { join } from 'node:path';
 const CLOSED = /^(\d{16})-(\d{16})$/;
 const OPEN = /^open-\d+$/;
 const CHUNK = 256 * 1024;
+const ZEROS = Buffer.alloc(CHUNK);
 
 /** Content of the segments in one data directory at one moment. Quorate and C dqlite write the same files. */
 export interface LogExtent {
@@ -65,7 +66,9 @@ function usedBytes(path: string): number {
     while (end > 0) {
       const start = Math.max(0, end - CHUNK);
       const length = readSync(file, chunk, 0, end - start, start);
-      for (let i = length - 1; i >= 0; i--) if (chunk[i] !== 0) return start + i + 1;
+      const read = chunk.subarray(0, length);
+      const isEmpty = read.equals(ZEROS.subarray(0, length));
+      if (!isEmpty) return start + read.findLastIndex((byte) => byte !== 0) + 1;
       end = start;
     }
     return 0;

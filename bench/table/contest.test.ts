@@ -37,7 +37,7 @@ test('contestants run in turn; one that fails has no result and does not stop th
     () => undefined,
     (name, reason) => failed.push(`${name}: ${reason}`),
   );
-  expect(order.join('')).toBe('aabbccaabccaacc');
+  expect(order.join('')).toBe('aabbccccbaaaacc');
   expect(failed).toEqual(['b: lost']);
   expect(results.map(({ name, runs }) => [name, runs.length])).toEqual([
     ['a', 3],

@@ -46,9 +46,9 @@ export interface Result {
 }
 
 /**
- * Runs all contestants in turn, round after round, so that disturbances on the machine affect all of them. A contestant
- * that fails once is removed without a result. The warm-up is a separate run, so that its resources are not divided
- * among the operations that count.
+ * Runs all contestants in turn, round after round, so that disturbances on the machine affect all of them. Every second
+ * round is in reverse order, since a run is affected by the one before it. A contestant that fails once is removed
+ * without a result. The warm-up is a separate run, so that its resources are not divided among the operations that count.
  */
 export async function contest(
   contestants: readonly Contestant[],
@@ -58,7 +58,7 @@ export async function contest(
 ): Promise<Result[]> {
   const runs = new Map<string, Run[]>(contestants.map(({ name }) => [name, []]));
   for (let round = 0; round < rounds; round++) {
-    for (const contestant of contestants) {
+    for (const contestant of round % 2 === 0 ? contestants : contestants.toReversed()) {
       const { name } = contestant;
       const own = runs.get(name);
       if (own === undefined) continue;
