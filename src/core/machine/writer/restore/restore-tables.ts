@@ -42,6 +42,7 @@ export function restoreTables(
       'was in progress in the backup: restore a different point in time',
     );
     refuseColumnChange(target, name, 'is in progress: finish or roll back that migration first');
+    refuseView(target, name);
   }
   const lostBefore = lostOldNames(target)?.lost.length ?? 0;
   const counters = new Map([...found.keys()].map((name) => [name, counterOf(target, name)]));
@@ -94,6 +95,17 @@ function noSuchTable(message: string): QuorateError {
 function dependentsOf(database: SchemaSql, table: string): string[][] {
   return database.texts`select name, sql, type from sqlite_schema
     where type in ('index', 'trigger') and tbl_name = ${table} collate nocase and sql is not null order by rowid`;
+}
+
+/** A view may have taken the name of a table that was dropped or renamed. */
+function refuseView(target: SchemaSql, table: string): void {
+  const [[type] = []] =
+    target.texts`select type from pragma_table_list(${table}) where schema = 'main'`;
+  if (type !== 'view') return;
+  throw new QuorateError(
+    'SCHEMA_UNUSABLE',
+    `${table} cannot be restored, because a view now has that name: drop that view first, or restore into a new database with the "as" option (--as)`,
+  );
 }
 
 /** A table that was renamed keeps the names of its indexes and triggers. */

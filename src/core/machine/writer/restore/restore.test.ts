@@ -371,6 +371,15 @@ describe('single tables', () => {
     expect(leader.restore(image, only('f_data')).message).toContain('virtual table f');
   });
 
+  it('do not replace a view that has taken their name', () => {
+    const leader = withRows(5);
+    const image = leader.image();
+    leader.writeAll(['alter table t rename to renamed', 'create view T as select * from renamed']);
+    const before = leader.image();
+    expect(leader.restore(image, only('t')).message).toContain('a view now has that name');
+    expect(leader.image()).toEqual(before);
+  });
+
   it('are restored all together or not at all', () => {
     const leader = withRows(5);
     leader.writeAll(['create table u (x)', 'create index i on u (x)', 'create view w as select 1']);
