@@ -78,10 +78,13 @@ export class Pipelines {
         if (ending === undefined) (commits ? this.ledger.unknown : this.ledger.rolledBack).add(id);
         else if ('error' in ending) {
           const { code, message, outcome } = ending.error;
-          // Unlike the other clients, this one is closed when its node is shut down.
-          if (code === 'CLOSED' && outcome === 'rolled-back') this.ledger.rolledBack.add(id);
-          else
-            this.ledger.fail(id, new QuorateError(code, message, { outcome }), ending.isCommitting);
+          const { isCommitting } = ending;
+          // Unlike the other clients, this one is closed when its node is shut down. Without a majority, the grace
+          // period ends before a COMMIT does.
+          const closedWith = code === 'CLOSED' ? outcome : undefined;
+          if (closedWith === 'rolled-back') this.ledger.rolledBack.add(id);
+          else if (closedWith === 'unknown' && isCommitting) this.ledger.unknown.add(id);
+          else this.ledger.fail(id, new QuorateError(code, message, { outcome }), isCommitting);
         } else this.#ended(id, commits, ending.read, { least, beganMs });
       }
       await pause(EVERY_MS);
