@@ -117,25 +117,6 @@ test('buffers change their owner, even if one is listed twice', async () => {
   b.close();
 });
 
-test.each([
-  ['leave early', true, false, 32],
-  ['stay if they may not leave early', false, false, 0],
-  ['stay behind a buffer that changes its owner', true, true, 0],
-])('many messages of one turn %s', async (_name, mayLeave, givesBuffer, early) => {
-  const { port1, port2 } = new MessageChannel();
-  const a = new ThreadPort<number, number>(port1, { mayLeaveEarly: () => mayLeave });
-  const b = new ThreadPort<number, number>(port2);
-  const seen: number[] = [];
-  b.onMessage((message) => seen.push(message));
-  for (let i = 0; i < 40; i++) a.post(i, givesBuffer && i === 0 ? [new ArrayBuffer(1)] : []);
-  b.drain();
-  expect(seen).toHaveLength(early);
-  while (seen.length < 40) await turn();
-  expect(seen).toEqual(Array.from({ length: 40 }, (_, i) => i));
-  a.close();
-  b.close();
-});
-
 test('a busy local port yields to the event loop', async () => {
   const [a, b] = localPorts<number, number>();
   let rounds = 0;

@@ -27,14 +27,9 @@ export interface Packing<Out, In> {
   unpack?(row: readonly unknown[]): In;
   /** Returns the message's buffers to transfer instead of copy. Copying long buffers would block both threads. */
   readonly gives?: (message: Out) => readonly ArrayBuffer[];
-  /** Whether the receiver may begin with this message and earlier ones before the sender's turn has ended. */
-  readonly mayLeaveEarly?: (message: Out) => boolean;
   /** Called whenever the port sends, receives or is polled (`drain`), to signal that the thread is active. */
   readonly used?: () => void;
 }
-
-/** A batch of this many messages is sent early, so that the receiver works on them while the sender makes the next. */
-const EARLY_BATCH = 16;
 
 /**
  * One end of a `MessageChannel` as a Port. Messages posted in one event loop turn travel as one batch, because each
@@ -61,9 +56,6 @@ export class ThreadPort<Out, In> implements Port<Out, In> {
     this.#outbox.push(this.#packing.pack?.(message) ?? message);
     const moved = transfer ?? this.#packing.gives?.(message);
     if (moved !== undefined && moved.length > 0) this.#transfer.push(...moved);
-    // A batch that transfers buffers waits, because a later message may share one of them.
-    const isFull = this.#outbox.length >= EARLY_BATCH && this.#transfer.length === 0;
-    if (isFull && this.#packing.mayLeaveEarly?.(message)) this.#sendOutbox();
   }
 
   onMessage(handler: (message: In) => void): void {

@@ -201,17 +201,6 @@ describe('writes that come together', () => {
     expect(world.seals.map(({ transactions }) => transactions)).toEqual([500]);
   });
 
-  it('share one log entry if they arrive in several batches', () => {
-    expect(entriesOfBatches(ready(), 4)).toEqual([8]);
-  });
-
-  it('do not wait with their log entry for as long as others keep arriving', () => {
-    const world = ready();
-    world.clock.tickMs = 0.01;
-    const entries = entriesOfBatches(world, 1_000);
-    expect(entries[0]).toBeLessThan(1_000);
-  });
-
   it('do not wait with their log entry for a long statement behind them (M8)', () => {
     const world = ready();
     world.clock.tickMs = 0.1;
@@ -231,18 +220,6 @@ describe('writes that come together', () => {
     expect(requests.map((each) => world.code(each))).toEqual(['done', 'done']);
   });
 });
-
-/** Sends batches of two writes, one whenever the machine looks for messages. Returns the writes in each log entry. */
-function entriesOfBatches(world: World, batches: number): number[] {
-  const insert = ['insert into parent values(null)'] as const;
-  let looks = 0;
-  world.port.onDrain = () => {
-    // The first look is before any write has run.
-    if (++looks > 1 && looks <= batches) world.together([insert, insert]);
-  };
-  world.together([insert, insert]);
-  return world.seals.map(({ transactions }) => transactions);
-}
 
 /** All answers that a client gets. */
 function answerOf(world: World, request: number): unknown {
