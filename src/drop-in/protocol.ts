@@ -55,6 +55,8 @@ export interface Calls {
   start(settings: Settings): void;
   /** Returns the name of a file's database, if the program may use it. */
   admit(file: ReplicatedFile): string;
+  /** Throws if a backup must not be written to the file. `source` is undefined for a database in memory. */
+  admitBackup(file: ReplicatedFile, source: string | undefined): void;
   /** Returns the name of the database; undefined for one in memory. */
   open(id: number, options: OpenOptions): string | undefined;
   /** Throws if SQLite cannot compile the statement. Returns whether it has result columns. */

@@ -137,7 +137,7 @@ describe('files', () => {
       const rows = (bytes) => new Database(bytes).prepare('SELECT x FROM t').pluck().all();
       const kept = rows(fs.readFileSync('copy.db'));
       await db.backup('copy.db');
-      print(kept, rows(fs.readFileSync('copy.db')), rows(db.serialize()), fs.readdirSync('.').filter((name) => name.startsWith('copy')));`);
+      print(kept, rows(fs.readFileSync('copy.db')), rows(db.serialize()), fs.readdirSync('.').filter((name) => /^(copy|\\.quorate)/.test(name)));`);
     expect(printed).toEqual([[1], [1, 2], [1, 2], ['copy.db']]);
   });
 
@@ -156,6 +156,54 @@ describe('files', () => {
     expect(printed).toEqual([[1], 'ok', 'SQLITE_READONLY', refusal, [1, 2]]);
   });
 
+  test('no driver writes a backup that would pass for a restore, although the placeholder is gone', async () => {
+    await node.database('elsewhere.db').execute('CREATE TABLE t (x)');
+    const printed = await run(`
+      import { backup, DatabaseSync } from 'node:sqlite';
+      import sqlite3 from 'sqlite3';
+      const db = new Database('deleted.db');
+      db.exec('CREATE TABLE t (x); INSERT INTO t VALUES (1)');
+      await db.backup('deleted.bak');
+      db.exec('INSERT INTO t VALUES (2)');
+      fs.rmSync('deleted.db');
+      const refusals = await Promise.all([
+        new Database('deleted.bak').backup('deleted.db'),
+        db.backup('deleted.db'),
+        backup(new DatabaseSync('deleted.bak'), 'elsewhere.db'),
+        new Promise((_, fail) => new sqlite3.Database(':memory:').backup('elsewhere.db').step(-1, fail)),
+      ].map((each) => each.catch((error) => error?.message)));
+      print(refusals, ['deleted.db', 'elsewhere.db'].filter(fs.existsSync),
+        new Database('deleted.db').prepare('SELECT x FROM t').pluck().all());`);
+    const refusal = expect.stringContaining('stands for a Quorate database');
+    expect(printed).toEqual([Array(4).fill(refusal), [], [1, 2]]);
+    expect(await node.cluster.databases()).not.toContain('deleted.bak');
+  });
+
+  test('a backup may go through a link, or have a name that no database can have', async () => {
+    const printed = await run(`
+      const db = new Database('aliased.db');
+      db.exec('CREATE TABLE t (x); INSERT INTO t VALUES (1)');
+      fs.mkdirSync('nas');
+      fs.symlinkSync('nas/aliased.db', 'aliased.bak');
+      const long = 'é'.repeat(123);
+      for (const file of ['aliased.bak', long]) await db.backup(file);
+      db.exec('INSERT INTO t VALUES (2)');
+      print(...['aliased.bak', 'nas/aliased.db', long].map((file) => new Database(file).prepare('SELECT x FROM t').pluck().all()));`);
+    expect(printed).toEqual([[1], [1], [1]]);
+  });
+
+  test('a database in memory is backed up without a cluster', async () => {
+    const code = `
+      import Database from 'quorate/better-sqlite3';
+      const db = new Database(':memory:').exec('CREATE TABLE t (x)');
+      console.log((await db.backup('alone.bak')).totalPages);`;
+    writeFileSync(join(project.root, 'alone.mjs'), code);
+    const program = new Program([process.execPath, join(project.root, 'alone.mjs')], {
+      cwd: project.root,
+    });
+    expect(await program.finish()).toMatchObject({ code: 0, stdout: '2\n' });
+  });
+
   test('closing the connection during a backup gives an error or the whole copy, never an empty one', async () => {
     const printed = await run(`
       import { backup, DatabaseSync } from 'node:sqlite';
@@ -165,7 +213,7 @@ describe('files', () => {
       node.close();
       better.close();
       const [{ reason }, { value }] = await ended;
-      print(reason?.message, fs.readdirSync('.').filter((name) => name.startsWith('closed')), value,
+      print(reason?.message, fs.readdirSync('.').filter((name) => /^(closed|\\.quorate)/.test(name)), value,
         new Database('whole-copy.db').prepare('SELECT x FROM t').all());`);
     expect(printed).toEqual(['The database connection is not open', [], 2, [{ x: 1 }]]);
   });

@@ -1,5 +1,6 @@
 import { type BackupOptions, databaseHandleOf, type Transactional } from '../../client/index.ts';
 import { QuorateError } from '../../common/base/index.ts';
+import { createEmptyFile } from '../../common/platform/index.ts';
 import { classify, findOutside, wordsOf } from '../../common/sql/index.ts';
 import { isRepeatable, repeating } from '../connection/index.ts';
 
@@ -48,6 +49,11 @@ export async function writeCopy(
     return (await repeating(database, mayRepeat, undefined, backUp)).pages;
   } catch (cause) {
     if (!(cause instanceof QuorateError)) throw cause;
+    if (cause.code === 'DATABASE_NOT_FOUND') {
+      // Nothing has been written to the database yet.
+      await createEmptyFile(file);
+      return 0;
+    }
     if (cause.code === 'FILE_EXISTS')
       throw new QuorateError('SQLITE_ERROR', 'output file already exists', { cause });
     if (cause.code !== 'FILE_FAILED') throw cause;

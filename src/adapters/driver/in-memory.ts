@@ -5,6 +5,8 @@ import type { ConnectionSettings } from '../connection/index.ts';
 /** The database behind a driver's file name. */
 export interface OpenedDatabase extends ConnectionSettings {
   readonly database: Transactional;
+  /** Throws if a backup must not be written to this file. */
+  admitBackup?(file: string): Promise<void>;
   /** Ends what only this connection has used. */
   close?(): Promise<void>;
 }

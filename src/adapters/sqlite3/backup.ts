@@ -17,7 +17,7 @@ export class Backup implements Sqlite3Backup {
   constructor(connection: Sqlite3Connection, file: string, callback: Callback | undefined) {
     this.#connection = connection;
     this.#file = file;
-    this.finish(callback);
+    connection.queue.enqueue(async () => notify(callback, this, null));
   }
 
   get idle(): boolean {
@@ -44,9 +44,12 @@ export class Backup implements Sqlite3Backup {
     return this;
   }
 
-  /** There is nothing to free, so this only waits for the steps before it. */
+  /** Waits for the steps before it. As in the package, a backup that is not complete by then has failed. */
   finish(callback?: Callback): this {
-    this.#connection.queue.enqueue(async () => notify(callback, this, null));
+    this.#connection.queue.enqueue(async () => {
+      this.failed = !this.completed;
+      notify(callback, this, null);
+    });
     return this;
   }
 }

@@ -92,6 +92,10 @@ export class CallbackDatabase extends EventEmitter implements Sqlite3Database {
   }
 
   backup(filename: string, ...rest: unknown[]): Sqlite3Backup {
+    if (filename === '' || filename === ':memory:') {
+      const text = `quorate/sqlite3 can only back up to a file, which '${filename}' is not`;
+      throw new QuorateError('NOT_SUPPORTED', text);
+    }
     const [destination = 'main', source = 'main', isToFile = true] = rest.length > 1 ? rest : [];
     if (destination === 'main' && source === 'main' && isToFile === true) {
       return new Backup(this.#connection, filename, callbackOf(rest));

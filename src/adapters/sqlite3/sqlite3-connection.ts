@@ -20,8 +20,10 @@ export class Sqlite3Connection implements StatementHost {
   readonly queue = new CallbackQueue();
   /** Set while the connection is open. */
   #opened: DriverConnection | undefined;
+  #admitBackup: OpenedDatabase['admitBackup'];
 
   open(database: OpenedDatabase): void {
+    this.#admitBackup = database.admitBackup;
     this.#opened = new DriverConnection({ ...database, allowsQuotedStrings: true });
   }
 
@@ -60,6 +62,7 @@ export class Sqlite3Connection implements StatementHost {
   /** Replaces a file by a copy of the database, and returns its number of pages. */
   async copyTo(file: string): Promise<number> {
     const { database } = this.#open();
+    await this.#admitBackup?.(file);
     return await replaceFile(file, (partial) => writeCopy(database, partial));
   }
 

@@ -1,6 +1,7 @@
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import process from 'node:process';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { type Sqlite3Database, sqlite3 } from '../../../dist/adapters/sqlite3/index.js';
 import { type Database, QuorateError, type QuorateNode } from '../../../dist/index.js';
@@ -298,6 +299,26 @@ test(':memory: is a database of its own for each connection', async () => {
   expect(await answerOf(both[1], 'select * from shop')).toBe(undefined);
   expect(await database.query('select * from shop')).toEqual([]);
   for (const db of both) await new Promise((resolve) => db.close(resolve));
+});
+
+test('a backup needs a file but no table, and makes no step after finish', async () => {
+  const directory = mkdtempSync(join(tmpdir(), 'quorate-sqlite3-'));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const db = new (sqlite3({ database: node.database('unwritten') }).Database)('x.db');
+  const [empty, vacuumed, late] = ['empty', 'vacuumed', 'late'].map((name) =>
+    join(directory, name),
+  );
+  expect.soft(await new Promise((resolve) => db.backup(empty).step(-1, resolve))).toBeNull();
+  expect.soft(await call(db, 'run', 'VACUUM INTO ?', vacuumed)).toMatchObject({ error: null });
+  const finished = db.backup(late).finish();
+  expect.soft(await new Promise((resolve) => finished.step(-1, resolve))).toMatchObject({
+    message: 'SQLITE_MISUSE: Backup is already finished',
+  });
+  for (const name of [':memory:', ''])
+    expect.soft(() => db.backup(name)).toThrow('only back up to a file');
+  expect([finished.failed, existsSync(late)]).toEqual([true, false]);
+  expect([statSync(empty).size, statSync(vacuumed).size]).toEqual([0, 0]);
+  if (process.platform !== 'win32') expect(statSync(empty).mode & 0o777).toBe(0o600);
 });
 
 test('VACUUM INTO and backup write a file that can be restored, and only backup replaces one', async () => {

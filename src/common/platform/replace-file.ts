@@ -1,25 +1,27 @@
 import { randomUUID } from 'node:crypto';
-import { existsSync } from 'node:fs';
-import { rename, rm } from 'node:fs/promises';
-import { dirname, resolve } from 'node:path';
-import { cannotOpen, contentOf } from './sqlite-file.ts';
+import { type Stats, statSync } from 'node:fs';
+import { chmod, chown, rename, rm } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import { cannotOpen, contentOf, notABackupFile, realPath } from './sqlite-file.ts';
 
-/** Replaces a SQLite file by the one that `write` creates. The old file stays until the new one is complete. */
+/**
+ * Replaces a SQLite file, or the target of a link, by the one that `write` creates. The old file stays until the new one
+ * is complete.
+ */
 export async function replaceFile<T>(
   file: string,
   write: (path: string) => Promise<T>,
 ): Promise<T> {
-  const path = resolve(file);
   // Like SQLite, create no directory, and refuse to overwrite another kind of file.
-  if (!existsSync(dirname(path))) throw cannotOpen();
-  if (contentOf(path) === 'placeholder') {
-    throw cannotOpen(
-      `${path} stands for a Quorate database, which a backup to that file would not change: use another file, and quorate restore to replace the database`,
-    );
-  }
-  const partial = `${path}.${randomUUID()}`;
+  const path = realPath(file);
+  const old = statSync(path, { throwIfNoEntry: false });
+  if (old?.isFile() === false) throw cannotOpen();
+  if (contentOf(path) === 'placeholder') throw notABackupFile(path);
+  // The file's own name may leave no space for a suffix.
+  const partial = join(dirname(path), `.quorate-${randomUUID()}`);
   try {
     const result = await write(partial);
+    if (old !== undefined) await copyPermissions(old, partial);
     try {
       // SQLite would apply a journal of the old file to the new one.
       for (const suffix of ['-wal', '-shm', '-journal']) await rm(path + suffix, { force: true });
@@ -31,4 +33,11 @@ export async function replaceFile<T>(
   } finally {
     await rm(partial, { force: true }).catch(() => undefined);
   }
+}
+
+/** Copies as much as is permitted: only root may change the owner, and some file systems have no modes. */
+async function copyPermissions({ uid, gid, mode }: Stats, path: string): Promise<void> {
+  await chown(path, -1, gid).catch(() => undefined);
+  await chmod(path, mode & 0o777).catch(() => undefined);
+  await chown(path, uid, -1).catch(() => undefined);
 }

@@ -1,4 +1,15 @@
-import { appendFileSync, closeSync, openSync, readSync, realpathSync, statSync } from 'node:fs';
+import {
+  appendFileSync,
+  closeSync,
+  lstatSync,
+  openSync,
+  readlinkSync,
+  readSync,
+  realpathSync,
+  statSync,
+} from 'node:fs';
+import { writeFile } from 'node:fs/promises';
+import { basename, dirname, join, resolve } from 'node:path';
 import { QuorateError, SQLITE_MAGIC } from '../base/index.ts';
 
 /** The start of a SQLite file: its header, and that of the root page of its schema. See sqlite.org/fileformat.html. */
@@ -50,6 +61,30 @@ export function contentOf(path: string): 'missing' | 'placeholder' | 'empty' | '
   }
   const isEmpty = head[SCHEMA_PAGE_TYPE_AT] === LEAF && head.readUInt16BE(SCHEMA_CELLS_AT) === 0;
   return isEmpty ? 'empty' : 'data';
+}
+
+/** Follows links, also one to a file that does not exist yet. Throws SQLITE_CANTOPEN. */
+export function realPath(path: string): string {
+  try {
+    const directory = realpathSync(dirname(path));
+    const isLink = lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink();
+    return isLink
+      ? realPath(resolve(directory, readlinkSync(path)))
+      : join(directory, basename(path));
+  } catch {
+    throw cannotOpen();
+  }
+}
+
+/** Creates a database without tables, which to SQLite is an empty file, with the mode of any other backup. */
+export async function createEmptyFile(path: string): Promise<void> {
+  await writeFile(path, '', { flag: 'wx', mode: 0o600 }).catch(() => Promise.reject(cannotOpen()));
+}
+
+export function notABackupFile(path: string): QuorateError {
+  return cannotOpen(
+    `${path} stands for a Quorate database, which a backup to that file would not change: use another file name, and quorate restore to replace the database`,
+  );
 }
 
 export function cannotOpen(reason?: string): QuorateError {

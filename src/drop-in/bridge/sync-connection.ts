@@ -3,7 +3,7 @@ import { resolve } from 'node:path';
 import process from 'node:process';
 import type { ColumnOrigin } from '../../app/index.ts';
 import { QuorateError, type Value } from '../../common/base/index.ts';
-import { replaceFile } from '../../common/platform/index.ts';
+import { realPath, replaceFile } from '../../common/platform/index.ts';
 import { classify } from '../../common/sql/index.ts';
 import type {
   Answer,
@@ -41,7 +41,7 @@ const CHANGES_SCHEMA: ReadonlySet<string> = new Set([
 
 /** As in the drivers, a connection that the program has dropped is closed, and its transaction rolled back. */
 const dropped = new FinalizationRegistry<number>((id) => Bridge.get().post('close', [id]));
-/** The paths of the backups that this thread has written. */
+/** The real paths of the backups that this thread has written. */
 const backups = new Set<string>();
 let connections = 0;
 let settings: Settings | undefined;
@@ -56,10 +56,22 @@ export function replicatedFile(path: string, mustExist: boolean): ReplicatedFile
   return { settings: processSettings(), path: resolve(path), mustExist };
 }
 
+/** Throws if a backup to this file would pass for a restore. `source` is undefined for a database in memory. */
+function admitBackup(path: string, source: string | undefined): void {
+  let file: ReplicatedFile;
+  try {
+    file = replicatedFile(path, false);
+  } catch {
+    // Without the settings of a cluster, the program has only databases in memory, and no file stands for one.
+    return;
+  }
+  resultOf(Bridge.get().exchange('admitBackup', [file, source]));
+}
+
 /** Programs open their backup to check it. That gives a private copy, which is read-only, since writes would be lost. */
 function openOptionsOf({ source, mustExist, ...rest }: ConnectionOptions): OpenOptions {
   if (typeof source !== 'string') return { ...rest, source };
-  if (backups.has(resolve(source)) && existsSync(source))
+  if (existsSync(source) && backups.has(realPath(source)))
     return { ...rest, source: readFileSync(source), isReadOnly: true };
   return { ...rest, source: replicatedFile(source, mustExist) };
 }
@@ -147,12 +159,13 @@ export class SyncConnection {
 
   /** Replaces a file by a copy of the committed database, without blocking. Returns its number of pages. */
   async backup(file: string, steps: Steps): Promise<number> {
-    const path = resolve(file);
     const copyTo = (partial: string) => (progress: Int32Array) =>
       Bridge.get()
         .request('copy', [this.#id, partial, progress])
         .then(resultOf<'copy'>);
     try {
+      const path = realPath(file);
+      admitBackup(path, this.#name);
       const pages = await replaceFile(path, (partial) => copyInSteps(copyTo(partial), steps));
       backups.add(path);
       return pages;

@@ -85,12 +85,19 @@ async function clientOf({ servers, tls }: Settings): Promise<ClusterClient> {
 
 async function open(filename: string, mustExist: boolean): Promise<OpenedDatabase> {
   const { path } = fileOf(filename);
-  if (path === undefined) return await openInMemory();
+  if (path === undefined) return { ...(await openInMemory()), admitBackup: backupCheck(undefined) };
   const file = replicatedFile(path, mustExist);
   const name = resultOf<'admit'>(await Bridge.get().request('admit', [file]));
   const { consistency } = file.settings;
   const database = (await clientOf(file.settings)).database(name, { consistency });
-  return { database, settleOutcomes: true, close: () => database.close() };
+  const admitBackup = backupCheck(name);
+  return { database, settleOutcomes: true, admitBackup, close: () => database.close() };
+}
+
+function backupCheck(source: string | undefined): (path: string) => Promise<void> {
+  return async (path) => {
+    resultOf(await Bridge.get().request('admitBackup', [replicatedFile(path, false), source]));
+  };
 }
 
 export const cached = cachedOf(Database, (filename) => {

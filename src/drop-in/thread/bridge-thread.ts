@@ -37,6 +37,7 @@ const connectionOf = (id: number): BridgedConnection => must(connections.get(id)
 const handlers: Handlers = {
   start: (settings) => void clusterOf(settings),
   admit: (file) => names.admit(file, clusterOf(file.settings)),
+  admitBackup: (file, source) => names.admitBackup(file, source, clusterOf(file.settings)),
   async open(id, options) {
     const { source } = options;
     if (!('path' in source))

@@ -7,6 +7,7 @@ import {
   runScript,
   withFirstRow,
   withoutFileSetting,
+  writeCopy,
 } from '../../adapters/index.ts';
 import { type ColumnOrigin, columnOrigins, DEFINITIONS } from '../../app/index.ts';
 import { type Database, ExactValues } from '../../client/index.ts';
@@ -22,7 +23,7 @@ import {
   TOTAL_PAGES,
 } from '../protocol.ts';
 import type { ClusterAccess } from './cluster-access.ts';
-import { copy, deserialize, serialized } from './copies.ts';
+import { deserialize, serialized } from './copies.ts';
 import type { LeaderWatch } from './leader-watch.ts';
 
 interface Place {
@@ -235,7 +236,7 @@ export class BridgedConnection {
       Atomics.store(shared, TOTAL_PAGES, totalPages);
       Atomics.store(shared, COPIED_PAGES, copiedPages);
     };
-    const copying = this.#watched(() => copy(this.#place.database, path, { progress }));
+    const copying = this.#watched(() => writeCopy(this.#place.database, path, { progress }));
     this.#copies = Promise.allSettled([this.#copies, copying]).then(() => undefined);
     return copying;
   }

@@ -1,8 +1,13 @@
-import { lstatSync, readlinkSync, realpathSync } from 'node:fs';
-import { basename, dirname, join, resolve } from 'node:path';
+import { basename } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { type QuorateError, shellWord } from '../../common/base/index.ts';
-import { cannotOpen, contentOf, leavePlaceholder } from '../../common/platform/index.ts';
+import { isNewNameAllowed, type QuorateError, shellWord } from '../../common/base/index.ts';
+import {
+  cannotOpen,
+  contentOf,
+  leavePlaceholder,
+  notABackupFile,
+  realPath,
+} from '../../common/platform/index.ts';
 import { requireInstalled } from '../../host/index.ts';
 import type { ReplicatedFile } from '../protocol.ts';
 import type { ClusterAccess } from './cluster-access.ts';
@@ -32,13 +37,9 @@ export class DatabaseFiles {
       );
     }
     const content = contentOf(path);
-    if (content === 'data' || (content === 'missing' && file.mustExist)) {
-      const { database, watch } = await cluster.database(name);
-      const ask = () => database.first(HAS_OBJECTS, [], { consistency: 'linearizable' });
-      if ((await watch.run(database, 0, ask)) === undefined) {
-        throw content === 'missing' ? cannotOpen() : notImported(file, name);
-      }
-    }
+    const needsData = content === 'data' || (content === 'missing' && file.mustExist);
+    if (needsData && !(await hasObjects(cluster, name)))
+      throw content === 'missing' ? cannotOpen() : notImported(file, name);
     if (content === 'data') {
       report(
         'warn',
@@ -49,6 +50,28 @@ export class DatabaseFiles {
     this.#paths.set(name, path);
     return name;
   }
+
+  /**
+   * Throws SQLITE_CANTOPEN if a backup of the database `source` to this file would pass for a restore, because the file
+   * stands for a database even without its placeholder. In another directory, a backup may have the name of its source.
+   */
+  async admitBackup(
+    file: ReplicatedFile,
+    source: string | undefined,
+    cluster: ClusterAccess,
+  ): Promise<void> {
+    const path = realPath(file.path);
+    const name = databaseNameOf(path);
+    if (this.#paths.get(name) === path) throw notABackupFile(path);
+    if (name !== source && isNewNameAllowed(name) && (await hasObjects(cluster, name)))
+      throw notABackupFile(path);
+  }
+}
+
+async function hasObjects(cluster: ClusterAccess, name: string): Promise<boolean> {
+  const { database, watch } = await cluster.database(name);
+  const ask = () => database.first(HAS_OBJECTS, [], { consistency: 'linearizable' });
+  return (await watch.run(database, 0, ask)) !== undefined;
 }
 
 /** Returns a file's name, in which whatever a database's name cannot contain is replaced by `_` and its bytes in hex. */
@@ -57,19 +80,6 @@ function databaseNameOf(path: string): string {
     /[^\w.-]|^\.|-(?=(?:wal|journal)$)/gu,
     (character) => `_${Buffer.from(character).toString('hex')}`,
   );
-}
-
-/** Follows links, also one to a file that does not exist yet. */
-function realPath(path: string): string {
-  try {
-    const directory = realpathSync(dirname(path));
-    const isLink = lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink();
-    return isLink
-      ? realPath(resolve(directory, readlinkSync(path)))
-      : join(directory, basename(path));
-  } catch {
-    throw cannotOpen();
-  }
 }
 
 function notImported(file: ReplicatedFile, name: string): QuorateError {
