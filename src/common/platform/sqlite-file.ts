@@ -66,6 +66,8 @@ export function contentOf(path: string): 'missing' | 'placeholder' | 'empty' | '
 /** Follows links, also one to a file that does not exist yet. Throws SQLITE_CANTOPEN. */
 export function realPath(path: string): string {
   try {
+    // This throws if the links form a loop.
+    statSync(path, { throwIfNoEntry: false });
     const directory = realpathSync(dirname(path));
     const isLink = lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink();
     return isLink
