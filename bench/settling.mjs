@@ -1,10 +1,11 @@
 // Measures what `settleOutcomes` costs: the CPU time of a client and three nodes, with the option against without it.
 //
-//   npm run build && node bench/settling.mjs [ROUNDS]
+//   npm run build && npm run build:proof && node bench/settling.mjs [ROUNDS]
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
+import { median } from '../build/bench/load/figures.js';
 import { AdapterConnection } from '../dist/adapters/connection/index.js';
 import { connect, startNode } from '../dist/index.js';
 
@@ -28,10 +29,6 @@ async function cpuTime(connection, statements) {
   }
   const { user, system } = process.cpuUsage(before);
   return (user + system) / WRITES_PER_ROUND;
-}
-
-function median(values) {
-  return values.toSorted((a, b) => a - b)[values.length >> 1];
 }
 
 async function compare(database, statements) {
