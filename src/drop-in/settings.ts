@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { parseAddress, QuorateError, sameAddress } from '../common/base/index.ts';
+import { Credentials } from '../common/platform/index.ts';
 import type { TlsOptions } from '../common/platform/public.ts';
 
 /** Where the data is, as the environment variables say. */
@@ -18,10 +19,12 @@ export interface Settings {
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
-const PATHS = ['QUORATE_DIR', 'QUORATE_CERT', 'QUORATE_KEY', 'QUORATE_CA'];
+/** The variable for each TLS option. */
+export const TLS_FILES = { cert: 'QUORATE_CERT', key: 'QUORATE_KEY', ca: 'QUORATE_CA' } as const;
+const PATHS = ['QUORATE_DIR', ...Object.values(TLS_FILES)];
 const NAMES = ['QUORATE_SERVERS', 'QUORATE_ADDRESS', 'QUORATE_PEERS', 'QUORATE_CONSISTENCY'];
 
-/** Throws QuorateError OPTIONS if the variables are incomplete, invalid or contradictory. */
+/** Throws QuorateError OPTIONS if the variables are incomplete, invalid or contradictory, and BAD_CERTIFICATE. */
 export function settingsOf(environment: Environment): Settings {
   const variables: Record<string, string> = {};
   for (const name of [...NAMES, ...PATHS]) {
@@ -81,7 +84,7 @@ function addressesOf(variables: Environment, name: string): string[] | undefined
 }
 
 function tlsOf(variables: Environment): TlsOptions | undefined {
-  const [cert, key, ca] = ['QUORATE_CERT', 'QUORATE_KEY', 'QUORATE_CA'].map((name) => {
+  const [cert, key, ca] = [TLS_FILES.cert, TLS_FILES.key, TLS_FILES.ca].map((name) => {
     const file = variables[name];
     try {
       return file === undefined ? undefined : readFileSync(file, 'utf8');
@@ -89,9 +92,12 @@ function tlsOf(variables: Environment): TlsOptions | undefined {
       throw invalid(`the file in ${name} cannot be read: ${(error as Error).message}`);
     }
   });
-  if (cert !== undefined && key !== undefined) return { cert, key, ca };
   if ((cert ?? key ?? ca) === undefined) return undefined;
-  throw invalid('TLS needs both QUORATE_CERT and QUORATE_KEY');
+  if (cert === undefined || key === undefined)
+    throw invalid('TLS needs both QUORATE_CERT and QUORATE_KEY');
+  // A node or client would check the files too, but its errors would name options that a program here cannot set.
+  new Credentials({ cert, key, ca }, TLS_FILES);
+  return { cert, key, ca };
 }
 
 function consistencyOf(variables: Environment): Settings['consistency'] {
@@ -100,18 +106,6 @@ function consistencyOf(variables: Environment): Settings['consistency'] {
   // A SQLite connection reads its own writes, which 'local' alone does not promise.
   if (level === 'local') return 'session';
   throw invalid(`QUORATE_CONSISTENCY is "${level}", but must be linearizable, lease or session`);
-}
-
-/** Returns an error in which the variables for TLS replace the options and flags, which a program here cannot set. */
-export function withVariableNames(error: QuorateError): QuorateError {
-  if (error.code !== 'TLS_REFUSED' && error.code !== 'BAD_CERTIFICATE') return error;
-  const message = error.message
-    .replace('pass the option tls, or --cert and --key', 'set QUORATE_CERT and QUORATE_KEY')
-    .replace(
-      /\btls\.(cert|key|ca)\b(?: \(--\1\)|, --\1)?/g,
-      (_, name) => `QUORATE_${name.toUpperCase()}`,
-    );
-  return new QuorateError(error.code, message, error);
 }
 
 function invalid(message: string): QuorateError {

@@ -124,7 +124,9 @@ test('prepare reports that a failover has taken a temporary table', async () => 
     db.exec('CREATE TABLE t (x); INSERT INTO t VALUES (1)');
     db.prepare('CREATE TEMP TABLE t (x)').run();
     reach('hidden');
-    try { db.prepare('DELETE FROM t').run(); } catch (error) { console.log(error.cause.code); }
+    let statement;
+    try { statement = db.prepare('DELETE FROM t'); } catch (error) { console.log(error.cause.code); }
+    statement?.run();
     console.log(db.prepare('SELECT count(*) FROM t').pluck().get());`,
     env,
   );

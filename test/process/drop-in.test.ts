@@ -274,7 +274,7 @@ test('pragmas report what is in force', async () => {
   expect(printed).toEqual([2, 7, 9000, 'wal', 'memory', true]);
 });
 
-test('errors about TLS name the variables, not options or flags', async () => {
+test('errors about TLS name the variables', async () => {
   const file = (name: string): string =>
     fileURLToPath(new URL(`../../testdata/tls/${name}`, import.meta.url));
   const tls = { cert: readFileSync(file('shared.crt')), key: readFileSync(file('shared.key')) };
@@ -283,14 +283,18 @@ test('errors about TLS name the variables, not options or flags', async () => {
   try {
     const code = `
       import sqlite3 from 'sqlite3';
-      const error = await new Promise((done) => new sqlite3.Database('tls.db', done));
-      print(error.message, failure(() => new Database('tls.db').exec('CREATE TABLE t (x)')).message);`;
+      const error = await new Promise((done) => new sqlite3.Database('tls.db').exec('CREATE TABLE t (x)', done));
+      print(error?.message, failure(() => new Database('tls.db').exec('CREATE TABLE u (x)'))?.message);`;
     const env = { QUORATE_SERVERS: address };
-    const missing = expect.stringMatching(/requires TLS.*: set QUORATE_CERT and QUORATE_KEY$/);
+    const missing = expect.stringMatching(/requires TLS.*QUORATE_CERT and QUORATE_KEY/);
     expect(await run(code, env)).toEqual([missing, missing]);
-    const swapped = { QUORATE_CERT: file('shared.key'), QUORATE_KEY: file('shared.crt') };
-    const invalid = 'QUORATE_CERT contains no PEM certificate';
-    expect(await run(code, { ...env, ...swapped })).toEqual([invalid, invalid]);
+    const right = { QUORATE_CERT: file('shared.crt'), QUORATE_KEY: file('shared.key') };
+    expect(await run(code, { ...env, ...right })).toEqual([null, null]);
+    const swapped = { QUORATE_CERT: right.QUORATE_KEY, QUORATE_KEY: right.QUORATE_CERT };
+    expect(await project.start('', { ...env, ...swapped }).finish()).toMatchObject({
+      code: 1,
+      stderr: 'quorate/register: QUORATE_CERT contains no PEM certificate\n',
+    });
   } finally {
     await secured.close();
   }

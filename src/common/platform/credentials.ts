@@ -22,6 +22,15 @@ const ENCRYPTED = /-----BEGIN ENCRYPTED PRIVATE KEY-----|^Proc-Type: 4,ENCRYPTED
 const ONE_LINE = /-----BEGIN [A-Z ]+-----[ \t]*[^\s]/;
 const DNS_NAME = /(?:^|, )DNS:([^,"]+)/;
 
+/** What error messages call each option, so that they name what the user has set. */
+type Names = Readonly<Record<keyof TlsOptions, string>>;
+
+const OPTION_NAMES: Names = {
+  cert: 'tls.cert (--cert)',
+  key: 'tls.key (--key)',
+  ca: 'tls.ca (--ca)',
+};
+
 /** `TlsOptions` that were parsed, and whose certificate, key and CAs were checked to match. */
 export class Credentials {
   readonly options: SecureContextOptions;
@@ -38,35 +47,35 @@ export class Credentials {
   readonly #name: string | undefined;
 
   /** Parses and checks the certificate, key and CAs. Throws QuorateError BAD_CERTIFICATE. */
-  constructor(options: TlsOptions) {
-    const cert = pem(options.cert, 'cert');
-    const [own] = certificates(cert, 'cert');
-    if (own === undefined) throw bad('tls.cert (--cert) contains no PEM certificate');
+  constructor(options: TlsOptions, names: Names = OPTION_NAMES) {
+    const cert = pem(options.cert, names.cert);
+    const [own, ...issuers] = certificates(cert, names.cert);
+    if (own === undefined) throw bad(`${names.cert} contains no PEM certificate`);
     if (options.ca === undefined && !isIssuedBy(own, own)) {
       throw bad(
-        "the certificate was issued by a CA: add that CA's certificate to tls.ca (--ca). Only a self-signed " +
-          'certificate works without tls.ca',
+        `the certificate was issued by a CA: add that CA's certificate to ${names.ca}. Only a self-signed ` +
+          'certificate works without it',
       );
     }
-    const ca = options.ca === undefined ? cert : pem(options.ca, 'ca');
-    const trusted = certificates(ca, 'ca');
-    if (trusted.length === 0) throw bad('tls.ca (--ca) contains no PEM certificate');
+    const ca = options.ca === undefined ? cert : pem(options.ca, names.ca);
+    const trusted = certificates(ca, names.ca);
+    if (trusted.length === 0) throw bad(`${names.ca} contains no PEM certificate`);
     for (const each of trusted) {
       if (trusted.some((other) => isIssuedBy(each, other))) continue;
       const subject = each.subject.replaceAll('\n', ', ');
-      throw bad(`tls.ca (--ca) lacks the CA that issued ${subject}: add that CA's certificate`);
+      throw bad(`${names.ca} lacks the CA that issued ${subject}: add that CA's certificate`);
     }
     this.#trusted = new Set(trusted.map(({ fingerprint256 }) => fingerprint256));
     this.options = {
       cert,
-      key: privateKey(options.key),
+      key: privateKey(options.key, names.key),
       ca,
       minVersion: 'TLSv1.2',
       // Disable renegotiation: it is never needed, and costs as much as a new connection.
       secureOptions: constants.SSL_OP_NO_RENEGOTIATION,
     };
     this.#name = own.subjectAltName?.match(DNS_NAME)?.[1];
-    const chain = issuerChain(own, [...certificates(cert, 'cert'), ...trusted]);
+    const chain = issuerChain(own, [own, ...issuers, ...trusted]);
     this.#chain = chain;
     this.#authorities = trusted;
     this.validFrom = Math.max(...chain.map(({ validFrom }) => Date.parse(validFrom)));
@@ -152,21 +161,21 @@ function issuerChain(own: X509Certificate, known: readonly X509Certificate[]): X
 
 function pem(value: unknown, name: string): string {
   if (typeof value !== 'string' && !isBytes(value)) {
-    throw bad(`tls.${name} must be in PEM format, as a string or as the bytes of a file`);
+    throw bad(`${name} must be in PEM format, as a string or as the bytes of a file`);
   }
   const text = typeof value === 'string' ? value : new TextDecoder().decode(value);
   if (!ONE_LINE.test(text)) return text;
   throw bad(
-    `tls.${name} (--${name}) has lost its line breaks, which often happens in environment variables: restore them, ` +
+    `${name} has lost its line breaks, which often happens in environment variables: restore them, ` +
       "for example with text.replaceAll('\\\\n', '\\n')",
   );
 }
 
-function privateKey(value: unknown): string {
-  const key = pem(value, 'key');
+function privateKey(value: unknown, name: string): string {
+  const key = pem(value, name);
   if (ENCRYPTED.test(key)) {
     throw bad(
-      'tls.key (--key) is protected by a passphrase, which nobody can enter when a node restarts: remove the passphrase with ' +
+      `${name} is protected by a passphrase, which nobody can enter when a node restarts: remove the passphrase with ` +
         '"openssl pkey -in OLD -out NEW", and make the file readable only by its owner',
     );
   }
@@ -174,7 +183,7 @@ function privateKey(value: unknown): string {
     const hint = CERTIFICATE_BEGIN.test(key)
       ? ', but a certificate: were the two files swapped?'
       : '';
-    throw bad(`tls.key (--key) contains no PEM private key${hint}`);
+    throw bad(`${name} contains no PEM private key${hint}`);
   }
   return key;
 }
@@ -183,7 +192,7 @@ function certificates(text: string, name: string): X509Certificate[] {
   try {
     return (text.match(CERTIFICATE) ?? []).map((each) => new X509Certificate(each));
   } catch (cause) {
-    throw bad(`tls.${name} cannot be read: ${tlsReason(cause)}`, cause);
+    throw bad(`${name} cannot be read: ${tlsReason(cause)}`, cause);
   }
 }
 

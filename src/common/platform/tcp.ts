@@ -106,7 +106,7 @@ export class TcpNetwork implements Network {
       if (!this.#keepsAlive) reading.socket.unref();
       return new TcpConnection(reading, (first) => {
         if (!isWrongProtocolAlert(first)) return undefined;
-        const text = `${address} requires TLS with a certificate that its cluster trusts: pass the option tls, or --cert and --key`;
+        const text = `${address} requires TLS with a certificate that its cluster trusts: pass the option tls, or --cert and --key. The drop-in drivers read QUORATE_CERT and QUORATE_KEY instead`;
         return { reason: new QuorateError('TLS_REFUSED', text) };
       });
     });

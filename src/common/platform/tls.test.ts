@@ -428,7 +428,7 @@ test('a certificate is valid no longer than its CA', () => {
 describe('credentials that cannot be used are refused with the reason', () => {
   test.each<[string, unknown, RegExp]>([
     ['no certificate', { cert: 'cert.pem', key: shared.key }, /--cert\) contains no PEM/],
-    ['nothing at all', {}, /tls\.cert must be in PEM format/],
+    ['nothing at all', {}, /tls\.cert \(--cert\) must be in PEM format/],
     ['another key', { ...shared, key: pair('stranger').key }, /key values mismatch/],
     ['no key', { ...shared, key: 'none' }, /tls\.key \(--key\) contains no PEM private key/],
     [
@@ -457,7 +457,7 @@ describe('credentials that cannot be used are refused with the reason', () => {
     [
       'a broken certificate',
       { ...shared, cert: file('shared.crt').replace('MII', 'MIA') },
-      /tls\.cert cannot be read|holds no/,
+      /tls\.cert \(--cert\) cannot be read|holds no/,
     ],
   ])('%s', (_, tls, message) => {
     const make = (): unknown => new Credentials(tls as TlsOptions);

@@ -15,9 +15,11 @@ const POLL_MS = 10;
 /**
  * Runs a copy, and ends each step when its pages have arrived. Returns the number of pages. The copy itself does not
  * wait for the steps, since a node would have to keep its version of the database for as long as the program pauses.
+ * Nor does it wait for `admit`, which cancels it by throwing, since the program may close its connection meanwhile.
  */
 export async function copyInSteps(
   copy: (progress: Int32Array) => Promise<number>,
+  admit: () => Promise<void>,
   steps: Steps,
 ): Promise<number> {
   const progress = new Int32Array(new SharedArrayBuffer(12));
@@ -27,6 +29,7 @@ export async function copyInSteps(
     isOver = true;
   });
   try {
+    await admit();
     for (let pages = steps.first; ; ) {
       while (!isOver && Atomics.load(progress, COPIED_PAGES) <= pages)
         await sleep(systemClock, POLL_MS);

@@ -46,7 +46,7 @@ const backups = new Set<string>();
 let connections = 0;
 let settings: Settings | undefined;
 
-/** Returns this process's settings, which are read once. Throws OPTIONS. */
+/** Returns this process's settings, which are read once. Throws the errors of `settingsOf`. */
 export function processSettings(): Settings {
   settings ??= settingsOf(process.env);
   return settings;
@@ -57,7 +57,7 @@ export function replicatedFile(path: string, mustExist: boolean): ReplicatedFile
 }
 
 /** Throws if a backup to this file would pass for a restore. `source` is undefined for a database in memory. */
-function admitBackup(path: string, source: string | undefined): void {
+export async function admitBackup(path: string, source: string | undefined): Promise<void> {
   let file: ReplicatedFile;
   try {
     file = replicatedFile(path, false);
@@ -65,7 +65,7 @@ function admitBackup(path: string, source: string | undefined): void {
     // Without the settings of a cluster, the program has only databases in memory, and no file stands for one.
     return;
   }
-  resultOf(Bridge.get().exchange('admitBackup', [file, source]));
+  resultOf(await Bridge.get().request('admitBackup', [file, source]));
 }
 
 /** Programs open their backup to check it. That gives a private copy, which is read-only, since writes would be lost. */
@@ -165,8 +165,10 @@ export class SyncConnection {
         .then(resultOf<'copy'>);
     try {
       const path = realPath(file);
-      admitBackup(path, this.#name);
-      const pages = await replaceFile(path, (partial) => copyInSteps(copyTo(partial), steps));
+      const admit = () => admitBackup(path, this.#name);
+      const pages = await replaceFile(path, (partial) =>
+        copyInSteps(copyTo(partial), admit, steps),
+      );
       backups.add(path);
       return pages;
     } catch (error) {

@@ -8,15 +8,8 @@ import {
   openInMemory,
 } from '../../adapters/index.ts';
 import { type ClusterClient, openClient } from '../../app/index.ts';
-import { QuorateError, RESULT_CODES } from '../../common/base/index.ts';
-import {
-  Bridge,
-  fileOf,
-  replicatedFile,
-  resultOf,
-  type Settings,
-  withVariableNames,
-} from '../bridge/index.ts';
+import { RESULT_CODES } from '../../common/base/index.ts';
+import { admitBackup, Bridge, fileOf, replicatedFile, resultOf } from '../bridge/index.ts';
 
 export const {
   OPEN_READONLY,
@@ -69,34 +62,20 @@ export class Database extends CallbackDatabase {
 /** This driver does not block, so it has a client on the program's own thread, even if the bridge's thread has a node. */
 let client: ClusterClient | undefined;
 
-const FIRST_TRY_MS = 1_000;
-
-/** The first call also tries to connect, so that wrong TLS settings are reported here, by the names of their variables. */
-async function clientOf({ servers, tls }: Settings): Promise<ClusterClient> {
-  if (client !== undefined) return client;
-  try {
-    client = openClient({ servers, tls, keepsAlive: false });
-    await client.cluster.leader({ timeoutMs: FIRST_TRY_MS });
-    return client;
-  } catch (error) {
-    throw error instanceof QuorateError ? withVariableNames(error) : error;
-  }
-}
-
 async function open(filename: string, mustExist: boolean): Promise<OpenedDatabase> {
   const { path } = fileOf(filename);
-  if (path === undefined) return { ...(await openInMemory()), admitBackup: backupCheck(undefined) };
+  if (path === undefined)
+    return { ...(await openInMemory()), admitBackup: (copy) => admitBackup(copy, undefined) };
   const file = replicatedFile(path, mustExist);
   const name = resultOf<'admit'>(await Bridge.get().request('admit', [file]));
-  const { consistency } = file.settings;
-  const database = (await clientOf(file.settings)).database(name, { consistency });
-  const admitBackup = backupCheck(name);
-  return { database, settleOutcomes: true, admitBackup, close: () => database.close() };
-}
-
-function backupCheck(source: string | undefined): (path: string) => Promise<void> {
-  return async (path) => {
-    resultOf(await Bridge.get().request('admitBackup', [replicatedFile(path, false), source]));
+  const { servers, tls, consistency } = file.settings;
+  client ??= openClient({ servers, tls, keepsAlive: false });
+  const database = client.database(name, { consistency });
+  return {
+    database,
+    settleOutcomes: true,
+    admitBackup: (copy) => admitBackup(copy, name),
+    close: () => database.close(),
   };
 }
 

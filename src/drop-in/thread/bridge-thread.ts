@@ -9,7 +9,7 @@ import {
   type Request,
   type ThreadData,
 } from '../protocol.ts';
-import { type Settings, withVariableNames } from '../settings.ts';
+import type { Settings } from '../settings.ts';
 import { BridgedConnection } from './bridged-connection.ts';
 import { ClusterAccess } from './cluster-access.ts';
 import { DatabaseFiles } from './database-files.ts';
@@ -77,7 +77,7 @@ function failureOf(error: unknown): Failure {
     return { code: 'INTERNAL', message, outcome: 'unknown' };
   }
   if (error instanceof PartialScriptError) return { ...failureOf(error.cause), isPartial: true };
-  const { code, message, retryable, outcome, extendedCode, rawCode } = withVariableNames(error);
+  const { code, message, retryable, outcome, extendedCode, rawCode } = error;
   return { code, message, retryable, outcome, extendedCode, rawCode };
 }
 

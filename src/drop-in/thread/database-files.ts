@@ -10,6 +10,7 @@ import {
 } from '../../common/platform/index.ts';
 import { requireInstalled } from '../../host/index.ts';
 import type { ReplicatedFile } from '../protocol.ts';
+import { TLS_FILES } from '../settings.ts';
 import type { ClusterAccess } from './cluster-access.ts';
 import { report } from './standard-error.ts';
 
@@ -92,9 +93,8 @@ function importCommand({ path, settings }: ReplicatedFile, name: string): string
   const { variables, servers, node } = settings;
   const inPackage = (relative: string): string =>
     fileURLToPath(new URL(relative, requireInstalled('quorate-bridge.cjs')));
-  const files = { '--cert': 'QUORATE_CERT', '--key': 'QUORATE_KEY', '--ca': 'QUORATE_CA' };
-  const flags = Object.entries(files).flatMap(([flag, variable]) =>
-    variable in variables ? [flag, variables[variable]] : [],
+  const flags = Object.entries(TLS_FILES).flatMap(([option, variable]) =>
+    variable in variables ? [`--${option}`, variables[variable]] : [],
   );
   const restore = ['restore', '--servers', servers.join(','), ...flags, '--only', name, path];
   const command = [inPackage('../../bin/quorate.js'), ...restore].map(shellWord).join(' ');
