@@ -2,6 +2,7 @@ import process from 'node:process';
 import { setImmediate } from 'node:timers';
 import { type MessagePort, receiveMessageOnPort, type WorkerOptions } from 'node:worker_threads';
 import type { Port } from '../base/index.ts';
+import { fromDifferences, toDifferences } from './row-differences.ts';
 
 /** Used to queue microtasks. `queueMicrotask` costs ten times as much, as it creates an async resource each time. */
 const RESOLVED = Promise.resolve();
@@ -94,7 +95,7 @@ export class ThreadPort<Out, In> implements Port<Out, In> {
   };
 
   #sendOutbox(): void {
-    const batch = this.#outbox;
+    const batch = this.#packing.pack ? toDifferences(this.#outbox) : this.#outbox;
     const transfer = this.#transfer;
     this.#outbox = [];
     if (transfer.length === 0) this.#port.postMessage(batch);
@@ -108,8 +109,8 @@ export class ThreadPort<Out, In> implements Port<Out, In> {
   #receive(batch: readonly In[]): void {
     const { unpack, used } = this.#packing;
     used?.();
-    for (const message of batch) {
-      this.#inbox.push(unpack && Array.isArray(message) ? unpack(message) : message);
+    for (const message of unpack ? fromDifferences(batch) : batch) {
+      this.#inbox.push(unpack && Array.isArray(message) ? unpack(message) : (message as In));
     }
   }
 

@@ -12,6 +12,7 @@ import {
 import { answerPragma, foldCase } from '../../common/sql/index.ts';
 import { writeProblem } from '../pages/index.ts';
 import { type FileHandle, type FileRefusal, LOCK } from './execution.ts';
+import { FILE_BYTES, OpenFiles } from './open-files.ts';
 import type { EngineOptions } from './options.ts';
 import type { Pointer } from './sqlite-exports.ts';
 import type { SqliteLibrary } from './sqlite-library.ts';
@@ -28,7 +29,6 @@ const OPEN_TEMPORARY = 0x3e00;
 /** POWERSAFE_OVERWRITE | SUBPAGE_READ: SQLite need not journal whole sectors, and may read parts of pages. */
 const DEVICE_CHARACTERISTICS = 0x9000;
 const SECTOR_BYTES = 512;
-const FILE_BYTES = 8;
 const PATH_BYTES = 512;
 const LETTER_E = 0x65;
 const LETTER_X = 0x78;
@@ -94,14 +94,14 @@ export class PageVfs {
   transactionPages = LIMITS.transactionBytes / PAGE_SIZE_BYTES;
   /** Size in pages beyond which a database may not grow. Must not exceed what any member of the cluster can store. */
   databasePages: number = LIMITS.databasePages;
-  readonly #files: (FileHandle | undefined)[] = [undefined];
-  readonly #freeIds: number[] = [];
+  readonly #files: OpenFiles<FileHandle>;
   #methods: Pointer = 0;
   readonly #temporary: TemporaryFiles;
   #opening: FileHandle | undefined;
 
   constructor(library: SqliteLibrary, options: EngineOptions) {
     this.#library = library;
+    this.#files = new OpenFiles(library);
     this.#temporary = new TemporaryFiles(library, options.temporaryFile);
     this.#clock = options.clock;
     this.#random = options.random;
@@ -123,10 +123,6 @@ export class PageVfs {
 
   // ---- files ----
 
-  #file(at: Pointer): FileHandle {
-    return must(this.#files[this.#library.words[(at + 4) >> 2]], 'the file is not open');
-  }
-
   #open(_vfs: Pointer, name: Pointer, at: Pointer, flags: number, flagsOut: Pointer): number {
     const { words } = this.#library;
     words[at >> 2] = 0;
@@ -135,25 +131,19 @@ export class PageVfs {
     if ((flags & OPEN_TEMPORARY) !== 0) return this.#temporary.open(at);
     if (name === 0 || (flags & OPEN_MAIN_DB) === 0 || handle === undefined) return SQLITE.CANTOPEN;
     this.#opening = undefined;
-    const id = this.#freeIds.pop() ?? this.#files.length;
-    this.#files[id] = handle;
-    words[at >> 2] = this.#methods;
-    words[(at + 4) >> 2] = id;
+    this.#files.open(at, this.#methods, handle);
     return SQLITE.OK;
   }
 
   #close(at: Pointer): number {
-    const id = this.#library.words[(at + 4) >> 2];
-    this.#file(at).unlock(LOCK.none);
-    this.#files[id] = undefined;
-    this.#freeIds.push(id);
+    this.#files.close(at).unlock(LOCK.none);
     return SQLITE.OK;
   }
 
   // ---- reading ----
 
   #read(at: Pointer, target: Pointer, count: number, offset: number): number {
-    const file = this.#file(at);
+    const file = this.#files.get(at);
     const { pin } = file;
     if (pin === undefined) {
       // SQLite reads the header without a lock when it opens the file. Serve that read from the committed version.
@@ -201,7 +191,7 @@ export class PageVfs {
   }
 
   #fileSize(at: Pointer, out: Pointer): number {
-    const file = this.#file(at);
+    const file = this.#files.get(at);
     const { pin, source } = file;
     const seen = pin?.writes ? must(file.store).writeSet : (pin?.version ?? source.published);
     const { words } = this.#library;
@@ -214,7 +204,7 @@ export class PageVfs {
   // ---- writing ----
 
   #write(at: Pointer, source: Pointer, count: number, offset: number): number {
-    const file = this.#file(at);
+    const file = this.#files.get(at);
     if (!file.pin?.writes) return SQLITE.IOERR_WRITE;
     const pageNumber = Math.floor(offset / PAGE_SIZE_BYTES) + 1;
     if (count !== PAGE_SIZE_BYTES || offset % PAGE_SIZE_BYTES !== 0) return SQLITE.IOERR_WRITE;
@@ -273,7 +263,7 @@ export class PageVfs {
   }
 
   #truncate(at: Pointer, size: number): number {
-    const file = this.#file(at);
+    const file = this.#files.get(at);
     if (!file.pin?.writes) return SQLITE.IOERR_WRITE;
     file.dirty = true;
     must(file.store).writeSet.truncate(Math.ceil(size / PAGE_SIZE_BYTES));
@@ -283,7 +273,7 @@ export class PageVfs {
   // ---- locks ----
 
   #lock(at: Pointer, level: number): number {
-    const file = this.#file(at);
+    const file = this.#files.get(at);
     if (level <= file.lock) return SQLITE.OK;
     if (file.lock === LOCK.none) {
       try {
@@ -353,11 +343,11 @@ export class PageVfs {
   #fileControl(at: Pointer, operation: number, argument: Pointer): number {
     switch (operation) {
       case FCNTL_SYNC:
-        return this.#beforeCommit(this.#file(at));
+        return this.#beforeCommit(this.#files.get(at));
       case FCNTL_COMMIT_PHASETWO:
-        return this.#commit(this.#file(at));
+        return this.#commit(this.#files.get(at));
       case FCNTL_PRAGMA:
-        return this.#pragma(this.#file(at), argument);
+        return this.#pragma(this.#files.get(at), argument);
       default:
         return SQLITE.NOTFOUND;
     }
@@ -400,11 +390,11 @@ export class PageVfs {
       library.guardedFunction('iii', this.#fileSize.bind(this)),
       library.guardedFunction('iii', this.#lock.bind(this)),
       library.guardedFunction('iii', (at, level) => {
-        this.#file(at).unlock(level);
+        this.#files.get(at).unlock(level);
         return SQLITE.OK;
       }),
       library.guardedFunction('iii', (at, out) => {
-        library.words[out >> 2] = this.#file(at).store?.hasWriter === true ? 1 : 0;
+        library.words[out >> 2] = this.#files.get(at).store?.hasWriter === true ? 1 : 0;
         return SQLITE.OK;
       }),
       library.guardedFunction('iiii', this.#fileControl.bind(this)),

@@ -6,6 +6,7 @@ import {
   SQLITE,
   type TemporaryFile,
 } from '../../common/base/index.ts';
+import { OpenFiles } from './open-files.ts';
 import type { Pointer } from './sqlite-exports.ts';
 import { type SqliteLibrary, sqliteError } from './sqlite-library.ts';
 
@@ -136,18 +137,17 @@ export class BufferedFile {
 export class TemporaryFiles {
   readonly #library: SqliteLibrary;
   readonly #create: CreateFile;
-  /** Open files by the address of their sqlite3_file. */
-  readonly #files = new Map<Pointer, BufferedFile>();
+  readonly #files: OpenFiles<BufferedFile>;
   readonly #methods: Pointer;
 
   constructor(library: SqliteLibrary, create: CreateFile) {
     this.#library = library;
     this.#create = create;
+    this.#files = new OpenFiles(library);
     this.#methods = library.allocateStruct([
       1,
       library.guardedFunction('ii', (at) => {
-        this.#fileAt(at).close();
-        this.#files.delete(at);
+        this.#files.close(at).close();
         return SQLITE.OK;
       }),
       this.#function('iiiik', (file, target, count, offset) => {
@@ -180,13 +180,8 @@ export class TemporaryFiles {
 
   /** Initializes the sqlite3_file struct at address `at` as a new temporary file. */
   open(at: Pointer): number {
-    this.#files.set(at, new BufferedFile(this.#create));
-    this.#library.words[at >> 2] = this.#methods;
+    this.#files.open(at, this.#methods, new BufferedFile(this.#create));
     return SQLITE.OK;
-  }
-
-  #fileAt(at: Pointer): BufferedFile {
-    return must(this.#files.get(at), 'the temporary file is not open');
   }
 
   /** Wraps a file method. A full or failing disk fails only the statement, because these files hold nothing durable. */
@@ -196,7 +191,7 @@ export class TemporaryFiles {
   ): number {
     return this.#library.guardedFunction(signature, (at, a, b, c) => {
       try {
-        return run(this.#fileAt(at), a, b, c);
+        return run(this.#files.get(at), a, b, c);
       } catch (error) {
         if (!(error instanceof DiskError)) throw error;
         const failure = temporaryFileError(error);

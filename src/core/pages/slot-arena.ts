@@ -167,20 +167,21 @@ export class SlotArena extends SlotMemory {
 
   /** Stores a page in a slot, or in the temporary file if memory is used up. Throws QuorateError SQLITE_NOMEM. */
   put(before: number, source: Uint8Array, offset: number, pageNumber: number): number {
-    const image = source.subarray(offset, offset + PAGE_SIZE_BYTES);
+    const end = offset + PAGE_SIZE_BYTES;
     const isNew = before === ABSENT;
     // Page 1 always stays in memory, because every access to a database begins with it.
     const isShort = pageNumber > 1 && this.#usedInMemory >= this.#slotsConfigured;
     if (isNew ? isShort && this.temporaryFile !== undefined : this.#isInFile(before)) {
       try {
-        return this.#putInFile(before, image);
+        return this.#putInFile(before, source.subarray(offset, end));
       } catch (error) {
         // The disk is probably full, so keep the page in memory instead.
         if (!(error instanceof DiskError)) throw error;
       }
     }
     const slot = isNew || this.#isInFile(before) ? this.allocate(0) : before;
-    this.slotPage(slot).set(image);
+    // `set` would copy into shared memory word by word, which takes four times as long.
+    Buffer.prototype.copy.call(source, this.slotPage(slot), 0, offset, end);
     if (!isNew && slot !== before) this.free(before);
     return slot;
   }

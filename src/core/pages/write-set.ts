@@ -18,13 +18,17 @@ export interface WriteMemory {
 export class WriteSet {
   readonly #arena: WriteMemory;
   #slots = new Int32Array(16);
-  /** Numbers of the written pages, in the order of their first write. */
-  readonly numbers: number[] = [];
+  #numbers: number[] = [];
   #pages = 0;
   #floor = 0;
 
   constructor(arena: WriteMemory) {
     this.#arena = arena;
+  }
+
+  /** Numbers of the written pages, in the order of their first write. */
+  get numbers(): readonly number[] {
+    return this.#numbers;
   }
 
   /** Size of the database as the writer sees it, in pages. */
@@ -50,8 +54,8 @@ export class WriteSet {
 
   /** Moves all pages of another set in the same memory into this one, which must be empty. Copies no page. */
   takeFrom(other: WriteSet): void {
-    assert(this.numbers.length === 0 && other.#arena === this.#arena, 'pages cannot be moved');
-    for (const number of other.numbers) this.#set(number, other.find(number));
+    assert(this.#numbers.length === 0 && other.#arena === this.#arena, 'pages cannot be moved');
+    for (const number of other.#numbers) this.#set(number, other.find(number));
     other.begin(0);
   }
 
@@ -61,7 +65,7 @@ export class WriteSet {
       grown.set(this.#slots);
       this.#slots = grown;
     }
-    if (this.#slots[pageNumber] === ABSENT) this.numbers.push(pageNumber);
+    if (this.#slots[pageNumber] === ABSENT) this.#numbers.push(pageNumber);
     this.#slots[pageNumber] = slot;
     if (pageNumber > this.#pages) this.#pages = pageNumber;
   }
@@ -69,29 +73,30 @@ export class WriteSet {
   /** Sets the size and drops pages beyond it, so that a database that grows again never shows old content. */
   truncate(pages: number): void {
     let kept = 0;
-    for (const number of this.numbers) {
+    for (const number of this.#numbers) {
       if (number <= pages) {
-        this.numbers[kept++] = number;
+        this.#numbers[kept++] = number;
         continue;
       }
       this.#arena.free(this.#slots[number]);
       this.#slots[number] = ABSENT;
     }
-    this.numbers.length = kept;
+    this.#numbers.length = kept;
     this.#pages = pages;
     this.#floor = Math.min(this.#floor, pages);
   }
 
   /** Frees all pages, for a rollback. */
   discard(): void {
-    for (const number of this.numbers) this.#arena.free(this.#slots[number]);
+    for (const number of this.#numbers) this.#arena.free(this.#slots[number]);
     this.begin(0);
   }
 
   /** Empties the set for a new transaction on `pages` pages. Frees nothing: committed pages now belong to a version. */
   begin(pages: number): void {
-    for (const number of this.numbers) this.#slots[number] = ABSENT;
-    this.numbers.length = 0;
+    for (const number of this.#numbers) this.#slots[number] = ABSENT;
+    // Setting the length would call into V8's runtime, twice for each transaction.
+    this.#numbers = [];
     this.#pages = pages;
     this.#floor = pages;
   }

@@ -97,7 +97,8 @@ export abstract class MachineState extends RequestLoop<WriterSession> implements
   }
 
   connected(database: MachineDatabase): void {
-    this.#connected.delete(database);
+    // Emptying a set reallocates it.
+    if (this.#connected.size > 1) this.#connected.delete(database);
     this.#connected.add(database);
   }
 
