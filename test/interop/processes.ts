@@ -109,6 +109,11 @@ export class NodeProcess {
     if (!(await started)) throw new Error(`${this.address} did not start:\n${this.output}`);
   }
 
+  /** The node's connections stay open, and nothing answers, as when its host has failed. */
+  freeze(): void {
+    this.#child?.kill('SIGSTOP');
+  }
+
   async stop(signal: NodeJS.Signals = 'SIGTERM'): Promise<number | null> {
     const child = this.#child;
     if (child === undefined || child.exitCode !== null || child.signalCode !== null) return null;

@@ -136,6 +136,28 @@ test('prepare reports that a failover has taken a temporary table', async () => 
   expect(await program.finish()).toMatchObject({ stdout: 'hidden\nCONNECTION_LOST\n1\n' });
 });
 
+test('a frozen leader is only a pause for a write and for serialize', async () => {
+  const programs = ["db.exec('INSERT INTO t VALUES (1)')", 'db.serialize()'].map((call, i) =>
+    project.start(
+      `${GATE}
+      import Database from 'better-sqlite3';
+      const db = new Database('frozen-${i}.db', ${TIMEOUT}).exec('CREATE TABLE t (x)');
+      reach('connected');
+      ${call};
+      console.log(db.prepare('SELECT count(*) FROM t').pluck().get());`,
+      env,
+    ),
+  );
+  for (const program of programs) await program.says('connected');
+  await cluster.withFrozenLeader(async () => {
+    allow('connected');
+    expect(await Promise.all(programs.map((program) => program.finish()))).toMatchObject([
+      { stdout: 'connected\n1\n', stderr: '' },
+      { stdout: 'connected\n0\n', stderr: '' },
+    ]);
+  });
+});
+
 test('without a majority one call waits, later ones fail without waiting, and all work again afterwards', async () => {
   const program = project.start(
     `${GATE}
@@ -143,7 +165,7 @@ test('without a majority one call waits, later ones fail without waiting, and al
     const db = new Database('outage.db', ${TIMEOUT});
     db.exec('CREATE TABLE t (x)');
     const codeOf = (run) => { try { run(); return 'ok'; } catch (error) { return error.code; } };
-    db.pragma('busy_timeout = 2000');
+    db.pragma('busy_timeout = 1');
     // A call on this connection would outlast the test if it waited.
     const patient = new Database('outage.db', { timeout: 3600000 });
     reach('created');

@@ -47,18 +47,29 @@ export class FailingCluster {
     await this.#healed();
   }
 
-  async killLeader(): Promise<void> {
-    const leader = await eventually('a leader', async () => {
+  #leader(): Promise<NodeProcess> {
+    return eventually('a leader', async () => {
       const { address } = (await this.#admin.cluster.leader()) ?? {};
       return this.#nodes.find((node) => node.address === address);
     });
+  }
+
+  async killLeader(): Promise<void> {
+    await this.#restart(await this.#leader(), 'SIGKILL');
+  }
+
+  /** Freezes the leader, and restarts it when `meanwhile` has finished. */
+  async withFrozenLeader(meanwhile: () => Promise<void>): Promise<void> {
+    const leader = await this.#leader();
+    leader.freeze();
+    await meanwhile();
     await this.#restart(leader, 'SIGKILL');
   }
 
   /** Kills both followers, and starts them again when `meanwhile` has finished. */
   async withoutMajority(meanwhile: () => Promise<void>): Promise<void> {
-    const { address } = await eventually('a leader', () => this.#admin.cluster.leader());
-    const followers = this.#nodes.filter((node) => node.address !== address);
+    const leader = await this.#leader();
+    const followers = this.#nodes.filter((node) => node !== leader);
     await Promise.all(followers.map((node) => node.stop('SIGKILL')));
     await meanwhile();
     for (const node of followers) node.output = '';

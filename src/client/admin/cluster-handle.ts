@@ -109,8 +109,8 @@ export class ClusterHandle implements Cluster {
 
   leader(options: CallOptions = {}): Promise<Member | undefined> {
     const find = async (call: Call): Promise<Member | undefined> => {
-      const { address, nodeId } = await this.#context.tracker.leader(call);
-      const members = await this.#membersAt(address, call);
+      const { address, members } = await this.#askLeader(call);
+      const nodeId = this.#context.tracker.ready(address)?.nodeId;
       return members.find((each) => each.id === nodeId || sameAddress(each.address, address));
     };
     return this.#within(options, find, LEADER_MS).catch(ignore('TIMEOUT'));
@@ -131,15 +131,20 @@ export class ClusterHandle implements Cluster {
     return this.#within(options, (call) => this.#members(call));
   }
 
-  #members(call: Call): Promise<Member[]> {
-    const attempt = ({ address }: Endpoint) => this.#membersAt(address, call);
-    return this.#context.dispatcher.run({ write: false, readFrom: 'leader' }, call, attempt);
+  async #members(call: Call): Promise<Member[]> {
+    return (await this.#askLeader(call)).members;
   }
 
-  async #membersAt(address: string, call: Call): Promise<Member[]> {
+  /** Returns the leader's address, and the members that it knows. */
+  #askLeader(call: Call): Promise<{ address: string; members: Member[] }> {
+    const { dispatcher, tracker } = this.#context;
     const request = { type: 'cluster', format: 1n } as const;
-    const { servers } = await this.#ask(address, 'servers', request, call);
-    return servers.map(({ id, address: at, role }) => ({ id, address: at, role: role ?? 'spare' }));
+    return dispatcher.run({ write: false, readFrom: 'leader' }, call, async (leader) => {
+      const ask = (attempt: Call) => this.#ask(leader.address, 'servers', request, attempt);
+      const { servers } = await tracker.whileLeading(leader.address, call, ask);
+      const members = servers.map(({ id, address, role = 'spare' }) => ({ id, address, role }));
+      return { address: leader.address, members };
+    });
   }
 
   add(id: NodeId, address: string, options?: CallOptions): Promise<void> {

@@ -136,10 +136,12 @@ test('an unfinished backup leaves nothing behind', async () => {
   expect(await aborted.names()).toEqual([]);
 
   const silent = setUp();
+  await silent.clock.advance(1_000);
   await send(silent, image(100), 50_000);
   expect(await silent.clock.until(silent.outcome)).toBe('CONNECTION_LOST');
   expect(await silent.names()).toEqual([]);
   expect(silent.clock.now()).toBeGreaterThan(30_000);
+  expect(silent.clock.now()).toBeLessThan(40_000);
 
   const early = setUp();
   early.abort.abort();

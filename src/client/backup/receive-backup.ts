@@ -83,8 +83,8 @@ function transfer(
   }
 
   function checkSilence(): void {
-    const silentMs = clock.now() - receivedAt;
-    if (isPaused || silentMs < SILENCE_MS) silence = clock.after(SILENCE_MS, checkSilence);
+    const silentMs = isPaused ? 0 : clock.now() - receivedAt;
+    if (silentMs < SILENCE_MS) silence = clock.after(SILENCE_MS - silentMs, checkSilence);
     else end(lost(address, new Error(`no data arrived for ${silentMs} ms`)));
   }
 

@@ -61,3 +61,12 @@ test('requests at a former leader continue if it still answers', async () => {
   expect(await cluster.clock.until(long)).toEqual([{ x: 7 }]);
   expect(answers).toHaveLength(1);
 });
+
+test.for(['leader', 'members'] as const)('cluster.%s turns to the new leader', async (method) => {
+  const { cluster } = await frozen();
+  cluster.network.cut('a:1');
+  const servers = [{ id: 2n, address: 'b:1', role: 'voter' }] as const;
+  cluster.b.onPlain = () => [{ type: 'servers', format: 1, servers }];
+  const answer = await cluster.clock.until<unknown>(cluster.client.cluster[method]());
+  expect(answer).toEqual(method === 'leader' ? servers[0] : servers);
+});

@@ -1,6 +1,7 @@
 import {
   type Deadlines,
   type NodeId,
+  QuorateError,
   type Random,
   randomBelow,
   sameAddress,
@@ -26,6 +27,8 @@ const COUNT_VOTERS_MS = 1_000;
 const REFRESH_MS = 5_000;
 /** After a change of leader, the former leader has this long to answer a probe, or its connection is closed. */
 const FORMER_LEADER_PROBE_MS = 2_000;
+/** While a short request to the leader is unanswered, the other servers are asked this often who leads. */
+const SUSPECT_MS = 250;
 /** Maximum number of known servers: configured ones, plus members learned from the cluster. */
 const SERVERS_MAX = 64;
 
@@ -197,6 +200,29 @@ export class LeaderTracker implements LinkEvents {
     this.#suspectRound ??= this.#searchRound(address).finally(() => {
       this.#suspectRound = undefined;
     });
+  }
+
+  /**
+   * Runs a short, read-only request to the leader that has a connection of its own, so that no link would notice if the
+   * node froze. Throws NotAnswered as soon as another node leads.
+   */
+  async whileLeading<T>(address: string, call: Call, ask: (call: Call) => Promise<T>): Promise<T> {
+    const { clock } = this.#deadlines;
+    const replaced = withResolvers<never>();
+    const suspect = (): void => {
+      timer = clock.after(SUSPECT_MS, suspect);
+      if (this.#isCurrent(address)) this.onSilent(address);
+      else replaced.reject(new NotAnswered(`${address} is no longer the leader`, false));
+    };
+    let timer = clock.after(SUSPECT_MS, suspect);
+    const attempt = call.detached(0);
+    try {
+      return await call.race(Promise.race([ask(attempt), replaced.promise]));
+    } finally {
+      timer.cancel();
+      // This closes the connection of a request that is still unanswered.
+      attempt.end(new QuorateError('ABORTED', 'the answer is no longer needed'));
+    }
   }
 
   /**

@@ -2,9 +2,8 @@ import { type Cluster, type Database, databaseHandleOf } from '../../client/inde
 import { QuorateError } from '../../common/base/index.ts';
 import { sleep, systemClock } from '../../common/platform/index.ts';
 
-/** The wait for a leader if the driver has no timeout, and its minimum, which an ordinary election needs. In ms. */
-const DEFAULT_WAIT_MS = 5_000;
-const WAIT_MS_MIN = 2_000;
+/** Shortest wait for a leader, whatever the driver's timeout: replacing one whose host has failed takes seconds. */
+const WAIT_MS_MIN = 5_000;
 /** Interval at which the cluster is asked for its leader while a call takes long, or there is none. */
 const ASK_MS = 250;
 /** Time for one such question. A server that does not answer is given up after 2 s, and the next one asked. */
@@ -36,7 +35,7 @@ export class LeaderWatch {
 
   /** Like `run`, but always makes the call. Without a leader it may only clean up. */
   async limit<T>(database: Database, timeoutMs: number, call: () => Promise<T>): Promise<T> {
-    const waitMs = Math.max(timeoutMs || DEFAULT_WAIT_MS, WAIT_MS_MIN);
+    const waitMs = Math.max(timeoutMs, WAIT_MS_MIN);
     const beganAt = systemClock.now();
     let isGivenUp = false;
     const check = (): void => {
