@@ -179,6 +179,28 @@ describe('files', () => {
     expect(await node.cluster.databases()).not.toContain('deleted.bak');
   });
 
+  test("a backup with its database's name cannot be copied back as if that restored it", async () => {
+    await run(`
+      fs.mkdirSync('earlier');
+      await new Database('same.db').exec('CREATE TABLE t (x)').backup('earlier/same.db');
+      fs.rmSync('same.db');
+      print();`);
+    const restore = `await new Database('earlier/same.db', { readonly: true }).backup('same.db');`;
+    expect(await project.start(PRELUDE + restore, remote).finish()).toMatchObject({
+      code: 1,
+      stderr: expect.stringContaining('stands for a Quorate database'),
+    });
+  });
+
+  test('the path of a deleted backup can become a database', async () => {
+    const printed = await run(`
+      await new Database(':memory:').exec('CREATE TABLE old (x)').backup('reused.db');
+      fs.rmSync('reused.db');
+      new Database('reused.db').exec('CREATE TABLE t (x); INSERT INTO t VALUES (1)');
+      print(new Database('reused.db').prepare('SELECT x FROM t').all());`);
+    expect(printed).toEqual([[{ x: 1 }]]);
+  });
+
   test('a backup may go through a link, or have a name that no database can have', async () => {
     const printed = await run(`
       const db = new Database('aliased.db');
@@ -293,7 +315,7 @@ test('errors about TLS name the variables', async () => {
     const swapped = { QUORATE_CERT: right.QUORATE_KEY, QUORATE_KEY: right.QUORATE_CERT };
     expect(await project.start('', { ...env, ...swapped }).finish()).toMatchObject({
       code: 1,
-      stderr: 'quorate/register: QUORATE_CERT contains no PEM certificate\n',
+      stderr: expect.stringMatching(/^quorate\/register: QUORATE_KEY .* swapped\?\n$/),
     });
   } finally {
     await secured.close();

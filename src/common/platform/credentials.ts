@@ -49,6 +49,7 @@ export class Credentials {
   /** Parses and checks the certificate, key and CAs. Throws QuorateError BAD_CERTIFICATE. */
   constructor(options: TlsOptions, names: Names = OPTION_NAMES) {
     const cert = pem(options.cert, names.cert);
+    const key = privateKey(options.key, names.key);
     const [own, ...issuers] = certificates(cert, names.cert);
     if (own === undefined) throw bad(`${names.cert} contains no PEM certificate`);
     if (options.ca === undefined && !isIssuedBy(own, own)) {
@@ -68,7 +69,7 @@ export class Credentials {
     this.#trusted = new Set(trusted.map(({ fingerprint256 }) => fingerprint256));
     this.options = {
       cert,
-      key: privateKey(options.key, names.key),
+      key,
       ca,
       minVersion: 'TLSv1.2',
       // Disable renegotiation: it is never needed, and costs as much as a new connection.
@@ -83,7 +84,11 @@ export class Credentials {
     try {
       this.context = platformTls().createSecureContext(this.options);
     } catch (cause) {
-      throw bad(`the TLS certificate and key cannot be used: ${tlsReason(cause)}`, cause);
+      const remedy = `Check that ${names.key} is the key of ${names.cert}`;
+      throw bad(
+        `the TLS certificate and key cannot be used: ${tlsReason(cause)}. ${remedy}`,
+        cause,
+      );
     }
   }
 

@@ -3,7 +3,7 @@ import { resolve } from 'node:path';
 import process from 'node:process';
 import type { ColumnOrigin } from '../../app/index.ts';
 import { QuorateError, type Value } from '../../common/base/index.ts';
-import { realPath, replaceFile } from '../../common/platform/index.ts';
+import { contentOf, realPath, replaceFile } from '../../common/platform/index.ts';
 import { classify } from '../../common/sql/index.ts';
 import type {
   Answer,
@@ -71,7 +71,8 @@ export async function admitBackup(path: string, source: string | undefined): Pro
 /** Programs open their backup to check it. That gives a private copy, which is read-only, since writes would be lost. */
 function openOptionsOf({ source, mustExist, ...rest }: ConnectionOptions): OpenOptions {
   if (typeof source !== 'string') return { ...rest, source };
-  if (existsSync(source) && backups.has(realPath(source)))
+  // A backup that was deleted may have become a database since.
+  if (existsSync(source) && backups.has(realPath(source)) && contentOf(source) !== 'placeholder')
     return { ...rest, source: readFileSync(source), isReadOnly: true };
   return { ...rest, source: replicatedFile(source, mustExist) };
 }

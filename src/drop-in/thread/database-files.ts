@@ -20,6 +20,8 @@ const HAS_OBJECTS = "SELECT 1 FROM sqlite_schema WHERE tbl_name NOT GLOB '__quor
 export class DatabaseFiles {
   /** The path by which this thread has opened each database. */
   readonly #paths = new Map<string, string>();
+  /** The databases whose files have data that is not used. The program may take such a file for a backup. */
+  readonly #hidingData = new Set<string>();
 
   /** Returns the name of the database. Throws SQLITE_CANTOPEN if using it would hide or mix data. */
   async admit(file: ReplicatedFile, cluster: ClusterAccess): Promise<string> {
@@ -42,6 +44,7 @@ export class DatabaseFiles {
     if (needsData && !(await hasObjects(cluster, name)))
       throw content === 'missing' ? cannotOpen() : notImported(file, name);
     if (content === 'data') {
+      this.#hidingData.add(name);
       report(
         'warn',
         `the data in ${file.path} is not used, because the Quorate database "${name}" takes its place. If you have imported the file, replace it by an empty one`,
@@ -54,7 +57,8 @@ export class DatabaseFiles {
 
   /**
    * Throws SQLITE_CANTOPEN if a backup of the database `source` to this file would pass for a restore, because the file
-   * stands for a database even without its placeholder. In another directory, a backup may have the name of its source.
+   * stands for a database even without its placeholder. In another directory, a backup may have the name of its source,
+   * unless the source's file has data, which is not what would be copied.
    */
   async admitBackup(
     file: ReplicatedFile,
@@ -64,8 +68,8 @@ export class DatabaseFiles {
     const path = realPath(file.path);
     const name = databaseNameOf(path);
     if (this.#paths.get(name) === path) throw notABackupFile(path);
-    if (name !== source && isNewNameAllowed(name) && (await hasObjects(cluster, name)))
-      throw notABackupFile(path);
+    if (name === source && !this.#hidingData.has(name)) return;
+    if (isNewNameAllowed(name) && (await hasObjects(cluster, name))) throw notABackupFile(path);
   }
 }
 
