@@ -24,6 +24,25 @@ const add = (tx: Transaction, id: number, v: Uint8Array | null = null) =>
   tx.execute('insert into item values (?, ?)', [id, v]);
 const upTo = (count: number): number[] => Array.from({ length: count }, (_, i) => i + 1);
 
+test.each([true, false])(
+  'a COMMIT is not queued behind the writes that wait for its lock, with pipelined: %s',
+  async (pipelined) => {
+    const db = stack.clients[0].database('shop', { pipelined });
+    const writes: Promise<unknown>[] = [];
+    // The second transaction takes over the write lock that the first one has kept.
+    await stack.run(db.transaction((tx) => add(tx, 1)));
+    const second = db.transaction(async (tx) => {
+      await add(tx, 2);
+      for (const id of upTo(300).slice(2)) {
+        writes.push(plain.execute('insert into item values (?, null)', [id]));
+      }
+      await stack.sleep(1);
+    });
+    await stack.run(second.then(() => Promise.all(writes)));
+    expect(await stack.run(ids())).toEqual(upTo(300));
+  },
+);
+
 describe.each([
   ['the leader', 0],
   ['a follower', 1],
