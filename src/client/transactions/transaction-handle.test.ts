@@ -346,3 +346,20 @@ test('the methods of a prepared statement work without their object', async () =
   await cluster.clock.until(run);
   expect(cluster.a.statements.filter((sql) => sql === 'insert ?')).toHaveLength(3);
 });
+
+test('a statement that arrives after the end of its transaction reports why that has ended', async () => {
+  const cluster = new FakeCluster();
+  obey(cluster.a, ({ request, statements: [{ sql }] }, peer) => {
+    if (sql.startsWith('begin')) return false;
+    const late = { code: 'STREAM_NOT_FOUND', retryable: true, outcome: 'rolled-back' } as const;
+    cluster.clock.after(20, () => peer.fail(request, late));
+    return true;
+  });
+  const abort = new AbortController();
+  const db = cluster.client.database('d');
+  const tx = await cluster.clock.until(db.transaction('write', { signal: abort.signal }));
+  cluster.clock.after(10, () => abort.abort());
+  const own = { signal: new AbortController().signal };
+  const error = await failure(cluster, tx.execute('insert into t values (1)', [], own));
+  expect(error).toMatchObject({ code: 'ABORTED', outcome: 'rolled-back' });
+});
