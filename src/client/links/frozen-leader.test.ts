@@ -70,3 +70,29 @@ test.for(['leader', 'members'] as const)('cluster.%s turns to the new leader', a
   const answer = await cluster.clock.until<unknown>(cluster.client.cluster[method]());
   expect(answer).toEqual(method === 'leader' ? servers[0] : servers);
 });
+
+test('a new client finds the new leader without waiting for the frozen one', async () => {
+  const cluster = new FakeCluster();
+  const { clock } = cluster;
+  cluster.network.cut('a:1');
+  clock.after(1500, () => cluster.lead(cluster.b));
+  const servers = [{ id: 2n, address: 'b:1', role: 'voter' }] as const;
+  cluster.b.onPlain = () => [{ type: 'servers', format: 1, servers }];
+  expect(await clock.until(cluster.client.cluster.leader())).toEqual(servers[0]);
+});
+
+test.for([
+  ['there is none', (cluster: FakeCluster) => cluster.lead(undefined)],
+  ['it is frozen', (cluster: FakeCluster) => cluster.network.cut('a:1')],
+] as const)('close ends the search for a leader while %s', async ([, hideLeader]) => {
+  const cluster = new FakeCluster();
+  hideLeader(cluster);
+  const members = failure(cluster, cluster.client.cluster.members());
+  let closedAt = Number.NaN;
+  cluster.clock.after(1200, () => {
+    closedAt = cluster.clock.now();
+    void cluster.client.close();
+  });
+  expect(await members).toMatchObject({ code: 'CLOSED' });
+  expect(cluster.clock.now() - closedAt).toBeLessThan(10);
+});

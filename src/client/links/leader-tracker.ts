@@ -3,12 +3,13 @@ import {
   type NodeId,
   QuorateError,
   type Random,
+  type Resolvers,
   randomBelow,
   sameAddress,
   withResolvers,
 } from '../../common/base/index.ts';
 import { Call } from '../call.ts';
-import { NotAnswered } from '../call-errors.ts';
+import { closedError, NotAnswered } from '../call-errors.ts';
 import type { LeaderClaim, Link, LinkEvents, LinkMember } from './link.ts';
 import { PlainConnection } from './plain-connection.ts';
 import { LinkPool, type LinkPoolOptions } from './pool.ts';
@@ -54,7 +55,8 @@ export class LeaderTracker implements LinkEvents {
   /** Servers that have just answered NOT_LEADER, and the time until which their outdated claims to lead are ignored. */
   readonly #refused = new Map<string, number>();
   readonly #searchFailures = new SearchFailures();
-  #round: Promise<string | undefined> | undefined;
+  /** The search that all calls without a leader wait for. */
+  #round: Resolvers<string | undefined> | undefined;
   #counting: Promise<void> | undefined;
   #suspectRound: Promise<string | undefined> | undefined;
   /** Resolves when something new is known of the leader. */
@@ -157,6 +159,8 @@ export class LeaderTracker implements LinkEvents {
     this.#follow(address);
     this.#hint = undefined;
     this.#searchFailures.clear();
+    // The search may be waiting for the former leader, which has frozen.
+    this.#round?.resolve(address);
     this.#changed();
     void this.#refresh(address);
   }
@@ -227,7 +231,7 @@ export class LeaderTracker implements LinkEvents {
 
   /**
    * Returns a link to the leader. Throws NotAnswered if the call ends before one is found, QuorateError TLS_REFUSED if
-   * all servers refuse the connection.
+   * all servers refuse the connection, and CLOSED once the client is closed.
    */
   async leader(call: Call): Promise<Link> {
     call.describeWait = () => this.#searchFailures.describe(this.servers);
@@ -241,6 +245,7 @@ export class LeaderTracker implements LinkEvents {
     let counter = clock.after(COUNT_VOTERS_MS, count);
     try {
       for (let attempt = 0; ; attempt++) {
+        if (this.pool.isClosed) throw closedError('client');
         const woken = this.#leaderChange.promise;
         const address = this.#current ?? (await call.race(this.#search()));
         if (address === undefined) this.#searchFailures.checkRefusal(this.servers);
@@ -259,6 +264,13 @@ export class LeaderTracker implements LinkEvents {
       counter.cancel();
       call.describeWait = undefined;
     }
+  }
+
+  /** Closes all connections, and ends the calls that wait for a leader. */
+  close(): void {
+    this.pool.close();
+    this.#round?.resolve(undefined);
+    this.#changed();
   }
 
   /** Returns why the search for a leader has failed so far; '' if a leader is known. */
@@ -322,10 +334,14 @@ export class LeaderTracker implements LinkEvents {
 
   /** Runs one search, which all calls that wait for a leader share. */
   #search(): Promise<string | undefined> {
-    this.#round ??= this.#searchRound().finally(() => {
-      this.#round = undefined;
-    });
-    return this.#round;
+    if (this.#round === undefined) {
+      this.#round = withResolvers();
+      void this.#round.promise.then(() => {
+        this.#round = undefined;
+      });
+      void this.#searchRound().then(this.#round.resolve);
+    }
+    return this.#round.promise;
   }
 
   /** Asks the servers in turn who leads, without waiting for slow ones. Resolves to the first that says it does. */

@@ -44,6 +44,10 @@ export class LinkPool {
     this.#events = events;
   }
 
+  get isClosed(): boolean {
+    return this.#closed;
+  }
+
   /** The open connection to an address, if there is one. */
   ready(address: string): Link | undefined {
     const link = this.#open.get(address);
