@@ -1,4 +1,4 @@
-import { isDate, isRegExp } from '../../common/base/index.ts';
+import { copyOfBytes, isDate, isRegExp } from '../../common/base/index.ts';
 import { mapParameters, type Parameters } from '../connection/index.ts';
 
 /** A callback in the style of the package `sqlite3`. Its `this` is the statement or database that was called. */
@@ -51,6 +51,5 @@ function converted(value: unknown): unknown {
   if (isDate(value)) return converted(value.getTime());
   if (isRegExp(value)) return String(value);
   if (Number.isNaN(value)) return null;
-  if (!ArrayBuffer.isView(value)) return value;
-  return new Uint8Array(value.buffer, value.byteOffset, value.byteLength);
+  return ArrayBuffer.isView(value) ? copyOfBytes(value) : value;
 }

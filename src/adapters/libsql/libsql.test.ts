@@ -158,3 +158,9 @@ test('closing rolls back open transactions, can be repeated, and leaves the data
   expect((await client.execute('select * from item')).rows).toEqual([]);
   expect(await client.sync()).toBeUndefined();
 });
+
+test('a buffer may be reused as soon as the call has returned', async () => {
+  const bytes = Buffer.alloc(1);
+  const calls = [1, 2, 3].map((n) => client.execute('select hex(?)', [bytes.fill(n)]));
+  expect((await Promise.all(calls)).map(({ rows }) => rows[0][0])).toEqual(['01', '02', '03']);
+});

@@ -1,5 +1,5 @@
 import type { Args, InValue as QuorateValue } from '../../client/public.ts';
-import { isDate, isInt64 } from '../../common/base/index.ts';
+import { copyOfBytes, isBlobParameter, isDate, isInt64 } from '../../common/base/index.ts';
 import type { InArgs, InStatement, InValue } from './libsql-types.ts';
 
 export interface Statement {
@@ -26,6 +26,7 @@ function withArgs(sql: string, args: InArgs | undefined): Statement {
 
 function toValue(value: InValue): QuorateValue {
   if (isDate(value)) return toValue(value.valueOf());
+  if (isBlobParameter(value)) return copyOfBytes(value);
   if (typeof value === 'number' && !Number.isFinite(value)) {
     throw new RangeError(`${value} is not a valid SQL parameter; pass a finite number, or null`);
   }

@@ -447,3 +447,11 @@ test.each([
   expect(await database.query('select * from step')).toEqual([{ run: 3, note: '007' }]);
   expect(await answerOf(db, 'COMMIT')).toBe('SQLITE_ERROR');
 });
+
+test('a buffer may be reused as soon as the call has returned', async () => {
+  const db = await open();
+  const bytes = Buffer.alloc(1);
+  const calls = [1, 2, 3].map((n) => call(db, 'get', 'select hex(?) as x', bytes.fill(n)));
+  const answers = (await Promise.all(calls)).map(({ answer }) => answer);
+  expect(answers).toEqual([{ x: '01' }, { x: '02' }, { x: '03' }]);
+});

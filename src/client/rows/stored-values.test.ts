@@ -75,3 +75,24 @@ test.each(WAYS)('every value is read exactly as it was stored, %s', async (_, wr
   const expected = VALUES.map(([value, type, read = value]) => ({ type, x: read }));
   expect(rows.map(({ type, x }) => ({ type, x }))).toEqual(expected);
 });
+
+const BUFFERS: readonly [kind: string, parameter: (bytes: Buffer<ArrayBuffer>) => InValue][] = [
+  ['Buffer', (bytes) => bytes],
+  ['ArrayBuffer', (bytes) => bytes.buffer],
+  ['Float32Array', (bytes) => new Float32Array(bytes.buffer)],
+];
+
+test.each(BUFFERS)('a call copies its %s, which may be reused at once', async (_, parameter) => {
+  await at.db.execute('delete from t');
+  const bytes = Buffer.alloc(4);
+  // More calls than a connection has in flight, so that some are queued.
+  const ways = Array.from({ length: 600 }, (_, i) => i);
+  const calls = ways.map((way) => {
+    bytes.writeUInt32BE(way);
+    const args = [way, parameter(bytes)];
+    return way % 2 === 0 ? at.db.execute(SQL, args) : at.db.batch([[SQL, args]]);
+  });
+  await Promise.all(calls);
+  expect(await at.db.query("select way from t where hex(x) <> printf('%08X', way)")).toEqual([]);
+  expect(await at.db.first('select count(*) as n from t')).toEqual({ n: ways.length });
+});

@@ -1,8 +1,7 @@
 import {
-  isArrayBuffer,
-  isBytes,
+  copyOfBytes,
+  isBlobParameter,
   isDate,
-  isFloat32Array,
   isInt64,
   QuorateError,
   requireStack,
@@ -45,11 +44,9 @@ export function toValue(value: unknown, parameter: number | string): Value {
     case 'undefined':
       throw refused(parameter, 'is undefined; pass null for an SQL NULL');
     case 'object':
-      if (value === null || isBytes(value)) return value;
-      if (isArrayBuffer(value)) return new Uint8Array(value);
-      if (isFloat32Array(value)) {
-        return new Uint8Array(value.buffer, value.byteOffset, value.byteLength);
-      }
+      if (value === null) return value;
+      // The request may be queued or sent again, and the application may reuse its buffer meanwhile.
+      if (isBlobParameter(value)) return copyOfBytes(value);
       if (isDate(value)) {
         if (Number.isNaN(value.getTime()))
           throw refused(parameter, 'is an invalid Date; pass a valid Date or null');

@@ -308,6 +308,14 @@ export function copyToShare(bytes: Uint8Array): Uint8Array {
   return copy;
 }
 
+/** Returns the bytes of a buffer, or of a view of one, in memory of their own. */
+export function copyOfBytes(source: ArrayBuffer | ArrayBufferView): Uint8Array {
+  const bytes = ArrayBuffer.isView(source)
+    ? new Uint8Array(source.buffer, source.byteOffset, source.byteLength)
+    : new Uint8Array(source);
+  return bytes.slice();
+}
+
 /** Rounds up to a multiple of 8. */
 export function pad8(length: number): number {
   return Math.ceil(length / 8) * 8;

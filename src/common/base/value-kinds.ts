@@ -18,13 +18,18 @@ export function isBytes(value: unknown): value is Uint8Array {
   );
 }
 
-export function isFloat32Array(value: unknown): value is Float32Array {
+function isFloat32Array(value: unknown): value is Float32Array {
   return ArrayBuffer.isView(value) && kindOf(value) === 'Float32Array';
 }
 
 /** Whether the value is an ArrayBuffer, and not a shared one. */
 export function isArrayBuffer(value: unknown): value is ArrayBuffer {
   return value instanceof ArrayBuffer || kindOf(value) === 'ArrayBuffer';
+}
+
+/** Whether the value is a parameter that is stored as a blob. */
+export function isBlobParameter(value: unknown): value is Uint8Array | ArrayBuffer | Float32Array {
+  return isBytes(value) || isArrayBuffer(value) || isFloat32Array(value);
 }
 
 export function isDate(value: unknown): value is Date {
