@@ -86,6 +86,17 @@ describe('files', () => {
     expect(printed).toEqual([expect.stringContaining('is a link to'), { x: 1 }]);
   });
 
+  test('a file with data is found behind a link and ".."', async () => {
+    await node.database('released').execute('CREATE TABLE t (x)');
+    const printed = await run(`
+      fs.mkdirSync('releases/1', { recursive: true });
+      fs.symlinkSync('releases/1', 'current');
+      await new Database('released').backup('current/../copy.db');
+      fs.renameSync('releases/copy.db', 'releases/behind.db');
+      print(failure(() => new Database('current/../behind.db'))?.message);`);
+    expect(printed).toEqual([expect.stringContaining('releases/behind.db contains data')]);
+  });
+
   test.for(['remote', 'embedded'])(
     '%s: the printed command imports an existing file',
     async (kind) => {

@@ -32,6 +32,18 @@ posixTest.for(['exists', 'is missing'])('a link is followed to a file that %s', 
   expect(fs.readdirSync(at('volume')).sort()).toEqual(['latest', 'real']);
 });
 
+posixTest.for(['current/../copy', 'link'])(
+  '%s: ".." after a link is the parent of its target',
+  async (name) => {
+    fs.mkdirSync(at('releases/1'), { recursive: true });
+    fs.symlinkSync('releases/1', at('current'));
+    fs.symlinkSync('current/../copy', at('link'));
+    await replaceFile(`${directory}/${name}`, (path) => fs.promises.writeFile(path, 'new'));
+    expect(fs.readdirSync(at('releases')).sort()).toEqual(['1', 'copy']);
+    expect(fs.existsSync(at('copy'))).toBe(false);
+  },
+);
+
 posixTest('a link that leads to no possible file is refused', async () => {
   fs.symlinkSync('loop', at('loop'));
   fs.symlinkSync('unmounted/real', at('lost'));

@@ -1,6 +1,7 @@
 import {
   appendFileSync,
   closeSync,
+  existsSync,
   lstatSync,
   openSync,
   readlinkSync,
@@ -9,7 +10,8 @@ import {
   statSync,
 } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
-import { basename, dirname, join, resolve } from 'node:path';
+import { basename, dirname, isAbsolute, join, resolve } from 'node:path';
+import process from 'node:process';
 import { QuorateError, SQLITE_MAGIC } from '../base/index.ts';
 
 /** The start of a SQLite file: its header, and that of the root page of its schema. See sqlite.org/fileformat.html. */
@@ -63,15 +65,27 @@ export function contentOf(path: string): 'missing' | 'placeholder' | 'empty' | '
   return isEmpty ? 'empty' : 'data';
 }
 
+/** Makes a path absolute as SQLite does. Except on Windows, `link/..` is the parent of the link's target. */
+export function absolutePath(path: string, directory: string = '.'): string {
+  if (process.platform === 'win32') return resolve(directory, path);
+  let found = isAbsolute(path) ? '/' : resolve(directory);
+  for (const part of path.split('/')) {
+    if (part === '..' && existsSync(found)) found = realpathSync(found);
+    found = join(found, part);
+  }
+  return found;
+}
+
 /** Follows links, also one to a file that does not exist yet. Throws SQLITE_CANTOPEN. */
-export function realPath(path: string): string {
+export function realPath(file: string): string {
   try {
+    const path = absolutePath(file);
     // This throws if the links form a loop.
     statSync(path, { throwIfNoEntry: false });
     const directory = realpathSync(dirname(path));
     const isLink = lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink();
     return isLink
-      ? realPath(resolve(directory, readlinkSync(path)))
+      ? realPath(absolutePath(readlinkSync(path), directory))
       : join(directory, basename(path));
   } catch {
     throw cannotOpen();

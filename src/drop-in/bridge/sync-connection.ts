@@ -1,9 +1,8 @@
 import { existsSync, readFileSync } from 'node:fs';
-import { resolve } from 'node:path';
 import process from 'node:process';
 import type { ColumnOrigin } from '../../app/index.ts';
 import { QuorateError, type Value } from '../../common/base/index.ts';
-import { contentOf, realPath, replaceFile } from '../../common/platform/index.ts';
+import { absolutePath, contentOf, realPath, replaceFile } from '../../common/platform/index.ts';
 import { classify } from '../../common/sql/index.ts';
 import type {
   Answer,
@@ -53,7 +52,7 @@ export function processSettings(): Settings {
 }
 
 export function replicatedFile(path: string, mustExist: boolean): ReplicatedFile {
-  return { settings: processSettings(), path: resolve(path), mustExist };
+  return { settings: processSettings(), path: absolutePath(path), mustExist };
 }
 
 /** Throws if a backup to this file would pass for a restore. `source` is undefined for a database in memory. */
@@ -71,10 +70,11 @@ export async function admitBackup(path: string, source: string | undefined): Pro
 /** Programs open their backup to check it. That gives a private copy, which is read-only, since writes would be lost. */
 function openOptionsOf({ source, mustExist, ...rest }: ConnectionOptions): OpenOptions {
   if (typeof source !== 'string') return { ...rest, source };
+  const path = absolutePath(source);
   // A backup that was deleted may have become a database since.
-  if (existsSync(source) && backups.has(realPath(source)) && contentOf(source) !== 'placeholder')
-    return { ...rest, source: readFileSync(source), isReadOnly: true };
-  return { ...rest, source: replicatedFile(source, mustExist) };
+  if (existsSync(path) && backups.has(realPath(path)) && contentOf(path) !== 'placeholder')
+    return { ...rest, source: readFileSync(path), isReadOnly: true };
+  return { ...rest, source: replicatedFile(path, mustExist) };
 }
 
 /** One SQLite connection with blocking calls, on which both drivers are built. A JavaScript number is bound as REAL. */

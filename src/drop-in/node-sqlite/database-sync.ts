@@ -1,5 +1,5 @@
-import { resolve } from 'node:path';
 import { isBytes } from '../../common/base/index.ts';
+import { absolutePath } from '../../common/platform/index.ts';
 import { splitStatements } from '../../common/sql/index.ts';
 import { fileOf, refusal, SyncConnection } from '../bridge/index.ts';
 import {
@@ -112,7 +112,7 @@ export class DatabaseSync implements Types.DatabaseSync {
     this.#opened();
     const { path } = this.#file;
     const isMain = argument('dbName', 'a string', name, 'main') === 'main';
-    return isMain && path !== undefined ? resolve(path) : null;
+    return isMain && path !== undefined ? absolutePath(path) : null;
   }
 
   serialize(name?: string): Uint8Array {
