@@ -81,6 +81,18 @@ export const pipelines = [
     directed: [tests, 'does not starve other writers'],
   },
   {
+    name: 'pipeline-starves-behind-other-writers',
+    rule: 'S18',
+    patches: [[pipelined, 'const CATCH_UP_SHARE = 0.25;', 'const CATCH_UP_SHARE = 0;']],
+    directed: [tests, 'are not starved by a long queue'],
+  },
+  {
+    name: 'pipeline-floods-the-queue-of-the-leader',
+    rule: 'S18',
+    patches: [[pipelined, 'const CATCH_UP_SHARE = 0.25;', 'const CATCH_UP_SHARE = 4;']],
+    directed: [tests, 'never hold up another writer'],
+  },
+  {
     name: 'pipeline-under-an-older-leader',
     rule: 'M30',
     patches: [[borrowing, 'this.#loan?.grant.mayHold === true', 'this.#loan !== undefined']],

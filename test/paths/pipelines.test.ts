@@ -236,6 +236,49 @@ describe.each([
     expect(await ids()).toEqual([]);
   });
 
+  const SOLITARY: Record<string, (tx: Transaction) => Promise<unknown>> = {
+    'are slow': () => stack.sleep(5),
+    'use a savepoint': (tx) => tx.savepoint(async () => undefined),
+    'roll back': (tx) => tx.rollback(),
+  };
+  for (const [name, finish] of Object.entries(SOLITARY)) {
+    scenario(`those that ${name} are not starved by a long queue of other writers`, async () => {
+      const WRITERS = 100;
+      let isDone = false;
+      let others = 0;
+      const endless = async (): Promise<void> => {
+        for (; !isDone; others++) await plain.transaction(() => stack.sleep(10));
+      };
+      const busy = Promise.all(upTo(WRITERS).map(endless));
+      const begun: number[] = [];
+      const solitary = (id: number) =>
+        db.transaction(async (tx) => {
+          begun.push(id);
+          await add(tx, id);
+          await finish(tx);
+        });
+      await Promise.all(upTo(40).map(solitary)).finally(() => {
+        isDone = true;
+      });
+      expect(others / WRITERS, 'passes through the queue').toBeLessThan(6);
+      expect(begun).toEqual(upTo(40));
+      await busy;
+    });
+  }
+
+  scenario('slow ones never hold up another writer with more than two of them', async () => {
+    let ended = 0;
+    const slow = (id: number) =>
+      db.transaction((tx) => add(tx, id).then(() => stack.sleep(100))).then(() => ended++);
+    const all = Promise.all(upTo(30).map(slow));
+    while (ended < 30) {
+      const before = ended;
+      await plain.execute('update item set v = 1');
+      expect(ended - before).toBeLessThanOrEqual(2);
+    }
+    await all;
+  });
+
   scenario('a stream of them that never ends does not starve other writers', async () => {
     let isDone = false;
     let id = 1;

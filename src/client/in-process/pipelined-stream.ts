@@ -1,10 +1,22 @@
-import { must, type Timer, withResolvers } from '../../common/base/index.ts';
+import { type Clock, must, type Timer, withResolvers } from '../../common/base/index.ts';
 import type { Call } from '../call.ts';
 import type { Endpoint, LinkStream, RunRequest, RunResponse } from '../links/link.ts';
 import { type BorrowingStream, endOf } from './borrowing-stream.ts';
 
 /** A transaction that takes longer than this, in ms, leaves its pipeline, so that the others need not wait for it. */
 const SLOW_MS = 3;
+/**
+ * The part of a wait for the write lock that a pipeline may make up for. It is small enough that a few instances, each
+ * of which waits for the others, do not lengthen the leader's queue from one turn to the next.
+ */
+const CATCH_UP_SHARE = 0.25;
+
+/** One period in which a pipeline has the write lock. */
+interface Turn {
+  readonly clock: Clock;
+  readonly askedAt: number;
+  readonly grantedAt: number;
+}
 
 /** The transactions of a client that want the same write lock, in order. Only the first one runs, or asks the leader. */
 export type Pipeline = Set<PipelinedStream>;
@@ -34,6 +46,8 @@ export class PipelinedStream implements LinkStream {
   #state: 'new' | 'waiting' | 'first' | 'alone' | 'over' = 'new';
   #key = '';
   #stream: BorrowingStream | undefined;
+  /** Set from the grant of the write lock, and passed on with the stream. Dropped if nobody is left waiting. */
+  #turn: Turn | undefined;
   /** Lets the BEGIN of a waiting transaction go on. */
   #wake: (() => void) | undefined;
   #slow: Timer | undefined;
@@ -82,9 +96,17 @@ export class PipelinedStream implements LinkStream {
     const passed = this.#stream;
     const stream = passed ?? this.#host.openBorrowing();
     this.#stream = stream;
-    const begun = passed?.begunOnEarlier() ?? (await stream.run(run, call));
-    if (stream.isPipelined) this.#watchPace(stream, call, true);
+    const begun = passed?.begunOnEarlier() ?? (await this.#askLeader(stream, run, call));
+    if (this.#state === 'first' && stream.isPipelined) this.#watchPace(stream, call, true);
     else this.#leave();
+    return begun;
+  }
+
+  async #askLeader(stream: BorrowingStream, run: RunRequest, call: Call): Promise<RunResponse> {
+    const { clock } = call;
+    const askedAt = clock.now();
+    const begun = await stream.run(run, call);
+    if (this.#state === 'first') this.#turn = { clock, askedAt, grantedAt: clock.now() };
     return begun;
   }
 
@@ -94,7 +116,9 @@ export class PipelinedStream implements LinkStream {
     const outcome = next && stream.endPrivately(run, call);
     if (next === undefined || outcome === undefined) return undefined;
     next.#stream = stream;
+    next.#turn = this.#turn;
     this.#stream = undefined;
+    this.#turn = undefined;
     this.close();
     return outcome;
   }
@@ -130,14 +154,32 @@ export class PipelinedStream implements LinkStream {
     this.#slow?.cancel();
     pipeline.delete(this);
     if (pipeline.size === 0) pipelines.delete(this.#key);
-    if (next === undefined) return;
-    next.#state = 'first';
-    next.#wake?.();
+    if (next === undefined) this.#turn = undefined;
+    else {
+      next.#state = 'first';
+      next.#wake?.();
+    }
+  }
+
+  /**
+   * A pipeline has only one place in the leader's queue. If that queue is long, and each transaction ends its turn, one
+   * would commit for each pass through the queue. So after a turn that was short for its wait, some of the waiting
+   * transactions leave the pipeline, in order, and take places of their own.
+   */
+  #catchUp({ clock, askedAt, grantedAt }: Turn): void {
+    const heldMs = Math.max(SLOW_MS, clock.now() - grantedAt);
+    for (let left = (CATCH_UP_SHARE * (grantedAt - askedAt)) / heldMs; left >= 1; left--) {
+      const next = this.#next();
+      if (next === undefined || next.#turn !== undefined) return;
+      next.#leave();
+    }
   }
 
   close(): void {
     this.#stream?.close();
     this.#leave();
     this.#state = 'over';
+    if (this.#turn !== undefined) this.#catchUp(this.#turn);
+    this.#turn = undefined;
   }
 }
