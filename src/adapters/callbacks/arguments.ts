@@ -1,4 +1,4 @@
-import { copyOfBytes, isDate, isRegExp } from '../../common/base/index.ts';
+import { copyOfBytes, isArrayBuffer, isDate, isRegExp } from '../../common/base/index.ts';
 import { mapParameters, type Parameters } from '../connection/index.ts';
 
 /** A callback in the style of the package `sqlite3`. Its `this` is the statement or database that was called. */
@@ -39,7 +39,7 @@ export function notify(
 function parametersOf(given: readonly unknown[]): Parameters | undefined {
   const [first] = given;
   const isAll = given.length === 1 && typeof first === 'object' && first !== null;
-  const isValue = isDate(first) || isRegExp(first) || ArrayBuffer.isView(first);
+  const isValue = isDate(first) || isRegExp(first) || isBinary(first);
   const all = isAll && !isValue ? (first as Parameters) : given;
   if (Object.keys(all).length === 0) return undefined;
   // Libraries pass undefined for "no parameters". It still clears those of a prepared statement.
@@ -51,5 +51,9 @@ function converted(value: unknown): unknown {
   if (isDate(value)) return converted(value.getTime());
   if (isRegExp(value)) return String(value);
   if (Number.isNaN(value)) return null;
-  return ArrayBuffer.isView(value) ? copyOfBytes(value) : value;
+  return isBinary(value) ? copyOfBytes(value) : value;
+}
+
+function isBinary(value: unknown): value is ArrayBuffer | ArrayBufferView {
+  return ArrayBuffer.isView(value) || isArrayBuffer(value);
 }

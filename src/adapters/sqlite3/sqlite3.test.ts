@@ -448,10 +448,14 @@ test.each([
   expect(await answerOf(db, 'COMMIT')).toBe('SQLITE_ERROR');
 });
 
-test('a buffer may be reused as soon as the call has returned', async () => {
+test.for([
+  ['a Buffer', (bytes: Buffer) => bytes],
+  ['an ArrayBuffer', (bytes: Buffer) => bytes.buffer],
+  ['an ArrayBuffer in an array', (bytes: Buffer) => [bytes.buffer]],
+] as const)('%s may be reused as soon as the call has returned', async ([, given]) => {
   const db = await open();
   const bytes = Buffer.alloc(1);
-  const calls = [1, 2, 3].map((n) => call(db, 'get', 'select hex(?) as x', bytes.fill(n)));
+  const calls = [1, 2, 3].map((n) => call(db, 'get', 'select hex(?) as x', given(bytes.fill(n))));
   const answers = (await Promise.all(calls)).map(({ answer }) => answer);
   expect(answers).toEqual([{ x: '01' }, { x: '02' }, { x: '03' }]);
 });
