@@ -407,6 +407,21 @@ describe('an embedded node', () => {
     expect(printed).toEqual([[0], -1, -2, { id: 0 }, { id: 7 }]);
   });
 
+  test('makes sqlite3 wait for the peers when it opens a database', async () => {
+    const [early, late] = [await embedded('early'), await embedded('late')];
+    const QUORATE_PEERS = `${early.QUORATE_ADDRESS},${late.QUORATE_ADDRESS}`;
+    const code = `import sqlite3 from 'sqlite3';
+      new sqlite3.Database('app.db', (error) => console.log('open', error));
+      setTimeout(() => console.log('waiting'), 2000);
+      setInterval(() => {}, 1000);`;
+    const first = project.start(code, { ...early, QUORATE_PEERS });
+    await first.says('waiting');
+    const second = project.start(code, { ...late, QUORATE_PEERS });
+    await first.says('open');
+    const [{ stdout }] = await Promise.all([first.stop('SIGKILL'), second.stop('SIGKILL')]);
+    expect(stdout).toBe('waiting\nopen null\n');
+  });
+
   test('is taken over by the next process when the first one ends', async () => {
     const env = await embedded('taken');
     const opening = `${PRELUDE} const db = new Database('app.db', { timeout: 60000 });`;

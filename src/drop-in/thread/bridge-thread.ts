@@ -36,7 +36,13 @@ const connectionOf = (id: number): BridgedConnection => must(connections.get(id)
 
 const handlers: Handlers = {
   start: (settings) => void clusterOf(settings),
-  admit: (file) => names.admit(file, clusterOf(file.settings)),
+  async admit(file) {
+    const cluster = clusterOf(file.settings);
+    const name = await names.admit(file, cluster);
+    // As with `open`, this waits until an embedded node has found its cluster.
+    await cluster.database(name);
+    return name;
+  },
   admitBackup: (file, source) => names.admitBackup(file, source, clusterOf(file.settings)),
   async open(id, options) {
     const { source } = options;
