@@ -231,6 +231,18 @@ test('a statement that times out ends its transaction', async () => {
   expect(cluster.a.requests.slice(-2).map(({ type }) => type)).toEqual(['cancel', 'close-stream']);
 });
 
+test('a transaction is not committed after its deadline, even if no timer could fire', async () => {
+  const cluster = new FakeCluster();
+  obey(cluster.a);
+  const computes = async (tx: Transaction) => {
+    await work(tx);
+    cluster.clock.pause(600);
+  };
+  const late = cluster.client.database('d').transaction(computes, { timeoutMs: 200 });
+  expect(await failure(cluster, late)).toMatchObject({ code: 'TIMEOUT', outcome: 'rolled-back' });
+  expect(cluster.a.statements).toEqual(['begin immediate', 'insert 1']);
+});
+
 test('a statement that the server interrupted for its time limit fails with TIMEOUT', async () => {
   const cluster = new FakeCluster();
   obey(cluster.a, (request) => request.statements[0].sql === 'slow');
