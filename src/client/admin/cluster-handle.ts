@@ -45,6 +45,7 @@ const CAPABILITIES = objectOf({ canScrub: optional(flag, false) });
 /** Sends cluster requests in dqlite's own protocol, which both Quorate nodes and C nodes understand. */
 export class ClusterHandle implements Cluster {
   readonly #context: ClientContext;
+  readonly #calls = new Set<Call>();
   readonly tokens: TokenStore;
 
   constructor(context: ClientContext, openTokens: () => Database) {
@@ -59,6 +60,7 @@ export class ClusterHandle implements Cluster {
   ): Promise<T> {
     checkOptions(options);
     const call = new Call(this.#context.deadlines, options.timeoutMs ?? timeoutMs, options.signal);
+    this.#calls.add(call);
     try {
       return await run(call);
     } catch (error) {
@@ -68,7 +70,13 @@ export class ClusterHandle implements Cluster {
       throw asQuorateError(error);
     } finally {
       call.finish();
+      this.#calls.delete(call);
     }
+  }
+
+  /** Ends the calls that are under way. Each fails with `reason`, and a change with what is known of its outcome. */
+  endCalls(reason: QuorateError): void {
+    for (const call of this.#calls) call.end(reason);
   }
 
   async #ask<T extends ClientResponse['type']>(

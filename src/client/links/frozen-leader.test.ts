@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { FakeCluster } from '../../../test/fakes/fake-cluster.ts';
 import { failure, obey } from '../../../test/fakes/obedient-server.ts';
+import type { Cluster } from '../types/index.ts';
 
 const INSERT = 'insert into t values (1)';
 
@@ -96,3 +97,32 @@ test.for([
   expect(await members).toMatchObject({ code: 'CLOSED' });
   expect(cluster.clock.now() - closedAt).toBeLessThan(10);
 });
+
+test.for([
+  ['transfer', (admin: Cluster) => admin.transfer(), 'unknown'],
+  ['status', (admin: Cluster) => admin.status('a:1'), undefined],
+] as const)('close ends a %s that the leader does not answer', async ([, ask, outcome]) => {
+  const cluster = new FakeCluster();
+  await cluster.clock.until(cluster.client.database('d').execute(INSERT));
+  cluster.network.halfOpen('a:1');
+  const asked = failure(cluster, ask(cluster.client.cluster));
+  cluster.clock.after(100, () => void cluster.client.close());
+  const start = cluster.clock.now();
+  const error = await asked;
+  expect([error.code, error.outcome]).toEqual(['CLOSED', outcome]);
+  expect(cluster.clock.now() - start).toBeLessThan(110);
+});
+
+test.for([0, 100, 1500])(
+  'close after %i ms leaves no handshake with a frozen server behind',
+  async (closeAfterMs) => {
+    const cluster = new FakeCluster();
+    cluster.network.cut('a:1');
+    const status = cluster.client.cluster.status('a:1').catch(() => undefined);
+    if (closeAfterMs > 0) await cluster.clock.advance(closeAfterMs);
+    await cluster.clock.until(cluster.client.close());
+    await cluster.clock.advance(10);
+    expect(cluster.clock.timers).toBe(0);
+    await status;
+  },
+);

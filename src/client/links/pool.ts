@@ -36,6 +36,8 @@ export class LinkPool {
   readonly #options: LinkPoolOptions;
   readonly #links = new Map<string, Promise<Link>>();
   readonly #open = new Map<string, Link>();
+  /** Connections whose Hello is not answered yet. */
+  readonly #opening = new Set<Link>();
   readonly #events: LinkEvents;
   #closed = false;
 
@@ -88,6 +90,10 @@ export class LinkPool {
     const { deadlines } = this.#options;
     const { clock } = deadlines;
     const hello = new ExtensionLink(await this.dial(address), address, clock, this.#events);
+    const forget = (): unknown => this.#opening.delete(hello);
+    hello.opened.then(forget, forget);
+    this.#opening.add(hello);
+    if (this.#closed) hello.destroy(closedError('client'));
     const call = new Call(deadlines, HELLO_MS);
     try {
       return await call.race(hello.opened);
@@ -159,7 +165,8 @@ export class LinkPool {
 
   close(): void {
     this.#closed = true;
-    for (const link of [...this.#open.values()]) link.destroy(closedError('client'));
+    for (const link of [...this.#open.values(), ...this.#opening])
+      link.destroy(closedError('client'));
     this.#open.clear();
     this.#links.clear();
   }

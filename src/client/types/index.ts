@@ -87,7 +87,8 @@ export type TransactionMode = 'write' | 'read' | 'deferred';
 export interface TransactionOptions extends CallOptions {
   /**
    * Timeout for the whole transaction in ms, including the wait for the write lock, the commit and all retries. Its
-   * calls may have shorter limits. Default: no overall limit, but each call has the database's `timeoutMs`.
+   * calls may have shorter limits. Default: no overall limit, but each call has the database's `timeoutMs`. The
+   * transaction is rolled back on time, but its function is not interrupted: the error comes when that has returned.
    */
   readonly timeoutMs?: number | undefined;
   /** Whether the transaction takes the write lock at once, at its first write, or only reads. Default 'write'. */
@@ -612,7 +613,8 @@ export interface Database<D extends object = Row> extends Transactional<D> {
   ): () => void;
   /**
    * Refuses new calls, and gives running writes and open transactions `graceMs` to finish. Calls that are still running
-   * then fail with CLOSED. A write that was still waiting has the outcome 'rolled-back'.
+   * then fail with CLOSED. A write that was still waiting has the outcome 'rolled-back'. If the leader does not answer,
+   * finding out the outcome of such writes adds up to 2 s.
    */
   close(options?: CloseOptions): Promise<void>;
 }
