@@ -18,7 +18,7 @@ export { type ColumnOrigin, columnOrigins, DEFINITIONS } from './in-process/colu
 export { LeasedReader, type SharedReplica } from './in-process/leased-reader.ts';
 export { recordText } from './logging.ts';
 export type { LogRecord, NodeCredentials, NodeOptions, QuorateNode, S3Options } from './options.ts';
-export { startWatchingNode } from './running-node.ts';
+export { READY_MS, startWatchingNode } from './running-node.ts';
 export { startingWork } from './start/starting-answer.ts';
 export { startNode } from './start-node.ts';
 export { PAGE_MEMORY_MIN } from './threads/page-memory.ts';

@@ -46,7 +46,8 @@ import { useDirectory } from './start/used-directories.ts';
 import { resourcesOf } from './threads/page-memory.ts';
 
 const READY_POLL_MS = 20;
-const READY_MS = 60_000;
+/** How long `ready` waits by default for the node to find its cluster, in ms. */
+export const READY_MS = 60_000;
 const CLOSE_MS_MAX = 60_000;
 /** Default grace period of a node that closes without a handover, which is meant to be quick. */
 const ABRUPT_GRACE_MS = 1_000;

@@ -416,10 +416,12 @@ describe('an embedded node', () => {
       setInterval(() => {}, 1000);`;
     const first = project.start(code, { ...early, QUORATE_PEERS });
     await first.says('waiting');
-    const second = project.start(code, { ...late, QUORATE_PEERS });
-    await first.says('open');
-    const [{ stdout }] = await Promise.all([first.stop('SIGKILL'), second.stop('SIGKILL')]);
-    expect(stdout).toBe('waiting\nopen null\n');
+    const sharer = project.start(code, { ...early, QUORATE_PEERS });
+    await sharer.says('waiting');
+    const peer = project.start(code, { ...late, QUORATE_PEERS });
+    await Promise.all([first.says('open'), sharer.says('open')]);
+    const ended = await Promise.all([first, sharer, peer].map((each) => each.stop('SIGKILL')));
+    for (const { stdout } of ended.slice(0, 2)) expect(stdout).toBe('waiting\nopen null\n');
   });
 
   test('is taken over by the next process when the first one ends', async () => {

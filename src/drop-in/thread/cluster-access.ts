@@ -3,6 +3,7 @@ import {
   directoryAddress,
   openClient,
   type QuorateNode,
+  READY_MS,
   type SharedReplica,
   startWatchingNode,
 } from '../../app/index.ts';
@@ -84,7 +85,7 @@ export class ClusterAccess {
   async database(name: string): Promise<WatchedDatabase> {
     const { source, watch } = await this.#opened;
     const isFirst = this.#ready === undefined;
-    this.#ready ??= 'ready' in source ? source.ready() : Promise.resolve();
+    this.#ready ??= this.#untilReady(source);
     // After a timeout the node keeps trying, and the watch knows whether it has succeeded.
     await this.#ready.catch((error: unknown) => {
       if (isFirst || !(error instanceof QuorateError && error.retryable)) throw error;
@@ -94,6 +95,14 @@ export class ClusterAccess {
     const database = this.#databases.get(name) ?? source.database(name, options);
     this.#databases.set(name, database);
     return { database, watch };
+  }
+
+  async #untilReady(source: QuorateNode | ClusterClient): Promise<void> {
+    if ('ready' in source) await source.ready();
+    else if (this.#settings.node !== undefined) {
+      // Another process runs the node. If that finds no leader, the first statement says so.
+      await source.cluster.leader({ timeoutMs: READY_MS }).catch(() => undefined);
+    }
   }
 
   /** Returns the node's replica for the caller's own reads, to the first who asks. Undefined without node or lease. */
