@@ -43,6 +43,23 @@ test.each([true, false])(
   },
 );
 
+test.each([true, false])(
+  'a transaction outwaits writeQueueMs, but a single write does not, with pipelined: %s',
+  async (pipelined) => {
+    const holder = await stack.run(plain.transaction('write', { idleMs: 20_000 }));
+    const db = stack.clients[1].database('shop', { pipelined });
+    const waiting = Promise.allSettled([
+      db.execute('insert into item values (1, null)'),
+      db.transaction((tx) => add(tx, 2)),
+    ]);
+    await stack.run(stack.sleep(12_000).then(() => holder.commit()));
+    expect(await stack.run(waiting)).toMatchObject([
+      { reason: { code: 'WRITE_QUEUE_TIMEOUT' } },
+      { status: 'fulfilled' },
+    ]);
+  },
+);
+
 describe.each([
   ['the leader', 0],
   ['a follower', 1],
