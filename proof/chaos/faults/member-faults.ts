@@ -1,7 +1,7 @@
 import { type Member, QuorateError, type Role } from '../../../src/common/base/index.ts';
 import type { Machine } from '../cluster/machine.ts';
 import { eventually } from '../waiting.ts';
-import { type Fault, type FaultContext, shuffled } from './fault.ts';
+import { enlargeOutgrown, type Fault, type FaultContext, shuffled } from './fault.ts';
 
 const CALL_MS = 5_000;
 const REPLACE_LIMIT_MS = 60_000;
@@ -80,17 +80,14 @@ export const leave: Fault = async (context) => {
   };
 };
 
-/** Makes an empty machine a member, and removes its former self. An obstacle is a finding. */
+/**
+ * Makes an empty machine a member, and removes its former self. If that takes too long, this throws, which is a finding
+ * and ends the faults of its group, so that no second machine loses its disk.
+ */
 async function comeBack(context: FaultContext, machine: Machine): Promise<void> {
-  try {
-    await rejoin(context, machine);
-  } catch (error) {
-    context.fleet.report(error instanceof Error ? error.message : String(error));
-  }
-}
-
-async function rejoin(context: FaultContext, machine: Machine): Promise<void> {
   const { fleet } = context;
+  // A change of the members is a write, which needs free space on the other machines.
+  enlargeOutgrown(context, fleet.machines);
   if (fleet.manual) {
     if (!(await fleet.expel(machine))) {
       // An empty machine must not run under the id of a member.
@@ -106,6 +103,7 @@ async function rejoin(context: FaultContext, machine: Machine): Promise<void> {
   const former = await formerId(context, machine);
   if (!(await fleet.start(machine))) fleet.report(`${machine.name} did not start empty`);
   await eventually(`${machine.name} to be a new member`, REPLACE_LIMIT_MS, async () => {
+    enlargeOutgrown(context, fleet.machines);
     const member = await fleet.memberOf(machine);
     return member !== undefined && member.id !== former && member.role !== 'spare';
   });

@@ -1,5 +1,5 @@
 import type { Machine } from '../cluster/machine.ts';
-import { type Fault, type FaultContext, names, victims } from './fault.ts';
+import { enlargeOutgrown, type Fault, type FaultContext, names, victims } from './fault.ts';
 
 /** Runs kill -9, and starts the node on the same directory. */
 export const kill: Fault = (context) => down(context, 'SIGKILL');
@@ -64,12 +64,8 @@ export const fillDisk: Fault = async (context) => {
   for (const machine of machines) machine.disk?.fill();
   return async () => {
     context.note(`room on the disk of ${names(machines)}`);
-    for (const { name, disk } of machines) {
-      disk?.relieve();
-      if (disk?.isOutgrown !== true) continue;
-      context.note(`the disk of ${name} is enlarged`);
-      disk.enlarge();
-    }
+    for (const { disk } of machines) disk?.relieve();
+    enlargeOutgrown(context, machines);
     await Promise.all(machines.map((machine) => startAgain(context, machine)));
   };
 };
