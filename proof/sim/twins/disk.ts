@@ -45,6 +45,18 @@ const WITHOUT_EFFECT: ReadonlySet<DiskCallKind> = new Set([
   'close',
 ]);
 
+/** Calls that wait for the medium, even if the operating system has cached the file. */
+const SYNCS: ReadonlySet<DiskCallKind> = new Set(['write-durable', 'sync', 'sync-directory']);
+
+/** Which calls of a hung disk do not end. With 'next-sync' it is a single one, and other files keep working. */
+export type HangScope = 'all' | 'syncs' | 'next-sync';
+
+interface Hang {
+  readonly scope: HangScope;
+  /** Each function lets one call continue. */
+  readonly waiting: (() => void)[];
+}
+
 /** How one call goes wrong. */
 export type DiskFault =
   /** The call fails with this code and has no effect; a sync loses pages. */
@@ -105,6 +117,7 @@ export class SimulatedDisk {
   readonly #slowness = new Overlapping((factors) => Math.max(1, ...factors));
   readonly #shortage = new Overlapping((bytes) => Math.min(...bytes));
   readonly #holds = new Set<{ readonly names: readonly string[]; readonly hold: Hold }>();
+  readonly #hangs = new Set<Hang>();
   #fault: ((call: DiskCall) => DiskFault | undefined) | undefined;
 
   constructor(options: SimulatedDiskOptions) {
@@ -149,6 +162,23 @@ export class SimulatedDisk {
     return this.#slowness.begin(factor);
   }
 
+  /** Calls that begin from now on neither end nor fail, until the returned function is called. Restarts do not help. */
+  hang(scope: HangScope = 'all'): () => void {
+    const hang: Hang = { scope, waiting: [] };
+    this.#hangs.add(hang);
+    return () => this.#endHang(hang);
+  }
+
+  /** Whether a call is hanging now. Until one is, no program can know that the disk hangs. */
+  get hasHungCall(): boolean {
+    return [...this.#hangs].some(({ waiting }) => waiting.length > 0);
+  }
+
+  #endHang(hang: Hang): void {
+    this.#hangs.delete(hang);
+    for (const resume of hang.waiting.splice(0)) resume();
+  }
+
   /** Leaves only little free space to the owner of the disk, until the returned function is called. */
   fillUp(bytes: number): () => void {
     return this.#shortage.begin(bytes);
@@ -172,8 +202,9 @@ export class SimulatedDisk {
     }
   }
 
-  /** Ends all delays, shortages of space and holds. */
+  /** Ends all delays, hangs, shortages of space and holds. */
   relieve(): void {
+    for (const hang of this.#hangs) this.#endHang(hang);
     this.#holds.clear();
     this.#slowness.clear();
     this.#shortage.clear();
@@ -246,6 +277,9 @@ export class SimulatedDisk {
     partial?: () => void,
     finish?: () => void,
   ): Promise<T> {
+    for (const hang of this.#hangs) {
+      if (catches(hang, kind)) await new Promise<void>((resume) => hang.waiting.push(resume));
+    }
     const whole = WITHOUT_EFFECT.has(kind);
     await this.#delay(whole ? 1 : 0.5);
     this.#checkLife(life);
@@ -320,6 +354,11 @@ export class SimulatedDisk {
     const delayMs = drawn * this.#slowness.value * share;
     return new Promise((resolve) => clock.after(delayMs, resolve));
   }
+}
+
+function catches({ scope, waiting }: Hang, kind: DiskCallKind): boolean {
+  if (scope === 'all') return true;
+  return SYNCS.has(kind) && (scope === 'syncs' || waiting.length === 0);
 }
 
 class MountedDisk implements Disk {

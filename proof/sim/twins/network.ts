@@ -6,6 +6,7 @@ import {
   type Random,
   randomBelow,
 } from '../../../src/common/base/index.ts';
+import { Bottlenecks, type Route } from './bottlenecks.ts';
 import type { Scheduler } from './scheduler.ts';
 import { TraceHash } from './trace-hash.ts';
 
@@ -47,6 +48,9 @@ const HALF_OPEN_MS = 20_000;
 /** Share of writes that arrive in two pieces. */
 const SPLIT_RATE = 0.02;
 
+/** On a narrow link, a large write arrives little by little, in pieces of this size. */
+const PIECE_BYTES = 4096;
+
 /** Value that overwrites received bytes after the receiver has returned. */
 const USED_AGAIN = 0xdb;
 
@@ -74,6 +78,7 @@ export class SimulatedNetwork {
   >();
   /** Number of partitions that cut a connection in this direction. */
   readonly #cut = new Map<string, number>();
+  readonly #bottlenecks = new Bottlenecks();
   readonly #links = new Set<Link>();
   readonly #paused = new Map<string, number>();
   #pool = new Uint8Array(0);
@@ -113,6 +118,32 @@ export class SimulatedNetwork {
     else if (this.#cut.delete(link)) this.#release();
   }
 
+  /** Limits the bandwidth of each connection on a route, until the returned function is called. */
+  narrow(route: Route, bytesPerMs: number): () => void {
+    const end = this.#bottlenecks.begin(route, bytesPerMs);
+    return () => {
+      end();
+      this.#release();
+    };
+  }
+
+  /**
+   * Lets nothing pass on a route, not even the end or the reset of a connection, until the returned function is called.
+   * Unlike a cut, it breaks no connection, since TCP retransmits for about 15 minutes before it gives up.
+   */
+  blackhole(route: Route): () => void {
+    return this.narrow(route, 0);
+  }
+
+  isBlackholed(from: string, to: string): boolean {
+    return this.bottleneck(from, to) === 0;
+  }
+
+  /** Returns the bandwidth that `narrow` has left, in bytes per ms. */
+  bottleneck(from: string, to: string): number {
+    return this.#bottlenecks.bytesPerMs(from, to);
+  }
+
   /** Ends all faults except latencies. */
   calm(): void {
     const { latencyMs, jitterMs } = this.faults;
@@ -121,6 +152,7 @@ export class SimulatedNetwork {
 
   heal(): void {
     this.#cut.clear();
+    this.#bottlenecks.clear();
     this.#release();
   }
 
@@ -213,7 +245,8 @@ export class SimulatedNetwork {
         reject(Object.assign(new Error(message), { code }));
       const listener = this.#listeners.get(address);
       const peer = listener?.host ?? address;
-      if (this.isCut(host, peer) || this.isCut(peer, host)) {
+      const isSilent = this.isBlackholed(host, peer) || this.isBlackholed(peer, host);
+      if (isSilent || this.isCut(host, peer) || this.isCut(peer, host)) {
         this.scheduler.after(timeoutMs, () => fail(`${address} does not answer`, 'ETIMEDOUT'));
         return;
       }
@@ -247,6 +280,8 @@ class Link {
   readonly dialled: LinkEnd;
   readonly accepted: LinkEnd;
   readonly #network: SimulatedNetwork;
+  /** Why the connection broke. An end behind a black hole learns of it only afterwards. */
+  #brokenBy: string | undefined;
 
   constructor(network: SimulatedNetwork, from: string, to: string, recorded = true) {
     this.#network = network;
@@ -259,9 +294,13 @@ class Link {
 
   break(reason: string): void {
     const error = Object.assign(new Error(reason), { code: 'ECONNRESET' });
-    this.dialled.finish(error);
-    this.accepted.finish(error);
-    this.#network.forget(this);
+    const [from, to] = this.hosts;
+    const reachesDialled = !this.#network.isBlackholed(to, from);
+    const reachesAccepted = !this.#network.isBlackholed(from, to);
+    this.#brokenBy = reason;
+    if (reachesDialled) this.dialled.finish(error);
+    if (reachesAccepted) this.accepted.finish(error);
+    if (reachesDialled && reachesAccepted) this.#network.forget(this);
   }
 
   /** Nothing reaches the dead process any more. */
@@ -272,6 +311,7 @@ class Link {
 
   /** A partition has ended: waiting bytes flow again. */
   release(): void {
+    if (this.#brokenBy !== undefined) this.break(this.#brokenBy);
     this.dialled.release();
     this.accepted.release();
   }
@@ -284,6 +324,8 @@ class LinkEnd implements Connection {
   readonly #arrived: Uint8Array[] = [];
   readonly #held: Uint8Array[] = [];
   readonly #inFlight: (() => void)[] = [];
+  /** How many of those would have arrived by now, but for a black hole. */
+  #overdue = 0;
   #link: Link | undefined;
   #peer: LinkEnd | undefined;
   #events: ConnectionEvents | undefined;
@@ -394,6 +436,7 @@ class LinkEnd implements Connection {
   }
 
   release(): void {
+    for (; this.#overdue > 0; this.#overdue--) this.#network.scheduler.after(0, () => this.#land());
     for (const bytes of this.#held.splice(0)) this.#transmit(bytes);
   }
 
@@ -420,11 +463,20 @@ class LinkEnd implements Connection {
       });
       return;
     }
+    const narrowed = network.bottleneck(this.#host, this.remoteAddress);
+    if (narrowed > 0 && narrowed < faults.bytesPerMs) {
+      for (let at = 0; at < bytes.length; at += PIECE_BYTES) {
+        this.#carry(bytes.subarray(at, at + PIECE_BYTES), narrowed);
+      }
+    } else this.#carry(bytes, faults.bytesPerMs);
+  }
+
+  #carry(bytes: Uint8Array, bytesPerMs: number): void {
     this.#at(() => {
       this.#buffered = Math.max(0, this.#buffered - bytes.length);
       this.#arrive(bytes);
       if (this.#buffered === 0 && !this.#closed) this.#events?.drain?.();
-    }, bytes.length / faults.bytesPerMs);
+    }, bytes.length / bytesPerMs);
   }
 
   #record(bytes: Uint8Array): void {
@@ -456,7 +508,12 @@ class LinkEnd implements Connection {
     this.#lastArrival = arrival + transferMs;
     this.#inFlight.push(run);
     // Whichever event fires first runs what was sent first, so that rounded times cannot reorder a stream.
-    this.#network.scheduler.after(this.#lastArrival - now, () => this.#inFlight.shift()?.());
+    this.#network.scheduler.after(this.#lastArrival - now, () => this.#land());
+  }
+
+  #land(): void {
+    if (this.#network.isBlackholed(this.#host, this.remoteAddress)) this.#overdue++;
+    else this.#inFlight.shift()?.();
   }
 
   receive(bytes: Uint8Array): void {

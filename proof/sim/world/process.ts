@@ -40,6 +40,7 @@ import {
 } from '../../../src/core/node/index.ts';
 import type { Invariants } from '../invariants/invariants.ts';
 import { Witness } from '../invariants/witness.ts';
+import { routesOf } from '../twins/bottlenecks.ts';
 import { type DiskCall, type DiskFault, type DiskView, SimulatedDisk } from '../twins/disk.ts';
 import { likeC } from '../twins/like-c.ts';
 import { likeEarlier } from '../twins/like-earlier.ts';
@@ -300,6 +301,16 @@ export class SimulatedProcess {
     this.#environment.network.pause(this.address, 0);
     if (power) this.disk.crash();
     else this.disk.kill();
+  }
+
+  /**
+   * Cuts the power, and nobody is told: connections stay open, and new ones are neither accepted nor refused. The
+   * returned function brings the host back, without starting the node.
+   */
+  vanish(): () => void {
+    const reappear = this.#environment.network.blackhole(routesOf(this.address));
+    this.stop(true);
+    return reappear;
   }
 
   /** Gives a stopped machine another address; its disk stays. */
