@@ -31,6 +31,15 @@ const ANSWER_GRACE_MS = 250;
 export const CANCEL_ANSWER_MS = 2_000;
 const NOTHING = (): void => undefined;
 
+/**
+ * What a request leaves behind on its stream. The next request refers to this object, and not to the request itself:
+ * a chain of requests would keep all their parameters and rows in memory for as long as the stream is open.
+ */
+export interface StreamState {
+  /** True once the server has answered that a transaction is open after the request. */
+  inTransaction: boolean;
+}
+
 export interface ExchangePort {
   readonly clock: Clock;
   /** Sends a request that fits within the limit of requests in flight. If this throws, nothing was sent. */
@@ -69,8 +78,7 @@ export class Exchange implements Pending, Waiter, EndListener {
   #buffersAll = false;
   /** Error from decoding the rows, such as INTEGER_RANGE. Once it is set, further rows are dropped. */
   refused: QuorateError | undefined;
-  /** True once the server has answered that a transaction is open after this request. */
-  leftTransactionOpen = false;
+  readonly stateAfter: StreamState = { inTransaction: false };
 
   constructor(
     port: ExchangePort,
@@ -121,7 +129,7 @@ export class Exchange implements Pending, Waiter, EndListener {
       const wasSeen = !(result instanceof Goodbye);
       this.#answer.reject(new NotAnswered(result.message, wasSeen, this.call.ended, result));
     } else {
-      this.leftTransactionOpen = 'inTransaction' in result && result.inTransaction;
+      this.stateAfter.inTransaction = 'inTransaction' in result && result.inTransaction;
       this.#answer.resolve(result);
     }
   }
