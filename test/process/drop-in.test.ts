@@ -381,6 +381,24 @@ describe('an embedded node', () => {
     expect(existsSync(join(project.root, 'elsewhere/shared'))).toBe(false);
   });
 
+  test.for(['', 'process.exit()'])(
+    'serves a handler that runs after the event exit, as those of signal-exit do: %s',
+    async (ending) => {
+      const printed = await run(
+        `const db = new Database('last.db').exec('CREATE TABLE t (x)');
+      const { emit } = process;
+      process.emit = (event, ...rest) => {
+        const result = emit.call(process, event, ...rest);
+        if (event === 'exit') print(db.prepare('INSERT INTO t VALUES (1)').run().changes);
+        return result;
+      };
+      ${ending}`,
+        await embedded(`last-${ending.length}`),
+      );
+      expect(printed).toEqual([1]);
+    },
+  );
+
   test('with lease, short queries need no other thread, and still see every write', async () => {
     const printed = await run(
       `import { MessagePort } from 'node:worker_threads';

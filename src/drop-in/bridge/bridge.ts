@@ -1,4 +1,3 @@
-import process from 'node:process';
 import {
   MessageChannel,
   type MessagePort,
@@ -18,6 +17,7 @@ import {
   type Request,
   type ThreadData,
 } from '../protocol.ts';
+import { afterExit } from './after-exit.ts';
 
 /**
  * A blocked thread gets no 'exit' event, and a thread that runs out of memory runs no handler of its own. So a third
@@ -66,7 +66,7 @@ export class Bridge {
       workerData: { file, data, reasons: reasons.port2 },
       transferList: [calls.port2, reasons.port2],
     }).unref();
-    afterExitListeners(() => this.exchange('stop', []));
+    afterExit(() => this.exchange('stop', []));
   }
 
   /** Sends a call whose answer nobody needs. */
@@ -112,16 +112,4 @@ export function resultOf<K extends keyof Calls>({ value, failure }: Answer): Ret
   if (failure === undefined) return value as ReturnType<Calls[K]>;
   const error = new QuorateError(failure.code, failure.message, failure);
   throw failure.isPartial === true ? new PartialScriptError(error) : error;
-}
-
-/** Programs use their database in listeners of 'exit', which they add later. A listener of ours would run too early. */
-function afterExitListeners(run: () => void): void {
-  const { emit } = process;
-  process.emit = function (this: unknown, ...args: unknown[]) {
-    try {
-      return Reflect.apply(emit, this, args);
-    } finally {
-      if (args[0] === 'exit') run();
-    }
-  } as typeof process.emit;
 }
