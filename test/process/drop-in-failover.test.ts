@@ -86,7 +86,36 @@ test('two programs that catch no error make 10,000 writes while three leaders ar
   );
 });
 
-test('a transaction that loses its leader throws SQLITE_BUSY, leaves nothing, and is not run again', async () => {
+test('transactions outlast their leader, and their functions run once', async () => {
+  const program = project.start(
+    `${GATE}
+    import { promisify } from 'node:util';
+    import Database from 'better-sqlite3';
+    import sqlite3 from 'sqlite3';
+    const other = new sqlite3.Database('kept-too.db');
+    const all = promisify(other.all.bind(other));
+    for (const sql of ['CREATE TABLE t (x)', 'BEGIN', 'INSERT INTO t VALUES (7)']) await all(sql);
+    const db = new Database('kept.db', ${TIMEOUT});
+    db.exec('PRAGMA recursive_triggers = ON; CREATE TABLE t (x); INSERT INTO t VALUES (0)');
+    let runs = 0;
+    db.transaction(() => {
+      runs++;
+      db.exec('UPDATE t SET x = x + 1');
+      const x = db.prepare('SELECT x FROM t').pluck().get();
+      reach('begun');
+      db.prepare('INSERT INTO t VALUES (?)').run(x + 1);
+    })();
+    await all('COMMIT');
+    console.log(JSON.stringify([runs, db.prepare('SELECT x FROM t').pluck().all(), await all('SELECT x FROM t')]));`,
+    env,
+  );
+  await program.says('begun');
+  await cluster.killLeader();
+  allow('begun');
+  expect(await program.finish()).toMatchObject({ code: 0, stdout: 'begun\n[1,[1,2],[{"x":7}]]\n' });
+});
+
+test('a transaction whose results differ under the next leader throws SQLITE_BUSY, leaves nothing, and is not run again', async () => {
   const program = project.start(
     `${GATE}
     import Database from 'better-sqlite3';
@@ -98,6 +127,7 @@ test('a transaction that loses its leader throws SQLITE_BUSY, leaves nothing, an
     attempt(db.transaction(() => {
       runs++;
       db.exec('INSERT INTO t VALUES (1)');
+      db.prepare('SELECT randomblob(16)').get();
       reach('written');
       attempt(db.transaction(() => db.exec('INSERT INTO t VALUES (2)')));
       attempt(() => db.exec('INSERT INTO t VALUES (3)'));

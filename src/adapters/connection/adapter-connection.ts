@@ -22,6 +22,7 @@ import { AdapterDatabase, type Route } from './adapter-database.ts';
 import { type AdapterTransaction, openSavepoint } from './adapter-transaction.ts';
 import { CallOrder } from './call-order.ts';
 import { copiedTable, droppedTable } from './copied-table.ts';
+import { ReplayingTransaction } from './replaying-transaction.ts';
 import { isDatabase, mayChangeState, SessionState } from './session-state.ts';
 import {
   type AdapterResult,
@@ -41,6 +42,8 @@ export interface ConnectionSettings {
   readonly database: AdapterTarget;
   readonly transaction?: TransactionOptions | undefined;
   readonly settleOutcomes?: boolean | undefined;
+  /** Whether transactions are `ReplayingTransaction`s, which always settle their outcomes. */
+  readonly replaysTransactions?: boolean | undefined;
   /** Whether an unknown name in double quotes is a string, as in most builds of SQLite. */
   readonly allowsQuotedStrings?: boolean | undefined;
   readonly isReadOnly?: boolean | undefined;
@@ -264,11 +267,18 @@ export class AdapterConnection {
 
   /** Opens a transaction of the client, or a savepoint if one is open already. */
   #open(mode: TransactionMode): Promise<AdapterTransaction> {
+    this.#begun()?.transaction.forgoReplay();
     const outside = this.#begun()?.transaction.handle ?? this.#outside;
     if ('savepoint' in outside) return openSavepoint(outside);
-    const { transaction = {}, isReadOnly } = this.#settings;
-    const begin = (as: TransactionMode): Promise<AdapterTransaction> =>
-      outside.database.begin(as, transaction, routeOf(outside.session, 'BEGIN'));
+    const { database, transaction = {}, isReadOnly, replaysTransactions } = this.#settings;
+    const replays =
+      replaysTransactions === true && isDatabase(database) && !outside.session.hasUnrepeatableState;
+    const begin = async (as: TransactionMode): Promise<AdapterTransaction> => {
+      const attempt = () =>
+        outside.database.begin(as, transaction, routeOf(outside.session, 'BEGIN'));
+      const first = await attempt();
+      return replays ? new ReplayingTransaction(first.handle, database, attempt) : first;
+    };
     // Under `PRAGMA query_only` SQLite refuses the write lock, for which a plain BEGIN has not asked.
     return begin(isReadOnly === true ? 'read' : mode).catch((error: unknown) =>
       quorateErrorOf(error)?.code === 'SQLITE_READONLY' ? begin('deferred') : Promise.reject(error),
@@ -331,6 +341,7 @@ export class AdapterConnection {
     this.#state = IDLE;
     this.#isUnfinished = false;
     this.#copied = undefined;
+    begun?.transaction.forgoReplay();
     await begun?.transaction.handle.rollback();
   }
 
@@ -374,6 +385,7 @@ export class AdapterConnection {
         () => this.#isExclusive(sql),
         () => {
           begun = this.#begun();
+          begun?.transaction.forgoReplay();
           const outside = begun?.transaction.handle ?? this.#outside;
           if ('savepoint' in outside) return open(outside);
           return outside.database.repeat(options ?? {}, routeOf(outside.session, sql), open);

@@ -14,8 +14,8 @@ import { Marker } from './marker.ts';
 
 /** A transaction of an adapter. It can find out the true result of a COMMIT whose answer was lost. */
 export class AdapterTransaction<D extends object = Row> {
-  /** For everything but writes and the commit. */
-  readonly handle: Transaction<D>;
+  /** For everything but writes and the commit. Only `continueIn` changes it. */
+  handle: Transaction<D>;
   readonly #settlesOn: Transactional<D> | undefined;
   #hasWritten = false;
   #commit: Promise<void> | undefined;
@@ -58,8 +58,18 @@ export class AdapterTransaction<D extends object = Row> {
     }
   }
 
+  /** Must be called before a caller reads or rolls back through `handle`, which a `ReplayingTransaction` cannot see. */
+  forgoReplay(): void {}
+
+  /** Goes on in another transaction of the client, in which the same statements have run. */
+  protected continueIn(handle: Transaction<D>): void {
+    this.handle = handle;
+    this.#commit = undefined;
+  }
+
   /** Rolls back for a caller that only cleans up, and so need not learn that a pipelined read was not confirmed. */
   abandon(): Promise<void> {
+    this.forgoReplay();
     return this.handle.rollback().catch(() => undefined);
   }
 

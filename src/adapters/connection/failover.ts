@@ -28,7 +28,7 @@ export function isRepeatable(error: unknown): boolean {
 }
 
 /** A statement that arrives after its idle transaction was rolled back gets TX_ABORTED, with the raw code of the cause. */
-function wasIdle({ code, rawCode }: QuorateError): boolean {
+export function wasIdle({ code, rawCode }: QuorateError): boolean {
   return code === 'TRANSACTION_IDLE' || (code === 'TX_ABORTED' && rawCode === SQLITE.BUSY_SNAPSHOT);
 }
 

@@ -56,10 +56,10 @@ export class SessionState {
   }
 
   get isEmpty(): boolean {
-    return this.#settings.size === 0 && !this.#hasUnrepeatableState && this.#loss === undefined;
+    return this.#settings.size === 0 && !this.hasUnrepeatableState && this.#loss === undefined;
   }
 
-  get #hasUnrepeatableState(): boolean {
+  get hasUnrepeatableState(): boolean {
     return this.#hasObjects || this.#hasOtherState;
   }
 
@@ -151,7 +151,7 @@ export class SessionState {
       // A statement that may have changed the connection's state without saying so makes the connection useless too.
       const isInDoubt = hasUnknownOutcome(error) && mayChangeState(sql);
       if (!isFailover(error) && !isInDoubt) throw error;
-      await this.#lose(error, this.#hasUnrepeatableState);
+      await this.#lose(error, this.hasUnrepeatableState);
       if (error.outcome === 'unknown') throw error;
       this.#reportLoss();
       throw withoutEffect(error);

@@ -74,6 +74,7 @@ async function open(filename: string, mustExist: boolean): Promise<OpenedDatabas
   return {
     database,
     settleOutcomes: true,
+    replaysTransactions: true,
     admitBackup: (copy) => admitBackup(copy, name),
     close: () => database.close(),
   };

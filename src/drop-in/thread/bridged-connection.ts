@@ -77,6 +77,7 @@ export class BridgedConnection {
     this.#connection = new DriverConnection({
       database,
       settleOutcomes,
+      replaysTransactions: settleOutcomes,
       isReadOnly,
       allowsQuotedStrings,
     });

@@ -47,7 +47,11 @@ export class CheckedConnection {
     this.#actor = actor;
     this.#settles = settleOutcomes;
     this.#counts = counts;
-    this.#connection = new AdapterConnection({ database: actor.database, settleOutcomes });
+    this.#connection = new AdapterConnection({
+      database: actor.database,
+      settleOutcomes,
+      replaysTransactions: settleOutcomes && actor.number % 2 === 0,
+    });
   }
 
   /** Runs a statement, and returns whether it has succeeded. Throws Violation and OutcomeUnknown. */

@@ -1,0 +1,129 @@
+import type {
+  Args,
+  BatchStatement,
+  CallOptions,
+  ResultSet,
+  Transaction,
+  Transactional,
+} from '../../client/index.ts';
+import { QuorateError } from '../../common/base/index.ts';
+import { AdapterTransaction } from './adapter-transaction.ts';
+import { isRepeatable, wasIdle } from './failover.ts';
+import { mayChangeState } from './session-state.ts';
+import { TransactionRecord } from './transaction-record.ts';
+
+const REPLAYS_MAX = 5;
+
+/**
+ * A transaction that outlasts a failover if its statements, run again on the new leader, give the same results. The
+ * application would then have done the same there, so it is as if the transaction had begun after the failover.
+ * Otherwise the interrupted call fails with its own error, and `handle` stays the one that was rolled back.
+ */
+export class ReplayingTransaction extends AdapterTransaction {
+  readonly #begin: () => Promise<AdapterTransaction>;
+  /** Undefined once the transaction cannot be replayed. */
+  #record: TransactionRecord | undefined = new TransactionRecord();
+  #runningCalls = 0;
+  #replays = 0;
+
+  /** `begin` begins another transaction like that of `handle`. */
+  constructor(
+    handle: Transaction,
+    settlesOn: Transactional,
+    begin: () => Promise<AdapterTransaction>,
+  ) {
+    super(handle, settlesOn);
+    this.#begin = begin;
+  }
+
+  override async execute(sql: string, args: Args = [], options?: CallOptions): Promise<ResultSet> {
+    // The connection would give the new transaction this state from its beginning.
+    if (mayChangeState(sql)) this.forgoReplay();
+    const statement = this.#record?.add(sql, args, options);
+    if (statement === undefined) return await super.execute(sql, args, options);
+    try {
+      const result = await this.#outlasting(() => super.execute(sql, statement.args, options));
+      this.#record?.answered(statement, result);
+      return result;
+    } catch (error) {
+      if (this.handle.closed || !(error instanceof QuorateError)) this.forgoReplay();
+      else this.#record?.answered(statement, error);
+      throw error;
+    } finally {
+      if (this.#record?.isTooLarge === true) this.forgoReplay();
+    }
+  }
+
+  override batch(
+    statements: readonly BatchStatement[],
+    options?: CallOptions,
+  ): Promise<ResultSet[]> {
+    this.forgoReplay();
+    return super.batch(statements, options);
+  }
+
+  override executeMultiple(sql: string): Promise<void> {
+    this.forgoReplay();
+    return super.executeMultiple(sql);
+  }
+
+  override async commit(): Promise<void> {
+    try {
+      await this.#outlasting(() => super.commit());
+    } finally {
+      this.forgoReplay();
+    }
+  }
+
+  override forgoReplay(): void {
+    this.#record = undefined;
+  }
+
+  async #outlasting<T>(call: () => Promise<T>): Promise<T> {
+    this.#runningCalls++;
+    try {
+      for (;;) {
+        try {
+          return await call();
+        } catch (error) {
+          if (!this.handle.closed) throw error;
+          if (hasLostLeader(error) && (await this.#replay())) continue;
+          this.forgoReplay();
+          throw error;
+        }
+      }
+    } finally {
+      this.#runningCalls--;
+    }
+  }
+
+  /** Several interrupted calls could not be kept in their order. */
+  #mayReplay(): boolean {
+    return this.#record !== undefined && this.#runningCalls === 1;
+  }
+
+  /** Returns whether the transaction is open again. */
+  async #replay(): Promise<boolean> {
+    while (this.#mayReplay() && this.#replays++ < REPLAYS_MAX) {
+      const next = await this.#begin().catch(() => undefined);
+      if (next === undefined) return false;
+      try {
+        const isSame = await this.#record?.replayIn(next.handle);
+        // The application may have rolled back or made another call meanwhile.
+        if (isSame !== true || !this.#mayReplay()) return false;
+        this.continueIn(next.handle);
+        return true;
+      } catch (error) {
+        if (!hasLostLeader(error)) return false;
+      } finally {
+        if (this.handle !== next.handle) await next.abandon();
+      }
+    }
+    return false;
+  }
+}
+
+/** A transaction that was rolled back for keeping others waiting must not come back. */
+function hasLostLeader(error: unknown): boolean {
+  return error instanceof QuorateError && isRepeatable(error) && !wasIdle(error);
+}
