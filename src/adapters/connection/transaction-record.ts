@@ -1,4 +1,3 @@
-import { isDeepStrictEqual } from 'node:util';
 import type { Args, CallOptions, ResultSet, Transaction } from '../../client/index.ts';
 import { isBytes, QuorateError } from '../../common/base/index.ts';
 import { mapParameters } from './values.ts';
@@ -44,7 +43,8 @@ export class TransactionRecord {
 
   #keep(value: unknown): unknown {
     this.#bytes += VALUE_BYTES + (typeof value === 'string' || isBytes(value) ? value.length : 0);
-    return copyOf(value);
+    // The application may use a buffer again for something else.
+    return isBytes(value) ? new Uint8Array(value) : value;
   }
 
   /** Runs the answered statements again, and returns whether all answers are the same. Throws if `transaction` ends. */
@@ -55,7 +55,9 @@ export class TransactionRecord {
         if (transaction.closed || !(error instanceof QuorateError)) throw error;
         return error;
       });
-      if (!isDeepStrictEqual(Array.from(valuesOf(outcome), copyOf), answer)) return false;
+      const values = [...valuesOf(outcome)];
+      if (values.length !== answer.length) return false;
+      if (!values.every((value, at) => isSame(value, answer[at]))) return false;
     }
     return true;
   }
@@ -68,7 +70,6 @@ function* valuesOf(outcome: ResultSet | QuorateError): Generator<unknown> {
   for (const row of rows) yield* row;
 }
 
-/** The application may use a buffer again for something else. */
-function copyOf(value: unknown): unknown {
-  return isBytes(value) ? new Uint8Array(value) : value;
+function isSame(one: unknown, other: unknown): boolean {
+  return isBytes(one) && isBytes(other) ? Buffer.compare(one, other) === 0 : Object.is(one, other);
 }
