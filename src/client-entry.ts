@@ -19,9 +19,11 @@ export type * from './client/public.ts';
 export {
   type BackupReport,
   type ErrorCode,
+  type HealthEvidence,
   type KnownErrorCode,
   type LogIndex,
   type Member,
+  type MemberCondition,
   type NodeId,
   type Outcome,
   QuorateError,

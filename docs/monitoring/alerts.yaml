@@ -37,9 +37,13 @@ groups:
         expr: changes(quorate_raft_term[15m]) > 4
         annotations: { summary: 'leader elections are frequent: a disk, a CPU or the network may be slow', see: 'operating.md#checking-cluster-health' }
       - alert: QuorateMemberBehind
-        expr: quorate_member_lag_entries > 10000 and quorate_member_reachable == 1
+        expr: quorate_member_healthy == 0 and quorate_member_reachable == 1
         for: 5m
-        annotations: { summary: '{{ $labels.address }} is more than 10,000 log entries behind the leader', see: 'operating.md#checking-cluster-health' }
+        annotations: { summary: '{{ $labels.address }} answers the leader, but does not keep up with the writes', see: 'operating.md#checking-cluster-health' }
+      - alert: QuorateUnhealthy
+        expr: quorate_healthy == 0
+        for: 1m
+        annotations: { summary: '{{ $labels.instance }} is running, but is not making progress: run quorate status to see the cause', see: 'operating.md#checking-cluster-health' }
       - alert: QuorateSlowDisk
         expr: histogram_quantile(0.99, rate(quorate_log_write_duration_seconds_bucket[5m])) > 0.5
         for: 5m

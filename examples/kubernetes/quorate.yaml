@@ -88,7 +88,7 @@ spec:
             timeoutSeconds: 5
             failureThreshold: 6
           readinessProbe:
-            httpGet: { path: /readyz, port: https, scheme: HTTPS }
+            httpGet: { path: /serving, port: https, scheme: HTTPS }
             timeoutSeconds: 5
           volumeMounts:
             - { name: data, mountPath: /data }

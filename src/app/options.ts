@@ -219,7 +219,7 @@ export interface QuorateNode<D extends object = Row> extends AsyncDisposable {
   joined(): Promise<void>;
   /**
    * Resolves when this instance of the application can replace an older one in a rolling upgrade: the node is a member,
-   * knows the leader and has caught up once, and each database opened with `schema` is usable or waits only for older
+   * reaches the leader and has caught up, and each database opened with `schema` is usable or waits only for older
    * instances to stop. Throws the errors of `joined`, the error of a failed migration or an incompatible schema, and
    * TIMEOUT after `timeoutMs` (default 60 000 for the node, no limit for migrations).
    * @example

@@ -15,6 +15,7 @@ import {
   TcpNetwork,
 } from '../common/platform/index.ts';
 import type { NodeEvent, NodeStatus } from '../core/node/index.ts';
+import { nodeReadiness } from '../health/index.ts';
 import { openSchema } from '../migrations/index.ts';
 import { CredentialUpdates } from './credentials/credential-updates.ts';
 import type { CredentialSource } from './credentials/watched-credentials.ts';
@@ -156,7 +157,7 @@ class RunningNode implements QuorateNode {
     (name, options) => this.#client.database(name, options),
     SCHEMA_PLATFORM.warn,
   );
-  readonly #readiness = new InstanceReadiness(systemClock);
+  readonly #readiness = new InstanceReadiness();
   /** Resolves with the reason if the node has stopped by itself, so that nobody waits for it any longer. */
   readonly #ended: Promise<QuorateError>;
   readonly #backups: BackupTask | undefined;
@@ -226,7 +227,7 @@ class RunningNode implements QuorateNode {
       const refused = await Promise.race([this.#parts.handle.joined, undefined]);
       if (refused !== undefined) throw refused;
       const status = await this.status();
-      const own = this.#readiness.ofNode(status);
+      const own = nodeReadiness(status);
       const isMember = own.state === 'serving';
       const { readiness, refusal } = this.#readiness.awaited;
       if (isMember && refusal !== undefined) throw refusal;

@@ -8,7 +8,7 @@ export interface MemberHealth {
   readonly address: string;
   readonly role: Role | undefined;
   readonly answers: boolean;
-  /** Whether the member stores what the leader sends, so that it counts for a majority. */
+  /** Whether the member is healthy: it stores what the leader sends, so that it counts for a majority. */
   readonly stores: boolean;
   readonly leader: boolean;
   /** Log entries that the leader has and this node lacks; undefined if unknown. */
@@ -75,6 +75,12 @@ export function availabilityOf(
   if (storing < majority) {
     const needed = `${storing} of ${voters.length} voters can store new writes, but a majority is ${majority}`;
     return { ...nothingWorks(`NOTHING CAN BE WRITTEN: ${needed}. Reads still work`), reads: true };
+  }
+  const unhealthyLeader = members.find(({ leader, stores }) => leader && !stores);
+  if (unhealthyLeader !== undefined) {
+    return nothingWorks(
+      `THE LEADER IS NOT HEALTHY (${unhealthyLeader.address}), so reads and writes may have to wait until it has recovered or handed over: ${storing} of ${voters.length} voters are healthy`,
+    );
   }
   const works = { reads: true, writes: true, ok: storing === voters.length };
   if (voters.length === 1) {

@@ -36,9 +36,6 @@ export interface ClusterHealth extends Availability {
   readonly warnings: readonly string[];
 }
 
-/** A member that lags by more entries is reported. A smaller lag is caught up in moments, even under load. */
-const LAG_MAX = 10_000;
-
 /** A clock that differs this much from the leader's is reported, as it skews timestamps. Less may be latency. */
 const CLOCK_SKEW_MS = 10_000;
 
@@ -151,7 +148,7 @@ function memberHealth(member: Member, answer: MemberReply, context: HealthContex
     problem:
       notStoring ??
       pendingRoleProblem(member, context.members, context.wantedRoles) ??
-      (state && minorProblems(state, role === 'spare' ? 0 : (lag ?? 0), context)),
+      (state && minorProblems(state, context)),
   };
 }
 
@@ -170,18 +167,12 @@ function reportedBy(answer: MemberReply) {
   };
 }
 
-/** Describes problems that do not stop a member from replicating, such as lag or clock skew; undefined = none. */
-function minorProblems(
-  state: NodeStatusReport,
-  lag: number,
-  context: HealthContext,
-): string | undefined {
-  const behind = `is ${lag} log entries behind the leader: wait for it to catch up. If the lag keeps growing, its disk or network is too slow`;
+/** Describes problems that do not stop a member from replicating, such as clock skew; undefined = none. */
+function minorProblems(state: NodeStatusReport, context: HealthContext): string | undefined {
   const { last = '', problem = '' } = state.backup ?? {};
   // Ignore this member's backup error if another member has made a newer backup. Its next attempt clears the error.
   const isSuperseded = last < context.lastBackup;
   const problems = [
-    ...(lag > LAG_MAX ? [behind] : []),
     ...resourceWarnings(state).map(({ text }) => text),
     ...clockSkewProblem(state, context.leader?.state),
     ...(state.bootstrap?.held ? [`is waiting for its peers: ${state.bootstrap.held}`] : []),

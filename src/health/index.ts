@@ -2,10 +2,13 @@ export { type AskStarting, askAll, askMembers, askNode } from './ask.ts';
 export type { MemberHealth } from './availability.ts';
 export { assessCluster, type ClusterHealth } from './health.ts';
 export { diagnoseLeaderless, type LeaderlessDiagnosis } from './leaderless.ts';
+export { memberFacts } from './member-facts.ts';
+export { nodeReadiness } from './node-readiness.ts';
 export { resourceWarnings } from './resource-warnings.ts';
 export { foreignAddresses, splitBrainWarning } from './split-brain.ts';
 export {
   type ClusterReplies,
+  leaderOf,
   newestMembers,
   replyOf,
   type StatusReply,

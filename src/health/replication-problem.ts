@@ -1,4 +1,6 @@
-import type { Member } from '../common/base/index.ts';
+import type { NodeStatusReport } from '../client/index.ts';
+import { conditionOf, conditionText, type Member } from '../common/base/index.ts';
+import { memberFacts } from './member-facts.ts';
 import type { WantedRoles } from './pending-role.ts';
 import { replacementCommand } from './replacement.ts';
 import type { Leader, MemberReply } from './status-reply.ts';
@@ -29,7 +31,7 @@ export function replicationProblem(
   answer: MemberReply,
   context: HealthContext,
 ): string | undefined {
-  const { members, leader, hasMajority, hasMajorityContact, options } = context;
+  const { members, hasMajority, options } = context;
   const others = members.filter(({ id }) => id !== member.id).map(({ address }) => address);
   switch (answer.kind) {
     case 'none': {
@@ -48,25 +50,52 @@ export function replicationProblem(
     case 'refused':
       return tlsRefusalAdvice(answer, hasMajority);
     case 'state':
-      if (answer.state.quarantined) {
-        return `is quarantined, because it may have lost data, and cannot vote: ${leader ? `stop it, ${rejoinAdvice(others)}` : RECOVER}`;
-      }
-      if (answer.state.diskFull) {
-        return 'has a full disk and cannot store writes: free some space outside its data directory, or enlarge its volume. The node then continues by itself';
-      }
+      return progressProblem(member, answer.state, others, context);
+    case 'c':
+      return progressProblem(member, undefined, others, context);
+  }
+}
+
+/** Describes the condition of a member that answers, and the remedy; undefined if it is healthy. */
+function progressProblem(
+  member: Member,
+  state: NodeStatusReport | undefined,
+  others: readonly string[],
+  { leader, hasMajorityContact }: HealthContext,
+): string | undefined {
+  const followers = hasMajorityContact ? leader?.state?.followers : undefined;
+  const seen = followers?.find(({ id }) => id === member.id);
+  const facts = memberFacts(state, seen);
+  const condition = conditionOf(facts);
+  const text = conditionText(facts);
+  switch (condition) {
+    case 'quarantined':
+      return `${text}, and cannot vote: ${leader ? `stop it, ${rejoinAdvice(others)}` : RECOVER}`;
+    case 'disk-full':
+      return `${text}: free some space outside its data directory, or enlarge its volume. The node then continues by itself`;
+    case 'disk-stalled':
+      return `${text}: check the device and its connection. The node continues by itself when the disk does. Do not stop another node meanwhile`;
   }
   // The leader sends no log entries to spares, so it is normal that it gets no responses from them.
   if (member.role === 'spare') return undefined;
   // A member's own log lists it only once it has received everything that was written before it joined.
-  if (answer.kind === 'state' && !answer.state.members.some(({ id }) => id === member.id)) {
+  if (state !== undefined && !state.members.some(({ id }) => id === member.id)) {
     return 'is still copying the data from the leader. Wait before you stop another node';
   }
-  if (!hasMajorityContact) return undefined;
-  const replication = leader?.state?.followers.find(({ id }) => id === member.id)?.state;
-  if (replication === 'snapshot')
+  if (seen?.state === 'snapshot') {
     return 'is receiving a snapshot from the leader: wait until the transfer has finished';
-  if (replication !== 'silent') return undefined;
-  return 'answers status requests, but the leader cannot reach it: check the network between this member and the leader';
+  }
+  // Without a leader no member makes progress, which the summary says once for all of them.
+  if (condition === 'healthy' || leader === undefined) return undefined;
+  if (member.id === leader.id) {
+    return 'is the leader, but has not caught up with the log: wait. If this lasts, check the disks and the network of the voters';
+  }
+  if (condition === 'behind') {
+    const lag = seen?.lag ? ` (${seen.lag} log entries behind)` : '';
+    return `${text}${lag}: wait for it to catch up before you stop another node. If the lag keeps growing, its disk or network is too slow`;
+  }
+  const cause = seen?.state === 'silent' ? 'the leader cannot reach it' : text;
+  return `answers status requests, but ${cause}: check the network between this member and the leader`;
 }
 
 /**

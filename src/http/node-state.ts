@@ -1,3 +1,4 @@
+import { whyNotReady } from '../common/base/index.ts';
 import { CONTENT_TYPES, exposition, formatFor, nodeMetrics } from '../common/metrics/index.ts';
 import type { NodeAccess } from './http-context.ts';
 import type { Endpoint, Service } from './service.ts';
@@ -13,10 +14,7 @@ export function nodeStateService(node: Pick<NodeAccess, 'readiness' | 'measureme
     '/healthz': alive,
     // Path that tools for libSQL use.
     '/health': alive,
-    '/readyz': healthCheck(async () => {
-      const { state, reason } = await node.readiness();
-      return state === 'not-ready' ? reason : '';
-    }),
+    '/readyz': healthCheck(async () => whyNotReady(await node.readiness())),
     '/serving': healthCheck(async () => (await node.readiness()).reason),
     '/quorate/measurements': {
       needs: 'monitoring',

@@ -165,6 +165,7 @@ export class FakeNode implements NodeServices {
       databases: this.databases,
       quarantined: false,
       diskFull: false,
+      health: { caughtUpAgeMs: 0, roundTripAgeMs: 0, diskWaitMs: 0, limitMs: 5_000 },
       counters: {
         entriesProposed: 0,
         transactionsProposed: 0,

@@ -9,7 +9,8 @@ test('only the leader logs that a member is gone or back, and only once', () => 
     said.push(`${message}: ${fields?.address}`),
   );
   const look = (state: string, at = 1, role: 'leader' | 'follower' = 'leader'): void => {
-    const followers = [2n, 3n].map((id) => ({ id, match: logIndex(0), state, lag: 0 }));
+    const { health } = new FakeNode().status();
+    const followers = [2n, 3n].map((id) => ({ id, match: logIndex(0), state, lag: 0, health }));
     const members = [
       { id: 1n, address: 'n1:1', role: 'voter' },
       { id: 2n, address: 'n2:1', role: 'voter' },

@@ -42,6 +42,14 @@ describe('a member is', () => {
     expect(state).toMatchObject({ online: true, weight: 2n });
   });
 
+  test('unhealthy if it answers, but its disk has stalled (M31)', async () => {
+    const health = { caughtUpAgeMs: 0, roundTripAgeMs: 0, diskWaitMs: 6_000, limitMs: 5_000 };
+    const asked = cluster({ 'n2:1': 2n });
+    const status = async (address: string) => ({ ...(await asked.status(address)), health });
+    expect(await second(asked)).toMatchObject({ isUnhealthy: false });
+    expect(await second({ ...asked, status })).toMatchObject({ online: true, isUnhealthy: true });
+  });
+
   test('offline if nobody answers, or if another node has its address: its role can be given away (M20)', async () => {
     for (const found of [{}, { 'n2:1': 9n }, { 'n1:1': 1n, 'n2:1': 9n, 'n3:1': 'c' as const }]) {
       const state = await second(cluster(found));

@@ -1,7 +1,7 @@
 import type { Cluster } from '../../client/index.ts';
-import type { Member } from '../../common/base/index.ts';
+import { conditionOf, isStorageFault, type Member } from '../../common/base/index.ts';
 import type { MemberState } from '../../core/node/index.ts';
-import { askAll, type StatusReply } from '../../health/index.ts';
+import { askAll, leaderOf, memberFacts, replyOf, type StatusReply } from '../../health/index.ts';
 
 /** A member that does not answer within this time counts as offline (roles-and-app.md §2). */
 const PROBE_MS = 2_000;
@@ -26,9 +26,30 @@ export async function probeMembers(
         (await cluster.describe(listing.id, { timeoutMs: PROBE_MS }).catch(() => undefined));
       const { failureDomain = 0, weight = 0 } = seen ?? {};
       const online = seen !== undefined;
-      return { ...member, online, failureDomain: BigInt(failureDomain), weight: BigInt(weight) };
+      const isUnhealthy = online && !isHealthy(member, members, answers);
+      return {
+        ...member,
+        online,
+        isUnhealthy,
+        failureDomain: BigInt(failureDomain),
+        weight: BigInt(weight),
+      };
     }),
   );
+}
+
+function isHealthy(
+  member: Member,
+  members: readonly Member[],
+  answers: ReadonlyMap<string, StatusReply>,
+): boolean {
+  const reply = replyOf(member, answers);
+  const seen = leaderOf({ members, answers })?.state?.followers.find(({ id }) => id === member.id);
+  const condition = conditionOf(
+    memberFacts(reply.kind === 'state' ? reply.state : undefined, seen),
+  );
+  // A spare gets no log, so it can only be judged by its disk.
+  return member.role === 'spare' ? !isStorageFault(condition) : condition === 'healthy';
 }
 
 /** Finds where `member` really answers, and returns the member list's entry for that address (normally its own). */

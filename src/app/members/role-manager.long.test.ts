@@ -56,11 +56,6 @@ class StuckLeader {
     return { ageMs: 0 };
   }
 
-  /** Their raft answers. */
-  hasHeardAll(): boolean {
-    return true;
-  }
-
   status() {
     const own = { id: 1n, address: 'a:1', memberRole: 'voter' as const };
     const { members } = this;

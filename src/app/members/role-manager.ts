@@ -1,5 +1,6 @@
 import { type Client, createClient } from '../../client/index.ts';
 import {
+  conditionOf,
   type Member,
   messageOf,
   Notice,
@@ -25,11 +26,10 @@ import { probeMembers } from './probe.ts';
 import { wantedRoles } from './wanted-roles.ts';
 
 const ROUND_MS = 1_000;
-/** A member keeps its role this long while it is offline, so that a restart does not count as a loss. */
+/** A member keeps its role this long while it is offline or unhealthy, so that a restart does not count as a loss. */
 const OFFLINE_MS = 10_000;
-/** Pause between two probes of the members while nothing changes and all of them answer Raft's heartbeats. */
+/** Pause between two probes of the members while nothing changes and the leader sees all of them healthy. */
 const STABLE_MS = 10_000;
-const HEARD_MS = 1_000;
 /** If a removal leaves two voters, the usual demotion of one waits this long (ms), since a third may soon join. */
 const REPLACEMENT_MS = 10_000;
 /**
@@ -178,7 +178,11 @@ export class RoleManager {
     // A replacement is awaited after a member is removed. A new leader may have missed a removal, so it waits too.
     const mayBeReplaced = now - Math.max(this.#removedAt, this.#leadingSince) < REPLACEMENT_MS;
     if (isPairOfVoters(members) && (!isCurrent || mayBeReplaced)) return;
-    if (change === undefined && isCurrent && seen.every(({ online }) => online)) {
+    if (
+      change === undefined &&
+      isCurrent &&
+      seen.every((each) => each.online && !each.isUnhealthy)
+    ) {
       this.#stableUntil = now + STABLE_MS;
     }
     if (change === undefined || !node.isLeader() || this.#stopped) return;
@@ -200,16 +204,19 @@ export class RoleManager {
 
   #isStable(): boolean {
     const now = this.#context.clock.now();
-    if (now >= this.#stableUntil || !this.#context.node.hasHeardAll(HEARD_MS)) return false;
+    if (now >= this.#stableUntil || !seesAllHealthy(this.#context.node)) return false;
     for (const id of this.#onlineAt.keys()) this.#onlineAt.set(id, now);
     return true;
   }
 
-  /** Treats a member that stopped answering less than `OFFLINE_MS` ago as still online, unless it is a spare. */
+  /**
+   * Treats a member that was lost less than `OFFLINE_MS` ago as still online, unless it is a spare. A voter is lost also
+   * while it is unhealthy. A stand-by is not, since demoting it would only end its catching up.
+   */
   #withGracePeriod(state: MemberState): MemberState {
-    const { id, role, online } = state;
+    const { id, role, online, isUnhealthy } = state;
     const now = this.#context.clock.now();
-    if (online) {
+    if (online && !(isUnhealthy && role === 'voter')) {
       this.#onlineAt.set(id, now);
       return state;
     }
@@ -229,6 +236,14 @@ export class RoleManager {
     const starting = (address: string) => askStarting(network, clock, address);
     return await askMembers(client.cluster, servers, starting).finally(() => client.close());
   }
+}
+
+/** Whether this leader sees no reason to probe the members that receive the log. Silence is an early one. */
+function seesAllHealthy(node: Node): boolean {
+  const { members, followers } = node.status();
+  return followers
+    .filter(({ id }) => members.some((member) => member.id === id && member.role !== 'spare'))
+    .every((follower) => follower.state !== 'silent' && conditionOf(follower) === 'healthy');
 }
 
 /**

@@ -3,11 +3,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { freePort } from '../../../test/interop/processes.ts';
-import { logIndex } from '../../common/base/index.ts';
-import type { NodeStatus } from '../../core/node/index.ts';
 import { defineMigrations, sqlMigration } from '../../migrations/index.ts';
 import { startNode } from '../start-node.ts';
-import { InstanceReadiness } from './instance-readiness.ts';
 
 const USER = sqlMigration('0001_user', 'create table user (name text)', { kind: 'expand' });
 const COUNTRY = sqlMigration(
@@ -15,31 +12,6 @@ const COUNTRY = sqlMigration(
   'create table country (name text primary key); insert into country select name from user',
   { kind: 'expand' },
 );
-
-test('a node must be a member, know the leader and catch up once', () => {
-  const member = { memberRole: 'voter', leader: { id: 1n, address: 'a:1' }, quarantined: false };
-  const clock = { ms: 0, now: () => clock.ms };
-  const readiness = new InstanceReadiness(clock);
-  const judged = (commit: number, applied: number, more: object = {}): string => {
-    const log = { commit: logIndex(commit), applied: logIndex(applied) };
-    return readiness.of({ ...member, ...log, ...more } as object as NodeStatus).reason;
-  };
-  expect(judged(0, 0, { memberRole: undefined })).toContain('not a member');
-  expect(judged(9, 2, { leader: undefined })).toContain('no leader');
-  expect(judged(0, 0)).toContain('applied 0 of 0');
-  expect(judged(9, 2)).toContain('applied 2 of 9');
-  expect(judged(20, 9)).toBe('');
-  expect(judged(30, 20)).toBe('');
-  // While the others elect a leader, calls wait; later it is cut off.
-  const leaderless = { leader: undefined };
-  expect(judged(30, 30, leaderless)).toBe('');
-  clock.ms += 10_000;
-  expect(judged(30, 30, leaderless)).toContain('no leader');
-  expect(judged(30, 30)).toBe('');
-  expect(judged(30, 30, leaderless)).toBe('');
-  expect(judged(30, 30, { quarantined: true })).toContain('lost data');
-  expect(judged(30, 0, { memberRole: 'spare', leader: undefined })).toBe('');
-});
 
 test('a program whose migration fails is not ready, and every interface gives the reason', async () => {
   const dir = await mkdtemp(join(tmpdir(), 'quorate-'));

@@ -2,6 +2,7 @@ import {
   count,
   decimal,
   flag,
+  HEALTH_EVIDENCE,
   listOf,
   logIndex,
   type Member,
@@ -79,9 +80,12 @@ const STATUS = objectOf({
   databases: listOf(text()),
   quarantined: flag,
   diskFull: optional(flag, false),
+  health: optional(HEALTH_EVIDENCE),
   counters: recordOf(count),
   logBytes: count,
-  followers: listOf(objectOf({ id, match: index, state: text(), lag: count })),
+  followers: listOf(
+    objectOf({ id, match: index, state: text(), lag: count, health: optional(HEALTH_EVIDENCE) }),
+  ),
   work: optional(listOf(WORK), []),
   backup: optional(
     objectOf({

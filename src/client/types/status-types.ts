@@ -1,5 +1,6 @@
 import type {
   BackupReport,
+  HealthEvidence,
   LogIndex,
   Member,
   NodeId,
@@ -18,6 +19,8 @@ export interface FollowerReport {
   readonly state: string;
   /** Number of entries that the follower lacks. */
   readonly lag: number;
+  /** The leader's evidence that the follower makes progress. Leaders of earlier releases do not report it. */
+  readonly health?: HealthEvidence | undefined;
 }
 
 /** State of one node, as `cluster.status(address)` reports it over the network. */
@@ -41,6 +44,8 @@ export interface NodeStatusReport {
   readonly quarantined: boolean;
   /** True if the node's disk is full, so it stores no writes. Nodes of earlier releases do not report this. */
   readonly diskFull: boolean;
+  /** Recent evidence that the node makes progress. Nodes of earlier releases do not report it. */
+  readonly health?: HealthEvidence | undefined;
   /** Event counters since the node started, by name: syncs, entriesWritten, transactionsProposed, readRounds, … */
   readonly counters: Readonly<Record<string, number>>;
   /** Size of the log on disk. */

@@ -7,4 +7,14 @@ export type { Readiness } from './readiness.ts';
 export type { RESULT_CODES } from './result-codes.ts';
 // Not exported by the package, but the dashboard's page may import only this entry point, which runs in browsers.
 export { sizeText } from './size-text.ts';
-export type { BackupReport, LogIndex, Member, NodeId, Role, Term, Value } from './types.ts';
+export type {
+  BackupReport,
+  HealthEvidence,
+  LogIndex,
+  Member,
+  MemberCondition,
+  NodeId,
+  Role,
+  Term,
+  Value,
+} from './types.ts';

@@ -7,6 +7,11 @@ export interface Readiness {
   readonly state: 'serving' | 'waiting' | 'not-ready';
   /** Why the instance is not serving, and what to do; '' while it is serving. */
   readonly reason: string;
+  /**
+   * Set if the node can answer queries although it is not healthy, as when its disk is full or has stalled. No other
+   * node should be stopped meanwhile, so `/readyz` fails with this reason.
+   */
+  readonly unhealthy?: string | undefined;
 }
 
 export const SERVING: Readiness = { state: 'serving', reason: '' };
@@ -18,5 +23,12 @@ export function notReady(reason: string): Readiness {
 /** Combines the readiness of an instance's parts: the least ready part decides. */
 export function overallReadiness(parts: readonly Readiness[]): Readiness {
   const first = (state: Readiness['state']) => parts.find((part) => part.state === state);
-  return first('not-ready') ?? first('waiting') ?? SERVING;
+  const least = first('not-ready') ?? first('waiting') ?? SERVING;
+  const [unhealthy] = parts.flatMap((part) => part.unhealthy ?? []);
+  return unhealthy === undefined ? least : { ...least, unhealthy };
+}
+
+/** Returns why a rolling deployment must not go on to the next instance; '' = it may. */
+export function whyNotReady({ state, reason, unhealthy = '' }: Readiness): string {
+  return state === 'not-ready' ? reason : unhealthy;
 }

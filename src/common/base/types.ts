@@ -92,3 +92,24 @@ export const SQLITE_MAGIC = 'SQLite format 3\0';
 export function isInt64(integer: bigint): boolean {
   return BigInt.asIntN(64, integer) === integer;
 }
+
+/** Recent evidence that a member makes progress. An age is undefined if there is no such evidence. */
+export interface HealthEvidence {
+  /** How long ago the member last had, on disk and applied, everything that the leader had committed. */
+  readonly caughtUpAgeMs?: number | undefined;
+  /** How long ago the member last completed a round trip to the leader, or the leader one to a majority. */
+  readonly roundTripAgeMs?: number | undefined;
+  /** For how long the oldest unfinished disk operation has been waiting; 0 = there is none. */
+  readonly diskWaitMs: number;
+  /** The age at which evidence no longer counts: 5 s, or three election timeouts if that is longer. */
+  readonly limitMs: number;
+}
+
+/** Whether a member is healthy, or else why not. */
+export type MemberCondition =
+  | 'healthy'
+  | 'quarantined'
+  | 'disk-full'
+  | 'disk-stalled'
+  | 'cut-off'
+  | 'behind';

@@ -1,5 +1,5 @@
 import type { Metrics } from './exposition.ts';
-import type { NodeMeasurements } from './public.ts';
+import type { MemberMeasurements, NodeMeasurements } from './public.ts';
 
 /** Number of databases that get their own time series. The largest databases are chosen. */
 export const DATABASES_SHOWN = 100;
@@ -15,12 +15,16 @@ const STATES = ['running', 'starting', 'busy', 'stopped'] as const;
 
 /** Returns a node's measurements as Prometheus metrics. */
 export function nodeMetrics(measured: NodeMeasurements): Metrics {
-  const parts = [ofNode, ofRaft, ofRequests, ofLog, ofData, ofBackups, ofWork];
+  const parts = [ofNode, ofRaft, ofHealth, ofRequests, ofLog, ofData, ofBackups, ofWork];
   return Object.fromEntries(parts.flatMap((part) => Object.entries(part(measured))));
 }
 
 function seconds(ms: number | undefined): number | undefined {
   return ms === undefined ? undefined : ms / 1_000;
+}
+
+function labels({ id, address }: MemberMeasurements): Record<string, string> {
+  return { member: id, address };
 }
 
 function ofNode(measured: NodeMeasurements): Metrics {
@@ -61,7 +65,6 @@ function ofNode(measured: NodeMeasurements): Metrics {
 
 function ofRaft({ raft }: NodeMeasurements): Metrics {
   const others = raft?.members.filter(({ lag }) => lag !== undefined) ?? [];
-  const labels = ({ id, address }: { id: string; address: string }) => ({ member: id, address });
   return {
     quorate_is_leader: ['1 if this node is the leader.', raft && raft.role === 'leader'],
     quorate_has_leader: ['1 if this node knows which node is the leader.', raft && !!raft.leader],
@@ -100,6 +103,34 @@ function ofRaft({ raft }: NodeMeasurements): Metrics {
       others
         .filter(({ role }) => role !== 'spare')
         .map((each) => ({ labels: labels(each), value: each.replication === 'silent' ? 0 : 1 })),
+    ],
+  };
+}
+
+function ofHealth({ raft }: NodeMeasurements): Metrics {
+  const { condition, health, members = [] } = raft ?? {};
+  return {
+    quorate_healthy: [
+      '1 if this node is healthy: its disk works, it reaches the leader, and it has the recent writes. Not reported by spares.',
+      condition && condition === 'healthy',
+    ],
+    quorate_caught_up_age_seconds: [
+      'Time since this node last had, on disk and applied, everything that the leader had committed.',
+      seconds(health?.caughtUpAgeMs),
+    ],
+    quorate_round_trip_age_seconds: [
+      'Time since this node last completed a round trip to the leader, or as the leader to a majority.',
+      seconds(health?.roundTripAgeMs),
+    ],
+    quorate_disk_wait_seconds: [
+      'For how long the oldest unfinished disk operation has been waiting.',
+      seconds(health?.diskWaitMs),
+    ],
+    quorate_member_healthy: [
+      '1 if the member answers the leader and has stored the recent writes. Reported by the leader only, and not for spares.',
+      members
+        .filter((each) => each.condition !== undefined)
+        .map((each) => ({ labels: labels(each), value: each.condition === 'healthy' ? 1 : 0 })),
     ],
   };
 }

@@ -1,5 +1,12 @@
 // The part of this folder that belongs to the package's public API.
-import type { BackupReport, LogRecord, NodeId, Role } from '../base/public.ts';
+import type {
+  BackupReport,
+  HealthEvidence,
+  LogRecord,
+  MemberCondition,
+  NodeId,
+  Role,
+} from '../base/public.ts';
 
 /** A node's current measurements, from `node.measurements()` or as JSON on the HTTP port. Counters begin at startup. */
 export interface NodeMeasurements {
@@ -101,6 +108,10 @@ export interface RaftMeasurements {
   readonly leader?: { readonly id: string; readonly address: string } | undefined;
   /** Whether the node may have lost data, and so has no vote. */
   readonly quarantined: boolean;
+  /** Whether the node is healthy, or else why not; missing unless it is a voter or a stand-by. */
+  readonly condition?: MemberCondition | undefined;
+  /** The evidence from which `condition` follows. */
+  readonly health?: HealthEvidence | undefined;
   readonly lastIndex: number;
   readonly stored: number;
   readonly commit: number;
@@ -124,6 +135,8 @@ export interface MemberMeasurements {
   readonly lag?: number | undefined;
   /** Raft replication mode: 'probe', 'pipeline' or 'snapshot', or 'silent' if the member does not answer the leader. */
   readonly replication?: string | undefined;
+  /** Whether the member is healthy as far as the leader can see; missing for a spare. */
+  readonly condition?: MemberCondition | undefined;
 }
 
 export interface LogMeasurements {

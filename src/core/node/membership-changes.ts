@@ -49,6 +49,7 @@ export function changeError(error: ChangeError, leader: string | undefined): Quo
 
 interface ChangingNode extends NodeContext {
   readonly epochs: { readonly isActive: boolean };
+  readonly succession: { choose(): Promise<NodeId | undefined> };
   readonly leaderHint: LeaderHint | undefined;
 }
 
@@ -69,7 +70,7 @@ export class PendingChanges {
     return this.#run((tag) => this.#node.consensus.step({ kind: 'change', change, tag }));
   }
 
-  /** Ends open transactions, replicates everything, and makes `target` the leader; 0n = Raft chooses a voter (S1). */
+  /** Ends open transactions, replicates everything, and makes `target` the leader; 0n = a healthy voter (S1). */
   async transfer(target: NodeId, graceMs = TRANSFER_GRACE_MS): Promise<void> {
     if (!this.#node.isLeader) throw changeError('not-leader', this.#node.leader?.address);
     if (this.#isHandingOver) throw changeError('cannot-change', undefined);
@@ -80,11 +81,25 @@ export class PendingChanges {
   }
 
   async #transfer(target: NodeId, graceMs: number): Promise<void> {
-    const { calls, consensus, epochs } = this.#node;
+    const { calls, epochs, succession } = this.#node;
+    // If no voter is healthy, Raft tries the one that has the most of the log.
+    const successor = target === 0n ? ((await succession.choose()) ?? 0n) : target;
+    if (!this.#node.isLeader) throw changeError('not-leader', this.#node.leader?.address);
     const id = calls.nextId();
     const isDrained = epochs.isActive;
     // Have the SQL thread end all transactions and propose their changes. It begins no new one until `resume`.
     if (isDrained) await calls.ask('drained', { kind: 'drain', id, graceMs });
+    try {
+      await this.transferAtOnce(successor);
+    } finally {
+      if (isDrained) calls.post({ kind: 'resume', id });
+    }
+  }
+
+  /** Makes `target` the leader without waiting for the SQL thread, whose transactions end as in an election. */
+  async transferAtOnce(target: NodeId): Promise<void> {
+    const { consensus } = this.#node;
+    if (this.isTransferring) throw changeError('cannot-change', undefined);
     this.isTransferring = true;
     try {
       await this.#run((tag) => consensus.step({ kind: 'transfer', target, tag }));
@@ -92,7 +107,6 @@ export class PendingChanges {
       this.isTransferring = false;
       // Announce the leader again: during the transfer listeners were told there is none, and it may have failed.
       this.#node.emit({ kind: 'leader', leader: this.#node.leaderHint });
-      if (isDrained) calls.post({ kind: 'resume', id });
     }
   }
 

@@ -1,6 +1,7 @@
 // The types of this folder that the package exports.
 import type {
   BackupReport,
+  HealthEvidence,
   LogIndex,
   Member,
   NodeId,
@@ -52,6 +53,8 @@ export interface NodeStatus extends ProgramReport {
   readonly quarantined: boolean;
   /** True if the disk is full. The node stores no writes until space is free again. */
   readonly diskFull: boolean;
+  /** Recent evidence that this node makes progress, from which its health is judged. */
+  readonly health: HealthEvidence;
   /** Event counts since this node started. */
   readonly counters: {
     readonly entriesProposed: number;
@@ -75,6 +78,8 @@ export interface NodeStatus extends ProgramReport {
     /** Replication state: 'probe', 'pipeline', 'snapshot', or 'silent' (a spare, or no recent answer). */
     readonly state: string;
     readonly lag: number;
+    /** The evidence that the leader has, which says nothing about the member's disk or what it has applied. */
+    readonly health: HealthEvidence;
   }[];
   /** The node's software and host; undefined if they are unknown. */
   readonly profile?: ProfileReport | undefined;

@@ -1,4 +1,4 @@
-import { PAGE_SIZE_BYTES } from '../../common/base/index.ts';
+import { conditionOf, PAGE_SIZE_BYTES } from '../../common/base/index.ts';
 import type { MemberMeasurements, NodeReport } from '../../common/metrics/index.ts';
 import type { MachineStatistics } from '../machine/index.ts';
 import type { NodeStatus } from './contract.ts';
@@ -25,6 +25,9 @@ export function nodeReport(
       term,
       leader: leader && { id: `${leader.id}`, address: leader.address },
       quarantined,
+      condition:
+        memberRole === undefined || memberRole === 'spare' ? undefined : conditionOf(status),
+      health: status.health,
       lastIndex,
       stored,
       commit,
@@ -68,8 +71,8 @@ function members(status: NodeStatus): readonly MemberMeasurements[] {
   return status.members.map(({ id, address, role }) => {
     const follower = status.followers.find((each) => each.id === id);
     const known = { id: `${id}`, address, role };
-    return follower === undefined
-      ? known
-      : { ...known, lag: follower.lag, replication: follower.state };
+    if (follower === undefined) return known;
+    const condition = role === 'spare' ? undefined : conditionOf(follower);
+    return { ...known, lag: follower.lag, replication: follower.state, condition };
   });
 }

@@ -35,6 +35,14 @@ describe('adjustment (roles-and-app.md §3.2)', () => {
     expect(change?.candidates ?? []).toEqual(candidates);
   });
 
+  test('an unhealthy member is not promoted, neither for a lost voter nor for one that stops (M31)', () => {
+    const unhealthy = (text: string) =>
+      members(text).map((member) => ({ ...member, isUnhealthy: member.id === 4n }));
+    expect(adjustRoles(unhealthy('VVvSS'), 1n, TARGETS)?.candidates).toEqual([5n]);
+    expect(adjustRoles(unhealthy('VVvS'), 1n, TARGETS)).toBe(undefined);
+    expect(handoverRole(unhealthy('VVVS'), 1n)).toBe(undefined);
+  });
+
   test('rule 3: a failure domain without a voter gets one', () => {
     expect(adjustRoles(members('VVVS', '1122'), 1n, TARGETS)).toBe(undefined);
     const change = adjustRoles(members('VVVSP', '11122'), 1n, TARGETS);

@@ -2,6 +2,8 @@ import type { Member, NodeId, Role } from '../../common/base/index.ts';
 
 export interface MemberState extends Member {
   readonly online: boolean;
+  /** True if the member answers, but makes no progress. It is not promoted. */
+  readonly isUnhealthy?: boolean;
   readonly failureDomain: bigint;
   /** Members with a lower weight are promoted first. */
   readonly weight: bigint;
@@ -88,9 +90,10 @@ function domains(members: readonly MemberState[]): Set<bigint> {
   return new Set(members.map((member) => member.failureDomain));
 }
 
-/** Sorts candidates for promotion: those whose failure domain is not in `used` first, then by ascending weight. */
+/** Returns the healthy candidates for promotion: first those whose failure domain is not in `used`, then by weight. */
 function byPreference(members: readonly MemberState[], used: ReadonlySet<bigint>): MemberState[] {
-  return members.toSorted((a, b) => {
+  const healthy = members.filter(({ isUnhealthy }) => !isUnhealthy);
+  return healthy.sort((a, b) => {
     const domain = Number(used.has(a.failureDomain)) - Number(used.has(b.failureDomain));
     return domain === 0 ? compare(a.weight, b.weight) : domain;
   });

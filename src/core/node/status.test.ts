@@ -10,5 +10,6 @@ test('the lag of an empty member is at most the length of the log, although a re
       { id: 3n, match: FIRST_RESTORED_INDEX + 15, state: 'pipeline', heardAt: 1 },
     ],
   } as unknown as Parameters<typeof followersOf>[0];
-  expect(followersOf(raft, 0).map(({ lag }) => lag)).toEqual([20, 5]);
+  const health = { of: () => ({ diskWaitMs: 0, limitMs: 5_000 }) };
+  expect(followersOf(raft, health, 0).map(({ lag }) => lag)).toEqual([20, 5]);
 });

@@ -2,6 +2,7 @@ import { logIndex } from '../../common/base/index.ts';
 import type { NodeProfile } from '../../common/metrics/index.ts';
 import type { Raft } from '../raft/index.ts';
 import type { NodeStatus, ProgramReport } from './contract.ts';
+import type { HealthMonitor } from './health/health-monitor.ts';
 import type { NodeParts } from './node-parts.ts';
 
 /** Returns the status of a node. `program` and `profile` come from the application that runs the node. */
@@ -32,10 +33,11 @@ export function nodeStatus(
     databases: [...parts.databases],
     quarantined: raft.quarantined,
     diskFull: parts.consensus.isDiskFull,
+    health: parts.health.own(),
     counters: { ...parts.counters, syncs: log.syncs, entriesWritten: log.entriesWritten },
     logBytes: log.bytes,
     work: recorder.work.list(),
-    followers: followersOf(raft, clock.now() - parts.timers.electionTimeoutMs),
+    followers: followersOf(raft, parts.health, clock.now() - parts.timers.electionTimeoutMs),
     ...program,
     profile: profile && {
       ...profile,
@@ -48,12 +50,14 @@ export function nodeStatus(
 /** Returns each follower's replication state and lag. One that has not answered since `heardSince` is 'silent'. */
 export function followersOf(
   { log, followers }: Pick<Raft, 'log' | 'followers'>,
+  health: Pick<HealthMonitor, 'of'>,
   heardSince: number,
 ): NodeStatus['followers'] {
-  return followers.map(({ id, match, state, heardAt }) => {
+  return followers.map((follower) => {
+    const { id, match, state, heardAt } = follower;
     const isHeard = heardAt !== undefined && heardAt >= heardSince;
     // The lag leaves out entries that were compacted away, because the follower gets those as a snapshot.
     const lag = log.lastIndex - Math.max(match, log.firstIndex - 1);
-    return { id, match, state: isHeard ? state : 'silent', lag };
+    return { id, match, state: isHeard ? state : 'silent', lag, health: health.of(follower) };
   });
 }

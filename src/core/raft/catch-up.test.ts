@@ -216,8 +216,10 @@ test('entries that a leader commits before its disk has them leave memory when t
   run.write = (node) => node !== leader && cluster.persist(node);
   for (let i = 0; i < 100; i++) run.propose();
   run.pass(200);
-  expect(leader.raft?.commit).toBe(leader.raft?.log.lastIndex);
+  // Its memory for the log holds 20 of these entries, and the others wait for its disk (S19).
+  expect(leader.raft?.commit).toBe((leader.raft?.durability.stored ?? 0) + 20);
   while (cluster.persist(leader));
+  expect(leader.raft?.commit).toBe(leader.raft?.log.lastIndex);
   expect(leader.raft?.log.firstCachedIndex).toBe((leader.raft?.log.lastIndex ?? 0) + 1);
 });
 

@@ -25,6 +25,8 @@ export function mayCampaign(raft: RaftState): boolean {
 
 export function onElectionTimeout(raft: RaftState): void {
   raft.randomizeElectionTimer();
+  // A node whose disk has not stored its last candidacy would collect votes again and again, but could never lead.
+  if (raft.vote === raft.id && !raft.durability.metadataDurable && !raft.isOnlyVoter) return;
   // A candidate votes for itself, which a lease from before the restart may forbid.
   if (raft.now >= raft.noVoteUntil && mayCampaign(raft)) campaign(raft, false);
 }

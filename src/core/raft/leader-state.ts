@@ -59,7 +59,6 @@ export interface ReadRound {
 /** Reads that wait for a proof that this node still leads (M6). */
 export class PendingReads {
   waiting: number[] = [];
-  askedAt = Number.NEGATIVE_INFINITY;
   readonly inFlight: ReadRound[] = [];
   /** When a leadership check was last sent. Starts at −∞, so that a new leader sends its first check at once. */
   sentAt = Number.NEGATIVE_INFINITY;

@@ -45,7 +45,6 @@ export function onLeaseRequested(raft: RaftState, peer: NodeId): void {
   // Counting from the oldest unacknowledged entry bounds its wait, even if the holder's disk has stalled.
   const until = lacksSince + raft.promiseMs;
   leaseHolders.set(peer, Math.max(until, leaseHolders.get(peer) ?? until));
-  leadership.reads.askedAt = raft.now;
 }
 
 /** Returns when this node's promise to a partner ends. */

@@ -19,10 +19,7 @@ const ROUNDS_IN_FLIGHT_MAX = 2;
 export function addRead(raft: RaftState, tag: number): void {
   const { leadership } = raft;
   if (leadership === undefined) raft.effect({ kind: 'read-failed', tag });
-  else {
-    leadership.reads.waiting.push(tag);
-    leadership.reads.askedAt = raft.now;
-  }
+  else leadership.reads.waiting.push(tag);
 }
 
 /**

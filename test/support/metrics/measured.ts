@@ -25,6 +25,8 @@ export function measured(more: Partial<NodeMeasurements> = {}): NodeMeasurements
       term: 3,
       leader: { id: '18446744073709551615', address: 'n1:9001' },
       quarantined: false,
+      condition: 'healthy',
+      health: { caughtUpAgeMs: 400, roundTripAgeMs: 400, diskWaitMs: 0, limitMs: 5_000 },
       lastIndex: 9,
       stored: 9,
       commit: 9,
@@ -34,7 +36,14 @@ export function measured(more: Partial<NodeMeasurements> = {}): NodeMeasurements
       elections: 1,
       members: [
         { id: '18446744073709551615', address: 'n1:9001', role: 'voter' },
-        { id: '2', address: 'n2:9001', role: 'voter', lag: 5, replication: 'silent' },
+        {
+          id: '2',
+          address: 'n2:9001',
+          role: 'voter',
+          lag: 5,
+          replication: 'silent',
+          condition: 'cut-off',
+        },
       ],
     },
     log: {

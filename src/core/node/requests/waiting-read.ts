@@ -7,7 +7,7 @@ import type { ReadCondition } from './routing.ts';
 
 /**
  * Delay in ms before a read that waits for its session's log index asks the leader whether that index exists. It
- * doubles on each retry. Asking also makes the leader send its commit index at once, and later ones with less delay.
+ * doubles on each retry. Asking also makes the leader send its commit index at once.
  */
 const VERIFY_INDEX_MS = 5;
 /** After waiting this many ms for its log index, a read fails so it can go elsewhere: this node may be cut off. */

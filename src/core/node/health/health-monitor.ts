@@ -1,0 +1,152 @@
+import {
+  conditionOf,
+  conditionText,
+  EVIDENCE_LIMIT_MS,
+  type HealthEvidence,
+  type LogIndex,
+  type Timer,
+} from '../../../common/base/index.ts';
+import { withDiskErrors } from '../../log/index.ts';
+import type { Follower } from '../../raft/index.ts';
+import type { NodeContext } from '../context.ts';
+import type { OtherMembers } from '../peers/other-members.ts';
+import type { ReadIndex } from '../read-index.ts';
+import type { Replica } from '../replica.ts';
+import { CommitSamples } from './commit-samples.ts';
+import type { WatchedDisk } from './watched-disk.ts';
+
+/** Interval at which evidence is collected. */
+const CHECK_MS = 1_000;
+/** A disk that has been idle for this long is probed, which happens at every second check. */
+const DISK_IDLE_MS = 1.5 * CHECK_MS;
+/** Evidence counts for at least this many election timeouts, so that it outlasts an election. */
+const LIMIT_ELECTIONS = 3;
+
+interface MonitoredNode extends NodeContext {
+  readonly replica: Replica;
+  readonly reads: ReadIndex;
+  readonly otherMembers: OtherMembers;
+  readonly epochs: { readonly isActive: boolean };
+  readonly succession: { check(isDiskStalled: boolean): Promise<void> };
+}
+
+/** Collects the evidence by which this node, and on a leader each follower, is judged (M31). It writes nothing. */
+export class HealthMonitor {
+  readonly #node: MonitoredNode;
+  readonly #disk: WatchedDisk;
+  readonly #samples = new CommitSamples();
+  #timer: Timer | undefined;
+  #diskProbe: Promise<void> | undefined;
+  #isAsking = false;
+  #isDiskStalled = false;
+
+  constructor(node: MonitoredNode, disk: WatchedDisk) {
+    this.#node = node;
+    this.#disk = disk;
+  }
+
+  start(): void {
+    this.#timer = this.#node.options.clock.after(CHECK_MS, () => {
+      this.start();
+      this.#askLeader();
+      this.#checkDisk();
+    });
+  }
+
+  /** Resolves when the monitor no longer uses the disk. */
+  async stop(): Promise<void> {
+    this.#timer?.cancel();
+    await this.#diskProbe;
+  }
+
+  own(): HealthEvidence {
+    const { raft, epochs, replica } = this.#node;
+    // A leader has the pages of its own entries, although a long statement may keep the SQL thread from saying so.
+    const applied = epochs.isActive ? raft.commit : replica.applied.index;
+    const index = Math.min(raft.durability.stored, applied);
+    return this.#evidence(index, this.#samples.newestAt, this.#disk.waitMs());
+  }
+
+  /** Returns what a leader sees of a follower of any release: its answers, and how much of the log it has stored. */
+  of({ match, heardAt }: Follower): HealthEvidence {
+    return this.#evidence(match, heardAt, 0);
+  }
+
+  /** Called on a leader when a majority has confirmed that it still led at the time `at`. */
+  leadershipProven(commit: LogIndex, at: number): void {
+    if (!this.#hasSampleWithin(CHECK_MS)) this.#samples.add(commit, at);
+  }
+
+  /** Called when the leader was heard. A node that has just started or was cut off does not wait for the next check. */
+  leaderHeard(): void {
+    if (!this.#hasSampleWithin(2 * CHECK_MS)) this.#askLeader();
+  }
+
+  #hasSampleWithin(ms: number): boolean {
+    const { newestAt } = this.#samples;
+    return newestAt !== undefined && this.#node.options.clock.now() - newestAt < ms;
+  }
+
+  #evidence(index: number, roundTripAt: number | undefined, diskWaitMs: number): HealthEvidence {
+    const { options, timers } = this.#node;
+    const now = options.clock.now();
+    const ageOf = (at: number | undefined): number | undefined =>
+      at === undefined ? undefined : Math.max(0, Math.round(now - at));
+    return {
+      caughtUpAgeMs: ageOf(this.#samples.completeAt(index)),
+      roundTripAgeMs: ageOf(roundTripAt),
+      diskWaitMs: Math.round(diskWaitMs),
+      limitMs: Math.max(EVIDENCE_LIMIT_MS, Math.round(LIMIT_ELECTIONS * timers.electionTimeoutMs)),
+    };
+  }
+
+  /**
+   * Asks the leader for its commit index, as a read does. Heartbeats would not do: they may have queued for long behind
+   * entries, and they do not show that the leader hears this node.
+   */
+  #askLeader(): void {
+    const { raft, options, timers, reads, replica, otherMembers } = this.#node;
+    const now = options.clock.now();
+    // An answer means nothing unless the leader can also reach this node with its log.
+    const isFollowing =
+      raft.role === 'follower' && now - raft.leaderHeardAt < timers.electionTimeoutMs;
+    if (!isFollowing || this.#isAsking) return;
+    if (otherMembers.isC(raft.leader)) {
+      // C dqlite has no such request, so its heartbeats have to count.
+      const { applied, lag } = replica.staleness();
+      this.#samples.add(applied + lag, raft.leaderHeardAt);
+    } else if (otherMembers.isKnown(raft.leader)) {
+      this.#isAsking = true;
+      reads.ask((proof) => {
+        this.#isAsking = false;
+        if (proof !== undefined) this.#samples.add(proof.index, now);
+      });
+    }
+  }
+
+  #checkDisk(): void {
+    const { options, succession } = this.#node;
+    if (options.clock.now() - this.#disk.syncedAt >= DISK_IDLE_MS) this.#probeDisk();
+    const facts = { health: this.own() };
+    const isStalled = conditionOf(facts) === 'disk-stalled';
+    if (isStalled && !this.#isDiskStalled) {
+      const text = `this node ${conditionText(facts)}: check the device and its connection`;
+      options.logger('warn', text, { directory: this.#disk.path });
+    } else if (!isStalled && this.#isDiskStalled) options.logger('info', 'the disk works again');
+    this.#isDiskStalled = isStalled;
+    succession.check(isStalled).catch((error: unknown) => this.#node.fatal(error));
+  }
+
+  /** Syncs the unchanged directory. That writes nothing, but hangs if the file system or the device's flush does. */
+  #probeDisk(): void {
+    this.#diskProbe ??= withDiskErrors(
+      this.#disk.syncDirectory(),
+      'syncing the data directory',
+    ).then(
+      () => {
+        this.#diskProbe = undefined;
+      },
+      (error: unknown) => this.#node.fatal(error),
+    );
+  }
+}

@@ -1,0 +1,29 @@
+import type { NodeStatusReport } from '../client/index.ts';
+import {
+  conditionOf,
+  conditionText,
+  type HealthFacts,
+  notReady,
+  type Readiness,
+  SERVING,
+} from '../common/base/index.ts';
+
+/** Returns whether a node can answer queries, and whether it is healthy, so that the next node can be restarted. */
+export function nodeReadiness(
+  status: HealthFacts & Pick<NodeStatusReport, 'memberRole' | 'leader'>,
+): Readiness {
+  const { memberRole, leader, quarantined, health } = status;
+  // A spare has no data to catch up on: it forwards all requests to other members.
+  if (memberRole === 'spare') return SERVING;
+  if (memberRole === undefined && !quarantined) {
+    return notReady('the node is not a member of a cluster yet');
+  }
+  const condition = conditionOf(status);
+  if (condition === 'healthy') return SERVING;
+  if (condition === 'cut-off' && leader === undefined) return notReady('no leader is known');
+  const reason = `the node ${conditionText(status)}`;
+  // Queries work on a disk that stores nothing, as long as the node misses no write. So when all disks are full or
+  // stalled at once, the instances stay in the load balancer.
+  const canQuery = conditionOf({ quarantined, health: { ...health, diskWaitMs: 0 } }) === 'healthy';
+  return canQuery ? { ...SERVING, unhealthy: reason } : notReady(reason);
+}

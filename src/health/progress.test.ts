@@ -1,0 +1,60 @@
+import { expect, test } from 'vitest';
+import { answering, MEMBERS, stateOf } from '../../test/support/health/answers.ts';
+import { type HealthEvidence, overallReadiness, whyNotReady } from '../common/base/index.ts';
+import { assessCluster } from './health.ts';
+import { nodeReadiness } from './node-readiness.ts';
+
+const RECENT = { caughtUpAgeMs: 900, roundTripAgeMs: 900, diskWaitMs: 3, limitMs: 5_000 };
+const evidence = (changes: Partial<HealthEvidence> = {}) => ({ health: { ...RECENT, ...changes } });
+const assessed = (...states: object[]) =>
+  assessCluster({
+    members: MEMBERS,
+    answers: new Map(states.map((state, i) => answering(BigInt(i + 1), state))),
+  });
+
+test.each([
+  [evidence({ diskWaitMs: 7_000 }), 'has not finished an operation for 7 s', 'serving'],
+  [evidence({ diskWaitMs: 7_000, caughtUpAgeMs: 7_000 }), 'stalled disk', 'not-ready'],
+  [evidence({ caughtUpAgeMs: 9_000 }), 'lacks writes of the last 9 s', 'not-ready'],
+  [evidence({ caughtUpAgeMs: undefined }), 'still catching up', 'not-ready'],
+  [evidence({ roundTripAgeMs: 6_000 }), 'no contact with the leader for 6 s', 'not-ready'],
+  [evidence({ roundTripAgeMs: undefined }), 'no contact with the leader yet', 'not-ready'],
+  [{ ...evidence(), diskFull: true }, 'full disk', 'serving'],
+  [{ ...evidence(), quarantined: true }, 'lost data', 'not-ready'],
+])('the status and the health checks agree on %j (M31)', (facts, reason, state) => {
+  const { ok, summary, members } = assessed(evidence(), evidence(), facts);
+  expect(ok).toBe(false);
+  expect(summary).toContain('2 of 3 voters are healthy. The cluster CANNOT survive');
+  expect(members[2].problem).toContain(reason);
+  const readiness = nodeReadiness({ ...stateOf(3n), ...facts });
+  expect(readiness.state).toBe(state);
+  const waiting = { state: 'waiting', reason: 'older instances' } as const;
+  expect(whyNotReady(overallReadiness([readiness, waiting]))).toContain(reason);
+});
+
+test('the status does not say that writes work under a leader whose disk has stalled', () => {
+  const verdict = assessed(evidence({ diskWaitMs: 6_000 }), evidence(), evidence());
+  expect(verdict).toMatchObject({ ok: false, writes: false });
+  expect(verdict.summary).toMatch(/^THE LEADER IS NOT HEALTHY/);
+});
+
+test('a member of an earlier release is judged by what the leader sees', () => {
+  const [two, three] = stateOf(1n).followers;
+  const followers = [
+    { ...two, ...evidence() },
+    { ...three, ...evidence({ caughtUpAgeMs: 8_000 }) },
+  ];
+  const { members } = assessed({ ...evidence(), followers }, {}, {});
+  expect(members.map(({ stores }) => stores)).toEqual([true, true, false]);
+});
+
+test('a node stays ready during an election, but not without a leader or a cluster', () => {
+  const reason = (changes: object) =>
+    whyNotReady(nodeReadiness({ ...stateOf(2n), ...evidence(), ...changes }));
+  const cutOff = { leader: undefined, ...evidence({ roundTripAgeMs: 10_000 }) };
+  expect(reason({})).toBe('');
+  expect(reason({ leader: undefined })).toBe('');
+  expect(reason(cutOff)).toContain('no leader');
+  expect(reason({ ...cutOff, memberRole: 'spare' })).toBe('');
+  expect(reason({ memberRole: undefined })).toContain('not a member');
+});
