@@ -47,8 +47,8 @@ export const backups = [
     patches: [
       [
         TASK,
-        'this.#log?.lostIn === last.name',
-        'this.#log?.lostIn === last.name && now - timeOf(last.name) >= 600_000',
+        'this.#toReplace === last.name',
+        'this.#toReplace === last.name && now - timeOf(last.name) >= 600_000',
       ],
     ],
     directed: RECOVERY,
@@ -72,6 +72,14 @@ export const backups = [
       ],
     ],
     directed: FULL,
+  },
+  {
+    name: 'backups-trust-an-object-whose-tag-has-changed',
+    rule: 'INTACT',
+    patches: [
+      ['backups/storage/s3-storage.ts', 'tag === this.#written.get(key)', 'this.#written.has(key)'],
+    ],
+    directed: [SIMULATED, 'a damaged file is reported'],
   },
   {
     name: 'backups-date-a-backlog-by-its-arrival',

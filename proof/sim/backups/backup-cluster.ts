@@ -11,6 +11,7 @@ import { BackupPromises } from './promises.ts';
 
 /** The promises are checked this often. */
 const STEP_MS = 500;
+export const ROW_BYTES = 1_500;
 const SETUP_MS = 60_000;
 const CALL = { timeoutMs: 5_000 };
 const DATABASES = ['a', 'b'] as const;
@@ -29,6 +30,8 @@ export class BackupCluster {
   readonly promises: BackupPromises;
   members: readonly BackupMember[] = [];
   isWriting = true;
+  /** Maximum size of a row. */
+  rowBytes: number = ROW_BYTES;
   readonly #world: World;
   readonly #plan: ClusterPlan;
   readonly #setting: BackupSetting;
@@ -86,7 +89,7 @@ export class BackupCluster {
   async #insert(id: number): Promise<void> {
     const database = this.#client.database(DATABASES[randomBelow(this.#random, DATABASES.length)]);
     // Random bytes do not compress, so log files fill up.
-    const body = new Uint8Array(randomBelow(this.#random, 1_500));
+    const body = new Uint8Array(randomBelow(this.#random, this.rowBytes));
     fillRandom(this.#random, body);
     const sentAt = this.#world.scheduler.wallMs();
     const { index } = await database.execute('insert into t values (?, ?)', [id, body], CALL);
@@ -126,6 +129,12 @@ export class BackupCluster {
     };
     if (await this.until(isSaved, limitMs)) return;
     throw new Violation('GAP', `${limitMs} ms after ${after}, writes do not reach the backups`);
+  }
+
+  /** Whether no backup is being made, and all members know the newest one. */
+  get isSettled(): boolean {
+    const known = new Set(this.members.map(({ report }) => report?.last));
+    return known.size === 1 && this.members.every(({ staged }) => staged.size === 0);
   }
 
   get problems(): readonly string[] {
@@ -181,7 +190,12 @@ export class BackupCluster {
       const folders = [...this.folders];
       const whole = folders.filter(([, files]) => files.includes(MANIFEST));
       if (whole.length > must(this.#plan.schedule.keep)) return `${whole.length} backups`;
-      const rest = isStrict && folders.find((folder) => !whole.includes(folder));
+      // Without its manifest, nothing shows that the copy of a deleted database is ours to remove.
+      const isUnlisted = ([name, files]: (typeof folders)[number]): boolean =>
+        this.promises.damaged.get(name) === MANIFEST &&
+        files.every((file) => file.startsWith('tenant-'));
+      const rest =
+        isStrict && folders.find((folder) => !whole.includes(folder) && !isUnlisted(folder));
       if (rest) return `${rest[0]} with ${rest[1]}`;
       return this.members.flatMap(({ staged }) => [...staged.keys()]).join();
     };

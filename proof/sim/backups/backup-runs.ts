@@ -4,7 +4,8 @@ import { drawProfile } from '../profile/profile.ts';
 import { drawPartition } from '../world/partitions.ts';
 import { type Platform, streamOf, World } from '../world/world.ts';
 import { BackupCluster } from './backup-cluster.ts';
-import { type CallFault, FULL } from './bucket.ts';
+import { type CallFault, DAMAGES, type Damage, FULL } from './bucket.ts';
+import { damageFile, TARGETS, type Target } from './damaged-files.ts';
 import type { BackupTools } from './tools.ts';
 
 const DAY_MS = 86_400_000;
@@ -36,6 +37,8 @@ const FAULTS = [
   'idle',
   'recover',
   'delete',
+  'damage',
+  'damage',
 ] as const;
 
 /** Seeds reach the last three by outages, mishaps and kills. */
@@ -150,6 +153,7 @@ class BackupRun {
     const durationMs = this.#pick([5_000, 20_000, 42_000, 60_000]);
     if (fault === 'recover') return await this.#recover();
     if (fault === 'delete') return await this.#deleteBackups();
+    if (fault === 'damage') return await this.#damage();
     if (fault === 'full') return await this.#outage(fault, 60_000);
     if (fault === 'unfinished-upload') return await this.#cutCompletion();
     if (fault === 'restart-in-outage') return await this.#restartInOutage();
@@ -225,16 +229,20 @@ class BackupRun {
   async #deleteBackups(): Promise<void> {
     const cluster = this.#cluster;
     await this.#heal();
-    const isSettled = (): boolean =>
-      new Set(cluster.members.map(({ report }) => report?.last)).size === 1 &&
-      cluster.members.every(({ staged }) => staged.size === 0);
-    if (!(await cluster.until(isSettled, HEAL_MS))) return;
+    if (!(await cluster.until(() => cluster.isSettled, HEAL_MS))) return;
     const { folders } = cluster;
     for (const [folder, files] of folders)
       for (const file of files) cluster.bucket.erase(`${folder}/${file}`);
     cluster.promises.vandalized(folders.keys());
     // A member notices it at its next listing.
     await cluster.expectSaved(GAP_MS + 15_000, 'the backups were deleted');
+  }
+
+  async #damage(): Promise<void> {
+    await this.#heal();
+    const [target, damage] = [this.#pick(TARGETS), this.#pick(DAMAGES)];
+    this.#world.say(`${damage}: ${target}`);
+    await damageFile(this.#cluster, target, damage);
   }
 
   #repair(): void {
@@ -258,6 +266,26 @@ class BackupRun {
   #pick<T>(choices: readonly T[]): T {
     return choices[randomBelow(this.#random, choices.length)];
   }
+}
+
+/** Runs a cluster with a daily backup, of which one file is damaged. Resolves to the problems that were reported. */
+export async function runWithDamage(
+  options: BackupRunOptions,
+  nodes: number,
+  target: Target,
+  damage: Damage,
+): Promise<readonly string[]> {
+  const schedule = { everyMs: DAY_MS, to: 's3://bucket', keep: 1 };
+  const plan = { schedule, tools: options.tools, checkMs: 2_000, writeEveryMs: 2_000 };
+  const cluster = new BackupCluster(worldOf(options, 1, nodes), plan);
+  await cluster.start();
+  await cluster.expectSaved(GAP_MS, 'the start');
+  await cluster.advance(CALM_MS);
+  if (cluster.bucket.downloads > 0)
+    throw new Violation('INTACT', 'a member has downloaded files that it wrote itself');
+  const problems = await damageFile(cluster, target, damage);
+  await cluster.expectTidy(HEAL_MS, false);
+  return problems;
 }
 
 /** What can happen at one call: a fault of the bucket, or the death of the process that has just sent it. */

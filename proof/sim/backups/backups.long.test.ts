@@ -1,7 +1,13 @@
 import process from 'node:process';
 import { afterAll, expect, test } from 'vitest';
 import { loadSqlite, sha256, turn } from '../platform.ts';
-import { CALL_FAULTS, runBackupSeed, runWithFaultAtCall, runWithOneFault } from './backup-runs.ts';
+import {
+  CALL_FAULTS,
+  runBackupSeed,
+  runWithDamage,
+  runWithFaultAtCall,
+  runWithOneFault,
+} from './backup-runs.ts';
 import { RealTools } from './real-tools.ts';
 
 /*
@@ -24,7 +30,7 @@ function failure(run: string): (cause: unknown) => never {
 }
 
 test(
-  'seeds: backups keep their promises under faults (SAVED, LAG, KEPT, TIDY, GAP, WHEN)',
+  'seeds: backups keep their promises under faults (SAVED, LAG, KEPT, TIDY, GAP, INTACT, WHEN)',
   async () => {
     const quiet: number[] = [];
     const failed: string[] = [];
@@ -87,6 +93,21 @@ test('an upload that the server has not finished is no backup', async () => {
 test('writes reach the backups within half a minute of a recovery', async () => {
   expect((await runWithOneFault(options, 'recover')).restores).toBeGreaterThan(5);
 });
+
+test.each([
+  ['first log file', 'empty', 1],
+  ['first log file', 'delete', 3],
+  ['last log file', 'cut', 1],
+  ['last log file', 'delete', 1],
+  ['database', 'overwrite', 1],
+  ['manifest', 'empty', 1],
+] as const)(
+  'a damaged file is reported and replaced (INTACT): %s, %s',
+  async (target, damage, nodes) => {
+    const problems = await runWithDamage(options, nodes, target, damage);
+    expect(problems.join()).toContain('A new backup will be made');
+  },
+);
 
 test('a seed with backups gives the same run each time', async () => {
   expect(await runBackupSeed(options, 2)).toEqual(await runBackupSeed(options, 2));

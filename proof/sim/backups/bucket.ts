@@ -1,5 +1,16 @@
-import type { S3Request, S3Response, S3Transport } from '../../../src/backups/index.ts';
-import { onAbort, type Random, withResolvers } from '../../../src/common/base/index.ts';
+import {
+  MANIFEST,
+  type S3Request,
+  type S3Response,
+  type S3Transport,
+} from '../../../src/backups/index.ts';
+import {
+  must,
+  onAbort,
+  type Random,
+  randomBelow,
+  withResolvers,
+} from '../../../src/common/base/index.ts';
 import type { ProcessClock, Scheduler } from '../twins/scheduler.ts';
 
 /** What happens to a call. */
@@ -21,6 +32,10 @@ export type CallFault =
   | 'cut'
   | 'cut-after';
 
+/** What somebody else does to an object. 'overwrite' keeps its size. */
+export const DAMAGES = ['empty', 'cut', 'overwrite', 'delete'] as const;
+export type Damage = (typeof DAMAGES)[number];
+
 /** The code with which a full bucket refuses. */
 export const FULL = 'QuotaExceeded';
 const PAGE_KEYS = 4;
@@ -34,6 +49,8 @@ export class SimulatedBucket {
   /** Grows with each change of `objects`. */
   version = 0;
   calls = 0;
+  /** Number of downloads of databases and log files. */
+  downloads = 0;
   /** Called for each request of a host when it is sent. */
   fault: (host: string, request: S3Request) => CallFault | undefined = () => undefined;
   /** Called when an object has been stored. */
@@ -41,6 +58,7 @@ export class SimulatedBucket {
   readonly #scheduler: Scheduler;
   readonly #random: Random;
   readonly #uploads = new Map<string, Uint8Array[]>();
+  readonly #tags = new Map<string, string>();
 
   constructor(scheduler: Scheduler, random: Random) {
     this.#scheduler = scheduler;
@@ -50,6 +68,15 @@ export class SimulatedBucket {
   erase(key: string): void {
     this.objects.delete(key);
     this.version++;
+  }
+
+  damage(key: string, damage: Damage): void {
+    const bytes = Uint8Array.from(must(this.objects.get(key)));
+    // The last bytes may be padding or white space.
+    const at = randomBelow(this.#random, bytes.length - 32);
+    if (damage === 'delete') this.erase(key);
+    else if (damage === 'overwrite') this.#set(key, bytes.fill(0x55, at));
+    else this.#set(key, bytes.subarray(0, damage === 'cut' ? at : 0));
   }
 
   /** Returns the way from one process to the bucket. A request takes effect even if its sender dies or stops waiting. */
@@ -100,7 +127,7 @@ export class SimulatedBucket {
     return isXml ? { ...response, text: response.text.slice(0, length) } : undefined;
   }
 
-  #answer({ method, key, query, body = new Uint8Array() }: S3Request): S3Response {
+  #answer({ method, key, query, isStream, body = new Uint8Array() }: S3Request): S3Response {
     if (key === undefined) return this.#list(query);
     if (query.uploads !== undefined) {
       const id = String(this.calls);
@@ -115,19 +142,29 @@ export class SimulatedBucket {
       else this.#uploads.delete(upload);
       if (method !== 'POST') return success('');
       this.#store(key, Buffer.concat(parts));
-      return document('CompleteMultipartUploadResult', '<ETag>"1"</ETag>');
+      return document('CompleteMultipartUploadResult', `<ETag>${this.#tags.get(key)}</ETag>`);
     }
-    if (method === 'PUT') this.#store(key, body);
-    else if (method === 'DELETE') this.erase(key);
+    if (method === 'PUT') {
+      this.#store(key, body);
+      return { ...success(''), headers: new Headers({ etag: must(this.#tags.get(key)) }) };
+    }
+    if (method === 'DELETE') this.erase(key);
     if (method !== 'GET') return success('');
     const object = this.objects.get(key);
-    return object ? success(Buffer.from(object).toString()) : failure(404, 'NoSuchKey');
+    if (object === undefined) return failure(404, 'NoSuchKey');
+    if (isStream !== true) return success(Buffer.from(object).toString());
+    if (!key.endsWith(MANIFEST)) this.downloads++;
+    return { ...success(''), stream: streamOf(object) };
   }
 
   #store(key: string, bytes: Uint8Array): void {
-    this.objects.set(key, bytes);
-    this.version++;
+    this.#set(key, bytes);
     this.onStored(key);
+  }
+
+  #set(key: string, bytes: Uint8Array): void {
+    this.objects.set(key, bytes);
+    this.#tags.set(key, `"${++this.version}"`);
   }
 
   #list(query: S3Request['query']): S3Response {
@@ -138,7 +175,7 @@ export class SimulatedBucket {
     const page = keys.sort().slice(0, PAGE_KEYS);
     const contents = page.map(
       (key) =>
-        `<Contents><Key>${key}</Key><Size>${this.objects.get(key)?.length}</Size></Contents>`,
+        `<Contents><Key>${key}</Key><Size>${this.objects.get(key)?.length}</Size><ETag>${this.#tags.get(key)}</ETag></Contents>`,
     );
     const more =
       keys.length > PAGE_KEYS
@@ -149,6 +186,10 @@ export class SimulatedBucket {
 }
 
 const HEADERS = new Headers({ etag: '"1"' });
+
+async function* streamOf(bytes: Uint8Array): AsyncGenerator<Uint8Array> {
+  yield bytes;
+}
 
 function success(text: string): S3Response {
   return { status: 200, headers: HEADERS, text };

@@ -96,6 +96,7 @@ export class BackupMember {
       clock,
       open,
       gzip: async (bytes) => tools.gzip(bytes),
+      gunzip: async (bytes) => tools.gunzip(bytes),
       requireFreeSpace: () => Promise.resolve(),
       writeLog: async (path, name, bytes) => {
         const file = await (await open(path)).open(name, 'create');

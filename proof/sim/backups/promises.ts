@@ -29,6 +29,8 @@ interface Progress {
 /** Compares what the members say about the backups with what a restore from the bucket really has. */
 export class BackupPromises {
   readonly writes: AcknowledgedWrite[] = [];
+  /** The vandalized backups of which only a single file was hit, with its name. */
+  readonly damaged = new Map<string, string>();
   /** Number of restores that were run. */
   restores = 0;
   readonly #setting: BackupSetting;
@@ -39,7 +41,7 @@ export class BackupPromises {
   };
   readonly #progress = new Map<BackupMember, Progress>();
   readonly #everStored = new Set<string>();
-  /** The backups that somebody else has deleted files of, and when. What is said about them counts only as an alarm. */
+  /** The backups that somebody else has deleted or damaged files of, and when. What is said about them counts only as an alarm. */
   readonly #vandalized = new Map<string, number>();
 
   constructor(setting: BackupSetting, scheduler: Scheduler, fail: (error: Violation) => void) {
@@ -63,7 +65,7 @@ export class BackupPromises {
     return this.writes.find(({ id }) => this.#restored.ids?.has(id) !== true);
   }
 
-  /** Call this when somebody else has deleted these folders. */
+  /** Call this when somebody else has deleted or damaged files in these folders. */
   vandalized(folders: Iterable<string>): void {
     for (const folder of folders) this.#vandalized.set(folder, this.#scheduler.wallMs());
     this.#restored = { version: -1, ids: undefined };
@@ -147,7 +149,8 @@ export class BackupPromises {
     const what = `the write at ${write.index} has not been in the backups for ${Math.round(ageMs)} ms`;
     if (lagMs < ageMs && deletedAt === undefined)
       throw new Violation('LAG', `${what}, but ${address} reports a lag of ${lagMs} ms`);
-    if (ageMs > LAG_MAX_MS && problem === '')
+    // Only one member reads the files back, so `damageFile` checks what the members say together.
+    if (ageMs > LAG_MAX_MS && problem === '' && !this.damaged.has(last))
       throw new Violation('LAG', `${what}, but ${address} reports no problem`);
   }
 }

@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { gzipSync } from 'node:zlib';
+import { gunzipSync, gzipSync } from 'node:zlib';
 import { replayLog } from '../../../src/backups/restore/replay-log.ts';
 import { findRestorePoint } from '../../../src/backups/restore/restore-point.ts';
 import { openSource } from '../../../src/backups/storage/catalogue.ts';
@@ -25,6 +25,10 @@ export class RealTools implements BackupTools {
 
   gzip(bytes: Uint8Array): Uint8Array {
     return gzipSync(bytes, { level: 1 });
+  }
+
+  gunzip(bytes: Uint8Array): Uint8Array {
+    return gunzipSync(bytes);
   }
 
   sha256(bytes: Uint8Array): string {

@@ -10,6 +10,8 @@ export interface Archive {
   readonly manifest: Manifest;
   /** The last file of the log before any gap. */
   readonly last: LogFile | undefined;
+  /** True if files with later entries were seen beyond a gap. */
+  readonly hasGap: boolean;
 }
 
 /** 'missing' = there is no such backup; 'damaged' = it cannot be restored; 'unwanted' = it was made without a log. */
@@ -28,7 +30,8 @@ export async function readArchive(
     known ?? (await readManifest(storage, name, signal).catch(ignore('BACKUP_DAMAGED')));
   if (manifest === undefined || missingFile(folder, manifest)) return 'damaged';
   if (manifest.logAfter === undefined) return 'unwanted';
-  return { name, manifest, last: logOf([folder], manifest).chain.at(-1) };
+  const { chain, hasGap } = logOf([folder], manifest);
+  return { name, manifest, last: chain.at(-1), hasGap };
 }
 
 /**
@@ -51,7 +54,8 @@ export async function extendArchive(
       ? newer
       : await storage.folder(name, signal, MANIFEST.slice(0, -1));
     const isCurrent = last !== undefined && last.last >= Math.max(known.last, expected);
-    if (isCurrent && rest?.files.has(MANIFEST) === true) return { name, manifest, last };
+    if (isCurrent && rest?.files.has(MANIFEST) === true)
+      return { name, manifest, last, hasGap: false };
   }
   return await readArchive(storage, name, signal, manifest);
 }

@@ -6,6 +6,8 @@ export interface BackupPlatform {
   readonly clock: Clock;
   /** Compresses bytes with gzip, or only wraps them in its format. */
   gzip(bytes: Uint8Array<ArrayBuffer>, level: 'fast' | 'none'): Promise<Uint8Array>;
+  /** Rejects if the bytes are not valid gzip. */
+  gunzip(bytes: Uint8Array): Promise<Uint8Array>;
   /** Opens a directory that `BackupStorage.stage` has created. The methods below work on such a directory, too. */
   open(staged: string): Promise<Disk>;
   /** Throws DISK_FULL if a backup of this size would not fit, or would take space that the node needs. */

@@ -20,6 +20,7 @@ import { LogSupervisor } from './log-supervisor.ts';
 import { type BackupContext, makeBackup, savedDatabases, stagingKey } from './make-backup.ts';
 import { removeOld, removeUnfinished } from './retention.ts';
 import { BackupSurvey, damagedIn } from './survey.ts';
+import { BackupVerifier } from './verifier.ts';
 
 const KEEP = 24;
 /** Interval at which a member notes its applied index, updates its status, and looks whether a backup is due. */
@@ -80,6 +81,7 @@ export class BackupTask {
   readonly #claims: Claims;
   readonly #log: LogSupervisor | undefined;
   readonly #survey: BackupSurvey;
+  readonly #verifier: BackupVerifier;
   /**
    * Id of this member's key, until the newest backup is known to be encrypted with it. A key changes only with a
    * restart, so one check is enough, and members with different keys do not answer each other's backups for ever.
@@ -127,11 +129,13 @@ export class BackupTask {
     const log = { storage, platform, readLog: node.readLog, archivedElsewhereUntil };
     this.#log = schedule.log === false ? undefined : new LogSupervisor(log);
     this.#survey = new BackupSurvey(storage, platform.clock);
+    this.#verifier = new BackupVerifier(storage, platform);
     this.#unconfirmedKey = keyIdsOf(storage.encryptionKey).at(0);
     this.#publishReport();
     void this.#repeat(TICK_MS, () => this.#tick());
     void this.#repeat(HEARTBEAT_MS, () => this.#heartbeat());
     void this.#repeat(WATCH_MS, (signal) => this.#watchLog(signal));
+    void this.#repeat(WATCH_MS, (signal) => this.#verify(signal));
     this.#running = this.#run();
   }
 
@@ -182,7 +186,7 @@ export class BackupTask {
     const { node, storage, schedule } = this.#options;
     const { everyMs } = schedule;
     const isDone = this.#donePeriod === Math.floor(this.#clock.wallMs() / everyMs) * everyMs;
-    if (isDone && this.#log?.lostIn === undefined && this.#unconfirmedKey === undefined) {
+    if (isDone && this.#toReplace === undefined && this.#unconfirmedKey === undefined) {
       this.#setProblem('');
       return this.#untilNext();
     }
@@ -217,7 +221,7 @@ export class BackupTask {
       if (await this.#hasOtherKey(last.name, signal)) {
         this.#setProblem(KEY_CHANGED);
         taken = await this.#claims.take(extra, this.#staleClaim(status), signal);
-      } else if (this.#log?.lostIn === last.name) {
+      } else if (this.#toReplace === last.name) {
         isExtra = true;
         taken = await this.#claims.take(extra, this.#staleClaim(status), signal, last.name);
       }
@@ -304,6 +308,25 @@ export class BackupTask {
     this.#publishReport();
   }
 
+  /** Only the members that write a backup read it back, since the others may not see the same disk. */
+  async #verify(signal: AbortSignal): Promise<void> {
+    const verifier = this.#verifier;
+    const isDue = (): boolean =>
+      verifier.isDue && (this.#isLastOurs || this.#log?.isArchiving === true || verifier.hasDoubts);
+    // A spare could not replace a damaged backup.
+    if (!isDue() || this.#status === undefined || !hasData(this.#status)) return;
+    // Files are also missing if a newer backup has displaced this one, or if their disk is not mounted.
+    if (verifier.hasDoubts) await this.#askLeader(signal);
+    this.#missingMount = await this.#checkMount(this.#last, signal);
+    if (isDue() && this.#missingMount === '') await verifier.verify(signal);
+    this.#publishReport();
+  }
+
+  /** Name of the newest backup if it is damaged or its log cannot be continued, so that an extra one is needed. */
+  get #toReplace(): string | undefined {
+    return this.#verifier.toReplace ?? this.#log?.lostIn;
+  }
+
   /** Learns how far the log has come, and whether another member has made a backup outside the schedule. */
   async #askLeader(signal: AbortSignal): Promise<void> {
     const [known, wasMaking] = [this.#last, this.#inProgress !== undefined];
@@ -317,9 +340,14 @@ export class BackupTask {
 
   #setLast(last: LastBackup | undefined): void {
     // Whoever has made the new backup, this member's failure to do so is over.
-    if (last?.name !== this.#last?.name) this.#problem = '';
+    if (last?.name !== this.#last?.name) {
+      this.#problem = '';
+      this.#missingMount = '';
+    }
     this.#last = last;
-    if (last !== undefined) this.#log?.follow(last.name, this.#isLastOurs);
+    if (last === undefined) return;
+    this.#log?.follow(last.name, this.#isLastOurs);
+    this.#verifier.follow(last.name);
   }
 
   get #lastName(): string {
@@ -548,11 +576,19 @@ export class BackupTask {
     return `no backup has finished for more than two backup intervals: check that ${storage.url} is reachable and is fast enough`;
   }
 
+  /** How far writes are saved. A damaged backup vouches for none, so the lag then counts from when it was made. */
+  get #progress(): Pick<BackupReport, 'loggedTo' | 'lagMs'> {
+    const { archivedUntil, lagMs } = this.#log ?? {};
+    if (!this.#verifier.isDamaged) return { loggedTo: archivedUntil, lagMs };
+    const ageMs = this.#clock.wallMs() - timeOf(this.#lastName);
+    return { lagMs: lagMs === undefined ? undefined : Math.max(lagMs, ageMs) };
+  }
+
   /** Publishes the state of the backups and of the backup log in this node's status. */
   #publishReport(): void {
     const last = this.#lastName;
-    const { archivedUntil: loggedTo, lagMs, problem: archiving = '' } = this.#log ?? {};
-    const logProblem = this.#missingMount || archiving;
+    const { loggedTo, lagMs } = this.#progress;
+    const logProblem = this.#missingMount || this.#log?.problem || this.#verifier.problem;
     const removal = this.#retention.name === last ? this.#retention.problem : '';
     const report = {
       last,

@@ -1,7 +1,7 @@
 import { stat, statfs } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
-import { constants, gzip } from 'node:zlib';
+import { constants, gunzip, gzip } from 'node:zlib';
 import { QuorateError } from '../../common/base/index.ts';
 import { openDisk, systemClock } from '../../common/platform/index.ts';
 import { checkFiles } from '../files/check-files.ts';
@@ -20,6 +20,7 @@ export function hostPlatform(dataDirectory: string, storage: BackupStorage): Bac
   return {
     clock: systemClock,
     gzip: (bytes, level) => promisify(gzip)(bytes, { level: LEVELS[level] }),
+    gunzip: promisify(gunzip),
     open: (staged) => openDisk(staged, { existing: true }),
     requireFreeSpace: (staged, bytes) => requireFreeSpace(staged, bytes, dataDirectory, url),
     writeLog: writeLogFile,

@@ -67,6 +67,8 @@ export class LogSupervisor {
   #listed: { readonly archive: Archive; readonly fullyAt: number } | undefined;
   /** The last entry that a restore would have, according to the last listing. No archiver's word counts here. */
   #confirmed = 0;
+  /** The furthest entry that the log of the newest backup is known to have had. */
+  #reached = 0;
   /** When this member had applied which entry, by `Clock.now`. */
   #applied = new Timeline();
   /** Since when this member has had data to back up; undefined = it has none. */
@@ -159,6 +161,7 @@ export class LogSupervisor {
     if (name === this.#newest?.name) return;
     this.#newest = { name, isOurs };
     this.#listed = undefined;
+    this.#reached = 0;
     this.#stall = undefined;
     this.#checkAt = 0;
     this.#answer = { at: this.#now, failure: '' };
@@ -243,6 +246,7 @@ export class LogSupervisor {
     if (this.#newest !== newest || signal.aborted) return;
     if (typeof found !== 'string') {
       this.#confirmed = restorableIndex(found.manifest, endOf(found).last);
+      this.#reached = Math.max(this.#reached, shipped, endOf(found).last);
     } else if (isElsewhere && !wasListed) {
       const behindMs = this.#options.platform.clock.wallMs() - makersTime;
       this.#confirmed = this.#applied.neededFor(this.#now - behindMs);
@@ -262,7 +266,7 @@ export class LogSupervisor {
     const { storage } = this.#options;
     const startedAt = this.#now;
     const { archive: known, fullyAt = startedAt } = this.#listed ?? {};
-    const isFull = known === undefined || startedAt - fullyAt >= FULL_CHECK_MS;
+    const isFull = known === undefined || known.hasGap || startedAt - fullyAt >= FULL_CHECK_MS;
     const expected = Math.max(shipped, this.#applied.neededFor(startedAt - USUAL_LAG_MS));
     const listing = isFull
       ? readArchive(storage, newest.name, signal, known?.manifest)
@@ -332,6 +336,8 @@ export class LogSupervisor {
       return { why, isOwn: false };
     }
     if (found === 'missing') return { why: NOT_FOUND_HERE, isOwn: true };
+    if (found.hasGap || endOf(found).last < this.#reached)
+      return { why: `a log file of that backup is missing from ${url}`, isOwn: false };
     if (this.#lacksKey(found))
       return (this.lagMs ?? 0) > TAKE_OVER_MS ? { why: LACKS_KEY, isOwn: true } : undefined;
     const archiver = this.#current?.archiver;

@@ -50,7 +50,7 @@ export interface BackupContext {
 
 /** A backup that this node has reserved in the cluster and is now to make. */
 export interface BackupJob extends ClaimResult {
-  /** True if the backup is made because the log of the previous one cannot be continued. */
+  /** True if the backup is made because the previous one is damaged, or its log cannot be continued. */
   readonly isExtra: boolean;
   /** Copies later Raft entries into the backup, for point-in-time restores; undefined = that is switched off. */
   readonly supervisor: LogSupervisor | undefined;

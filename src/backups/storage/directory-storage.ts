@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import type { StatsFs } from 'node:fs';
+import { createReadStream, type StatsFs } from 'node:fs';
 import * as fs from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import process from 'node:process';
@@ -8,9 +8,10 @@ import { removeFile, removeFolder, renamePath } from '../../common/platform/inde
 import { encryptedBytes } from './encrypted-files.ts';
 import { isLogFile } from './log-files.ts';
 import { backupName, MANIFEST, type Manifest, parseBackupName } from './manifest.ts';
-import type { BackupFolder, BackupStorage } from './storage.ts';
+import type { BackupFolder, BackupStorage, FileVersion } from './storage.ts';
 
 const STAGED = '.partial';
+const CHUNK_BYTES = 256 * 1024;
 const GIGABYTE = 1024 ** 3;
 /** Raft entries are backed up only while this much disk space stays free, or `FREE_FRACTION` of the disk if less. */
 const FREE_BYTES = 10 * GIGABYTE;
@@ -91,7 +92,7 @@ export class DirectoryStorage implements BackupStorage {
     const path = join(this.url, name);
     for (const entry of (await fs.readdir(path, { withFileTypes: true }).catch(pass)) ?? []) {
       const file = entry.name;
-      // Record the size of log files as 0, without a `stat`: there may be thousands, and nobody needs their sizes.
+      // Record the size of log files as 0, without a `stat`: there may be thousands, and every member lists them.
       if (entry.isFile() && isLogFile(file)) {
         files.set(file, 0);
         continue;
@@ -103,6 +104,24 @@ export class DirectoryStorage implements BackupStorage {
       if (info?.isFile() === true) files.set(file, info.size);
     }
     return { name, files, isForbidden };
+  }
+
+  async versions(folder: string): Promise<ReadonlyMap<string, FileVersion>> {
+    const path = join(this.url, folder);
+    return await this.#run('read', async () => {
+      const files = new Map<string, FileVersion>();
+      for (const file of (await fs.readdir(path).catch(ignore('ENOENT'))) ?? []) {
+        const info = await fs.stat(join(path, file)).catch(ignore('ENOENT'));
+        if (info?.isFile() !== true) continue;
+        const version = `${info.size} ${info.mtimeMs} ${info.ctimeMs}`;
+        files.set(file, { bytes: info.size, version, isAsWritten: false });
+      }
+      return files;
+    });
+  }
+
+  read(folder: string, file: string): AsyncIterable<Uint8Array> {
+    return createReadStream(join(this.url, folder, file), { highWaterMark: CHUNK_BYTES });
   }
 
   text(folder: string, file: string): Promise<string> {

@@ -13,9 +13,11 @@ import {
   EncryptedDisk,
   FileCipher,
   HEADER_BYTES,
+  keyIdIn,
   parseFileKeys,
   renamePath,
   StoredFile,
+  sizeOfContent,
 } from '../../common/platform/index.ts';
 import type { BackupFolder } from './storage.ts';
 
@@ -51,6 +53,22 @@ export function encryptedBytes(
   file.set(cipher.sealedWith(parseFileKeys(encryptionKey)[0]));
   file.set(Buffer.concat(cipher.encrypt(0, blocks)), HEADER_BYTES);
   return file;
+}
+
+/** Undoes `encryptedBytes`; undefined = the file names a key that is not given. A damaged file yields noise. */
+export function decryptedBytes(
+  stored: Uint8Array,
+  encryptionKey: string | undefined,
+): Uint8Array | undefined {
+  const id = stored.length < HEADER_BYTES ? undefined : keyIdIn(stored);
+  if (id === undefined) return stored;
+  const key = keyWithId(encryptionKey, id);
+  if (key === undefined) return undefined;
+  const size = sizeOfContent(stored.length);
+  const blocks = new Uint8Array(Math.ceil(size / BLOCK_BYTES) * BLOCK_BYTES);
+  blocks.set(stored.subarray(HEADER_BYTES, HEADER_BYTES + blocks.length));
+  FileCipher.open(stored, parseFileKeys(key))?.decrypt(0, blocks);
+  return blocks.subarray(0, size);
 }
 
 /** Wraps a `Disk` so that it skips directory syncs. The caller syncs once, after it has written all files. */

@@ -49,7 +49,7 @@ export interface Manifest extends BackupName {
   readonly deleted?: readonly string[] | undefined;
   /** Id of the key that encrypts the files and the log. Undefined if there is none, or an older release wrote them. */
   readonly keyId?: string | undefined;
-  /** True if the backup was made outside the schedule, because the log of the previous one could not be continued. */
+  /** True if the backup was made outside the schedule, because the previous one was damaged or its log had a gap. */
   readonly isExtra?: boolean | undefined;
 }
 

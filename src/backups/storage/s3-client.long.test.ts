@@ -146,7 +146,7 @@ test('an endpoint with {bucket} gives virtual-hosted URLs, which are signed for 
   const endpoint = 'https://{bucket}.s3.invalid';
   const hosted = connectToBucket('s3://bucket/a b', { ...server.options, endpoint });
   await hosted.put('1/c', text('1'));
-  expect(await hosted.list()).toEqual([{ key: '1/c', bytes: 1 }]);
+  expect(await hosted.list()).toMatchObject([{ key: '1/c', bytes: 1 }]);
   expect(urls.map((url) => url.split('?')[0])).toEqual([
     'https://bucket.s3.invalid/a%20b/1/c',
     'https://bucket.s3.invalid/',

@@ -1,4 +1,4 @@
-import { open } from 'node:fs/promises';
+import { writeFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import {
   type Clock,
@@ -75,6 +75,8 @@ export interface S3Object {
   /** The object's key without the configured prefix. */
   readonly key: string;
   readonly bytes: number;
+  /** The object's ETag, which changes with its content; '' = the server names none. */
+  readonly tag: string;
 }
 
 /** The few S3 calls that backups need, for any provider. Keys are relative to the prefix. Methods throw S3_FAILED. */
@@ -107,7 +109,11 @@ export class S3Client {
       for (const [, object = ''] of text.matchAll(/<Contents>(.*?)<\/Contents>/gs)) {
         const listed = field(object, 'Key');
         const key = isEncoded ? decodeURIComponent(listed.replaceAll('+', '%20')) : listed;
-        objects.push({ key: key.slice(prefix.length), bytes: Number(field(object, 'Size')) });
+        objects.push({
+          key: key.slice(prefix.length),
+          bytes: Number(field(object, 'Size')),
+          tag: unquoted(field(object, 'ETag')),
+        });
       }
       const isCut = field(text, 'IsTruncated') === 'true';
       const next = isCut ? field(text, 'NextContinuationToken') : undefined;
@@ -121,22 +127,24 @@ export class S3Client {
     return objects;
   }
 
-  /** Reads a text that is not empty. */
+  /** Reads a text. An empty response counts only with a tag, which shows that the object itself is empty. */
   async get(key: string, signal?: AbortSignal): Promise<string> {
-    const isSuccess = (response: S3Response): boolean => !isEmpty(response);
+    const isSuccess = (response: S3Response): boolean => !isEmpty(response) || hasTag(response);
     return (await this.#request('GET', key, { signal, isSuccess })).text;
   }
 
-  async put(key: string, body: Uint8Array<ArrayBuffer>, signal?: AbortSignal): Promise<void> {
-    await this.#request('PUT', key, { body, signal, isSuccess: hasTag });
+  /** Resolves to the `tag` of the stored object. */
+  async put(key: string, body: Uint8Array<ArrayBuffer>, signal?: AbortSignal): Promise<string> {
+    const { headers } = await this.#request('PUT', key, { body, signal, isSuccess: hasTag });
+    return unquoted(headers.get('etag') ?? '');
   }
 
   async delete(key: string, signal?: AbortSignal): Promise<void> {
     await this.#request('DELETE', key, { signal, isSuccess: isEmpty });
   }
 
-  /** Sends a file of any size. The object appears only when it is complete. */
-  async upload(key: string, file: DiskFile, size: number, signal: AbortSignal): Promise<void> {
+  /** Sends a file of any size. The object appears only when it is complete. Resolves to its `tag`; '' = unknown. */
+  async upload(key: string, file: DiskFile, size: number, signal: AbortSignal): Promise<string> {
     const partBytes = partBytesFor(size, this.#options.partBytes);
     if (size <= partBytes) return await this.put(key, await part(file, 0, size), signal);
     const begun = await this.#request('POST', key, {
@@ -155,10 +163,11 @@ export class S3Client {
         const sent = await this.#request('PUT', key, { query, body, signal, isSuccess: hasTag });
         tags.push(sent.headers.get('etag') ?? '');
       }
-      await this.#complete(key, uploadId, tags, signal).catch(async (error: unknown) => {
+      return await this.#complete(key, uploadId, tags, signal).catch(async (error: unknown) => {
         // A retry fails if an earlier attempt succeeded but its response was lost, so check whether the object exists.
         const found = await this.list(signal, key).catch(() => []);
         if (!found.some((object) => object.key === key && object.bytes === size)) throw error;
+        return '';
       });
     } catch (error) {
       await this.#abortUpload(key, uploadId);
@@ -171,11 +180,11 @@ export class S3Client {
     uploadId: string,
     tags: readonly string[],
     signal: AbortSignal,
-  ): Promise<void> {
+  ): Promise<string> {
     const parts = tags.map(
       (tag, i) => `<Part><PartNumber>${i + 1}</PartNumber><ETag>${encodeXml(tag)}</ETag></Part>`,
     );
-    await this.#request('POST', key, {
+    const { text } = await this.#request('POST', key, {
       query: { uploadId },
       body: Buffer.from(`<CompleteMultipartUpload>${parts.join('')}</CompleteMultipartUpload>`),
       headers: { 'content-type': 'application/xml' },
@@ -183,6 +192,7 @@ export class S3Client {
       timeoutMs: LONG_REQUEST_MS,
       isSuccess: hasDocument('CompleteMultipartUploadResult'),
     });
+    return unquoted(field(text, 'ETag'));
   }
 
   /** Tries to remove the parts of an upload, which would cost money without appearing in any listing. */
@@ -194,40 +204,38 @@ export class S3Client {
     timer.cancel();
   }
 
-  /** Writes an object into a new file. After a broken connection, it continues at the same position. */
+  /** Writes an object into a new file. */
   async download(key: string, path: string, signal?: AbortSignal): Promise<void> {
-    const file = await open(path, 'w', 0o600);
+    await writeFile(path, this.read(key, signal), { mode: 0o600 }).catch((error: unknown) => {
+      throw temporaryFailure(error, dirname(path));
+    });
+  }
+
+  /** Reads an object of any size. After a broken connection, it continues at the same position. */
+  async *read(key: string, signal?: AbortSignal): AsyncGenerator<Uint8Array> {
     // The caller checks the content, by its hash or by decoding it.
     const options = { signal, isStream: true, timeoutMs: LONG_REQUEST_MS, isSuccess: () => true };
-    try {
-      let at = 0;
-      let furthest = 0;
-      for (let attempt = 1; ; attempt++) {
-        const headers = at === 0 ? {} : { range: `bytes=${at}-` };
-        const { status, stream } = await this.#request('GET', key, { ...options, headers });
-        if (status !== 206) at = 0;
-        try {
-          for await (const chunk of stream ?? []) {
-            // A write to a nearly full disk is short, and only the next one fails.
-            for (let done = 0; done < chunk.length; )
-              done += (await file.write(chunk, done, chunk.length - done, at + done)).bytesWritten;
-            at += chunk.length;
-          }
-          await file.truncate(at);
-          return;
-        } catch (error) {
-          signal?.throwIfAborted();
-          // Do not retry the download if it failed because the local disk is full.
-          const failure = temporaryFailure(error, dirname(path));
-          if (failure !== error) throw failure;
-          if (at > furthest) attempt = 1;
-          furthest = Math.max(at, furthest);
-          if (attempt >= ATTEMPTS) throw this.#unreachable(error);
-          await this.#pause(attempt, signal);
+    let delivered = 0;
+    for (let attempt = 1; ; attempt++) {
+      const headers = delivered === 0 ? {} : { range: `bytes=${delivered}-` };
+      const { status, stream } = await this.#request('GET', key, { ...options, headers });
+      // A server may ignore the range, and send the whole object again.
+      let at = status === 206 ? delivered : 0;
+      try {
+        for await (const chunk of stream ?? []) {
+          const fresh = chunk.subarray(delivered - at);
+          at += chunk.length;
+          if (fresh.length === 0) continue;
+          delivered = at;
+          attempt = 1;
+          yield fresh;
         }
+        return;
+      } catch (error) {
+        signal?.throwIfAborted();
+        if (attempt >= ATTEMPTS) throw this.#unreachable(error);
+        await this.#pause(attempt, signal);
       }
-    } finally {
-      await file.close();
     }
   }
 
@@ -287,6 +295,11 @@ function hasDocument(root: string): RequestOptions['isSuccess'] {
 /** S3 names the version of every object or part that it stores. */
 function hasTag({ headers }: S3Response): boolean {
   return headers.has('etag');
+}
+
+/** Some servers quote a tag in one kind of response and not in another. */
+function unquoted(tag: string): string {
+  return tag.replaceAll('"', '');
 }
 
 function isEmpty({ text }: S3Response): boolean {

@@ -5,7 +5,7 @@ import { encryptedBytes } from './encrypted-files.ts';
 import { backupName, MANIFEST, type Manifest, manifestText, UPLOAD_PLAN } from './manifest.ts';
 import type { S3Client, S3Object } from './s3-client.ts';
 import type { Staging } from './staging.ts';
-import type { BackupFolder, BackupStorage, StorageOptions } from './storage.ts';
+import type { BackupFolder, BackupStorage, FileVersion, StorageOptions } from './storage.ts';
 
 /** Small files are sent in parallel, since they mostly wait for the server. Large ones would take too much memory. */
 const PARALLEL = 8;
@@ -16,6 +16,8 @@ export class S3Storage implements BackupStorage {
   readonly url: string;
   readonly #client: S3Client;
   readonly #staging: Staging;
+  /** The tags that the server gave the objects which this process has stored, by key. They save paid downloads. */
+  readonly #written = new Map<string, string>();
   readonly encryptionKey: string | undefined;
 
   constructor({ to, encryptionKey }: StorageOptions, client: S3Client, staging: Staging) {
@@ -38,14 +40,33 @@ export class S3Storage implements BackupStorage {
     return foldersOf(await this.#client.list(signal, `${name}/`, from))[0];
   }
 
-  write(
+  async write(
     folder: string,
     file: string,
     bytes: Uint8Array<ArrayBuffer>,
     signal?: AbortSignal,
     encryptionKey: string | undefined = this.encryptionKey,
   ): Promise<void> {
-    return this.#client.put(`${folder}/${file}`, encryptedBytes(bytes, encryptionKey), signal);
+    const key = `${folder}/${file}`;
+    this.#written.set(
+      key,
+      await this.#client.put(key, encryptedBytes(bytes, encryptionKey), signal),
+    );
+  }
+
+  async versions(folder: string, signal?: AbortSignal): Promise<ReadonlyMap<string, FileVersion>> {
+    // Only the newest backup is verified, and names sort by time.
+    for (const key of this.#written.keys()) if (key < folder) this.#written.delete(key);
+    const files = new Map<string, FileVersion>();
+    for (const { key, bytes, tag } of await this.#client.list(signal, `${folder}/`)) {
+      const isAsWritten = tag !== '' && tag === this.#written.get(key);
+      files.set(key.slice(folder.length + 1), { bytes, version: `${bytes} ${tag}`, isAsWritten });
+    }
+    return files;
+  }
+
+  read(folder: string, file: string, signal?: AbortSignal): AsyncIterable<Uint8Array> {
+    return this.#client.read(`${folder}/${file}`, signal);
   }
 
   text(folder: string, file: string, signal?: AbortSignal): Promise<string> {
@@ -80,7 +101,7 @@ export class S3Storage implements BackupStorage {
     const upload = async ({ name: file, sizeBytes }: FileInfo): Promise<void> => {
       const source = await disk.open(file, 'read');
       const uploading = this.#client.upload(`${name}/${file}`, source, sizeBytes, signal);
-      await uploading.finally(() => source.close());
+      this.#written.set(`${name}/${file}`, await uploading.finally(() => source.close()));
     };
     const sent = new Set([MANIFEST]);
     const send = async (): Promise<void> => {
@@ -107,6 +128,7 @@ export class S3Storage implements BackupStorage {
   }
 
   async remove(folder: string, files: readonly string[], signal?: AbortSignal): Promise<void> {
+    for (const file of files) this.#written.delete(`${folder}/${file}`);
     await inParallel(files, PARALLEL, (file) => this.#client.delete(`${folder}/${file}`, signal));
   }
 

@@ -12,6 +12,15 @@ export interface BackupFolder {
   readonly isForbidden?: boolean;
 }
 
+/** What a listing shows of a file's content. */
+export interface FileVersion {
+  readonly bytes: number;
+  /** Changes whenever the file is written. */
+  readonly version: string;
+  /** True if the destination has checked this very version against a checksum when this process stored it. */
+  readonly isAsWritten: boolean;
+}
+
 /** Where backups are kept: a directory, or a part of a bucket. Methods throw QuorateErrors that say what to do. */
 export interface BackupStorage {
   /** Absolute path of the backup directory, or URL of the bucket. It never contains credentials. */
@@ -38,6 +47,10 @@ export interface BackupStorage {
     signal?: AbortSignal,
     encryptionKey?: string,
   ): Promise<void>;
+  /** Lists the files of one backup folder with their versions; none if it does not exist. Slower than `folder`. */
+  versions(folder: string, signal?: AbortSignal): Promise<ReadonlyMap<string, FileVersion>>;
+  /** Reads a file of any size, which is not decrypted. */
+  read(folder: string, file: string, signal?: AbortSignal): AsyncIterable<Uint8Array>;
   /** Reads a small text file. */
   text(folder: string, file: string, signal?: AbortSignal): Promise<string>;
   /** Returns a local path to the file, which is not decrypted. A remote file is first downloaded into `directory`. */
