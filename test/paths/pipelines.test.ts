@@ -205,7 +205,7 @@ describe.each([
   });
 
   scenario("an adapter's connection can be released after its database is closed", async () => {
-    const connection = new AdapterConnection({ database: db });
+    const connection = new AdapterConnection({ database: db, reportsFailedRollback: true });
     await connection.execute('begin', []);
     await connection.execute('select id from item', []);
     await db.close();

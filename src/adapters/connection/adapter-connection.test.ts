@@ -159,7 +159,11 @@ test.each([false, true])(
   async (pipelined) => {
     const database = node.database(`kept-${pipelined}`, { pipelined });
     await database.execute('create table item (n)');
-    const connection = new AdapterConnection({ database, transaction: { idleMs: 9_000 } });
+    const connection = new AdapterConnection({
+      database,
+      transaction: { idleMs: 9_000 },
+      reportsFailedRollback: true,
+    });
     const run = (sql: string) => connection.execute(sql, []);
     await run('BEGIN');
     const statements = ['insert into item values (1)', 'create temp table kept as select 7 as n'];

@@ -44,6 +44,8 @@ export interface ConnectionSettings {
   readonly settleOutcomes?: boolean | undefined;
   /** Whether transactions are `ReplayingTransaction`s, which always settle their outcomes. */
   readonly replaysTransactions?: boolean | undefined;
+  /** Whether the library passes a failed ROLLBACK on to the application. Only then can it be pipelined. */
+  readonly reportsFailedRollback?: boolean | undefined;
   /** Whether an unknown name in double quotes is a string, as in most builds of SQLite. */
   readonly allowsQuotedStrings?: boolean | undefined;
   readonly isReadOnly?: boolean | undefined;
@@ -98,7 +100,7 @@ export class AdapterConnection {
       'savepoint' in database
         ? database
         : {
-            database: new AdapterDatabase(database, settleOutcomes),
+            database: new AdapterDatabase(database, settleOutcomes, settings.reportsFailedRollback),
             session: new SessionState(database, settings.transaction?.idleMs),
           };
   }

@@ -1,6 +1,7 @@
 import {
   type Args,
   type BatchStatement,
+  type BeginOptions,
   type CallOptions,
   changesData,
   type ResultSet,
@@ -31,14 +32,19 @@ export type Route<D extends object = Row> = <T>(
 /**
  * A database as all adapters use it. A call that a failover has interrupted without effect is repeated. If `settles` is
  * true, each write is recorded by a `Marker`, so that this is known of every call while the cluster has a majority.
+ *
+ * The database's option `pipelined` applies only if the adapter's library `reportsFailedRollback` to the application,
+ * since nothing else says that a transaction has read rows which were never committed (M30).
  */
 export class AdapterDatabase<D extends object = Row> {
   readonly #database: Transactional<D>;
   readonly #settles: boolean;
+  readonly #reportsFailedRollback: boolean;
 
-  constructor(database: Transactional<D>, settles = false) {
+  constructor(database: Transactional<D>, settles = false, reportsFailedRollback = false) {
     this.#database = database;
     this.#settles = settles;
+    this.#reportsFailedRollback = reportsFailedRollback;
   }
 
   /** Runs one statement outside a transaction. */
@@ -94,7 +100,8 @@ export class AdapterDatabase<D extends object = Row> {
     options: TransactionOptions,
   ): Promise<AdapterTransaction<D>> {
     const settlesOn = this.#settles ? this.#database : undefined;
-    return new AdapterTransaction(await on.transaction(mode, options), settlesOn);
+    const begin: BeginOptions = { ...options, pipelined: this.#reportsFailedRollback };
+    return new AdapterTransaction(await on.transaction(mode, begin), settlesOn);
   }
 
   /** Makes attempts of a call for as long as a failover ends them without effect. */

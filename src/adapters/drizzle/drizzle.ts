@@ -3,7 +3,8 @@ import type { BatchItem, BatchResponse } from 'drizzle-orm/batch';
 import * as driver from 'drizzle-orm/libsql/driver-core';
 import type { BaseSQLiteDatabase, SQLiteTransactionConfig } from 'drizzle-orm/sqlite-core';
 import type { AnyDatabase } from '../../client/public.ts';
-import { type Client, createClient, type ResultSet } from '../libsql/index.ts';
+import type { Client, ResultSet } from '../libsql/index.ts';
+import { openClient } from '../libsql/libsql-client.ts';
 import { allowMissingRow } from './missing-row.ts';
 import { adaptTransactions, type DrizzleInternals } from './transactions.ts';
 
@@ -66,7 +67,8 @@ export function drizzle<T extends Tables = Record<string, never>>({
   settleOutcomes,
   ...config
 }: Config<T>): QuorateDrizzle<T> {
-  const db = construct<T>(createClient({ database, settleOutcomes }), config);
+  const client = openClient({ database, settleOutcomes }, { reportsFailedRollback: true });
+  const db = construct<T>(client, config);
   allowMissingRow(db.session);
   adaptTransactions(db);
   return Object.assign(db, { $client: database });

@@ -49,7 +49,8 @@ export class QuorateDialect implements Dialect {
   }
 
   createDriver(): Driver {
-    return new QuorateDriver(() => new KyselyConnection(this.#config));
+    const settings = { ...this.#config, reportsFailedRollback: true };
+    return new QuorateDriver(() => new KyselyConnection(settings));
   }
 
   /** The type of `db` is derived from Kysely's `Dialect` interface, so that this compiles with each Kysely version. */

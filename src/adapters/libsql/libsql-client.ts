@@ -38,6 +38,15 @@ const INT_MODES: readonly unknown[] = ['number', 'bigint', 'string'];
  * const { rows } = await client.execute('select * from item where id = ?', [1]);
  */
 export function createClient(config: Config): Client {
+  // Applications end a libSQL transaction with `close()`, which cannot report anything.
+  return openClient(config, { reportsFailedRollback: false });
+}
+
+/** Like `createClient`, for a library that is built on libSQL's client. `AdapterDatabase` explains the setting. */
+export function openClient(
+  config: Config,
+  { reportsFailedRollback }: { readonly reportsFailedRollback: boolean },
+): Client {
   if (typeof config?.database?.execute !== 'function') {
     throw new TypeError(
       'createClient takes { database }, not a URL: pass the result of node.database() or connect()',
@@ -47,7 +56,7 @@ export function createClient(config: Config): Client {
   if (!INT_MODES.includes(intMode)) {
     throw new TypeError(`intMode must be "number", "bigint" or "string", not "${intMode}"`);
   }
-  return new LibsqlClient(database, intMode, config.settleOutcomes);
+  return new LibsqlClient(database, intMode, config.settleOutcomes, reportsFailedRollback);
 }
 
 class LibsqlClient implements Client {
@@ -59,9 +68,14 @@ class LibsqlClient implements Client {
   readonly protocol = 'quorate';
   closed = false;
 
-  constructor(database: AnyDatabase, intMode: IntMode, settleOutcomes?: boolean) {
+  constructor(
+    database: AnyDatabase,
+    intMode: IntMode,
+    settleOutcomes: boolean | undefined,
+    reportsFailedRollback: boolean,
+  ) {
     this.#database = database;
-    this.#statements = new AdapterDatabase(database, settleOutcomes);
+    this.#statements = new AdapterDatabase(database, settleOutcomes, reportsFailedRollback);
     this.#intMode = intMode;
     this.#settles = settleOutcomes;
   }

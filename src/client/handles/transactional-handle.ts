@@ -39,6 +39,12 @@ const TIMEOUT_MS = 30_000;
 const BLOCKED_BY_OWN_TRANSACTION =
   'this client has an open write transaction, and other writes wait until it ends: inside a transaction, call tx.execute instead of db.execute';
 
+/** The options of a transaction, with one that only the adapters use. */
+export interface BeginOptions extends TransactionOptions {
+  /** False keeps the transaction from being pipelined, even if its database has that option. */
+  readonly pipelined?: boolean | undefined;
+}
+
 /** The part of a database handle that its sessions and connections need. */
 interface ParentDatabase {
   readonly isClosing: boolean;
@@ -251,7 +257,7 @@ export abstract class TransactionalHandle extends ExecutorBase implements Transa
 
   /** Begins a transaction at a server with BEGIN or, for a migration, with the request passed as `first`. */
   async #beginTransaction(
-    options: TransactionOptions,
+    options: BeginOptions,
     limit: Call,
     closed?: () => void,
     first?: DatabaseRequest,
@@ -284,7 +290,8 @@ export abstract class TransactionalHandle extends ExecutorBase implements Transa
       };
       const readOnly = mode === 'read';
       const begin = first ?? controlRequest(writes ? 'begin immediate' : 'begin', !readOnly);
-      const pipelined = defaults.pipelined === true && writes && first === undefined;
+      const pipelined =
+        defaults.pipelined === true && options.pipelined !== false && writes && first === undefined;
       const opened = { database: this.name, readOnly, idleMs: options.idleMs ?? 0, pipelined };
       const stream = await beginStream(this.context, opened, this.runOf(begin, options), call);
       const transaction = new ServerTransaction(settings, stream);
