@@ -88,11 +88,23 @@ export function atStatement(error: QuorateError, statementIndex: number): Quorat
   return changed(error, { statementIndex });
 }
 
-/** Gives the outcome 'unknown' to the timeout or abort error of a call that may have changed data. */
+/** Gives the outcome 'unknown' to the error, such as a timeout or abort, of a call that may have changed data. */
 export function withUnknownOutcome(ended: QuorateError): QuorateError {
   const changes = { outcome: 'unknown', retryable: false } as const;
   const text = 'the write may still have taken effect: check the data before you retry it';
   return changed(ended, changes, `${ended.message}; ${text}`);
+}
+
+/**
+ * Returns the error of a write that was attempted several times, given the error of its `last` attempt. That attempt
+ * speaks only for itself: an earlier one that is `inDoubt` may have been committed, or may still be on its way.
+ */
+export function errorOfAllAttempts(
+  last: QuorateError,
+  inDoubt: QuorateError | undefined,
+): QuorateError {
+  if (last.outcome === 'unknown' || last.outcome === 'committed') return last;
+  return inDoubt === undefined ? withOutcome(last, 'rolled-back') : withUnknownOutcome(last);
 }
 
 /** Returns the timeout or abort error for a request that no server executed. A write's outcome is 'rolled-back'. */

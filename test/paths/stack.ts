@@ -8,7 +8,13 @@ import { HostedNode } from '../../src/app/in-process/hosted-node.ts';
 import { NodePages } from '../../src/app/in-process/pages.ts';
 import { SharedFreshness } from '../../src/app/in-process/shared-freshness.ts';
 import { type Client, createClient } from '../../src/client/index.ts';
-import { LIMITS, type Port, SeededRandom, silent } from '../../src/common/base/index.ts';
+import {
+  type Connection,
+  LIMITS,
+  type Port,
+  SeededRandom,
+  silent,
+} from '../../src/common/base/index.ts';
 import { NodeRecorder } from '../../src/common/metrics/index.ts';
 import type { FastPath } from '../../src/common/paths/index.ts';
 import type { FaultPoint, Faults } from '../../src/core/engine/index.ts';
@@ -101,6 +107,8 @@ export class Stack {
   readonly #transactionBytes: number;
   readonly #forced: FastPath[] = [];
   readonly #nodes: Node[] = [];
+  /** The connection to another host that each application has opened last. */
+  readonly #connections: Connection[] = [];
   #stopped: string | undefined;
   /** The clients of the applications on the leader and on the follower. */
   readonly clients: Client[] = [];
@@ -144,6 +152,11 @@ export class Stack {
     this.#network.kill(`application-${at + 1}`);
   }
 
+  /** Closes an application's connection to the leader so that, unlike in `disconnectApplication`, it notices at once. */
+  resetConnection(at: number): void {
+    this.#connections[at].destroy(new Error('reset'));
+  }
+
   /** Lets the leader grant the write lock as older releases do, which know no pipelined transactions. */
   withoutHolding(): void {
     const [leader] = this.#nodes;
@@ -166,7 +179,8 @@ export class Stack {
   }
 
   /** Lets time pass until the work is done. Throws if a node has found a broken invariant. */
-  async run<T>(work: Promise<T>): Promise<T> {
+  async run<T>(work: Promise<T>, beforeStep?: (step: number) => void): Promise<T> {
+    let step = 0;
     let isDone = false;
     const done = (): void => {
       isDone = true;
@@ -174,6 +188,7 @@ export class Stack {
     work.then(done, done);
     for (await nextTurn(); !isDone; await nextTurn()) {
       if (this.#stopped !== undefined) throw new Error(`a node has stopped: ${this.#stopped}`);
+      beforeStep?.(step++);
       this.#scheduler.step(Number.POSITIVE_INFINITY);
     }
     return work;
@@ -267,8 +282,13 @@ export class Stack {
       ask: node.confirm.bind(node),
       network: own,
     };
+    const at = this.clients.length;
+    const dial: typeof own.dial = async (...args) => {
+      this.#connections[at] = await own.dial(...args);
+      return this.#connections[at];
+    };
     const client = createClient({
-      network: own,
+      network: { ...own, dial },
       clock,
       random,
       servers: [addressOf(1n)],

@@ -89,8 +89,7 @@ export class Client implements Actor {
     return this.#clock.now();
   }
 
-  pause(): Promise<void> {
-    const pause = this.random.float() * 2 * this.#thinkMs;
-    return new Promise((resolve) => this.#clock.after(pause, resolve));
+  pause(ms = this.random.float() * 2 * this.#thinkMs): Promise<void> {
+    return new Promise((resolve) => this.#clock.after(ms, resolve));
   }
 }

@@ -7,6 +7,7 @@ import {
   randomBelow,
   SeededRandom,
 } from '../../../src/common/base/index.ts';
+import { Aborts } from './aborts.ts';
 import { Bank } from './bank.ts';
 import { Claims } from './claims.ts';
 import { Connections } from './connections.ts';
@@ -64,6 +65,7 @@ export class Mix {
       // It writes to other databases, which the checks of the others know nothing of: `--only copies`.
       [new Copies(), [0]],
       [new Pipelines([lists, bank]), [0, 0.1]],
+      [new Aborts(), [0, 0, 0.2]],
     ];
     this.#drift = drift;
     this.workloads = weighted.map(([workload]) => workload);

@@ -13,7 +13,8 @@ export interface Actor {
   readonly random: Random;
   /** Returns the time in milliseconds by a clock that all actors share. */
   now(): number;
-  pause(): Promise<void>;
+  /** Waits for `ms`, by default for a random time. */
+  pause(ms?: number): Promise<void>;
   /** Opens a plain dqlite session with some node; undefined if it is unreachable. Missing: no foreign clients. */
   readonly plainSession?: (() => Promise<PlainClient | undefined>) | undefined;
   /** Surroundings in which copies of an application start. Missing: there are none. */

@@ -6,7 +6,7 @@ import {
   QuorateError,
 } from '../../common/base/index.ts';
 import { pause } from '../call.ts';
-import { invalidArgument } from '../call-errors.ts';
+import { errorOfAllAttempts, invalidArgument } from '../call-errors.ts';
 import { isTransient } from '../coordination/internal-tables.ts';
 import { databaseHandleOf } from '../handles/access.ts';
 import type { CallOptions, Cluster, Database } from '../types/index.ts';
@@ -195,11 +195,14 @@ class Purge {
 
   /** Repeats a call, which must be idempotent, while it fails for a passing reason such as an election. */
   async #retry<T>(call: () => Promise<T>): Promise<T> {
+    let inDoubt: QuorateError | undefined;
     for (;;) {
       try {
         return await call();
       } catch (error) {
-        if (!isTransient(error)) throw error;
+        if (!(error instanceof QuorateError)) throw error;
+        if (!isTransient(error)) throw inDoubt ? errorOfAllAttempts(error, inDoubt) : error;
+        if (error.outcome === 'unknown') inDoubt ??= error;
         this.#options.onWaiting?.([`the cluster does not answer (${messageOf(error)})`]);
         await this.#pause(POLL_MS);
       }

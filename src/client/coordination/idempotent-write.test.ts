@@ -1,6 +1,7 @@
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { story } from '../../../test/support/migrations/copies.ts';
 import { digestOf } from '../../common/migration-rules/index.ts';
+import { outcomeUnknown } from '../call-errors.ts';
 import type { Lock } from '../types/index.ts';
 
 const TABLE = 'create table paid (id integer primary key, amount integer, note blob)';
@@ -125,4 +126,26 @@ test('keys stored by earlier builds are found', () =>
     );
     const { lastInsertRowid } = await database.execute(sql, [8n], { key: 'old' });
     expect(lastInsertRowid).toBe(9n);
+  }));
+
+test('a write that is repeated after its lock was lost does not deny its first attempt', () =>
+  story(86, async (world) => {
+    const [holder, other] = [world.client('a').database('app'), world.client('b').database('app')];
+    await holder.execute(TABLE);
+    const sql = 'insert into paid (amount) values (1)';
+    let failure: unknown;
+    const holding = holder.lock('l', {}, async (lock) => {
+      await lock.execute('delete from paid', [], { key: 'makes the table' });
+      // The answer to the COMMIT is lost, and the lock is gone before the holder can ask again.
+      const transaction = holder.transaction.bind(holder);
+      vi.spyOn(holder, 'transaction').mockImplementationOnce(async (...args) => {
+        await transaction(...args);
+        await other.execute('delete from __quorate_lock');
+        throw outcomeUnknown(new Error('reset'));
+      });
+      failure = await lock.execute(sql, [], { key: 'k' }).catch((error: unknown) => error);
+    });
+    await expect(holding).rejects.toMatchObject({ code: 'LOCK_LOST', outcome: undefined });
+    expect(failure).toMatchObject({ code: 'LOCK_LOST', outcome: 'unknown', retryable: false });
+    expect(await other.query('select id from paid')).toHaveLength(1);
   }));

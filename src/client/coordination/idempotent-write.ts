@@ -9,7 +9,7 @@ import { digestOf } from '../../common/migration-rules/index.ts';
 import { classify, NOW_MS } from '../../common/sql/index.ts';
 import { NO_RESULT, type StatementResult } from '../../common/wire/index.ts';
 import type { Call } from '../call.ts';
-import { invalidArgument, withOutcome } from '../call-errors.ts';
+import { errorOfAllAttempts, invalidArgument, notExecuted, withOutcome } from '../call-errors.ts';
 import type { StatementText } from '../links/link.ts';
 import { integerRange, rowFactory, StatementResultSet } from '../rows/results.ts';
 import type {
@@ -111,7 +111,7 @@ export async function idempotentWrite(
   // An idempotency key is usually new, so first send the write and the key as one batch, in one round trip. If that
   // fails, perhaps because the key exists, fall back to an interactive transaction that looks the key up.
   let usesBatch = texts.length === 1 && fence === undefined && returnsOnlyCounters(texts[0].sql);
-  let unknownAttempt: QuorateError | undefined;
+  let inDoubt: QuorateError | undefined;
   for (;;) {
     const options = { signal, timeoutMs: call.remainingMs };
     const attempt = (): Promise<WriteResults> =>
@@ -123,29 +123,16 @@ export async function idempotentWrite(
       return { results: fence === undefined ? results : [FENCE_RESULT, ...results], executedBy };
     } catch (error) {
       if (!(error instanceof QuorateError)) throw error;
-      if (!usesBatch && !isTransient(error)) throw withWriteOutcome(error, unknownAttempt);
-      if (error.outcome === 'unknown') unknownAttempt ??= error;
-      if (call.ended !== undefined) throw unknownAttempt ?? withWriteOutcome(error, unknownAttempt);
+      // If the key belongs to another write, no attempt of this one can commit.
+      if (error.code === 'KEY_REUSED') throw error;
+      if (!usesBatch && !isTransient(error)) throw errorOfAllAttempts(error, inDoubt);
+      if (error.outcome === 'unknown') inDoubt ??= error;
+      if (call.ended !== undefined) throw inDoubt ?? notExecuted(error, true);
     }
-    if (!usesBatch)
-      await call.sleep(RETRY_MS).catch((ended: unknown) => Promise.reject(unknownAttempt ?? ended));
+    if (!usesBatch) await call.sleep(RETRY_MS).catch(() => undefined);
+    if (call.ended !== undefined) throw inDoubt ?? notExecuted(call.ended, true);
     usesBatch = false;
   }
-}
-
-/**
- * Adds an `outcome` to an error that has none, such as the error of a statement inside a transaction: 'unknown' if an
- * earlier attempt of the write may have committed (`unknownAttempt` is that attempt's error), otherwise 'rolled-back'.
- */
-function withWriteOutcome(
-  error: QuorateError,
-  unknownAttempt: QuorateError | undefined,
-): QuorateError {
-  // The outcome of CLOSED is only that of the last attempt, which has not looked the key up.
-  if (error.outcome === 'unknown' || (error.outcome !== undefined && error.code !== 'CLOSED')) {
-    return error;
-  }
-  return withOutcome(error, unknownAttempt === undefined ? 'rolled-back' : 'unknown');
 }
 
 async function runAsBatch(

@@ -1,6 +1,6 @@
 import { type Clock, onAbort, QuorateError, type Timer } from '../../common/base/index.ts';
 import { Call, pause } from '../call.ts';
-import { atStatement, closedError, invalidArgument } from '../call-errors.ts';
+import { atStatement, closedError, invalidArgument, withOutcome } from '../call-errors.ts';
 import type {
   Args,
   BatchStatement,
@@ -191,10 +191,11 @@ class HeldLock implements Lock {
   }
 
   async #write<T>(write: () => Promise<T>): Promise<T> {
-    if (this.#isReleased)
-      throw lost(
-        ' because its callback has already returned: await every call inside the callback',
-      );
+    if (this.#isReleased) {
+      const why =
+        ' because its callback has already returned: await every call inside the callback';
+      throw withOutcome(lost(why), 'rolled-back');
+    }
     try {
       return await write();
     } catch (error) {
@@ -202,15 +203,15 @@ class HeldLock implements Lock {
         throw explainOlderLeader(error);
       const reason = lost();
       this.lose(reason);
-      throw reason;
+      // With an idempotency key, an earlier attempt may have been committed while the lock was still held.
+      throw withOutcome(reason, error.outcome ?? 'rolled-back');
     }
   }
 }
 
+/** The error has no outcome, since the writes that the holder has made before stay committed. */
 function lost(
   why = ': this instance did not renew it in time, or its callback has already returned',
 ): QuorateError {
-  return new QuorateError('LOCK_LOST', `the lock is no longer held${why}`, {
-    outcome: 'rolled-back',
-  });
+  return new QuorateError('LOCK_LOST', `the lock is no longer held${why}`);
 }
