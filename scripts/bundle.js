@@ -49,6 +49,7 @@ const ENTRIES = {
   'quorate-cli': 'cli/main.ts',
   'quorate-bridge': 'drop-in/thread/bridge-thread.ts',
   'quorate-registered-sqlite3': 'drop-in/register/sqlite3.ts',
+  'quorate-resolve-hooks': 'drop-in/register/resolve-hooks.ts',
 };
 
 /** Entries that replace a module with a default export, and what that export is. `require` returns the same. */

@@ -2,6 +2,7 @@ export { checkFiles } from './files/check-files.ts';
 export { fileKind } from './files/file-kind.ts';
 export type { BackupSchedule } from './options.ts';
 export { type ClusterBackups, clusterBackups } from './restore/backup-reports.ts';
+export { moveFile } from './restore/move-file.ts';
 export { fillNewDirectory } from './restore/new-directory.ts';
 export { restoreBackup } from './restore/restore-backup.ts';
 export { restoreDatabases } from './restore/restore-databases.ts';

@@ -7,7 +7,7 @@ import { parseTokens } from './http-options.ts';
 /** Returns the files that a running node reloads. Tokens are apart, so that a bad certificate delays no revocation. */
 export function credentialSources(
   input: CommandInput,
-  { tls, http }: NodeOptions,
+  { tls, http }: Partial<NodeOptions>,
 ): readonly CredentialSource[] {
   const read = (option: string): Promise<string> => {
     const file = input.required(option);

@@ -27,6 +27,8 @@ export const RUNNING_OPTIONS = {
   '--replace': 'with --as: replace that database if it exists',
   '--table TABLE …':
     'restore only this table, with its indexes, triggers and AUTOINCREMENT counter; may be repeated',
+  '--move':
+    'import the SQLite file of a stopped application, with its journal and any page size; then rename it to FILE.imported, and leave a placeholder for quorate/register',
   ...YES_OPTION,
 };
 

@@ -1,5 +1,11 @@
 import { restoreCluster } from '../app/index.ts';
-import { isFileSource, listBackups, openSource, restoreBackup } from '../backups/index.ts';
+import {
+  isFileSource,
+  listBackups,
+  moveFile,
+  openSource,
+  restoreBackup,
+} from '../backups/index.ts';
 import { namesText, printable, sizeText } from '../common/base/index.ts';
 import { S3_OPTIONS, s3Of } from './backup-options.ts';
 import {
@@ -97,7 +103,8 @@ async function runRestore(input: CommandInput): Promise<number> {
       NEW_CLUSTER_OPTIONS,
       'to create a new cluster, not with -s, which restores into a running cluster',
     );
-    return await restoreIntoCluster(input, runningRestoreOf(input));
+    const restore = input.has('move') ? moveIntoCluster : restoreIntoCluster;
+    return await restore(input, runningRestoreOf(input));
   }
   input.refuse(RUNNING_OPTIONS, 'to restore into a running cluster; add -s HOST:PORT');
   const [first = '', ...others] = input.positionals;
@@ -151,6 +158,18 @@ async function runRestore(input: CommandInput): Promise<number> {
     const log = moment === undefined ? '' : `: restored to the state at ${moment}`;
     return `backup ${restored.backup}${log}\n${describeNewCluster(options, restored)}`;
   });
+}
+
+async function moveIntoCluster(input: CommandInput, wanted: RunningRestore): Promise<number> {
+  if (!isFileSource(wanted.from) || input.has('table') || input.has('as'))
+    throw new UsageError('--move needs a SQLite file, and cannot be used with --table or --as');
+  let code = 1;
+  const moved = await moveFile(wanted.from, wanted.only[0], async (from) => {
+    code = await restoreIntoCluster(input, { ...wanted, from });
+    return code === 0;
+  });
+  if (moved !== undefined) console.error(printable(`quorate: the original file is now ${moved}`));
+  return code;
 }
 
 /** Reads the source and the databases of a restore into a running cluster. `DATABASE=FILE` is accepted here too. */

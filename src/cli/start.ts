@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { dirname, resolve } from 'node:path';
+import { resolve } from 'node:path';
 import process from 'node:process';
 import {
   type CredentialSource,
@@ -25,13 +25,12 @@ import {
 } from './command.ts';
 import {
   DEFAULT_ADDRESS,
-  KEY_FILE_OPTION,
-  keyFileOf,
   TLS_OPTIONS,
   tlsOf,
   warnIfKeyIsWorldReadable,
 } from './connection-options.ts';
 import { credentialSources } from './credential-files.ts';
+import { ENCRYPTION_OPTIONS, encryptionKeyOf } from './encryption-options.ts';
 import { HTTP_OPTIONS, httpOf } from './http-options.ts';
 import { LIMIT_OPTIONS, limitsOf } from './limit-options.ts';
 
@@ -80,8 +79,7 @@ const SECURITY_OPTIONS: Options = {
   ...TLS_OPTIONS,
   '--insecure':
     'allow listening on a non-loopback address without TLS; anyone who can reach the port can then read and write all data',
-  ...KEY_FILE_OPTION,
-  '--encrypt': 'with --key-file: encrypt the data directory first, if it is not encrypted yet',
+  ...ENCRYPTION_OPTIONS,
 };
 
 const LOG_OPTIONS: Options = {
@@ -265,19 +263,10 @@ async function locationOf(input: CommandInput): Promise<NodeLocation> {
     isSingleNode && !input.has(name) ? fallback : input.required(name);
   const dir = given('dir', DEFAULT_DIRECTORY);
   const usesStoredAddress = isSingleNode && !input.has('address');
-  const encryptionKey = keyFileOf(input);
-  checkKeyOutsideDirectory(input.text('key-file'), dir);
+  const encryptionKey = encryptionKeyOf(input, dir);
   const own = usesStoredAddress ? await directoryAddress(dir, encryptionKey) : undefined;
   const address = checkAddress(given('address', own ?? DEFAULT_ADDRESS), '--address');
   return { dir, address, encryptionKey };
-}
-
-/** Refuses a key file in the data directory: whoever gets the disk would get the key with it. */
-function checkKeyOutsideDirectory(file: string | undefined, dir: string): void {
-  if (file === undefined || dirname(resolve(file)) !== resolve(dir)) return;
-  throw new UsageError(
-    `--key-file: ${file} is inside the data directory, so anyone who gets the disk also gets the key. Store the key file elsewhere, and keep a copy of it on another host`,
-  );
 }
 
 function nodeOptions(input: CommandInput, location: NodeLocation): NodeOptions {

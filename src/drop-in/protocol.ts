@@ -1,6 +1,7 @@
 import type { MessagePort } from 'node:worker_threads';
 import type { ColumnOrigin, SharedReplica } from '../app/index.ts';
 import type { QuorateError, QuorateErrorOptions, Value } from '../common/base/index.ts';
+import type { SelectedFile } from './file-selection.ts';
 import type { Settings } from './settings.ts';
 
 /** Positions in `ThreadData.signals`: a counter of the messages for the caller, and 1 once the thread has ended. */
@@ -18,10 +19,11 @@ export interface ThreadData {
 }
 
 /** A file that the program opens, and the cluster in which its database is. */
-export interface ReplicatedFile {
+export interface ReplicatedFile extends SelectedFile {
   readonly settings: Settings;
-  readonly path: string;
   readonly mustExist: boolean;
+  /** How long to wait for a leader. */
+  readonly timeoutMs: number;
 }
 
 export interface OpenOptions {

@@ -32,6 +32,9 @@ test.for([
   [{ ...SERVERS, QUORATE_CERT: 'package.json' }, 'TLS needs both'],
   [{ ...SERVERS, QUORATE_KEY: 'missing.key' }, 'QUORATE_KEY cannot be read'],
   [{ ...SERVERS, QUORATE_CONSISTENCY: 'strong' }, 'must be linearizable, lease or session'],
+  [{ ...SERVERS, QUORATE_BACKUP_TO: 'b' }, 'QUORATE_SERVERS and QUORATE_BACKUP_TO are both set'],
+  [{ ...NODE, QUORATE_KEEP: '3' }, 'QUORATE_KEEP can only be used with QUORATE_BACKUP_EVERY'],
+  [{ ...NODE, QUORATE_ENCRYPT: 'no' }, 'QUORATE_ENCRYPT must be 1 or 0'],
 ] as const)('%j is refused', ([environment, message]) => {
   expect(() => settingsOf(environment)).toThrow(message);
 });

@@ -1,16 +1,21 @@
 import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
+import { NODE_VARIABLES, type NodeExtras, nodeExtrasOf } from '../cli/index.ts';
 import { parseAddress, QuorateError, sameAddress } from '../common/base/index.ts';
 import { Credentials } from '../common/platform/index.ts';
 import type { TlsOptions } from '../common/platform/public.ts';
+
+export interface NodeSettings extends NodeExtras {
+  readonly dir: string;
+  readonly address: string;
+  readonly peers: string[] | undefined;
+}
 
 /** Where the data is, as the environment variables say. */
 export interface Settings {
   /** The cluster's addresses. With an embedded node, its own comes first. */
   readonly servers: readonly string[];
-  readonly node:
-    | { readonly dir: string; readonly address: string; readonly peers: string[] | undefined }
-    | undefined;
+  readonly node: NodeSettings | undefined;
   readonly tls: TlsOptions | undefined;
   readonly consistency: 'linearizable' | 'lease' | 'session';
   /** The variables that are set, with absolute paths, so that they mean the same in any working directory. */
@@ -21,16 +26,18 @@ type Environment = Readonly<Record<string, string | undefined>>;
 
 /** The variable for each TLS option. */
 export const TLS_FILES = { cert: 'QUORATE_CERT', key: 'QUORATE_KEY', ca: 'QUORATE_CA' } as const;
-const PATHS = ['QUORATE_DIR', ...Object.values(TLS_FILES)];
+const PATHS = [
+  'QUORATE_DIR',
+  ...Object.values(TLS_FILES),
+  ...NODE_VARIABLES.filter(({ isPath }) => isPath).map(({ name }) => name),
+];
+const EMBEDDING = ['QUORATE_DIR', 'QUORATE_ADDRESS', 'QUORATE_PEERS'];
+const NODE_EXTRAS = NODE_VARIABLES.map(({ name }) => name);
 const NAMES = ['QUORATE_SERVERS', 'QUORATE_ADDRESS', 'QUORATE_PEERS', 'QUORATE_CONSISTENCY'];
 
 /** Throws QuorateError OPTIONS if the variables are incomplete, invalid or contradictory, and BAD_CERTIFICATE. */
 export function settingsOf(environment: Environment): Settings {
-  const variables: Record<string, string> = {};
-  for (const name of [...NAMES, ...PATHS]) {
-    const value = environment[name]?.trim();
-    if (value) variables[name] = PATHS.includes(name) ? resolve(value) : value;
-  }
+  const variables = variablesOf(environment);
   return {
     ...clusterOf(variables),
     tls: tlsOf(variables),
@@ -39,11 +46,37 @@ export function settingsOf(environment: Environment): Settings {
   };
 }
 
+/** Returns the variables that are set, with absolute paths. */
+function variablesOf(environment: Environment): Settings['variables'] {
+  const variables: Record<string, string> = {};
+  for (const name of [...NAMES, ...PATHS, ...NODE_EXTRAS]) {
+    const value = environment[name]?.trim();
+    if (value)
+      variables[name] = PATHS.includes(name) && !value.includes('://') ? resolve(value) : value;
+  }
+  return variables;
+}
+
+/** Whether the variables say where the cluster is. A process manager or a `.env` file may still be about to set them. */
+export function namesCluster(environment: Environment): boolean {
+  const variables = variablesOf(environment);
+  return (
+    'QUORATE_SERVERS' in variables || ('QUORATE_DIR' in variables && 'QUORATE_ADDRESS' in variables)
+  );
+}
+
+/** A node that has started before the application loaded its `.env` would lack its backups or its encryption. */
+export function refuseLateVariables({ variables }: Settings, environment: Environment): void {
+  const late = NODE_EXTRAS.find((name) => environment[name]?.trim() && !(name in variables));
+  if (late === undefined) return;
+  throw invalid(
+    `${late} was set after the other variables had been read, so it has no effect: set it together with QUORATE_DIR`,
+  );
+}
+
 function clusterOf(variables: Environment): Pick<Settings, 'servers' | 'node'> {
   const servers = addressesOf(variables, 'QUORATE_SERVERS');
-  const embedding = ['QUORATE_DIR', 'QUORATE_ADDRESS', 'QUORATE_PEERS'].find(
-    (name) => name in variables,
-  );
+  const embedding = [...EMBEDDING, ...NODE_EXTRAS].find((name) => name in variables);
   if (embedding === undefined) {
     if (servers !== undefined) return { servers, node: undefined };
     throw invalid(
@@ -68,7 +101,10 @@ function clusterOf(variables: Environment): Pick<Settings, 'servers' | 'node'> {
   }
   const peers = addressesOf(variables, 'QUORATE_PEERS');
   const others = peers?.filter((peer) => !sameAddress(peer, address)) ?? [];
-  return { servers: [address, ...others], node: { dir, address, peers } };
+  return {
+    servers: [address, ...others],
+    node: { dir, address, peers, ...nodeExtrasOf(variables, dir) },
+  };
 }
 
 function addressesOf(variables: Environment, name: string): string[] | undefined {

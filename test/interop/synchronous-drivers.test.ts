@@ -4,7 +4,7 @@ import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type QuorateNode, startNode } from '../../dist/index.js';
-import { DropInProject } from '../process/drop-in-project.ts';
+import { DropInProject, quiet } from '../process/drop-in-project.ts';
 import { Program } from '../process/program.ts';
 import { INSTALLING, installPackages } from './packages.ts';
 import { interoperabilityRequired } from './peers.ts';
@@ -74,7 +74,9 @@ describe.skipIf(missing !== undefined)(
     });
 
     const run = (args: readonly string[], variables = env) =>
-      new Program([...nodeOf(24), ...args], { cwd: project.root, env: variables }).finish(280_000);
+      new Program([...nodeOf(24), ...args], { cwd: project.root, env: variables })
+        .finish(280_000)
+        .then(quiet);
 
     test.for([
       ['better-sqlite3', 'remote'],
@@ -104,7 +106,24 @@ describe.skipIf(missing !== undefined)(
     test('backups report the same steps', async () => {
       const real = await run(['backups.mjs']);
       expect(real).toMatchObject({ ...SUCCESS, stdout: expect.stringContaining('remainingPages') });
-      expect(await run(['--import', 'quorate/register', 'backups.mjs'])).toEqual(real);
+      expect(await run(['backups.mjs', 'ours'])).toEqual(real);
+    });
+
+    test('databases in memory and local files are those of the real drivers', async () => {
+      const real = await run(['local.mjs']);
+      expect(real).toMatchObject({ ...SUCCESS, stdout: expect.stringContaining('42') });
+      const local = { ...env, QUORATE_FILES: 'data/**' };
+      expect(await run(['--import', 'quorate/register', 'local.mjs'], local)).toEqual(real);
+    });
+
+    test('an import has the committed rows, with any journal and page size', async () => {
+      expect(await run(['imports.mjs', process.env.QUORATE_RUNS ?? '3'])).toMatchObject(SUCCESS);
+    });
+
+    test('an addon that is loaded past the hooks is reported', async () => {
+      const bundled = "require('./node_modules/better-sqlite3/lib/binding.js').getBinding()";
+      const { stderr } = await run(['--import', 'quorate/register', '-e', bundled]);
+      expect(stderr).toContain('IS NOT REPLICATED');
     });
 
     test('the real drivers refuse the file of a replicated database', async () => {
@@ -127,13 +146,19 @@ describe.skipIf(missing !== undefined)(
       const require = createRequire(import.meta.url);
       equal(require('better-sqlite3'), Database);
       equal(require(require.resolve('better-sqlite3')).SqliteError, SqliteError);
+      const entry = './node_modules/better-sqlite3/lib/index.js';
+      equal(Database(':memory:').prepare('SELECT 1').pluck().get(), 1);
+      equal(require(entry), Database);
+      equal((await import(entry)).default, Database);
       equal(require('node:sqlite'), sqlite);
       equal(process.getBuiltinModule?.('node:sqlite') ?? sqlite, sqlite);
       equal(require('sqlite3').verbose().Database, sqlite3.Database);
       Database('${major}.db').exec('CREATE TABLE t (x); INSERT INTO t VALUES (1)');
       new DatabaseSync('${major}.db').exec('INSERT INTO t VALUES (2)');
       new sqlite3.Database('${major}.db').run('INSERT INTO t VALUES (4)');`;
-      expect(await project.start(program, env, nodeOf(major)).finish()).toMatchObject(SUCCESS);
+      expect(await project.start(program, env, nodeOf(major)).finish().then(quiet)).toMatchObject(
+        SUCCESS,
+      );
       const sum = await node.database(`${major}.db`).first('SELECT sum(x) AS sum FROM t');
       expect(sum).toEqual({ sum: 7 });
     });

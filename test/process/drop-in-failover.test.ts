@@ -2,7 +2,7 @@ import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { connect } from '../../dist/index.js';
-import { DropInProject } from './drop-in-project.ts';
+import { DropInProject, quiet } from './drop-in-project.ts';
 import { FailingCluster } from './failing-cluster.ts';
 import { Program } from './program.ts';
 
@@ -77,7 +77,7 @@ test('two programs that catch no error make 10,000 writes while three leaders ar
     await cluster.killLeader();
   }
   allow('killed');
-  const ends = await Promise.all(programs.map((program) => program.finish(WRITING_MS)));
+  const ends = await Promise.all(programs.map((program) => program.finish(WRITING_MS).then(quiet)));
   expect(ends).toMatchObject([0, 1].map(() => ({ code: 0, stderr: '' })));
   const stored =
     'SELECT count(*) AS n, count(DISTINCT n) AS once FROM event GROUP BY who ORDER BY who';
@@ -112,7 +112,10 @@ test('transactions outlast their leader, and their functions run once', async ()
   await program.says('begun');
   await cluster.killLeader();
   allow('begun');
-  expect(await program.finish()).toMatchObject({ code: 0, stdout: 'begun\n[1,[1,2],[{"x":7}]]\n' });
+  expect(await program.finish().then(quiet)).toMatchObject({
+    code: 0,
+    stdout: 'begun\n[1,[1,2],[{"x":7}]]\n',
+  });
 });
 
 test('a transaction whose results differ under the next leader throws SQLITE_BUSY, leaves nothing, and is not run again', async () => {
@@ -140,7 +143,7 @@ test('a transaction whose results differ under the next leader throws SQLITE_BUS
   await cluster.killLeader();
   allow('written');
   const codes = ['SQLITE_BUSY', 'SQLITE_BUSY', 'SQLITE_BUSY'];
-  expect(await program.finish()).toMatchObject({
+  expect(await program.finish().then(quiet)).toMatchObject({
     stdout: `written\n${JSON.stringify([1, codes, false, [4]])}\n`,
     stderr: '',
   });
@@ -150,7 +153,7 @@ test('prepare reports that a failover has taken a temporary table', async () => 
   const program = project.start(
     `${GATE}
     import Database from 'better-sqlite3';
-    const db = new Database('hidden.db', ${TIMEOUT});
+    const db = new Database('temporary.db', ${TIMEOUT});
     db.exec('CREATE TABLE t (x); INSERT INTO t VALUES (1)');
     db.prepare('CREATE TEMP TABLE t (x)').run();
     reach('hidden');
@@ -163,7 +166,9 @@ test('prepare reports that a failover has taken a temporary table', async () => 
   await program.says('hidden');
   await cluster.killLeader();
   allow('hidden');
-  expect(await program.finish()).toMatchObject({ stdout: 'hidden\nCONNECTION_LOST\n1\n' });
+  expect(await program.finish().then(quiet)).toMatchObject({
+    stdout: 'hidden\nCONNECTION_LOST\n1\n',
+  });
 });
 
 test('a frozen leader is only a pause for a write and for serialize', async () => {
@@ -181,7 +186,9 @@ test('a frozen leader is only a pause for a write and for serialize', async () =
   for (const program of programs) await program.says('connected');
   await cluster.withFrozenLeader(async () => {
     allow('connected');
-    expect(await Promise.all(programs.map((program) => program.finish()))).toMatchObject([
+    expect(
+      await Promise.all(programs.map((program) => program.finish().then(quiet))),
+    ).toMatchObject([
       { stdout: 'connected\n1\n', stderr: '' },
       { stdout: 'connected\n0\n', stderr: '' },
     ]);
@@ -212,7 +219,7 @@ test('without a majority one call waits, later ones fail without waiting, and al
     await program.says('failed');
   });
   allow('failed');
-  const { stdout, stderr } = await program.finish();
+  const { stdout, stderr } = await program.finish().then(quiet);
   expect(stderr).toBe('');
   const { first, later, rows } = JSON.parse(stdout.slice(stdout.indexOf('{')));
   expect(later).toEqual(['SQLITE_BUSY', 'SQLITE_BUSY']);

@@ -25,3 +25,8 @@ export class DropInProject {
     return new Program([...node, '--import', 'quorate/register', file], { cwd: this.root, env });
   }
 }
+
+/** Removes the lines that say which database a file is, so that only warnings and errors remain. */
+export function quiet<T extends { readonly stderr: string }>(finished: T): T {
+  return { ...finished, stderr: finished.stderr.replace(/^quorate info: .*\n/gm, '') };
+}

@@ -4,7 +4,7 @@ import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type QuorateNode, startNode } from '../../dist/index.js';
 import { freePort } from '../interop/processes.ts';
-import { DropInProject } from './drop-in-project.ts';
+import { DropInProject, quiet } from './drop-in-project.ts';
 import { Program } from './program.ts';
 
 /* quorate/register in real processes. test/interop/synchronous-drivers.test.ts compares it with the real drivers. */
@@ -41,7 +41,7 @@ async function embedded(dir: string): Promise<NodeJS.ProcessEnv> {
 /** Runs a program, which must end by itself although it closes nothing. Returns what it gave to `print`. */
 async function run(code: string, env = remote): Promise<unknown[]> {
   const finished = await project.start(PRELUDE + code, env).finish();
-  expect(finished).toMatchObject({ code: 0, stderr: '' });
+  expect(quiet(finished)).toMatchObject({ code: 0, stderr: '' });
   return JSON.parse(finished.stdout);
 }
 
@@ -112,12 +112,10 @@ describe('files', () => {
       const command = (refusal as Error).message.trim().split('\n').at(-1) ?? '';
       const imported = await new Program(['sh', '-c', command]).finish();
       expect(imported, command).toMatchObject({ code: 0 });
-      const reading = `${PRELUDE} print(${opening}.prepare('SELECT x FROM t').get())`;
-      expect(await project.start(reading, env).finish()).toMatchObject({
-        stdout: '[{"x":"old"}]\n',
-        stderr: expect.stringMatching(/^quorate warn: the data in .* is not used.*\n$/),
-      });
-      expect(readFileSync(join(project.root, name))).toEqual(before);
+      expect(await run(`print(${opening}.prepare('SELECT x FROM t').get())`, env)).toEqual([
+        { x: 'old' },
+      ]);
+      expect(readFileSync(join(project.root, `${name}.imported`))).toEqual(before);
     },
   );
 
@@ -180,13 +178,14 @@ describe('files', () => {
       const refusals = await Promise.all([
         new Database('deleted.bak').backup('deleted.db'),
         db.backup('deleted.db'),
+        backup(new DatabaseSync(':memory:'), 'deleted.db'),
         backup(new DatabaseSync('deleted.bak'), 'elsewhere.db'),
         new Promise((_, fail) => new sqlite3.Database(':memory:').backup('elsewhere.db').step(-1, fail)),
       ].map((each) => each.catch((error) => error?.message)));
       print(refusals, ['deleted.db', 'elsewhere.db'].filter(fs.existsSync),
         new Database('deleted.db').prepare('SELECT x FROM t').pluck().all());`);
     const refusal = expect.stringContaining('stands for a Quorate database');
-    expect(printed).toEqual([Array(4).fill(refusal), [], [1, 2]]);
+    expect(printed).toEqual([Array(5).fill(refusal), [], [1, 2]]);
     expect(await node.cluster.databases()).not.toContain('deleted.bak');
   });
 
@@ -199,7 +198,7 @@ describe('files', () => {
     const restore = `await new Database('earlier/same.db', { readonly: true }).backup('same.db');`;
     expect(await project.start(PRELUDE + restore, remote).finish()).toMatchObject({
       code: 1,
-      stderr: expect.stringContaining('stands for a Quorate database'),
+      stderr: expect.stringContaining('would both be the Quorate database'),
     });
   });
 
@@ -316,7 +315,7 @@ test('errors about TLS name the variables', async () => {
   try {
     const code = `
       import sqlite3 from 'sqlite3';
-      const error = await new Promise((done) => new sqlite3.Database('tls.db').exec('CREATE TABLE t (x)', done));
+      const error = await new Promise((done) => new sqlite3.Database('tls.db').on('error', done).exec('CREATE TABLE t (x)', done));
       print(error?.message, failure(() => new Database('tls.db').exec('CREATE TABLE u (x)'))?.message);`;
     const env = { QUORATE_SERVERS: address };
     const missing = expect.stringMatching(/requires TLS.*QUORATE_CERT and QUORATE_KEY/);
@@ -334,11 +333,16 @@ test('errors about TLS name the variables', async () => {
 });
 
 test.for([
-  [{}, 'no cluster is configured'],
+  [{ QUORATE_SERVERS: 'nowhere' }, 'not an address'],
   [{ QUORATE_SERVERS: '127.0.0.1:1', QUORATE_DIR: 'd' }, 'are both set'],
 ] as const)('settings %j end the process with one line', async ([env, text]) => {
   const { code, stdout, stderr } = await project.start('console.log(1)', env).finish();
   expect([code, stdout, stderr.split('\n')]).toEqual([1, '', [expect.stringContaining(text), '']]);
+});
+
+test('without a cluster, opening a file fails', async () => {
+  const printed = await run("print(failure(() => new Database('app.db')).message)", {});
+  expect(printed).toEqual([expect.stringContaining('no cluster is configured')]);
 });
 
 test('a thread that runs out of memory does not leave the caller blocked', async () => {
@@ -357,9 +361,9 @@ describe('an embedded node', () => {
   test('serves a child process, a worker thread and sqlite3, and a listener of exit', async () => {
     const env = await embedded('shared');
     mkdirSync(join(project.root, 'elsewhere'));
-    const insert = (who: string): string =>
+    const insert = (who: string, file = 'app.db'): string =>
       JSON.stringify(
-        `new (require('better-sqlite3'))('app.db').exec("INSERT INTO t VALUES ('${who}')")`,
+        `new (require('better-sqlite3'))('${file}').exec("INSERT INTO t VALUES ('${who}')")`,
       );
     await run(
       `import { execFileSync } from 'node:child_process';
@@ -368,7 +372,7 @@ describe('an embedded node', () => {
       import sqlite3 from 'sqlite3';
       const db = new Database('app.db');
       db.exec('CREATE TABLE t (who)');
-      execFileSync(process.execPath, [...process.execArgv, '-e', ${insert('child')}], { cwd: 'elsewhere' });
+      execFileSync(process.execPath, [...process.execArgv, '-e', ${insert('child', '../app.db')}], { cwd: 'elsewhere' });
       fs.writeFileSync('worker.cjs', ${insert('worker')});
       await once(new Worker('./worker.cjs'), 'exit');
       await new Promise((done) => new sqlite3.Database('app.db').run('INSERT INTO t VALUES ("sqlite3")', done));

@@ -3,7 +3,7 @@
  * @module quorate/sqlite3
  */
 import type { Transactional, TransactionOptions } from '../../client/public.ts';
-import { RESULT_CODES } from '../../common/base/index.ts';
+import { QuorateError, RESULT_CODES } from '../../common/base/index.ts';
 import { openInMemory } from '../driver/index.ts';
 import { cachedOf } from './cached.ts';
 import { CallbackDatabase, OPEN_MODES } from './callback-database.ts';
@@ -39,6 +39,7 @@ export function sqlite3({
 }: Sqlite3Config): Sqlite3Module {
   class Database extends CallbackDatabase {
     constructor(filename: string, ...rest: unknown[]) {
+      if (filename === ':memory:' && typeof rest[0] === 'number') throw defaultStorage();
       const open = async () =>
         filename === ':memory:'
           ? { ...(await openInMemory()), transaction }
@@ -54,4 +55,12 @@ export function sqlite3({
     verbose: () => module,
   };
   return module;
+}
+
+/** Sequelize opens `:memory:` unless it is told otherwise. Unlike a program that wants a scratch database, it passes a mode. */
+function defaultStorage(): QuorateError {
+  return new QuorateError(
+    'OPTIONS',
+    "quorate/sqlite3 has a database, but was asked for ':memory:', whose data would be lost. In Sequelize, set storage: 'quorate'. For a private database, call new Database(':memory:') without a mode",
+  );
 }

@@ -59,7 +59,8 @@ export interface Sqlite3Database {
 export interface Sqlite3Module extends Readonly<typeof RESULT_CODES> {
   /**
    * Opens a connection to the configured Quorate database, whatever the file name is. Only `:memory:` opens an empty
-   * database of its own, which is not replicated. Of the modes, only OPEN_READONLY has an effect.
+   * database of its own, which is not replicated. That name is refused with a mode, as Sequelize passes it by default.
+   * Of the modes, only OPEN_READONLY has an effect.
    */
   readonly Database: new (
     filename: string,

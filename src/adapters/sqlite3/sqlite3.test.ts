@@ -301,6 +301,15 @@ test(':memory: is a database of its own for each connection', async () => {
   for (const db of both) await new Promise((resolve) => db.close(resolve));
 });
 
+test("Sequelize's default storage is refused", () => {
+  const { Database, OPEN_READWRITE, OPEN_CREATE } = sqlite3({
+    database: node.database('unwritten'),
+  });
+  expect(() => new Database(':memory:', OPEN_READWRITE | OPEN_CREATE)).toThrow(
+    "storage: 'quorate'",
+  );
+});
+
 test('a backup needs a file but no table, and makes no step after finish', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'quorate-sqlite3-'));
   onTestFinished(() => rmSync(directory, { recursive: true }));

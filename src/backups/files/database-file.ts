@@ -7,7 +7,7 @@ import {
   QuorateError,
   shellQuoted,
 } from '../../common/base/index.ts';
-import { keyIdIn } from '../../common/platform/index.ts';
+import { isPlaceholderContent, keyIdIn } from '../../common/platform/index.ts';
 import type { InitialDatabase } from '../../core/node/index.ts';
 import {
   headerPages,
@@ -201,6 +201,8 @@ function otherKind(path: string, head: Uint8Array, sizeBytes: number): string {
   if (keyIdIn(head) !== undefined) {
     return 'it is part of an encrypted backup: to restore that backup, pass the path of its folder and --backup-key-file';
   }
+  if (isPlaceholderContent(Buffer.from(head)))
+    return 'it is only the placeholder of a database whose data is in a cluster';
   const kind = fileKind(head);
   const file = shellQuoted(path);
   if (typeof kind === 'object') {

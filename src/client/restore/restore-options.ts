@@ -4,6 +4,7 @@ import {
   BOOLEAN,
   CLAIMS_DATABASE,
   checkOption,
+  FILES_DATABASE,
   isDate,
   isNewNameAllowed,
   type OptionRule,
@@ -21,6 +22,7 @@ const STRING: OptionRule = ['a string', isName];
 const RESERVED: ReadonlyMap<string, string> = new Map([
   [TOKENS_DATABASE, 'HTTP access tokens'],
   [CLAIMS_DATABASE, 'the records of scheduled backups'],
+  [FILES_DATABASE, 'the paths of replicated files'],
 ]);
 
 const COPY: OptionRules<CopyOptions> = { replace: BOOLEAN, signal: ANYTHING, progress: A_FUNCTION };

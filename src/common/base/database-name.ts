@@ -23,3 +23,6 @@ export const TOKENS_DATABASE = '_quorate-tokens';
  * dqlite up to 1.15.0 matches names by prefix, and would confuse a user's `quorate` with `quorate-backups`.
  */
 export const CLAIMS_DATABASE = '_quorate-backups';
+
+/** The database that records which file of an application each database stands for. */
+export const FILES_DATABASE = '_quorate-files';

@@ -15,6 +15,7 @@ export { LiveCredentials } from './live-credentials.ts';
 export * from './memory-disk.ts';
 export * from './move-files.ts';
 export * from './page-file-reader.ts';
+export * from './placeholder.ts';
 export * from './process-name.ts';
 export * from './random.ts';
 export * from './real-timers.ts';

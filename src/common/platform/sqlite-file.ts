@@ -1,5 +1,4 @@
 import {
-  appendFileSync,
   closeSync,
   existsSync,
   lstatSync,
@@ -13,31 +12,13 @@ import { writeFile } from 'node:fs/promises';
 import { basename, dirname, isAbsolute, join, resolve } from 'node:path';
 import process from 'node:process';
 import { QuorateError, SQLITE_MAGIC } from '../base/index.ts';
+import { PLACEHOLDER_START } from './placeholder.ts';
 
 /** The start of a SQLite file: its header, and that of the root page of its schema. See sqlite.org/fileformat.html. */
 const HEAD_BYTES = 108;
 const SCHEMA_PAGE_TYPE_AT = 100;
 const LEAF = 13;
 const SCHEMA_CELLS_AT = 103;
-
-const PLACEHOLDER = 'Quorate placeholder\n';
-const EXPLANATION = `
-The data of this file is in a Quorate cluster. To use it, start Node with --import quorate/register.
-To turn it into a SQLite file again, use the command quorate backup.
-`;
-
-/**
- * Creates a database's file, because many programs set up their tables whenever it does not exist. The file is not a
- * valid one, so that a real driver which opens it by mistake fails, instead of keeping its writes to itself.
- */
-export function leavePlaceholder(path: string): void {
-  try {
-    if (!statSync(path, { throwIfNoEntry: false })?.size)
-      appendFileSync(path, PLACEHOLDER + EXPLANATION);
-  } catch {
-    // Quorate itself needs no file, so a read-only file system is no obstacle.
-  }
-}
 
 /** Finds out whether a SQLite file has any table, without changing it. Throws NOT_A_DATABASE and SQLITE_CANTOPEN. */
 export function contentOf(path: string): 'missing' | 'placeholder' | 'empty' | 'data' {
@@ -57,7 +38,7 @@ export function contentOf(path: string): 'missing' | 'placeholder' | 'empty' | '
     throw cannotOpen();
   }
   const start = head.toString('latin1');
-  if (start.startsWith(PLACEHOLDER)) return 'placeholder';
+  if (start.startsWith(PLACEHOLDER_START)) return 'placeholder';
   if (!start.startsWith(SQLITE_MAGIC)) {
     throw new QuorateError('NOT_A_DATABASE', 'file is not a database');
   }

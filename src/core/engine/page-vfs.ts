@@ -1,19 +1,18 @@
 import {
   assert,
-  fillRandom,
   LIMITS,
   limitNamed,
   must,
   PAGE_SIZE_BYTES,
   QuorateError,
-  type Random,
   SQLITE,
 } from '../../common/base/index.ts';
 import { answerPragma, foldCase } from '../../common/sql/index.ts';
 import { writeProblem } from '../pages/index.ts';
 import { type FileHandle, type FileRefusal, LOCK } from './execution.ts';
-import { FILE_BYTES, OpenFiles } from './open-files.ts';
+import { OpenFiles } from './open-files.ts';
 import type { EngineOptions } from './options.ts';
+import { registerVfs, VFS_NAME } from './register-vfs.ts';
 import type { Pointer } from './sqlite-exports.ts';
 import type { SqliteLibrary } from './sqlite-library.ts';
 import { TemporaryFiles } from './temporary-files.ts';
@@ -29,12 +28,8 @@ const OPEN_TEMPORARY = 0x3e00;
 /** POWERSAFE_OVERWRITE | SUBPAGE_READ: SQLite need not journal whole sectors, and may read parts of pages. */
 const DEVICE_CHARACTERISTICS = 0x9000;
 const SECTOR_BYTES = 512;
-const PATH_BYTES = 512;
 const LETTER_E = 0x65;
 const LETTER_X = 0x78;
-const VFS_NAME = 'quorate';
-/** Julian day of 1970-01-01 in milliseconds. */
-const JULIAN_EPOCH_MS = 210_866_760_000_000;
 
 /** Offsets of the header's journal mode bytes. They are stored as "WAL", but shown to SQLite as "rollback journal". */
 const FORMAT_BYTES = [18, 19] as const;
@@ -88,8 +83,6 @@ function damaging(problem: string): FileRefusal {
  */
 export class PageVfs {
   readonly #library: SqliteLibrary;
-  readonly #clock: EngineOptions['clock'];
-  readonly #random: Random;
   /** Number of pages that a transaction may change (M13). */
   transactionPages = LIMITS.transactionBytes / PAGE_SIZE_BYTES;
   /** Size in pages beyond which a database may not grow. Must not exceed what any member of the cluster can store. */
@@ -103,9 +96,7 @@ export class PageVfs {
     this.#library = library;
     this.#files = new OpenFiles(library);
     this.#temporary = new TemporaryFiles(library, options.temporaryFile);
-    this.#clock = options.clock;
-    this.#random = options.random;
-    this.#register();
+    this.#register(options);
   }
 
   /** Opens a connection whose database file is `handle`. Returns SQLite's result code; the connection is at `out`. */
@@ -123,11 +114,8 @@ export class PageVfs {
 
   // ---- files ----
 
-  #open(_vfs: Pointer, name: Pointer, at: Pointer, flags: number, flagsOut: Pointer): number {
-    const { words } = this.#library;
-    words[at >> 2] = 0;
+  #open(name: Pointer, at: Pointer, flags: number): number {
     const handle = this.#opening;
-    if (flagsOut !== 0) words[flagsOut >> 2] = flags;
     if ((flags & OPEN_TEMPORARY) !== 0) return this.#temporary.open(at);
     if (name === 0 || (flags & OPEN_MAIN_DB) === 0 || handle === undefined) return SQLITE.CANTOPEN;
     this.#opening = undefined;
@@ -378,7 +366,7 @@ export class PageVfs {
 
   // ---- registration ----
 
-  #register(): void {
+  #register(options: EngineOptions): void {
     const library = this.#library;
     const methods = [
       1,
@@ -402,56 +390,11 @@ export class PageVfs {
       library.tableFunction('ii', () => DEVICE_CHARACTERISTICS),
     ];
     this.#methods = library.allocateStruct(methods);
-    const name = library.constantText(VFS_NAME);
-    const vfs = library.allocateStruct([
-      2,
-      FILE_BYTES,
-      PATH_BYTES,
-      0,
-      name,
-      0,
-      ...this.#vfsFunctions(),
-    ]);
-    // Register as the default VFS, from which SQLite seeds random(). SQLite's own VFS uses only the time in seconds.
-    const code = library.exports.sqlite3_vfs_register(vfs, 1);
-    assert(code === SQLITE.OK, () => `sqlite3_vfs_register: ${code}`);
-  }
-
-  /** Returns the function pointers of the sqlite3_vfs struct in their order, from xOpen to xCurrentTimeInt64. */
-  #vfsFunctions(): number[] {
-    const library = this.#library;
-    return [
-      library.guardedFunction('iiiiii', this.#open.bind(this)),
-      library.tableFunction('iiii', () => SQLITE.OK),
-      library.tableFunction('iiiii', (_vfs, _name, _flags, out) => {
-        library.words[out >> 2] = 0;
-        return SQLITE.OK;
-      }),
-      library.guardedFunction('iiiii', (_vfs, name, count, out) => {
-        const { bytes } = library;
-        const end = bytes.indexOf(0, name) + 1;
-        if (end - name > count) return SQLITE.CANTOPEN;
-        bytes.copyWithin(out, name, end);
-        return SQLITE.OK;
-      }),
-      0,
-      0,
-      0,
-      0,
-      library.guardedFunction('iiii', (_vfs, count, at) => {
-        fillRandom(this.#random, library.bytes.subarray(at, at + count));
-        return count;
-      }),
-      library.tableFunction('iii', (_vfs, microseconds) => microseconds),
-      // xCurrentTime, which SQLite never calls if there is xCurrentTimeInt64.
-      0,
-      0,
-      library.guardedFunction('iii', (_vfs, out) => {
-        const milliseconds = Math.floor(this.#clock.wallMs()) + JULIAN_EPOCH_MS;
-        library.buffer.writeBigInt64LE(BigInt(milliseconds), out);
-        return SQLITE.OK;
-      }),
-    ];
+    registerVfs(library, options, {
+      open: this.#open.bind(this),
+      remove: () => undefined,
+      exists: () => false,
+    });
   }
 }
 

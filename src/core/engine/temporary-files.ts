@@ -130,6 +130,10 @@ export class BufferedFile {
   }
 }
 
+export type ByteFile = Readonly<
+  Pick<BufferedFile, 'size' | 'read' | 'write' | 'truncate' | 'close'>
+>;
+
 /**
  * Files that SQLite opens for its own use: the old content of changed pages, parts of a sort, and temporary databases that
  * exceed their cache.
@@ -137,7 +141,7 @@ export class BufferedFile {
 export class TemporaryFiles {
   readonly #library: SqliteLibrary;
   readonly #create: CreateFile;
-  readonly #files: OpenFiles<BufferedFile>;
+  readonly #files: OpenFiles<ByteFile>;
   readonly #methods: Pointer;
 
   constructor(library: SqliteLibrary, create: CreateFile) {
@@ -178,16 +182,16 @@ export class TemporaryFiles {
     ]);
   }
 
-  /** Initializes the sqlite3_file struct at address `at` as a new temporary file. */
-  open(at: Pointer): number {
-    this.#files.open(at, this.#methods, new BufferedFile(this.#create));
+  /** Initializes the sqlite3_file struct at address `at`, by default as a new temporary file. */
+  open(at: Pointer, file: ByteFile = new BufferedFile(this.#create)): number {
+    this.#files.open(at, this.#methods, file);
     return SQLITE.OK;
   }
 
   /** Wraps a file method. A full or failing disk fails only the statement, because these files hold nothing durable. */
   #function(
     signature: string,
-    run: (file: BufferedFile, a: number, b: number, c: number) => number,
+    run: (file: ByteFile, a: number, b: number, c: number) => number,
   ): number {
     return this.#library.guardedFunction(signature, (at, a, b, c) => {
       try {

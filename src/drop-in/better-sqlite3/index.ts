@@ -3,6 +3,7 @@
  * @module quorate/better-sqlite3
  */
 
+import { isLocal, localBackup, withLocalDatabases } from '../bridge/index.ts';
 import type * as Types from './better-sqlite3-types.ts';
 import { SqliteError as ErrorClass } from './sqlite-error.ts';
 import { SyncDatabase } from './sync-database.ts';
@@ -31,10 +32,25 @@ export type Database = Types.Database;
 export const Database: Types.DatabaseConstructor = callable();
 
 function callable(): Types.DatabaseConstructor {
-  const made = new Proxy(Object.assign(SyncDatabase, { SqliteError }), {
+  const routed = withLocalDatabases(SyncDatabase, {
+    name: 'better-sqlite3',
+    classes: { SqliteError },
+    pathOf,
+  });
+  const { backup } = SyncDatabase.prototype;
+  SyncDatabase.prototype.backup = function (file, options) {
+    const write = () => backup.call(this, file, options);
+    return isLocal(this) ? localBackup(pathOf(file), write) : write();
+  };
+  const made = new Proxy(Object.assign(routed, { SqliteError }), {
     apply: (target, _this, args) => Reflect.construct(target, args),
   });
   Object.defineProperty(SyncDatabase, 'name', { value: 'Database' });
   SyncDatabase.prototype.constructor = made;
   return made as typeof made & (() => Types.Database);
+}
+
+function pathOf(given: unknown): string | undefined {
+  const path = typeof given === 'string' ? given.trim() : '';
+  return path === '' || path === ':memory:' ? undefined : path;
 }

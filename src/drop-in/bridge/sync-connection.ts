@@ -1,5 +1,4 @@
 import { existsSync, readFileSync } from 'node:fs';
-import process from 'node:process';
 import type { ColumnOrigin } from '../../app/index.ts';
 import { QuorateError, type Value } from '../../common/base/index.ts';
 import { absolutePath, contentOf, realPath, replaceFile } from '../../common/platform/index.ts';
@@ -12,8 +11,8 @@ import type {
   ResultForm,
   RunResult,
 } from '../protocol.ts';
-import { type Settings, settingsOf } from '../settings.ts';
 import { Bridge, resultOf } from './bridge.ts';
+import { replicatedFile } from './process-settings.ts';
 import { type SqliteFailure, sqliteFailure } from './sqlite-failure.ts';
 import { copyInSteps, type Steps } from './stepped-copy.ts';
 
@@ -43,28 +42,33 @@ const dropped = new FinalizationRegistry<number>((id) => Bridge.get().post('clos
 /** The real paths of the backups that this thread has written. */
 const backups = new Set<string>();
 let connections = 0;
-let settings: Settings | undefined;
-
-/** Returns this process's settings, which are read once. Throws the errors of `settingsOf`. */
-export function processSettings(): Settings {
-  settings ??= settingsOf(process.env);
-  return settings;
-}
-
-export function replicatedFile(path: string, mustExist: boolean): ReplicatedFile {
-  return { settings: processSettings(), path: absolutePath(path), mustExist };
-}
 
 /** Throws if a backup to this file would pass for a restore. `source` is undefined for a database in memory. */
 export async function admitBackup(path: string, source: string | undefined): Promise<void> {
-  let file: ReplicatedFile;
+  const file = backupFile(path);
+  if (file !== undefined) resultOf(await Bridge.get().request('admitBackup', [file, source]));
+}
+
+/** Runs a real driver's backup under the same rules. The check blocks, since the program may close the source next. */
+export async function localBackup<T>(
+  path: string | undefined,
+  write: () => Promise<T>,
+): Promise<T> {
+  const file = path === undefined ? undefined : backupFile(path);
+  if (file === undefined) return await write();
+  resultOf(Bridge.get().exchange('admitBackup', [file, undefined]));
+  const result = await write();
+  backups.add(file.realPath);
+  return result;
+}
+
+function backupFile(path: string): ReplicatedFile | undefined {
   try {
-    file = replicatedFile(path, false);
+    return replicatedFile(path, false);
   } catch {
-    // Without the settings of a cluster, the program has only databases in memory, and no file stands for one.
-    return;
+    // The file is local, or no cluster is configured. Either way it stands for no database.
+    return undefined;
   }
-  resultOf(await Bridge.get().request('admitBackup', [file, source]));
 }
 
 /** Programs open their backup to check it. That gives a private copy, which is read-only, since writes would be lost. */
@@ -74,7 +78,7 @@ function openOptionsOf({ source, mustExist, ...rest }: ConnectionOptions): OpenO
   // A backup that was deleted may have become a database since.
   if (existsSync(path) && backups.has(realPath(path)) && contentOf(path) !== 'placeholder')
     return { ...rest, source: readFileSync(path), isReadOnly: true };
-  return { ...rest, source: replicatedFile(path, mustExist) };
+  return { ...rest, source: replicatedFile(path, mustExist, rest.timeoutMs) };
 }
 
 /** One SQLite connection with blocking calls, on which both drivers are built. A JavaScript number is bound as REAL. */

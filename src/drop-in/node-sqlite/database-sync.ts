@@ -205,7 +205,7 @@ function booleansOf<K extends string>(
   return values;
 }
 
-function pathOf(given: unknown): string {
+export function pathOf(given: unknown): string {
   const href: unknown = Object(given).href;
   if (typeof href === 'string' && !href.startsWith('file:')) {
     throw withCode('ERR_INVALID_URL_SCHEME', new TypeError('The URL must be of scheme file:'));

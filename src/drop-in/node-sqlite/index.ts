@@ -2,6 +2,7 @@
  * The interface of `node:sqlite`, as in Node 24, on the cluster that the variables `QUORATE_…` name.
  * @module quorate/node-sqlite
  */
+import { fileOf, isLocal, localBackup, realDrivers, withLocalDatabases } from '../bridge/index.ts';
 import * as database from './database-sync.ts';
 import { withCode } from './node-errors.ts';
 import type * as Types from './node-sqlite-types.ts';
@@ -21,6 +22,14 @@ export type {
   StatementResultingChanges,
 } from './node-sqlite-types.ts';
 
+const pathOf = (given: unknown): string | undefined => fileOf(database.pathOf(given)).path;
+const routed = withLocalDatabases(database.DatabaseSync, {
+  name: 'node:sqlite',
+  exported: 'DatabaseSync',
+  classes: { StatementSync: statement.StatementSync },
+  pathOf,
+});
+
 export type DatabaseSync = Types.DatabaseSync;
 /**
  * Opens the database with the file's name. ':memory:' and '' give a private one that is not replicated.
@@ -29,7 +38,7 @@ export type DatabaseSync = Types.DatabaseSync;
 export const DatabaseSync: new (
   path: Types.DatabasePath,
   options?: Types.DatabaseSyncOptions,
-) => DatabaseSync = new Proxy(database.DatabaseSync, {
+) => DatabaseSync = new Proxy(routed, {
   apply() {
     const error = new TypeError('Cannot call constructor without `new`');
     throw withCode('ERR_CONSTRUCT_CALL_REQUIRED', error);
@@ -51,7 +60,11 @@ export const backup: (
   source: DatabaseSync,
   path: Types.DatabasePath,
   options?: Types.BackupOptions,
-) => Promise<number> = database.DatabaseSync.backup;
+) => Promise<number> = (source, path, ...rest) => {
+  if (!isLocal(source)) return database.DatabaseSync.backup(source, path, ...rest);
+  const real = Object(realDrivers.get('node:sqlite'));
+  return localBackup(pathOf(path), () => real.backup(source, path, ...rest));
+};
 
 /** Empty, because Node's constants belong to changesets and authorizers. It exists so that importing it succeeds. */
 export const constants: Readonly<Record<string, number>> = Object.freeze({});

@@ -7,15 +7,19 @@ import process from 'node:process';
 import { isMainThread } from 'node:worker_threads';
 import { QuorateError } from '../../common/base/index.ts';
 import { Bridge, processSettings } from '../bridge/index.ts';
+import { namesCluster } from '../settings.ts';
+import { guardPlaceholders } from './guard-placeholders.ts';
 import { replaceModules } from './replace-modules.ts';
 
 try {
-  const settings = processSettings();
-  // A child process may have another working directory.
-  Object.assign(process.env, settings.variables);
   replaceModules();
-  // The other members need this node for their majority, however late the program opens its database.
-  if (settings.node !== undefined && isMainThread) Bridge.get().post('start', [settings]);
+  guardPlaceholders();
+  // Otherwise the settings are read when the first database is opened.
+  if (namesCluster(process.env)) {
+    const settings = processSettings();
+    // The other members need this node for their majority, however late the program opens its database.
+    if (settings.node !== undefined && isMainThread) Bridge.get().post('start', [settings]);
+  }
 } catch (error) {
   if (!(error instanceof QuorateError)) throw error;
   writeSync(2, `quorate/register: ${error.message}\n`);

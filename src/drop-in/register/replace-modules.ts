@@ -1,8 +1,13 @@
 import nodeModule from 'node:module';
+import { basename } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { rejectFailedCommits } from '../../adapters/index.ts';
 import { requireInstalled } from '../../host/index.ts';
+import { type DriverName, realDrivers } from '../bridge/index.ts';
+import { report } from '../standard-error.ts';
+import { driverAt, type Resolved } from './resolve-hooks.ts';
+import { wrap } from './wrap.ts';
 
 /** The bundle that replaces each module; see scripts/bundle.js. */
 const REPLACEMENTS = {
@@ -11,42 +16,96 @@ const REPLACEMENTS = {
   sqlite3: 'quorate-registered-sqlite3.cjs',
 } as const;
 
-/** For a Node without `registerHooks` (before 22.15), which runs this module on a thread of its own. */
-const HOOKS = `
-let urls;
-export const initialize = (data) => { urls = data; };
-export const resolve = (name, context, next) =>
-  urls.has(name) ? { url: urls.get(name), shortCircuit: true } : next(name, context);
-`;
-
-type Resolve = (
+type RequireArguments = [
   name: string,
-  context: object,
-  next: (name: string, context: object) => object,
-) => object;
+  parent?: { filename?: string | null } | null,
+  ...rest: unknown[],
+];
+type Context = { readonly parentURL?: string };
 
 /** Makes `import`, `require` and `process.getBuiltinModule` return the replacements. None is loaded before it is used. */
 export function replaceModules(): void {
-  const urls = new Map(
-    Object.entries(REPLACEMENTS).map(([name, file]) => [name, requireInstalled(file).href]),
+  realDrivers.areReplaced = true;
+  replaceForRequire();
+  replaceForImport();
+  wrap<[name: string]>(process, 'getBuiltinModule', (original, name) =>
+    name === 'node:sqlite' ? nodeModule.createRequire(process.execPath)(name) : original(name),
   );
-  const pathOf = (name: string): string | undefined => {
-    const url = urls.get(name);
-    return url && fileURLToPath(url);
+  wrap<[module: object, path: string, ...rest: unknown[]]>(
+    process,
+    'dlopen',
+    (original, module, path, ...rest) => {
+      original(module, path, ...rest);
+      if (!realDrivers.isLoading) warnOfAddon(path);
+    },
+  );
+}
+
+function isDriver(name: string): name is DriverName {
+  return Object.hasOwn(REPLACEMENTS, name);
+}
+
+/** Returns the replacement if a module's name, path or URL is that of a driver. `from` is the module that asks. */
+function replacementOf(name: string, from: string | null | undefined): URL | undefined {
+  const driver = isDriver(name) ? name : driverAt(name);
+  if (driver === undefined || realDrivers.isLoading) return undefined;
+  const request = {
+    from: from ?? process.execPath,
+    name: name.startsWith('file:') ? fileURLToPath(name) : name,
   };
-  // Hooks do not see every `require`, and `_load` rejects an unknown `node:` module before it resolves anything.
-  wrap(nodeModule, '_resolveFilename', (name, original) => original(pathOf(name) ?? name));
-  wrap(nodeModule, '_load', (name, original) => withSafeCommits(original(pathOf(name) ?? name)));
-  wrap(process, 'getBuiltinModule', (name, original) => {
-    const path = name === 'node:sqlite' ? pathOf(name) : undefined;
-    return path === undefined ? original(name) : nodeModule.createRequire(path)(path);
-  });
+  if (!realDrivers.requests.has(driver)) realDrivers.requests.set(driver, request);
+  return requireInstalled(REPLACEMENTS[driver]);
+}
+
+/** Hooks do not see every `require`, and `_load` rejects an unknown `node:` module before it resolves anything. */
+function replaceForRequire(): void {
+  const replaced = (...[name, parent]: RequireArguments): string => {
+    const url = replacementOf(name, parent?.filename);
+    return url === undefined ? name : fileURLToPath(url);
+  };
+  wrap<RequireArguments, string>(nodeModule, '_resolveFilename', (original, name, ...rest) =>
+    replaced(isDriver(name) && !realDrivers.isLoading ? name : original(name, ...rest), ...rest),
+  );
+  wrap<RequireArguments>(nodeModule, '_load', (original, name, ...rest) =>
+    withSafeCommits(original(isDriver(name) ? replaced(name, ...rest) : name, ...rest)),
+  );
+}
+
+function replaceForImport(): void {
+  const resolvedAs = (url: URL): Resolved => ({ url: url.href, shortCircuit: true });
   const registerHooks: unknown = Reflect.get(nodeModule, 'registerHooks');
-  if (typeof registerHooks === 'function') {
-    const resolve: Resolve = (name, context, next) =>
-      urls.has(name) ? { url: urls.get(name), shortCircuit: true } : next(name, context);
-    registerHooks({ resolve });
-  } else nodeModule.register(`data:text/javascript,${encodeURIComponent(HOOKS)}`, { data: urls });
+  if (typeof registerHooks !== 'function') {
+    const data = new Map(
+      Object.entries(REPLACEMENTS).map(([name, file]) => [
+        name,
+        resolvedAs(requireInstalled(file)),
+      ]),
+    );
+    nodeModule.register(requireInstalled('quorate-resolve-hooks.cjs'), { data });
+    return;
+  }
+  registerHooks({
+    resolve(
+      name: string,
+      context: Context,
+      next: (name: string, context: Context) => Resolved,
+    ): Resolved {
+      const resolved =
+        isDriver(name) && !realDrivers.isLoading ? { url: name } : next(name, context);
+      const url = replacementOf(resolved.url, context.parentURL);
+      return url === undefined ? resolved : resolvedAs(url);
+    },
+  });
+}
+
+/** A bundled driver, a fork, or a test runner with a module system of its own still has to load its addon. */
+function warnOfAddon(path: string): void {
+  const [, inPackage = basename(path)] = /.*node_modules(.*)/.exec(path) ?? [];
+  if (!/sqlite|libsql|sqlcipher/i.test(inPackage)) return;
+  report(
+    'warn',
+    `the application has loaded the SQLite addon ${path} past quorate/register. WHAT IT WRITES THROUGH THAT ADDON IS NOT REPLICATED. Only better-sqlite3, sqlite3 and node:sqlite are replaced, and a bundler must treat them as external`,
+  );
 }
 
 const knexClients = new WeakSet<object>();
@@ -63,17 +122,4 @@ function withSafeCommits(loaded: unknown): unknown {
     rejectFailedCommits(loaded);
   }
   return loaded;
-}
-
-/** Replaces a function whose first argument is a module's name, if this version of Node has it. */
-function wrap(
-  owner: object,
-  method: string,
-  around: (name: string, original: (name: string) => unknown) => unknown,
-): void {
-  const original: unknown = Reflect.get(owner, method);
-  if (typeof original !== 'function') return;
-  Reflect.set(owner, method, function (this: unknown, given: string, ...rest: unknown[]) {
-    return around(given, (name) => original.call(this, name, ...rest));
-  });
 }

@@ -9,7 +9,14 @@ import {
 } from '../../adapters/index.ts';
 import { type ClusterClient, openClient } from '../../app/index.ts';
 import { RESULT_CODES } from '../../common/base/index.ts';
-import { admitBackup, Bridge, fileOf, replicatedFile, resultOf } from '../bridge/index.ts';
+import {
+  admitBackup,
+  Bridge,
+  fileOf,
+  replicatedFile,
+  resultOf,
+  withLocalDatabases,
+} from '../bridge/index.ts';
 
 export const {
   OPEN_READONLY,
@@ -51,13 +58,25 @@ export const {
   NOTADB,
 } = RESULT_CODES;
 
-export class Database extends CallbackDatabase {
+class ClusterDatabase extends CallbackDatabase {
   constructor(filename: string, ...rest: unknown[]) {
     const [mode] = rest;
     const mustExist = typeof mode === 'number' && (mode & OPEN_CREATE) === 0;
     super(() => open(filename, mustExist), filename, rest);
   }
 }
+
+Object.defineProperty(ClusterDatabase, 'name', { value: 'Database' });
+
+export const Database: typeof ClusterDatabase = withLocalDatabases(ClusterDatabase, {
+  name: 'sqlite3',
+  exported: 'Database',
+  pathOf: (given) => (typeof given === 'string' ? fileOf(given).path : undefined),
+});
+Database.prototype.constructor = Database;
+
+/** How long opening a new file waits for a leader, in ms. */
+const OPEN_MS = 30_000;
 
 /** This driver does not block, so it has a client on the program's own thread, even if the bridge's thread has a node. */
 let client: ClusterClient | undefined;
@@ -66,7 +85,7 @@ async function open(filename: string, mustExist: boolean): Promise<OpenedDatabas
   const { path } = fileOf(filename);
   if (path === undefined)
     return { ...(await openInMemory()), admitBackup: (copy) => admitBackup(copy, undefined) };
-  const file = replicatedFile(path, mustExist);
+  const file = replicatedFile(path, mustExist, OPEN_MS);
   const name = resultOf<'admit'>(await Bridge.get().request('admit', [file]));
   const { servers, tls, consistency } = file.settings;
   client ??= openClient({ servers, tls, keepsAlive: false });

@@ -7,14 +7,13 @@ import {
   type SharedReplica,
   startWatchingNode,
 } from '../../app/index.ts';
+import { tokenSources } from '../../cli/index.ts';
 import type { Database } from '../../client/index.ts';
 import { QuorateError, sameAddress } from '../../common/base/index.ts';
 import { directoryUser, sleep, systemClock } from '../../common/platform/index.ts';
-import type { Settings } from '../settings.ts';
+import type { NodeSettings, Settings } from '../settings.ts';
+import { log } from '../standard-error.ts';
 import { LeaderWatch } from './leader-watch.ts';
-import { log } from './standard-error.ts';
-
-type NodeSettings = NonNullable<Settings['node']>;
 
 /** How often a process that found the data directory in use looks whether it has become free, in ms. */
 const TAKEOVER_MS = 500;
@@ -60,7 +59,8 @@ export class ClusterAccess {
       this.#replica = replica;
     };
     const usesLease = this.#settings.consistency === 'lease';
-    this.#node = startWatchingNode(options, [], usesLease ? share : undefined).catch(
+    const sources = tokenSources(this.#settings.variables, node);
+    this.#node = startWatchingNode(options, sources, usesLease ? share : undefined).catch(
       (error: unknown) => {
         if (!(error instanceof QuorateError)) throw error;
         if (error.code === 'DIRECTORY_LOCKED') return undefined;
@@ -120,8 +120,8 @@ export class ClusterAccess {
   }
 }
 
-async function checkAddress({ dir, address }: NodeSettings): Promise<void> {
-  const stored = await directoryAddress(dir);
+async function checkAddress({ dir, address, encryptionKey }: NodeSettings): Promise<void> {
+  const stored = await directoryAddress(dir, encryptionKey);
   if (stored === undefined || sameAddress(stored, address)) return;
   throw new QuorateError(
     'DIRECTORY_OF_ANOTHER_NODE',

@@ -1,109 +1,128 @@
-import { basename } from 'node:path';
-import { fileURLToPath } from 'node:url';
-import { isNewNameAllowed, type QuorateError, shellWord } from '../../common/base/index.ts';
 import {
   cannotOpen,
   contentOf,
   leavePlaceholder,
   notABackupFile,
+  placeholderOf,
   realPath,
 } from '../../common/platform/index.ts';
-import { requireInstalled } from '../../host/index.ts';
+import { nameOfFile } from '../file-selection.ts';
 import type { ReplicatedFile } from '../protocol.ts';
-import { TLS_FILES } from '../settings.ts';
+import { report } from '../standard-error.ts';
 import type { ClusterAccess } from './cluster-access.ts';
-import { report } from './standard-error.ts';
+import { FileRecords } from './file-records.ts';
+import {
+  linkWithOtherName,
+  notImported,
+  sameDatabase,
+  strayPlaceholder,
+  unclearDatabase,
+} from './file-refusals.ts';
 
-const HAS_OBJECTS = "SELECT 1 FROM sqlite_schema WHERE tbl_name NOT GLOB '__quorate_*' LIMIT 1";
-
-/** Decides which database a file stands for: the one with the file's name, whatever its directory. */
+/** Decides which database a file stands for. DESIGN.md has the rules. */
 export class DatabaseFiles {
-  /** The path by which this thread has opened each database. */
+  /** The database of each real path that this thread has opened, and the reverse. */
+  readonly #names = new Map<string, string>();
   readonly #paths = new Map<string, string>();
-  /** The databases whose files have data that is not used. The program may take such a file for a backup. */
-  readonly #hidingData = new Set<string>();
 
   /** Returns the name of the database. Throws SQLITE_CANTOPEN if using it would hide or mix data. */
   async admit(file: ReplicatedFile, cluster: ClusterAccess): Promise<string> {
-    const name = databaseNameOf(file.path);
     const path = realPath(file.path);
-    if (databaseNameOf(path) !== name) {
-      throw cannotOpen(
-        `${file.path} is a link to ${path}, but only a file's name chooses its Quorate database: use the same name for both, or open the target`,
-      );
-    }
-    const known = this.#paths.get(name);
-    if (known === path) return name;
-    if (known !== undefined) {
-      throw cannotOpen(
-        `${path} and ${known} would both be the Quorate database "${name}", because only a file's name chooses its database: rename one of them`,
-      );
-    }
+    if (file.namedBy === 'file name' && nameOfFile(path) !== file.name)
+      throw linkWithOtherName(file);
+    const records = new FileRecords(cluster, file);
     const content = contentOf(path);
-    const needsData = content === 'data' || (content === 'missing' && file.mustExist);
-    if (needsData && !(await hasObjects(cluster, name)))
-      throw content === 'missing' ? cannotOpen() : notImported(file, name);
-    if (content === 'data') {
-      this.#hidingData.add(name);
-      report(
-        'warn',
-        `the data in ${file.path} is not used, because the Quorate database "${name}" takes its place. If you have imported the file, replace it by an empty one`,
-      );
+    const name = this.#names.get(path) ?? (await databaseOf(file, content, records));
+    if (content === 'data') throw notImported(file, name, await records.hasObjects(name));
+    const other = this.#paths.get(name);
+    if (other !== undefined && other !== path) throw sameDatabase(file, other, name);
+    if (!file.mustExist) leavePlaceholder(path, name);
+    if (other === undefined) {
+      this.#names.set(path, name);
+      this.#paths.set(name, path);
+      const servers = file.settings.servers.join(',');
+      report('info', `${file.path} is the database "${name}" of the cluster at ${servers}`);
     }
-    if (!file.mustExist) leavePlaceholder(path);
-    this.#paths.set(name, path);
     return name;
   }
 
   /**
    * Throws SQLITE_CANTOPEN if a backup of the database `source` to this file would pass for a restore, because the file
-   * stands for a database even without its placeholder. In another directory, a backup may have the name of its source,
-   * unless the source's file has data, which is not what would be copied.
+   * stands for a database even without its placeholder. In another directory, a backup may have the name of its source.
    */
   async admitBackup(
     file: ReplicatedFile,
     source: string | undefined,
     cluster: ClusterAccess,
   ): Promise<void> {
-    const path = realPath(file.path);
-    const name = databaseNameOf(path);
-    if (this.#paths.get(name) === path) throw notABackupFile(path);
-    if (name === source && !this.#hidingData.has(name)) return;
-    if (isNewNameAllowed(name) && (await hasObjects(cluster, name))) throw notABackupFile(path);
+    if (this.#names.has(file.realPath)) throw notABackupFile(file.realPath);
+    const records = new FileRecords(cluster, file);
+    const wanted = file.namedBy === 'file name' ? nameOfFile(file.realPath) : file.name;
+    const record = await records.find(wanted);
+    if (record === undefined ? wanted === source : !record.isOwn) return;
+    if (await records.hasObjects(record?.name ?? wanted)) throw notABackupFile(file.realPath);
   }
 }
 
-async function hasObjects(cluster: ClusterAccess, name: string): Promise<boolean> {
-  const { database, watch } = await cluster.database(name);
-  const ask = () => database.first(HAS_OBJECTS, [], { consistency: 'linearizable' });
-  return (await watch.run(database, 0, ask)) !== undefined;
+async function databaseOf(
+  file: ReplicatedFile,
+  content: ReturnType<typeof contentOf>,
+  records: FileRecords,
+): Promise<string> {
+  const checkExists = async (name: string): Promise<void> => {
+    if (content === 'missing' && file.mustExist && !(await records.hasObjects(name)))
+      throw cannotOpen();
+  };
+  if (file.namedBy === 'setting') {
+    await checkExists(file.name);
+    await records.confirm(file.name);
+    return file.name;
+  }
+  const placeholder = placeholderOf(file.realPath);
+  // The placeholders of earlier releases have neither a name nor a path.
+  if (
+    content === 'placeholder' &&
+    (placeholder === undefined || placeholder.path === file.realPath)
+  )
+    return await confirmed(file, placeholder?.database ?? nameOfFile(file.realPath), records);
+
+  let record = await records.find(file.name);
+  if (
+    placeholder !== undefined &&
+    (record?.isOwn === 0 || placeholder.database !== (record?.name ?? file.name))
+  )
+    throw strayPlaceholder(file, placeholder.database);
+  if (record === undefined) await checkNoEarlierDatabase(file, records);
+  await checkExists(record?.name ?? file.name);
+  // Such a file may be a backup, which must not take the name from the database's own file.
+  if (record === undefined && content === 'data' && (await records.hasObjects(file.name)))
+    return file.name;
+  record ??= await records.claim(file.name);
+  if (!record.isOwn) throw sameDatabase(file, record.path, record.name);
+  return record.name;
 }
 
-/** Returns a file's name, in which whatever a database's name cannot contain is replaced by `_` and its bytes in hex. */
-function databaseNameOf(path: string): string {
-  return basename(path).replace(
-    /[^\w.-]|^\.|-(?=(?:wal|journal)$)/gu,
-    (character) => `_${Buffer.from(character).toString('hex')}`,
-  );
+/** Returns the database that a file's own placeholder names, unless the other instances use another for that path. */
+async function confirmed(
+  file: ReplicatedFile,
+  name: string,
+  records: FileRecords,
+): Promise<string> {
+  const record = await records.confirm(name);
+  if (record !== undefined && record.name !== name) throw strayPlaceholder(file, name);
+  if (record?.isOwn === 0) {
+    report(
+      'warn',
+      `${file.path} and ${record.path} are both the database "${name}". If they should be different databases, delete one placeholder, and set QUORATE_FILES`,
+    );
+  }
+  return name;
 }
 
-function notImported(file: ReplicatedFile, name: string): QuorateError {
-  return cannotOpen(
-    `${file.path} contains data, but the Quorate database "${name}" is empty. To start without that data, move the file away. To import it, run:\n\n  ${importCommand(file, name)}\n`,
-  );
-}
-
-function importCommand({ path, settings }: ReplicatedFile, name: string): string {
-  const { variables, servers, node } = settings;
-  const inPackage = (relative: string): string =>
-    fileURLToPath(new URL(relative, requireInstalled('quorate-bridge.cjs')));
-  const flags = Object.entries(TLS_FILES).flatMap(([option, variable]) =>
-    variable in variables ? [`--${option}`, variables[variable]] : [],
-  );
-  const restore = ['restore', '--servers', servers.join(','), ...flags, '--only', name, path];
-  const command = [inPackage('../../bin/quorate.js'), ...restore].map(shellWord).join(' ');
-  if (node === undefined) return `node ${command}`;
-  // An embedded node ends with the program that was refused, so the command has to run that node itself.
-  const environment = Object.entries(variables).map(([key, value]) => `${key}=${shellWord(value)}`);
-  return `${environment.join(' ')} node --require ${shellWord(inPackage('quorate-register.cjs'))} ${command}`;
+/** Setting QUORATE_FILES must not give an empty database to a file whose data is stored under its bare name. */
+async function checkNoEarlierDatabase(file: ReplicatedFile, records: FileRecords): Promise<void> {
+  const earlier = nameOfFile(file.realPath);
+  if (earlier === file.name || !(await records.hasObjects(earlier))) return;
+  if ((await records.find(earlier)) === undefined && !(await records.hasObjects(file.name)))
+    throw unclearDatabase(file, earlier);
 }

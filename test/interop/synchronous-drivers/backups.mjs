@@ -1,9 +1,11 @@
-// node backups.mjs: prints the steps of backups with both drivers, and what the copies contain.
+// node backups.mjs [ours]: prints the steps of backups with both drivers, and what the copies contain.
 import { mkdtempSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { backup, DatabaseSync } from 'node:sqlite';
-import Database from 'better-sqlite3';
+import process from 'node:process';
 
+const isOurs = process.argv[2] === 'ours';
+const { backup, DatabaseSync } = await import(isOurs ? 'quorate/node-sqlite' : 'node:sqlite');
+const { default: Database } = await import(isOurs ? 'quorate/better-sqlite3' : 'better-sqlite3');
 const files = mkdtempSync(join(import.meta.dirname, 'backups-'));
 // A database in memory has no table for markers, so both sides have the same number of pages.
 const [better, node] = [new Database(':memory:'), new DatabaseSync(':memory:')];

@@ -1,8 +1,8 @@
 import { writeSync } from 'node:fs';
-import { type LogRecord, recordText } from '../../app/index.ts';
+import { type LogRecord, recordText } from '../app/index.ts';
 
 /** Writes a line to standard error. A worker's `console` would need the caller's thread, which is blocked. */
-export function report(level: 'warn' | 'error', text: string): void {
+export function report(level: 'info' | 'warn' | 'error', text: string): void {
   try {
     writeSync(2, `quorate ${level}: ${text}\n`);
   } catch {

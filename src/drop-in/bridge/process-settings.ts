@@ -1,0 +1,45 @@
+import { resolve } from 'node:path';
+import process from 'node:process';
+import { cannotOpen, isPlaceholder } from '../../common/platform/index.ts';
+import { FileSelection, type SelectedFile } from '../file-selection.ts';
+import type { ReplicatedFile } from '../protocol.ts';
+import { refuseLateVariables, type Settings, settingsOf } from '../settings.ts';
+
+let settings: Settings | undefined;
+let selection: FileSelection | undefined;
+
+/** Returns this process's settings, which are read at the first call. Throws the errors of `settingsOf`. */
+export function processSettings(): Settings {
+  if (settings === undefined) {
+    settings = settingsOf(process.env);
+    // A child process may have another working directory.
+    Object.assign(process.env, settings.variables, { QUORATE_ROOT: root() });
+  }
+  return settings;
+}
+
+function root(): string {
+  return resolve(process.env.QUORATE_ROOT?.trim() ?? '');
+}
+
+/** Returns undefined for a local file. QUORATE_FILES is read at the first call. Throws QuorateError OPTIONS. */
+export function selectedFile(path: string): SelectedFile | undefined {
+  if (selection === undefined) {
+    if (settings !== undefined) refuseLateVariables(settings, process.env);
+    process.env.QUORATE_ROOT = root();
+    selection = new FileSelection(root(), process.env.QUORATE_FILES);
+  }
+  return selection.select(path);
+}
+
+/** Throws SQLITE_CANTOPEN for a local file, which gets here only if no real driver has taken it. */
+export function replicatedFile(path: string, mustExist: boolean, timeoutMs = 0): ReplicatedFile {
+  const file = selectedFile(path);
+  if (file !== undefined) return { ...file, settings: processSettings(), mustExist, timeoutMs };
+  const why = isPlaceholder(path)
+    ? 'it is the placeholder of a replicated database: add it there, or delete it to start an empty local file'
+    : 'a local file needs quorate/register and the real driver, installed for this version of Node';
+  throw cannotOpen(
+    `${resolve(path)} is not in QUORATE_FILES, whose paths start at ${root()}, but ${why}`,
+  );
+}

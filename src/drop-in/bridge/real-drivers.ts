@@ -1,0 +1,87 @@
+import { readFileSync } from 'node:fs';
+import nodeModule from 'node:module';
+import { join, resolve } from 'node:path';
+import process from 'node:process';
+import { messageOf } from '../../common/base/index.ts';
+import { report } from '../standard-error.ts';
+
+export type DriverName = 'better-sqlite3' | 'node:sqlite' | 'sqlite3';
+
+/** Loads the drivers that `quorate/register` has replaced, for the databases that are not replicated. */
+class RealDrivers {
+  /** Set by `quorate/register`. A program that imports Quorate's driver by name gets no other. */
+  areReplaced = false;
+  /** True while the hooks must let the real modules and their addons through. */
+  isLoading = false;
+  /** A file that has asked for each driver, and the name that it used. */
+  readonly requests = new Map<DriverName, { readonly from: string; readonly name: string }>();
+  readonly #loaded = new Map<DriverName, object | undefined>();
+
+  /** Returns the exports of a driver; undefined if it is not installed or does not load. */
+  get(driver: DriverName): object | undefined {
+    if (this.areReplaced && !this.#loaded.has(driver))
+      this.#loaded.set(
+        driver,
+        this.unhooked(() => this.#load(driver)),
+      );
+    return this.#loaded.get(driver);
+  }
+
+  unhooked<T>(run: () => T): T {
+    const before = this.isLoading;
+    this.isLoading = true;
+    try {
+      return run();
+    } finally {
+      this.isLoading = before;
+    }
+  }
+
+  #load(driver: DriverName): object | undefined {
+    const require = nodeModule.createRequire(process.execPath);
+    if (driver === 'node:sqlite') return nodeModule.isBuiltin(driver) ? require(driver) : undefined;
+    const entry = this.#find(driver);
+    if (entry === undefined) return undefined;
+    try {
+      checkNodeVersion(entry);
+      const loaded = require(entry);
+      // This package loads its addon with the first connection.
+      if (driver === 'better-sqlite3') loaded(':memory:').close();
+      return loaded;
+    } catch (error) {
+      report(
+        'info',
+        `${entry} is not used, because it does not load: ${messageOf(error).split('\n')[0]}`,
+      );
+      return undefined;
+    } finally {
+      // Some loaders look into the cache before they call `require`.
+      delete require.cache[entry];
+    }
+  }
+
+  /** Before Node 22.15, the hooks for `import` run on another thread, and leave no request. */
+  #find(driver: DriverName): string | undefined {
+    const mains = [process.argv[1] ?? 'index.js', 'index.js'];
+    const guesses = mains.map((main) => ({ from: resolve(main), name: driver }));
+    const request = this.requests.get(driver);
+    for (const { from, name } of request === undefined ? guesses : [request, ...guesses]) {
+      try {
+        return nodeModule.createRequire(from).resolve(name);
+      } catch {
+        // The driver is not installed there.
+      }
+    }
+    return undefined;
+  }
+}
+
+/** An addon for a newer Node may crash the process instead of throwing, as better-sqlite3 13 does on Node 20. */
+function checkNodeVersion(entry: string): void {
+  const { engines } = JSON.parse(readFileSync(join(entry, '../../package.json'), 'utf8'));
+  const [oldest = '0'] = /\d+/.exec(engines?.node ?? '') ?? [];
+  if (Number.parseInt(process.versions.node, 10) < Number(oldest))
+    throw new Error(`it needs Node ${engines.node}`);
+}
+
+export const realDrivers: RealDrivers = new RealDrivers();

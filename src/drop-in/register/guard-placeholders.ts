@@ -1,0 +1,101 @@
+import fs, { type CopyOptions, type PathLike, type ReadStream } from 'node:fs';
+import nodeModule from 'node:module';
+import process from 'node:process';
+import { types } from 'node:util';
+import { QuorateError } from '../../common/base/index.ts';
+import { isPlaceholder, isPlaceholderContent } from '../../common/platform/index.ts';
+import { wrap } from './wrap.ts';
+
+type FileArguments = [path: PathLike, ...rest: unknown[]];
+type CopyArguments = [from: PathLike, to: PathLike, options?: CopyOptions, ...rest: unknown[]];
+
+/**
+ * Makes `node:fs` fail where a program copies a placeholder or reads its bytes, which it would take for a backup. Reading
+ * it as text works, since no database survives that. Reads are judged by their result, so they need no further I/O.
+ */
+export function guardPlaceholders(): void {
+  guardCopies();
+  guardReads();
+  nodeModule.syncBuiltinESMExports();
+}
+
+function guardCopies(): void {
+  wrap<FileArguments>(fs, 'copyFileSync', (copy, from, ...rest) =>
+    copy(checkedSource(from), ...rest),
+  );
+  wrap<FileArguments>(fs.promises, 'copyFile', async (copy, from, ...rest) =>
+    copy(checkedSource(from), ...rest),
+  );
+  wrap<FileArguments>(fs, 'copyFile', (copy, from, ...rest) => {
+    const callback = rest.at(-1);
+    if (typeof callback !== 'function' || !isPlaceholder(from)) return copy(from, ...rest);
+    return process.nextTick(callback, notABackup(from));
+  });
+  for (const [owner, method] of [
+    [fs, 'cp'],
+    [fs, 'cpSync'],
+    [fs.promises, 'cp'],
+  ] as const) {
+    wrap<CopyArguments>(owner, method, (copy, from, to, options, ...rest) =>
+      typeof options === 'function'
+        ? copy(from, to, withCheck({}), options)
+        : copy(from, to, withCheck(options), ...rest),
+    );
+  }
+}
+
+/** Checks each file of a directory that the program's own filter lets through. */
+function withCheck(options: CopyOptions | undefined): CopyOptions {
+  return {
+    ...options,
+    filter(from, to) {
+      const check = (isCopied: boolean): boolean => {
+        if (isCopied) checkedSource(from);
+        return isCopied;
+      };
+      const answer = options?.filter === undefined ? true : options.filter(from, to);
+      return types.isPromise(answer) ? answer.then(check) : check(answer);
+    },
+  };
+}
+
+function guardReads(): void {
+  wrap<FileArguments>(fs, 'readFileSync', (read, path, ...rest) =>
+    checkedContent(path, read(path, ...rest)),
+  );
+  wrap<FileArguments>(fs.promises, 'readFile', async (read, path, ...rest) =>
+    checkedContent(path, await read(path, ...rest)),
+  );
+  wrap<FileArguments>(fs, 'readFile', (read, path, ...rest) => {
+    const callback = rest.at(-1);
+    if (typeof callback !== 'function') return read(path, ...rest);
+    return read(path, ...rest.slice(0, -1), (error: unknown, content: unknown) =>
+      isPlaceholderContent(content) ? callback(notABackup(path)) : callback(error, content),
+    );
+  });
+  const { push } = fs.ReadStream.prototype;
+  fs.ReadStream.prototype.push = function (this: ReadStream, chunk, encoding) {
+    const isFirst = this.bytesRead === chunk?.length;
+    if (!isFirst || this.readableEncoding !== null || !isPlaceholderContent(chunk))
+      return push.call(this, chunk, encoding);
+    this.destroy(notABackup(this.path ?? 'this file'));
+    return false;
+  };
+}
+
+function checkedSource(path: PathLike): PathLike {
+  if (isPlaceholder(path)) throw notABackup(path);
+  return path;
+}
+
+function checkedContent(path: PathLike, content: unknown): unknown {
+  if (isPlaceholderContent(content)) throw notABackup(path);
+  return content;
+}
+
+function notABackup(path: PathLike): QuorateError {
+  return new QuorateError(
+    'NOT_SUPPORTED',
+    `${path} is only the placeholder of a Quorate database, so a copy would have none of its data: use the driver's backup(), VACUUM INTO or scheduled backups, or leave the file out of QUORATE_FILES`,
+  );
+}

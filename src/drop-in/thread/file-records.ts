@@ -1,0 +1,108 @@
+import { type Database, isTransient } from '../../client/index.ts';
+import { FILES_DATABASE, must, QuorateError } from '../../common/base/index.ts';
+import type { ReplicatedFile } from '../protocol.ts';
+import type { ClusterAccess } from './cluster-access.ts';
+
+/** The number in the name is the version of the format. */
+const TABLE = `CREATE TABLE IF NOT EXISTS file_v1 (
+  name TEXT PRIMARY KEY, relative_path TEXT NOT NULL UNIQUE, real_path TEXT NOT NULL UNIQUE) WITHOUT ROWID`;
+const HAS_TABLE = "SELECT 1 FROM sqlite_schema WHERE name = 'file_v1'";
+/** The real path counts first, since a script may run with another root. */
+const FIND = `SELECT name, relative_path AS path, relative_path = ?2 OR real_path = ?3 AS isOwn FROM file_v1
+  WHERE name = ?1 OR relative_path = ?2 OR real_path = ?3 ORDER BY real_path = ?3 DESC, relative_path = ?2 DESC`;
+const ADD = 'INSERT OR IGNORE INTO file_v1 VALUES (?1, ?2, ?3)';
+const REPLACE = 'INSERT OR REPLACE INTO file_v1 VALUES (?1, ?2, ?3)';
+const HAS_OBJECTS = "SELECT 1 FROM sqlite_schema WHERE tbl_name NOT GLOB '__quorate_*' LIMIT 1";
+const LATEST = { consistency: 'linearizable' } as const;
+/** How long a file whose database is known waits for the records, in ms. */
+const OPTIONAL_MS = 2_000;
+const ATTEMPTS = 5;
+
+export interface FileRecord {
+  /** The database, and the relative path of its file. */
+  readonly name: string;
+  readonly path: string;
+  /** 1 if that is the file which is being opened. */
+  readonly isOwn: 0 | 1;
+}
+
+/** What the cluster remembers about a file and the databases that it might be. */
+export class FileRecords {
+  readonly #cluster: ClusterAccess;
+  readonly #file: ReplicatedFile;
+
+  constructor(cluster: ClusterAccess, file: ReplicatedFile) {
+    this.#cluster = cluster;
+    this.#file = file;
+  }
+
+  /** Returns the record of the file, or else that of the database `name`. */
+  find(name: string): Promise<FileRecord | undefined> {
+    return this.#ask(FILES_DATABASE, (records) => this.#find(records, name, Infinity));
+  }
+
+  /** Records the file as the database `name`, unless either has a record. Returns what `find` then returns. */
+  claim(name: string): Promise<FileRecord> {
+    return this.#ask(FILES_DATABASE, async (records) =>
+      must(await this.#write(records, ADD, name, Infinity)),
+    );
+  }
+
+  /**
+   * Like `claim`, for a file that is known to be this database. That opens during an outage too, so the result is
+   * undefined if the cluster does not answer. A name from QUORATE_FILES replaces the records that contradict it.
+   */
+  async confirm(name: string): Promise<FileRecord | undefined> {
+    const { database, watch } = await this.#cluster.database(FILES_DATABASE);
+    if (watch.isLeaderless) return undefined;
+    try {
+      const found = await this.#find(database, name, OPTIONAL_MS);
+      if (found === undefined) return await this.#write(database, ADD, name, OPTIONAL_MS);
+      if (this.#file.namedBy !== 'setting' || (found.isOwn && found.name === name)) return found;
+      return await this.#write(database, REPLACE, name, OPTIONAL_MS);
+    } catch (error) {
+      if (isTransient(error)) return undefined;
+      throw error;
+    }
+  }
+
+  async hasObjects(name: string): Promise<boolean> {
+    return (
+      (await this.#ask(name, (database) => database.first(HAS_OBJECTS, [], LATEST))) !== undefined
+    );
+  }
+
+  async #find(records: Database, name: string, timeoutMs: number): Promise<FileRecord | undefined> {
+    const options = { ...LATEST, timeoutMs };
+    if ((await records.first(HAS_TABLE, [], options)) === undefined) return undefined;
+    return await records.first<FileRecord>(FIND, this.#valuesOf(name), options);
+  }
+
+  async #write(
+    records: Database,
+    sql: string,
+    name: string,
+    timeoutMs: number,
+  ): Promise<FileRecord | undefined> {
+    await records.execute(TABLE, [], { timeoutMs });
+    await records.execute(sql, this.#valuesOf(name), { timeoutMs });
+    return await records.first<FileRecord>(FIND, this.#valuesOf(name), { ...LATEST, timeoutMs });
+  }
+
+  #valuesOf(name: string): string[] {
+    return [name, this.#file.relativePath, this.#file.realPath];
+  }
+
+  /** Every call here may run twice, so one whose answer is lost in a failover is repeated while there is a leader. */
+  async #ask<T>(name: string, call: (database: Database) => Promise<T>): Promise<T> {
+    const { database, watch } = await this.#cluster.database(name);
+    for (let attempt = 1; ; attempt++) {
+      try {
+        return await watch.run(database, this.#file.timeoutMs, () => call(database));
+      } catch (error) {
+        const isUnknown = error instanceof QuorateError && error.outcome === 'unknown';
+        if (!isUnknown || attempt === ATTEMPTS) throw error;
+      }
+    }
+  }
+}

@@ -1,0 +1,75 @@
+/* The reasons why a file cannot be opened, each with its remedy. */
+import { fileURLToPath } from 'node:url';
+import { type QuorateError, shellWord } from '../../common/base/index.ts';
+import { cannotOpen } from '../../common/platform/index.ts';
+import { requireInstalled } from '../../host/index.ts';
+import type { ReplicatedFile } from '../protocol.ts';
+import { TLS_FILES } from '../settings.ts';
+
+/** Says how to make a file the database `name`, while all other files stay replicated. */
+function naming({ namedBy, relativePath }: ReplicatedFile, name: string): string {
+  const entry = `${name}=${relativePath}`;
+  return namedBy === 'file name'
+    ? `set QUORATE_FILES=${shellWord(`${entry},/**`)}`
+    : `add ${entry} to QUORATE_FILES`;
+}
+
+export function sameDatabase(file: ReplicatedFile, other: string, name: string): QuorateError {
+  const separating =
+    file.namedBy === 'file name'
+      ? "set QUORATE_FILES to the files that are replicated, such as '/**' for all, which names each by its path"
+      : naming(file, 'NEW-NAME');
+  return cannotOpen(
+    `${file.path} and ${other} would both be the Quorate database "${name}". If they are different databases, ${separating}. If the file has only moved, ${naming(file, name)}`,
+  );
+}
+
+export function linkWithOtherName({ path, realPath }: ReplicatedFile): QuorateError {
+  return cannotOpen(
+    `${path} is a link to ${realPath}, but a file's name chooses its Quorate database: use the same name for both, open the target, or set QUORATE_FILES`,
+  );
+}
+
+export function strayPlaceholder(file: ReplicatedFile, name: string): QuorateError {
+  return cannotOpen(
+    `${file.path} is a copied or renamed placeholder of the Quorate database "${name}", and has none of its data. To use that database, ${naming(file, name)}. Otherwise delete the file; the command quorate copy duplicates a database`,
+  );
+}
+
+export function unclearDatabase(file: ReplicatedFile, name: string): QuorateError {
+  return cannotOpen(
+    `the cluster has a database "${name}", but no record of whether ${file.path} is its file. If it is, ${naming(file, name)}. Otherwise ${naming(file, file.name)}`,
+  );
+}
+
+export function notImported(file: ReplicatedFile, name: string, hasObjects: boolean): QuorateError {
+  const choice = hasObjects
+    ? `and so does the Quorate database "${name}". To keep the cluster's data, move the file away. To REPLACE it by the file's data`
+    : `but the Quorate database "${name}" is empty. To start without that data, move the file away. To keep the file local, leave it out of QUORATE_FILES. To import it`;
+  return cannotOpen(
+    `${file.path} contains data, ${choice}, run:\n\n  ${importCommand(file, name)}\n`,
+  );
+}
+
+function importCommand({ path, settings }: ReplicatedFile, name: string): string {
+  const { variables, servers, node } = settings;
+  const inPackage = (relative: string): string =>
+    fileURLToPath(new URL(relative, requireInstalled('quorate-bridge.cjs')));
+  const flags = Object.entries(TLS_FILES).flatMap(([option, variable]) =>
+    variable in variables ? [`--${option}`, variables[variable]] : [],
+  );
+  const restore = [
+    'restore',
+    '--servers',
+    servers.join(','),
+    ...flags,
+    '--move',
+    `--only=${name}`,
+    path,
+  ];
+  const command = [inPackage('../../bin/quorate.js'), ...restore].map(shellWord).join(' ');
+  if (node === undefined) return `node ${command}`;
+  // An embedded node ends with the program that was refused, so the command has to run that node itself.
+  const environment = Object.entries(variables).map(([key, value]) => `${key}=${shellWord(value)}`);
+  return `${environment.join(' ')} node --require ${shellWord(inPackage('quorate-register.cjs'))} ${command}`;
+}
