@@ -1,5 +1,7 @@
 import type { NodeId, Role } from '../common/base/index.ts';
 import type { WorkProgress } from '../common/metrics/index.ts';
+import { memberFacts } from './member-facts.ts';
+import { canQuery } from './node-readiness.ts';
 import type { HealthContext } from './replication-problem.ts';
 
 export interface MemberHealth {
@@ -35,11 +37,17 @@ export interface Availability {
   readonly summary: string;
 }
 
-/** `refused` is the number of nodes that could not be asked because the certificates do not match. */
+interface Obstacles {
+  /** Number of nodes that could not be asked because the certificates do not match. */
+  readonly refused: number;
+  /** Number of healthy voters that cannot be counted on in an election, since they do not reach all the others. */
+  readonly separated: number;
+}
+
 export function availabilityOf(
   members: readonly MemberHealth[],
   context: HealthContext,
-  refused: number,
+  { refused, separated }: Obstacles,
 ): Availability {
   const voters = members.filter(({ role }) => role === 'voter');
   const majority = Math.floor(voters.length / 2) + 1;
@@ -74,7 +82,9 @@ export function availabilityOf(
   }
   if (storing < majority) {
     const needed = `${storing} of ${voters.length} voters can store new writes, but a majority is ${majority}`;
-    return { ...nothingWorks(`NOTHING CAN BE WRITTEN: ${needed}. Reads still work`), reads: true };
+    const reads = canQuery(memberFacts(context.leader.state, undefined));
+    const summary = `NOTHING CAN BE WRITTEN: ${needed}${reads ? '. Reads still work' : ''}`;
+    return { ...nothingWorks(summary), reads };
   }
   const unhealthyLeader = members.find(({ leader, stores }) => leader && !stores);
   if (unhealthyLeader !== undefined) {
@@ -91,7 +101,8 @@ export function availabilityOf(
     return { ...works, summary: another === undefined ? summary + remedy : summary };
   }
   const healthy = `${storing} of ${voters.length} voters are healthy`;
-  const tolerance = toleranceText(storing - majority, storing < voters.length);
+  const failures = Math.max(0, storing - separated - majority);
+  const tolerance = toleranceText(failures, storing < voters.length);
   return { ...works, summary: `reads and writes work; ${healthy}. The cluster ${tolerance}` };
 }
 

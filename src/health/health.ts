@@ -2,6 +2,7 @@ import type { NodeStatusReport } from '../client/index.ts';
 import type { BackupReport, Member } from '../common/base/index.ts';
 import { type Availability, availabilityOf, type MemberHealth } from './availability.ts';
 import { backupWarnings, lacksNewestKey } from './backup-findings.ts';
+import { withBrokenLinks } from './broken-links.ts';
 import { encryptionWarnings } from './encryption.ts';
 import { pendingRoleProblem, wantedRolesOf } from './pending-role.ts';
 import { replacementFlags } from './replacement.ts';
@@ -54,15 +55,16 @@ export function assessCluster({ members, answers }: ClusterReplies): ClusterHeal
     wantedRoles: wantedRolesOf(leader?.state, states),
     lastBackup: backup?.last ?? '',
   };
-  const known = members
+  const judged = members
     .toSorted((one, other) => (one.address < other.address ? -1 : 1))
     .map((member) => memberHealth(member, replyOf(member, answers), context));
+  const { members: known, separated } = withBrokenLinks(judged, states);
   const nonMembers = [...answers]
     .filter(([address]) => !members.some((member) => member.address === address))
     .map(([address, answer]) => nonMemberHealth(address, answer, members));
   const all = [...known, ...nonMembers];
   const refused = [...answers.values()].filter(({ kind }) => kind === 'refused').length;
-  const verdict = availabilityOf(known, context, refused);
+  const verdict = availabilityOf(known, context, { refused, separated });
   const isHealthy = verdict.ok && all.every(({ problem }) => problem === undefined);
   const ok = isHealthy && !lacksNewestKey(states, context.lastBackup);
   const warnings = [

@@ -12,7 +12,7 @@ import {
 export function nodeReadiness(
   status: HealthFacts & Pick<NodeStatusReport, 'memberRole' | 'leader'>,
 ): Readiness {
-  const { memberRole, leader, quarantined, health } = status;
+  const { memberRole, leader, quarantined } = status;
   // A spare has no data to catch up on: it forwards all requests to other members.
   if (memberRole === 'spare') return SERVING;
   if (memberRole === undefined && !quarantined) {
@@ -22,8 +22,13 @@ export function nodeReadiness(
   if (condition === 'healthy') return SERVING;
   if (condition === 'cut-off' && leader === undefined) return notReady('no leader is known');
   const reason = `the node ${conditionText(status)}`;
-  // Queries work on a disk that stores nothing, as long as the node misses no write. So when all disks are full or
-  // stalled at once, the instances stay in the load balancer.
-  const canQuery = conditionOf({ quarantined, health: { ...health, diskWaitMs: 0 } }) === 'healthy';
-  return canQuery ? { ...SERVING, unhealthy: reason } : notReady(reason);
+  return canQuery(status) ? { ...SERVING, unhealthy: reason } : notReady(reason);
+}
+
+/**
+ * Whether a member answers queries. They work on a disk that stores nothing, as long as the member misses no write. So
+ * when all disks are full or stalled at once, the instances stay in the load balancer.
+ */
+export function canQuery({ quarantined, health }: HealthFacts): boolean {
+  return conditionOf({ quarantined, health: { ...health, diskWaitMs: 0 } }) === 'healthy';
 }

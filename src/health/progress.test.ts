@@ -58,3 +58,16 @@ test('a node stays ready during an election, but not without a leader or a clust
   expect(reason({ ...cutOff, memberRole: 'spare' })).toBe('');
   expect(reason({ memberRole: undefined })).toContain('not a member');
 });
+
+test('followers that do not reach each other write, but cannot survive a failure', () => {
+  const verdict = assessed({}, { unreachableVoters: [3n] }, { unreachableVoters: [2n] });
+  expect(verdict).toMatchObject({ ok: false, writes: true });
+  expect(verdict.summary).toContain('CANNOT survive a failure');
+  expect(verdict.members[1].problem).toContain('cannot reach 127.0.0.1:9003');
+});
+
+test('a node that others name as their leader is none if it says so itself', () => {
+  const verdict = assessed({ role: 'follower', leader: undefined, followers: [] }, {}, {});
+  expect(verdict).toMatchObject({ reads: false, writes: false });
+  expect(verdict.summary).toMatch(/^NO LEADER/);
+});

@@ -54,9 +54,12 @@ export function leaderOf({ members, answers }: ClusterReplies): Leader | undefin
     return member !== undefined && replyOf(member, answers).kind === 'c';
   };
   // No node says that it leads, so ask the voters who does. A non-voter may name a leader that is long gone, so it
-  // counts only if it names a C dqlite node that answers: such a node cannot report that it leads.
+  // counts only if it names a C dqlite node that answers: such a node cannot report that it leads. Nor does a
+  // name count if that node has itself said that it does not lead.
+  const denies = (id: NodeId): boolean => states.some((each) => each.id === id);
   const follower = states.find(
-    ({ memberRole, leader }) => leader && (memberRole === 'voter' || isCDqlite(leader.id)),
+    ({ memberRole, leader }) =>
+      leader && !denies(leader.id) && (memberRole === 'voter' || isCDqlite(leader.id)),
   );
   if (follower !== undefined) return { id: follower.leader?.id, state };
   // C dqlite nodes list the members only while they have a leader, so such a list proves that there is one.

@@ -81,6 +81,7 @@ const STATUS = objectOf({
   quarantined: flag,
   diskFull: optional(flag, false),
   health: optional(HEALTH_EVIDENCE),
+  unreachableVoters: optional(listOf(id)),
   counters: recordOf(count),
   logBytes: count,
   followers: listOf(

@@ -46,6 +46,8 @@ export interface NodeStatusReport {
   readonly diskFull: boolean;
   /** Recent evidence that the node makes progress. Nodes of earlier releases do not report it. */
   readonly health?: HealthEvidence | undefined;
+  /** On a voting follower: the other voting followers that it cannot reach, which would hinder an election. */
+  readonly unreachableVoters?: readonly NodeId[] | undefined;
   /** Event counters since the node started, by name: syncs, entriesWritten, transactionsProposed, readRounds, … */
   readonly counters: Readonly<Record<string, number>>;
   /** Size of the log on disk. */

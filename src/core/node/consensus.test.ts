@@ -48,6 +48,7 @@ function consensusOf(
 ): Consensus {
   const node = {
     options: { clock, recorder: new NodeRecorder(clock) },
+    timers: { electionTimeoutMs: ELECTION_MS, heartbeatMs: 10 },
     raft,
     log,
     transport: { send },
@@ -153,6 +154,11 @@ test.each([
   timers.pop()?.();
   expect(raft.role).toBe('follower');
   if (hasSpoken) heartbeat();
+  timers.pop()?.();
+  // The leader may have stood still too, so it gets a moment more, but only once, although this timer is late again.
+  expect(raft.role).toBe('follower');
+  now += ELECTION_MS / 2;
+  timers.pop()?.();
   timers.pop()?.();
   expect(raft.role).toBe(role);
 });

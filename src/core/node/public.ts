@@ -55,6 +55,8 @@ export interface NodeStatus extends ProgramReport {
   readonly diskFull: boolean;
   /** Recent evidence that this node makes progress, from which its health is judged. */
   readonly health: HealthEvidence;
+  /** On a voting follower: the other voting followers that it cannot reach, which would hinder an election. */
+  readonly unreachableVoters?: readonly NodeId[] | undefined;
   /** Event counts since this node started. */
   readonly counters: {
     readonly entriesProposed: number;

@@ -34,6 +34,7 @@ export function nodeStatus(
     quarantined: raft.quarantined,
     diskFull: parts.consensus.isDiskFull,
     health: parts.health.own(),
+    unreachableVoters: parts.voterReach.unreachable(),
     counters: { ...parts.counters, syncs: log.syncs, entriesWritten: log.entriesWritten },
     logBytes: log.bytes,
     work: recorder.work.list(),

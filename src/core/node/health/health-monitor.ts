@@ -27,6 +27,7 @@ interface MonitoredNode extends NodeContext {
   readonly reads: ReadIndex;
   readonly otherMembers: OtherMembers;
   readonly epochs: { readonly isActive: boolean };
+  readonly voterReach: { check(): void };
   readonly succession: { check(isDiskStalled: boolean): Promise<void> };
 }
 
@@ -50,6 +51,7 @@ export class HealthMonitor {
       this.start();
       this.#askLeader();
       this.#checkDisk();
+      this.#node.voterReach.check();
     });
   }
 

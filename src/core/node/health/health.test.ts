@@ -109,3 +109,26 @@ test('a long statement does not make the leader unhealthy', async () => {
   void cluster.submit(1n, 'SET b 1');
   await expect(cluster.when(() => !areAllHealthy(), 15_000)).rejects.toThrow('in time');
 });
+
+test('followers report that they cannot reach each other, until they can again', async () => {
+  const followers = [2n, 3n].map((id) => cluster.process(id).address);
+  const unreachable = () => IDS.map((id) => status(id).unreachableVoters);
+  const end = cluster.network.blackhole((...ends) => ends.every((at) => followers.includes(at)));
+  await cluster.run(12_000);
+  expect(unreachable()).toEqual([[], [3n], [2n]]);
+  end();
+  await cluster.run(3_000);
+  expect(unreachable()).toEqual([[], [], []]);
+});
+
+test('a pause of all processes causes no election, even if the leader resumes last', async () => {
+  const { term } = status(1n);
+  for (const { id, clock, address } of cluster.processes.values()) {
+    const until = cluster.scheduler.now() + (id === 1n ? 9_100 : 9_000);
+    clock.pause(until);
+    cluster.network.pause(address, until);
+  }
+  await cluster.run(12_000);
+  expect(IDS.map((id) => status(id).term)).toEqual([term, term, term]);
+  expect(areAllHealthy()).toBe(true);
+});

@@ -1,0 +1,70 @@
+import type { Member, NodeId } from '../../../common/base/index.ts';
+import type { WhoRequest } from '../../../common/wire/index.ts';
+import type { NodeContext } from '../context.ts';
+import type { OtherMembers } from '../peers/other-members.ts';
+import { probePeer, probeTarget } from '../peers/probe.ts';
+
+/** Pause after a voter has answered. One that has not is asked again at the next check. */
+const ASK_AGAIN_MS = 4_000;
+/** A voter counts as unreachable after this many questions in a row without an answer. */
+const FAILURES_MAX = 3;
+
+interface Contact {
+  askAt: number;
+  failures: number;
+}
+
+interface ReachingNode extends NodeContext {
+  readonly otherMembers: OtherMembers;
+  readonly oldCopyCheck: { readonly question: WhoRequest };
+}
+
+/**
+ * Finds out whether a voting follower reaches the other ones. Raft sends nothing between them until the leader fails, so
+ * a wrong firewall rule would otherwise show only when it prevents that election.
+ */
+export class VoterReach {
+  readonly #node: ReachingNode;
+  readonly #contacts = new Map<NodeId, Contact>();
+
+  constructor(node: ReachingNode) {
+    this.#node = node;
+  }
+
+  unreachable(): NodeId[] {
+    return [...this.#contacts].flatMap(([id, { failures }]) => (failures < FAILURES_MAX ? [] : id));
+  }
+
+  /** Call this about once a second. */
+  check(): void {
+    const now = this.#node.options.clock.now();
+    const voters = this.#otherFollowers();
+    for (const id of this.#contacts.keys()) {
+      if (!voters.some((voter) => voter.id === id)) this.#contacts.delete(id);
+    }
+    for (const voter of voters) {
+      const contact = this.#contacts.get(voter.id) ?? { askAt: now + ASK_AGAIN_MS, failures: 0 };
+      this.#contacts.set(voter.id, contact);
+      if (contact.askAt <= now) void this.#ask(voter, contact);
+    }
+  }
+
+  #otherFollowers(): readonly Member[] {
+    const { raft, members, otherMembers } = this.#node;
+    if (raft.role === 'leader' || !raft.voters.includes(raft.id)) return [];
+    // Old versions of C dqlite never answer the question.
+    return members.filter(
+      ({ id, role }) =>
+        role === 'voter' && id !== raft.id && id !== raft.leader && !otherMembers.isC(id),
+    );
+  }
+
+  async #ask({ id, address }: Member, contact: Contact): Promise<void> {
+    const { oldCopyCheck, options } = this.#node;
+    contact.askAt = Number.POSITIVE_INFINITY;
+    const answer = await probePeer(probeTarget(this.#node, address), oldCopyCheck.question);
+    const isReached = answer.kind === 'quorate' && answer.id === id;
+    contact.failures = isReached ? 0 : contact.failures + 1;
+    contact.askAt = options.clock.now() + (isReached ? ASK_AGAIN_MS : 0);
+  }
+}
