@@ -15,7 +15,6 @@ const OBJECT = 'an object as a parameter is refused';
 export const exceptions = {
   'error handling throw when calling Database() without new':
     'this suite wraps the class in a function',
-  'exec retrieve database structure': 'the schema also has the table __quorate_key_marker',
   'null error should have created the database': NO_FILE,
   'open/close should not be unable to open an inaccessible database': NO_FILE,
   'open/close open and close non-existant database should have created the file': NO_FILE,

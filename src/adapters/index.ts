@@ -5,9 +5,10 @@ export {
   type OpenedDatabase,
   openInMemory,
   withoutFileSetting,
+  withoutInternalTables,
   writeCopy,
 } from './driver/index.ts';
 export { rejectFailedCommits } from './knex/failed-commits.ts';
 export { cachedOf } from './sqlite3/cached.ts';
 export { CallbackDatabase, OPEN_MODES } from './sqlite3/callback-database.ts';
-export { PARAMETERS_MAX } from './sqlite3/parameters.ts';
+export { asRegistered } from './sqlite3/package-defaults.ts';

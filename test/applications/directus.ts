@@ -20,7 +20,6 @@ export const directus: Application = {
   environment: (port) => ({
     DB_CLIENT: 'sqlite3',
     DB_FILENAME: 'unused',
-    DB_EXCLUDE_TABLES: '__quorate_key_marker',
     HOST: '127.0.0.1',
     PORT: `${port}`,
     SECRET: 'the secret of the test, which is long enough',

@@ -15,6 +15,8 @@ import { type CommandResult, freePort, runCommand } from './processes.ts';
 const SEEDS = process.env.QUORATE_RUNS ?? '8';
 /** This version of the driver has its binaries in the package, so nothing is compiled. */
 const PACKAGES = [
+  '@libsql/client@0.18.0',
+  '@prisma/adapter-better-sqlite3@7.10.1',
   'better-sqlite3@13.2.0',
   'drizzle-orm@0.45.4',
   'knex@3.3.0',
@@ -101,6 +103,13 @@ describe.skipIf(missing !== undefined)(
       expect(real).toMatchObject(SUCCESS);
       expect(await run(['--import', 'quorate/register', 'orms.mjs', 'ours'])).toEqual(real);
       expect(await node.cluster.databases('ours-*')).toHaveLength(4);
+    });
+
+    test('adapters with driverDefaults bind parameters as their drivers do', async () => {
+      // Prisma's adapter brings an older driver, which would have to be compiled.
+      const nested = 'node_modules/@prisma/adapter-better-sqlite3/node_modules/better-sqlite3';
+      rmSync(join(project.root, nested), { recursive: true, force: true });
+      expect(await run(['driver-defaults.mjs'])).toMatchObject(SUCCESS);
     });
 
     test('backups report the same steps', async () => {

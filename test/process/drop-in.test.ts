@@ -273,10 +273,10 @@ test('what cannot work is refused with its reason', async () => {
   const printed = await run(`
     const db = new Database('refused.db');
     const { DatabaseSync } = await import('node:sqlite');
-    print(...['function', 'aggregate', 'table', 'loadExtension'].map((method) => failure(() => db[method]('f', () => 1))),
+    print(...['table', 'loadExtension'].map((method) => failure(() => db[method]('f', () => 1))),
       failure(() => new DatabaseSync('refused.db', { limits: { length: 100 } })));`);
   const refusal = { code: 'NOT_SUPPORTED', message: expect.stringContaining('because') };
-  expect(printed).toEqual([refusal, refusal, refusal, refusal, refusal]);
+  expect(printed).toEqual([refusal, refusal, refusal]);
 });
 
 test('a temporary table outlasts its transaction, and still hides the table of its name', async () => {

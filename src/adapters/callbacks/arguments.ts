@@ -37,18 +37,32 @@ export function notify(
 }
 
 function parametersOf(given: readonly unknown[]): Parameters | undefined {
-  const [first] = given;
-  const isAll = given.length === 1 && typeof first === 'object' && first !== null;
+  const [first, ...others] = given;
   const isValue = isDate(first) || isRegExp(first) || isBinary(first);
-  const all = isAll && !isValue ? (first as Parameters) : given;
+  // The package ignores whatever follows an array or an object. Unless that is undefined, the call is refused instead.
+  const isAll = typeof first === 'object' && first !== null && !isValue;
+  const all = isAll && others.every((value) => value === undefined) ? listed(first) : given;
   if (Object.keys(all).length === 0) return undefined;
   // Libraries pass undefined for "no parameters". It still clears those of a prepared statement.
   return given.every((value) => value === undefined) ? [] : mapParameters(all, converted);
 }
 
-/** Converts a value as the package `sqlite3` does. */
+/** The package also binds the properties that an object inherits. */
+function listed(values: object): Parameters {
+  if (Array.isArray(values)) return values;
+  const entries: [string, unknown][] = [];
+  for (const key in values) entries.push([key, Reflect.get(values, key)]);
+  return Object.fromEntries(entries);
+}
+
+/** Quorate's client would store a Date as text. */
+export function dateAsMilliseconds(value: unknown): unknown {
+  return isDate(value) ? value.getTime() : value;
+}
+
+/** Converts a value as the package `sqlite3` does. A Date stays one, since connections bind it in different ways. */
 function converted(value: unknown): unknown {
-  if (isDate(value)) return converted(value.getTime());
+  if (isDate(value)) return Number.isNaN(value.getTime()) ? null : new Date(value);
   if (isRegExp(value)) return String(value);
   if (Number.isNaN(value)) return null;
   return isBinary(value) ? copyOfBytes(value) : value;

@@ -1,7 +1,9 @@
 import {
   type Args,
   type CallOptions,
+  type ConnectionCounters,
   changesData,
+  countersOf,
   type Integers,
   type ResultSet,
   type Row,
@@ -9,6 +11,7 @@ import {
   type Transactional,
   type TransactionMode,
   type TransactionOptions,
+  withCounters,
 } from '../../client/index.ts';
 import { QuorateError, quorateErrorOf, type Value } from '../../common/base/index.ts';
 import {
@@ -22,15 +25,10 @@ import { AdapterDatabase, type Route } from './adapter-database.ts';
 import { type AdapterTransaction, openSavepoint } from './adapter-transaction.ts';
 import { CallOrder } from './call-order.ts';
 import { copiedTable, droppedTable } from './copied-table.ts';
+import { boundArguments } from './driver-parameters.ts';
 import { ReplayingTransaction } from './replaying-transaction.ts';
-import { isDatabase, mayChangeState, SessionState } from './session-state.ts';
-import {
-  type AdapterResult,
-  adapterResult,
-  type Parameters,
-  plainRow,
-  toArguments,
-} from './values.ts';
+import { isDatabase, KEYS_OFF, mayChangeState, SessionState } from './session-state.ts';
+import { type AdapterResult, adapterResult, type Parameters, plainRow } from './values.ts';
 
 /**
  * The database or transaction on which a query builder, such as Knex, runs its statements. If it is a transaction, the
@@ -49,6 +47,12 @@ export interface ConnectionSettings {
   /** Whether an unknown name in double quotes is a string, as in most builds of SQLite. */
   readonly allowsQuotedStrings?: boolean | undefined;
   readonly isReadOnly?: boolean | undefined;
+  /** Whether numbers are bound as `better-sqlite3` binds them. */
+  readonly driverDefaults?: boolean | undefined;
+  /** Whether foreign keys are on until the application sets them. Default true. */
+  readonly foreignKeys?: boolean | undefined;
+  /** Whether a table that an ORM seems to rebuild is dropped with foreign keys off (`copied-table.ts`). Default true. */
+  readonly detectsRebuilds?: boolean | undefined;
 }
 
 /** A transaction that the application has begun and not ended. */
@@ -72,7 +76,6 @@ type State =
 const IDLE: State = { name: 'idle' };
 const FAILED: State = { name: 'failed' };
 const INDEXED = { rows: 'indexed' } as const;
-const KEYS_OFF = 'PRAGMA foreign_keys = OFF';
 const EXCLUSIVE = (): boolean => true;
 
 /**
@@ -101,7 +104,7 @@ export class AdapterConnection {
         ? database
         : {
             database: new AdapterDatabase(database, settleOutcomes, settings.reportsFailedRollback),
-            session: new SessionState(database, settings.transaction?.idleMs),
+            session: new SessionState(database, settings.transaction?.idleMs, settings.foreignKeys),
           };
   }
 
@@ -145,7 +148,7 @@ export class AdapterConnection {
   ): Promise<AdapterResult<R>> {
     this.#running = isCancellable ? new AbortController() : undefined;
     const options = { signal: this.#running?.signal, rows: 'indexed' } as const;
-    return adapterResult<R>(await this.#run(sql, toArguments(values), options));
+    return adapterResult<R>(await this.#run(sql, this.#arguments(sql, values), options));
   }
 
   /** Runs a statement, and returns each row as an array. */
@@ -153,10 +156,25 @@ export class AdapterConnection {
     sql: string,
     values: Parameters,
     integers?: Integers,
+    counters?: ConnectionCounters,
   ): Promise<AdapterResult<Value[]>> {
-    const result = await this.#run(sql, toArguments(values), { rows: 'indexed', integers });
+    const args = this.#arguments(sql, values, counters);
+    const result = await this.#run(sql, args, {
+      rows: 'indexed',
+      integers,
+    });
     const { columns, rows, rowsAffected, lastInsertRowid } = result;
-    return { columns, rows: rows.map((row) => [...row]), rowsAffected, lastInsertRowid };
+    return {
+      columns,
+      rows: rows.map((row) => [...row]),
+      rowsAffected,
+      lastInsertRowid,
+      counters: countersOf(result),
+    };
+  }
+
+  #arguments(sql: string, values: Parameters, counters?: ConnectionCounters): Args {
+    return withCounters(boundArguments(sql, values, this.#settings.driverDefaults), counters);
   }
 
   async #run(sql: string, args: Args, options: CallOptions): Promise<AdapterResult<Row>> {
@@ -186,7 +204,7 @@ export class AdapterConnection {
         ? this.#autocommit(sent, args, options, this.#session)
         : begun.transaction.execute(sent, args, options));
       if (begun !== undefined) this.#session?.ranInTransaction(sql);
-      this.#copied = copiedTable(sql) ?? this.#copied;
+      if (this.#settings.detectsRebuilds !== false) this.#copied = copiedTable(sql) ?? this.#copied;
       return result;
     } catch (error) {
       this.#reported(begun);
@@ -217,16 +235,15 @@ export class AdapterConnection {
     // In a read-only transaction it is SQLite that refuses the statement, unless it has nothing to do.
     if (this.#settings.isReadOnly === true && mayWrite(sql))
       return this.#tryOut(sql, args, options);
-    return outside.database.execute(sql, args, options, routeOf(session, sql));
+    return outside.database.execute(sql, args, options, routeOf(session, sql, args));
   }
 
   /** Drops a table that was copied in order to alter it. Foreign keys are off, so rows that refer to it stay. */
   async #dropCopied(sql: string, begun: Begun | undefined): Promise<undefined> {
     const target = this.#settings.database;
     if (begun === undefined && isDatabase(target)) {
-      const session = new SessionState(target);
+      const session = new SessionState(target, undefined, false);
       try {
-        await this.#autocommit(KEYS_OFF, [], INDEXED, session);
         await this.#autocommit(sql, [], INDEXED, session);
       } finally {
         await session.reset();
@@ -350,7 +367,7 @@ export class AdapterConnection {
   /** Runs a statement, returns its rows and rolls back its changes, so that nobody else sees them. */
   async runAndRollBack<R>(sql: string, values: readonly unknown[]): Promise<R[]> {
     const result = await this.#order.run(EXCLUSIVE, () =>
-      this.#tryOut(sql, toArguments(values), INDEXED),
+      this.#tryOut(sql, this.#arguments(sql, values), INDEXED),
     );
     return adapterResult<R>(result).rows;
   }
@@ -369,8 +386,9 @@ export class AdapterConnection {
     sql: string,
     values: Parameters,
     options?: CallOptions,
+    counters?: ConnectionCounters,
   ): AsyncGenerator<R, undefined> {
-    const args = toArguments(values);
+    const args = this.#arguments(sql, values, counters);
     if (!isStreamable(sql)) {
       const { rows, columns } = await this.#run(sql, args, { ...options, ...INDEXED });
       for (const row of rows) yield plainRow(row, columns) as R;
@@ -446,8 +464,8 @@ export function mayWrite(sql: string): boolean {
   return changesData(sql) || ['vacuum', 'analyze', 'reindex'].includes(classify(sql).kind);
 }
 
-function routeOf(session: SessionState | undefined, sql: string): Route | undefined {
-  return session && ((attempt) => session.run(sql, attempt));
+function routeOf(session: SessionState | undefined, sql: string, args?: Args): Route | undefined {
+  return session && ((attempt) => session.run(sql, attempt, countersOf(args) !== undefined));
 }
 
 async function columnsOf(row: Row, on: AdapterTarget, sql: string): Promise<readonly string[]> {

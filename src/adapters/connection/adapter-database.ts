@@ -4,6 +4,7 @@ import {
   type BeginOptions,
   type CallOptions,
   changesData,
+  countersOf,
   type ResultSet,
   type Row,
   type Transactional,
@@ -55,7 +56,8 @@ export class AdapterDatabase<D extends object = Row> {
     route?: Route<D>,
   ): Promise<ResultSet<D>> {
     return this.repeat(options, route, async (on) => {
-      if (this.#settles && classify(sql).readsCounters()) throw countersLost();
+      if (this.#settles && classify(sql).readsCounters() && countersOf(args) === undefined)
+        throw countersLost();
       if (!changesData(sql)) return await on.execute(sql, args, options).catch(harmlessToRepeat);
       if (!this.#settles) return await on.execute(sql, args, options);
       const sent = classify(sql).hasReturning()

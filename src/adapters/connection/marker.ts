@@ -20,7 +20,9 @@ const MARKERS_MIN = 1_000;
  * rowid, the table leaves `last_insert_rowid()` alone. `changes` is NULL if write `number` was fenced off.
  */
 const TABLE = '__quorate_key_marker';
-const CREATE = `create table if not exists ${TABLE} (
+/** Part of the table's stored definition, unless release 86e31e1d has created it. The columns are the same. */
+const VERSION = '/* version 2 */';
+const CREATE = `create table if not exists ${TABLE} ( ${VERSION}
   id text primary key, number integer not null, changes integer, last_rowid integer, at_ms integer not null
 ) without rowid`;
 /** Violates NOT NULL, and so fails the whole write, if that write has been fenced off. */
@@ -33,6 +35,13 @@ const FENCE = `insert into ${TABLE} values (?, ?, null, null, ${NOW_MS})
 const READ = `select changes, last_rowid from ${TABLE} where id = ?`;
 const EXPIRE = `delete from ${TABLE} where at_ms < ${NOW_MS} - ${RETENTION_MS}
   and id not in (select id from ${TABLE} order by at_ms desc limit ${MARKERS_MIN})`;
+
+/** Whether the first recorded write to a database came from release 86e31e1d. */
+export async function hasUnversionedMarkers(database: Transactional): Promise<boolean> {
+  const query = 'select 1 from sqlite_schema where name = ? and instr(sql, ?) = 0';
+  const found = await database.first(query, [TABLE, VERSION], { consistency: 'linearizable' });
+  return found !== undefined;
+}
 
 /** The markers of each database that no write is using. All adapters of a process share them. */
 const idle = new WeakMap<object, Marker[]>();

@@ -7,7 +7,7 @@ import {
   type Transactional,
 } from '../../client/index.ts';
 import { QuorateError } from '../../common/base/index.ts';
-import { classify, pragmaMakesState } from '../../common/sql/index.ts';
+import { classify, foldCase, pragmaMakesState } from '../../common/sql/index.ts';
 import { countersLost } from './adapter-database.ts';
 import type { AdapterTransaction } from './adapter-transaction.ts';
 import { harmlessToRepeat, hasUnknownOutcome, isFailover, withoutEffect } from './failover.ts';
@@ -18,6 +18,8 @@ const OBJECTS_LOST =
 /** Returns a row if the connection has a temporary object or an attached database. */
 const ANY_OBJECT = `SELECT 1 FROM temp.sqlite_schema WHERE name NOT GLOB 'sqlite_*'
   UNION ALL SELECT 1 FROM pragma_database_list WHERE name NOT IN ('main', 'temp') LIMIT 1`;
+
+export const KEYS_OFF = 'PRAGMA foreign_keys = OFF';
 
 /** Pragmas that have no effect beyond a transaction in which they are set. */
 const END_WITH_TRANSACTION: ReadonlySet<string> = new Set(['foreign_keys', 'defer_foreign_keys']);
@@ -49,10 +51,11 @@ export class SessionState {
   /** The error that the latest statement would have had without a connection, if nothing has used its setting yet. */
   unused: QuorateError | undefined;
 
-  /** `idleMs` is the option of the connection's transactions. */
-  constructor(database: Transactional, idleMs?: number) {
+  /** `idleMs` is the option of the connection's transactions, and `foreignKeys` the first value of that pragma. */
+  constructor(database: Transactional, idleMs?: number, foreignKeys = true) {
     this.#idleMs = idleMs;
     this.#database = database;
+    if (!foreignKeys) this.#settings.set('foreign_keys', KEYS_OFF);
   }
 
   get isEmpty(): boolean {
@@ -64,17 +67,27 @@ export class SessionState {
   }
 
   /** Makes one attempt of the statement `sql` outside a transaction, with this state, and notes what it changes. */
-  async run<T>(sql: string, attempt: (on: Transactional) => Promise<T>): Promise<T> {
+  async run<T>(
+    sql: string,
+    attempt: (on: Transactional) => Promise<T>,
+    bringsCounters = false,
+  ): Promise<T> {
     this.unused = undefined;
     this.#reportLoss();
+    if (bringsCounters) this.#lacksCounters = false;
     const setting = settingOf(sql);
     const wasEmpty = this.isEmpty;
+    if (this.#cannotAffect(sql)) return await attempt(this.#database);
     let refusal: QuorateError | undefined;
     if (wasEmpty || setting !== undefined) {
       try {
         // Without a connection, the leader accepts a setting only if it is the default.
         const result = await attempt(this.#database);
         if (wasEmpty) return result;
+        if (setting !== undefined && this.#dedicated === undefined) {
+          this.#settings.delete(setting);
+          return result;
+        }
       } catch (error) {
         const needsConnection = error instanceof QuorateError && error.code === 'SESSION_STATE';
         if (!needsConnection || !mayChangeState(sql) || !isDatabase(this.#database)) throw error;
@@ -99,6 +112,14 @@ export class SessionState {
     } finally {
       if (this.isEmpty) await this.#disconnect();
     }
+  }
+
+  /** Whether the only state is `foreign_keys = OFF`, and `sql` is a query that need not run on the leader because of it. */
+  #cannotAffect(sql: string): boolean {
+    if (this.#settings.size !== 1 || !this.#settings.has('foreign_keys')) return false;
+    const statement = classify(sql);
+    if (this.hasUnrepeatableState || statement.kind !== 'select') return false;
+    return !statement.readsCounters() && !foldCase(sql).includes('pragma_foreign_keys');
   }
 
   #mayChangeObjects(sql: string): boolean {

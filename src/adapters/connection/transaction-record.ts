@@ -1,4 +1,11 @@
-import type { Args, CallOptions, ResultSet, Transaction } from '../../client/index.ts';
+import {
+  type Args,
+  type CallOptions,
+  countersOf,
+  type ResultSet,
+  type Transaction,
+  withCounters,
+} from '../../client/index.ts';
 import { isBytes, QuorateError } from '../../common/base/index.ts';
 import { mapParameters } from './values.ts';
 
@@ -27,7 +34,7 @@ export class TransactionRecord {
   add(sql: string, args: Args, options: CallOptions | undefined): RecordedStatement {
     this.#bytes += STATEMENT_BYTES + sql.length;
     const kept = mapParameters(args, (value) => this.#keep(value)) as Args;
-    const statement = { sql, args: kept, options };
+    const statement = { sql, args: withCounters(kept, countersOf(args)), options };
     this.#statements.push(statement);
     return statement;
   }

@@ -1,4 +1,4 @@
-import type { Args, InValue, Row } from '../../client/index.ts';
+import type { Args, ConnectionCounters, InValue, Row } from '../../client/index.ts';
 import { isBytes, type Value } from '../../common/base/index.ts';
 
 /** Positional parameters, or named ones. */
@@ -10,6 +10,8 @@ export interface AdapterResult<R = Record<string, Value>> {
   readonly rows: R[];
   readonly rowsAffected: number;
   readonly lastInsertRowid: bigint | undefined;
+  /** The connection's counters after a write, if they were sent with it and its answer has them. */
+  readonly counters?: ConnectionCounters | undefined;
 }
 
 /** Replaces undefined parameters by NULL, as SQLite drivers do, because Quorate's client refuses undefined. */

@@ -6,8 +6,9 @@ import type { AnyDatabase, PlainRow } from '../../client/public.ts';
 import {
   AdapterDatabase,
   asNumber,
+  boundArguments,
   executeScript,
-  toArguments,
+  spreadParameters,
   withFirstRow,
 } from '../connection/index.ts';
 
@@ -55,6 +56,11 @@ export interface QuorateConnectorConfig {
    * outcome. Each commit then also updates a row of an internal table. Default false.
    */
   readonly settleOutcomes?: boolean | undefined;
+  /**
+   * Whether every number is bound as a float, as `better-sqlite3` and libSQL do, so that `7 / ?` with 2 gives 3.5.
+   * Set it when you move an existing application, and do not change it afterwards. Default false.
+   */
+  readonly driverDefaults?: boolean | undefined;
 }
 
 /**
@@ -64,6 +70,7 @@ export interface QuorateConnectorConfig {
 export function quorateConnector({
   database,
   settleOutcomes,
+  driverDefaults,
 }: QuorateConnectorConfig): QuorateConnector {
   const statements = new AdapterDatabase(database, settleOutcomes);
   return {
@@ -75,15 +82,23 @@ export function quorateConnector({
       await executeScript(database, sql, settleOutcomes);
       return { success: true };
     },
-    prepare: (sql) => prepared(statements, sql),
+    prepare: (sql) => prepared(statements, sql, driverDefaults),
   };
 }
 
 const PLAIN = { rows: 'plain' } as const;
 
-function prepared(database: AdapterDatabase<PlainRow>, sql: string): Statement {
+function prepared(
+  database: AdapterDatabase<PlainRow>,
+  sql: string,
+  driverDefaults?: boolean,
+): Statement {
   const execute = (params: Primitive[], text = sql) =>
-    database.execute(text, toArguments(params), PLAIN);
+    database.execute(
+      text,
+      boundArguments(sql, spreadParameters(sql, params), driverDefaults),
+      PLAIN,
+    );
   const statement: Statement = {
     bind: (...params) => ({
       bind: statement.bind,

@@ -1,79 +1,91 @@
-import { classify, findOutside, partsOf, type Word, wordsOf } from '../../common/sql/index.ts';
-import { type AdapterResult, countersLost } from '../connection/index.ts';
+import type { ConnectionCounters, Integers } from '../../client/index.ts';
+import { QuorateError, type Value } from '../../common/base/index.ts';
+import { classify, findOutside, wordsOf } from '../../common/sql/index.ts';
+import type { AdapterConnection, AdapterResult } from '../connection/index.ts';
+import { substituteCounters } from './substituted-counters.ts';
 
-/** A statement in which calls have been replaced by their values. */
-export interface Substituted {
-  readonly sql: string;
-  /** Returns the name that a result column of `sql` has in the original statement. */
-  originalName(column: string): string;
+type Result = AdapterResult<Value[]>;
+
+const READ = 'SELECT last_insert_rowid(), changes(), total_changes()';
+
+/**
+ * The values of `last_insert_rowid()`, `changes()` and `total_changes()` on one emulated connection. No SQLite connection
+ * keeps them, since each statement or transaction may run on another one. So they are sent with each statement.
+ */
+export class Counters {
+  current: ConnectionCounters = { lastInsertRowid: 0n, changes: 0n, totalChanges: 0n };
+  readonly #connection: AdapterConnection;
+  /** Whether the open transaction has inserted a row, so that even an older server has the first two values. */
+  #hasInserted = false;
+
+  constructor(connection: AdapterConnection) {
+    this.#connection = connection;
+  }
+
+  /** Runs a statement with the counters. Pass its result to `note`. */
+  async run(sql: string, values: readonly unknown[], integers?: Integers): Promise<Result> {
+    const statement = classify(sql);
+    if (!this.#connection.inTransaction || statement.kind === 'begin') this.#hasInserted = false;
+    if (callsInDefinition(sql)) return await this.#connection.arrays(sql, values, integers);
+    try {
+      return await this.#connection.arrays(sql, values, integers, this.current);
+    } catch (error) {
+      if (!(error instanceof QuorateError)) throw error;
+      if (error.code === 'SESSION_STATE' && statement.readsCounters())
+        return await this.#runOnOlderServer(sql, values, integers);
+      if (error.code === 'SQLITE_CONSTRAINT' && statement.isDml) await this.#noteFailure(error);
+      throw error;
+    }
+  }
+
+  async #runOnOlderServer(
+    sql: string,
+    values: readonly unknown[],
+    integers?: Integers,
+  ): Promise<Result> {
+    // A new table would keep the replacement as the name of a column.
+    if (this.#hasInserted || classify(sql).kind === 'create')
+      return await this.#connection.arrays(sql, values, integers);
+    const substituted = substituteCounters(sql, this.current);
+    const result = await this.#connection.arrays(substituted.sql, values, integers);
+    return { ...result, columns: result.columns.map(substituted.originalName) };
+  }
+
+  note(sql: string, { rowsAffected, lastInsertRowid, counters }: Result): void {
+    const { isDml, kind } = classify(sql);
+    const inserted = kind === 'insert' ? lastInsertRowid : undefined;
+    if (inserted) this.#hasInserted = true;
+    if (counters !== undefined) this.current = counters;
+    else if (isDml) {
+      // The server is older, or its answer was lost and the marker has told the result.
+      const changes = BigInt(rowsAffected);
+      this.current = {
+        lastInsertRowid: inserted || this.current.lastInsertRowid,
+        changes,
+        totalChanges: this.current.totalChanges + changes,
+      };
+    }
+  }
+
+  /** An error has no counters. If OR FAIL has left rows in the transaction, its SQLite connection is asked. */
+  async #noteFailure({ outcome }: QuorateError): Promise<void> {
+    this.current = { ...this.current, changes: 0n };
+    if (outcome !== 'unknown' || !this.#connection.inTransaction) return;
+    const { rows } = await this.#connection.arrays(READ, [], 'bigint');
+    const [lastInsertRowid, changes, totalChanges] = rows[0].map((each) => BigInt(String(each)));
+    this.current = { lastInsertRowid, changes, totalChanges };
+  }
 }
 
 /**
- * The values of `last_insert_rowid()` and `changes()` on one emulated connection. No SQLite connection has them, since each
- * statement or transaction may run on another one.
+ * Whether a table is defined with a counter, as in a DEFAULT. SQLite does not report such a call when it compiles a write,
+ * so the engine cannot serve it. Without the counters, the leader refuses the definition outside a transaction.
  */
-export class Counters {
-  #changes = 0;
-  #lastInsertRowid = 0n;
-  /** Whether the open transaction has inserted a row, so that its SQLite connection has both values. */
-  #hasInserted = false;
-
-  get current(): { readonly changes: number; readonly lastInsertRowid: bigint } {
-    return { changes: this.#changes, lastInsertRowid: this.#lastInsertRowid };
-  }
-
-  note(sql: string, { rowsAffected, lastInsertRowid }: AdapterResult<unknown>): void {
-    const { isDml, kind } = classify(sql);
-    if (isDml) this.#changes = rowsAffected;
-    if (kind !== 'insert' || !lastInsertRowid) return;
-    this.#lastInsertRowid = lastInsertRowid;
-    this.#hasInserted = true;
-  }
-
-  /**
-   * Must be called before each statement. Returns undefined if there is nothing to replace. Throws SESSION_STATE for
-   * `last_insert_rowid()` in an INSERT of several rows, where it changes from row to row, unless SQLite has its value.
-   */
-  substitute(sql: string, inTransaction: boolean): Substituted | undefined {
-    const statement = classify(sql);
-    if (!inTransaction || statement.kind === 'begin') this.#hasInserted = false;
-    // In the definition of a table, a call must stay a call.
-    if (this.#hasInserted || !statement.readsCounters() || statement.kind === 'create')
-      return undefined;
-    const all = wordsOf(sql);
-    // In RETURNING, the calls tell of the statement itself.
-    const words = statement.hasReturning() ? all.slice(0, findOutside(all, ['returning'])) : all;
-    const mayChangeRowid = statement.kind === 'insert' && !insertsOneRow(words);
-    const values = new Map<string, bigint | number>([
-      ['last_insert_rowid', this.#lastInsertRowid],
-      ['changes', this.#changes],
-    ]);
-    const calls = new Map<string, string>();
-    let text = '';
-    let copied = 0;
-    for (const [at, word] of words.entries()) {
-      const value = values.get(word.text);
-      if (value === undefined || words[at + 1]?.text !== '(' || words[at + 2]?.text !== ')')
-        continue;
-      if (mayChangeRowid && word.text === 'last_insert_rowid') throw countersLost();
-      const { end } = words[at + 2];
-      // As an expression, the number cannot be taken for the position of a column in ORDER BY.
-      const replacement = `(${value} + 0 /*${at}*/)`;
-      calls.set(replacement, sql.slice(word.start, end));
-      text += sql.slice(copied, word.start) + replacement;
-      copied = end;
-    }
-    return {
-      sql: text + sql.slice(copied),
-      originalName: (column) =>
-        column.replace(/\(-?\d+ \+ 0 \/\*\d+\*\/\)/g, (call) => calls.get(call) ?? call),
-    };
-  }
-}
-
-function insertsOneRow(words: readonly Word[]): boolean {
-  const values = findOutside(words, ['values']);
-  if (values < 0) return findOutside(words, ['from', 'union']) < 0;
-  const isQuery = findOutside(words, ['select', 'union']) >= 0;
-  return !isQuery && partsOf(words.slice(values + 1)).length === 1;
+function callsInDefinition(sql: string): boolean {
+  const statement = classify(sql);
+  return (
+    statement.kind === 'create' &&
+    statement.readsCounters() &&
+    findOutside(wordsOf(sql), ['as']) < 0
+  );
 }

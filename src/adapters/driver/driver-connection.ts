@@ -4,6 +4,7 @@ import { AdapterConnection, type AdapterResult } from '../connection/index.ts';
 import { Counters } from './counters.ts';
 import { vacuumTarget, withoutFileSetting, writeCopy } from './files.ts';
 import type { OpenedDatabase } from './in-memory.ts';
+import { withoutInternalTables } from './internal-tables.ts';
 import { WritableSchema } from './writable-schema.ts';
 
 /**
@@ -14,11 +15,12 @@ export class DriverConnection {
   readonly #opened: OpenedDatabase;
   readonly #connection: AdapterConnection;
   readonly #schema: WritableSchema;
-  readonly #counters = new Counters();
+  readonly #counters: Counters;
 
   constructor(opened: OpenedDatabase) {
     this.#opened = opened;
     this.#connection = new AdapterConnection(opened);
+    this.#counters = new Counters(this.#connection);
     this.#schema = new WritableSchema(opened.database, this.#connection);
   }
 
@@ -38,8 +40,9 @@ export class DriverConnection {
     return this.#connection.isPlain;
   }
 
-  get counters(): Counters['current'] {
-    return this.#counters.current;
+  get counters(): { readonly changes: number; readonly lastInsertRowid: bigint } {
+    const { changes, lastInsertRowid } = this.#counters.current;
+    return { changes: Number(changes), lastInsertRowid };
   }
 
   /** Runs one statement, and returns each row as an array. */
@@ -49,23 +52,26 @@ export class DriverConnection {
     integers?: Integers,
   ): Promise<AdapterResult<Value[]>> {
     const connection = this.#connection;
-    const sql = withoutFileSetting(text);
+    const sql = withoutInternalTables(withoutFileSetting(text));
     const fileQuery = connection.inTransaction ? undefined : vacuumTarget(sql);
     if (fileQuery !== undefined) {
       await writeCopy(this.database, (await connection.arrays(fileQuery, values)).rows[0][0]);
       return { columns: [], rows: [], rowsAffected: 0, lastInsertRowid: undefined };
     }
-    const substituted = this.#counters.substitute(sql, connection.inTransaction);
     const result = await (this.#schema.execute(sql, values) ??
-      connection.arrays(substituted?.sql ?? sql, values, integers));
+      this.#counters.run(sql, values, integers));
     this.#counters.note(sql, result);
-    if (substituted === undefined) return result;
-    return { ...result, columns: result.columns.map(substituted.originalName) };
+    return result;
   }
 
   /** Yields the rows of a statement for which `isStreamable` is true, as plain objects. */
   stream<R>(sql: string, values: readonly unknown[]): AsyncGenerator<R, undefined> {
-    return this.#connection.stream<R>(sql, values);
+    return this.#connection.stream<R>(
+      withoutInternalTables(sql),
+      values,
+      undefined,
+      this.#counters.current,
+    );
   }
 
   /** Rolls back an open transaction. */

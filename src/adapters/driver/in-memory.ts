@@ -11,6 +11,9 @@ export interface OpenedDatabase extends ConnectionSettings {
   close?(): Promise<void>;
 }
 
+/** Three weeks, and not Infinity: only the timer of a call keeps the process alive until a temporary node answers. */
+const TIMEOUT_MS = 21 * 24 * 3_600_000;
+
 /** The temporary node of all databases in memory, while any is open. A test suite may open hundreds of them. */
 let shared: { readonly node: Promise<QuorateNode>; users: number; names: number } | undefined;
 
@@ -26,7 +29,7 @@ export async function openInMemory(): Promise<{
     shared = undefined;
     throw error;
   });
-  const database = node.database(`memory-${++used.names}`, { timeoutMs: Infinity });
+  const database = node.database(`memory-${++used.names}`, { timeoutMs: TIMEOUT_MS });
   const close = async (): Promise<void> => {
     // This fails if nothing was ever written.
     await database.deleteDatabase().catch(() => undefined);

@@ -18,6 +18,11 @@ export interface Config<T extends Tables = Record<string, never>> extends Drizzl
    * outcome. Each commit then also updates a row of an internal table. Default false.
    */
   readonly settleOutcomes?: boolean | undefined;
+  /**
+   * Whether every number is bound as a float, as `better-sqlite3` and libSQL do, so that `7 / ?` with 2 gives 3.5.
+   * Set it when you move an existing application, and do not change it afterwards. Default false.
+   */
+  readonly driverDefaults?: boolean | undefined;
 }
 
 export interface TransactionConfig extends SQLiteTransactionConfig {
@@ -65,9 +70,13 @@ const { construct } = driver as unknown as {
 export function drizzle<T extends Tables = Record<string, never>>({
   database,
   settleOutcomes,
+  driverDefaults,
   ...config
 }: Config<T>): QuorateDrizzle<T> {
-  const client = openClient({ database, settleOutcomes }, { reportsFailedRollback: true });
+  const client = openClient(
+    { database, settleOutcomes, driverDefaults },
+    { reportsFailedRollback: true },
+  );
   const db = construct<T>(client, config);
   allowMissingRow(db.session);
   adaptTransactions(db);

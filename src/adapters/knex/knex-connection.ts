@@ -1,8 +1,13 @@
 import { QuorateError } from '../../common/base/index.ts';
-import { type Callback, notify } from '../callbacks/arguments.ts';
+import { type Callback, dateAsMilliseconds, notify } from '../callbacks/arguments.ts';
 import { Statement, type StatementHost } from '../callbacks/callback-statement.ts';
 import { CallbackQueue } from '../callbacks/queue.ts';
-import { AdapterConnection, type AdapterResult, type Parameters } from '../connection/index.ts';
+import {
+  AdapterConnection,
+  type AdapterResult,
+  mapParameters,
+  type Parameters,
+} from '../connection/index.ts';
 
 /**
  * A connection in Knex's pool. It also has the callback methods of the package `sqlite3`, for libraries that use the
@@ -37,7 +42,11 @@ export class KnexConnection extends AdapterConnection implements StatementHost {
 
   override async execute<R>(sql: string, bindings: Parameters): Promise<AdapterResult<R>> {
     try {
-      return await super.execute<R>(idempotentSetup(sql), bindings, true);
+      return await super.execute<R>(
+        idempotentSetup(sql),
+        mapParameters(bindings, dateAsMilliseconds),
+        true,
+      );
     } catch (error) {
       throw knexError(error);
     }

@@ -17,7 +17,7 @@ import type {
   TransactionMode,
 } from './libsql-types.ts';
 import { optionsFor, Result } from './results.ts';
-import { toStatement } from './statements.ts';
+import { toStatement, type ValueRules } from './statements.ts';
 
 export interface Config {
   readonly database: AnyDatabase;
@@ -27,6 +27,11 @@ export interface Config {
    * outcome. Each commit then also updates a row of an internal table. Default false.
    */
   readonly settleOutcomes?: boolean | undefined;
+  /**
+   * Whether every number is bound as a float, as `better-sqlite3` and libSQL do, so that `7 / ?` with 2 gives 3.5.
+   * Set it when you move an existing application, and do not change it afterwards. Default false.
+   */
+  readonly driverDefaults?: boolean | undefined;
 }
 
 const INT_MODES: readonly unknown[] = ['number', 'bigint', 'string'];
@@ -52,17 +57,22 @@ export function openClient(
       'createClient takes { database }, not a URL: pass the result of node.database() or connect()',
     );
   }
-  const { database, intMode = 'number' } = config;
+  const { database, intMode = 'number', driverDefaults = false } = config;
   if (!INT_MODES.includes(intMode)) {
     throw new TypeError(`intMode must be "number", "bigint" or "string", not "${intMode}"`);
   }
-  return new LibsqlClient(database, intMode, config.settleOutcomes, reportsFailedRollback);
+  return new LibsqlClient(
+    database,
+    { intMode, driverDefaults },
+    config.settleOutcomes,
+    reportsFailedRollback,
+  );
 }
 
 class LibsqlClient implements Client {
   readonly #database: AnyDatabase;
   readonly #statements: AdapterDatabase<PlainRow>;
-  readonly #intMode: IntMode;
+  readonly #rules: ValueRules;
   readonly #settles: boolean | undefined;
   readonly #transactions = new Set<Transaction>();
   readonly protocol = 'quorate';
@@ -70,13 +80,13 @@ class LibsqlClient implements Client {
 
   constructor(
     database: AnyDatabase,
-    intMode: IntMode,
+    rules: ValueRules,
     settleOutcomes: boolean | undefined,
     reportsFailedRollback: boolean,
   ) {
     this.#database = database;
     this.#statements = new AdapterDatabase(database, settleOutcomes, reportsFailedRollback);
-    this.#intMode = intMode;
+    this.#rules = rules;
     this.#settles = settleOutcomes;
   }
 
@@ -86,7 +96,11 @@ class LibsqlClient implements Client {
 
   async execute(statement: InStatement, args?: InArgs): Promise<ResultSet> {
     this.#checkOpen();
-    return executeOn(this.#statements, toStatement(statement, args), this.#intMode);
+    return executeOn(
+      this.#statements,
+      toStatement(this.#rules, statement, args),
+      this.#rules.intMode,
+    );
   }
 
   async batch(
@@ -94,16 +108,16 @@ class LibsqlClient implements Client {
     mode?: TransactionMode,
   ): Promise<ResultSet[]> {
     this.#checkOpen();
-    const batch = statements.map((statement) => toStatement(statement));
+    const batch = statements.map((statement) => toStatement(this.#rules, statement));
     const results = await translated(
-      this.#statements.batch(batch, mode, optionsFor(this.#intMode)),
+      this.#statements.batch(batch, mode, optionsFor(this.#rules.intMode)),
     );
-    return results.map((result) => new Result(result, this.#intMode));
+    return results.map((result) => new Result(result, this.#rules.intMode));
   }
 
   async migrate(statements: InStatement[]): Promise<ResultSet[]> {
     this.#checkOpen();
-    const batch = statements.map((statement) => toStatement(statement));
+    const batch = statements.map((statement) => toStatement(this.#rules, statement));
     if (batch.length === 0) return [];
     // A dedicated connection ends with its leader, so each attempt needs its own.
     const withoutForeignKeys: Route<PlainRow> = async (attempt) => {
@@ -116,15 +130,15 @@ class LibsqlClient implements Client {
       }
     };
     const results = await translated(
-      this.#statements.batch(batch, 'write', optionsFor(this.#intMode), withoutForeignKeys),
+      this.#statements.batch(batch, 'write', optionsFor(this.#rules.intMode), withoutForeignKeys),
     );
-    return results.map((result) => new Result(result, this.#intMode));
+    return results.map((result) => new Result(result, this.#rules.intMode));
   }
 
   async transaction(mode: TransactionMode = 'write'): Promise<Transaction> {
     this.#checkOpen();
     const begun = await translated(this.#statements.begin(mode, { rows: 'plain' }));
-    const transaction = libsqlTransaction(begun, this.#intMode);
+    const transaction = libsqlTransaction(begun, this.#rules);
     for (const other of this.#transactions) if (other.closed) this.#transactions.delete(other);
     this.#transactions.add(transaction);
     if (this.closed) transaction.close();

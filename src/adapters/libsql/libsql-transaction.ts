@@ -3,7 +3,7 @@ import type { AdapterDatabase, AdapterTransaction } from '../connection/index.ts
 import { translated } from './libsql-errors.ts';
 import type { InArgs, IntMode, ResultSet, Transaction } from './libsql-types.ts';
 import { optionsFor, Result } from './results.ts';
-import { type Statement, toStatement } from './statements.ts';
+import { type Statement, toStatement, type ValueRules } from './statements.ts';
 
 /** Runs one statement. `index` is its position in a batch. */
 export async function executeOn(
@@ -24,8 +24,9 @@ export interface NestingTransaction extends Transaction {
 
 export function libsqlTransaction(
   begun: AdapterTransaction<PlainRow>,
-  intMode: IntMode,
+  rules: ValueRules,
 ): NestingTransaction {
+  const { intMode } = rules;
   const { handle } = begun;
   return {
     savepoint: (run) => handle.savepoint(run),
@@ -33,11 +34,11 @@ export function libsqlTransaction(
       return handle.closed;
     },
     execute: async (statement, args?: InArgs) =>
-      executeOn(begun, toStatement(statement, args), intMode),
+      executeOn(begun, toStatement(rules, statement, args), intMode),
     async batch(statements) {
       const results: ResultSet[] = [];
       for (const [index, statement] of statements.entries()) {
-        results.push(await executeOn(begun, toStatement(statement), intMode, index));
+        results.push(await executeOn(begun, toStatement(rules, statement), intMode, index));
       }
       return results;
     },

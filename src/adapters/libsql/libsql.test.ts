@@ -59,6 +59,12 @@ test('integers too large for a number', async () => {
   expect(() => clientOf('number ' as IntMode)).toThrow('intMode');
 });
 
+test('a named argument may be unused, and serves every prefix', async () => {
+  const { rows } = await client.execute('select :a + @a + $b as sum', { a: 1, ':b': 5, unused: 9 });
+  expect(rows[0].sum).toBe(7);
+  await expect(client.execute('select :a', { b: 1 })).rejects.toMatchObject({ code: 'PARAMETERS' });
+});
+
 test('errors have the names and codes of @libsql/client', async () => {
   await client.execute({ sql: 'insert into item values (1, :name)', args: { name: 'lamp' } });
   const twice = client.execute('insert into item values (2, ?)', ['lamp']);

@@ -1,6 +1,16 @@
+import { ExactValues } from '../../client/index.ts';
 import type { Args, InValue as QuorateValue } from '../../client/public.ts';
 import { copyOfBytes, isBlobParameter, isDate, isInt64 } from '../../common/base/index.ts';
-import type { InArgs, InStatement, InValue } from './libsql-types.ts';
+import { parameterNames } from '../../common/sql/index.ts';
+import type { InArgs, InStatement, IntMode, InValue } from './libsql-types.ts';
+
+const INTEGER_FORMS = { number: Number, bigint: BigInt, string: String } as const;
+
+/** The options of a client that decide how values are converted. */
+export interface ValueRules {
+  readonly intMode: IntMode;
+  readonly driverDefaults: boolean;
+}
 
 export interface Statement {
   readonly sql: string;
@@ -11,17 +21,46 @@ export interface Statement {
  * Converts a statement (a string, an array or an object) to `{ sql, args }`. Like `@libsql/client`, throws RangeError
  * or TypeError for an argument that SQL cannot represent.
  */
-export function toStatement(statement: InStatement | [string, InArgs?], args?: InArgs): Statement {
-  if (typeof statement === 'string') return withArgs(statement, args);
-  if (Array.isArray(statement)) return withArgs(statement[0], statement[1]);
-  return withArgs(statement.sql, statement.args);
+export function toStatement(
+  rules: ValueRules,
+  statement: InStatement | [string, InArgs?],
+  args?: InArgs,
+): Statement {
+  if (typeof statement === 'string') return withArgs(rules, statement, args);
+  if (Array.isArray(statement)) return withArgs(rules, statement[0], statement[1]);
+  return withArgs(rules, statement.sql, statement.args);
 }
 
-function withArgs(sql: string, args: InArgs | undefined): Statement {
+function withArgs(rules: ValueRules, sql: string, args: InArgs | undefined): Statement {
+  // The client explains what is wrong with such a statement.
+  if (typeof sql !== 'string') return { sql };
+  if (rules.driverDefaults) return { sql, args: libsqlArguments(sql, args ?? [], rules.intMode) };
   if (args === undefined || args === null) return { sql };
   if (Array.isArray(args)) return { sql, args: Array.from(args, toValue) };
-  const named = Object.entries(args).map(([name, value]) => [name, toValue(value)]);
-  return { sql, args: Object.fromEntries(named) };
+  const byName = byBareName(args);
+  const named: Record<string, QuorateValue> = {};
+  for (const name of parameterNames(sql)) {
+    if (name === undefined) continue;
+    const value = name in args ? toValue(args[name]) : byName.get(name.slice(1));
+    if (value !== undefined) named[name] = value;
+  }
+  return { sql, args: named };
+}
+
+/** As on a libSQL file, every number is a REAL, a missing value is NULL, and a surplus one is ignored. */
+function libsqlArguments(sql: string, args: InArgs, intMode: IntMode): Args {
+  const given = Array.isArray(args) ? Array.from(args, toValue) : byBareName(args);
+  return ExactValues.from(parameterNames(sql), (name = '?', at) => {
+    const value = Array.isArray(given) ? given[at] : given.get(name.slice(1));
+    return typeof value === 'boolean' ? INTEGER_FORMS[intMode](Number(value)) : (value ?? null);
+  });
+}
+
+/** In libSQL, a key means all placeholders of its name, whichever prefix either has. */
+function byBareName(args: Readonly<Record<string, InValue>>): Map<string, QuorateValue> {
+  const values = new Map<string, QuorateValue>();
+  for (const key in args) values.set(key.replace(/^[:@$]/, ''), toValue(args[key]));
+  return values;
 }
 
 function toValue(value: InValue): QuorateValue {

@@ -32,6 +32,11 @@ export interface PrismaQuorateOptions {
    * outcome. Each commit then also updates a row of an internal table. Default false.
    */
   readonly settleOutcomes?: boolean | undefined;
+  /**
+   * Whether every number is bound as a float, as `better-sqlite3` and libSQL do, so that `7 / ?` with 2 gives 3.5.
+   * Set it when you move an existing application, and do not change it afterwards. Default false.
+   */
+  readonly driverDefaults?: boolean | undefined;
 }
 
 /**
@@ -64,12 +69,13 @@ async function mapped<T>(inTransaction: boolean, run: () => Promise<T>): Promise
 /** Runs Prisma's statements on a database or in a transaction. */
 function queryable(
   executor: Pick<AdapterDatabase, 'execute'>,
-  dates: TimestampFormat,
+  { timestampFormat: dates = 'iso8601', driverDefaults = false }: PrismaQuorateOptions,
   inTransaction: boolean,
 ): SqlQueryable {
+  const options = { rows: 'indexed', integers: driverDefaults ? 'bigint' : undefined } as const;
   const execute = (query: SqlQuery): Promise<ResultSet> =>
     mapped(inTransaction, () =>
-      executor.execute(query.sql, toArguments(query, dates) as InValue[], { rows: 'indexed' }),
+      executor.execute(query.sql, toArguments(query, dates, driverDefaults) as InValue[], options),
     );
   return {
     ...INFO,
@@ -79,11 +85,10 @@ function queryable(
 }
 
 function databaseAdapter(options: PrismaQuorateOptions): SqlDriverAdapter {
-  const { timestampFormat: dates = 'iso8601' } = options;
   const database = new AdapterDatabase(options.database, options.settleOutcomes);
   const open = new Set<AdapterTransaction>();
   return {
-    ...queryable(database, dates, false),
+    ...queryable(database, options, false),
     executeScript: (script) =>
       mapped(false, () => executeScript(options.database, script, options.settleOutcomes)),
     // Every valid isolation level is accepted: transactions are always serialisable, which satisfies them all.
@@ -93,7 +98,7 @@ function databaseAdapter(options: PrismaQuorateOptions): SqlDriverAdapter {
       }
       const transaction = await mapped(false, () => database.begin('write', {}));
       open.add(transaction);
-      return transactionAdapter(transaction, dates, () => open.delete(transaction));
+      return transactionAdapter(transaction, options, () => open.delete(transaction));
     },
     getConnectionInfo: () => ({ maxBindValues: PARAMETERS_MAX, supportsRelationJoins: false }),
     // The database stays open, since it belongs to the application.
@@ -106,14 +111,14 @@ function databaseAdapter(options: PrismaQuorateOptions): SqlDriverAdapter {
 
 function transactionAdapter(
   transaction: AdapterTransaction,
-  dates: TimestampFormat,
+  options: PrismaQuorateOptions,
   ended: () => void,
 ): SqlTransaction {
   const onSavepoint = async (verb: string, name: string): Promise<void> => {
     await mapped(true, () => transaction.execute(`${verb} ${quoteIdentifier(name)}`));
   };
   return {
-    ...queryable(transaction, dates, true),
+    ...queryable(transaction, options, true),
     // `usePhantomQuery` makes Prisma call the methods `commit` and `rollback` without also running that SQL.
     options: { usePhantomQuery: true },
     async commit() {

@@ -2,6 +2,7 @@ import { ExactValues } from '../../client/index.ts';
 import type { ResultSet } from '../../client/public.ts';
 import { isDate } from '../../common/base/index.ts';
 import type { Value } from '../../common/base/public.ts';
+import { asNumber, boundArguments } from '../connection/index.ts';
 import { COLUMN_TYPES, type ColumnType, type SqlQuery, type SqlResultSet } from './prisma-types.ts';
 
 /** How dates are stored: as ISO 8601 strings, or as milliseconds since 1970, as Prisma did before version 7. */
@@ -67,19 +68,25 @@ function typeOf(rows: readonly Value[][], index: number): ColumnType {
   }
 }
 
-function toPrisma(value: Value, type: ColumnType): unknown {
+function toPrisma(stored: Value, type: ColumnType): unknown {
+  const value = typeof stored === 'bigint' ? asNumber(stored) : stored;
   if (type === COLUMN_TYPES.dateTime) {
     if (typeof value === 'number') return new Date(value).toISOString();
     if (typeof value === 'string' && SQL_TIMESTAMP.test(value))
       return `${value.replace(' ', 'T')}Z`;
   }
-  // Prisma expects large integers as strings. Only integers too large for a number arrive here as bigints.
+  // Prisma expects large integers as strings.
   return typeof value === 'bigint' ? String(value) : value;
 }
 
 /** Converts Prisma's arguments to SQL values. The arguments are JSON values, and `argTypes` gives their types. */
-export function toArguments({ args, argTypes }: SqlQuery, dates: TimestampFormat): unknown[] {
+export function toArguments(
+  { sql, args, argTypes }: SqlQuery,
+  dates: TimestampFormat,
+  driverDefaults = false,
+): unknown[] {
   const values = args.map((value, index) => toArgument(value, argTypes[index]?.scalarType, dates));
+  if (driverDefaults) return boundArguments(sql, values, true) as unknown[];
   const isDecimal = (index: number): boolean =>
     argTypes[index]?.scalarType === 'decimal' && typeof args[index] === 'string';
   if (!values.some((value, index) => isDecimal(index) && Number.isInteger(value))) return values;

@@ -2,8 +2,8 @@ import { EventEmitter } from 'node:events';
 import { QuorateError } from '../../common/base/index.ts';
 import { type Callback, callbackOf, notify } from '../callbacks/arguments.ts';
 import { Statement } from '../callbacks/callback-statement.ts';
-import type { OpenedDatabase } from '../driver/index.ts';
 import { Backup } from './backup.ts';
+import type { Sqlite3Settings } from './package-defaults.ts';
 import { Sqlite3Connection } from './sqlite3-connection.ts';
 import { sqlite3Error } from './sqlite3-errors.ts';
 import type { Sqlite3Backup, Sqlite3Database, Sqlite3Statement } from './sqlite3-types.ts';
@@ -24,7 +24,7 @@ export class CallbackDatabase extends EventEmitter implements Sqlite3Database {
   readonly #connection = new Sqlite3Connection();
 
   /** `rest` may have the mode, and end with a callback, which is called when the database is open. */
-  constructor(open: () => Promise<OpenedDatabase>, filename: string, rest: readonly unknown[]) {
+  constructor(open: () => Promise<Sqlite3Settings>, filename: string, rest: readonly unknown[]) {
     super();
     this.filename = filename;
     const [mode] = rest;

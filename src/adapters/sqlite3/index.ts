@@ -7,6 +7,7 @@ import { QuorateError, RESULT_CODES } from '../../common/base/index.ts';
 import { openInMemory } from '../driver/index.ts';
 import { cachedOf } from './cached.ts';
 import { CallbackDatabase, OPEN_MODES } from './callback-database.ts';
+import { withPackageDefaults } from './package-defaults.ts';
 import type { Sqlite3Module } from './sqlite3-types.ts';
 
 export type {
@@ -26,6 +27,11 @@ export interface Sqlite3Config {
    * outcome. Each commit then also updates a row of an internal table. Default true.
    */
   readonly settleOutcomes?: boolean | undefined;
+  /**
+   * Whether the package's own defaults apply: foreign keys are off, and a number beyond 32 bits is a float.
+   * Set it when you move an existing application, and do not change it afterwards. Default false.
+   */
+  readonly driverDefaults?: boolean | undefined;
 }
 
 /**
@@ -36,6 +42,7 @@ export function sqlite3({
   database,
   transaction,
   settleOutcomes = true,
+  driverDefaults = false,
 }: Sqlite3Config): Sqlite3Module {
   class Database extends CallbackDatabase {
     constructor(filename: string, ...rest: unknown[]) {
@@ -44,7 +51,7 @@ export function sqlite3({
         filename === ':memory:'
           ? { ...(await openInMemory()), transaction }
           : { database, transaction, settleOutcomes };
-      super(open, filename, rest);
+      super(driverDefaults ? () => open().then(withPackageDefaults) : open, filename, rest);
     }
   }
   const module: Sqlite3Module = {

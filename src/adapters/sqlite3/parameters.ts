@@ -1,9 +1,6 @@
 import { QuorateError } from '../../common/base/index.ts';
-import { placeholdersOf } from '../../common/sql/index.ts';
+import { PARAMETERS_MAX, placeholdersOf } from '../../common/sql/index.ts';
 import type { Parameters } from '../connection/index.ts';
-
-/** SQLite refuses a statement with more, such as `SELECT ?999999999`. */
-export const PARAMETERS_MAX = 32_766;
 
 /**
  * Returns a value for each placeholder, as the package `sqlite3` binds them: a key is a position from 1 or a name,

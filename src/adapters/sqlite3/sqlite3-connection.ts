@@ -1,7 +1,7 @@
 import { QuorateError } from '../../common/base/index.ts';
 import { replaceFile } from '../../common/platform/index.ts';
 import { splitStatements } from '../../common/sql/index.ts';
-import { type Callback, notify } from '../callbacks/arguments.ts';
+import { type Callback, dateAsMilliseconds, notify } from '../callbacks/arguments.ts';
 import type { StatementHost } from '../callbacks/callback-statement.ts';
 import { CallbackQueue } from '../callbacks/queue.ts';
 import {
@@ -11,7 +11,8 @@ import {
   plainRow,
   runScript,
 } from '../connection/index.ts';
-import { DriverConnection, type OpenedDatabase, writeCopy } from '../driver/index.ts';
+import { DriverConnection, writeCopy } from '../driver/index.ts';
+import { packageValues, type Sqlite3Settings, withRoundedIntegers } from './package-defaults.ts';
 import { positional } from './parameters.ts';
 import { sqlite3Error } from './sqlite3-errors.ts';
 
@@ -20,10 +21,10 @@ export class Sqlite3Connection implements StatementHost {
   readonly queue = new CallbackQueue();
   /** Set while the connection is open. */
   #opened: DriverConnection | undefined;
-  #admitBackup: OpenedDatabase['admitBackup'];
+  #settings: Sqlite3Settings | undefined;
 
-  open(database: OpenedDatabase): void {
-    this.#admitBackup = database.admitBackup;
+  open(database: Sqlite3Settings): void {
+    this.#settings = database;
     this.#opened = new DriverConnection({ ...database, allowsQuotedStrings: true });
   }
 
@@ -45,8 +46,27 @@ export class Sqlite3Connection implements StatementHost {
   }
 
   async execute<R>(text: string, parameters: Parameters): Promise<AdapterResult<R>> {
-    const result = await this.#open().execute(...bound(text, parameters));
-    return { ...result, rows: result.rows.map((row) => plainRow(row, result.columns) as R) };
+    const connection = this.#open();
+    const result = await connection.execute(...this.#bound(text, parameters));
+    const rows = result.rows.map((row) => this.#row(plainRow(row, result.columns) as R));
+    if (this.#settings?.hasPackageCounters !== true) return { ...result, rows };
+    const { changes, lastInsertRowid } = connection.counters;
+    return { columns: result.columns, rows, rowsAffected: changes, lastInsertRowid };
+  }
+
+  /**
+   * Returns the first statement and its values. The package ignores any further statements, and Sequelize relies on it:
+   * `truncate({ restartIdentity: true })` sends a second one that is not valid.
+   */
+  #bound(sql: string, parameters: Parameters): [string, unknown[]] {
+    const [first = ''] = sql.includes(';') ? splitStatements(sql) : [sql];
+    const values = positional(first, parameters);
+    if (this.#settings?.hasPackageNumbers === true) return [first, packageValues(values)];
+    return [first, values.map(dateAsMilliseconds)];
+  }
+
+  #row<R>(row: R): R {
+    return this.#settings?.hasPackageNumbers === true ? withRoundedIntegers(row) : row;
   }
 
   /** Sends the statements one by one, since a script may begin a transaction and leave it open. */
@@ -55,14 +75,16 @@ export class Sqlite3Connection implements StatementHost {
   }
 
   async *stream<R>(text: string, parameters: Parameters): AsyncGenerator<R, undefined> {
-    if (isStreamable(text)) yield* this.#open().stream<R>(...bound(text, parameters));
-    else yield* (await this.execute<R>(text, parameters)).rows;
+    if (isStreamable(text)) {
+      const rows = this.#open().stream<R>(...this.#bound(text, parameters));
+      for await (const row of rows) yield this.#row(row);
+    } else yield* (await this.execute<R>(text, parameters)).rows;
   }
 
   /** Replaces a file by a copy of the database, and returns its number of pages. */
   async copyTo(file: string): Promise<number> {
     const { database } = this.#open();
-    await this.#admitBackup?.(file);
+    await this.#settings?.admitBackup?.(file);
     return await replaceFile(file, (partial) => writeCopy(database, partial));
   }
 
@@ -79,13 +101,4 @@ export class Sqlite3Connection implements StatementHost {
     this.#opened = undefined;
     await opened?.close();
   }
-}
-
-/**
- * Returns the first statement and its values. The package ignores any further statements, and Sequelize relies on it:
- * `truncate({ restartIdentity: true })` sends a second one that is not valid.
- */
-function bound(sql: string, parameters: Parameters): [string, unknown[]] {
-  const [first = ''] = sql.includes(';') ? splitStatements(sql) : [sql];
-  return [first, positional(first, parameters)];
 }

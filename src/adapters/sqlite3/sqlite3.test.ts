@@ -188,8 +188,12 @@ test('last_insert_rowid() and changes() last from one statement to the next', as
   expect(await answerOf(db, 'select LAST_INSERT_ROWID( ), changes() + 1')).toEqual(counters);
   await call(db, 'run', 'insert into item values (last_insert_rowid())');
   expect(await database.query('select shop from item')).toEqual([{ shop: 9 }]);
-  const changing = 'insert into item values (last_insert_rowid()), (last_insert_rowid())';
-  expect(await answerOf(db, changing)).toBe('SESSION_STATE');
+  const changing = 'insert into shop (name) values (last_insert_rowid()), (last_insert_rowid())';
+  await call(db, 'run', changing);
+  expect(await database.query('select name from shop where id > 9')).toEqual([
+    { name: '1' },
+    { name: '10' },
+  ]);
 });
 
 test('the counters last into a transaction, and never enter a definition', async () => {
@@ -197,7 +201,7 @@ test('the counters last into a transaction, and never enter a definition', async
   await call(db, 'run', "insert into shop values (7, 'a'), (9, 'b')");
   await call(db, 'run', 'begin');
   const changing = 'insert into item select last_insert_rowid() from shop where id = 7';
-  expect(await answerOf(db, changing)).toBe('SESSION_STATE');
+  expect(await answerOf(db, 'select total_changes() as total')).toEqual({ total: 2 });
   const single =
     'insert into item select last_insert_rowid() where changes() = 2 returning shop, last_insert_rowid() as own';
   expect(await answerOf(db, single)).toEqual({ shop: 9, own: 1 });

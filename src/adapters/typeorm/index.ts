@@ -5,7 +5,7 @@
 
 import type { Transactional } from '../../client/public.ts';
 import { isDate } from '../../common/base/index.ts';
-import { AdapterConnection } from '../connection/index.ts';
+import { AdapterConnection, spreadParameters } from '../connection/index.ts';
 import { executeWithIds } from './inserted-ids.ts';
 
 export interface ExpoResult {
@@ -39,6 +39,11 @@ export interface TypeormDriverConfig {
    * outcome. Each commit then also updates a row of an internal table. Default false.
    */
   readonly settleOutcomes?: boolean | undefined;
+  /**
+   * Whether every number is bound as a float, as `better-sqlite3` and libSQL do, so that `7 / ?` with 2 gives 3.5.
+   * Set it when you move an existing application, and do not change it afterwards. Default false.
+   */
+  readonly driverDefaults?: boolean | undefined;
 }
 
 /**
@@ -52,7 +57,7 @@ export function typeormDriver(config: TypeormDriverConfig): TypeormDriver {
 /** Wraps a connection as an `expo-sqlite` database. One is enough: TypeORM uses a single connection for SQLite. */
 function expoDatabase(connection: AdapterConnection): ExpoDatabase {
   const execute = async (sql: string, values: readonly unknown[] = []): Promise<ExpoResult> => {
-    const stored = values.map(storedValue);
+    const stored = spreadParameters(sql, values).map(storedValue);
     const { rowsAffected: changes, rows, ids } = await executeWithIds(connection, sql, stored);
     return { changes, lastInsertRowId: ids, getAllAsync: async () => rows };
   };

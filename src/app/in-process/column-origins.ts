@@ -1,16 +1,10 @@
 import { QuorateError } from '../../common/base/index.ts';
-import type { Connection, Engine } from '../../core/engine/index.ts';
+import type { ColumnOrigin } from '../../common/sql/index.ts';
+import { type Connection, type Engine, originsOf } from '../../core/engine/index.ts';
 import { PageStore, SlotArena } from '../../core/pages/index.ts';
 import { createEngine } from '../../host/index.ts';
 
-/** A result column. What SQLite does not know, as for an expression, is null. */
-export interface ColumnOrigin {
-  readonly name: string;
-  readonly column: string | null;
-  readonly table: string | null;
-  readonly database: string | null;
-  readonly type: string | null;
-}
+export type { ColumnOrigin };
 
 /**
  * Selects the statements that create a connection's tables and views, the indexes that a query may name, and the triggers
@@ -30,19 +24,14 @@ let engine: Engine | undefined;
 let latest: { readonly schema: string; readonly connection: Connection } | undefined;
 
 /**
- * Returns the result columns of a statement, with the table and column that each comes from. The protocol carries no
- * origins, and a server cannot describe what an open transaction has created. So the statement is compiled here, on an
- * empty database with the same schema. Throws SQLite's errors.
+ * Returns the result columns of a statement that the server does not describe: a pragma, or any statement for C dqlite
+ * and releases up to 86e31e1d. It is compiled here, on an empty database with the same schema. Throws SQLite's errors.
  */
 export function columnOrigins(definitions: readonly string[], sql: string): ColumnOrigin[] {
   const statement = connectionWith(definitions).prepareAsIs(sql, 'names-and-texts');
   if (statement === undefined) return [];
   try {
-    const { names, types } = statement.columns;
-    return names.map((name, at) => {
-      const [database, table, column] = statement.originOf(at).map((each) => each || null);
-      return { name, column, table, database, type: types[at] || null };
-    });
+    return originsOf(statement);
   } finally {
     statement.release();
   }

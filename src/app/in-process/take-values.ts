@@ -28,7 +28,8 @@ function bind(statement: Statement, parameters: LocalQuery['parameters']): void 
     }
     return;
   }
-  const { values, exact = false } = parameters;
+  const { values, exact = false, counters } = parameters;
+  if (counters !== undefined) statement.bindCounters(counters);
   if (values.length > statement.parameterCount) throw tooManyParameters(values.length, statement);
   values.forEach((value, i) => {
     if (exact && typeof value === 'number') statement.bindDouble(i + 1, value);

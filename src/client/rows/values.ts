@@ -10,6 +10,7 @@ import {
 import { firstKeyword, firstPlaceholder, placeholdersOf } from '../../common/sql/index.ts';
 import type { ExtensionParameters } from '../../common/wire/index.ts';
 import { atStatement, invalidArgument } from '../call-errors.ts';
+import { countersOf } from '../links/carried-counters.ts';
 import type { StatementText } from '../links/link.ts';
 import type { Args, BatchStatement } from '../types/index.ts';
 import { isRow } from './results.ts';
@@ -86,7 +87,10 @@ export function toParameters(args: Args | undefined): ExtensionParameters {
     // Use a loop, because `map` would skip the holes of a sparse array instead of refusing them as undefined.
     const values = new Array<Value>(args.length);
     for (let i = 0; i < args.length; i++) values[i] = toValue(args[i], i);
-    if (args instanceof ExactValues) return { kind: 'positional', values, exact: true };
+    const exact = args instanceof ExactValues;
+    const counters = countersOf(args);
+    if (counters !== undefined) return { kind: 'positional', values, exact, counters };
+    if (exact) return { kind: 'positional', values, exact };
     return { kind: 'positional', values };
   }
   if (!isPlainObject(args)) {

@@ -3,6 +3,7 @@ export * from './canonical-schema.ts';
 export * from './change.ts';
 export * from './classify.ts';
 export * from './definition-parts.ts';
+export * from './description.ts';
 export * from './dropped-table.ts';
 export * from './insert-probe.ts';
 export { insertTarget } from './insert-target.ts';

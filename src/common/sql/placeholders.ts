@@ -15,6 +15,9 @@ export interface Placeholders {
   readonly names: ReadonlyMap<number, string>;
 }
 
+/** SQLite refuses a statement with more, such as `SELECT ?999999999`. */
+export const PARAMETERS_MAX = 32_766;
+
 const NONE: Placeholders = { count: 0, names: new Map() };
 /**
  * Limits of the cache of placeholders by SQL text: entries, and length of a text. Applications repeat few texts often.
@@ -33,6 +36,15 @@ export function placeholdersOf(sql: string): Placeholders {
     known.set(sql, placeholders);
   }
   return placeholders;
+}
+
+/** Returns the name of each parameter of a statement, with its prefix. A bare `?` has none. */
+export function parameterNames(sql: string): (string | undefined)[] {
+  const { count, names } = placeholdersOf(sql);
+  return Array.from({ length: Math.min(count, PARAMETERS_MAX) }, (_, at) => {
+    const name = names.get(at + 1);
+    return name === '?' ? undefined : name;
+  });
 }
 
 /** Numbers placeholders as SQLite does: `?` and new names get the next number, and a repeated name keeps its own. */

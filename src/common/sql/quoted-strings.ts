@@ -13,3 +13,7 @@ export function withQuotedStrings(sql: string): string {
 export function allowsQuotedStrings(sql: string): boolean {
   return sql.startsWith(HINT) || sql.startsWith(EXPLAINED_HINT);
 }
+
+export function withoutQuotedStrings(sql: string): string {
+  return sql.startsWith(HINT) ? sql.slice(HINT.length) : sql;
+}

@@ -8,7 +8,7 @@ import {
 } from '../../common/base/index.ts';
 import { classify } from '../../common/sql/index.ts';
 import { type DoubleQuotes, writtenNames } from './exact-names.ts';
-import type { Execution } from './execution.ts';
+import type { Execution, SessionCounters } from './execution.ts';
 import { refreshVirtualTables } from './integrity-check.ts';
 import { type PackedRows, PackedRowsLoop, type RowsRun } from './packed-rows.ts';
 import type { LoggedRun, RowLog } from './row-log/row-log.ts';
@@ -56,6 +56,8 @@ export class Statement {
   readonly changesObjects: boolean;
   /** True if the statement uses last_insert_rowid(), changes() or total_changes(), even in a view or trigger. */
   readonly usesCounters: boolean;
+  /** True from `bindCounters` until the statement is released. */
+  hasBoundCounters = false;
   /** True if the statement inserts rows or uses `sqlite_sequence`. It is known only for callers with old names. */
   readonly usesSequences: boolean;
   /** False for a plain INSERT of one row without triggers, which SQLite refuses before it writes anything. */
@@ -192,6 +194,12 @@ export class Statement {
   }
 
   // ---- binding ----
+
+  /** Replaces the session's counters by those that a client keeps itself, if the statement can read or change them. */
+  bindCounters(counters: Omit<SessionCounters, 'inserted'>): void {
+    this.hasBoundCounters = true;
+    if (this.usesCounters || !this.readonly) Object.assign(this.#execution.counters, counters);
+  }
 
   /** Binds parameter `index`, from 1. NaN becomes NULL. Throws SQLITE_RANGE (25), SQLITE_TOOBIG (18) (E7). */
   bind(index: number, value: Value): void {
@@ -388,6 +396,7 @@ export class Statement {
 
   /** Resets the statement, clears its bindings and returns it to the connection. Do not use it afterwards. */
   release(): void {
+    this.hasBoundCounters = false;
     if (this.#at === 0) return;
     if (this.#running) this.reset();
     this.#exports.sqlite3_clear_bindings(this.#at);

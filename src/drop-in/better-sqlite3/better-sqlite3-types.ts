@@ -90,9 +90,10 @@ export interface Database {
   /** Permits writes while an iterator is open. */
   unsafeMode(isOn?: boolean): this;
   close(): this;
-  /** Throws NOT_SUPPORTED, as do `aggregate`, `table` and `loadExtension`. */
-  function(...args: unknown[]): never;
-  aggregate(...args: unknown[]): never;
+  /** Succeeds like `aggregate`, unless a built-in function has the name. A statement that uses it throws NOT_SUPPORTED. */
+  function(...args: unknown[]): this;
+  aggregate(...args: unknown[]): this;
+  /** Throws NOT_SUPPORTED, as does `loadExtension`. */
   table(...args: unknown[]): never;
   loadExtension(...args: unknown[]): never;
 }

@@ -172,14 +172,25 @@ export class SyncDatabase implements Types.Database {
     return this;
   }
 
-  function(): never {
-    this.#handle.checkUsable();
-    throw refusal('functions');
+  function(name: string, ...rest: unknown[]): this {
+    checkString(name);
+    if (!rest.some((each) => typeof each === 'function'))
+      throw new TypeError('Expected last argument to be a function');
+    return this.#register(name);
   }
 
-  aggregate(): never {
+  aggregate(name: string, options?: unknown): this {
+    checkString(name);
+    if (functionOption(optionsOf(options, 'second'), 'step') === undefined)
+      throw new TypeError('Missing required option "step"');
+    return this.#register(name);
+  }
+
+  #register(name: string): this {
+    if (name === '') throw new TypeError('User-defined function name cannot be an empty string');
     this.#handle.checkUsable();
-    throw refusal('functions');
+    this.#handle.connection.functions.register(name);
+    return this;
   }
 
   table(): never {

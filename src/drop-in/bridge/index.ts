@@ -1,10 +1,11 @@
+export { parameterNames } from '../../common/sql/index.ts';
 export { Bridge, resultOf } from './bridge.ts';
 export { fileOf } from './file-uri.ts';
 export { isLocal, withLocalDatabases } from './local-databases.ts';
 export { processSettings, replicatedFile } from './process-settings.ts';
 export { type DriverName, realDrivers } from './real-drivers.ts';
 export { refusal, type SqliteFailure } from './sqlite-failure.ts';
-export { expanded, parameterNames } from './statement-text.ts';
+export { expanded } from './statement-text.ts';
 export type { Steps } from './stepped-copy.ts';
 export {
   admitBackup,

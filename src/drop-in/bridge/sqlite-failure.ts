@@ -37,8 +37,6 @@ function numberOf({ code, rawCode, outcome, retryable }: QuorateError): number {
 }
 
 const REFUSALS = {
-  functions:
-    "the application's own SQL functions are not supported, because statements run on the cluster's leader, which cannot call into this process: compute the value in JavaScript, or use SQLite's built-in functions",
   tables:
     "the application's own virtual tables are not supported, because statements run on the cluster's leader, which cannot call into this process: pass the rows as JSON to json_each(), or use a temporary table",
   extensions:
@@ -47,6 +45,8 @@ const REFUSALS = {
     "sessions, changesets and authorizers are not supported, because statements run on the cluster's leader, which cannot call into this process",
   limits:
     "a connection cannot have limits of its own, because its statements share connections on the cluster's leader: set the option limits of the nodes",
+  statistics:
+    "a statement has no counters of its own, because the cluster's nodes share compiled statements between connections: use EXPLAIN QUERY PLAN",
   attached: 'only the main database can be copied, because attached databases are not replicated',
   deserialize:
     'deserialize() is not supported, because other instances use the same database: write the bytes to a file, and import it with quorate restore',

@@ -1,14 +1,5 @@
 import type { Value } from '../../common/base/index.ts';
-import { formatLiteral, placeholdersOf, realText, tokens } from '../../common/sql/index.ts';
-
-/** Returns the name of each parameter of a statement, with its prefix. A bare `?` has none. */
-export function parameterNames(sql: string): (string | undefined)[] {
-  const { count, names } = placeholdersOf(sql);
-  return Array.from({ length: count }, (_, at) => {
-    const name = names.get(at + 1);
-    return name === '?' ? undefined : name;
-  });
-}
+import { formatLiteral, parameterNames, realText, tokens } from '../../common/sql/index.ts';
 
 /** Returns a statement with values in place of its parameters, like `sqlite3_expanded_sql`, which can cut long ones. */
 export function expanded(sql: string, values: readonly Value[], bytesMax = Infinity): string {

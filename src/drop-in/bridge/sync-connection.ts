@@ -1,4 +1,5 @@
 import { existsSync, readFileSync } from 'node:fs';
+import { withoutInternalTables } from '../../adapters/index.ts';
 import type { ColumnOrigin } from '../../app/index.ts';
 import { QuorateError, type Value } from '../../common/base/index.ts';
 import { absolutePath, contentOf, realPath, replaceFile } from '../../common/platform/index.ts';
@@ -12,6 +13,7 @@ import type {
   RunResult,
 } from '../protocol.ts';
 import { Bridge, resultOf } from './bridge.ts';
+import { OwnFunctions } from './own-functions.ts';
 import { replicatedFile } from './process-settings.ts';
 import { type SqliteFailure, sqliteFailure } from './sqlite-failure.ts';
 import { copyInSteps, type Steps } from './stepped-copy.ts';
@@ -91,6 +93,9 @@ export class SyncConnection {
   readonly #errorOf: (failure: SqliteFailure) => Error;
   /** The statements that have compiled since this connection last changed the schema, and whether they have columns. */
   readonly #compiled = new Map<string, boolean>();
+  readonly functions = new OwnFunctions(
+    (sql) => this.query(sql, [], { bigints: false, rows: 'all' }).rows,
+  );
 
   /** All methods throw what `errorOf` returns. */
   constructor(options: ConnectionOptions, errorOf: (failure: SqliteFailure) => Error) {
@@ -116,7 +121,8 @@ export class SyncConnection {
   }
 
   #converted(error: unknown): unknown {
-    return error instanceof QuorateError ? this.#errorOf(sqliteFailure(error)) : error;
+    if (!(error instanceof QuorateError)) return error;
+    return this.functions.refusalFor(error) ?? this.#errorOf(sqliteFailure(error));
   }
 
   /** Throws if a single statement has an error. Returns whether it has result columns. */
@@ -142,7 +148,8 @@ export class SyncConnection {
     if (reader !== undefined && this.#name !== undefined && this.#state === 'plain') {
       const parameters = { kind: 'positional', values, exact: true } as const;
       const rowsMax = form.rows === 'all' ? Infinity : 1;
-      const result = reader.read(this.#name, { sql, parameters, bigints: form.bigints, rowsMax });
+      const query = { sql: withoutInternalTables(sql), parameters, bigints: form.bigints, rowsMax };
+      const result = reader.read(this.#name, query);
       if (result !== undefined) return result;
     }
     return this.run(sql, values, form);

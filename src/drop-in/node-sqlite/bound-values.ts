@@ -1,6 +1,10 @@
+import process from 'node:process';
 import { isArrayBuffer, isInt64, SQLITE, type Value } from '../../common/base/index.ts';
 import { bytesOf } from '../bridge/index.ts';
 import { invalidState, invalidType, invalidValue, sqliteErrorOf } from './node-errors.ts';
+
+/** Earlier versions of Node throw instead. */
+const BINDS_UNDEFINED = Number.parseInt(process.versions.node, 10) >= 26;
 
 type Names = readonly (string | undefined)[];
 
@@ -52,6 +56,7 @@ function bareNames(names: Names): ReadonlyMap<string, string> {
 
 export function toValue(value: unknown, at: number): Value {
   if (typeof value === 'string' || value === null) return value;
+  if (value === undefined && BINDS_UNDEFINED) return null;
   if (typeof value === 'number') return Number.isNaN(value) ? null : value;
   if (typeof value === 'boolean') return BigInt(value);
   if (ArrayBuffer.isView(value)) return bytesOf(value);

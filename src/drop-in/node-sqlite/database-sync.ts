@@ -164,12 +164,22 @@ export class DatabaseSync implements Types.DatabaseSync {
     throw refusal('limits');
   }
 
-  function(): never {
-    throw refusal('functions');
+  function(name: string, ...rest: unknown[]): void {
+    const { functions } = this.#opened();
+    argument('name', 'a string', name);
+    argument('function', 'a function', rest.at(-1));
+    functions.register(name);
   }
 
-  aggregate(): never {
-    throw refusal('functions');
+  aggregate(name: string, options?: unknown): void {
+    const { functions } = this.#opened();
+    argument('name', 'a string', name);
+    argument('options.step', 'a function', argument('options', 'an object', options).step);
+    functions.register(name);
+  }
+
+  createModule(): never {
+    throw refusal('tables');
   }
 
   loadExtension(): never {

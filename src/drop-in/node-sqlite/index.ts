@@ -1,8 +1,15 @@
 /**
- * The interface of `node:sqlite`, as in Node 24, on the cluster that the variables `QUORATE_…` name.
+ * The interface of `node:sqlite`, as in Node 24 and 26, on the cluster that the variables `QUORATE_…` name.
  * @module quorate/node-sqlite
  */
-import { fileOf, isLocal, localBackup, realDrivers, withLocalDatabases } from '../bridge/index.ts';
+import {
+  fileOf,
+  isLocal,
+  localBackup,
+  realDrivers,
+  refusal,
+  withLocalDatabases,
+} from '../bridge/index.ts';
 import * as database from './database-sync.ts';
 import { withCode } from './node-errors.ts';
 import type * as Types from './node-sqlite-types.ts';
@@ -50,6 +57,21 @@ export type StatementSync = Types.StatementSync;
 /** The class of the statements that `prepare` returns. */
 export const StatementSync: abstract new (...args: never[]) => StatementSync =
   statement.StatementSync;
+
+export type Database = Types.DatabaseSync;
+/** The name of `DatabaseSync` from Node 26 on. */
+export const Database: typeof DatabaseSync = DatabaseSync;
+
+export type Statement = Types.StatementSync;
+/** The name of `StatementSync` from Node 26 on. */
+export const Statement: typeof StatementSync = StatementSync;
+
+/** Exists so that importing it succeeds. Like `createSession`, it throws NOT_SUPPORTED. */
+export class Session {
+  constructor() {
+    throw refusal('hooks');
+  }
+}
 
 // The bundler renames the classes, since these constants have their names.
 Object.defineProperty(DatabaseSync, 'name', { value: 'DatabaseSync' });

@@ -59,6 +59,9 @@ export interface StatementSync extends Disposable {
   setReturnArrays(isOn: boolean): void;
   setAllowBareNamedParameters(isOn: boolean): void;
   setAllowUnknownNamedParameters(isOn: boolean): void;
+  /** Throws NOT_SUPPORTED, as does `resetStats`. */
+  stat(...args: unknown[]): never;
+  resetStats(): never;
   close(): void;
 }
 
@@ -89,9 +92,11 @@ export interface DatabaseSync extends Disposable {
   /** Has no effect, like `enableLoadExtension`. */
   enableDefensive(isOn: boolean): void;
   enableLoadExtension(isOn: boolean): void;
+  /** Succeeds like `aggregate`, unless a built-in function has the name. A statement that uses it throws NOT_SUPPORTED. */
+  function(...args: unknown[]): void;
+  aggregate(...args: unknown[]): void;
   /** Throws NOT_SUPPORTED, as do the methods below. */
-  function(...args: unknown[]): never;
-  aggregate(...args: unknown[]): never;
+  createModule(...args: unknown[]): never;
   loadExtension(...args: unknown[]): never;
   createSession(...args: unknown[]): never;
   applyChangeset(...args: unknown[]): never;

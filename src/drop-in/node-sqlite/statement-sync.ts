@@ -1,5 +1,5 @@
 import type { Value } from '../../common/base/index.ts';
-import { expanded, NO_ROWS, parameterNames, SyncConnection } from '../bridge/index.ts';
+import { expanded, NO_ROWS, parameterNames, refusal, SyncConnection } from '../bridge/index.ts';
 import { boundValues } from './bound-values.ts';
 import { argument, invalidState, withCode } from './node-errors.ts';
 import type * as Types from './node-sqlite-types.ts';
@@ -123,6 +123,14 @@ export class StatementSync implements Types.StatementSync {
 
   setAllowUnknownNamedParameters(isOn: boolean): void {
     this.#set('allowUnknownNamedParameters', isOn, 'enabled');
+  }
+
+  stat(): never {
+    throw refusal('statistics');
+  }
+
+  resetStats(): never {
+    throw refusal('statistics');
   }
 
   close(): void {

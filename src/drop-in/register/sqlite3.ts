@@ -1,6 +1,7 @@
 /* What `quorate/register` puts in place of the package `sqlite3`: `quorate/sqlite3`, with a database for each file. */
 import { resolve } from 'node:path';
 import {
+  asRegistered,
   CallbackDatabase,
   cachedOf,
   OPEN_MODES,
@@ -62,7 +63,7 @@ class ClusterDatabase extends CallbackDatabase {
   constructor(filename: string, ...rest: unknown[]) {
     const [mode] = rest;
     const mustExist = typeof mode === 'number' && (mode & OPEN_CREATE) === 0;
-    super(() => open(filename, mustExist), filename, rest);
+    super(() => open(filename, mustExist).then(asRegistered), filename, rest);
   }
 }
 

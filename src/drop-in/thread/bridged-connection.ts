@@ -3,7 +3,6 @@ import {
   mayWrite,
   ObjectsLostError,
   openInMemory,
-  PARAMETERS_MAX,
   runScript,
   withFirstRow,
   withoutFileSetting,
@@ -12,7 +11,13 @@ import {
 import { type ColumnOrigin, columnOrigins, DEFINITIONS } from '../../app/index.ts';
 import { type Database, ExactValues } from '../../client/index.ts';
 import { isBytes, QuorateError, SQLITE, type Value } from '../../common/base/index.ts';
-import { classify, placeholdersOf } from '../../common/sql/index.ts';
+import {
+  classify,
+  DESCRIBE,
+  DESCRIPTION_COLUMN,
+  PARAMETERS_MAX,
+  placeholdersOf,
+} from '../../common/sql/index.ts';
 import {
   type Answer,
   COPIED_PAGES,
@@ -80,6 +85,7 @@ export class BridgedConnection {
       replaysTransactions: settleOutcomes,
       isReadOnly,
       allowsQuotedStrings,
+      detectsRebuilds: false,
     });
   }
 
@@ -217,7 +223,13 @@ export class BridgedConnection {
   }
 
   async columns(sql: string): Promise<ColumnOrigin[]> {
-    const { rows } = await this.#watched(() => this.#connection.execute(DEFINITIONS, []));
+    const ask = (query: string) => this.#watched(() => this.#connection.execute(query, []));
+    const { kind, isDml } = classify(sql);
+    if (kind === 'select' || (isDml && !this.#isReadOnly)) {
+      const { columns, rows } = await ask(DESCRIBE + sql);
+      if (columns[0] === DESCRIPTION_COLUMN) return JSON.parse(String(rows[0][0]));
+    }
+    const { rows } = await ask(DEFINITIONS);
     return columnOrigins(rows.flat().map(String), sql);
   }
 

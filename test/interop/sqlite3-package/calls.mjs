@@ -1,7 +1,7 @@
 // Generated calls of the package's own interface.
 import { compare } from './compare.mjs';
 
-const SCHEMA = `PRAGMA foreign_keys = ON; PRAGMA synchronous = OFF;
+const SCHEMA = `PRAGMA synchronous = OFF;
   CREATE TABLE shop (id INTEGER PRIMARY KEY AUTOINCREMENT, name TEXT UNIQUE, extra);
   CREATE TABLE item (id INTEGER PRIMARY KEY, shop INTEGER NOT NULL REFERENCES shop ON DELETE CASCADE, price CHECK (price IS NOT -1));
   CREATE TABLE log (entry);
@@ -36,6 +36,18 @@ const VALUES = [
   new Uint8Array([1, 2, 3]).subarray(1),
 ];
 
+/** Values that are bound as in the package only with `driverDefaults`. */
+const NUMBERS = [
+  2 ** 31,
+  -(2 ** 31),
+  -(2 ** 31) - 1,
+  1.7e12,
+  2 ** 53,
+  -0,
+  new Date(5),
+  new Date(1.7e12),
+];
+
 /** `#` stands for a placeholder. */
 const INSERTS = [
   'INSERT INTO shop (name, extra) VALUES (#, #)',
@@ -64,6 +76,8 @@ const QUERIES = [
   'PRAGMA table_info(item)',
   'SELECT name FROM shop UNION SELECT # ORDER BY 1 DESC',
   'VALUES (#), (2)',
+  'SELECT CAST(# AS TEXT) AS text, # / 7 AS part',
+  'SELECT type, name FROM sqlite_master ORDER BY rowid',
   'SELECT "name", "no column", "id" || "s" FROM shop WHERE name IS NOT "first" ORDER BY id',
 ];
 const INVALID = ['SELECT * FROM missing', 'SELEC 1', 'INSERT INTO shop (missing) VALUES (1)'];
@@ -89,7 +103,7 @@ const AFTER = [
 ];
 
 /** Returns SQL with placeholders of one style, and a function that draws arguments for them, mostly as many as fit. */
-function statementOf({ pick, below, flip }, template) {
+function statementOf({ pick, below, flip, values: pool }, template) {
   const sign = pick(['?', '?', '$', ':', '@', 'numbered']);
   const names = [];
   const text = template.replaceAll('#', () => {
@@ -100,9 +114,9 @@ function statementOf({ pick, below, flip }, template) {
   });
   const draw = () => {
     const count = Math.max(0, names.length + (below(8) === 0 ? pick([-1, 1]) : 0));
-    const values = Array.from({ length: count }, () => (flip() ? 1 + below(4) : pick(VALUES)));
+    const values = Array.from({ length: count }, () => (flip() ? 1 + below(4) : pick(pool)));
     const named = Object.fromEntries(values.map((value, i) => [names[i] ?? '$other', value]));
-    return pick([values, [values], [named]]);
+    return pick([values, [values], [named], [values, undefined]]);
   };
   return { sql: `${pick(BEFORE)}${text}${pick(AFTER)}`, draw, count: names.length };
 }
@@ -201,13 +215,18 @@ const STEPS = {
   },
 };
 
-await compare('calls', async (module, storage, choices) => {
+await compare('calls', async (module, storage, random, driverDefaults) => {
+  const choices = {
+    ...random,
+    values: driverDefaults ? [...VALUES, ...NUMBERS, ...NUMBERS] : VALUES,
+  };
   const transcript = [];
   const note = (step, outcome) => transcript.push({ step, outcome });
   const events = [];
   const db = new module.Database(storage);
   db.on('open', () => events.push('open')).on('close', () => events.push('close'));
   db.configure('busyTimeout', 100);
+  if (!driverDefaults) await outcomeOf(db, 'exec', ['PRAGMA foreign_keys = ON']);
   note('schema', await outcomeOf(db, 'exec', [SCHEMA]));
   const steps = [STEPS.direct, STEPS.direct, ...Object.values(STEPS)];
   for (let i = 0; i < 40; i++) await choices.pick(steps)(db, choices, note);

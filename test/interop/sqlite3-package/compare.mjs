@@ -25,12 +25,15 @@ function choicesOf(seed) {
 }
 
 /** Calls `run(module, storage)` for both packages, each on an empty database. Returns `{ theirs, ours }`. */
-export async function onBoth(name, run) {
+export async function onBoth(name, run, driverDefaults = false) {
   const directory = mkdtempSync(join(tmpdir(), 'quorate-sqlite3-'));
   const storage = join(directory, 'real.sqlite');
   const database = connect({ servers: [address], database: name });
   try {
-    return { theirs: await run(real, storage), ours: await run(sqlite3({ database }), storage) };
+    return {
+      theirs: await run(real, storage),
+      ours: await run(sqlite3({ database, driverDefaults }), storage),
+    };
   } finally {
     await database.close();
     rmSync(directory, { recursive: true });
@@ -38,14 +41,17 @@ export async function onBoth(name, run) {
 }
 
 /**
- * Compares the transcripts that `run(module, storage, choices)` returns: lists of `{ step, outcome }`, in which a failed
+ * Compares the transcripts that `run(module, storage, choices, driverDefaults)` returns: lists of `{ step, outcome }`, in which a failed
  * step has an `outcome.error`. Throws at the first difference. Prints the numbers of steps.
  */
 export async function compare(name, run) {
   const counts = { steps: 0, failed: 0 };
-  for (let seed = 1; seed <= Number(seeds); seed++) {
-    const { theirs, ours } = await onBoth(`${name}-${seed}`, (module, storage) =>
-      run(module, storage, choicesOf(seed)),
+  for (let seed = 1; seed <= 2 * Number(seeds); seed++) {
+    const driverDefaults = seed > Number(seeds);
+    const { theirs, ours } = await onBoth(
+      `${name}-${seed}`,
+      (module, storage) => run(module, storage, choicesOf(seed), driverDefaults),
+      driverDefaults,
     );
     for (const [index, step] of theirs.entries()) {
       deepStrictEqual({ seed, index, ...ours[index] }, { seed, index, ...step });

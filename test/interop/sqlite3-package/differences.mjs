@@ -37,8 +37,6 @@ const withSequelize = (run) => async (dialectModule, storage) => {
 /** By name: the case, the result with the package, and the result with Quorate. */
 const DIFFERENCES = {
   'foreign keys': [selected('PRAGMA foreign_keys'), 0, 1],
-  'internal table': [selected("SELECT count(*) FROM sqlite_master WHERE type = 'table'"), 1, 2],
-  'total_changes()': [selected('SELECT total_changes()'), 1, 'SESSION_STATE'],
   'journal mode': [selected('PRAGMA journal_mode = MEMORY'), 'memory', 'wal'],
   'large result': [selected('SELECT 9007199254740993'), 9007199254740992, 9007199254740993n],
   'large parameter': [selected('SELECT CAST(? AS TEXT)', 2 ** 31), '2147483648.0', '2147483648'],
@@ -46,6 +44,7 @@ const DIFFERENCES = {
   'bigint parameter': [selected('SELECT ?', 5n), null, 5],
   'object parameter': [selected('SELECT ?', [{}]), '[object Object]', 'INVALID_ARGUMENT'],
   'bare name': [selected('SELECT $a', { a: 1 }), 'SQLITE_RANGE', 1],
+  'inherited name': [selected('SELECT $a', Object.create({ $a: 1 })), 1, 1],
   counters: [
     withCalls(async (call) => {
       const { lastID, changes } = await call('run', 'CREATE TABLE other (x)');
@@ -90,6 +89,21 @@ const DIFFERENCES = {
   ],
 };
 
+/**
+ * What remains with `driverDefaults`, and so under quorate/register. In each, one side fails, or no data is concerned.
+ * All other cases must have the package's result.
+ */
+const REMAINING = {
+  'journal mode': 'wal',
+  'bigint parameter': 'INVALID_ARGUMENT',
+  'object parameter': 'INVALID_ARGUMENT',
+  'bare name': 1,
+  'ended transaction': ['TX_ABORTED', false],
+  'close with a statement': true,
+};
+
 for (const [index, [name, [run, theirs, ours]]] of Object.entries(DIFFERENCES).entries()) {
   deepStrictEqual({ name, ...(await onBoth(`difference-${index}`, run)) }, { name, theirs, ours });
+  const exact = await onBoth(`remaining-${index}`, run, true);
+  deepStrictEqual({ name, ...exact }, { name, theirs, ours: REMAINING[name] ?? theirs });
 }

@@ -147,9 +147,7 @@ function schemaSteps(db, { Line }, { pick }) {
     describe: () => schema.describeTable(table()),
     indexes: () => schema.showIndex(table()),
     references: () => schema.getForeignKeyReferencesForTable(table()),
-    // differences.mjs pins the one table that only Quorate has.
-    tables: async () =>
-      (await schema.showAllTables()).filter((name) => name !== '__quorate_key_marker'),
+    tables: () => schema.showAllTables(),
     addColumn: () =>
       schema
         .addColumn('Lines', note(), { type: DataTypes.STRING, defaultValue: 'none' })
@@ -227,9 +225,8 @@ await compare('sequelize', async (dialectModule, storage, choices) => {
     'OrderTags',
   ]) {
     const columns = table === 'sqlite_master' ? 'name, sql' : '*';
-    const own = table === 'sqlite_master' ? "WHERE name NOT GLOB '__quorate_*'" : '';
     await note(table, () =>
-      db.query(`SELECT ${columns} FROM ${table} ${own} ORDER BY 1, rowid`, {
+      db.query(`SELECT ${columns} FROM ${table} ORDER BY 1, rowid`, {
         type: QueryTypes.SELECT,
       }),
     );

@@ -20,6 +20,8 @@ export const SCHEMA = `
     INSERT INTO item (owner, label) VALUES (1, new.label);
     INSERT INTO audit VALUES (last_insert_rowid(), changes());
   END;
+  CREATE VIEW latest AS SELECT last_insert_rowid() AS id, changes() AS changed;
+  CREATE TRIGGER tagging BEFORE INSERT ON tag BEGIN INSERT INTO audit SELECT * FROM latest; END;
   INSERT INTO owner (name) VALUES ('a'), ('b'), ('c');
 `;
 
@@ -69,8 +71,13 @@ const STATEMENTS = [
   'SELECT :a, @b, $a',
   'SELECT count(*), max(id) FROM item',
   'SELECT * FROM exact',
+  'SELECT type, name FROM sqlite_master ORDER BY name',
   'INSERT INTO owned (label) VALUES (?)',
   'SELECT * FROM audit',
+  'SELECT * FROM latest',
+  'SELECT last_insert_rowid(), "changes"()',
+  'INSERT INTO audit VALUES (last_insert_rowid(), changes()), (last_insert_rowid(), ?)',
+  'REPLACE INTO counted VALUES (0)',
   'SELECT 9007199254740993 AS big, 1.0 AS real',
   'SELECT "missing" FROM owner',
   'SELECT * FROM extra',
@@ -195,7 +202,7 @@ export function outcomeOf(step, db) {
   try {
     return { result: step.run(db) };
   } catch ({ name, message, code, errcode, errstr }) {
-    // A failed write changes SQLite's counters but not Quorate's, so both are set again.
+    // A failed write can leave SQLite with the id of a row that it has undone, so both sides get a new one.
     db.exec('REPLACE INTO counted VALUES (77)');
     // The drivers name the savepoint of a nested transaction differently.
     const text = message.replace(/(?<=^no such savepoint).*/s, '');

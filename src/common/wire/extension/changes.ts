@@ -1,4 +1,5 @@
 import { DecodeError, isBytes, type Value } from '../../base/index.ts';
+import type { ConnectionCounters } from './counters.ts';
 import type { StatementText } from './value.ts';
 
 /** Result of a transaction that a client ran itself, while the leader lent it the database's write lock. */
@@ -10,11 +11,7 @@ export interface TransactionChanges {
   /** The changed pages, encoded as a Raft log command (FRAMES); undefined = no page changed. */
   readonly command: Uint8Array | undefined;
   /** Values of last_insert_rowid(), changes() and total_changes() after the transaction. */
-  readonly counters: {
-    readonly lastInsertRowid: bigint;
-    readonly changes: bigint;
-    readonly totalChanges: bigint;
-  };
+  readonly counters: ConnectionCounters;
 }
 
 /**

@@ -10,6 +10,7 @@ import {
   type Value,
 } from '../../base/index.ts';
 import { type Field, readCount } from '../message-table.ts';
+import { COUNTERS, type ConnectionCounters } from './counters.ts';
 
 /** SQL parameters, by position or by name (a prefix like `:` is optional). `exact` sends whole numbers as floats. */
 export type ExtensionParameters =
@@ -17,6 +18,8 @@ export type ExtensionParameters =
       readonly kind: 'positional';
       readonly values: readonly Value[];
       readonly exact?: boolean | undefined;
+      /** The counters of the connection that the client emulates, which the statement sees in place of its session's. */
+      readonly counters?: ConnectionCounters | undefined;
     }
   | { readonly kind: 'named'; readonly values: readonly (readonly [string, Value])[] };
 
@@ -27,6 +30,8 @@ export interface StatementText {
 
 /** Flag in the protocol's *parameters* field: a name precedes each value. */
 const NAMED = 1;
+/** The other flag: counters precede the values, which are positional. */
+const COUNTED = 2;
 
 /** Appends the protocol's *bytes* field: length, content, padding. */
 export function writeBytes(writer: ByteWriter, bytes: Uint8Array): void {
@@ -165,7 +170,8 @@ function readValue(reader: ByteReader): Value {
 export function writeParameters(writer: ByteWriter, parameters: ExtensionParameters): void {
   writer.u32(parameters.values.length);
   if (parameters.kind === 'positional') {
-    writer.u32(0);
+    if (parameters.counters === undefined) writer.u32(0);
+    else COUNTERS.write(writer.u32(COUNTED), parameters.counters);
     for (const value of parameters.values) writeValue(writer, value, parameters.exact);
     return;
   }
@@ -180,15 +186,16 @@ export function writeParameters(writer: ByteWriter, parameters: ExtensionParamet
 export function readParameters(reader: ByteReader): ExtensionParameters {
   const count = readCount(reader, reader.u32());
   const flags = reader.u32();
-  if (flags > NAMED) throw new DecodeError(`the parameter list has the unknown flags ${flags}`);
+  if (flags > COUNTED) throw new DecodeError(`the parameter list has the unknown flags ${flags}`);
   if (flags === NAMED) {
     const values: [string, Value][] = [];
     for (let i = 0; i < count; i++) values.push([readString(reader), readValue(reader)]);
     return { kind: 'named', values };
   }
+  const counters = flags === COUNTED ? COUNTERS.read(reader) : undefined;
   const values: Value[] = [];
   for (let i = 0; i < count; i++) values.push(readValue(reader));
-  return { kind: 'positional', values };
+  return counters ? { kind: 'positional', values, counters } : { kind: 'positional', values };
 }
 
 /** Skips the *parameters* of the given number of statements. Refuses whatever `readParameters` would refuse. */
@@ -197,13 +204,13 @@ export function skipParameters(reader: ByteReader, statements: number): void {
   const view = new DataView(buffer, byteOffset, byteLength);
   for (let i = 0; i < statements; i++) {
     const end = endOfParameters(view, reader.offset);
-    // If the parameters are malformed, `readParameters` throws the precise error.
+    // `readParameters` reads counters too, and throws the precise error if the parameters are malformed.
     if (end === 0) readParameters(reader);
     else reader.offset = end;
   }
 }
 
-/** Returns the end of the *parameters* at `at`; 0 = malformed. Reads inline, as a batch has thousands of fields. */
+/** Returns the end of the *parameters* at `at`; 0 = malformed or with counters. Inline, as a batch has thousands. */
 function endOfParameters(view: DataView, at: number): number {
   const { byteLength } = view;
   if (at + 8 > byteLength) return 0;

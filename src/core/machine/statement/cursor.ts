@@ -29,6 +29,8 @@ export interface WorkCursor {
   /** Compiles the current statement; undefined = only white space and comments are left. */
   prepare(connection: Connection): Statement | undefined;
   bind(statement: Statement): void;
+  /** Whether the current statement's parameters come with counters. */
+  hasCounters(): boolean;
   /** Moves on after the current statement was executed. */
   advance(): void;
 }
@@ -82,7 +84,8 @@ export class TextCursor implements WorkCursor {
       }
       return;
     }
-    const { values } = parameters;
+    const { values, counters } = parameters;
+    if (counters !== undefined) statement.bindCounters(counters);
     const from = this.#taken;
     const taken = Math.min(statement.parameterCount, Math.max(0, values.length - from));
     for (let i = 0; i < taken; i++) bindValue(statement, i + 1, values[from + i]);
@@ -91,6 +94,10 @@ export class TextCursor implements WorkCursor {
     // Too many parameters. dqlite clients get the vague message of C dqlite 1.18, Quorate clients a clear one.
     if (this.#format === 'dqlite') throw parameterError('leader exec failed', SQLITE.IOERR);
     throw tooManyParameters(values.length, statement);
+  }
+
+  hasCounters(): boolean {
+    return 'counters' in this.#parameters;
   }
 
   advance(): void {
@@ -145,9 +152,15 @@ export class BatchCursor implements WorkCursor {
       }
       return;
     }
-    const { values } = parameters;
+    const { values, counters } = parameters;
+    if (counters !== undefined) statement.bindCounters(counters);
     if (values.length > statement.parameterCount) throw tooManyParameters(values.length, statement);
     for (const [i, value] of values.entries()) bindValue(statement, i + 1, value);
+  }
+
+  hasCounters(): boolean {
+    this.#parameters.offset = this.#start;
+    return 'counters' in readParameters(this.#parameters);
   }
 
   /** The encoded parameters of the batch's next statements, as far as they repeat the current statement's SQL. */

@@ -123,7 +123,7 @@ export class SqlJob<S extends SqlSession = SqlSession> {
    */
   checkCounters(statement: Statement): void {
     if (this.session.id !== 0 || this.cursor?.index !== 0) return;
-    if (!classify(statement.sql).readsCounters()) return;
+    if (!classify(statement.sql).readsCounters() || this.cursor.hasCounters()) return;
     statement.release();
     throw errorOf(COUNTERS_LOST);
   }
@@ -263,16 +263,18 @@ export function resultOfControl(format: RowFormat, counters: SessionCounters): S
  */
 export function resultOf(
   format: RowFormat,
-  { changes, lastInsertRowid, inserted }: SessionCounters,
+  { changes, lastInsertRowid, inserted, totalChanges }: SessionCounters,
   changed: number,
   statement: Statement,
 ): StatementResult {
   const { names, types } = statement.hasColumns ? statement.columns : NO_COLUMNS;
   const reportsChanges = format === 'dqlite' || changed !== 0;
-  return {
+  const result = {
     rowsAffected: reportsChanges ? Number(changes) : 0,
     lastInsertRowid: format === 'dqlite' ? lastInsertRowid : reportsChanges ? inserted : 0n,
     columns: names,
     columnTypes: types,
   };
+  if (!statement.hasBoundCounters || statement.readonly) return result;
+  return { ...result, counters: { lastInsertRowid, changes, totalChanges } };
 }

@@ -10,6 +10,7 @@ import {
 } from '../../../common/base/index.ts';
 import { classify } from '../../../common/sql/index.ts';
 import {
+  CARRIES_COUNTERS,
   type ConfirmResponse,
   decodeExtensionRequest,
   EXTENSION_REQUEST,
@@ -153,7 +154,7 @@ export class ExtensionSession {
     this.output.send([encodeExtensionResponse(response)]);
   }
 
-  #hello({ version, asksMessageBytes }: Request<'hello'>): void {
+  #hello({ version, asksMessageBytes, asksFeatures }: Request<'hello'>): void {
     if (version !== EXTENSION_VERSION)
       throw new DecodeError(`unsupported version ${version} of the protocol extension`);
     const { services, limits } = this.#context;
@@ -167,6 +168,7 @@ export class ExtensionSession {
       requestsInFlight: this.#requestsMax,
       batchesAhead: limits.rowsBatchesAhead,
       messageBytes: asksMessageBytes ? limits.clientMessageBytes : undefined,
+      features: asksMessageBytes && asksFeatures ? CARRIES_COUNTERS : undefined,
     });
     this.#leader = '';
     this.#sendLeader();

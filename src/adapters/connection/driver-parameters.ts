@@ -1,0 +1,40 @@
+import { type Args, ExactValues } from '../../client/index.ts';
+import { QuorateError, type Value } from '../../common/base/index.ts';
+import { parameterNames } from '../../common/sql/index.ts';
+import { type Parameters, toArguments } from './values.ts';
+
+/* Parameters as `better-sqlite3` and libSQL take and bind them. */
+
+type Named = Readonly<Record<string, unknown>>;
+
+/** Returns the client's arguments. With `driverDefaults`, every number is a REAL, and NaN is NULL. */
+export function boundArguments(sql: string, values: Parameters, driverDefaults = false): Args {
+  if (!driverDefaults) return toArguments(values);
+  const list = Array.isArray(values) ? values : spreadParameters(sql, [values]);
+  return ExactValues.from(list, (value) => (Number.isNaN(value) ? null : (value ?? null)) as Value);
+}
+
+/**
+ * Returns the values for arguments that a library passes on as `statement.all(...args)`: values and arrays of values fill
+ * the parameters without a name, and one plain object all others. Throws PARAMETERS if it lacks a name.
+ */
+export function spreadParameters(sql: string, args: readonly unknown[]): unknown[] {
+  const named = args.find(isNamed);
+  const unnamed = (named === undefined ? args : args.filter((arg) => arg !== named)).flat();
+  if (named === undefined) return unnamed;
+  const values = parameterNames(sql).map((name, at) => {
+    if (name === undefined && unnamed.length > 0) return unnamed.shift();
+    const key = name && [name.slice(1), name].find((each) => Object.hasOwn(named, each));
+    if (key !== undefined) return named[key];
+    const text = `parameter ${name ?? at + 1} has no value; pass null for an SQL NULL`;
+    throw new QuorateError('PARAMETERS', text);
+  });
+  // The leader refuses surplus values.
+  return [...values, ...unnamed];
+}
+
+function isNamed(value: unknown): value is Named {
+  if (typeof value !== 'object' || value === null) return false;
+  const prototype: unknown = Object.getPrototypeOf(value);
+  return prototype === null || Object.getPrototypeOf(prototype) === null;
+}

@@ -1,0 +1,57 @@
+import { classify, foldCase, isAt, type Word, wordsOf } from '../../common/sql/index.ts';
+
+const NOT_INTERNAL = "NOT GLOB '__quorate_*'";
+/** The tables that list a schema, and the condition for the application's own rows. */
+const CATALOGS: ReadonlyMap<string, string> = new Map([
+  ['sqlite_master', `name ${NOT_INTERNAL} AND tbl_name ${NOT_INTERNAL}`],
+  ['sqlite_schema', `name ${NOT_INTERNAL} AND tbl_name ${NOT_INTERNAL}`],
+  ['pragma_table_list', `name ${NOT_INTERNAL}`],
+]);
+/** Spares all other statements the tokenizer. */
+const MAY_LIST = /sqlite_master|sqlite_schema|table_list/i;
+const ROWIDS = ['rowid', '_rowid_', 'oid'];
+
+/**
+ * Hides Quorate's tables from a query of the schema, because schema tools drop the tables that they do not know. The
+ * query gets a common table expression with the catalog's name, so it is SQLite that decides which names refer to it.
+ * A query that such an expression cannot serve stays as it is.
+ */
+export function withoutInternalTables(sql: string): string {
+  if (!MAY_LIST.test(sql)) return sql;
+  const { kind, pragma } = classify(sql);
+  if (kind === 'pragma' && pragma?.name === 'table_list' && pragma.value === undefined) {
+    const where = pragma.schema === 'main' ? " WHERE schema = 'main'" : '';
+    if ((pragma.schema ?? 'main') !== 'main') return sql;
+    return withoutInternalTables(`SELECT * FROM pragma_table_list${where}`);
+  }
+  if (kind !== 'select') return sql;
+  const words = wordsOf(sql);
+  const definitions = [...CATALOGS].flatMap(([name, own]) => definitionOf(name, own, words) ?? []);
+  if (definitions.length === 0) return sql;
+  const text = withoutMain(sql, words);
+  if (!isAt(words, 0, 'with')) return `WITH ${definitions} ${text.slice(words[0].start)}`;
+  const { end } = words[isAt(words, 1, 'recursive') ? 1 : 0];
+  return `${text.slice(0, end)} ${definitions}, ${text.slice(end)}`;
+}
+
+function definitionOf(name: string, own: string, words: readonly Word[]): string | undefined {
+  const uses = words.flatMap((word, at) => (foldCase(word.written) === name ? [at] : []));
+  const isCalledOrDefined = (at: number): boolean =>
+    isAt(words, at + 1, '(') || isAt(words, at + 1, 'as', '(');
+  if (uses.length === 0 || uses.some(isCalledOrDefined)) return undefined;
+  // The expression has a rowid only as an ordinary column, which `SELECT *` would return too.
+  const rowids = ROWIDS.filter((rowid) => words.some(({ text }) => text === rowid));
+  const selectsAll = words.some((_, at) => isAt(words, at, '*') && !isAt(words, at - 1, '('));
+  if (rowids.length > 0 && selectsAll) return undefined;
+  const columns = ['*', ...rowids.map((rowid) => `rowid AS ${rowid}`)];
+  return `${name} AS (SELECT ${columns} FROM main.${name} WHERE ${own})`;
+}
+
+/** `main.sqlite_master` would bypass the expression. */
+function withoutMain(sql: string, words: readonly Word[]): string {
+  return words.reduceRight((text, word, at) => {
+    const isQualified =
+      CATALOGS.has(word.text) && isAt(words, at - 1, '.') && words[at - 2]?.text === 'main';
+    return isQualified ? `${text.slice(0, words[at - 2].start)} ${text.slice(word.start)}` : text;
+  }, sql);
+}

@@ -1,0 +1,62 @@
+import { ExactValues } from '../../client/index.ts';
+import { isDate, QuorateError } from '../../common/base/index.ts';
+import { hasUnversionedMarkers, isDatabase } from '../connection/index.ts';
+import type { OpenedDatabase } from '../driver/index.ts';
+
+/** A database, and where its connection follows the package `sqlite3` instead of Quorate's other clients. */
+export interface Sqlite3Settings extends OpenedDatabase {
+  /** Whether parameters are bound by `packageValues`, and integers beyond 2^53 in a result are rounded. */
+  readonly hasPackageNumbers?: boolean;
+  /** Whether `lastID` and `changes` are those of the connection, and so may be left over from an earlier statement. */
+  readonly hasPackageCounters?: boolean;
+}
+
+export function withPackageDefaults(opened: OpenedDatabase): Sqlite3Settings {
+  if (!isDatabase(opened.database)) {
+    const text =
+      'with driverDefaults, quorate/sqlite3 turns foreign keys off on connections of its own: pass the result of node.database() or connect(), not a session or connection';
+    throw new QuorateError('INVALID_ARGUMENT', text);
+  }
+  return {
+    ...opened,
+    foreignKeys: false,
+    detectsRebuilds: false,
+    hasPackageNumbers: true,
+    hasPackageCounters: true,
+  };
+}
+
+/**
+ * Returns the settings under `quorate/register`. Release 86e31e1d bound every whole number as an integer, so its TEXT
+ * columns have '2147483648' where the package looks for '2147483648.0'. Its databases therefore keep that rule.
+ */
+export async function asRegistered(opened: OpenedDatabase): Promise<Sqlite3Settings> {
+  try {
+    const hasPackageNumbers = !(await hasUnversionedMarkers(opened.database));
+    return { ...withPackageDefaults(opened), hasPackageNumbers };
+  } catch (error) {
+    await opened.close?.();
+    throw error;
+  }
+}
+
+/** Binds as the package does: only booleans and whole numbers of 32 bits are integers. */
+export function packageValues(values: readonly unknown[]): unknown[] {
+  return ExactValues.from(values, (value, at) => {
+    if (typeof value === 'bigint') {
+      const text = `parameter ${at + 1} is a bigint, for which the package sqlite3 would silently store NULL: pass a number or a string`;
+      throw new QuorateError('INVALID_ARGUMENT', text);
+    }
+    if (isDate(value)) return value.getTime();
+    const isInt32 = typeof value === 'number' && (value | 0) === value;
+    return isInt32 || typeof value === 'boolean' ? BigInt(value) : value;
+  });
+}
+
+/** Rounds the integers of a row that no number can hold, as the package does. */
+export function withRoundedIntegers<R>(row: R): R {
+  for (const name in row) {
+    if (typeof row[name] === 'bigint') Reflect.set(Object(row), name, Number(row[name]));
+  }
+  return row;
+}

@@ -1,0 +1,60 @@
+import { rmSync } from 'node:fs';
+import { join } from 'node:path';
+import process from 'node:process';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { DropInProject } from '../process/drop-in-project.ts';
+import { Program } from '../process/program.ts';
+import { buildRelease } from './earlier-releases.ts';
+import { freePort, NodeProcess } from './processes.ts';
+
+/* quorate/register on a leader of the first release that had it, and beside that release's own instances. */
+
+const project = new DropInProject().link();
+const earlier = join(project.root, 'earlier');
+const EARLIER_REGISTER = join(earlier, 'dist/app/quorate-register.cjs');
+const port = await freePort();
+let leader: NodeProcess;
+
+beforeAll(async () => {
+  await buildRelease('86e31e1d', earlier);
+  const program = join(earlier, 'bin', 'quorate.js');
+  leader = NodeProcess.inPlace(port, join(project.root, 'leader'), [], program);
+  await leader.start();
+});
+
+afterAll(async () => {
+  await leader.stop('SIGKILL');
+  rmSync(project.root, { recursive: true, force: true });
+});
+
+async function run(code: string, register = 'quorate/register'): Promise<unknown> {
+  const env = { QUORATE_SERVERS: `127.0.0.1:${port}` };
+  const command = [process.execPath, '--require', register, '-e', code];
+  const finished = await new Program(command, { cwd: project.root, env }).finish();
+  expect(finished).toMatchObject({ code: 0 });
+  return JSON.parse(finished.stdout);
+}
+
+test('sqlite3 finds the rows that the earlier release keyed by large numbers', async () => {
+  const visit = `new (require('sqlite3').Database)('numbers.db')
+    .run('CREATE TABLE IF NOT EXISTS seen (id TEXT PRIMARY KEY, times DEFAULT 1)')
+    .run('INSERT INTO seen (id) VALUES (?), (?), (?) ON CONFLICT DO UPDATE SET times = times + 1', 5e9, new Date(6), 7n)
+    .map('SELECT * FROM seen', (error, seen) => console.log(JSON.stringify(seen)))`;
+  expect(await run(visit, EARLIER_REGISTER)).toEqual({ 5000000000: 1, 6: 1, 7: 1 });
+  expect(await run(visit)).toEqual({ 5000000000: 2, 6: 2, 7: 2 });
+  expect(await run(visit)).toEqual({ 5000000000: 3, 6: 3, 7: 3 });
+});
+
+test('counters and columns are known, although the leader neither takes nor describes them', async () => {
+  const printed = await run(`
+    const db = new (require('better-sqlite3'))('counters.db');
+    db.exec('CREATE TABLE t (id INTEGER PRIMARY KEY); INSERT INTO t VALUES (6), (7)');
+    const next = () => {
+      db.exec('INSERT INTO t VALUES (last_insert_rowid() + 10)');
+      return db.prepare('SELECT last_insert_rowid()').get()['last_insert_rowid()'];
+    };
+    const ids = [next(), db.transaction(next)(), db.exec('PRAGMA foreign_keys = OFF') && next(), db.transaction(next)()];
+    console.log(JSON.stringify([...ids, ...db.prepare('SELECT id AS a FROM t WHERE id = ?').columns()]));`);
+  const column = { name: 'a', column: 'id', table: 't', database: 'main', type: 'INTEGER' };
+  expect(printed).toEqual([17, 27, 37, 47, column]);
+});
