@@ -28,6 +28,8 @@ export interface Application {
   /** The heading of its recipe in docs/orms.md, whose table has the version. */
   readonly name: string;
   readonly package: string;
+  /** What else to install, with versions. */
+  readonly otherPackages?: readonly string[];
   /** The file in which the manual says to save the recipe; undefined if it needs none. */
   readonly recipeFile?: string;
   /** Further files of the project, by path. */
@@ -49,7 +51,7 @@ export async function install(
   application: Application,
   servers: readonly string[],
 ): Promise<string> {
-  const { name, package: packageName, recipeFile, files } = application;
+  const { name, package: packageName, otherPackages = [], recipeFile, files } = application;
   const version = new RegExp(`^\\| ${name} \\|.*\\| (\\S+) \\|$`, 'm').exec(MANUAL)?.[1];
   const recipe = new RegExp(`^## ${name}$.*?^\`\`\`js\\n(.*?)^\`\`\``, 'ms').exec(MANUAL)?.[1];
   if (version === undefined || (recipeFile !== undefined && recipe === undefined))
@@ -58,7 +60,7 @@ export async function install(
   const manifest = join(directory, 'node_modules', packageName, 'package.json');
   if (!existsSync(manifest) || JSON.parse(readFileSync(manifest, 'utf8')).version !== version) {
     const npm = ['npm', 'install', '--no-audit', '--no-fund', '--ignore-scripts', '--save-exact'];
-    const command = [...npm, '--prefix', directory, `${packageName}@${version}`];
+    const command = [...npm, '--prefix', directory, `${packageName}@${version}`, ...otherPackages];
     const { code, output } = await runCommand(command, { ...INSTALLING, limitMs: 1_800_000 });
     if (code !== 0) throw new Error(`${name} could not be installed:\n${output}`);
   }

@@ -11,6 +11,7 @@ import { actual } from './actual.ts';
 import { type Api, type Application, install } from './application.ts';
 import { directus } from './directus.ts';
 import { n8n } from './n8n.ts';
+import { nextjs } from './nextjs.ts';
 import { strapi } from './strapi.ts';
 
 /*
@@ -18,7 +19,7 @@ import { strapi } from './strapi.ts';
  * instances while three leaders are killed and all nodes are restarted. `-t Directus` runs one of them.
  */
 
-const APPLICATIONS = [actual, directus, n8n, strapi];
+const APPLICATIONS = [actual, directus, n8n, nextjs, strapi];
 const NODE = [
   process.execPath,
   '--require',
