@@ -125,6 +125,17 @@ describe.skipIf(missing !== undefined)(
       expect(await run(['--import', 'quorate/register', 'local.mjs'], local)).toEqual(real);
     });
 
+    test('a real driver attaches no file that may be replicated', async () => {
+      const program = `
+        for (const file of ["'local.db'", 'DATABASE ":memory:"', "'it''s.db'", "'it''s' || '.db'"]) {
+          try { require('better-sqlite3')().exec('SELECT 1; ATTACH ' + file + ' AS other'); console.log('attached'); }
+          catch ({ code }) { console.log(code); }
+        }`;
+      const variables = { ...env, QUORATE_FILES: "it's.db" };
+      const { stdout } = await run(['--import', 'quorate/register', '-e', program], variables);
+      expect(stdout).toBe('attached\nattached\nSQLITE_CANTOPEN\nSQLITE_CANTOPEN\n');
+    });
+
     test('an import has the committed rows, with any journal and page size', async () => {
       expect(await run(['imports.mjs', process.env.QUORATE_RUNS ?? '3'])).toMatchObject(SUCCESS);
     });

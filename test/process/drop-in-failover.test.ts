@@ -149,6 +149,28 @@ test('a transaction whose results differ under the next leader throws SQLITE_BUS
   });
 });
 
+test('new files are opened and recorded while the leader is killed', async () => {
+  const program = project.start(
+    `import { existsSync, writeSync } from 'node:fs';
+    import Database from 'better-sqlite3';
+    for (let n = 0; !existsSync('recorded'); n++) {
+      new Database('tenant-' + n, ${TIMEOUT}).close();
+      writeSync(1, 'opened\\n');
+    }`,
+    env,
+  );
+  await program.says('opened');
+  await cluster.killLeader();
+  allow('recorded');
+  const finished = quiet(await program.finish());
+  expect(finished).toMatchObject({ code: 0, stderr: '' });
+  const records = connect({ servers: cluster.servers, database: '_quorate-files' });
+  const rows = await records
+    .query("SELECT 1 FROM file_v1 WHERE name GLOB 'tenant-*'")
+    .finally(() => records.close());
+  expect(finished.stdout).toBe('opened\n'.repeat(rows.length));
+});
+
 test('prepare reports that a failover has taken a temporary table', async () => {
   const program = project.start(
     `${GATE}

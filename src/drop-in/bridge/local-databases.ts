@@ -2,6 +2,7 @@ import { resolve } from 'node:path';
 import { must } from '../../common/base/index.ts';
 import { isPlaceholder } from '../../common/platform/index.ts';
 import { report } from '../standard-error.ts';
+import { checkAttachedFiles } from './attached-files.ts';
 import { selectedFile } from './process-settings.ts';
 import { type DriverName, realDrivers } from './real-drivers.ts';
 
@@ -17,6 +18,8 @@ interface Driver {
   pathOf(given: unknown): string | undefined;
 }
 
+/** The methods of the three drivers whose first argument is SQL. */
+const TAKE_SQL = new Set<PropertyKey>(['prepare', 'exec', 'run', 'get', 'all', 'each', 'map']);
 const REPORTED_MAX = 1024;
 const reported = new Set<string>();
 /** The real driver's prototype for each of its connections. */
@@ -62,6 +65,7 @@ function forwardMembers(prototype: object): void {
       apply(own, connection, args) {
         const real = realPrototypes.get(connection);
         if (real === undefined) return Reflect.apply(own, connection, args);
+        if (TAKE_SQL.has(key) && typeof args[0] === 'string') checkAttachedFiles(args[0]);
         const found = Reflect.get(real, key, connection);
         return kind === 'get' ? found : Reflect.apply(found, connection, args);
       },
