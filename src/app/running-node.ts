@@ -182,6 +182,7 @@ class RunningNode implements QuorateNode {
       keepsAlive: !options.temporary,
       who: processName(),
       inProcess: handle.inProcess,
+      member: options.threads === false ? undefined : handle.id,
       localServer: { address: handle.address, dial: () => Promise.resolve(handle.dial()) },
     };
     this.#client = createClient({

@@ -3,6 +3,7 @@ import type {
   Deadlines,
   Disk,
   Network,
+  NodeId,
   QuorateError,
   Random,
 } from '../common/base/index.ts';
@@ -46,6 +47,11 @@ export interface ClientOptions {
   readonly servers: readonly string[];
   /** The node in this process. Reads are sent to this node first. */
   readonly localServer?: LocalServer | undefined;
+  /**
+   * Id of the node in this process, if it has a thread of its own and so answers even while the application is busy. The
+   * leader ends this client's transactions as soon as that node goes silent.
+   */
+  readonly member?: NodeId | undefined;
   /** Read access to the replicas of the node in this process, which `Database.local` queries directly. */
   readonly localPages?: LocalPages | undefined;
   /** Direct access to the node in this process, for write transactions and short reads outside `Database.local`. */

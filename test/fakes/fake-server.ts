@@ -17,7 +17,7 @@ import { type SentRequest, unpacked } from '../support/batches.ts';
 import type { TestNetwork } from './test-network.ts';
 
 export type RunRequest = Extract<SentRequest, { type: 'run' }>;
-type IdTable = Exclude<SentRequest, { type: 'hello' }>;
+type IdTable = Exclude<SentRequest, { type: 'hello' | 'member' }>;
 
 /** One connection as the script of a server sees it. */
 export interface Peer {
@@ -56,6 +56,8 @@ export class FakeServer {
   readonly requests: IdTable[] = [];
   readonly plainRequests: DecodedRequest[] = [];
   leader: { readonly id: bigint; readonly address: string } = { id: 0n, address: '' };
+  /** 0 = as an older release, which tells no term. */
+  term = 0;
   members: readonly string[] = [];
   /** Answers everything but Hello, Status, Credit and streams. */
   onRequest: (request: IdTable, peer: Peer) => void = (request, peer) => {
@@ -63,6 +65,8 @@ export class FakeServer {
   };
   /** Answers plain requests; undefined = no answer. */
   onPlain: (request: DecodedRequest) => readonly ClientResponse[] = () => [];
+  /** The members that clients have named as their own. */
+  readonly namedMembers: bigint[] = [];
   connections = 0;
   /** See FakeServerOptions. */
   speaks: 'extension' | 'failure' | 'silent';
@@ -94,7 +98,7 @@ export class FakeServer {
   /** Changes whom it takes for the leader and tells everybody. */
   setLeader(leader: { readonly id: bigint; readonly address: string }): void {
     this.leader = leader;
-    for (const peer of this.#peers) peer.send({ type: 'leader', ...leader });
+    for (const peer of this.#peers) peer.send({ type: 'leader', term: this.term, ...leader });
   }
 
   #accept(connection: Connection): void {
@@ -164,8 +168,12 @@ export class FakeServer {
         batchesAhead: 2,
         messageBytes: request.asksMessageBytes ? this.#options.messageBytes : undefined,
       });
-      peer.send({ type: 'leader', ...this.leader });
+      peer.send({ type: 'leader', term: this.term, ...this.leader });
       this.#peers.add(peer);
+      return;
+    }
+    if (request.type === 'member') {
+      this.namedMembers.push(request.id);
       return;
     }
     if (request.type === 'status') {

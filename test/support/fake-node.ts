@@ -147,6 +147,10 @@ export class FakeNode implements NodeServices {
     for (const listener of this.#listeners) listener(event);
   }
 
+  staysSilent(): Promise<boolean> {
+    return Promise.resolve(false);
+  }
+
   status(): NodeStatus {
     const zero = logIndex(0);
     return {

@@ -26,6 +26,7 @@ export function watchedServices(node: NodeServices, arrives: Arrival): NodeServi
     status: () => node.status(),
     who: (question) => node.who(question),
     leaderHint: () => node.leaderHint(),
+    staysSilent: (member) => node.staysSilent(member),
     isLeader: () => node.isLeader(),
     openSession: (options) => watchedSession(node.openSession(options), arrives),
     execute: (request, sink) => node.execute(request, watchedSink(request, sink, arrives)),

@@ -273,6 +273,7 @@ export class World {
       random: this.stream(host),
       servers,
       inProcess: program,
+      member: program?.id,
     });
   }
 

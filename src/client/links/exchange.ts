@@ -20,7 +20,7 @@ import type {
   Waiter,
 } from './request-window.ts';
 
-/** A stopping node has ended the connection, and says that it has executed none of the unanswered requests. */
+/** The node has ended the connection, and says that it has executed none of the unanswered requests. */
 export class Goodbye extends Error {
   override readonly name = 'Goodbye';
 }

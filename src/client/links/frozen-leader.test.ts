@@ -126,3 +126,68 @@ test.for([0, 100, 1500])(
     await status;
   },
 );
+
+/** Node a leads in term 1. `elect` makes b the leader of term 2, without a learning of it. */
+async function beforeElection() {
+  const cluster = new FakeCluster();
+  for (const server of cluster.servers) server.term = 1;
+  const db = cluster.client.database('d');
+  await cluster.clock.until(db.execute(INSERT));
+  const elect = (): void => {
+    for (const server of [cluster.b, cluster.c]) {
+      server.term = 2;
+      server.setLeader({ id: 2n, address: 'b:1' });
+    }
+  };
+  return { cluster, db, elect };
+}
+
+test.for([
+  ['sent', 0, 'unknown', []],
+  ['held back behind a probe', 5_000, 'committed', [INSERT]],
+] as const)(
+  'a write that was %s ends right after the election',
+  async ([, idleMs, expected, repeated]) => {
+    const { cluster, db, elect } = await beforeElection();
+    await cluster.clock.advance(idleMs);
+    cluster.network.cut('a:1');
+    const outcomes: unknown[] = [];
+    db.execute(INSERT).then(
+      () => outcomes.push('committed'),
+      ({ outcome }) => outcomes.push(outcome),
+    );
+    await cluster.clock.advance(900);
+    elect();
+    await cluster.clock.advance(250);
+    expect(outcomes).toEqual([expected]);
+    expect(cluster.b.statements).toEqual(repeated);
+  },
+);
+
+test('a deposed leader that still answers does not win the client back', async () => {
+  const { cluster, db, elect } = await beforeElection();
+  await cluster.clock.until(db.query('select 1', [], { readFrom: 'b:1' }));
+  elect();
+  await cluster.clock.advance(10);
+  cluster.a.setLeader({ id: 1n, address: 'a:1' });
+  await cluster.clock.advance(10);
+  await cluster.clock.until(db.execute(INSERT));
+  expect(cluster.b.statements).toEqual(['select 1', INSERT]);
+  // A restored cluster begins with a low term again.
+  cluster.network.stop('b:1');
+  await cluster.clock.until(db.execute(INSERT));
+  expect(cluster.a.statements).toEqual([INSERT, INSERT]);
+});
+
+test.for([
+  [0, []],
+  [1, [3n]],
+] as const)(
+  'the member is named only to a server that tells its term (%i)',
+  async ([term, named]) => {
+    const cluster = new FakeCluster({}, { member: 3n });
+    cluster.a.term = term;
+    await cluster.clock.until(cluster.client.database('d').execute(INSERT));
+    expect(cluster.a.namedMembers).toEqual(named);
+  },
+);

@@ -10,6 +10,7 @@ import {
 } from '../../common/base/index.ts';
 import { Call } from '../call.ts';
 import { closedError, NotAnswered } from '../call-errors.ts';
+import { leaveFormerLeader } from './former-leader.ts';
 import type { LeaderClaim, Link, LinkEvents, LinkMember } from './link.ts';
 import { PlainConnection } from './plain-connection.ts';
 import { LinkPool, type LinkPoolOptions } from './pool.ts';
@@ -26,8 +27,6 @@ const REFUSAL_MS = 100;
 /** A search that has lasted this long, which is longer than an election, finds out whether a majority is missing. */
 const COUNT_VOTERS_MS = 1_000;
 const REFRESH_MS = 5_000;
-/** After a change of leader, the former leader has this long to answer a probe, or its connection is closed. */
-const FORMER_LEADER_PROBE_MS = 2_000;
 /** While a short request to the leader is unanswered, the other servers are asked this often who leads. */
 const SUSPECT_MS = 250;
 /** Maximum number of known servers: configured ones, plus members learned from the cluster. */
@@ -48,6 +47,8 @@ export class LeaderTracker implements LinkEvents {
   #learned: readonly string[] = [];
   /** Address of the server that is believed to be the leader. Only `#follow` changes it. */
   #current: string | undefined;
+  /** The term in which that server has said that it leads. It is forgotten with it, since a restore resets terms. */
+  #term: number | undefined;
   /** The open connection to the leader, cached so that most requests need no lookup or search. */
   leading: Link | undefined;
   /** Address that another server has named as the leader. A search asks this address first. */
@@ -88,6 +89,7 @@ export class LeaderTracker implements LinkEvents {
 
   #follow(address: string | undefined): void {
     this.#current = address;
+    this.#term = undefined;
     this.leading = address === undefined ? undefined : this.ready(address);
   }
 
@@ -138,7 +140,8 @@ export class LeaderTracker implements LinkEvents {
     // Ignore reports from a server until it is known to belong to this cluster. A search asks it again later.
     if (!this.#trusts(link)) return;
     this.#refused.delete(link.address);
-    if (claim.self) this.#setCurrent(link.address);
+    if (this.#isOutdated(link, claim)) return;
+    if (claim.self) this.#setCurrent(link.address, claim.term);
     else {
       if (this.#current === link.address) this.#follow(undefined);
       if (claim.address === '' || this.#isCurrent(claim.address)) return;
@@ -153,9 +156,19 @@ export class LeaderTracker implements LinkEvents {
     return this.#current !== undefined && sameAddress(this.#current, address);
   }
 
-  #setCurrent(address: string): void {
-    if (this.#isCurrent(address)) return;
-    if (this.#current !== undefined) void this.#closeIfUnresponsive(this.#current);
+  /** Whether a server speaks of an earlier term than the known leader's, as a deposed leader does until it finds out. */
+  #isOutdated({ address }: Link, { term }: LeaderClaim): boolean {
+    return term !== undefined && term < (this.#term ?? 0) && !this.#isCurrent(address);
+  }
+
+  #setCurrent(address: string, term?: number): void {
+    if (!this.#isCurrent(address)) this.#changeLeader(address);
+    this.#term = term;
+  }
+
+  #changeLeader(address: string): void {
+    const former = this.pool.ready(this.#current ?? '');
+    if (former !== undefined) void leaveFormerLeader(former, this.#deadlines);
     this.#follow(address);
     this.#hint = undefined;
     this.#searchFailures.clear();
@@ -163,24 +176,6 @@ export class LeaderTracker implements LinkEvents {
     this.#round?.resolve(address);
     this.#changed();
     void this.#refresh(address);
-  }
-
-  /**
-   * Closes the connection to a former leader if it has frozen or is partitioned. Otherwise requests on that connection
-   * would wait until their deadlines.
-   */
-  async #closeIfUnresponsive(address: string): Promise<void> {
-    const link = this.pool.ready(address);
-    if (link === undefined) return;
-    const call = new Call(this.#deadlines, FORMER_LEADER_PROBE_MS);
-    try {
-      await link.members(call);
-    } catch {
-      const reason = `${address} has stopped responding, and another node is now the leader`;
-      if (call.ended !== undefined) link.destroy(new Error(reason));
-    } finally {
-      call.finish();
-    }
   }
 
   /** Called when the node at `address` answers NOT_LEADER. If it has named a `leader`, that one is tried next. */
@@ -207,8 +202,8 @@ export class LeaderTracker implements LinkEvents {
   }
 
   /**
-   * Runs a short, read-only request to the leader that has a connection of its own, so that no link would notice if the
-   * node froze. Throws NotAnswered as soon as another node leads.
+   * Connects to the leader, or runs a short, read-only request that has a connection of its own. No link would notice if
+   * the node froze meanwhile. Throws NotAnswered as soon as another node leads.
    */
   async whileLeading<T>(address: string, call: Call, ask: (call: Call) => Promise<T>): Promise<T> {
     const { clock } = this.#deadlines;
@@ -251,7 +246,7 @@ export class LeaderTracker implements LinkEvents {
         if (address === undefined) this.#searchFailures.checkRefusal(this.servers);
         else {
           try {
-            return await this.link(address, call);
+            return await this.whileLeading(address, call, () => this.link(address, call));
           } catch (error) {
             if (!(error instanceof NotAnswered) || error.ended !== undefined) throw error;
             this.#searchFailures.failed(address, error);
@@ -351,9 +346,9 @@ export class LeaderTracker implements LinkEvents {
     const asked = new Set<string | undefined>([except]);
     return new Promise<string | undefined>((resolve) => {
       let running = 0;
-      const finish = (address: string | undefined) => {
+      const finish = (address: string | undefined, term?: number) => {
         call.finish();
-        if (address !== undefined) this.#setCurrent(address);
+        if (address !== undefined) this.#setCurrent(address, term);
         resolve(address);
       };
       const next = () => {
@@ -368,7 +363,7 @@ export class LeaderTracker implements LinkEvents {
         this.#ask(address, call).then((claim) => {
           stagger.cancel();
           running--;
-          if (claim?.self) finish(address);
+          if (claim?.self) finish(address, claim.term);
           else {
             if (claim !== undefined && claim.address !== '') queue.unshift(claim.address);
             next();
@@ -390,6 +385,7 @@ export class LeaderTracker implements LinkEvents {
     try {
       const link = await this.link(address, call);
       const claim = await link.leaderClaim(call);
+      if (this.#isOutdated(link, claim)) return undefined;
       // A Quorate node's claim to lead comes from a cache, so distrust it just after the node answered NOT_LEADER.
       const stale =
         link.protocol === 'extension' &&

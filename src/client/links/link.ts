@@ -67,6 +67,8 @@ export interface LeaderClaim {
   /** HOST:PORT of the leader, according to the node that was asked; '' if that node knows no leader. */
   readonly address: string;
   readonly self: boolean;
+  /** The node's Raft term. C dqlite and older releases do not tell it. */
+  readonly term?: number | undefined;
 }
 
 /** A cluster member, as a node reports it. */
@@ -111,6 +113,8 @@ export interface Endpoint {
 /** A connection to one node, using either dqlite's original ("plain") protocol or Quorate's extension of it. */
 export interface Link extends Endpoint {
   readonly nodeId: NodeId;
+  /** For how long the node has owed an answer and sent nothing. Missing if requests have connections of their own. */
+  readonly quietMs?: number;
   /** Returns the leader that the node knows. */
   leaderClaim(call: Call): Promise<LeaderClaim>;
   /** Returns all members that the node knows; none while no leader has contacted it. */

@@ -5,6 +5,7 @@ import {
   LIMITS,
   messageOf,
   type Network,
+  type NodeId,
   sameAddress,
 } from '../../common/base/index.ts';
 import { Call } from '../call.ts';
@@ -29,6 +30,7 @@ export interface LinkPoolOptions {
   readonly network: Pick<Network, 'dial'>;
   readonly deadlines: Deadlines;
   readonly localServer?: LocalServer | undefined;
+  readonly member?: NodeId | undefined;
 }
 
 /** Keeps one connection to each node, opened when it is first needed and again after it was lost. */
@@ -87,9 +89,9 @@ export class LinkPool {
   }
 
   async #negotiate(address: string): Promise<Link> {
-    const { deadlines } = this.#options;
+    const { deadlines, member } = this.#options;
     const { clock } = deadlines;
-    const hello = new ExtensionLink(await this.dial(address), address, clock, this.#events);
+    const hello = new ExtensionLink(await this.dial(address), address, clock, this.#events, member);
     const forget = (): unknown => this.#opening.delete(hello);
     hello.opened.then(forget, forget);
     this.#opening.add(hello);

@@ -19,6 +19,7 @@ import {
   type WireMessage,
 } from '../../common/wire/index.ts';
 import { ExtensionSession } from './extension/extension-session.ts';
+import { MemberWatch } from './member-watch.ts';
 import { FAILURE, failure } from './plain/failure.ts';
 import { PlainSession } from './plain/plain-session.ts';
 import {
@@ -54,6 +55,7 @@ export class ClientConnection implements SessionOutput, ConnectionEvents {
   /** The session for dqlite's own protocol. Created on first use, since most clients use only Quorate's extension. */
   #plain: PlainSession | undefined;
   readonly #extension: ExtensionSession;
+  readonly #memberWatch: MemberWatch;
   isAdmitted = false;
   isLegacy = false;
   usesExtension = false;
@@ -74,6 +76,7 @@ export class ClientConnection implements SessionOutput, ConnectionEvents {
     this.#admission = admission;
     this.#reader = new MessageReader(options.limits.clientMessageBytes);
     this.#extension = new ExtensionSession(options, this);
+    this.#memberWatch = new MemberWatch(options, this.#extension);
   }
 
   start(): void {
@@ -167,6 +170,7 @@ export class ClientConnection implements SessionOutput, ConnectionEvents {
           this.#plain.accept(message);
         }
       }
+      this.#memberWatch.received();
       this.#adjust();
     } catch (error) {
       this.#failed(error);

@@ -184,7 +184,7 @@ describe('extension on a real node', () => {
     const ask = (request: SentRequest): void => raw.send(encodeRequest(request));
     ask({ type: 'hello', version: 1 });
     expect((await next()).type).toBe('hello');
-    expect(await next()).toEqual({ type: 'leader', id: 1n, address: '127.0.0.1:9711' });
+    expect(await next()).toEqual({ type: 'leader', term: 2, id: 1n, address: '127.0.0.1:9711' });
     return { ask, next, send: (bytes) => raw.send(bytes) };
   }
 

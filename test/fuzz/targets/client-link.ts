@@ -26,7 +26,7 @@ const HELLO = encodeExtensionResponse({
   requestsInFlight: 4,
   batchesAhead: 2,
 });
-const LEADER = encodeExtensionResponse({ type: 'leader', id: 1n, address: 'a:1' });
+const LEADER = encodeExtensionResponse({ type: 'leader', term: 1, id: 1n, address: 'a:1' });
 const PLAIN = encodeClientResponse({ type: 'failure', code: 1005, message: 'unrecognized' });
 const SERVER = encodeClientResponse({ type: 'server', id: 1n, address: 'a:1' });
 const DB = encodeClientResponse({ type: 'db', db: 0 });

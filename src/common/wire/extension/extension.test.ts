@@ -88,6 +88,7 @@ const requests: fc.Arbitrary<SentRequest> = fc.oneof(
   fc.record({ type: fc.constant('hello' as const), version: fc.nat() }),
   fc.record({ type: fc.constant('credit' as const), request: id, batches: fc.nat() }),
   fc.record({ type: fc.constant('cancel' as const), request: id }),
+  fc.record({ type: fc.constant('member' as const), id: u64 }),
   fc.record({
     type: fc.constant('open-stream' as const),
     request: id,
@@ -160,7 +161,7 @@ const responses: fc.Arbitrary<ExtensionResponse> = fc.oneof(
     pages: fc.nat(),
     sha256: fc.uint8Array({ minLength: 32, maxLength: 32 }),
   }),
-  fc.record({ type: fc.constant('leader' as const), id: u64, address: text }),
+  fc.record({ type: fc.constant('leader' as const), term: fc.nat(), id: u64, address: text }),
   fc.record({
     ...whoQuestion,
     cluster: fc.constantFrom('', '0123456789abcdef0123456789abcdef'),

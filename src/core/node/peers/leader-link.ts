@@ -38,10 +38,16 @@ export class LeaderLink {
       asker(undefined);
       return;
     }
-    if (leader.id !== this.#leader.id || leader.address !== this.#leader.address) this.fail();
-    this.#leader = leader;
+    this.follow(leader);
     this.#waiting.push(asker);
     this.#next();
+  }
+
+  /** Gives up the questions to any other node, since a former leader may never answer them. */
+  follow(leader: LeaderHint): void {
+    if (leader.id === this.#leader.id && leader.address === this.#leader.address) return;
+    this.#leader = leader;
+    this.fail();
   }
 
   #next(): void {

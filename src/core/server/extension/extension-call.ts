@@ -49,7 +49,8 @@ export class ExtensionCall implements AnswerSink {
   /** Number of row batches that were requested from the node and have not arrived. */
   #requested = 0;
   #cancelled = false;
-  #isWithdrawn = false;
+  /** Why the server has cancelled the request, if it has. */
+  #withdrawnFor: RequestFailure | undefined;
   #done = false;
   #statement = 0;
 
@@ -82,9 +83,9 @@ export class ExtensionCall implements AnswerSink {
     this.running?.interrupt();
   }
 
-  /** Cancels the request because the node is stopping. */
-  withdraw(): void {
-    this.#isWithdrawn = !this.#cancelled;
+  /** Cancels the request because the server is about to end the connection. */
+  withdraw(reason: RequestFailure): void {
+    if (!this.#cancelled) this.#withdrawnFor = reason;
     this.cancel();
   }
 
@@ -115,9 +116,9 @@ export class ExtensionCall implements AnswerSink {
 
   /** Tells the client why its request was interrupted. The outcome stays as the node has reported it. */
   #explained(reason: RequestFailure): RequestFailure {
-    if (!this.#isWithdrawn || reason.code !== 'SQLITE_INTERRUPT') return reason;
+    if (this.#withdrawnFor === undefined || reason.code !== 'SQLITE_INTERRUPT') return reason;
     const { outcome, statementIndex } = reason;
-    return { ...STOPPING, outcome, statementIndex, retryable: outcome !== 'unknown' };
+    return { ...this.#withdrawnFor, outcome, statementIndex, retryable: outcome !== 'unknown' };
   }
 
   #sendRows(batch: Uint8Array): void {

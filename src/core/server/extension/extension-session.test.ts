@@ -61,7 +61,7 @@ describe('Hello', () => {
         requestsInFlight: 9,
         batchesAhead: 2,
       },
-      { type: 'leader', id: 1n, address: '127.0.0.1:9711' },
+      { type: 'leader', term: 1, id: 1n, address: '127.0.0.1:9711' },
     ]);
   });
 
@@ -89,8 +89,8 @@ describe('Hello', () => {
     at.node.leader = undefined;
     at.node.emit({ kind: 'leader', leader: undefined });
     expect(at.answers()).toEqual([
-      { type: 'leader', id: 2n, address: 'b:2' },
-      { type: 'leader', id: 0n, address: '' },
+      { type: 'leader', term: 1, id: 2n, address: 'b:2' },
+      { type: 'leader', term: 1, id: 0n, address: '' },
     ]);
     at.session.close();
     expect(at.node.listeners).toBe(0);

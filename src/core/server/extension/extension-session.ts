@@ -5,6 +5,7 @@ import {
   IdTable,
   limitNamed,
   messageOf,
+  type NodeId,
   QuorateError,
   type RequestFailure,
 } from '../../../common/base/index.ts';
@@ -33,7 +34,7 @@ import { ExtensionCall, STOPPING } from './extension-call.ts';
 
 type Request<T extends ReceivedRequest['type']> = Extract<ReceivedRequest, { readonly type: T }>;
 /** A request that has an id and gets one final answer. */
-type Question = Exclude<ReceivedRequest, Request<'hello' | 'credit' | 'cancel'>>;
+type Question = Exclude<ReceivedRequest, Request<'hello' | 'credit' | 'cancel' | 'member'>>;
 
 /** One of several sessions that a client can open on a connection. Its requests run one after another. */
 interface Stream {
@@ -72,10 +73,13 @@ export class ExtensionSession {
   #unansweredBytes = 0;
   #arrivals = 0;
   nodeId = 0n;
+  /** The member in whose process the client runs, if it has named one. */
+  member: NodeId | undefined;
   #unsubscribe: (() => void) | undefined;
   #leader = '';
   /** What a stopping node refuses: first new work, and later the statements of open transactions too. */
   #refuses: 'nothing' | 'new work' | 'all' = 'nothing';
+  #refusesFor: RequestFailure = STOPPING;
 
   constructor(context: SessionContext, output: SessionOutput) {
     this.#context = context;
@@ -97,7 +101,14 @@ export class ExtensionSession {
     );
   }
 
-  /** Handles one extension request (message types 32 to 44). Throws DecodeError if it is malformed or not allowed. */
+  /** Whether a stream may have the write lock or wait for it. Unlike a single request, it needs its client to go on. */
+  get mayBlockWriters(): boolean {
+    return [...this.#streams.values()].some(
+      ({ session, readOnly, unanswered }) => !readOnly && (session.inTransaction || unanswered > 0),
+    );
+  }
+
+  /** Handles one extension request (message types 32 to 45). Throws DecodeError if it is malformed or not allowed. */
   accept(type: number, body: Uint8Array): void {
     if (type !== EXTENSION_REQUEST.hello && this.#unsubscribe === undefined) {
       throw new DecodeError(`the client sent a message of type ${type} before its Hello message`);
@@ -113,6 +124,9 @@ export class ExtensionSession {
       case 'cancel':
         this.#unanswered.get(request.request)?.cancel();
         return;
+      case 'member':
+        this.member = request.id;
+        return;
       default:
         this.#start(request, body.length);
     }
@@ -120,20 +134,21 @@ export class ExtensionSession {
 
   /** Refuses new requests from now on, so that clients use another node. Started work continues. */
   refuse(): void {
-    this.#refuses = 'new work';
+    if (this.#refuses === 'nothing') this.#refuses = 'new work';
   }
 
   /** Refuses all further statements, and cancels the running requests. */
-  withdraw(): void {
+  withdraw(reason: RequestFailure = STOPPING): void {
+    this.#refusesFor = reason;
     this.#refuses = 'all';
     // Newest first: otherwise the end of one request would start the next one of its stream.
     const calls = this.#unanswered.values().toSorted((a, b) => b.arrival - a.arrival);
-    for (const call of calls) call.withdraw();
+    for (const call of calls) call.withdraw(reason);
   }
 
   /** Sends the connection's last message: no request that is still unanswered has been executed, or will be. */
   sayGoodbye(): void {
-    if (this.#unsubscribe !== undefined) this.#send(failed(GOODBYE_REQUEST, STOPPING));
+    if (this.#unsubscribe !== undefined) this.#send(failed(GOODBYE_REQUEST, this.#refusesFor));
   }
 
   /** Called when everything sent has been written. */
@@ -178,16 +193,17 @@ export class ExtensionSession {
   }
 
   #sendLeader(): void {
-    const { id, address } = this.#context.services.status().leader ?? { id: 0n, address: '' };
+    const { leader, term } = this.#context.services.status();
+    const { id, address } = leader ?? { id: 0n, address: '' };
     const text = `${id} ${address}`;
     if (text === this.#leader) return;
     this.#leader = text;
-    this.#send({ type: 'leader', id, address });
+    this.#send({ type: 'leader', term, id, address });
   }
 
   /** Returns why a request cannot be admitted now; undefined = it can. */
   #refusal(request: Question, bytes: number): RequestFailure | undefined {
-    if (this.#refuses !== 'nothing' && this.#isTooLate(request)) return STOPPING;
+    if (this.#refuses !== 'nothing' && this.#isTooLate(request)) return this.#refusesFor;
     if (!this.output.isAdmitted && usesDatabase(request) && !this.output.admit())
       return NOT_ADMITTED;
     const { size } = this.#unanswered;

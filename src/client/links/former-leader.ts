@@ -1,0 +1,41 @@
+import type { Deadlines } from '../../common/base/index.ts';
+import { Call } from '../call.ts';
+import type { Link } from './link.ts';
+
+/** Silence after which a former leader is given up. The time before its successor was known counts too. */
+const SILENT_MS = 1_000;
+/** The same for C dqlite, whose earlier silence is not known, and which answers nothing during a statement. */
+const PLAIN_SILENT_MS = 2_000;
+const CHECK_MS = 100;
+/** The probe always gets this long, since the node may have been silent only because a statement takes long. */
+const ANSWER_MS = 200;
+/** A node that is still sending other data after this time is left to the probes of its link. */
+const LIMIT_MS = 10_000;
+
+/**
+ * Closes the connection to a former leader that has gone silent, so that its requests do not wait for their deadlines.
+ * One that still answers keeps them, since only it can tell the outcome of the writes that it was sent.
+ */
+export async function leaveFormerLeader(link: Link, deadlines: Deadlines): Promise<void> {
+  const call = new Call(deadlines, LIMIT_MS);
+  let isOver = false;
+  const finish = (): void => {
+    isOver = true;
+    call.finish();
+  };
+  const probed = link.members(call).then(finish, finish);
+  for (let waitedMs = CHECK_MS; ; waitedMs += CHECK_MS) {
+    await call.sleep(CHECK_MS, probed).catch(finish);
+    if (isOver) return;
+    if (isSilent(link, waitedMs)) break;
+  }
+  call.finish();
+  link.destroy(
+    new Error(`${link.address} has stopped responding, and another node is now the leader`),
+  );
+}
+
+function isSilent({ quietMs }: Link, waitedMs: number): boolean {
+  if (quietMs === undefined) return waitedMs >= PLAIN_SILENT_MS;
+  return waitedMs >= ANSWER_MS && quietMs >= SILENT_MS;
+}
