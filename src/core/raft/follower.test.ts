@@ -80,7 +80,8 @@ test('a long message in transit is a sign of life on both sides', () => {
     commit: 1 as LogIndex,
     entries: [],
   } as const;
-  follower.step({ kind: 'receive', now: 10, from: { id: 1n, address: 'n1' }, message });
+  const receive = { kind: 'receive', now: 10, from: { id: 1n, address: 'n1' } } as const;
+  follower.step({ ...receive, message: { ...message, previousIndex: 9 as LogIndex } });
   const arrive = (now: number, from: bigint, of: number, previousIndex: number) =>
     follower.step({
       kind: 'arriving',
@@ -89,10 +90,12 @@ test('a long message in transit is a sign of life on both sides', () => {
       term: of as Term,
       previousIndex: previousIndex as LogIndex,
     }).send;
+  // Until the first entry is acknowledged, the answer would refuse a message that begins behind it.
+  expect(arrive(10, 1n, 4, 1)).toEqual([]);
+  follower.step({ ...receive, message });
   for (let now = 500; now <= 5_000; now += 500) {
     const answer = { type: 'append-entries-result', term: 4, rejected: 1, lastIndex: 1 };
-    // The delayed answer would refuse a message that begins behind the first entry.
-    expect(arrive(now, 1n, 4, 1)).toEqual([]);
+    expect(arrive(now, 1n, 4, 1)).toEqual([{ to: 1n, address: 'n1', message: answer }]);
     expect(arrive(now, 1n, 4, 5)).toEqual([{ to: 1n, address: 'n1', message: answer }]);
     expect(follower.step({ kind: 'tick', now }).send).toEqual([]);
   }

@@ -7,7 +7,7 @@ import {
   mayFollow,
 } from '../../common/base/index.ts';
 import type { EventOf, Peer, PlainMessage } from './contract.ts';
-import { NONCE_BASE, QUARANTINE_INDEX } from './nonce.ts';
+import { ARRIVING_INDEX, NONCE_BASE, QUARANTINE_INDEX } from './nonce.ts';
 import type { RaftState } from './state.ts';
 
 /** Reason given when this node stops because the leader's log conflicts with an entry committed here. */
@@ -101,9 +101,9 @@ export function onAppendEntries(raft: RaftState, from: Peer, message: AppendEntr
 }
 
 /**
- * Called when part of a long AppendEntries has arrived. Heartbeats queue behind that message, so each part counts as
- * one. The follower shows that it is alive with a dummy rejection of index 1, which the leader otherwise ignores. It
- * stays silent if the message's previous index really is 1, since the rejection would then be taken as real.
+ * Called when part of a long AppendEntries or of a snapshot has arrived. Heartbeats queue behind that message, so each
+ * part counts as one. The follower reports the progress with a dummy rejection, which C leaders take for a sign of life
+ * only. It stays silent if the leader could take the rejection for a real one of this message.
  */
 export function onArriving(raft: RaftState, input: EventOf<'arriving'>): void {
   const { from, term, previousIndex } = input;
@@ -111,7 +111,9 @@ export function onArriving(raft: RaftState, input: EventOf<'arriving'>): void {
   if (term !== raft.term || from.id !== raft.leader) return;
   raft.resetElectionTimer();
   raft.leaderHeardAt = raft.now;
-  if (previousIndex !== 1) respond(raft, from, 1);
+  // Leaders ignore the rejection of an entry that was acknowledged to them, as the first one is early in every join.
+  const isAcknowledged = Math.min(raft.durability.stored, raft.verified) >= ARRIVING_INDEX;
+  if (previousIndex !== ARRIVING_INDEX || isAcknowledged) respond(raft, from, ARRIVING_INDEX);
 }
 
 /** Truncates conflicting entries and appends the new ones. Returns whether any were appended. */

@@ -26,3 +26,6 @@ export function roundsBefore(term: Term): number {
  * it, because it matches neither a log index nor a leadership check, whose numbers begin at NONCE_BASE + 1.
  */
 export const QUARANTINE_INDEX = NONCE_BASE;
+
+/** The `rejected` index with which a follower reports that part of a long message has arrived (`onArriving`). */
+export const ARRIVING_INDEX = 1;

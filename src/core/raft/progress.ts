@@ -21,6 +21,8 @@ export class Progress implements Follower {
   state: Follower['state'] = 'probe';
   /** Time of the member's last answer to this leader; undefined = it has not answered yet. */
   heardAt: number | undefined;
+  /** When the member last reported that part of a long message has arrived. */
+  receivingAt = Number.NEGATIVE_INFINITY;
   /** When a message was last sent to the member. */
   sentAt = Number.NEGATIVE_INFINITY;
   /** When the member was last sent an AppendEntries that checks its log against the leader's, unlike a mere ping. */
@@ -94,6 +96,12 @@ export class Progress implements Follower {
   hasLostEntries(lastIndex: LogIndex, round: number): boolean {
     const { round: asked, match } = this.#asked;
     return round === asked && lastIndex < match && this.state !== 'snapshot';
+  }
+
+  /** Returns for how long a message that left at `sentAt` has been unanswered, without the time that it was arriving. */
+  unansweredMs(sentAt: number, now: number): number {
+    const isLost = sentAt === Number.NEGATIVE_INFINITY;
+    return now - (isLost ? sentAt : Math.max(sentAt, this.receivingAt));
   }
 
   /** Records a probe, which finds out where the logs diverge. It has entries up to `last`, possibly none. */

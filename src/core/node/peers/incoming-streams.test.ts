@@ -124,6 +124,26 @@ test('a long message is reported to Raft while it arrives, but not after it is c
   expect(told).toHaveLength(4);
 });
 
+test('a snapshot is reported to Raft while it arrives', () => {
+  const [head] = encodeRaftMessage({
+    type: 'install-snapshot',
+    term: term(7),
+    lastIndex: logIndex(90),
+    lastTerm: term(7),
+    configurationIndex: logIndex(1),
+    configuration: { members: [{ id: 2n, address: 'peer:1', role: 'voter' }] },
+    dataLength: 1_000_000,
+  });
+  const told: unknown[] = [];
+  const takeReceiver = () => ({ content: new WritableStream().getWriter() });
+  const streams = streamsOf((event) => told.push(event), { snapshots: { takeReceiver } });
+  streams.accept(connection({}), 2n, 'peer:1', Buffer.concat([head, new Uint8Array(1_000)]));
+  expect(told).toMatchObject([
+    { kind: 'install-offered' },
+    { kind: 'arriving', term: 7, previousIndex: 90 },
+  ]);
+});
+
 test('the commit index of a new leader counts as current only once it covers an entry of its term (AGE)', () => {
   /** Terms of the entries 1 to 3. The leader of term 7 has appended the last one. */
   const terms = [5, 5, 7];

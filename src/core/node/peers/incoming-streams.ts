@@ -33,6 +33,9 @@ const ARRIVING_PER_TIMEOUT = 4;
 /** Snapshot data is collected into chunks of this size. Sockets deliver less, and large disk writes are faster. */
 const CHUNK_BYTES = 256 * 1024;
 
+/** The term of a message that arrives in parts, and the index with which it would be rejected. */
+type LongMessage = Pick<AppendEntries, 'term' | 'previousIndex'>;
+
 export interface SnapshotReceiver {
   /** Receives the snapshot's content, and takes ownership of each chunk's whole buffer. */
   readonly content: WritableStreamDefaultWriter<Uint8Array<ArrayBuffer>>;
@@ -119,6 +122,8 @@ class IncomingStream implements ConnectionEvents, RaftDecoderEvents {
   /** Time when a part of a long message last counted as a sign of life. */
   #arrivingAt = 0;
   #receiver: SnapshotReceiver | undefined;
+  /** The snapshot that `#receiver` gets. */
+  #snapshot: LongMessage | undefined;
   /** Snapshot data not yet passed to the receiver, and its length. */
   #chunk: Uint8Array<ArrayBuffer> | undefined;
   #chunkBytes = 0;
@@ -204,7 +209,7 @@ class IncomingStream implements ConnectionEvents, RaftDecoderEvents {
     }
     try {
       this.#decoder.write(bytes);
-      const { arriving } = this.#decoder;
+      const arriving = this.#receiver === undefined ? this.#decoder.arriving : this.#snapshot;
       if (arriving !== undefined) this.#arriving(arriving);
     } catch (error) {
       const reason = messageOf(error);
@@ -230,6 +235,7 @@ class IncomingStream implements ConnectionEvents, RaftDecoderEvents {
       assert(!consensus.busy, 'a snapshot arrived while Raft was handling another input');
       consensus.step({ kind: 'install-offered', from, message });
       this.#receiver = snapshots.takeReceiver();
+      this.#snapshot = { term: message.term, previousIndex: message.lastIndex };
       return;
     }
     transport.heard(from.id);
@@ -261,8 +267,8 @@ class IncomingStream implements ConnectionEvents, RaftDecoderEvents {
     return otherMembers.isC(this.from.id) && !hasAppended && commit === previousIndex;
   }
 
-  /** Heartbeats queue behind a long AppendEntries, so its arriving parts count as heartbeats, at a similar rate. */
-  #arriving({ term, previousIndex }: AppendEntries): void {
+  /** Heartbeats queue behind a long message, so its arriving parts count as heartbeats, at a similar rate. */
+  #arriving({ term, previousIndex }: LongMessage): void {
     const { consensus, options, transport, timers } = this.#node;
     const now = options.clock.now();
     const apartMs = timers.electionTimeoutMs / ARRIVING_PER_TIMEOUT;

@@ -149,6 +149,25 @@ describe('a peer', () => {
     expect(dials.length).toBe(2);
   });
 
+  test('a connection is kept while a silent peer still takes its backlog', async () => {
+    peer.send(message(1));
+    const connection = new FakeConnection();
+    dials[0].resolve(connection);
+    await settle();
+    connection.bufferedBytes = 4_000_000;
+    const sendFor3Seconds = (takenBytes: number): void => {
+      for (let i = 0; i < 30; i++) {
+        pass(100);
+        connection.bufferedBytes -= takenBytes;
+        peer.send(message(2));
+      }
+    };
+    sendFor3Seconds(25_000);
+    expect(connection.destroyed).toBe(false);
+    sendFor3Seconds(0);
+    expect(connection.destroyed).toBe(true);
+  });
+
   test('a peer that stays silent has longer to answer on each new connection', async () => {
     const open = async (): Promise<FakeConnection> => {
       peer.send(message(1));

@@ -186,6 +186,8 @@ export class PeerConnection {
   /** Time when the first of the `unheard` messages was sent. */
   #unheardSince = 0;
   #silenceGrowth = 1;
+  /** Unsent bytes at the last check for silence. */
+  #backlogBytes = 0;
   #timer: Timer | undefined;
   #closed = false;
 
@@ -229,6 +231,7 @@ export class PeerConnection {
    */
   #checkSilence(): void {
     const now = this.#node.options.clock.now();
+    if (this.#isTakingBacklog()) this.#unheardSince = now;
     const silenceMs = SILENT_TIMEOUTS * this.#node.timers.electionTimeoutMs;
     if (now - this.#unheardSince < silenceMs * this.#silenceGrowth) return;
     // Restart the count with the message that is being sent now.
@@ -238,6 +241,13 @@ export class PeerConnection {
     this.#silenceGrowth = Math.min(SILENCE_GROWTH_MAX, 2 * this.#silenceGrowth);
     this.#hangUp();
     this.#node.transport.unreachable(this.#id);
+  }
+
+  /** Whether the peer has taken bytes since the last check. An empty backlog shows nothing: the kernel may hold it all. */
+  #isTakingBacklog(): boolean {
+    const before = this.#backlogBytes;
+    this.#backlogBytes = this.#connection?.leftToSend ?? this.#connection?.bufferedBytes ?? 0;
+    return this.#backlogBytes > SHORT_BYTES && this.#backlogBytes < before;
   }
 
   close(): void {
