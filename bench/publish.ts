@@ -1,5 +1,6 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { median } from './load/figures.ts';
+import { SILENT_PROBES, WRITERS, writerName } from './probes/silent-failures.ts';
 import { type Collected, machineName } from './save.ts';
 import { POSTGRES } from './servers/postgres-cluster.ts';
 import { medianOf, medianRate, type Result } from './table/contest.ts';
@@ -33,7 +34,7 @@ export interface Publication {
   readonly documents: Record<string, Blocks>;
 }
 
-export const PUBLICATIONS: ReadonlyMap<string, Publication> = new Map([
+export const PUBLICATIONS: ReadonlyMap<string, Publication> = new Map<string, Publication>([
   [
     'hosts',
     {
@@ -58,6 +59,17 @@ export const PUBLICATIONS: ReadonlyMap<string, Publication> = new Map([
           rates: ratesTable,
           probes: probesTable,
         },
+      },
+    },
+  ],
+  [
+    'silent',
+    {
+      ids: SILENT_PROBES.map(({ id }) => id),
+      output: 'bench/results/silent',
+      documents: {
+        'README.md': { silent: silentLeader },
+        'docs/performance.md': { silent: silentTable },
       },
     },
   ],
@@ -96,11 +108,13 @@ function rateIn(outcome: Outcome | undefined, name: string): number {
   return result === undefined ? Number.NaN : medianRate(result);
 }
 
-function probeIn({ findings }: Collected, id: string, name: string): number {
+function samplesIn({ findings }: Collected, id: string, name: string): number[] {
   const results = findings.find(({ probe }) => probe.id === id)?.results;
-  return median(
-    results?.find((result) => result.name === name)?.samples.map(({ value }) => value) ?? [],
-  );
+  return results?.find((result) => result.name === name)?.samples.map(({ value }) => value) ?? [];
+}
+
+function probeIn(run: Collected, id: string, name: string): number {
+  return median(samplesIn(run, id, name));
 }
 
 /** Rates that differ by less than this share are called level, since runs vary by more. */
@@ -154,9 +168,35 @@ function headline(run: Collected): string {
   return `${callsTable(run, HOSTS_CALL_ROWS)}\n\n${concurrentTable(run)}`;
 }
 
+function seconds(ms: number): string {
+  return `${(ms / 1_000).toFixed(1)} s`;
+}
+
 function failover(run: Collected): string {
-  const seconds = (probeIn(run, 'failover', QUORATE) / 1_000).toFixed(1);
-  return `After the leader is killed, writes resume in ${seconds} s.`;
+  return `After the leader is killed, writes resume in ${seconds(probeIn(run, 'failover', QUORATE))}.`;
+}
+
+/** Gives the median of the kind of client that waits longer. */
+function silentLeader(run: Collected): string {
+  const pauses = WRITERS.map((writer) =>
+    probeIn(run, 'silent-leader', writerName(QUORATE, writer)),
+  );
+  return `If its host dies silently, with its connections open, they resume in ${seconds(Math.max(...pauses))}.`;
+}
+
+function silentTable(run: Collected): string {
+  const lines = SILENT_PROBES.map(({ id, title }) => [
+    `${title} (\`${id}\`)`,
+    ...WRITERS.map((writer) => {
+      const samples = samplesIn(run, id, writerName(QUORATE, writer));
+      return `${seconds(median(samples))}, ${seconds(Math.max(...samples))}`;
+    }),
+  ]);
+  return `${markdown(['median, longest', ...WRITERS], lines)}\n\n${measuredOn('silent')}.`;
+}
+
+function measuredOn(part: string): string {
+  return `Measured on ${machineName()} ([full output](../bench/results/${part}/table.md))`;
 }
 
 /** Returns the median and the 99th percentile of a contestant's latencies. */
@@ -182,7 +222,7 @@ function setup({ settings }: Collected, part: string): string {
     const facts = [name.startsWith(QUORATE) ? undefined : version, delays].filter(Boolean);
     return facts.length === 0 ? [] : [`* ${name}: ${facts.join('; ')}`];
   });
-  return `Measured on ${machineName()} ([full output](../bench/results/${part}/table.md)):\n\n${lines.join('\n')}`;
+  return `${measuredOn(part)}:\n\n${lines.join('\n')}`;
 }
 
 function ratesTable(run: Collected): string {

@@ -51,6 +51,7 @@ export function save(options: SaveOptions, { outcomes, findings, settings }: Col
   mkdirSync(output, { recursive: true });
   writeFileSync(`${output}/table.md`, text);
   writeFileSync(`${output}/table.json`, `${JSON.stringify(json, undefined, 2)}\n`);
+  if (outcomes.length === 0) return text;
   writeFileSync(`${output}/table.svg`, chartOf(outcomes));
   writeFileSync(`${output}/latencies.svg`, latencyChart(latencyPanels(outcomes)));
   return text;

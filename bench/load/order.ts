@@ -20,6 +20,8 @@ export interface Load {
 export type Order =
   | ({ readonly order: 'load' } & Load)
   | { readonly order: 'run'; readonly sql: readonly string[] }
+  /** Takes the write lock and never gives it back, with further transactions in the queue. */
+  | { readonly order: 'hold' }
   | { readonly order: 'usage' }
   | { readonly order: 'leads' }
   | { readonly order: 'version' };

@@ -23,7 +23,7 @@ function subjects<C extends ServerCluster>(
 }
 
 /** Writes one row after another until one is acknowledged, and returns the milliseconds. */
-async function nextWrite(execute: Execute): Promise<number> {
+export async function nextWrite(execute: Execute): Promise<number> {
   const from = performance.now();
   for (;;) {
     try {

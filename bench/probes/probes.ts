@@ -4,6 +4,7 @@ import { GROWTH_PROBES } from './growth.ts';
 import { IDLE_PROBES } from './idle.ts';
 import { LOSS_PROBES } from './loss.ts';
 import type { Probe } from './probe.ts';
+import { SILENT_PROBES } from './silent-failures.ts';
 import { START_PROBES } from './start.ts';
 
 /**
@@ -13,6 +14,7 @@ export const ALL_PROBES: readonly Probe[] = [
   ...IDLE_PROBES,
   ...FLAT_PROBES,
   ...FAILOVER_PROBES,
+  ...SILENT_PROBES,
   ...START_PROBES,
   ...GROWTH_PROBES,
   ...LOSS_PROBES,

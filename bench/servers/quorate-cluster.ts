@@ -73,7 +73,7 @@ export class QuorateCluster implements BenchCluster {
   async loadEverywhere(load: Load): Promise<Figures> {
     const first = (node: number): number => Math.ceil((node * load.clients) / NODES);
     const parts = Array.from({ length: NODES }, (_, i) =>
-      this.#at(i).load({ ...load, firstClient: first(i), clients: first(i + 1) - first(i) }),
+      this.at(i).load({ ...load, firstClient: first(i), clients: first(i + 1) - first(i) }),
     );
     return together(await Promise.all(parts));
   }
@@ -114,18 +114,18 @@ export class QuorateCluster implements BenchCluster {
   }
 
   async leader(): Promise<WorkerProcess> {
-    return this.#at(await this.leaderIndex());
+    return this.at(await this.leaderIndex());
   }
 
   async follower(): Promise<WorkerProcess> {
-    return this.#at(((await this.leaderIndex()) + 1) % NODES);
+    return this.at(((await this.leaderIndex()) + 1) % NODES);
   }
 
   async leaderAddress(): Promise<string> {
     return this.addresses[await this.leaderIndex()] ?? '';
   }
 
-  #at(index: number): WorkerProcess {
+  at(index: number): WorkerProcess {
     const node = this.#nodes[index];
     if (node === undefined) throw new Error(`no node ${index}`);
     return node;
@@ -136,7 +136,7 @@ export class QuorateCluster implements BenchCluster {
   }
 
   async kill(index: number): Promise<void> {
-    const node = this.#at(index);
+    const node = this.at(index);
     this.#nodes[index] = undefined;
     await node.kill();
   }

@@ -5,6 +5,15 @@ import { closedLoop, openLoop, tightLoop } from '../load/closed-loop.ts';
 import type { Answer, Load } from '../load/order.ts';
 import { SELECT, workOn } from '../load/works.ts';
 
+const HOLDING_TRANSACTIONS = 4;
+
+/** Begins several transactions that never end. Resolves when the first has the write lock. */
+async function holdWriteLock(database: Database): Promise<void> {
+  await Promise.any(
+    Array.from({ length: HOLDING_TRANSACTIONS }, () => database.transaction('write')),
+  );
+}
+
 /**
  * A node in its own process that also creates load on itself, through the programming interface of the build `module`.
  */
@@ -52,6 +61,9 @@ async function main(module: string, text: string): Promise<void> {
         for (const sql of order.sql) {
           await node.database('bench', { timeoutMs: 120_000 }).execute(sql);
         }
+        return { answer: 'done' };
+      case 'hold':
+        await holdWriteLock(node.database('bench'));
         return { answer: 'done' };
       case 'usage':
         return ownUsage();
