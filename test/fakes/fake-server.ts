@@ -58,6 +58,8 @@ export class FakeServer {
   leader: { readonly id: bigint; readonly address: string } = { id: 0n, address: '' };
   /** 0 = as an older release, which tells no term. */
   term = 0;
+  /** Sent in Hello; needs the option `messageBytes`. */
+  features: number | undefined;
   members: readonly string[] = [];
   /** Answers everything but Hello, Status, Credit and streams. */
   onRequest: (request: IdTable, peer: Peer) => void = (request, peer) => {
@@ -167,6 +169,7 @@ export class FakeServer {
         requestsInFlight: this.#options.requestsInFlight ?? 16,
         batchesAhead: 2,
         messageBytes: request.asksMessageBytes ? this.#options.messageBytes : undefined,
+        features: this.features,
       });
       peer.send({ type: 'leader', term: this.term, ...this.leader });
       this.#peers.add(peer);

@@ -1,10 +1,9 @@
 import type { Deadlines } from '../../common/base/index.ts';
 import { Call } from '../call.ts';
+import { SILENT_MS } from './extension-link.ts';
 import type { Link } from './link.ts';
 
-/** Silence after which a former leader is given up. The time before its successor was known counts too. */
-const SILENT_MS = 1_000;
-/** The same for C dqlite, whose earlier silence is not known, and which answers nothing during a statement. */
+/** Time that C dqlite has for its answer. Its earlier silence is not known, and it answers nothing during a statement. */
 const PLAIN_SILENT_MS = 2_000;
 const CHECK_MS = 100;
 /** The probe always gets this long, since the node may have been silent only because a statement takes long. */
@@ -24,10 +23,9 @@ export async function leaveFormerLeader(link: Link, deadlines: Deadlines): Promi
     call.finish();
   };
   const probed = link.members(call).then(finish, finish);
-  for (let waitedMs = CHECK_MS; ; waitedMs += CHECK_MS) {
+  for (let waitedMs = 0; !isSilent(link, waitedMs); waitedMs += CHECK_MS) {
     await call.sleep(CHECK_MS, probed).catch(finish);
     if (isOver) return;
-    if (isSilent(link, waitedMs)) break;
   }
   call.finish();
   link.destroy(
@@ -37,5 +35,7 @@ export async function leaveFormerLeader(link: Link, deadlines: Deadlines): Promi
 
 function isSilent({ quietMs }: Link, waitedMs: number): boolean {
   if (quietMs === undefined) return waitedMs >= PLAIN_SILENT_MS;
-  return waitedMs >= ANSWER_MS && quietMs >= SILENT_MS;
+  // After `SILENT_MS` the link has sent a probe of its own, which may be older than this one.
+  const probedMs = Math.max(waitedMs, quietMs - SILENT_MS);
+  return quietMs >= SILENT_MS && probedMs >= ANSWER_MS;
 }

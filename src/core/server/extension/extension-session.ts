@@ -22,6 +22,7 @@ import {
   GOODBYE_REQUEST,
   type ReceivedRequest,
   type ReceivedRun,
+  WATCHES_MEMBERS,
 } from '../../../common/wire/index.ts';
 import type { NodeSession, NodeStatus } from '../../node/index.ts';
 import {
@@ -183,7 +184,7 @@ export class ExtensionSession {
       requestsInFlight: this.#requestsMax,
       batchesAhead: limits.rowsBatchesAhead,
       messageBytes: asksMessageBytes ? limits.clientMessageBytes : undefined,
-      features: asksMessageBytes && asksFeatures ? CARRIES_COUNTERS : undefined,
+      features: asksMessageBytes && asksFeatures ? CARRIES_COUNTERS | WATCHES_MEMBERS : undefined,
     });
     this.#leader = '';
     this.#sendLeader();
