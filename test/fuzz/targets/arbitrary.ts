@@ -219,5 +219,10 @@ export const extensionResponses: fc.Arbitrary<ExtensionResponse> = fc.oneof(
     pages: count,
     sha256: fc.uint8Array({ minLength: 32, maxLength: 32 }),
   }),
-  fc.record({ type: fc.constant('leader' as const), id, address: fc.constantFrom('a:1', 'b:1') }),
+  fc.record({
+    type: fc.constant('leader' as const),
+    term: fc.nat(3),
+    id,
+    address: fc.constantFrom('a:1', 'b:1'),
+  }),
 );
