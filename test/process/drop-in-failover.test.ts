@@ -118,6 +118,37 @@ test('transactions outlast their leader, and their functions run once', async ()
   });
 });
 
+test('sqlite3 keeps its counters, and foreign keys off, while its leader is killed', async () => {
+  const program = project.start(
+    `import { existsSync } from 'node:fs';
+    import { promisify } from 'node:util';
+    import sqlite3 from 'sqlite3';
+    const chain = async (file, steps) => {
+      const db = new sqlite3.Database(file);
+      const get = promisify(db.get.bind(db));
+      await get('CREATE TABLE t (id INTEGER PRIMARY KEY, previous, orphan DEFAULT -1 REFERENCES t)');
+      let rows = 0;
+      for (let left = 3; left > 0; left -= Number(existsSync('unchained'))) {
+        for (const sql of steps) await get(sql);
+        if (++rows === 3) console.log('linking ' + file);
+      }
+      return get('SELECT count(*) - ?1 AS surplus, total_changes() - ?1 AS miscounted, sum(previous <> id - 1) AS wrong FROM t', rows);
+    };
+    const insert = 'INSERT INTO t (previous) VALUES (last_insert_rowid())';
+    console.log(JSON.stringify(await Promise.all([chain('single.db', [insert]), chain('begun.db', ['BEGIN', insert, 'COMMIT'])])));`,
+    env,
+  );
+  await program.says('linking single.db');
+  await program.says('linking begun.db');
+  await cluster.killLeader();
+  allow('unchained');
+  const right = { surplus: 0, miscounted: 0, wrong: 0 };
+  expect(await program.finish().then(quiet)).toMatchObject({
+    stdout: expect.stringContaining(JSON.stringify([right, right])),
+    stderr: '',
+  });
+});
+
 test('a transaction whose results differ under the next leader throws SQLITE_BUSY, leaves nothing, and is not run again', async () => {
   const program = project.start(
     `${GATE}

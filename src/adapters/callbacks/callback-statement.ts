@@ -26,7 +26,7 @@ export interface StatementHost extends Pick<AdapterConnection, 'execute' | 'stre
 export class Statement<Owner> {
   /** Sequelize reads the ids of a bulk insert only from a class of this name, which a bundler might change. */
   static readonly name = 'Statement';
-  /** Id of the row that the last call inserted; 0 if it inserted none. */
+  /** Id of the row that the last call inserted; if none, 0 or (with `driverDefaults`) that of an earlier call. */
   declare lastID: number;
   /** Number of rows that the last call changed. */
   declare changes: number;
