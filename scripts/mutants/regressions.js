@@ -96,4 +96,10 @@ export const regressions = [
     ],
     directed: ['core/node/old-copy.test.ts', 'an old copy that was started more often'],
   },
+  {
+    name: 'reads-wait-for-a-stuck-replica',
+    rule: 'M31',
+    patches: [['core/node/health/health-monitor.ts', 'this.#node.replica.applied.sweep();', '']],
+    directed: ['core/node/stuck-replica.test.ts', 'a follower whose disk hangs'],
+  },
 ];

@@ -11,12 +11,15 @@ interface Waiter {
   readonly index: LogIndex;
   /** The callback; undefined once the wait is cancelled. */
   run: (() => void) | undefined;
+  readonly giveUp: (() => void) | undefined;
+  /** The applied index at the last sweep during this wait. */
+  sweptAt: LogIndex | undefined;
 }
 
 /** Callbacks that wait until the replica has applied the log up to a given index (AGE). */
 export class IndexWaiters {
   /** Waiters sorted by index; those with the same index are in order of arrival. */
-  readonly #waiters: Waiter[] = [];
+  #waiters: Waiter[] = [];
   index: LogIndex;
   readonly #onWait: () => void;
 
@@ -30,13 +33,16 @@ export class IndexWaiters {
     return this.#waiters.length === 0;
   }
 
-  /** Calls `run` when `index` is reached, or at once if it already is. Returns a function that cancels this. */
-  when(index: LogIndex, run: () => void): () => void {
+  /**
+   * Calls `run` when `index` is reached, or at once if it already is. If the replica gets stuck, `giveUp` is called
+   * instead; without it the wait goes on. Returns a function that cancels the wait.
+   */
+  when(index: LogIndex, run: () => void, giveUp?: () => void): () => void {
     if (index <= this.index) {
       run();
       return () => undefined;
     }
-    const waiter: Waiter = { index, run };
+    const waiter: Waiter = { index, run, giveUp, sweptAt: undefined };
     let at = this.#waiters.length;
     while (at > 0 && this.#waiters[at - 1].index > index) at--;
     this.#waiters.splice(at, 0, waiter);
@@ -51,6 +57,21 @@ export class IndexWaiters {
     while (this.#waiters.length > 0 && this.#waiters[0].index <= this.index) {
       this.#waiters.shift()?.run?.();
     }
+  }
+
+  /**
+   * Gives up the waits during which nothing was applied since the last sweep, and forgets cancelled ones. Call this
+   * about once a second, which costs less than a timer for each read.
+   */
+  sweep(): void {
+    for (const waiter of [...this.#waiters]) {
+      const { run, giveUp, sweptAt } = waiter;
+      waiter.sweptAt = this.index;
+      if (run === undefined || giveUp === undefined || sweptAt !== this.index) continue;
+      waiter.run = undefined;
+      giveUp();
+    }
+    this.#waiters = this.#waiters.filter(({ run }) => run !== undefined);
   }
 }
 

@@ -52,6 +52,7 @@ export class HealthMonitor {
       this.#askLeader();
       this.#checkDisk();
       this.#node.voterReach.check();
+      this.#node.replica.applied.sweep();
     });
   }
 

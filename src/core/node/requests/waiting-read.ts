@@ -77,6 +77,12 @@ export function awaitVersion(
   }
 }
 
+/** Ends a read that this replica is too far behind for, so that the client tries another node. */
+export function failAsStale({ reads }: RequestNode, read: WaitingRead): void {
+  const { ageMs, lag } = reads.provenStaleness();
+  read.fail(failures.tooStale(ageMs, lag));
+}
+
 /** Runs a read once the replica has reached a version that the proof covers. */
 function runUnder(proof: Proof, read: WaitingRead): void {
   read.proof = proof;
@@ -114,8 +120,7 @@ function verifyIndexLater(
   const cancelCheck = context.at(clock.now() + delayMs, () => {
     if (!read.isWaiting) return;
     if (delayMs >= BEHIND_MS || node.isSpare) {
-      const { ageMs, lag } = node.reads.provenStaleness();
-      read.fail(failures.tooStale(ageMs, lag));
+      failAsStale(node, read);
       return;
     }
     node.reads.ask((proof) => {
@@ -176,6 +181,11 @@ function checkStaleness({ options, reads, replica }: RequestNode, read: WaitingR
     const { index } = proof;
     replica.proven(index, askedAt);
     // The index was obtained after the read arrived, so it meets any age limit, however long the answer took.
-    if (read.isWaiting) read.cancelWait = replica.applied.when(index, () => decide(false));
+    if (!read.isWaiting) return;
+    read.cancelWait = replica.applied.when(
+      index,
+      () => decide(false),
+      () => decide(true),
+    );
   });
 }
