@@ -14,6 +14,10 @@ export const FAULT_KINDS = [
   'transfer',
   'slow-statement',
   'depose-busy-leader',
+  'disk-hang',
+  'vanish',
+  'black-hole',
+  'narrow-link',
 ] as const;
 export type FaultKind = (typeof FAULT_KINDS)[number];
 

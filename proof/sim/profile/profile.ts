@@ -125,7 +125,15 @@ export function drawProfile(random: Random, name: ProfileName = 'mixed'): Profil
         ...quiet,
         ...still,
         network: drawNetwork(pick, true),
-        faultWeights: weights('partition', 'isolate-leader', 'pause', 'transfer'),
+        faultWeights: weights(
+          'partition',
+          'isolate-leader',
+          'pause',
+          'transfer',
+          'vanish',
+          'black-hole',
+          'narrow-link',
+        ),
       };
     case 'disk':
       return {
@@ -133,7 +141,14 @@ export function drawProfile(random: Random, name: ProfileName = 'mixed'): Profil
         ...quiet,
         churnEveryMs: pick(3000, 6000),
         damageShare: 0.7,
-        faultWeights: weights('power', 'crash-in-call', 'disk-error', 'disk-full', 'disk-slow'),
+        faultWeights: weights(
+          'power',
+          'crash-in-call',
+          'disk-error',
+          'disk-full',
+          'disk-slow',
+          'disk-hang',
+        ),
       };
     case 'membership':
       return {
@@ -205,6 +220,8 @@ export function drawProfile(random: Random, name: ProfileName = 'mixed'): Profil
           'transfer',
           'kill',
           'disk-slow',
+          'disk-hang',
+          'black-hole',
         ),
       };
     case 'slow-statements':

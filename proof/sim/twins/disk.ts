@@ -49,7 +49,8 @@ const WITHOUT_EFFECT: ReadonlySet<DiskCallKind> = new Set([
 const SYNCS: ReadonlySet<DiskCallKind> = new Set(['write-durable', 'sync', 'sync-directory']);
 
 /** Which calls of a hung disk do not end. With 'next-sync' it is a single one, and other files keep working. */
-export type HangScope = 'all' | 'syncs' | 'next-sync';
+export const HANG_SCOPES = ['all', 'syncs', 'next-sync'] as const;
+export type HangScope = (typeof HANG_SCOPES)[number];
 
 interface Hang {
   readonly scope: HangScope;

@@ -2,13 +2,15 @@ import type { Cluster } from '../../../src/client/index.ts';
 import { type Random, randomBelow, SeededRandom } from '../../../src/common/base/index.ts';
 import { around, type FaultKind, type PlannedFault } from '../profile/fault-plan.ts';
 import { isPatient, type Profile } from '../profile/profile.ts';
+import { routesOf } from '../twins/bottlenecks.ts';
+import { HANG_SCOPES } from '../twins/disk.ts';
 import type { SimulatedNetwork } from '../twins/network.ts';
 import type { Scheduler } from '../twins/scheduler.ts';
 import { betweenMagnitudes, NO_SLOW_STATEMENTS } from '../twins/statement-times.ts';
 import type { Client } from '../workloads/index.ts';
 import { deposeBusyLeader } from './busy-leader.ts';
 import type { Fleet } from './fleet.ts';
-import { drawPartition, isolate } from './partitions.ts';
+import { type Cuts, drawPartition, isolate } from './partitions.ts';
 import type { SimulatedProcess } from './process.ts';
 import type { World } from './world.ts';
 
@@ -16,6 +18,7 @@ import type { World } from './world.ts';
 const OUTDATING: ReadonlySet<FaultKind> = new Set([
   'isolate-leader',
   'partition',
+  'black-hole',
   'pause',
   'transfer',
   'slow-statement',
@@ -32,6 +35,11 @@ const TERM_PATIENCE = 200;
 const SCANNER_SHARE = 0.4;
 /** Far below the time after which a node gives up waiting for a file. */
 const HOLD_MS_MAX = 4000;
+
+/** Mean time for which a disk hangs. About half of these faults last long enough for a leader to hand over. */
+const HANG_MS = 8000;
+/** Share of them that hit all machines at once, as shared storage does. */
+const SHARED_STORAGE_SHARE = 0.2;
 
 /** A slow statement takes up to this many election timeouts. */
 const SLOW_TIMEOUTS_MAX = 10;
@@ -106,6 +114,7 @@ export class Faults {
   #carryOut(kind: FaultKind, random: Random): string | undefined {
     if (kind === 'partition')
       return this.#cut(random, drawPartition(random, this.#fleet.addresses));
+    if (kind === 'black-hole') return this.#blackhole(random);
     if (kind === 'isolate-leader') {
       const leader = this.#fleet.leader?.address;
       return leader && this.#cut(random, isolate(this.#fleet.addresses, leader));
@@ -137,7 +146,7 @@ export class Faults {
   }
 
   #atMember(kind: FaultKind, member: SimulatedProcess, random: Random): string | undefined {
-    const { downMs } = this.#profile;
+    const { downMs, partitionMs } = this.#profile;
     const { address, disk } = member;
     switch (kind) {
       case 'pause':
@@ -157,9 +166,24 @@ export class Faults {
         if (random.float() < SCANNER_SHARE) return this.#holdFiles(member, random);
         this.#for(downMs, random, disk.slowDown(10 + random.float() * 300));
         return address;
+      case 'disk-hang':
+        return this.#hang(member, random);
+      case 'narrow-link': {
+        const bytesPerMs = betweenMagnitudes(random, 30, 3000);
+        this.#for(partitionMs, random, this.#network.narrow(routesOf(address), bytesPerMs));
+        return `${address}, ${bytesPerMs.toFixed()} bytes per ms`;
+      }
       default:
         return this.#die(kind, member, random);
     }
+  }
+
+  #hang(member: SimulatedProcess, random: Random): string {
+    const hit = random.float() < SHARED_STORAGE_SHARE ? this.#fleet.processes : [member];
+    const scope = HANG_SCOPES[randomBelow(random, HANG_SCOPES.length)];
+    const ms = around(random, HANG_MS);
+    for (const { disk } of hit) this.#scheduler.after(ms, disk.hang(scope));
+    return `${hit.map(({ address }) => address).join(' ')}, ${scope}, ${ms.toFixed()} ms`;
   }
 
   #holdFiles({ address, disk }: SimulatedProcess, random: Random): string {
@@ -198,7 +222,8 @@ export class Faults {
       member.failCall(TERM_PATIENCE, fault, then, /^metadata[12]$/);
       return `${member.address}, in the next write of term and vote: ${fault.kind}`;
     }
-    member.stop(kind === 'power');
+    if (kind === 'vanish') this.#for(this.#profile.downMs, random, member.vanish());
+    else member.stop(kind === 'power');
     again();
     return member.address;
   }
@@ -224,16 +249,26 @@ export class Faults {
     return processes[randomBelow(random, processes.length)];
   }
 
-  #cut(random: Random, cuts: readonly (readonly [string, string])[]): string | undefined {
+  /** A partition that breaks no connection, so that old messages arrive when it ends. */
+  #blackhole(random: Random): string | undefined {
+    const cuts = drawPartition(random, this.#fleet.addresses);
+    if (cuts.length === 0) return undefined;
+    const end = this.#network.blackhole((from, to) =>
+      cuts.some(([a, b]) => a === from && b === to),
+    );
+    this.#for(this.#profile.partitionMs, random, end);
+    return describe(cuts);
+  }
+
+  #cut(random: Random, cuts: Cuts): string | undefined {
     if (cuts.length === 0) return undefined;
     for (const [from, to] of cuts) this.#network.cut(from, to);
     this.#scheduler.after(around(random, this.#profile.partitionMs), () => {
       if (this.#stopped) return;
       for (const [from, to] of cuts) this.#network.mend(from, to);
-      this.#note(`mended: ${text}`);
+      this.#note(`mended: ${describe(cuts)}`);
     });
-    const text = cuts.map(([from, to]) => `${short(from)}>${short(to)}`).join(' ');
-    return text;
+    return describe(cuts);
   }
 }
 
@@ -244,6 +279,10 @@ function drawDiskFault(kind: FaultKind, random: Random) {
   }
   const kinds = ['error', 'short', 'lost'] as const;
   return { kind: kinds[randomBelow(random, kinds.length)], code: 'EIO' } as const;
+}
+
+function describe(cuts: Cuts): string {
+  return cuts.map(([from, to]) => `${short(from)}>${short(to)}`).join(' ');
 }
 
 function short(address: string): string {
