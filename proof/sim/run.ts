@@ -4,6 +4,7 @@ import { Violation } from './invariants/violation.ts';
 import { type PlannedFault, planFaults } from './profile/fault-plan.ts';
 import { drawProfile, type Profile, type ProfileName } from './profile/profile.ts';
 import { NO_REDUCTION, type Reduction, reduceProfile } from './profile/reduction.ts';
+import { runTrial } from './signals/run-trial.ts';
 import { Client, type History, type Lie, lying, observed, PlainClient } from './workloads/index.ts';
 import type { Workload } from './workloads/workload.ts';
 import { Faults } from './world/faults.ts';
@@ -14,6 +15,8 @@ import { DATABASE, type Platform, streamOf, World } from './world/world.ts';
 
 /** After the faults stop, the cluster must serve within this simulated time. */
 const LIVENESS_MS = 30_000;
+/** Each step of a trial has a shorter limit of its own. */
+const TRIAL_MS = 300_000;
 
 /**
  * Runs with this duration of faults must have a certain number of acknowledged writes, or are extended by halves of
@@ -150,7 +153,8 @@ class Run {
     const oldDisks = new OldDisks(world);
     if (profile.oldDisksEveryMs > 0) oldDisks.start(profile.oldDisksEveryMs);
     this.#secondCluster?.start();
-    await this.#underFaults(durationMs);
+    if (profile.trial === undefined) await this.#underFaults(durationMs);
+    else await world.drive(runTrial(world, profile.trial), TRIAL_MS, 'the trial to end');
     world.note('faults end');
     this.#areFaultsOver = true;
     const calmDown = async (): Promise<void> => {
@@ -169,7 +173,8 @@ class Run {
     await (beyondAtlas === undefined ? proof() : beyondAtlas.unlessDead(proof));
     await world.drive(admin.close(), LIVENESS_MS, 'the client to close');
     const moves = this.#secondCluster?.changes ?? 0;
-    return this.#report(faults.count + churn.changes + oldDisks.count + moves);
+    const trials = profile.trial === undefined ? 0 : 1;
+    return this.#report(faults.count + churn.changes + oldDisks.count + moves + trials);
   }
 
   async #underFaults(durationMs: number): Promise<void> {

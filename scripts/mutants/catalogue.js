@@ -13,6 +13,7 @@ import { raft } from './raft.js';
 import { reads } from './reads.js';
 import { regressions } from './regressions.js';
 import { schema } from './schema.js';
+import { signals } from './signals.js';
 import { transactions } from './transactions.js';
 
 /**
@@ -42,6 +43,7 @@ export const MUTANTS = [
   ...schema,
   ...coordination,
   ...backups,
+  ...signals,
   ...regressions,
 ];
 

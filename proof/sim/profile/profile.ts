@@ -4,6 +4,7 @@ import { CALM_NETWORK, type NetworkFaults } from '../twins/network.ts';
 import type { PortDelays } from '../twins/ports.ts';
 import { NO_SLOW_STATEMENTS, type SlowStatements } from '../twins/statement-times.ts';
 import { drawWeights, FAULT_KINDS, type FaultKind, type FaultWeights } from './fault-plan.ts';
+import { drawTrial, type Pick, type Trial } from './trial.ts';
 
 /** Everything that one seed draws: mild and harsh runs, slow disks, long queues between threads. */
 export interface Profile {
@@ -53,6 +54,8 @@ export interface Profile {
   readonly oldDisksEveryMs: number;
   /** Whether nodes of another cluster get the addresses of machines that are down. */
   readonly secondCluster: boolean;
+  /** Checks the health signals in one scenario, which decides how long the run takes. */
+  readonly trial?: Trial | undefined;
 }
 
 /** Whether `Profile.patience` applies to a node. */
@@ -75,6 +78,7 @@ export const PROFILE_NAMES = [
   'reads',
   'slow-statements',
   'pipelines',
+  'signals',
 ] as const;
 export type ProfileName = (typeof PROFILE_NAMES)[number];
 
@@ -85,8 +89,6 @@ export type ProfileName = (typeof PROFILE_NAMES)[number];
 const OPERATIONS_PER_SECOND = [4, 6, 8, 8, 10, 12, 16, 50] as const;
 
 const YEAR_MS = 365 * 86_400_000;
-
-type Pick = <T>(...choices: readonly T[]) => T;
 
 /**
  * Draws a profile, because fixed mild ones miss bugs. `mixed` has some of everything, differently for each seed. The
@@ -256,6 +258,28 @@ export function drawProfile(random: Random, name: ProfileName = 'mixed'): Profil
         downMs: pick(100, 1000),
         partitionMs: pick(300, 1500),
       };
+    case 'signals': {
+      const trial = drawTrial(pick);
+      const nodes = pick(3, 3, 5);
+      // Full load on fast hosts would be too many writes to simulate.
+      const latencyMs = trial.load === 'full' ? 10 : pick(0.05, 0.5, 10);
+      return {
+        ...profile,
+        ...quiet,
+        ...still,
+        ...timersOf({}),
+        trial,
+        nodes,
+        addresses: nodes + trial.standBys,
+        clients: trial.load === 'idle' ? 0 : 2,
+        thinkMs: 1000,
+        network: { ...CALM_NETWORK, latencyMs, jitterMs: latencyMs },
+        diskLatencyMs: { min: 0.05, max: pick(2, 20) },
+        clockSkew: pick(0, 0.01),
+        patience: 1,
+        faultWeights: {},
+      };
+    }
     case 'clock':
       return { ...profile, ...still, clockSkew: pick(0.05, 0.3, 0.6), wallJumpMs: YEAR_MS };
   }

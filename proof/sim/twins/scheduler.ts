@@ -117,8 +117,9 @@ export class ProcessClock implements Clock {
     return this.#scheduler.now() * this.#rate;
   }
 
+  /** A whole number, like `Date.now()`. */
   wallMs(): number {
-    return this.#scheduler.wallMs() + this.#wallOffsetMs();
+    return Math.floor(this.#scheduler.wallMs() + this.#wallOffsetMs());
   }
 
   after(delayMs: number, run: () => void): Timer {

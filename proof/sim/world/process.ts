@@ -110,6 +110,7 @@ interface Trouble {
 /** A node that has just started, with the platform as its process sees it. */
 export interface StartedNode extends NodePlatform {
   readonly node: Node;
+  readonly clock: ProcessClock;
   readonly log: Logger;
 }
 
@@ -137,6 +138,8 @@ export class SimulatedProcess {
   hasPeers = false;
   /** Called at each start, to run further parts of the process beside the node. */
   onStarted: ((started: StartedNode) => void) | undefined;
+  /** The latest start. */
+  started: StartedNode | undefined;
   /** Speed of its clock. */
   readonly #clockRate: number;
   /** The disk call that will fail, counted from now on. */
@@ -455,7 +458,8 @@ export class SimulatedProcess {
         const reticent = asks && this.#environment.isReticent(this.id);
         server.accept(reticent ? likeC(connection) : connection);
       });
-      this.onStarted?.({ node, disk, clock, log, random: own, network: network.at(this.address) });
+      this.started = { node, disk, clock, log, random: own, network: network.at(this.address) };
+      this.onStarted?.(this.started);
     }
     return node;
   }

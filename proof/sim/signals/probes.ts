@@ -1,0 +1,40 @@
+import type { Database } from '../../../src/client/index.ts';
+import { QuorateError } from '../../../src/common/base/index.ts';
+import { Violation } from '../invariants/violation.ts';
+
+/** Probes have a database of their own, because some workloads keep the write lock for long on purpose. */
+export const PROBED_DATABASE = 'probed';
+
+export const PROBED_TABLE = 'CREATE TABLE IF NOT EXISTS probes (id INTEGER PRIMARY KEY, v)';
+export const WRITE = 'INSERT INTO probes VALUES (0, 0) ON CONFLICT DO UPDATE SET v = v + 1';
+
+/** Enough for an election, but not for the promotion of a stand-by, which would hide a wrong count of voters. */
+const PROBE = { timeoutMs: 8_000 };
+
+/** Something that the product says or promises, and the rule that is broken if it is untrue. */
+export interface Claim {
+  readonly rule: string;
+  readonly text: string;
+}
+
+export function expectRead(database: Database, claim: Claim): Promise<void> {
+  return expectSuccess(
+    database.query('SELECT v FROM probes WHERE id = 0', [], PROBE),
+    'read',
+    claim,
+  );
+}
+
+export function expectWrite(database: Database, claim: Claim): Promise<void> {
+  return expectSuccess(database.execute(WRITE, [], PROBE), 'write', claim);
+}
+
+async function expectSuccess(call: Promise<unknown>, what: string, claim: Claim): Promise<void> {
+  try {
+    await call;
+  } catch (error) {
+    if (!(error instanceof QuorateError)) throw error;
+    const failure = `a ${what} fails with ${error.code}: ${error.message}`;
+    throw new Violation(claim.rule, `${claim.text}, but ${failure}`);
+  }
+}

@@ -1,0 +1,25 @@
+// Health signals that say something untrue.
+
+const profiles = ['signals'];
+
+/** @type {readonly import('./catalogue.js').Mutant[]} */
+export const signals = [
+  {
+    name: 'hung-disk-goes-unnoticed',
+    rule: 'M31',
+    patches: [['core/node/health/health-monitor.ts', 'this.#disk.waitMs()', '0']],
+    profiles,
+  },
+  {
+    name: 'ready-before-it-has-caught-up',
+    rule: 'M31',
+    patches: [
+      [
+        'health/node-readiness.ts',
+        "if (condition === 'healthy')",
+        "if (condition === 'healthy' || health.caughtUpAgeMs === undefined)",
+      ],
+    ],
+    profiles,
+  },
+];
