@@ -215,7 +215,9 @@ describe('whole runs with planted faults', () => {
   ])('%s: %s', async (only, lie, name) => {
     const platform = { module: loadSqlite(), hash: sha256, turn };
     const profile = { ...calm, only, thinkMs: 50 };
-    const run = runSeed({ ...platform, seed: 1, hours: 0.0015, profile, lie });
+    // Only one in ten operations on registers is a transaction, so it takes longer until one is lied to.
+    const hours = only === 'registers' && lie === 'stale transaction' ? 0.006 : 0.0015;
+    const run = runSeed({ ...platform, seed: 1, hours, profile, lie });
     await expect(run).rejects.toThrow(new RegExp(name));
   });
 
