@@ -37,6 +37,7 @@ export class Instance {
       random,
       servers: fleet.addresses,
       inProcess: program,
+      member: member.id,
       localServer: { address, dial: () => network.dial(address, DIAL_MS) },
     }).database(PROBED_DATABASE);
     if (trial.managesRoles) {
