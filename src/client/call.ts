@@ -6,6 +6,7 @@ import {
   isError,
   onAbort,
   QuorateError,
+  raceAgainst,
   withResolvers,
 } from '../common/base/index.ts';
 import { NotAnswered } from './call-errors.ts';
@@ -139,7 +140,7 @@ export class Call implements Expiring {
     const slept = withResolvers<void>();
     const timer = this.clock.after(delayMs, slept.resolve);
     try {
-      await this.race(wake === undefined ? slept.promise : Promise.race([slept.promise, wake]));
+      await this.race(wake === undefined ? slept.promise : raceAgainst(slept.promise, wake));
     } finally {
       timer.cancel();
     }

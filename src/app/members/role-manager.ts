@@ -4,6 +4,7 @@ import {
   type Member,
   messageOf,
   Notice,
+  raceAgainst,
   sameAddress,
   withResolvers,
 } from '../../common/base/index.ts';
@@ -226,7 +227,7 @@ export class RoleManager {
   }
 
   #unlessStopped<T>(promise: Promise<T>): Promise<T | undefined> {
-    return Promise.race([promise, this.#stopping.promise]);
+    return raceAgainst(promise, this.#stopping.promise);
   }
 
   /** Asks the nodes at `servers`, and the members that they list, for their status. Used while no leader is known. */

@@ -1,3 +1,4 @@
+import { getEventListeners } from 'node:events';
 import { expect, test } from 'vitest';
 import { ProcessClock } from '../../../proof/sim/twins/scheduler.ts';
 import { story } from '../../../test/support/migrations/copies.ts';
@@ -132,4 +133,12 @@ test('setting the clock back by more than a thousand intervals repeats no run', 
     await runAfter(1_103);
     await runAfter(-3);
     expect(hours).toEqual([0, 1, 1_101, 1_102, 1_103, -3]);
+  }));
+
+test('a signal that outlives a job does not keep the job in memory', () =>
+  story(79, async (world) => {
+    const { signal } = new AbortController();
+    const database = world.client('a').database('app');
+    await database.once('tick', { every: '1d', signal }, async () => undefined).close();
+    expect(getEventListeners(signal, 'abort')).toEqual([]);
   }));

@@ -74,9 +74,9 @@ export class ScheduledJob implements Job {
     this.#schedule = scheduleOf(options);
     this.#options = options;
     this.#run = run;
-    onAbort(options.signal, () => this.#controller.abort());
+    const unlisten = onAbort(options.signal, () => this.#controller.abort());
     if (options.signal?.aborted) this.#controller.abort();
-    this.#ended = this.#loop();
+    this.#ended = this.#loop().finally(unlisten);
   }
 
   async #loop(): Promise<void> {

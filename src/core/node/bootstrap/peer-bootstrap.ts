@@ -5,6 +5,7 @@ import {
   type NodeId,
   Notice,
   QuorateError,
+  raceAgainst,
   sameAddress,
   withResolvers,
 } from '../../../common/base/index.ts';
@@ -118,7 +119,7 @@ export class PeerBootstrap {
       if (isStuck) this.#notice.log(`waiting for a cluster: ${outcome.reason}`);
       const pause = withResolvers<undefined>();
       const timer = clock.after(isStuck ? SLOW_ROUND_MS : ROUND_MS, () => pause.resolve(undefined));
-      await Promise.race([pause.promise, this.ended]);
+      await raceAgainst(pause.promise, this.ended);
       timer.cancel();
     }
   }
@@ -131,7 +132,7 @@ export class PeerBootstrap {
       this.#founder ??= await loadFounder(disk);
       this.#report();
     }
-    const answers = await Promise.race([this.#askAll(), this.ended]);
+    const answers = await raceAgainst(this.#askAll(), this.ended);
     if (answers === undefined) return 'again';
     const step = hold === undefined ? nextStep(answers) : nextHeldStep(answers, id, hold);
     if (step.kind === 'resume') {
