@@ -18,7 +18,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        step: [seeds, crash, fuzz, mutants, long-chaos, soak]
+        step: [seeds, crash, fuzz, mutants, long-chaos, thorough, soak]
     steps:
       - uses: actions/checkout@v6
       - uses: actions/setup-node@v6
