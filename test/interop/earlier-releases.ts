@@ -34,6 +34,7 @@ export const RELEASES: readonly Release[] = [
   { commit: '7972d717', hasScheduledBackups: true, hasEncryption: false },
   { commit: RELEASE_2, hasScheduledBackups: true, hasEncryption: true },
   { commit: '914cc468', hasScheduledBackups: true, hasEncryption: true },
+  { commit: '86e31e1d', hasScheduledBackups: true, hasEncryption: true },
 ];
 
 const CHECKOUT = fileURLToPath(new URL('../..', import.meta.url));
