@@ -102,4 +102,12 @@ export const regressions = [
     patches: [['core/node/health/health-monitor.ts', 'this.#node.replica.applied.sweep();', '']],
     directed: ['core/node/stuck-replica.test.ts', 'a follower whose disk hangs'],
   },
+  {
+    name: 'waits-for-a-lost-snapshot-acknowledgement',
+    rule: 'LIVE',
+    patches: [
+      ['core/raft/replication.ts', 'lastIndex === progress.snapshotIndex', 'lastIndex < 0'],
+    ],
+    directed: ['core/raft/catch-up.test.ts', 'the acknowledgement of a snapshot is lost'],
+  },
 ];

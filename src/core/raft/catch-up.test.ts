@@ -146,6 +146,21 @@ test('unreadable entries that a snapshot contains are not requested again', () =
   expect(leader.fetches).toHaveLength(0);
 });
 
+test('replication goes on at once if the acknowledgement of a snapshot is lost', () => {
+  const run = new Lagging(100);
+  const { leader, behind, cluster } = run;
+  run.return();
+  cluster.takeSnapshot(leader, 1000);
+  cluster.fetch(leader, false);
+  run.pass(200);
+  cluster.finishInstall(behind, true);
+  expect(cluster.packets.splice(0)).toHaveLength(1);
+  run.propose();
+  run.pass(ELECTION_MS);
+  expect(behind.raft?.commit).toBe(leader.raft?.commit);
+  expect(run.kinds.filter((kind) => kind === 'send-snapshot')).toHaveLength(1);
+});
+
 test('entries that a snapshot replaced while they were read are not sent', () => {
   const run = new Lagging(100);
   const { leader, behind, cluster } = run;
