@@ -275,6 +275,8 @@ export function drawProfile(random: Random, name: ProfileName = 'mixed'): Profil
         thinkMs: 1000,
         network: { ...CALM_NETWORK, latencyMs, jitterMs: latencyMs },
         diskLatencyMs: { min: 0.05, max: pick(2, 20) },
+        // With a new segment for every few entries, a follower under full load could never catch up.
+        segmentBytes: 256 * 1024,
         clockSkew: pick(0, 0.01),
         patience: 1,
         faultWeights: {},
