@@ -1,9 +1,6 @@
 import type { NodeStatusReport } from '../client/index.ts';
 import type { MemberHealth } from './availability.ts';
 
-/** A node that has run for less than this may not have been found again by the others yet. */
-const JUST_STARTED_MS = 3_000;
-
 /**
  * Marks the healthy voters that cannot reach another healthy voter. They count for writes, but may be of no use in an
  * election. Only one end of a broken link is marked, so the unmarked voters all reach each other.
@@ -17,7 +14,7 @@ export function withBrokenLinks(
   const problems = new Map<MemberHealth['id'], string>();
   for (const state of connected) {
     const lost = [...connected]
-      .filter((other) => state.unreachableVoters?.includes(other.id) && !hasJustStarted(other))
+      .filter((other) => state.unreachableVoters?.includes(other.id))
       .map(({ address }) => address);
     if (lost.length === 0) continue;
     connected.delete(state);
@@ -30,8 +27,4 @@ export function withBrokenLinks(
     members: members.map((each) => ({ ...each, problem: problems.get(each.id) ?? each.problem })),
     separated: problems.size,
   };
-}
-
-function hasJustStarted({ profile }: NodeStatusReport): boolean {
-  return profile !== undefined && profile.at - profile.startedAt < JUST_STARTED_MS;
 }

@@ -10,16 +10,21 @@ import {
 
 /** Returns whether a node can answer queries, and whether it is healthy, so that the next node can be restarted. */
 export function nodeReadiness(
-  status: HealthFacts & Pick<NodeStatusReport, 'memberRole' | 'leader'>,
+  status: HealthFacts & Pick<NodeStatusReport, 'memberRole' | 'leader' | 'unreachableVoters'>,
 ): Readiness {
-  const { memberRole, leader, quarantined } = status;
+  const { memberRole, leader, quarantined, unreachableVoters = [] } = status;
   // A spare has no data to catch up on: it forwards all requests to other members.
   if (memberRole === 'spare') return SERVING;
   if (memberRole === undefined && !quarantined) {
     return notReady('the node is not a member of a cluster yet');
   }
   const condition = conditionOf(status);
-  if (condition === 'healthy') return SERVING;
+  if (condition === 'healthy') {
+    if (memberRole !== 'voter' || unreachableVoters.length === 0) return SERVING;
+    const unhealthy =
+      'the node cannot reach a running voter, which it may need to elect a new leader';
+    return { ...SERVING, unhealthy };
+  }
   if (condition === 'cut-off' && leader === undefined) return notReady('no leader is known');
   const reason = `the node ${conditionText(status)}`;
   return canQuery(status) ? { ...SERVING, unhealthy: reason } : notReady(reason);

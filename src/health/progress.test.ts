@@ -64,6 +64,9 @@ test('followers that do not reach each other write, but cannot survive a failure
   expect(verdict).toMatchObject({ ok: false, writes: true });
   expect(verdict.summary).toContain('CANNOT survive a failure');
   expect(verdict.members[1].problem).toContain('cannot reach 127.0.0.1:9003');
+  const readiness = nodeReadiness({ ...stateOf(2n), ...evidence(), unreachableVoters: [3n] });
+  expect(readiness.state).toBe('serving');
+  expect(whyNotReady(readiness)).toContain('cannot reach a running voter');
 });
 
 test('a node that others name as their leader is none if it says so itself', () => {

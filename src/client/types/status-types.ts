@@ -46,7 +46,7 @@ export interface NodeStatusReport {
   readonly diskFull: boolean;
   /** Recent evidence that the node makes progress. Nodes of earlier releases do not report it. */
   readonly health?: HealthEvidence | undefined;
-  /** On a voting follower: the other voting followers that it cannot reach, which would hinder an election. */
+  /** On a follower: the voters that answer the leader but not this node, which would hinder an election. */
   readonly unreachableVoters?: readonly NodeId[] | undefined;
   /** Event counters since the node started, by name: syncs, entriesWritten, transactionsProposed, readRounds, … */
   readonly counters: Readonly<Record<string, number>>;

@@ -55,7 +55,7 @@ export interface NodeStatus extends ProgramReport {
   readonly diskFull: boolean;
   /** Recent evidence that this node makes progress, from which its health is judged. */
   readonly health: HealthEvidence;
-  /** On a voting follower: the other voting followers that it cannot reach, which would hinder an election. */
+  /** On a follower: the voters that answer the leader but not this node, which would hinder an election. */
   readonly unreachableVoters?: readonly NodeId[] | undefined;
   /** Event counts since this node started. */
   readonly counters: {

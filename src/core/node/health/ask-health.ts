@@ -3,9 +3,13 @@ import {
   flag,
   HEALTH_EVIDENCE,
   type HealthFacts,
+  listOf,
+  type NodeId,
   objectOf,
   optional,
   readJson,
+  type Shape,
+  text,
 } from '../../../common/base/index.ts';
 import {
   decodeExtensionResponse,
@@ -20,11 +24,28 @@ const REPORT = objectOf({
   diskFull: optional(flag),
 });
 
+// An id is a number, or a string if it is large.
+const FOLLOWERS = objectOf({ followers: listOf(objectOf({ id: String, state: text() })) });
+
 /** What a member says of its health. Earlier releases leave out `health`. */
 export type ReportedHealth = { readonly [K in keyof HealthFacts]?: HealthFacts[K] | undefined };
 
 /** Asks a Quorate node for its status. The result is empty if the node does not answer. Never rejects. */
 export async function askHealth(target: ProbeTarget): Promise<ReportedHealth> {
+  return (await askStatus(target, REPORT)) ?? {};
+}
+
+/** Asks a leader whether a member answers it; undefined = it does not say. Never rejects. */
+export async function askWhetherHeard(
+  leader: ProbeTarget,
+  member: NodeId,
+): Promise<boolean | undefined> {
+  const status = await askStatus(leader, FOLLOWERS);
+  const follower = status?.followers.find(({ id }) => id === String(member));
+  return follower && follower.state !== 'silent';
+}
+
+async function askStatus<T>(target: ProbeTarget, shape: Shape<T>): Promise<T | undefined> {
   const requests = [
     encodeExtensionRequest({ type: 'hello', version: EXTENSION_VERSION }),
     encodeExtensionRequest({ type: 'status', request: 1 }),
@@ -33,11 +54,11 @@ export async function askHealth(target: ProbeTarget): Promise<ReportedHealth> {
     const { answer, connection } = await askNode(target, requests, ({ type, body }) => {
       const response = decodeExtensionResponse(type, body);
       if (response.type !== 'status') return undefined;
-      return readJson(response.json, REPORT, (why) => new DecodeError(why));
+      return readJson(response.json, shape, (why) => new DecodeError(why));
     });
     connection.destroy();
-    return answer ?? {};
+    return answer;
   } catch {
-    return {};
+    return undefined;
   }
 }

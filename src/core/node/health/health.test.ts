@@ -121,6 +121,20 @@ test('followers report that they cannot reach each other, until they can again',
   expect(unreachable()).toEqual([[], [], []]);
 });
 
+test('a follower does not report a voter that the leader cannot reach either', async () => {
+  cluster.network.blackhole((...ends) => ends.includes(cluster.process(3n).address));
+  await cluster.run(12_000);
+  expect(status(2n).unreachableVoters).toEqual([]);
+});
+
+test('a stand-by knows which voters it cannot reach before it is promoted', async () => {
+  await cluster.until(cluster.node(1n).assign(3n, 'stand-by'));
+  const followers = [2n, 3n].map((id) => cluster.process(id).address);
+  cluster.network.blackhole((...ends) => ends.every((at) => followers.includes(at)));
+  await cluster.run(12_000);
+  expect(status(3n).unreachableVoters).toEqual([2n]);
+});
+
 test('a pause of all processes causes no election, even if the leader resumes last', async () => {
   const { term } = status(1n);
   for (const { id, clock, address } of cluster.processes.values()) {

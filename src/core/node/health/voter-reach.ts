@@ -3,10 +3,11 @@ import type { WhoRequest } from '../../../common/wire/index.ts';
 import type { NodeContext } from '../context.ts';
 import type { OtherMembers } from '../peers/other-members.ts';
 import { probePeer, probeTarget } from '../peers/probe.ts';
+import { askWhetherHeard } from './ask-health.ts';
 
 /** Pause after a voter has answered. One that has not is asked again at the next check. */
 const ASK_AGAIN_MS = 4_000;
-/** A voter counts as unreachable after this many questions in a row without an answer. */
+/** A voter counts as unreachable after this many questions in a row without an answer, while it answers the leader. */
 const FAILURES_MAX = 3;
 
 interface Contact {
@@ -21,7 +22,8 @@ interface ReachingNode extends NodeContext {
 
 /**
  * Finds out whether a voting follower reaches the other ones. Raft sends nothing between them until the leader fails, so
- * a wrong firewall rule would otherwise show only when it prevents that election.
+ * a wrong firewall rule would otherwise show only when it prevents that election. Stand-bys ask too, so that the answer
+ * is known when they are promoted.
  */
 export class VoterReach {
   readonly #node: ReachingNode;
@@ -51,7 +53,8 @@ export class VoterReach {
 
   #otherFollowers(): readonly Member[] {
     const { raft, members, otherMembers } = this.#node;
-    if (raft.role === 'leader' || !raft.voters.includes(raft.id)) return [];
+    const hasLog = members.some(({ id, role }) => id === raft.id && role !== 'spare');
+    if (raft.role === 'leader' || !hasLog) return [];
     // Old versions of C dqlite never answer the question.
     return members.filter(
       ({ id, role }) =>
@@ -64,7 +67,16 @@ export class VoterReach {
     contact.askAt = Number.POSITIVE_INFINITY;
     const answer = await probePeer(probeTarget(this.#node, address), oldCopyCheck.question);
     const isReached = answer.kind === 'quorate' && answer.id === id;
-    contact.failures = isReached ? 0 : contact.failures + 1;
+    // If the leader does not hear the voter either, the fault is that voter's, and this node must stay ready.
+    const isLinkBroken = !isReached && (await this.#isHeardByLeader(id));
+    if (isLinkBroken !== undefined) contact.failures = isLinkBroken ? contact.failures + 1 : 0;
     contact.askAt = options.clock.now() + (isReached ? ASK_AGAIN_MS : 0);
+  }
+
+  /** Undefined = unknown, as under a C dqlite leader. */
+  async #isHeardByLeader(id: NodeId): Promise<boolean | undefined> {
+    const { leader, otherMembers, stopping } = this.#node;
+    if (stopping || leader === undefined || otherMembers.isC(leader.id)) return undefined;
+    return askWhetherHeard(probeTarget(this.#node, leader.address), id);
   }
 }
