@@ -1,5 +1,12 @@
 /* What the module `drop-in` builds on. Each tool's own entry point is in its folder. */
-export { mayWrite, ObjectsLostError, runScript, withFirstRow } from './connection/index.ts';
+export {
+  claimWrites,
+  fenceWrites,
+  mayWrite,
+  ObjectsLostError,
+  runScript,
+  withFirstRow,
+} from './connection/index.ts';
 export {
   DriverConnection,
   type OpenedDatabase,

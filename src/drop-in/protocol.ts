@@ -18,9 +18,20 @@ export interface ThreadData {
   readonly signals: Int32Array;
 }
 
+/** The caller, as one of several instances of its application. */
+export interface Instance {
+  /** Random ids of the calling thread, and of the threads and processes that have started it. Its own comes first. */
+  readonly lineage: readonly string[];
+  /** With QUORATE_STANDBY, the fencing token of the active instance. */
+  readonly standbyToken: number | undefined;
+  /** The counters of an `Activity`. */
+  readonly activity: Int32Array;
+}
+
 /** A file that the program opens, and the cluster in which its database is. */
 export interface ReplicatedFile extends SelectedFile {
   readonly settings: Settings;
+  readonly instance: Instance;
   readonly mustExist: boolean;
   /** How long to wait for a leader. */
   readonly timeoutMs: number;
@@ -55,6 +66,10 @@ export interface RunResult {
 export interface Calls {
   /** Starts the embedded node without waiting for it. */
   start(settings: Settings): void;
+  /** For QUORATE_STANDBY; see the methods of `Standby`. */
+  join(settings: Settings): void;
+  becomeActive(settings: Settings, lineage: readonly string[]): number;
+  untilReplaced(settings: Settings, token: number): void;
   /** Returns the name of a file's database, if the program may use it. */
   admit(file: ReplicatedFile): string;
   /** Throws if a backup must not be written to the file. `source` is undefined for a database in memory. */
@@ -70,6 +85,8 @@ export interface Calls {
   /** Writes the committed database to a new file, and returns its number of pages. */
   copy(id: number, path: string, progress: Int32Array): number;
   close(id: number): void;
+  /** Lets the next instance start or take over. */
+  leave(): void;
   stop(): void;
 }
 

@@ -11,6 +11,13 @@ const CHECKOUT = fileURLToPath(new URL('../..', import.meta.url));
 const INSTALLED = process.env.QUORATE_APPLICATIONS ?? join(tmpdir(), 'quorate-applications');
 const MANUAL = readFileSync(join(CHECKOUT, 'docs/orms.md'), 'utf8');
 
+/** The command that starts Node for an application. */
+export const NODE = [
+  process.execPath,
+  '--require',
+  fileURLToPath(new URL('loopback-only.cjs', import.meta.url)),
+];
+
 /** The requests with which a test uses an application, through the instance at `url`. */
 export interface Api {
   create(url: string, name: string): Promise<Response>;

@@ -2,13 +2,12 @@ import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
-import { fileURLToPath } from 'node:url';
 import { expect, onTestFailed, onTestFinished, test } from 'vitest';
 import { freePort } from '../interop/processes.ts';
 import { FailingCluster } from '../process/failing-cluster.ts';
 import { Program } from '../process/program.ts';
 import { actual } from './actual.ts';
-import { type Api, type Application, install } from './application.ts';
+import { type Api, type Application, install, NODE } from './application.ts';
 import { directus } from './directus.ts';
 import { n8n } from './n8n.ts';
 import { nextjs } from './nextjs.ts';
@@ -20,11 +19,6 @@ import { strapi } from './strapi.ts';
  */
 
 const APPLICATIONS = [actual, directus, n8n, nextjs, strapi];
-const NODE = [
-  process.execPath,
-  '--require',
-  fileURLToPath(new URL('loopback-only.cjs', import.meta.url)),
-];
 const START_MS = 900_000;
 const KILLS = 3;
 /** What Quorate's errors say if an outcome is unknown, or a call was neither answered nor repeated. */

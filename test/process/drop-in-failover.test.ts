@@ -71,6 +71,9 @@ test('two programs that catch no error make 10,000 writes while three leaders ar
   await using db = connect({ servers: cluster.servers, database: 'events.db', rows: 'plain' });
   const count = async (): Promise<number> =>
     Number((await db.first('SELECT count(*) AS n FROM event').catch(() => undefined))?.n ?? 0);
+  // The first program never listens or rests, and must still let the second one start.
+  const writers = () => db.query('SELECT DISTINCT who FROM event');
+  await expect.poll(writers, { timeout: WRITING_MS, interval: 500 }).toHaveLength(2);
   for (let kills = 0; kills < KILLS; kills++) {
     const before = await count();
     await expect.poll(count, PATIENT).toBeGreaterThan(before + 200);

@@ -10,7 +10,7 @@ export type { AdapterTransaction } from './adapter-transaction.ts';
 export { boundArguments, spreadParameters } from './driver-parameters.ts';
 export { harmlessToRepeat, isRepeatable, repeating } from './failover.ts';
 export { withFirstRow } from './first-row.ts';
-export { hasUnversionedMarkers } from './marker.ts';
+export { claimWrites, fenceWrites, hasUnversionedMarkers } from './marker.ts';
 export { executeScript, runScript } from './script.ts';
 export { isDatabase, ObjectsLostError } from './session-state.ts';
 export * from './values.ts';

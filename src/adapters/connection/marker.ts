@@ -7,7 +7,7 @@ import {
   type Transaction,
   type Transactional,
 } from '../../client/index.ts';
-import { type QuorateError, randomId } from '../../common/base/index.ts';
+import { QuorateError, randomId } from '../../common/base/index.ts';
 import { NOW_MS } from '../../common/sql/index.ts';
 import { repeating, withoutEffect } from './failover.ts';
 
@@ -26,9 +26,17 @@ const CREATE = `create table if not exists ${TABLE} ( ${VERSION}
   id text primary key, number integer not null, changes integer, last_rowid integer, at_ms integer not null
 ) without rowid`;
 /** Violates NOT NULL, and so fails the whole write, if that write has been fenced off. */
-const RECORD = `insert into ${TABLE} values (?, ?, changes(), last_insert_rowid(), ${NOW_MS})
+const recordOf = (
+  number: string,
+): string => `insert into ${TABLE} values (?, ${number}, changes(), last_insert_rowid(), ${NOW_MS})
   on conflict (id) do update set number = case when number < excluded.number then excluded.number end,
   changes = excluded.changes, last_rowid = excluded.last_rowid, at_ms = excluded.at_ms`;
+const RECORD = recordOf('?');
+/** The row 'claim' has the fencing token of the instance that may write. Its time keeps it from expiring. */
+const CLAIM = `replace into ${TABLE} values ('claim', ?, null, null, ${Number.MAX_SAFE_INTEGER})`;
+const OWN_CLAIM = `select 1 from ${TABLE} where id = 'claim' and number = ?`;
+const LATER_CLAIM = `select 1 from ${TABLE} where id = 'claim' and number > ?`;
+const RECORD_UNLESS_CLAIMED = recordOf(`(select ? where not exists (${LATER_CLAIM}))`);
 const FENCE = `insert into ${TABLE} values (?, ?, null, null, ${NOW_MS})
   on conflict (id) do update set number = excluded.number, changes = null, at_ms = excluded.at_ms
   where number < excluded.number`;
@@ -46,6 +54,36 @@ export async function hasUnversionedMarkers(database: Transactional): Promise<bo
 /** The markers of each database that no write is using. All adapters of a process share them. */
 const idle = new WeakMap<object, Marker[]>();
 
+/** The fencing token with which each database handle writes, if any. */
+const tokens = new WeakMap<object, number>();
+
+/** Makes the recorded writes of a new handle fail with LOCK_LOST once a greater token has claimed the database. */
+export function fenceWrites(database: Transactional, token: number): void {
+  tokens.set(databaseHandleOf(database), token);
+}
+
+/**
+ * Like `fenceWrites`, and claims the database. `confirm` must throw unless the token is still valid. It runs under the
+ * write lock, so a successor's claim comes later. Keeping the greater token instead would lock everybody out of a
+ * database that was restored from another cluster.
+ */
+export async function claimWrites(
+  database: Transactional,
+  token: number,
+  confirm: () => Promise<void>,
+): Promise<void> {
+  fenceWrites(database, token);
+  // A child process must not need the write lock, which its parent may have.
+  const own = await database.first(OWN_CLAIM, [token]).catch(() => undefined);
+  if (own !== undefined) return;
+  await repeating(database, isTransient, undefined, () =>
+    database.transaction(async (transaction) => {
+      await transaction.batch([CREATE, [CLAIM, [token]]]);
+      await confirm();
+    }),
+  );
+}
+
 /**
  * A row in the database that records the number of its latest write, in that write's own commit. If the answer to a
  * write is lost, the row tells whether it was committed. A marker serves one write at a time, so a process has as many
@@ -53,12 +91,14 @@ const idle = new WeakMap<object, Marker[]>();
  */
 export class Marker {
   readonly #id: string;
+  readonly #token: number | undefined;
   #number = 0;
   /** Whether a write has been recorded, so that the table is known to exist and expired rows have been deleted. */
   isEstablished = false;
 
-  private constructor(id: string) {
+  private constructor(id: string, token: number | undefined) {
     this.#id = id;
+    this.#token = token;
   }
 
   /** Runs one write with a marker of its own. */
@@ -72,7 +112,10 @@ export class Marker {
     const { random } = handle.context;
     const marker =
       markers.pop() ??
-      new Marker(`${randomId(random).toString(36)}-${randomId(random).toString(36)}`);
+      new Marker(
+        `${randomId(random).toString(36)}-${randomId(random).toString(36)}`,
+        tokens.get(handle),
+      );
     marker.#number++;
     try {
       return await write(marker);
@@ -83,7 +126,8 @@ export class Marker {
 
   /** The statement that records the write, and the counters of the statement before it. */
   get record(): BatchStatement & { readonly sql: string } {
-    return { sql: RECORD, args: [this.#id, this.#number] };
+    if (this.#token === undefined) return { sql: RECORD, args: [this.#id, this.#number] };
+    return { sql: RECORD_UNLESS_CLAIMED, args: [this.#id, this.#number, this.#token] };
   }
 
   /**
@@ -99,11 +143,21 @@ export class Marker {
       });
     } catch (error) {
       if (transaction.closed) throw error;
+      await this.#checkClaim(transaction);
       return false;
     }
     if (!this.isEstablished) await transaction.execute(EXPIRE);
     this.isEstablished = true;
     return true;
+  }
+
+  async #checkClaim(transaction: Transaction<object>): Promise<void> {
+    if (this.#token === undefined) return;
+    if ((await transaction.first(LATER_CLAIM, [this.#token])) === undefined) return;
+    await transaction.rollback();
+    const text =
+      'another instance has taken over this database, so this one can no longer write: restart it';
+    throw new QuorateError('LOCK_LOST', text, { outcome: 'rolled-back' });
   }
 
   /**

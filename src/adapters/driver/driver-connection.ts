@@ -51,6 +51,19 @@ export class DriverConnection {
     values: readonly unknown[],
     integers?: Integers,
   ): Promise<AdapterResult<Value[]>> {
+    this.#opened.reportBusy?.(true);
+    try {
+      return await this.#execute(text, values, integers);
+    } finally {
+      this.#opened.reportBusy?.(this.inTransaction);
+    }
+  }
+
+  async #execute(
+    text: string,
+    values: readonly unknown[],
+    integers?: Integers,
+  ): Promise<AdapterResult<Value[]>> {
     const connection = this.#connection;
     const sql = withoutInternalTables(withoutFileSetting(text));
     const fileQuery = connection.inTransaction ? undefined : vacuumTarget(sql);
@@ -65,18 +78,24 @@ export class DriverConnection {
   }
 
   /** Yields the rows of a statement for which `isStreamable` is true, as plain objects. */
-  stream<R>(sql: string, values: readonly unknown[]): AsyncGenerator<R, undefined> {
-    return this.#connection.stream<R>(
-      withoutInternalTables(sql),
-      values,
-      undefined,
-      this.#counters.current,
-    );
+  async *stream<R>(sql: string, values: readonly unknown[]): AsyncGenerator<R, undefined> {
+    this.#opened.reportBusy?.(true);
+    try {
+      yield* this.#connection.stream<R>(
+        withoutInternalTables(sql),
+        values,
+        undefined,
+        this.#counters.current,
+      );
+    } finally {
+      this.#opened.reportBusy?.(this.inTransaction);
+    }
   }
 
   /** Rolls back an open transaction. */
   async close(): Promise<void> {
     await this.#connection.release('close()');
+    this.#opened.reportBusy?.(false);
     await this.#opened.close?.();
   }
 }

@@ -7,6 +7,8 @@ export interface OpenedDatabase extends ConnectionSettings {
   readonly database: Transactional;
   /** Throws if a backup must not be written to this file. */
   admitBackup?(file: string): Promise<void>;
+  /** Is told whether a statement is running or a transaction is open. */
+  readonly reportBusy?: ((isBusy: boolean) => void) | undefined;
   /** Ends what only this connection has used. */
   close?(): Promise<void>;
 }

@@ -98,11 +98,11 @@ export class ScheduledJob implements Job {
     try {
       const waitMs = await this.#untilNext();
       if (waitMs > 0) return Math.min(waitMs, CLOCK_POLL_MS);
-      const options = { signal, timeoutMs: Number.POSITIVE_INFINITY };
+      const options = { signal, timeoutMs: Number.POSITIVE_INFINITY, pauseMinMs: LOCK_POLL_MS };
       const run = async (lock: Lock): Promise<void> => {
         isReported = await this.#begin(lock);
       };
-      await this.#database.locks.hold(`once ${this.#name}`, options, run, LOCK_POLL_MS);
+      await this.#database.locks.hold(`once ${this.#name}`, options, run);
     } catch (error) {
       if (hasCode(error, 'CLOSED') || signal.aborted || isTransient(error)) return LOCK_POLL_MS;
       if (!isReported) this.#failed(error);

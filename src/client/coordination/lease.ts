@@ -13,7 +13,7 @@ import { isMissingInternalTable, isTransient, withTables } from './internal-tabl
 import type { LogWatcher } from './log-watcher.ts';
 
 /** Interval in ms between the heartbeats by which a holder renews its lock. */
-export const HEARTBEAT_MS = 3_000;
+const HEARTBEAT_MS = 3_000;
 /** A lock becomes free when its holder has sent no heartbeat for this long. */
 const EXPIRY_MS = 15_000;
 /**
@@ -21,21 +21,32 @@ const EXPIRY_MS = 15_000;
  * gap between checks does not show that the holder is dead: writes may have been blocked, or the clock has jumped.
  */
 const GAP_MS = 3_000;
-/**
- * Time without a successful heartbeat after which the holder gives up. It is shorter than `EXPIRY_MS`, so the holder's
- * signal is aborted before another instance gets the lock, unless the holder's process was paused.
- */
-export const GIVE_UP_MS = EXPIRY_MS - GAP_MS;
 /** Interval in ms at which an instance that waits for a lock renews its row in the lock's queue. */
 const WAITER_RENEWAL_MS = 2_000;
-/** An instance that waits for a lock loses its place in the queue if it has not renewed the place for this long. */
-const WAITER_EXPIRY_MS = 3 * WAITER_RENEWAL_MS;
+/** An instance that waits for a lock loses its place in the queue if it misses this many renewals. */
+const MISSED_RENEWALS = 3;
+const WAITER_EXPIRY_MS = MISSED_RENEWALS * WAITER_RENEWAL_MS;
 /** Pause in ms between a waiter's checks of a lock, multiplied by the number of waiters ahead of it in the queue. */
 const PAUSE_PER_WAITER_MS = 50;
 const CALL_MS = 10_000;
 const AT_LEADER = { consistency: 'linearizable', readFrom: 'leader' } as const;
 const LEAVE_MS = 5_000;
 const NAME_MAX = 255;
+
+/** The intervals above. All instances that use the same lock must have the same ones. */
+export interface LockTiming {
+  readonly heartbeatMs: number;
+  readonly expiryMs: number;
+  readonly gapMs: number;
+  readonly waiterRenewalMs: number;
+}
+
+const USUAL_TIMING: LockTiming = {
+  heartbeatMs: HEARTBEAT_MS,
+  expiryMs: EXPIRY_MS,
+  gapMs: GAP_MS,
+  waiterRenewalMs: WAITER_RENEWAL_MS,
+};
 
 export const LOST = 'LOCK_LOST: the lock is not held any more';
 /**
@@ -64,29 +75,29 @@ const TABLES = [
 ];
 /**
  * Updates the holder's silence (time without a heartbeat), measured by the leader's clock. Even if that clock jumps, a
- * live holder's silence stays short, since each update adds at most `GAP_MS` and each heartbeat resets it.
+ * live holder's silence stays short, since each update adds at most ?2 (`gapMs`) and each heartbeat resets it.
  */
 const RECORD_SILENCE = `
   insert into __quorate_lock_silence select name, token, beat, 0, ${NOW_MS} from __quorate_lock where name = ?1
   on conflict (name) do update set token = excluded.token, beat = excluded.beat, at_ms = excluded.at_ms, silent_ms = iif(
-    token = excluded.token and beat = excluded.beat, silent_ms + max(0, min(excluded.at_ms - at_ms, ${GAP_MS})), 0)`;
+    token = excluded.token and beat = excluded.beat, silent_ms + max(0, min(excluded.at_ms - at_ms, ?2)), 0)`;
 const RELEASE_EXPIRED = `
   delete from __quorate_lock where name = ?1 and exists (
     select 1 from __quorate_lock_silence as silence
-    where silence.name = ?1 and silence.token = __quorate_lock.token and silence.beat = __quorate_lock.beat and silent_ms > ${EXPIRY_MS}
+    where silence.name = ?1 and silence.token = __quorate_lock.token and silence.beat = __quorate_lock.beat and silent_ms > ?2
   )`;
-/** Selects the instances that wait for the lock ?1 and are ahead of the waiter ?2 in the queue. */
+/** Selects the instances that wait for the lock ?1 and are ahead of the waiter ?2 in the queue. A place lasts ?3 ms. */
 const AHEAD = `
-  from __quorate_lock_waiter where name = ?1 and abs(seen_ms - ${NOW_MS}) < ${WAITER_EXPIRY_MS}
+  from __quorate_lock_waiter where name = ?1 and abs(seen_ms - ${NOW_MS}) < ?3
   and number < coalesce((select number from __quorate_lock_waiter where holder = ?2), 9e18)`;
 /**
- * Takes the lock, unless it is held or another waiter is first. The new fencing token is greater than ?3, a recent log
+ * Takes the lock, unless it is held or another waiter is first. The new fencing token is greater than ?4, a recent log
  * index. A token never exceeds the index of the log entry that wrote it, so the new token is greater than earlier ones
  * even if the lock tables were emptied, dropped or restored from a backup.
  */
 const TAKE = `
   insert into __quorate_lock (token, name, holder, beat)
-  select 1 + max(?3, coalesce((select seq from sqlite_sequence where name = '__quorate_lock'), 0)), ?1, ?2, 0
+  select 1 + max(?4, coalesce((select seq from sqlite_sequence where name = '__quorate_lock'), 0)), ?1, ?2, 0
   where not exists (select 1 from __quorate_lock where name = ?1) and not exists (select 1 ${AHEAD})`;
 const JOIN_QUEUE = `
   insert into __quorate_lock_waiter (name, holder, seen_ms) select ?1, ?2, ${NOW_MS}
@@ -96,6 +107,7 @@ const LEAVE_QUEUE = `
   delete from __quorate_lock_waiter
   where holder = ?1 and exists (select 1 from __quorate_lock where holder = ?1) or abs(seen_ms - ${NOW_MS}) > 10 * ${WAITER_EXPIRY_MS}`;
 const TAKEN = 'select token from __quorate_lock where holder = ?';
+const HOLDER = 'select holder, token from __quorate_lock where name = ?';
 const LOCK_STATE = `
   select (select holder from __quorate_lock where name = ?1) as holder, (select count(*) ${AHEAD}) as ahead`;
 const HEARTBEAT = 'update __quorate_lock set beat = beat + 1 where token = ?';
@@ -157,11 +169,13 @@ export interface TakeOptions extends LockOptions {
  */
 export class Leases {
   readonly database: CoordinationDatabase;
+  readonly timing: LockTiming;
   /** Writes in flight that acquire a lock or remove a waiter from its queue. `close` waits for them. */
   readonly #writing = new Set<Promise<unknown>>();
   #closing = false;
 
-  constructor(database: CoordinationDatabase) {
+  constructor(database: CoordinationDatabase, timing: LockTiming = USUAL_TIMING) {
+    this.timing = timing;
     this.database = database;
   }
 
@@ -208,13 +222,15 @@ export class Leases {
     const database = this.database;
     const { deadlines, logWatcher } = database.context;
     const { clock } = deadlines;
+    const { expiryMs, gapMs, waiterRenewalMs } = this.timing;
+    const waiter = [name, holder, MISSED_RENEWALS * waiterRenewalMs];
     let waitsSince = Number.NEGATIVE_INFINITY;
     for (let seen = 0; ; ) {
       let ahead = 0;
       try {
         const options = { timeoutMs: Math.min(CALL_MS, call.remainingMs), signal };
         const state = await withTables(database, TABLES, () =>
-          database.execute(LOCK_STATE, [name, holder], { ...options, ...AT_LEADER }),
+          database.execute(LOCK_STATE, waiter, { ...options, ...AT_LEADER }),
         );
         if (this.#closing) throw closedError('database');
         const currentHolder = state.rows[0].holder;
@@ -222,13 +238,13 @@ export class Leases {
         call.describeBlocker = () => describeLockBlocker(name, currentHolder, isOurs?.());
         if (
           (currentHolder === null && ahead === 0) ||
-          clock.now() - waitsSince >= WAITER_RENEWAL_MS
+          clock.now() - waitsSince >= waiterRenewalMs
         ) {
           waitsSince = clock.now();
           const statements: readonly BatchStatement[] = [
-            [RECORD_SILENCE, [name]],
-            [RELEASE_EXPIRED, [name]],
-            [TAKE, [name, holder, state.index]],
+            [RECORD_SILENCE, [name, gapMs]],
+            [RELEASE_EXPIRED, [name, expiryMs]],
+            [TAKE, [...waiter, state.index]],
             [JOIN_QUEUE, [name, holder]],
             [LEAVE_QUEUE, [holder]],
             [TAKEN, [holder]],
@@ -247,9 +263,9 @@ export class Leases {
           call.describeBlocker?.() ?? `could not find out whether the lock ${name} is free`;
         throw new QuorateError('TIMEOUT', text, { retryable: true, cause: call.lastFailure });
       }
-      const pauseMs = Math.min(WAITER_RENEWAL_MS, pauseMinMs + PAUSE_PER_WAITER_MS * ahead);
+      const pauseMs = Math.min(waiterRenewalMs, pauseMinMs + PAUSE_PER_WAITER_MS * ahead);
       if (pauseMs > 0) await call.sleep(pauseMs);
-      seen = await logWatcher.after(seen, database.name, call, WAITER_RENEWAL_MS - pauseMs);
+      seen = await logWatcher.after(seen, database.name, call, waiterRenewalMs - pauseMs);
     }
   }
 
@@ -277,6 +293,14 @@ export class Leases {
       ...AT_LEADER,
     });
     return row && Number(row.silent);
+  }
+
+  /** Returns the name and the token of a lock's holder; undefined if the lock is free. */
+  async holderOf(name: string): Promise<{ holder: string; token: number } | undefined> {
+    const row = await this.database
+      .first(HOLDER, [name], { timeoutMs: HEARTBEAT_MS, ...AT_LEADER })
+      .catch(ignoreMissingTables);
+    return row && { holder: holderName(row.holder), token: Number(row.token) };
   }
 
   /** Stops waiting for locks. Resolves when all writes that take a lock or leave the queue have ended. */

@@ -6,13 +6,12 @@ import type {
   BatchStatement,
   CallOptions,
   Lock,
-  LockOptions,
   ResultSet,
   Transaction,
   TransactionOptions,
 } from '../types/index.ts';
 import { explainOlderLeader, FENCE } from './internal-tables.ts';
-import { GIVE_UP_MS, HEARTBEAT_MS, Leases, LOST } from './lease.ts';
+import { Leases, LOST, type TakeOptions } from './lease.ts';
 
 /** How long closing a database waits for callbacks that hold locks, in ms. */
 const CLOSE_MS = 5_000;
@@ -25,9 +24,8 @@ export class Locks extends Leases {
 
   async hold<T>(
     name: string,
-    { timeoutMs, signal }: LockOptions,
+    { timeoutMs, signal, who, pauseMinMs }: TakeOptions,
     run: (lock: Lock) => Promise<T>,
-    pauseMinMs?: number,
   ): Promise<T> {
     if (typeof run !== 'function') {
       const text =
@@ -35,7 +33,7 @@ export class Locks extends Leases {
       throw invalidArgument(text);
     }
     const isOurs = (): boolean => [...this.#held.keys()].some((held) => held.name === name);
-    const token = await this.take(name, { timeoutMs, signal, pauseMinMs, isOurs });
+    const token = await this.take(name, { timeoutMs, signal, who, pauseMinMs, isOurs });
     const lock = new HeldLock(this, name, token);
     const unlisten = onAbort(signal, () => {
       const cause: unknown = signal?.reason;
@@ -102,16 +100,20 @@ class HeldLock implements Lock {
     return result;
   }
 
-  /** Restarts the timer that gives the lock up `GIVE_UP_MS` after `at`, the time of the last successful heartbeat. */
+  /**
+   * Restarts the timer that gives the lock up. `at` is the time of the last successful heartbeat. The timer is shorter
+   * than `expiryMs`, so the signal is aborted before another instance gets the lock, unless this process was paused.
+   */
   #restartGiveUpTimer(at: number): void {
     if (this.#isReleased) return;
     this.#giveUpTimer?.cancel();
-    const leftMs = Math.max(0, at + GIVE_UP_MS - this.#clock.now());
+    const { expiryMs, gapMs } = this.#leases.timing;
+    const leftMs = Math.max(0, at + expiryMs - gapMs - this.#clock.now());
     this.#giveUpTimer = this.#clock.after(leftMs, () => this.lose(lost()));
   }
 
   #scheduleHeartbeat(): void {
-    this.#heartbeatTimer = this.#clock.after(HEARTBEAT_MS, () => {
+    this.#heartbeatTimer = this.#clock.after(this.#leases.timing.heartbeatMs, () => {
       this.#scheduleHeartbeat();
       if (this.#isSendingHeartbeat) void this.#checkRecordedSilence().catch(() => undefined);
       else void this.#sendHeartbeat();

@@ -19,8 +19,9 @@ export function isNewNameAllowed(
 export const TOKENS_DATABASE = '_quorate-tokens';
 
 /**
- * The database that records which member makes which backup; it is not backed up. Its name begins with `_` since C
- * dqlite up to 1.15.0 matches names by prefix, and would confuse a user's `quorate` with `quorate-backups`.
+ * The database that records which member makes which backup, and has the locks of `drop-in`'s instances. Both
+ * describe running processes, so it is not backed up. Its name begins with `_` since C dqlite up to 1.15.0
+ * matches names by prefix, and would confuse a user's `quorate` with `quorate-backups`.
  */
 export const CLAIMS_DATABASE = '_quorate-backups';
 

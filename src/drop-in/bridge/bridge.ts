@@ -40,6 +40,7 @@ new Worker(new URL(file), { workerData: data, transferList: [data.port] })
 /** Makes blocking calls to the thread that has the node or the client. */
 export class Bridge {
   static #shared: Bridge | undefined;
+  static readonly #all: Bridge[] = [];
   readonly #signals = new Int32Array(new SharedArrayBuffer(8));
   readonly #port: MessagePort;
   readonly #reasons: MessagePort;
@@ -54,7 +55,8 @@ export class Bridge {
     return Bridge.#shared;
   }
 
-  private constructor() {
+  /** Starts another thread. Connections use the one of `get`. */
+  constructor() {
     const file = requireInstalled('quorate-bridge.cjs').href;
     const [calls, reasons] = [new MessageChannel(), new MessageChannel()];
     this.#port = calls.port1;
@@ -66,7 +68,13 @@ export class Bridge {
       workerData: { file, data, reasons: reasons.port2 },
       transferList: [calls.port2, reasons.port2],
     }).unref();
-    afterExit(() => this.exchange('stop', []));
+    if (Bridge.#all.push(this) === 1) afterExit(() => Bridge.#stopAll());
+  }
+
+  /** Locks are released first, which may need the embedded node. */
+  static #stopAll(): void {
+    for (const bridge of Bridge.#all) bridge.exchange('leave', []);
+    for (const bridge of Bridge.#all) bridge.exchange('stop', []);
   }
 
   /** Sends a call whose answer nobody needs. */
@@ -90,12 +98,17 @@ export class Bridge {
     }
   }
 
-  /** Sends a call without blocking. The process stays alive until it is answered. */
-  request<K extends keyof Calls>(call: K, args: Parameters<Calls[K]>): Promise<Answer> {
+  /** Sends a call without blocking. By default, the process stays alive until it is answered. */
+  request<K extends keyof Calls>(
+    call: K,
+    args: Parameters<Calls[K]>,
+    { keepsAlive = true } = {},
+  ): Promise<Answer> {
     const { port1, port2: answerTo } = new MessageChannel();
     this.#port.postMessage({ number: 0, call, args, answerTo } satisfies Request, [answerTo]);
     return new Promise<Answer>((resolve) => {
       port1.once('message', resolve).once('close', () => resolve(this.#ended()));
+      if (!keepsAlive) port1.unref();
     }).finally(() => port1.close());
   }
 

@@ -1,6 +1,7 @@
 export { parameterNames } from '../../common/sql/index.ts';
 export { Bridge, resultOf } from './bridge.ts';
 export { fileOf } from './file-uri.ts';
+export { activity, ownLineage, standBy } from './instance.ts';
 export { isLocal, withLocalDatabases } from './local-databases.ts';
 export { processSettings, replicatedFile } from './process-settings.ts';
 export { type DriverName, realDrivers } from './real-drivers.ts';

@@ -4,6 +4,7 @@ import { cannotOpen, isPlaceholder } from '../../common/platform/index.ts';
 import { FileSelection, type SelectedFile } from '../file-selection.ts';
 import type { ReplicatedFile } from '../protocol.ts';
 import { refuseLateVariables, type Settings, settingsOf } from '../settings.ts';
+import { thisInstance } from './instance.ts';
 
 let settings: Settings | undefined;
 let selection: FileSelection | undefined;
@@ -35,7 +36,10 @@ export function selectedFile(path: string): SelectedFile | undefined {
 /** Throws SQLITE_CANTOPEN for a local file, which gets here only if no real driver has taken it. */
 export function replicatedFile(path: string, mustExist: boolean, timeoutMs = 0): ReplicatedFile {
   const file = selectedFile(path);
-  if (file !== undefined) return { ...file, settings: processSettings(), mustExist, timeoutMs };
+  if (file !== undefined) {
+    const instance = thisInstance(processSettings());
+    return { ...file, settings: processSettings(), instance, mustExist, timeoutMs };
+  }
   const why = isPlaceholder(path)
     ? 'it is the placeholder of a replicated database: add it there, or delete it to start an empty local file'
     : 'a local file needs quorate/register and the real driver, installed for this version of Node';

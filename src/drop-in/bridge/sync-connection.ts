@@ -13,6 +13,7 @@ import type {
   RunResult,
 } from '../protocol.ts';
 import { Bridge, resultOf } from './bridge.ts';
+import { activity } from './instance.ts';
 import { OwnFunctions } from './own-functions.ts';
 import { replicatedFile } from './process-settings.ts';
 import { type SqliteFailure, sqliteFailure } from './sqlite-failure.ts';
@@ -150,6 +151,7 @@ export class SyncConnection {
       const rowsMax = form.rows === 'all' ? Infinity : 1;
       const query = { sql: withoutInternalTables(sql), parameters, bigints: form.bigints, rowsMax };
       const result = reader.read(this.#name, query);
+      activity.noteCompleted();
       if (result !== undefined) return result;
     }
     return this.run(sql, values, form);

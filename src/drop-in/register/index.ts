@@ -6,7 +6,7 @@ import { writeSync } from 'node:fs';
 import process from 'node:process';
 import { isMainThread } from 'node:worker_threads';
 import { QuorateError } from '../../common/base/index.ts';
-import { Bridge, processSettings } from '../bridge/index.ts';
+import { Bridge, ownLineage, processSettings, standBy } from '../bridge/index.ts';
 import { namesCluster } from '../settings.ts';
 import { guardPlaceholders } from './guard-placeholders.ts';
 import { replaceModules } from './replace-modules.ts';
@@ -14,11 +14,13 @@ import { replaceModules } from './replace-modules.ts';
 try {
   replaceModules();
   guardPlaceholders();
+  ownLineage();
   // Otherwise the settings are read when the first database is opened.
   if (namesCluster(process.env)) {
     const settings = processSettings();
     // The other members need this node for their majority, however late the program opens its database.
     if (settings.node !== undefined && isMainThread) Bridge.get().post('start', [settings]);
+    if (isMainThread) standBy(settings);
   }
 } catch (error) {
   if (!(error instanceof QuorateError)) throw error;

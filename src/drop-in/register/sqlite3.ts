@@ -4,6 +4,7 @@ import {
   asRegistered,
   CallbackDatabase,
   cachedOf,
+  fenceWrites,
   OPEN_MODES,
   type OpenedDatabase,
   openInMemory,
@@ -11,6 +12,7 @@ import {
 import { type ClusterClient, openClient } from '../../app/index.ts';
 import { RESULT_CODES } from '../../common/base/index.ts';
 import {
+  activity,
   admitBackup,
   Bridge,
   fileOf,
@@ -18,6 +20,7 @@ import {
   resultOf,
   withLocalDatabases,
 } from '../bridge/index.ts';
+import { catchUp } from '../catch-up.ts';
 
 export const {
   OPEN_READONLY,
@@ -91,8 +94,12 @@ async function open(filename: string, mustExist: boolean): Promise<OpenedDatabas
   const { servers, tls, consistency } = file.settings;
   client ??= openClient({ servers, tls, keepsAlive: false });
   const database = client.database(name, { consistency });
+  const { standbyToken } = file.instance;
+  if (standbyToken !== undefined) fenceWrites(database, standbyToken);
+  if (consistency === 'session') await catchUp(database);
   return {
     database,
+    reportBusy: activity.reporter(),
     settleOutcomes: true,
     replaysTransactions: true,
     admitBackup: (copy) => admitBackup(copy, name),

@@ -1,11 +1,13 @@
 import { workerData } from 'node:worker_threads';
 import { PartialScriptError } from '../../client/index.ts';
 import { isError, must, QuorateError } from '../../common/base/index.ts';
+import { catchUp } from '../catch-up.ts';
 import {
   type Answer,
   type Calls,
   type Failure,
   MESSAGES,
+  type ReplicatedFile,
   type Request,
   type ThreadData,
 } from '../protocol.ts';
@@ -13,6 +15,8 @@ import type { Settings } from '../settings.ts';
 import { BridgedConnection } from './bridged-connection.ts';
 import { ClusterAccess } from './cluster-access.ts';
 import { DatabaseFiles } from './database-files.ts';
+import { Standby } from './standby.ts';
+import { StartupTurn } from './startup-turn.ts';
 
 /* The bridge's thread. It has the node or the client, and a `BridgedConnection` for each connection of the caller. */
 
@@ -25,6 +29,9 @@ type Handlers = {
 const { port, signals }: ThreadData = workerData;
 const connections = new Map<unknown, BridgedConnection>();
 const names = new DatabaseFiles();
+const turn = new StartupTurn();
+const standby = new Standby();
+const opened = new Set<string>();
 let access: ClusterAccess | undefined;
 
 function clusterOf(settings: Settings): ClusterAccess {
@@ -34,22 +41,32 @@ function clusterOf(settings: Settings): ClusterAccess {
 
 const connectionOf = (id: number): BridgedConnection => must(connections.get(id));
 
+/** Returns the name of a file's database once this instance may use it. */
+async function admit(file: ReplicatedFile): Promise<string> {
+  const { settings, instance, timeoutMs } = file;
+  const cluster = clusterOf(settings);
+  const name = await names.admit(file, cluster);
+  if (instance.standbyToken === undefined) await turn.take(cluster, name, instance, timeoutMs);
+  else await standby.claim(cluster, name, instance.standbyToken, timeoutMs);
+  if (settings.consistency === 'session' && !opened.has(name))
+    await catchUp((await cluster.database(name)).database);
+  opened.add(name);
+  return name;
+}
+
 const handlers: Handlers = {
   start: (settings) => void clusterOf(settings),
-  async admit(file) {
-    const cluster = clusterOf(file.settings);
-    const name = await names.admit(file, cluster);
-    // As with `open`, this waits until an embedded node has found its cluster.
-    await cluster.database(name);
-    return name;
-  },
+  join: (settings) => standby.join(clusterOf(settings)),
+  becomeActive: (settings, lineage) => standby.becomeActive(clusterOf(settings), lineage),
+  untilReplaced: (settings, token) => standby.untilReplaced(clusterOf(settings), token),
+  admit,
   admitBackup: (file, source) => names.admitBackup(file, source, clusterOf(file.settings)),
   async open(id, options) {
     const { source } = options;
     if (!('path' in source))
       return void connections.set(id, await BridgedConnection.inMemory(source, options));
     const cluster = clusterOf(source.settings);
-    const name = await names.admit(source, cluster);
+    const name = await admit(source);
     connections.set(id, await BridgedConnection.replicated(cluster, name, options));
     return name;
   },
@@ -63,6 +80,10 @@ const handlers: Handlers = {
     const connection = connections.get(id);
     connections.delete(id);
     await connection?.close();
+  },
+  async leave() {
+    await standby.end();
+    await turn.end();
   },
   stop: () => access?.close(),
 };

@@ -18,6 +18,7 @@ import {
   PARAMETERS_MAX,
   placeholdersOf,
 } from '../../common/sql/index.ts';
+import { Activity } from '../activity.ts';
 import {
   type Answer,
   COPIED_PAGES,
@@ -72,7 +73,7 @@ export class BridgedConnection {
 
   private constructor(
     place: Place,
-    { isReadOnly, allowsQuotedStrings, timeoutMs, cacheSize }: OpenOptions,
+    { source, isReadOnly, allowsQuotedStrings, timeoutMs, cacheSize }: OpenOptions,
   ) {
     const { database, watch } = place;
     const settleOutcomes = watch !== undefined;
@@ -81,6 +82,7 @@ export class BridgedConnection {
     this.#settings = { busy_timeout: timeoutMs, cache_size: cacheSize };
     this.#connection = new DriverConnection({
       database,
+      reportBusy: 'path' in source ? new Activity(source.instance.activity).reporter() : undefined,
       settleOutcomes,
       replaysTransactions: settleOutcomes,
       isReadOnly,

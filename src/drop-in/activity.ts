@@ -1,0 +1,49 @@
+const BUSY_CONNECTIONS = 0;
+const COMPLETED = 1;
+const PHASE = 2;
+
+/** Values of `phase`, which is 0 until the program gets its turn to start. */
+export const IN_TURN = 1;
+export const STARTED = 2;
+
+/** How a starting program uses its databases. The caller's thread and the bridge's thread share the counters. */
+export class Activity {
+  readonly counters: Int32Array;
+
+  constructor(counters: Int32Array = new Int32Array(new SharedArrayBuffer(12))) {
+    this.counters = counters;
+  }
+
+  /** Whether a statement is running or a transaction is open. */
+  get isBusy(): boolean {
+    return Atomics.load(this.counters, BUSY_CONNECTIONS) > 0;
+  }
+
+  /** The number of transactions and single statements that have ended. */
+  get completed(): number {
+    return Atomics.load(this.counters, COMPLETED);
+  }
+
+  get phase(): number {
+    return Atomics.load(this.counters, PHASE);
+  }
+
+  set phase(phase: number) {
+    Atomics.store(this.counters, PHASE, phase);
+  }
+
+  noteCompleted(): void {
+    Atomics.add(this.counters, COMPLETED, 1);
+  }
+
+  /** Returns the function through which one connection reports whether it is busy. */
+  reporter(): (isBusy: boolean) => void {
+    let wasBusy = false;
+    return (isBusy) => {
+      if (isBusy === wasBusy) return;
+      wasBusy = isBusy;
+      if (!isBusy) this.noteCompleted();
+      Atomics.add(this.counters, BUSY_CONNECTIONS, isBusy ? 1 : -1);
+    };
+  }
+}

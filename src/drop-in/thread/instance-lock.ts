@@ -1,0 +1,75 @@
+import process from 'node:process';
+import { isTransient, type Locks } from '../../client/index.ts';
+import { withResolvers } from '../../common/base/index.ts';
+import { processName, sleep, systemClock } from '../../common/platform/index.ts';
+import { report } from '../standard-error.ts';
+
+/** How often a waiting process looks who the holder is, in ms. */
+const LOOK_MS = 250;
+/** Without a pause, a waiter would check the lock after every commit of the holder. */
+const PAUSE_MS = 100;
+
+export interface LockRequest {
+  readonly name: string;
+  readonly lineage: readonly string[];
+  readonly timeoutMs: number;
+  /** Returns the line to log when the process finds itself waiting for another holder. */
+  waitsFor(holder: string): string;
+}
+
+export interface InstanceLock {
+  readonly token: number;
+  /** Leaves the lock of an ancestor alone. Never throws. */
+  release(): Promise<void>;
+}
+
+/** Waits until this process holds a lock, or one of its ancestors does, which may be waiting for this process. */
+export async function takeInstanceLock(locks: Locks, request: LockRequest): Promise<InstanceLock> {
+  const { name, lineage, timeoutMs } = request;
+  const waiting = new AbortController();
+  const { signal } = waiting;
+  const taken = withResolvers<number>();
+  const released = withResolvers<void>();
+  const who = `${processName()} #${lineage[0]}`;
+  const ended = locks
+    .hold(name, { timeoutMs, signal, who, pauseMinMs: PAUSE_MS }, ({ token }) => {
+      taken.resolve(token);
+      return released.promise;
+    })
+    .catch(taken.reject);
+  const release = (): Promise<void> => {
+    released.resolve();
+    return ended;
+  };
+  try {
+    const token = await Promise.race([taken.promise, ancestorsToken(locks, request, signal)]);
+    return { token, release };
+  } catch (error) {
+    void release();
+    throw error;
+  } finally {
+    // A lock that has been taken is kept until its callback returns, whatever its signal says.
+    waiting.abort();
+  }
+}
+
+async function ancestorsToken(
+  locks: Locks,
+  request: LockRequest,
+  signal: AbortSignal,
+): Promise<number> {
+  const [own, ...ancestors] = request.lineage;
+  // A parent may have given its child an environment without the lineage.
+  const parent = processName(process.ppid);
+  for (let reported: string | undefined; ; ) {
+    await sleep(systemClock, LOOK_MS, signal);
+    const held = await locks.holderOf(request.name).catch((error: unknown) => {
+      if (!isTransient(error)) throw error;
+    });
+    if (held === undefined) continue;
+    const [holder, id] = held.holder.split(' #');
+    if (ancestors.includes(id) || holder === parent) return held.token;
+    if (id !== own && id !== reported && !signal.aborted) report('info', request.waitsFor(holder));
+    reported = id;
+  }
+}

@@ -1,0 +1,101 @@
+import { type Database, databaseHandleOf } from '../../client/index.ts';
+import { CLAIMS_DATABASE, QuorateError } from '../../common/base/index.ts';
+import { sleep, systemClock } from '../../common/platform/index.ts';
+import { Activity, IN_TURN, STARTED } from '../activity.ts';
+import type { Instance } from '../protocol.ts';
+import { report } from '../standard-error.ts';
+import type { ClusterAccess } from './cluster-access.ts';
+import { type InstanceLock, takeInstanceLock } from './instance-lock.ts';
+
+/** The longest wait for a turn, and the longest turn, in ms. */
+const TURN_MS_MAX = 300_000;
+/** A worker may never listen or rest. Its turn ends after this long without a sign that it migrates. */
+const WORKING_MS = 15_000;
+/** Interval at which such signs are looked for. */
+const SAMPLE_MS = 1_000;
+const CHECK_MS = 50;
+/** Leaves room within the limit for a lock's name. */
+const NAME_CHARACTERS = 200;
+
+/** Lets the instances of an application start one after another, so that only one of them runs its migrations. */
+export class StartupTurn {
+  #taken: Promise<void> | undefined;
+  #lock: InstanceLock | undefined;
+
+  /** Waits for the turn among the instances whose first database is `name`. `timeoutMs` limits the wait for a leader. */
+  async take(
+    cluster: ClusterAccess,
+    name: string,
+    instance: Instance,
+    timeoutMs: number,
+  ): Promise<void> {
+    const { database } = await cluster.database(name);
+    this.#taken ??= this.#take(cluster, database, instance, timeoutMs);
+    await this.#taken;
+  }
+
+  async #take(
+    cluster: ClusterAccess,
+    first: Database,
+    instance: Instance,
+    timeoutMs: number,
+  ): Promise<void> {
+    const activity = new Activity(instance.activity);
+    const { database, watch } = await cluster.database(CLAIMS_DATABASE);
+    const request = {
+      name: `start of ${first.name.slice(-NAME_CHARACTERS)}`,
+      lineage: instance.lineage,
+      timeoutMs: TURN_MS_MAX,
+      waitsFor: (holder: string) =>
+        `this instance waits until ${holder} has started, because those that use "${first.name}" start in turn`,
+    };
+    try {
+      const { locks } = databaseHandleOf(database);
+      this.#lock = await watch.run(database, timeoutMs, () => takeInstanceLock(locks, request));
+    } catch (error) {
+      // A program must be able to start during an outage, or to free space when the disks are full.
+      if (!(error instanceof QuorateError)) throw error;
+      report(
+        'warn',
+        `starting out of turn, perhaps while another instance migrates: ${error.message}`,
+      );
+      activity.phase = STARTED;
+      return;
+    }
+    activity.phase = IN_TURN;
+    void limitTurn(activity, first);
+    void this.#endWhenStarted(activity);
+  }
+
+  async #endWhenStarted(activity: Activity): Promise<void> {
+    while (activity.phase === IN_TURN) await sleep(systemClock, CHECK_MS);
+    await this.end();
+  }
+
+  async end(): Promise<void> {
+    await this.#lock?.release();
+  }
+}
+
+/** The signs of a migration are a change of the schema, and a statement or transaction that lasts through a sample. */
+async function limitTurn(activity: Activity, database: Database): Promise<void> {
+  const beganAt = systemClock.now();
+  let migratedAt = beganAt;
+  let lastVersion: unknown;
+  for (;;) {
+    const { completed } = activity;
+    await sleep(systemClock, SAMPLE_MS);
+    if (activity.phase !== IN_TURN) return;
+    const version = await database
+      .first('PRAGMA schema_version', [], { timeoutMs: SAMPLE_MS })
+      .then(
+        (row) => row?.schema_version,
+        () => lastVersion,
+      );
+    const now = systemClock.now();
+    if (version !== lastVersion || (activity.isBusy && activity.completed === completed))
+      migratedAt = now;
+    lastVersion = version;
+    if (now - migratedAt >= WORKING_MS || now - beganAt >= TURN_MS_MAX) activity.phase = STARTED;
+  }
+}
