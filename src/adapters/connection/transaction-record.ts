@@ -74,6 +74,7 @@ function* valuesOf(outcome: ResultSet | QuorateError): Generator<unknown> {
   if (outcome instanceof QuorateError) return yield* [outcome.code, outcome.message];
   const { rowsAffected, lastInsertRowid, columns, rows } = outcome;
   yield* [rowsAffected, lastInsertRowid, columns.length, ...columns];
+  yield* Object.values(countersOf(outcome) ?? {});
   for (const row of rows) yield* row;
 }
 
