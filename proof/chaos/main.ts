@@ -1,11 +1,13 @@
 import { randomInt } from 'node:crypto';
 import process from 'node:process';
+import { messageOf, SeededRandom } from '../../src/common/base/index.ts';
 import { canMount } from './cluster/small-disk.ts';
 import { Stage } from './cluster/stage.ts';
 import { CASES, runDirected } from './directed/run-directed.ts';
 import { type ChaosOptions, HELP, parseOptions } from './options.ts';
 import { RandomRun } from './random-run.ts';
 import { reportLines } from './report.ts';
+import { type Round, SignalRun } from './signals/signal-run.ts';
 
 const FINDINGS_SHOWN = 40;
 
@@ -56,6 +58,37 @@ async function directed(name: string, threads: boolean): Promise<boolean> {
   return good;
 }
 
+async function signals(
+  rounds: readonly Round[],
+  { seed, threads, keep }: ChaosOptions,
+): Promise<boolean> {
+  const stage = Stage.make({
+    nodes: 3,
+    cNodes: 0,
+    threads,
+    roles: 'auto',
+    diskMegabytes: undefined,
+    hasStallingDisks: true,
+  });
+  const { fleet, findings, root } = stage;
+  say(`seed ${seed}, ${rounds.length} rounds, in ${root}`);
+  await new SignalRun(fleet, new SeededRandom(seed), say)
+    .run(rounds)
+    .catch((error: unknown) => fleet.report(messageOf(error)));
+  const good = findings.length === 0;
+  await stage.close(keep || !good);
+  console.log(`anomalies: ${findings.length}`);
+  for (const finding of findings.slice(0, FINDINGS_SHOWN)) console.log(`  ${finding}`);
+  if (!good) console.log(`data and logs are in ${root}`);
+  return good;
+}
+
+function run(options: ChaosOptions): Promise<boolean> {
+  if (options.signals !== undefined) return signals(options.signals, options);
+  if (options.directed !== undefined) return directed(options.directed, options.threads);
+  return random(options);
+}
+
 function interrupt(code: number): void {
   Stage.destroyAll();
   process.exit(code);
@@ -75,11 +108,7 @@ async function main(): Promise<number> {
   }
   process.once('SIGINT', () => interrupt(130));
   process.once('SIGTERM', () => interrupt(143));
-  const good =
-    options.directed === undefined
-      ? await random(options)
-      : await directed(options.directed, options.threads);
-  return good ? 0 : 1;
+  return (await run(options)) ? 0 : 1;
 }
 
 process.exitCode = await main();

@@ -1,6 +1,7 @@
 import { parseArgs } from 'node:util';
 import { LIES, type Lie } from '../sim/index.ts';
 import { chooseFaults, FAULT_GROUPS, FAULT_NAMES } from './faults/faults.ts';
+import { ROUNDS, type Round, roundName } from './signals/signal-run.ts';
 
 export const HELP = `usage: npm run chaos -- [options]
 
@@ -18,6 +19,8 @@ Real node processes, each link through a proxy, faults of all kinds under load, 
   --disk-megabytes  size of the small disk of each node (default 96, with C nodes or bad clients 512), which also decides
                     how large the database is; needs root, else no disk is filled
   --directed [CASE] the directed cases instead, or one of them
+  --signals LIST    instead, compare status, /serving and /readyz of three nodes with what is so, under silent faults;
+                    all, or the rounds whose names contain one of these words, such as disk,narrow-leader/busy; needs gcc
   --lie LIE         clients of the workloads are lied to, and the run must fail: of
                     ${LIES.join(', ')}
   --keep            keep data and logs also after success`;
@@ -37,6 +40,8 @@ export interface ChaosOptions {
   readonly diskMegabytes: number;
   /** undefined: a random run. '' or a name: directed cases. */
   readonly directed: string | undefined;
+  /** The rounds that check the health signals; undefined: another kind of run. */
+  readonly signals: readonly Round[] | undefined;
   /** A wrong answer for clients, to show that the checkers notice it. */
   readonly lie: Lie | undefined;
   readonly keep: boolean;
@@ -59,6 +64,7 @@ export function parseOptions(args: readonly string[], drawnSeed: number): ChaosO
       'c-nodes': { type: 'string' },
       'disk-megabytes': { type: 'string' },
       directed: { type: 'boolean' },
+      signals: { type: 'string' },
       lie: { type: 'string' },
       keep: { type: 'boolean' },
     },
@@ -100,6 +106,7 @@ export function parseOptions(args: readonly string[], drawnSeed: number): ChaosO
       count('--disk-megabytes', values['disk-megabytes'], 48, 4_096) ??
       (cNodes === 0 && clients !== 'bad' ? SMALL_DISK_MEGABYTES : ROOMY_DISK_MEGABYTES),
     directed: values.directed === true ? (directedCase ?? '') : undefined,
+    signals: values.signals?.split(',').flatMap(chooseRounds),
     lie: chooseLie(values.lie),
     keep: values.keep === true,
   };
@@ -111,6 +118,12 @@ export function parseOptions(args: readonly string[], drawnSeed: number): ChaosO
  */
 const SMALL_DISK_MEGABYTES = 96;
 const ROOMY_DISK_MEGABYTES = 512;
+
+function chooseRounds(word: string): readonly Round[] {
+  const rounds = ROUNDS.filter((round) => word === 'all' || roundName(round).includes(word));
+  if (rounds.length > 0) return rounds;
+  throw new Error(`there is no round "${word}"; there are ${ROUNDS.map(roundName).join(', ')}`);
+}
 
 function chooseLie(text: string | undefined): Lie | undefined {
   const lie = LIES.find((candidate) => candidate === text);

@@ -10,6 +10,7 @@ export async function restore(fleet: Fleet): Promise<void> {
   fleet.links.heal();
   for (const machine of fleet.machines) {
     machine.process.resume();
+    machine.stallingDisk?.release();
     machine.disk?.relieve();
     machine.disk?.enlarge();
     // C 1.11 may accept requests and answer none until it is restarted.

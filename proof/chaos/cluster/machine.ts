@@ -6,6 +6,7 @@ import type { ApplicationOptions } from './application.ts';
 import { complaint } from './log-judge.ts';
 import { NodeProcess } from './node-process.ts';
 import { SmallDisk } from './small-disk.ts';
+import { StallingDisk } from './stalling-disk.ts';
 
 const PROGRAM = fileURLToPath(new URL('../../../../bin/quorate.js', import.meta.url));
 const APPLICATION = fileURLToPath(new URL('application.js', import.meta.url));
@@ -31,6 +32,7 @@ export interface MachineStyle {
   /** Path of the program of a C node. */
   readonly cProgram: string | undefined;
   readonly diskMegabytes: number | undefined;
+  readonly hasStallingDisks: boolean;
   readonly electionTimeoutMs: number;
   readonly heartbeatMs: number;
   readonly report: (finding: string) => void;
@@ -53,6 +55,7 @@ export class Machine {
   readonly applicationAddress: string;
   readonly process: NodeProcess;
   readonly disk: SmallDisk | undefined;
+  readonly stallingDisk: StallingDisk | undefined;
   /** Set by the harness if roles are manual. */
   id: bigint;
   /** Whether the harness has removed it from the cluster. */
@@ -73,6 +76,7 @@ export class Machine {
     mkdirSync(home);
     this.disk =
       style.diskMegabytes === undefined ? undefined : new SmallDisk(home, style.diskMegabytes);
+    this.stallingDisk = style.hasStallingDisks ? new StallingDisk(home) : undefined;
     mkdirSync(`${home}/data`);
     this.process = new NodeProcess({
       name: this.name,
@@ -89,9 +93,8 @@ export class Machine {
    */
   start(join: readonly string[]): Promise<boolean> {
     if (this.kind === 'c') return this.process.start(this.#cCommand());
-    return this.process.start(
-      this.#style.isEmbedded ? this.#application(join) : this.#command(join),
-    );
+    const command = this.#style.isEmbedded ? this.#application(join) : this.#command(join);
+    return this.process.start([...(this.stallingDisk?.launcher ?? []), ...command]);
   }
 
   /** `keep`: copies the content of a small disk, which is removed. */

@@ -24,6 +24,8 @@ export interface StageOptions {
   readonly roles: 'auto' | 'manual';
   /** Size of small disks; undefined: the disk of this machine. */
   readonly diskMegabytes: number | undefined;
+  /** Whether the disks can be made slow, or hang. Needs gcc. */
+  readonly hasStallingDisks?: boolean;
   readonly electionTimeoutMs?: number;
 }
 
@@ -70,6 +72,7 @@ export class Stage {
       roles: options.cNodes > 0 ? 'manual' : options.roles,
       cProgram,
       diskMegabytes: canMount() ? options.diskMegabytes : undefined,
+      hasStallingDisks: options.hasStallingDisks === true,
       electionTimeoutMs,
       heartbeatMs: 100,
     };
