@@ -147,3 +147,15 @@ test('a reader that follows the open segment does not read it from its beginning
   expect(disk.bytes).toBeLessThan(3 * 200 * 1_800);
   await log.close();
 });
+
+test('a backlog in the open segment is read from the disk once, however small the pieces are', async () => {
+  const disk = new ReadCounter(simulated().mount());
+  const { log } = await openLog(disk, { segmentBytes: 2 ** 20 });
+  await log.bootstrap(CONFIGURATION);
+  for (let index = 2; index < 200; index++) await append(log, index, entry(1, 1_000));
+  disk.bytes = 0;
+  for (let index = 2; index < 200; index++)
+    expect(await log.readEntries(index, index, EVERYTHING)).toHaveLength(1);
+  expect(disk.bytes).toBeLessThan(2 * 200 * 1_000);
+  await log.close();
+});

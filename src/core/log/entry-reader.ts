@@ -24,8 +24,9 @@ interface Bookmarks {
 }
 
 /**
- * Reads entries that are no longer in memory. Reads are sequential, so it caches the last closed segment. In the open
- * segment it continues near the previous read, because the archiver of backups asks for the newest entries every second.
+ * Reads entries that are no longer in memory. Reads are sequential, so it caches a segment until its end is read. In the
+ * open segment it then continues near the previous read, because the archiver of backups asks for the newest entries
+ * every second.
  */
 export class EntryReader {
   readonly #disk: Disk;
@@ -69,7 +70,7 @@ export class EntryReader {
       if (segment === undefined) return undefined;
       try {
         const loaded = await this.#load(segment, index);
-        if (segment.isClosed) this.#cached = loaded;
+        this.#cached = loaded;
         return loaded;
       } catch (error) {
         const isRenamed = error instanceof DiskError && error.code === 'ENOENT';
