@@ -153,6 +153,31 @@ test('node:fs copies and reads any file but a placeholder', async () => {
   expect(printed).toEqual([Array(13).fill('done'), Array(13).fill('NOT_SUPPORTED')]);
 });
 
+test('node:fs renames any file but a placeholder', async () => {
+  const printed = await run(`
+    import { promisify } from 'node:util';
+    visit('rotated.db');
+    const outcomes = [];
+    for (const rename of [fs.renameSync, fs.promises.rename, promisify(fs.rename)]) {
+      fs.writeFileSync('rotated.txt', 'text');
+      for (const file of ['rotated.txt', 'rotated.db']) {
+        try { await rename(file, file + '.1'); } catch ({ code }) { outcomes.push(code); }
+        outcomes.push(fs.existsSync(file));
+      }
+    }
+    print(...outcomes);`);
+  expect(printed).toEqual(Array(3).fill([false, 'NOT_SUPPORTED', true]).flat());
+});
+
+test("a file that was open before is refused once another database's placeholder has replaced it", async () => {
+  const printed = await run(`
+    visit('live.db');
+    visit('rebuilt.db');
+    fs.writeFileSync('live.db', fs.readFileSync('rebuilt.db', 'utf8'));
+    print(visit('live.db'), visit('rebuilt.db'));`);
+  expect(printed).toEqual([saying('is a copied or renamed placeholder'), 2]);
+});
+
 test('an embedded node has scheduled backups, encryption and an HTTP port', async () => {
   const [address, http] = [await freeAddress(), await freeAddress()];
   const program = project.start(

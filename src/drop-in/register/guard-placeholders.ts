@@ -7,30 +7,38 @@ import { isPlaceholder, isPlaceholderContent } from '../../common/platform/index
 import { wrap } from './wrap.ts';
 
 type FileArguments = [path: PathLike, ...rest: unknown[]];
+type Refusal = (path: PathLike) => QuorateError;
 type CopyArguments = [from: PathLike, to: PathLike, options?: CopyOptions, ...rest: unknown[]];
 
 /**
  * Makes `node:fs` fail where a program copies a placeholder or reads its bytes, which it would take for a backup. Reading
  * it as text works, since no database survives that. Reads are judged by their result, so they need no further I/O.
+ * Renaming one fails too, because the data would stay under the old name.
  */
 export function guardPlaceholders(): void {
   guardCopies();
   guardReads();
+  guardSource('rename', notMovable);
   nodeModule.syncBuiltinESMExports();
 }
 
-function guardCopies(): void {
-  wrap<FileArguments>(fs, 'copyFileSync', (copy, from, ...rest) =>
-    copy(checkedSource(from), ...rest),
+/** Makes all three forms of a function fail if their first argument is a placeholder. */
+function guardSource(method: 'copyFile' | 'rename', refusal: Refusal): void {
+  wrap<FileArguments>(fs, `${method}Sync`, (call, from, ...rest) =>
+    call(checkedSource(from, refusal), ...rest),
   );
-  wrap<FileArguments>(fs.promises, 'copyFile', async (copy, from, ...rest) =>
-    copy(checkedSource(from), ...rest),
+  wrap<FileArguments>(fs.promises, method, async (call, from, ...rest) =>
+    call(checkedSource(from, refusal), ...rest),
   );
-  wrap<FileArguments>(fs, 'copyFile', (copy, from, ...rest) => {
+  wrap<FileArguments>(fs, method, (call, from, ...rest) => {
     const callback = rest.at(-1);
-    if (typeof callback !== 'function' || !isPlaceholder(from)) return copy(from, ...rest);
-    return process.nextTick(callback, notABackup(from));
+    if (typeof callback !== 'function' || !isPlaceholder(from)) return call(from, ...rest);
+    return process.nextTick(callback, refusal(from));
   });
+}
+
+function guardCopies(): void {
+  guardSource('copyFile', notABackup);
   for (const [owner, method] of [
     [fs, 'cp'],
     [fs, 'cpSync'],
@@ -50,7 +58,7 @@ function withCheck(options: CopyOptions | undefined): CopyOptions {
     ...options,
     filter(from, to) {
       const check = (isCopied: boolean): boolean => {
-        if (isCopied) checkedSource(from);
+        if (isCopied) checkedSource(from, notABackup);
         return isCopied;
       };
       const answer = options?.filter === undefined ? true : options.filter(from, to);
@@ -83,8 +91,8 @@ function guardReads(): void {
   };
 }
 
-function checkedSource(path: PathLike): PathLike {
-  if (isPlaceholder(path)) throw notABackup(path);
+function checkedSource(path: PathLike, refusal: Refusal): PathLike {
+  if (isPlaceholder(path)) throw refusal(path);
   return path;
 }
 
@@ -97,5 +105,12 @@ function notABackup(path: PathLike): QuorateError {
   return new QuorateError(
     'NOT_SUPPORTED',
     `${path} is only the placeholder of a Quorate database, so a copy would have none of its data: use the driver's backup(), VACUUM INTO or scheduled backups, or leave the file out of QUORATE_FILES`,
+  );
+}
+
+function notMovable(path: PathLike): QuorateError {
+  return new QuorateError(
+    'NOT_SUPPORTED',
+    `${path} is only the placeholder of a Quorate database, so renaming it would move none of its data: use the command quorate copy, or leave the file out of QUORATE_FILES`,
   );
 }

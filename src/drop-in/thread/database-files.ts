@@ -32,7 +32,10 @@ export class DatabaseFiles {
       throw linkWithOtherName(file);
     const records = new FileRecords(cluster, file);
     const content = contentOf(path);
-    const name = this.#names.get(path) ?? (await databaseOf(file, content, records));
+    const known = this.#names.get(path);
+    // Another database's placeholder may have replaced the file since it was last opened.
+    const isKnown = known !== undefined && known === (placeholderOf(path)?.database ?? known);
+    const name = isKnown ? known : await databaseOf(file, content, records);
     if (content === 'data') throw notImported(file, name, await records.hasObjects(name));
     const other = this.#paths.get(name);
     if (other !== undefined && other !== path) throw sameDatabase(file, other, name);
