@@ -17,7 +17,7 @@ export const signals = [
       [
         'health/node-readiness.ts',
         "if (condition === 'healthy')",
-        "if (condition === 'healthy' || health.caughtUpAgeMs === undefined)",
+        "if (condition === 'healthy' || (status.leader && status.health.caughtUpAgeMs === undefined))",
       ],
     ],
     profiles,
