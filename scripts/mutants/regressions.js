@@ -99,7 +99,7 @@ export const regressions = [
   {
     name: 'reads-wait-for-a-stuck-replica',
     rule: 'M31',
-    patches: [['core/node/health/health-monitor.ts', 'this.#node.replica.applied.sweep();', '']],
+    patches: [['core/node/health/health-monitor.ts', 'replica.applied.sweep();', '']],
     directed: ['core/node/stuck-replica.test.ts', 'a follower whose disk hangs'],
   },
   {

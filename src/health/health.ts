@@ -4,6 +4,7 @@ import { type Availability, availabilityOf, type MemberHealth } from './availabi
 import { backupWarnings, lacksNewestKey } from './backup-findings.ts';
 import { withBrokenLinks } from './broken-links.ts';
 import { encryptionWarnings } from './encryption.ts';
+import { missingEvidenceWarnings } from './member-facts.ts';
 import { pendingRoleProblem, wantedRolesOf } from './pending-role.ts';
 import { replacementFlags } from './replacement.ts';
 import {
@@ -67,8 +68,12 @@ export function assessCluster({ members, answers }: ClusterReplies): ClusterHeal
   const verdict = availabilityOf(known, context, { refused, separated });
   const isHealthy = verdict.ok && all.every(({ problem }) => problem === undefined);
   const ok = isHealthy && !lacksNewestKey(states, context.lastBackup);
+  const answering = members.filter(({ id }) =>
+    known.some((each) => each.id === id && each.answers),
+  );
   const warnings = [
     ...leftOutWarnings(states, members),
+    ...missingEvidenceWarnings(answering, states),
     ...encryptionWarnings(known),
     ...backupWarnings(states, context.lastBackup),
   ];

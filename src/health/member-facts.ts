@@ -4,6 +4,7 @@ import {
   EVIDENCE_LIMIT_MS,
   type HealthEvidence,
   type HealthFacts,
+  type Member,
 } from '../common/base/index.ts';
 
 /** A member that lags by more entries than this cannot catch up in moments. */
@@ -23,6 +24,22 @@ export function memberFacts(
   const isUnaware =
     conditionOf({ health }) === 'healthy' && conditionOf({ health: fromLeader }) === 'cut-off';
   return { health: isUnaware ? fromLeader : health, quarantined, diskFull };
+}
+
+/** Names those of `members` on which neither they nor the leader report any evidence. */
+export function missingEvidenceWarnings(
+  members: readonly Member[],
+  states: readonly NodeStatusReport[],
+): string[] {
+  const reports = [...states, ...states.flatMap(({ followers }) => followers)];
+  const addresses = members
+    .filter(({ role }) => role !== 'spare')
+    .filter(({ id }) => !reports.some((each) => each.id === id && each.health !== undefined))
+    .map(({ address }) => address);
+  if (addresses.length === 0) return [];
+  return [
+    `it is not known whether the disks work on ${addresses.join(', ')}, because earlier releases and C dqlite do not report that`,
+  ];
 }
 
 /**

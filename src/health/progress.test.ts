@@ -44,7 +44,12 @@ test('a member of an earlier release is judged by what the leader sees', () => {
     { ...two, ...evidence() },
     { ...three, ...evidence({ caughtUpAgeMs: 8_000 }) },
   ];
-  const { members } = assessed({ ...evidence(), followers }, {}, {});
+  const earlier = { health: undefined };
+  const { members, warnings } = assessed({ followers }, earlier, earlier);
+  expect(warnings).toEqual([]);
+  expect(assessed(earlier, earlier, {}).warnings.join()).toContain(
+    ':9001, 127.0.0.1:9002, because',
+  );
   expect(members.map(({ stores }) => stores)).toEqual([true, true, false]);
 });
 

@@ -74,7 +74,7 @@ function progressProblem(
     case 'disk-full':
       return `${text}: free some space outside its data directory, or enlarge its volume. The node then continues by itself`;
     case 'disk-stalled':
-      return `${text}: check the device and its connection. The node continues by itself when the disk does. Do not stop another node meanwhile`;
+      return `${text}: check the device and its connection. The node continues by itself when the disk does`;
   }
   // The leader sends no log entries to spares, so it is normal that it gets no responses from them.
   if (member.role === 'spare') return undefined;

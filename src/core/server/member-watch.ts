@@ -58,7 +58,9 @@ export class MemberWatch {
     const session = this.#session;
     const text =
       'a member has stopped answering, so its transactions are rolled back to free the write lock';
-    this.#context.logger('warn', text, { member });
+    const { services, logger } = this.#context;
+    const address = services.status().members.find(({ id }) => id === member)?.address;
+    logger('warn', text, { member, address });
     session.withdraw(WENT_SILENT);
     for (let ms = 0; ms < WITHDRAW_MS && !session.idle; ms += POLL_MS) await this.#pause(POLL_MS);
     if (session.idle) session.sayGoodbye();

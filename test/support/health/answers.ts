@@ -27,6 +27,7 @@ export function stateOf(id: bigint, state: Partial<NodeStatusReport> = {}): Node
     databases: ['app'],
     quarantined: false,
     diskFull: false,
+    health: { caughtUpAgeMs: 0, roundTripAgeMs: 0, diskWaitMs: 0, limitMs: 5_000 },
     counters: {},
     logBytes: 4096,
     work: [],

@@ -49,17 +49,14 @@ export class HealthMonitor {
   start(): void {
     this.#timer = this.#node.options.clock.after(CHECK_MS, () => {
       this.start();
-      this.#askLeader();
-      this.#checkDisk();
-      this.#node.voterReach.check();
-      this.#node.replica.applied.sweep();
+      this.#reportStall();
+      if (!this.#node.stopping) this.#check();
     });
   }
 
-  /** Resolves when the monitor no longer uses the disk. */
-  async stop(): Promise<void> {
-    this.#timer?.cancel();
-    await this.#diskProbe;
+  /** Stops once `closing` has settled. Until then it still reports a stalled disk, for which a shutdown waits. */
+  async stopAfter(closing: Promise<void>): Promise<void> {
+    await Promise.all([closing, this.#diskProbe]).finally(() => this.#timer?.cancel());
   }
 
   own(): HealthEvidence {
@@ -127,9 +124,17 @@ export class HealthMonitor {
     }
   }
 
-  #checkDisk(): void {
-    const { options, succession } = this.#node;
+  #check(): void {
+    const { options, succession, voterReach, replica } = this.#node;
+    this.#askLeader();
     if (options.clock.now() - this.#disk.syncedAt >= DISK_IDLE_MS) this.#probeDisk();
+    succession.check(this.#isDiskStalled).catch((error: unknown) => this.#node.fatal(error));
+    voterReach.check();
+    replica.applied.sweep();
+  }
+
+  #reportStall(): void {
+    const { options } = this.#node;
     const facts = { health: this.own() };
     const isStalled = conditionOf(facts) === 'disk-stalled';
     if (isStalled && !this.#isDiskStalled) {
@@ -137,7 +142,6 @@ export class HealthMonitor {
       options.logger('warn', text, { directory: this.#disk.path });
     } else if (!isStalled && this.#isDiskStalled) options.logger('info', 'the disk works again');
     this.#isDiskStalled = isStalled;
-    succession.check(isStalled).catch((error: unknown) => this.#node.fatal(error));
   }
 
   /** Syncs the unchanged directory. That writes nothing, but hangs if the file system or the device's flush does. */

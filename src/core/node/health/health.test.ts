@@ -146,3 +146,11 @@ test('a pause of all processes causes no election, even if the leader resumes la
   expect(IDS.map((id) => status(id).term)).toEqual([term, term, term]);
   expect(areAllHealthy()).toBe(true);
 });
+
+test('a shutdown that waits for a hung disk logs why', async () => {
+  const resume = hang(3n);
+  const stopped = cluster.node(3n).stop();
+  await cluster.when(() => cluster.process(3n).warnings.join().includes('stalled disk'), 10_000);
+  resume();
+  await cluster.until(stopped);
+});
