@@ -7,7 +7,12 @@ import { replayLog } from '../../../src/backups/restore/replay-log.ts';
 import { findRestorePoint } from '../../../src/backups/restore/restore-point.ts';
 import { openSource } from '../../../src/backups/storage/catalogue.ts';
 import { decryptedPath } from '../../../src/backups/storage/encrypted-files.ts';
-import { must, PAGE_SIZE_BYTES, SeededRandom } from '../../../src/common/base/index.ts';
+import {
+  must,
+  PAGE_SIZE_BYTES,
+  QuorateError,
+  SeededRandom,
+} from '../../../src/common/base/index.ts';
 import { Engine } from '../../../src/core/engine/index.ts';
 import { filePages } from '../../../src/core/pages/index.ts';
 import { Scheduler } from '../twins/scheduler.ts';
@@ -47,7 +52,8 @@ export class RealTools implements BackupTools {
       const files: string[] = [];
       for (const { file, sha256 } of backup.manifest.databases) {
         const path = await source.storage.local(backup.folder.name, file, temporary);
-        if (this.sha256(readFileSync(path)) !== sha256) throw new Error(`${path} is damaged`);
+        if (this.sha256(readFileSync(path)) !== sha256)
+          throw new QuorateError('BACKUP_DAMAGED', `${path} is damaged`);
         files.push(await decryptedPath(path, temporary, encryptionKey));
       }
       const restored = stop ? Object.values(await replayLog(backup, files, stop)) : files;
