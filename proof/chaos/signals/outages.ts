@@ -23,8 +23,6 @@ export interface Outage {
   readonly stopsWrites?: boolean;
   /** True if it must cause no election, and leave some instance in the load balancer. */
   readonly keepsLeader?: boolean;
-  /** True if only `status` can show it, since `/readyz` speaks of one member and its contact with the leader. */
-  readonly isHiddenFromReadiness?: boolean;
   /** Returns the machines that it harms. */
   begin(voters: Voters): readonly Machine[];
 }
@@ -80,7 +78,6 @@ export const OUTAGES: Readonly<Record<string, Outage>> = {
   'one-way-from-leader': { begin: (voters) => cutOneWay(voters, voters.follower, voters.leader) },
   'one-way-to-leader': { begin: (voters) => cutOneWay(voters, voters.leader, voters.follower) },
   'one-way-between-followers': {
-    isHiddenFromReadiness: true,
     begin: (voters) => cutOneWay(voters, voters.follower, voters.third),
   },
   'narrow-leader': { begin: (voters) => restrict(voters, voters.leader, NARROW, NARROW) },

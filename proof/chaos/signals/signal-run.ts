@@ -126,7 +126,7 @@ export class SignalRun {
       if ((await this.#term()) !== termBefore) this.#report('there was a needless election');
       if (signals.serving.length === 0) this.#report('no instance is left in the load balancer');
     }
-    await this.#checkTolerance(outage, harmed);
+    await this.#checkTolerance(harmed);
   }
 
   async #checkService({ stopsWrites }: Outage, { status, serving }: Signals): Promise<void> {
@@ -147,10 +147,9 @@ export class SignalRun {
   }
 
   /** Stops a voter if the signals allow that. An unharmed one is preferred, since its loss weighs most. */
-  async #checkTolerance(outage: Outage, harmed: readonly Machine[]): Promise<void> {
+  async #checkTolerance(harmed: readonly Machine[]): Promise<void> {
     const { status, ready } = await this.#observer.signals();
     const canSurvive = status.summary.includes('can survive');
-    if (outage.isHiddenFromReadiness && !status.ok && !canSurvive) return;
     const machines = shuffled(this.#random, this.#fleet.machines);
     const allowed = machines.filter(
       (machine) =>
