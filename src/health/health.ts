@@ -240,6 +240,9 @@ function nonMemberProblem(answer: StatusReply, members: readonly Member[]): stri
   if (answer.kind === 'refused') return tlsRefusalAdvice(answer, false);
   const silent = answer.kind === 'none' ? `does not answer (${answer.reason})` : '';
   if (silent !== '' && members.length === 0) return silent;
+  if (members.length === 0 && answer.kind === 'state' && answer.state.memberRole === 'spare') {
+    return 'is a spare, which has no list of the members: ask a voter';
+  }
   const isNew = answer.kind === 'state' && answer.state.members.length === 0;
   if (isNew) return 'is not a member of a cluster yet: its log output says what it is waiting for';
   const remedy = `to add it, ${rejoinAdvice(members.map(({ address }) => address))}`;

@@ -1,5 +1,5 @@
 import type { NodeStatusReport } from '../client/index.ts';
-import { type Member, sameAddress } from '../common/base/index.ts';
+import { conditionOf, type Member, sameAddress } from '../common/base/index.ts';
 import { assessCluster } from './health.ts';
 import { rejoinAdvice, tlsRefusalAdvice } from './replication-problem.ts';
 import { type ClusterReplies, leaderOf } from './status-reply.ts';
@@ -40,7 +40,9 @@ export function diagnoseLeaderless(
   if (listed === undefined)
     return isNew ? NO_PROBLEM : { ...NO_PROBLEM, why: `${NO_LEADER}${whyNoLeader(own, asked)}` };
   const isSpare = listed.some(({ id, role }) => id === own.id && role === 'spare');
-  if (isSpare || isNew) return { ...NO_PROBLEM, isSpare };
+  const seen = leaderOf(asked)?.state?.followers.find(({ id }) => id === own.id)?.health;
+  const isCatchingUp = seen !== undefined && conditionOf({ health: seen }) === 'behind';
+  if (isSpare || isNew || isCatchingUp) return { ...NO_PROBLEM, isSpare };
   return {
     ...NO_PROBLEM,
     isSpare,

@@ -8,13 +8,15 @@ import {
   SERVING,
 } from '../common/base/index.ts';
 
+/** A spare looks for the leader only every few seconds, and waits for silent members then, so its evidence is older. */
+const SPARE_EXTRA_MS = 8_000;
+
 /** Returns whether a node can answer queries, and whether it is healthy, so that the next node can be restarted. */
 export function nodeReadiness(
   status: HealthFacts & Pick<NodeStatusReport, 'memberRole' | 'leader' | 'unreachableVoters'>,
 ): Readiness {
   const { memberRole, leader, quarantined, unreachableVoters = [] } = status;
-  // A spare has no data to catch up on: it forwards all requests to other members.
-  if (memberRole === 'spare') return SERVING;
+  if (memberRole === 'spare') return spareReadiness(status);
   if (memberRole === undefined && !quarantined) {
     return notReady('the node is not a member of a cluster yet');
   }
@@ -28,6 +30,13 @@ export function nodeReadiness(
   if (condition === 'cut-off' && leader === undefined) return notReady('no leader is known');
   const reason = `the node ${conditionText(status)}`;
   return canQuery(status) ? { ...SERVING, unhealthy: reason } : notReady(reason);
+}
+
+/** A spare has no data to catch up on: it forwards all requests, and so only has to reach the leader. */
+function spareReadiness({ health: { roundTripAgeMs, limitMs } }: HealthFacts): Readiness {
+  const needsNoData = { caughtUpAgeMs: 0, diskWaitMs: 0 };
+  const facts = { health: { ...needsNoData, roundTripAgeMs, limitMs: limitMs + SPARE_EXTRA_MS } };
+  return conditionOf(facts) === 'healthy' ? SERVING : notReady(`the node ${conditionText(facts)}`);
 }
 
 /**

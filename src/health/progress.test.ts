@@ -61,6 +61,8 @@ test('a node stays ready during an election, but not without a leader or a clust
   expect(reason({ leader: undefined })).toBe('');
   expect(reason(cutOff)).toContain('no leader');
   expect(reason({ ...cutOff, memberRole: 'spare' })).toBe('');
+  const lostSpare = { memberRole: 'spare', ...evidence({ roundTripAgeMs: 14_000 }) };
+  expect(reason(lostSpare)).toContain('no contact with the leader for 14 s');
   expect(reason({ memberRole: undefined })).toContain('not a member');
 });
 

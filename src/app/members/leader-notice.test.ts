@@ -18,6 +18,7 @@ async function said(answer: StatusReply, looks: readonly [at: number, isLed: boo
   const log: string[] = [];
   const ask = vi.fn(async () => ({ members: MEMBERS, answers: new Map([['n1:1', answer]]) }));
   const notice = new LeaderNotice({
+    clock: systemClock,
     notice: new Notice(systemClock, (level, text) => log.push(`${level}: ${text}`)),
     servers: [],
     ask: async () => new Map(),
@@ -55,6 +56,7 @@ test('a member with a leader asks join servers that are not members whether they
   vi.spyOn(systemClock, 'now').mockReturnValue(1_000);
   const asked: string[] = [];
   const notice = new LeaderNotice({
+    clock: systemClock,
     notice: new Notice(systemClock, () => undefined),
     servers: ['n1:1', 'n2:1'],
     ask: async (addresses) => {
@@ -75,6 +77,7 @@ test('a member with a leader asks join servers that are not members whether they
 test('the only voter has nobody to ask why there is no leader', async () => {
   const askMembers = vi.fn(() => Promise.reject(new Error('no addresses')));
   const notice = new LeaderNotice({
+    clock: systemClock,
     notice: new Notice(systemClock, () => undefined),
     servers: ['n1:1', 'n2:1'],
     ask: async () => new Map(),

@@ -1,7 +1,7 @@
-import { type Notice, sameAddress } from '../../common/base/index.ts';
-import { systemClock } from '../../common/platform/index.ts';
+import { type Clock, type Notice, sameAddress } from '../../common/base/index.ts';
 import type { NodeStatus } from '../../core/node/index.ts';
 import {
+  assessCluster,
   type ClusterReplies,
   diagnoseLeaderless,
   foreignAddresses,
@@ -12,7 +12,7 @@ import {
 /** The lack of a leader is logged only after this long, so that an ordinary election causes no warning. */
 const WARN_AFTER_MS = 5_000;
 /** Interval at which a spare that has no leader contact asks the cluster whether it is still a spare. */
-const SPARE_MS = 10_000;
+const SPARE_MS = 4_000;
 /** Interval for asking the non-members in the option `join` whether they have formed a separate cluster. */
 const SPLIT_BRAIN_CHECK_MS = 5_000;
 
@@ -22,15 +22,17 @@ export interface LeaderNoticeOptions {
    * its cluster there.
    */
   readonly servers: readonly string[];
+  readonly clock: Pick<Clock, 'now'>;
   readonly notice: Notice;
   ask(addresses: readonly string[]): Promise<ReadonlyMap<string, StatusReply>>;
   /** Asks the nodes at these addresses for their status, and then all members that those nodes list. */
   askMembers(addresses: readonly string[]): Promise<ClusterReplies>;
   /**
    * Records whether this node is a spare: true once the leader has confirmed it, false when that is in doubt again. A
-   * spare has to ask the leader for its role, because leaders send nothing to spares.
+   * spare has to ask the leader for its role, because leaders send nothing to spares. `canRead` = it has just reached a
+   * leader that answers queries.
    */
-  spare(isSpare: boolean): void;
+  spare(isSpare: boolean, canRead?: boolean): void;
   /** Records where a different cluster answers, so that `quorate status` asks there too. */
   otherClusters(addresses: readonly string[] | undefined): void;
 }
@@ -50,12 +52,12 @@ export class LeaderNotice {
 
   /** Call this about once a second. `heardMs` is the time since the last message from the leader. */
   async check(status: NodeStatus, heardMs: number): Promise<void> {
-    const { notice, spare } = this.#options;
+    const { clock, notice, spare } = this.#options;
     const { leader, memberRole } = status;
     // A non-voter starts no elections, so its `leader` stays set when the leader dies. Use a timeout to detect that.
     const isLeaderless =
       leader === undefined || (memberRole !== 'voter' && heardMs > WARN_AFTER_MS);
-    const now = systemClock.now();
+    const now = clock.now();
     const wasLeaderless = this.#leaderlessSince !== undefined;
     if (isLeaderless !== wasLeaderless) this.#askAgainAt = now;
     this.#leaderlessSince = isLeaderless ? (this.#leaderlessSince ?? now) : undefined;
@@ -74,11 +76,13 @@ export class LeaderNotice {
     const voters = members.filter((member) => member.role === 'voter' && member.id !== id);
     const others = members.length === 0 ? servers : voters.map(({ address }) => address);
     if (others.length === 0) return;
-    const { isSpare, isCertain, why } = diagnoseLeaderless(status, await askMembers(others));
+    const asked = await askMembers(others);
+    const { isSpare, isCertain, why } = diagnoseLeaderless(status, asked);
+    const canRead = isSpare === true && assessCluster(asked).reads;
     const isEarly = now - since < WARN_AFTER_MS;
-    if (isSpare !== undefined) spare(isSpare);
-    if (isSpare === true) this.#askAgainAt = now + SPARE_MS;
-    else if (isEarly) this.#askAgainAt = since + WARN_AFTER_MS;
+    if (isSpare !== undefined) spare(isSpare, canRead);
+    if (canRead) this.#askAgainAt = now + SPARE_MS;
+    else if (isEarly && !isSpare) this.#askAgainAt = since + WARN_AFTER_MS;
     if (why !== undefined && (isCertain || !isEarly)) notice.log(why);
   }
 

@@ -46,7 +46,8 @@ export class RoleManager {
   readonly #targets: RoleTargets | undefined;
   readonly #leaderNotice: LeaderNotice;
   readonly #presence: PresenceNotice;
-  readonly #onlineAt = new Map<bigint, number>();
+  /** When this leader first found each member lost. A pause of the leader before that does not count against it. */
+  readonly #lostAt = new Map<bigint, number>();
   #members: readonly Member[] = [];
   #isFresh: boolean;
   #leadingSince = 0;
@@ -78,11 +79,13 @@ export class RoleManager {
     this.#isFresh = isFresh;
     this.#leaderNotice = new LeaderNotice({
       servers,
+      clock,
       notice: new Notice(clock, context.log),
       ask: (addresses) => askAll(this.#client.cluster, addresses),
       askMembers: (addresses) => this.#askMembers(addresses),
-      spare: (isSpare) => {
+      spare: (isSpare, canRead) => {
         node.isSpare = isSpare;
+        if (canRead) node.spareReachedLeader();
       },
       otherClusters: (otherClusters) => {
         node.program = { ...node.program, otherClusters };
@@ -101,7 +104,10 @@ export class RoleManager {
         this.#changedAt = clock.now();
         if (event.members.length < memberCount) this.#removedAt = this.#changedAt;
         memberCount = event.members.length;
-      } else if (event.role === 'leader') this.#leadingSince = clock.now();
+      } else if (event.role === 'leader') {
+        this.#leadingSince = clock.now();
+        this.#lostAt.clear();
+      }
       this.#changes++;
       this.#stableUntil = 0;
       this.#wake?.();
@@ -204,10 +210,8 @@ export class RoleManager {
   }
 
   #isStable(): boolean {
-    const now = this.#context.clock.now();
-    if (now >= this.#stableUntil || !seesAllHealthy(this.#context.node)) return false;
-    for (const id of this.#onlineAt.keys()) this.#onlineAt.set(id, now);
-    return true;
+    const { clock, node } = this.#context;
+    return clock.now() < this.#stableUntil && seesAllHealthy(node);
   }
 
   /**
@@ -218,12 +222,14 @@ export class RoleManager {
     const { id, role, online, isUnhealthy } = state;
     const now = this.#context.clock.now();
     if (online && !(isUnhealthy && role === 'voter')) {
-      this.#onlineAt.set(id, now);
+      this.#lostAt.delete(id);
       return state;
     }
-    // A new leader does not know since when a member is offline, so it counts from its own election.
-    const since = now - Math.max(this.#leadingSince, this.#onlineAt.get(id) ?? 0);
-    return { ...state, online: since < OFFLINE_MS && role !== 'spare' };
+    const lostAt = this.#lostAt.get(id) ?? now;
+    this.#lostAt.set(id, lostAt);
+    // Keep probing until the member is back, so that this time is not held against it at its next failure.
+    this.#stableUntil = 0;
+    return { ...state, online: now - lostAt < OFFLINE_MS && role !== 'spare' };
   }
 
   #unlessStopped<T>(promise: Promise<T>): Promise<T | undefined> {

@@ -38,6 +38,8 @@ export class HealthMonitor {
   readonly #samples = new CommitSamples();
   #timer: Timer | undefined;
   #diskProbe: Promise<void> | undefined;
+  /** When this node, as a spare, last reached the leader. */
+  #spareContactAt: number | undefined;
   #isAsking = false;
   #isDiskStalled = false;
 
@@ -64,7 +66,8 @@ export class HealthMonitor {
     // A leader has the pages of its own entries, although a long statement may keep the SQL thread from saying so.
     const applied = epochs.isActive ? raft.commit : replica.applied.index;
     const index = Math.min(raft.durability.stored, applied);
-    return this.#evidence(index, this.#samples.newestAt, this.#disk.waitMs());
+    const roundTripAt = later(this.#spareContactAt, this.#samples.newestAt);
+    return this.#evidence(index, roundTripAt, this.#disk.waitMs());
   }
 
   /** Returns what a leader sees of a follower of any release: its answers, and how much of the log it has stored. */
@@ -80,6 +83,10 @@ export class HealthMonitor {
   /** Called when the leader was heard. A node that has just started or was cut off does not wait for the next check. */
   leaderHeard(): void {
     if (!this.#hasSampleWithin(2 * CHECK_MS)) this.#askLeader();
+  }
+
+  spareReachedLeader(): void {
+    this.#spareContactAt = this.#node.options.clock.now();
   }
 
   #hasSampleWithin(ms: number): boolean {
@@ -156,4 +163,8 @@ export class HealthMonitor {
       (error: unknown) => this.#node.fatal(error),
     );
   }
+}
+
+function later(one: number | undefined, other: number | undefined): number | undefined {
+  return one === undefined ? other : Math.max(one, other ?? one);
 }
