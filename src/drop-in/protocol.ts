@@ -33,6 +33,8 @@ export interface ReplicatedFile extends SelectedFile {
   readonly settings: Settings;
   readonly instance: Instance;
   readonly mustExist: boolean;
+  /** Whether the program has deleted the placeholder, and so expects an empty database. */
+  readonly wasDeleted: boolean;
   /** How long to wait for a leader. */
   readonly timeoutMs: number;
 }

@@ -169,6 +169,35 @@ test('node:fs renames any file but a placeholder', async () => {
   expect(printed).toEqual(Array(3).fill([false, 'NOT_SUPPORTED', true]).flat());
 });
 
+test('a file that the program has deleted does not open with its old rows', async () => {
+  const printed = await run(`
+    import { promisify } from 'node:util';
+    const unlinks = [fs.unlinkSync, fs.promises.unlink, promisify(fs.unlink)];
+    const removals = [fs.rmSync, fs.promises.rm, promisify(fs.rm)];
+    const trees = removals.map((rm) => () => rm('scratch', { recursive: true }));
+    const outcomes = [];
+    for (const [at, remove] of [...unlinks, ...removals, ...trees].entries()) {
+      const file = 'scratch/deep/removed-' + at;
+      visit(file);
+      await remove(file);
+      outcomes.push([fs.existsSync(file), visit(file), visit(file)]);
+    }
+    print(...outcomes);`);
+  const refused = saying('was deleted by this program');
+  expect(printed).toEqual(Array(9).fill([false, refused, refused]));
+});
+
+test('a program that begins by deleting its file is refused at each start, until the database is deleted', async () => {
+  const program = `fs.rmSync('fresh.db', { force: true }); print(visit('fresh.db'), visit('fresh.db'))`;
+  const refused = Array(2).fill(saying('quorate delete'));
+  expect(await run(program)).toEqual([1, 2]);
+  expect(await run(program)).toEqual(refused);
+  expect(await run(program)).toEqual(refused);
+  expect(await node.database('fresh.db').query('SELECT * FROM t')).toHaveLength(2);
+  await node.database('fresh.db').deleteDatabase();
+  expect(await run(program)).toEqual([1, 2]);
+});
+
 test("a file that was open before is refused once another database's placeholder has replaced it", async () => {
   const printed = await run(`
     visit('live.db');

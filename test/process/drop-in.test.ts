@@ -183,7 +183,7 @@ describe('files', () => {
         new Promise((_, fail) => new sqlite3.Database(':memory:').backup('elsewhere.db').step(-1, fail)),
       ].map((each) => each.catch((error) => error?.message)));
       print(refusals, ['deleted.db', 'elsewhere.db'].filter(fs.existsSync),
-        new Database('deleted.db').prepare('SELECT x FROM t').pluck().all());`);
+        db.prepare('SELECT x FROM t').pluck().all());`);
     const refusal = expect.stringContaining('stands for a Quorate database');
     expect(printed).toEqual([Array(5).fill(refusal), [], [1, 2]]);
     expect(await node.cluster.databases()).not.toContain('deleted.bak');

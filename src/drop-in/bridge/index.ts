@@ -1,5 +1,6 @@
 export { parameterNames } from '../../common/sql/index.ts';
 export { Bridge, resultOf } from './bridge.ts';
+export { noteDeletion } from './deleted-files.ts';
 export { fileOf } from './file-uri.ts';
 export { activity, ownLineage, standBy } from './instance.ts';
 export { isLocal, withLocalDatabases } from './local-databases.ts';

@@ -4,6 +4,7 @@ import { cannotOpen, isPlaceholder } from '../../common/platform/index.ts';
 import { FileSelection, type SelectedFile } from '../file-selection.ts';
 import type { ReplicatedFile } from '../protocol.ts';
 import { refuseLateVariables, type Settings, settingsOf } from '../settings.ts';
+import { isDeleted } from './deleted-files.ts';
 import { thisInstance } from './instance.ts';
 
 let settings: Settings | undefined;
@@ -38,7 +39,8 @@ export function replicatedFile(path: string, mustExist: boolean, timeoutMs = 0):
   const file = selectedFile(path);
   if (file !== undefined) {
     const instance = thisInstance(processSettings());
-    return { ...file, settings: processSettings(), instance, mustExist, timeoutMs };
+    const wasDeleted = isDeleted(file.realPath);
+    return { ...file, settings: processSettings(), instance, mustExist, wasDeleted, timeoutMs };
   }
   const why = isPlaceholder(path)
     ? 'it is the placeholder of a replicated database: add it there, or delete it to start an empty local file'

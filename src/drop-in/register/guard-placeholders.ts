@@ -1,24 +1,27 @@
-import fs, { type CopyOptions, type PathLike, type ReadStream } from 'node:fs';
+import fs, { type CopyOptions, type PathLike, type ReadStream, type RmOptions } from 'node:fs';
 import nodeModule from 'node:module';
 import process from 'node:process';
 import { types } from 'node:util';
 import { QuorateError } from '../../common/base/index.ts';
 import { isPlaceholder, isPlaceholderContent } from '../../common/platform/index.ts';
+import { noteDeletion } from '../bridge/index.ts';
 import { wrap } from './wrap.ts';
 
 type FileArguments = [path: PathLike, ...rest: unknown[]];
+type DeleteArguments = [path: PathLike, options?: RmOptions, ...rest: unknown[]];
 type Refusal = (path: PathLike) => QuorateError;
 type CopyArguments = [from: PathLike, to: PathLike, options?: CopyOptions, ...rest: unknown[]];
 
 /**
  * Makes `node:fs` fail where a program copies a placeholder or reads its bytes, which it would take for a backup. Reading
  * it as text works, since no database survives that. Reads are judged by their result, so they need no further I/O.
- * Renaming one fails too, because the data would stay under the old name.
+ * Renaming one fails too, because the data would stay under the old name. Deleting one works, but is noted.
  */
 export function guardPlaceholders(): void {
   guardCopies();
   guardReads();
   guardSource('rename', notMovable);
+  watchDeletions();
   nodeModule.syncBuiltinESMExports();
 }
 
@@ -35,6 +38,21 @@ function guardSource(method: 'copyFile' | 'rename', refusal: Refusal): void {
     if (typeof callback !== 'function' || !isPlaceholder(from)) return call(from, ...rest);
     return process.nextTick(callback, refusal(from));
   });
+}
+
+/** Node's asynchronous `rm` calls `fs.unlink` for each file, so its directories need no blocking search. */
+function watchDeletions(): void {
+  for (const [owner, method] of [
+    [fs, 'unlink'],
+    [fs, 'unlinkSync'],
+    [fs.promises, 'unlink'],
+    [fs, 'rmSync'],
+  ] as const) {
+    wrap<DeleteArguments>(owner, method, (remove, path, ...rest) => {
+      noteDeletion(path, rest[0]?.recursive === true);
+      return remove(path, ...rest);
+    });
+  }
 }
 
 function guardCopies(): void {

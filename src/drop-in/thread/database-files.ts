@@ -13,6 +13,7 @@ import type { ClusterAccess } from './cluster-access.ts';
 import { FileRecords } from './file-records.ts';
 import {
   linkWithOtherName,
+  notDeleted,
   notImported,
   sameDatabase,
   strayPlaceholder,
@@ -24,6 +25,8 @@ export class DatabaseFiles {
   /** The database of each real path that this thread has opened, and the reverse. */
   readonly #names = new Map<string, string>();
   readonly #paths = new Map<string, string>();
+  /** The real paths that the program has deleted, until their database is found empty. */
+  readonly #deleted = new Set<string>();
 
   /** Returns the name of the database. Throws SQLITE_CANTOPEN if using it would hide or mix data. */
   async admit(file: ReplicatedFile, cluster: ClusterAccess): Promise<string> {
@@ -32,11 +35,18 @@ export class DatabaseFiles {
       throw linkWithOtherName(file);
     const records = new FileRecords(cluster, file);
     const content = contentOf(path);
+    if (file.wasDeleted) this.#deleted.add(path);
     const known = this.#names.get(path);
     // Another database's placeholder may have replaced the file since it was last opened.
     const isKnown = known !== undefined && known === (placeholderOf(path)?.database ?? known);
     const name = isKnown ? known : await databaseOf(file, content, records);
     if (content === 'data') throw notImported(file, name, await records.hasObjects(name));
+    if (this.#deleted.has(path) && (await records.hasObjects(name))) {
+      // Otherwise the program's next start would find nothing to delete, and get the old rows like a new host.
+      if (!file.mustExist) leavePlaceholder(path, name);
+      throw notDeleted(file, name);
+    }
+    this.#deleted.delete(path);
     const other = this.#paths.get(name);
     if (other !== undefined && other !== path) throw sameDatabase(file, other, name);
     if (!file.mustExist) leavePlaceholder(path, name);

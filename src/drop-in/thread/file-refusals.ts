@@ -42,6 +42,12 @@ export function unclearDatabase(file: ReplicatedFile, name: string): QuorateErro
   );
 }
 
+export function notDeleted({ path }: ReplicatedFile, name: string): QuorateError {
+  return cannotOpen(
+    `${path} was deleted by this program, but it was only the placeholder of the Quorate database "${name}", which still has its data. To start empty, drop the tables instead, or use the command quorate delete. To keep a scratch file local, leave it out of QUORATE_FILES`,
+  );
+}
+
 export function notImported(file: ReplicatedFile, name: string, hasObjects: boolean): QuorateError {
   const choice = hasObjects
     ? `and so does the Quorate database "${name}". To keep the cluster's data, move the file away. To REPLACE it by the file's data`
