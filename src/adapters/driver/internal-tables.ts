@@ -28,7 +28,7 @@ export function withoutInternalTables(sql: string): string {
   const words = wordsOf(sql);
   const definitions = [...CATALOGS].flatMap(([name, own]) => definitionOf(name, own, words) ?? []);
   if (definitions.length === 0) return sql;
-  const text = withoutMain(sql, words);
+  const text = withBareNames(sql, words);
   if (!isAt(words, 0, 'with')) return `WITH ${definitions} ${text.slice(words[0].start)}`;
   const { end } = words[isAt(words, 1, 'recursive') ? 1 : 0];
   return `${text.slice(0, end)} ${definitions}, ${text.slice(end)}`;
@@ -37,7 +37,7 @@ export function withoutInternalTables(sql: string): string {
 function definitionOf(name: string, own: string, words: readonly Word[]): string | undefined {
   const uses = words.flatMap((word, at) => (foldCase(word.written) === name ? [at] : []));
   const isCalledOrDefined = (at: number): boolean =>
-    isAt(words, at + 1, '(') || isAt(words, at + 1, 'as', '(');
+    (isAt(words, at + 1, '(') && !isAt(words, at + 2, ')')) || isAt(words, at + 1, 'as', '(');
   if (uses.length === 0 || uses.some(isCalledOrDefined)) return undefined;
   // The expression has a rowid only as an ordinary column, which `SELECT *` would return too.
   const rowids = ROWIDS.filter((rowid) => words.some(({ text }) => text === rowid));
@@ -47,11 +47,16 @@ function definitionOf(name: string, own: string, words: readonly Word[]): string
   return `${name} AS (SELECT ${columns} FROM main.${name} WHERE ${own})`;
 }
 
-/** `main.sqlite_master` would bypass the expression. */
-function withoutMain(sql: string, words: readonly Word[]): string {
+/** `main.sqlite_master` would bypass the expression, and `pragma_table_list()` cannot call it. */
+function withBareNames(sql: string, words: readonly Word[]): string {
   return words.reduceRight((text, word, at) => {
-    const isQualified =
-      CATALOGS.has(word.text) && isAt(words, at - 1, '.') && words[at - 2]?.text === 'main';
-    return isQualified ? `${text.slice(0, words[at - 2].start)} ${text.slice(word.start)}` : text;
+    if (!CATALOGS.has(foldCase(word.written))) return text;
+    const isQualified = isAt(words, at - 1, '.') && foldCase(words[at - 2].written) === 'main';
+    const isCalled = isAt(words, at + 1, '(', ')');
+    const before = isQualified
+      ? `${text.slice(0, words[at - 2].start)} `
+      : text.slice(0, word.start);
+    const after = isCalled ? ` ${text.slice(words[at + 2].end)}` : text.slice(word.end);
+    return before + text.slice(word.start, word.end) + after;
   }, sql);
 }
