@@ -112,6 +112,14 @@ describe.skipIf(missing !== undefined)(
       expect(await run(['driver-defaults.mjs'])).toMatchObject(SUCCESS);
     });
 
+    test('conflicts keep the same rows, and the schema lists the same tables', async () => {
+      const real = await run(['statements.mjs', 'real']);
+      expect(real).toMatchObject({ ...SUCCESS, stdout: expect.stringContaining('"1,2,3,5"') });
+      expect(await run(['--import', 'quorate/register', 'statements.mjs', 'replicated'])).toEqual(
+        real,
+      );
+    });
+
     test('backups report the same steps', async () => {
       const real = await run(['backups.mjs']);
       expect(real).toMatchObject({ ...SUCCESS, stdout: expect.stringContaining('remainingPages') });

@@ -54,6 +54,16 @@ test('sqlite3 has foreign keys off and binds a large number as a float, also aft
   ]);
 });
 
+test('sqlite3 commits the rows before a conflict of OR FAIL, apart from the calls around it', async () => {
+  const printed = await run(`
+    const all = queriesOn('partial.db');
+    await all('CREATE TABLE t (x UNIQUE)');
+    const writes = ['INSERT OR FAIL INTO t VALUES (1), (1), (2)', 'BEGIN', 'INSERT INTO t VALUES (3)', 'ROLLBACK'];
+    print(...await Promise.all(writes.map((sql) => all(sql).catch(({ code }) => code))));`);
+  expect(printed).toEqual(['SQLITE_CONSTRAINT', [], [], []]);
+  expect(await node.database('partial.db').query('SELECT x FROM t')).toEqual([{ x: 1 }]);
+});
+
 test('DROP TABLE cascades, although a copy before it looks like the rebuild of an ORM', async () => {
   const printed = await run(`
     const db = new Database('archived.db');

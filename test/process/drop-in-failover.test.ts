@@ -132,22 +132,24 @@ test('sqlite3 keeps its counters, and foreign keys off, while its leader is kill
       await get('CREATE TABLE t (id INTEGER PRIMARY KEY, previous, orphan DEFAULT -1 REFERENCES t)');
       let rows = 0;
       for (let left = 3; left > 0; left -= Number(existsSync('unchained'))) {
-        for (const sql of steps) await get(sql);
+        for (const sql of steps) await get(sql).catch((error) => { if (sql !== partial || error.code !== 'SQLITE_CONSTRAINT') throw error; });
         if (++rows === 3) console.log('linking ' + file);
       }
       return get('SELECT count(*) - ?1 AS surplus, total_changes() - ?1 AS miscounted, sum(previous <> id - 1) AS wrong FROM t', rows);
     };
     const insert = 'INSERT INTO t (previous) VALUES (last_insert_rowid())';
-    console.log(JSON.stringify(await Promise.all([chain('single.db', [insert]), chain('begun.db', ['BEGIN', insert, 'COMMIT'])])));`,
+    const partial = 'INSERT OR FAIL INTO t (id, previous) VALUES (NULL, last_insert_rowid()), (1, 0)';
+    console.log(JSON.stringify(await Promise.all([chain('single.db', [insert]), chain('partial.db', [partial]), chain('begun.db', ['BEGIN', insert, 'COMMIT'])])));`,
     env,
   );
   await program.says('linking single.db');
+  await program.says('linking partial.db');
   await program.says('linking begun.db');
   await cluster.killLeader();
   allow('unchained');
   const right = { surplus: 0, miscounted: 0, wrong: 0 };
   expect(await program.finish().then(quiet)).toMatchObject({
-    stdout: expect.stringContaining(JSON.stringify([right, right])),
+    stdout: expect.stringContaining(JSON.stringify([right, right, right])),
     stderr: '',
   });
 });

@@ -8,7 +8,7 @@ export {
 export { AdapterDatabase, countersLost, type Route } from './adapter-database.ts';
 export type { AdapterTransaction } from './adapter-transaction.ts';
 export { boundArguments, spreadParameters } from './driver-parameters.ts';
-export { harmlessToRepeat, isRepeatable, repeating } from './failover.ts';
+export { harmlessToRepeat, hasUnknownOutcome, isRepeatable, repeating } from './failover.ts';
 export { withFirstRow } from './first-row.ts';
 export { claimWrites, fenceWrites, hasUnversionedMarkers } from './marker.ts';
 export { executeScript, runScript } from './script.ts';

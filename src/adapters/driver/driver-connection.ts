@@ -1,10 +1,17 @@
 import type { Integers, Transactional } from '../../client/public.ts';
 import type { Value } from '../../common/base/index.ts';
-import { AdapterConnection, type AdapterResult } from '../connection/index.ts';
+import {
+  AdapterConnection,
+  type AdapterResult,
+  hasUnknownOutcome,
+  isRepeatable,
+  repeating,
+} from '../connection/index.ts';
 import { Counters } from './counters.ts';
 import { vacuumTarget, withoutFileSetting, writeCopy } from './files.ts';
 import type { OpenedDatabase } from './in-memory.ts';
 import { withoutInternalTables } from './internal-tables.ts';
+import { keepingPart, mayKeepPart } from './partial-writes.ts';
 import { WritableSchema } from './writable-schema.ts';
 
 /**
@@ -71,10 +78,34 @@ export class DriverConnection {
       await writeCopy(this.database, (await connection.arrays(fileQuery, values)).rows[0][0]);
       return { columns: [], rows: [], rowsAffected: 0, lastInsertRowid: undefined };
     }
-    const result = await (this.#schema.execute(sql, values) ??
-      this.#counters.run(sql, values, integers));
+    const result = await (this.#schema.execute(sql, values) ?? this.#run(sql, values, integers));
     this.#counters.note(sql, result);
     return result;
+  }
+
+  async #run(
+    sql: string,
+    values: readonly unknown[],
+    integers?: Integers,
+  ): Promise<AdapterResult<Value[]>> {
+    const connection = this.#connection;
+    const { keepsPartialWrites, settleOutcomes } = this.#opened;
+    const mayRunAgain = keepsPartialWrites && settleOutcomes && !connection.inTransaction;
+    const before = this.#counters.current;
+    try {
+      return await this.#counters.run(sql, values, integers);
+    } catch (error) {
+      if (!mayRunAgain || !(await mayKeepPart(connection, sql, error))) throw error;
+    }
+    const undone = this.#counters.current;
+    return await repeating(this.database, isRepeatable, undefined, () => {
+      this.#counters.current = before;
+      return keepingPart(connection, () => this.#counters.run(sql, values, integers));
+    }).catch((error: unknown) => {
+      // A deferred constraint may have undone what the conflict has left.
+      if (!hasUnknownOutcome(error)) this.#counters.current = undone;
+      throw error;
+    });
   }
 
   /** Yields the rows of a statement for which `isStreamable` is true, as plain objects. */

@@ -21,6 +21,7 @@ export function withPackageDefaults(opened: OpenedDatabase): Sqlite3Settings {
     ...opened,
     foreignKeys: false,
     detectsRebuilds: false,
+    keepsPartialWrites: true,
     hasPackageNumbers: true,
     hasPackageCounters: true,
   };

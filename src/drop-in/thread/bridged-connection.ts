@@ -88,6 +88,7 @@ export class BridgedConnection {
       isReadOnly,
       allowsQuotedStrings,
       detectsRebuilds: false,
+      keepsPartialWrites: true,
     });
   }
 

@@ -42,6 +42,7 @@ const STATEMENTS = [
   'INSERT INTO owner (name) VALUES (?)',
   'INSERT OR IGNORE INTO owner (name) VALUES (:name)',
   'INSERT OR ROLLBACK INTO owner (name) VALUES (?)',
+  "INSERT OR FAIL INTO owner (name) VALUES (?), ('a')",
   'REPLACE INTO owner (id, name) VALUES (2, @name)',
   "INSERT INTO owner (name) VALUES ($name) ON CONFLICT (name) DO UPDATE SET name = name || '+'",
   'INSERT INTO item (owner, label, amount, anything) VALUES (1, ?, ?, ?)',
@@ -111,9 +112,6 @@ const OUTSIDE_TRANSACTIONS = [
   'SELECT last_insert_rowid()',
 ];
 
-/** Outside a transaction this differs from SQLite, as docs/drop-in.md says. */
-const INSIDE_TRANSACTIONS = "INSERT OR FAIL INTO owner (name) VALUES (?), ('a')";
-
 /** `modes` are the driver's methods that switch a statement to another form of result. */
 export function generator(seed, { modes, inTransaction, hasTransactions }) {
   let state = seed;
@@ -169,12 +167,6 @@ export function generator(seed, { modes, inTransaction, hasTransactions }) {
     return { about: [sql], run: (db) => inTransaction(db) || db.prepare(sql)[method]() };
   };
 
-  const inside = () => {
-    const name = pick(VALUES);
-    const run = (db) => inTransaction(db) && db.prepare(INSIDE_TRANSACTIONS).run(name);
-    return { about: [INSIDE_TRANSACTIONS, name], run };
-  };
-
   const transaction = () => {
     const steps = Array.from({ length: below(4) }, next);
     const mode = pick(['default', 'deferred', 'immediate', 'exclusive']);
@@ -192,7 +184,6 @@ export function generator(seed, { modes, inTransaction, hasTransactions }) {
     const kind = below(20);
     if (kind < 3 && hasTransactions) return transaction();
     if (kind === 3) return script();
-    if (kind === 5) return inside();
     return kind === 4 ? outside() : statement();
   }
   return next;
