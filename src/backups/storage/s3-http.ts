@@ -50,14 +50,13 @@ export class S3Http implements S3Transport {
       sessionToken,
     });
     const signed = await signer.sign();
-    const limit = timeLimit(timeoutMs);
     const response = await fetch(url, {
       method,
       headers: signed.headers,
       body: body ?? null,
       // A signature is valid for one host only, so redirects are not followed.
       redirect: 'manual',
-      signal: signal === undefined ? limit : AbortSignal.any([signal, limit]),
+      signal: timeLimit(timeoutMs, signal),
     });
     const answer = { status: response.status, headers: response.headers };
     if (isStream && response.ok) return { ...answer, text: '', stream: response.body ?? undefined };

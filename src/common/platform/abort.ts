@@ -14,12 +14,17 @@ export function unlessAborted<T>(promise: Promise<T>, signal: AbortSignal | unde
 
 /**
  * Works like `AbortSignal.timeout`, but survives garbage collection. Node 20 collects a timeout signal, and so loses
- * its time limit, if only `AbortSignal.any` refers to the signal.
+ * its time limit, if only `AbortSignal.any` refers to the signal. The result is also aborted with `signal`, which may
+ * live long: `AbortSignal.any` would leave a reference in it for every call.
  */
-export function timeLimit(ms: number): AbortSignal {
+export function timeLimit(ms: number, signal?: AbortSignal): AbortSignal {
+  if (signal?.aborted) return signal;
   const controller = new AbortController();
-  const abort = (): void =>
+  const unlisten = onAbort(signal, () => controller.abort(signal?.reason));
+  const abort = (): void => {
+    unlisten();
     controller.abort(new Error(`no response within ${Math.round(ms / 1000)} s`));
+  };
   setTimeout(abort, ms).unref();
   return controller.signal;
 }
