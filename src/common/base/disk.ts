@@ -93,6 +93,8 @@ export interface Disk {
   remove(name: string, waitMs?: number): Promise<void>;
   /** Makes creations, renames and removals durable. */
   syncDirectory(): Promise<void>;
+  /** Waits for the device without writing, by syncing a file that never changes. Only a real disk has this method. */
+  probe?(name: string): Promise<void>;
   /**
    * Takes the exclusive lock `dqlite-lock` (disk-format.md §10). Throws DiskError ELOCKED if another process holds it.
    * `lost` is called once if another process takes over the directory, which can happen while this process is frozen.
@@ -133,6 +135,10 @@ export class DiskLayer implements Disk {
 
   syncDirectory(): Promise<void> {
     return this.disk.syncDirectory();
+  }
+
+  probe(name: string): Promise<void> {
+    return this.disk.probe?.(name) ?? this.disk.syncDirectory();
   }
 
   lock(lost?: (error: DiskError) => void): Promise<DiskLock> {

@@ -124,6 +124,14 @@ class RealDisk implements Disk {
     return syncDirectoryAt(this.path);
   }
 
+  /** Syncing the directory instead could commit the file system's journal, with the changes of all other files. */
+  async probe(name: string): Promise<void> {
+    // Windows syncs only files that are open for writing, which would keep other programs from reading them.
+    if (process.platform === 'win32') return;
+    const file = await this.open(name, 'read');
+    await file.sync().finally(() => file.close());
+  }
+
   async lock(lost: (error: DiskError) => void = () => undefined): Promise<DiskLock> {
     const lock = await lockDirectory(this.path, this.#log, lost);
     this.claim = lock.claim;

@@ -7,7 +7,7 @@ export { sortListing } from './file-names.ts';
 export { forgetNode, removeLog } from './forget.ts';
 export { loadFounder, storeFounder } from './founder-file.ts';
 export { findCheckpoint, type LoadedDirectory, type Recovered } from './load-directory.ts';
-export { isFull, withDiskErrors } from './log-errors.ts';
+export { diskFailure, isFull } from './log-errors.ts';
 export { encodeRun, LATE_RUN_MS, type LogRun, RUN_ENTRIES_MAX, readRuns } from './log-run.ts';
 export { type KnownNode, loadMembers, storeMembers } from './members-file.ts';
 export { findLog, openLog } from './open-log.ts';

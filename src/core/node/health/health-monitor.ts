@@ -1,4 +1,5 @@
 import {
+  codeOf,
   conditionOf,
   conditionText,
   EVIDENCE_LIMIT_MS,
@@ -6,7 +7,7 @@ import {
   type LogIndex,
   type Timer,
 } from '../../../common/base/index.ts';
-import { withDiskErrors } from '../../log/index.ts';
+import { diskFailure } from '../../log/index.ts';
 import type { Follower } from '../../raft/index.ts';
 import type { NodeContext } from '../context.ts';
 import type { OtherMembers } from '../peers/other-members.ts';
@@ -19,6 +20,8 @@ import type { WatchedDisk } from './watched-disk.ts';
 const CHECK_MS = 1_000;
 /** A disk that has been idle for this long is probed, which happens at every second check. */
 const DISK_IDLE_MS = 1.5 * CHECK_MS;
+/** Every node has this file, and does not change it while it runs. */
+const PROBED_FILE = 'info.yaml';
 /** Evidence counts for at least this many election timeouts, so that it outlasts an election. */
 const LIMIT_ELECTIONS = 3;
 
@@ -151,17 +154,16 @@ export class HealthMonitor {
     this.#isDiskStalled = isStalled;
   }
 
-  /** Syncs the unchanged directory. That writes nothing, but hangs if the file system or the device's flush does. */
+  /** Asks the device for a flush, which hangs if the disk does. */
   #probeDisk(): void {
-    this.#diskProbe ??= withDiskErrors(
-      this.#disk.syncDirectory(),
-      'syncing the data directory',
-    ).then(
-      () => {
-        this.#diskProbe = undefined;
-      },
-      (error: unknown) => this.#node.fatal(error),
-    );
+    const finished = (): void => {
+      this.#diskProbe = undefined;
+    };
+    const failed = (error: unknown): void => {
+      // Other errors, such as a lack of file descriptors, say nothing about the disk.
+      if (codeOf(error) === 'EIO') this.#node.fatal(diskFailure(error, 'it was probed'));
+    };
+    this.#diskProbe ??= this.#disk.probe(PROBED_FILE).catch(failed).then(finished);
   }
 }
 

@@ -58,6 +58,11 @@ export class WatchedDisk extends DiskLayer {
     return this.#watch(this.disk.syncDirectory());
   }
 
+  override probe(name: string): Promise<void> {
+    this.syncedAt = this.#clock.now();
+    return this.#watch(super.probe(name));
+  }
+
   override async open(name: string, mode: OpenMode): Promise<DiskFile> {
     const file = await this.#watch(this.disk.open(name, mode));
     const queue = emptyQueue();
