@@ -94,7 +94,8 @@ export class SegmentPool {
   async hasFreeSpace(): Promise<boolean> {
     this.refill();
     await this.#preparing;
-    return this.#failure === undefined && !this.#held;
+    // A returned segment may have filled the pool. Nothing is prepared then, so an earlier failure would never clear.
+    return (this.#failure === undefined || this.#ready.length >= PREPARED) && !this.#held;
   }
 
   giveBack(segment: PreparedSegment): void {
