@@ -97,6 +97,12 @@ export const regressions = [
     directed: ['core/node/old-copy.test.ts', 'an old copy that was started more often'],
   },
   {
+    name: 'full-pool-keeps-its-last-failure',
+    rule: 'S10',
+    patches: [['core/log/segment-pool.ts', ' || this.#ready.length >= PREPARED) &&', ') &&']],
+    directed: ['core/log/segment-pool.test.ts', 'a pool that a returned segment has filled'],
+  },
+  {
     name: 'reads-wait-for-a-stuck-replica',
     rule: 'M31',
     patches: [['core/node/health/health-monitor.ts', 'replica.applied.sweep();', '']],
