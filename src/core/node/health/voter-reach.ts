@@ -5,7 +5,7 @@ import type { OtherMembers } from '../peers/other-members.ts';
 import { probePeer, probeTarget } from '../peers/probe.ts';
 import { askWhetherHeard } from './ask-health.ts';
 
-/** Pause after a voter has answered. One that has not is asked again at the next check. */
+/** Pause between questions to a voter. If the link to it seems broken, it is asked again at the next check. */
 const ASK_AGAIN_MS = 4_000;
 /** A voter counts as unreachable after this many questions in a row without an answer, while it answers the leader. */
 const FAILURES_MAX = 3;
@@ -70,7 +70,7 @@ export class VoterReach {
     // If the leader does not hear the voter either, the fault is that voter's, and this node must stay ready.
     const isLinkBroken = !isReached && (await this.#isHeardByLeader(id));
     if (isLinkBroken !== undefined) contact.failures = isLinkBroken ? contact.failures + 1 : 0;
-    contact.askAt = options.clock.now() + (isReached ? ASK_AGAIN_MS : 0);
+    contact.askAt = options.clock.now() + (contact.failures === 0 ? ASK_AGAIN_MS : 0);
   }
 
   /** Undefined = unknown, as under a C dqlite leader. */
