@@ -21,6 +21,8 @@ export class IndexWaiters {
   /** Waiters sorted by index; those with the same index are in order of arrival. */
   #waiters: Waiter[] = [];
   index: LogIndex;
+  /** The applied index at which a wait was last given up. The replica counts as stuck for as long as it stays there. */
+  #stuckAt: LogIndex | undefined;
   readonly #onWait: () => void;
 
   /** `onWait` is called when a callback begins to wait. */
@@ -34,12 +36,16 @@ export class IndexWaiters {
   }
 
   /**
-   * Calls `run` when `index` is reached, or at once if it already is. If the replica gets stuck, `giveUp` is called
-   * instead; without it the wait goes on. Returns a function that cancels the wait.
+   * Calls `run` when `index` is reached, or at once if it already is. If the replica is or gets stuck, `giveUp` is
+   * called instead; without it the wait goes on. Returns a function that cancels the wait.
    */
   when(index: LogIndex, run: () => void, giveUp?: () => void): () => void {
     if (index <= this.index) {
       run();
+      return () => undefined;
+    }
+    if (giveUp !== undefined && this.#stuckAt === this.index) {
+      giveUp();
       return () => undefined;
     }
     const waiter: Waiter = { index, run, giveUp, sweptAt: undefined };
@@ -69,6 +75,7 @@ export class IndexWaiters {
       waiter.sweptAt = this.index;
       if (run === undefined || giveUp === undefined || sweptAt !== this.index) continue;
       waiter.run = undefined;
+      this.#stuckAt = this.index;
       giveUp();
     }
     this.#waiters = this.#waiters.filter(({ run }) => run !== undefined);

@@ -34,3 +34,21 @@ test('a wait is given up only when the replica has stopped advancing', () => {
   expect(ran).toEqual(['given up', 'patient']);
   expect(waiters.isEmpty).toBe(true);
 });
+
+test('a stuck replica gives up new waits at once, until it advances', () => {
+  const waiters = new IndexWaiters(logIndex(1));
+  const waitFor = (index: number) => {
+    let state = 'waits';
+    const become = (next: string) => () => {
+      state = next;
+    };
+    waiters.when(logIndex(index), become('ran'), become('given up'));
+    return state;
+  };
+  expect(waitFor(9)).toBe('waits');
+  waiters.sweep();
+  waiters.sweep();
+  expect([waitFor(1), waitFor(9)]).toEqual(['ran', 'given up']);
+  waiters.advance(logIndex(2));
+  expect(waitFor(9)).toBe('waits');
+});

@@ -45,7 +45,7 @@ export function awaitVersion(
   const mayLease =
     condition === 'lease' || (condition === 'leader-index' && read.request.consistency === 'lease');
   const leased = mayLease ? node.reads.leased() : undefined;
-  if (leased !== undefined && !node.reads.isOutOfReach(leased.index)) {
+  if (leased !== undefined) {
     runUnder(leased, read);
     return;
   }
@@ -70,8 +70,7 @@ export function awaitVersion(
     case 'leader-index':
       node.reads.ask((proof) => {
         if (!read.isWaiting) return;
-        if (proof === undefined || node.reads.isOutOfReach(proof.index))
-          read.fail(failures.NOT_LEADER);
+        if (proof === undefined) read.fail(failures.NOT_LEADER);
         else runUnder(proof, read);
       });
   }
