@@ -1,5 +1,6 @@
 export * from './crc32.ts';
 export * from './disk/command.ts';
+export { type CopyPage, DeltaMismatch } from './disk/delta.ts';
 export * from './disk/metadata.ts';
 export * from './disk/snapshot-content.ts';
 export * from './disk/snapshot-meta.ts';
@@ -21,8 +22,8 @@ export type { StatementBatch, TextRun } from './extension/statement-batch.ts';
 export * from './extension/value.ts';
 export * from './extension/who.ts';
 export * from './lz4/frame.ts';
-export * from './lz4/xxhash32.ts';
 export * from './message.ts';
 export * from './message-table.ts';
 export * from './raft/decoder.ts';
 export * from './raft/message.ts';
+export * from './xxhash32.ts';

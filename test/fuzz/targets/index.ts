@@ -3,6 +3,7 @@ import { clientLinkTarget } from './client-link.ts';
 import { clientRequestsTarget } from './client-requests.ts';
 import { clientResponsesTarget } from './client-responses.ts';
 import { databasePagesTarget } from './database-pages.ts';
+import { deltaTarget } from './delta.ts';
 import { directoryTarget } from './directory.ts';
 import {
   commandTarget,
@@ -39,4 +40,5 @@ export const TARGETS: readonly Target[] = [
   sessionTarget,
   clientLinkTarget,
   raftCoreTarget,
+  deltaTarget,
 ];

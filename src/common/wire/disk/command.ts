@@ -7,15 +7,28 @@ import {
   pad8,
   utf8,
 } from '../../base/index.ts';
+import {
+  applyDeltaBody,
+  type CopyPage,
+  DATABASE_HEADER_BYTES,
+  DeltaMismatch,
+  encodeDeltaBody,
+  PAGE_NUMBER_MAX,
+  readDeltaBody,
+} from './delta.ts';
 
 /** Header size of a command in the Raft log: one byte each for format, type and a partial-transaction flag. */
 const HEADER_BYTES = 8;
 const FORMAT = 1;
 const TYPE_OPEN = 1;
 const TYPE_FRAMES = 2;
-/** The highest known command type. Type 3 (UNDO) has no constant, because no code refers to it. */
+/** The highest command type of format 1. Type 3 (UNDO) has no constant, because no code refers to it. */
 const TYPE_CHECKPOINT = 4;
-const PAGE_NUMBER_MAX = 2 ** 31 - 1;
+/** Log format 2 (log-format-2.md) has FRAMES and two types of its own. The rest of its header is the commit time. */
+const FORMAT_2 = 2;
+const TYPE_PART = 5;
+const TYPE_DELTA = 6;
+const TIME_AT = 2;
 /** Third header byte of a log entry that holds only part of a transaction. Other implementations always write 0. */
 const PART = 1;
 /** Greatest length of a database name in the replicated formats, in bytes (fsm.md §1). */
@@ -36,30 +49,70 @@ export interface FramesCommand extends FramesPart {
   readonly database: string;
   /** Page numbers, from 1. If a page occurs several times, its last occurrence has the valid content. */
   readonly pageNumbers: Uint32Array;
-  /** The page images in the order of `pageNumbers`, 4096 bytes each. A view of the entry's data, not a copy. */
+  /** The page images in the order of `pageNumbers`, 4096 bytes each. Whole pages are a view of the entry's data. */
   readonly images: Uint8Array;
 }
 
 /** A decoded command from the Raft log. 'historic' = OPEN, UNDO or CHECKPOINT from old dqlite, which is ignored. */
 export type Command = FramesCommand | { readonly kind: 'historic' };
 
-/** Encodes a transaction's pages as a FRAMES command. `copyPage` writes each page in place, saving a copy (W5). */
-export function encodeFrames(
-  database: string,
-  pageNumbers: ArrayLike<number>,
-  copyPage: (pageNumber: number, target: Uint8Array) => void,
-  part: FramesPart = WHOLE,
-): Uint8Array<ArrayBuffer> {
+/** What a command says about its changes even to a reader that does not have the old pages. */
+export interface CommandOutline extends Omit<FramesCommand, 'kind' | 'images'> {
+  /** Whether `decodeCommand` needs the old contents of `pageNumbers`. */
+  readonly isDelta: boolean;
+  /** The new database header, that is, the first 100 bytes of page 1; undefined if that page does not change. */
+  readonly header: Uint8Array | undefined;
+}
+
+/** Copies a page as it was just before the command. For a page that did not exist, it leaves the zeroes in `target`. */
+export type CopyOldPage = (database: string, pageNumber: number, target: Uint8Array) => void;
+
+function encodeName(database: string): Uint8Array {
   const writer = ByteWriter.pooled();
   writer.utf8(database);
   const name = writer.finish();
-  const count = pageNumbers.length;
-  assert(count > 0, 'a FRAMES command must have at least one page');
   assert(
     name.length > 0 && name.length <= DATABASE_NAME_BYTES_MAX,
     'the database name is empty or too long',
   );
   assert(!name.includes(0), 'the database name contains NUL');
+  return name;
+}
+
+/**
+ * Encodes a whole transaction as a DELTA command, still without its commit time. `pageNumbers` must ascend. Returns
+ * undefined if whole pages are the better encoding.
+ */
+export function encodeDelta(
+  database: string,
+  pageNumbers: ArrayLike<number>,
+  copyOld: CopyPage,
+  copyNew: CopyPage,
+): Uint8Array<ArrayBuffer> | undefined {
+  const name = encodeName(database);
+  const bytes = encodeDeltaBody(
+    HEADER_BYTES + pad8(name.length + 1),
+    pageNumbers,
+    copyOld,
+    copyNew,
+  );
+  if (bytes === undefined) return undefined;
+  bytes[0] = FORMAT_2;
+  bytes[1] = TYPE_DELTA;
+  bytes.set(name, HEADER_BYTES);
+  return bytes;
+}
+
+/** Encodes a transaction's pages as a FRAMES command. `copyPage` writes each page in place, saving a copy (W5). */
+export function encodeFrames(
+  database: string,
+  pageNumbers: ArrayLike<number>,
+  copyPage: CopyPage,
+  part: FramesPart = WHOLE,
+): Uint8Array<ArrayBuffer> {
+  const name = encodeName(database);
+  const count = pageNumbers.length;
+  assert(count > 0, 'a FRAMES command must have at least one page');
   const headerBytes = HEADER_BYTES + pad8(name.length + 1) + 16 + 8 + count * 8;
   const bytes = new Uint8Array(headerBytes + count * PAGE_SIZE_BYTES);
   const view = new DataView(bytes.buffer);
@@ -94,32 +147,117 @@ export function frameImage(frames: FramesCommand, index: number): Uint8Array {
 
 /** Whether the data of a command entry is one of several entries of a transaction. */
 export function isPartOfTransaction(bytes: Uint8Array): boolean {
+  if (isFormat2(bytes)) return bytes[1] === TYPE_PART;
   return bytes[0] === FORMAT && bytes[1] === TYPE_FRAMES && bytes[2] === PART;
 }
 
+export function isFormat2(bytes: Uint8Array): boolean {
+  return bytes[0] === FORMAT_2;
+}
+
+export function isDelta(bytes: Uint8Array): boolean {
+  return isFormat2(bytes) && bytes[1] === TYPE_DELTA;
+}
+
+/** Records the commit time, in ms since 1970, in a command that changes data. The command is then in log format 2. */
+export function stampCommitTime(bytes: Uint8Array, timeMs: number): void {
+  if (isPartOfTransaction(bytes)) bytes[1] = TYPE_PART;
+  bytes[0] = FORMAT_2;
+  let rest = timeMs;
+  for (let at = TIME_AT; at < HEADER_BYTES; at++) {
+    bytes[at] = rest & 255;
+    rest = Math.floor(rest / 256);
+  }
+}
+
+/** The leader's commit time of a command, in ms since 1970; undefined in log format 1. */
+export function commitTimeOf(bytes: Uint8Array): number | undefined {
+  if (!isFormat2(bytes) || bytes.length < HEADER_BYTES) return undefined;
+  let timeMs = 0;
+  for (let at = HEADER_BYTES - 1; at >= TIME_AT; at--) timeMs = timeMs * 256 + bytes[at];
+  return timeMs;
+}
+
+/** About how much memory a command takes once it is applied. Never throws, and does not validate the command. */
+export function expandedBytes(bytes: Uint8Array): number {
+  if (!isDelta(bytes)) return bytes.length;
+  // The number of pages follows the name, in one or two bytes.
+  const at = pad8(bytes.indexOf(0, HEADER_BYTES) + 1);
+  const high = bytes[at] > 127 ? bytes[at + 1] << 7 : 0;
+  return (high | (bytes[at] & 127)) * PAGE_SIZE_BYTES;
+}
+
 /** Whether this version of Quorate knows the format and type of the command in a log entry. */
-export function isKnownCommand([format = 0, type = 0]: Uint8Array): boolean {
-  return format === FORMAT && type >= TYPE_OPEN && type <= TYPE_CHECKPOINT;
+export function isKnownCommand(bytes: Uint8Array): boolean {
+  const type = bytes[1];
+  if (isFormat2(bytes)) return type === TYPE_FRAMES || type === TYPE_PART || type === TYPE_DELTA;
+  return bytes[0] === FORMAT && type >= TYPE_OPEN && type <= TYPE_CHECKPOINT;
 }
 
 /** Throws DecodeError for the data of a command entry that only a newer release can read. */
 export function requireKnownCommand(data: Uint8Array): void {
   if (isKnownCommand(data)) return;
   const [format, type] = data;
-  const what = format === FORMAT ? `type ${type}` : `format ${format}`;
+  const what = format === FORMAT || format === FORMAT_2 ? `type ${type}` : `format ${format}`;
   throw new DecodeError(
     `a log entry has the unknown command ${what}: a newer release of Quorate wrote it`,
   );
 }
 
-/** Decodes the data of a command entry without copying pages. Throws DecodeError on anything unknown. */
-export function decodeCommand(bytes: Uint8Array): Command {
+/** Returns what a command changes; undefined = nothing. Needs no old pages. Throws DecodeError. */
+export function outlineOf(bytes: Uint8Array): CommandOutline | undefined {
+  if (isDelta(bytes)) {
+    const reader = readerAfterHeader(bytes);
+    const database = readDatabaseName(reader);
+    const { pageNumbers, header } = readDeltaBody(bytes, reader.offset);
+    return { database, pageNumbers, header, before: 0, isLast: true, isDelta: true };
+  }
+  const command = decodeCommand(bytes);
+  if (command.kind !== 'frames') return undefined;
+  const { database, pageNumbers, before, isLast } = command;
+  const at = pageNumbers.lastIndexOf(1);
+  const header = at < 0 ? undefined : frameImage(command, at).subarray(0, DATABASE_HEADER_BYTES);
+  return { database, pageNumbers, header, before, isLast, isDelta: false };
+}
+
+/**
+ * Returns the pages that a command of either log format writes. Only a delta needs `copyOld`. Throws DeltaMismatch if
+ * the delta was made from other pages, and DecodeError on anything unknown.
+ */
+export function decodeCommand(bytes: Uint8Array, copyOld?: CopyOldPage): Command {
+  const command = decodeTransiently(bytes, copyOld);
+  if (command.kind !== 'frames' || !isDelta(bytes)) return command;
+  return { ...command, images: command.images.slice() };
+}
+
+/** `decodeCommand` without a copy: the images are valid only until this thread encodes or decodes the next delta. */
+export function decodeTransiently(bytes: Uint8Array, copyOld: CopyOldPage | undefined): Command {
   requireKnownCommand(bytes);
+  const reader = readerAfterHeader(bytes);
+  if (isDelta(bytes)) return decodeDelta(reader, copyOld);
+  const isPart = isPartOfTransaction(bytes);
+  return isPart || bytes[1] === TYPE_FRAMES ? decodeFrames(reader, isPart) : { kind: 'historic' };
+}
+
+function readerAfterHeader(bytes: Uint8Array): ByteReader {
   if (bytes.length < HEADER_BYTES)
     throw new DecodeError(`a log entry of ${bytes.length} bytes is too short to be a command`);
-  if (bytes[1] !== TYPE_FRAMES) return { kind: 'historic' };
-  const isPart = bytes[2] === PART;
-  const reader = new ByteReader(bytes, HEADER_BYTES);
+  return new ByteReader(bytes, HEADER_BYTES);
+}
+
+function decodeDelta(reader: ByteReader, copyOld: CopyOldPage | undefined): FramesCommand {
+  if (copyOld === undefined)
+    throw new DecodeError('a log entry holds a delta, which cannot be read without the old pages');
+  const database = readDatabaseName(reader);
+  const body = readDeltaBody(reader.bytes, reader.offset);
+  const images = applyDeltaBody(body, (number, target) => copyOld(database, number, target));
+  if (images === undefined)
+    throw new DeltaMismatch(`a log entry does not fit the pages of the database ${database}`);
+  const { pageNumbers } = body;
+  return { kind: 'frames', database, pageNumbers, images, before: 0, isLast: true };
+}
+
+function decodeFrames(reader: ByteReader, isPart: boolean): FramesCommand {
   const database = readDatabaseName(reader);
   const before = isPart ? reader.u32() : 0;
   reader.skip(isPart ? 8 : 12);

@@ -99,7 +99,7 @@ describe('commands', () => {
     return bytes;
   };
   it.each([
-    ['format', changed(0, 2)],
+    ['format', changed(0, 3)],
     ['type', changed(1, 5)],
     ['page size', changed(37, 0x20)],
     ['page count', changed(32, 3)],

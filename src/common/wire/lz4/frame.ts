@@ -1,8 +1,8 @@
 import { assert, ByteWriter, DecodeError } from '../../base/index.ts';
 import { type FieldParser, ParsedStream } from '../field-stream.ts';
+import { XxHash32, xxhash32 } from '../xxhash32.ts';
 import { Lz4BlockDecoder } from './block-decoder.ts';
 import { compressedBytesMax, LZ4_WINDOW_BYTES, Lz4BlockEncoder } from './block-encoder.ts';
-import { XxHash32, xxhash32 } from './xxhash32.ts';
 
 const LZ4_MAGIC = 0x184d2204;
 const VERSION = 0x40;

@@ -15,6 +15,16 @@ function round(accumulator: number, input: number): number {
   return Math.imul(rotate((accumulator + Math.imul(input, PRIME2)) | 0, 13), PRIME1);
 }
 
+function merge(a: number, b: number, c: number, d: number): number {
+  return rotate(a, 1) + rotate(b, 7) + rotate(c, 12) + rotate(d, 18);
+}
+
+function avalanche(state: number): number {
+  let hash = Math.imul(state ^ (state >>> 15), PRIME2);
+  hash = Math.imul(hash ^ (hash >>> 13), PRIME3);
+  return (hash ^ (hash >>> 16)) >>> 0;
+}
+
 /** xxHash with 32 bits and seed 0 over a stream of chunks: the checksum of LZ4 frames. */
 export class XxHash32 {
   #a = (PRIME1 + PRIME2) | 0;
@@ -57,9 +67,7 @@ export class XxHash32 {
   digest(): number {
     this.#hashStripes();
     let hash =
-      this.#totalBytes >= STRIPE_BYTES
-        ? rotate(this.#a, 1) + rotate(this.#b, 7) + rotate(this.#c, 12) + rotate(this.#d, 18)
-        : PRIME5;
+      this.#totalBytes >= STRIPE_BYTES ? merge(this.#a, this.#b, this.#c, this.#d) : PRIME5;
     // xxHash32 adds the total length of the input, modulo 2^32.
     hash = (hash + (this.#totalBytes % 2 ** 32)) | 0;
     let at = 0;
@@ -70,13 +78,26 @@ export class XxHash32 {
     for (; at < this.#blockBytes; at++) {
       hash = Math.imul(rotate((hash + Math.imul(this.#block[at], PRIME5)) | 0, 11), PRIME1);
     }
-    hash = Math.imul(hash ^ (hash >>> 15), PRIME2);
-    hash = Math.imul(hash ^ (hash >>> 13), PRIME3);
-    return (hash ^ (hash >>> 16)) >>> 0;
+    return avalanche(hash);
   }
 }
 
 /** xxHash, 32 bits, of one buffer. */
 export function xxhash32(bytes: Uint8Array): number {
   return new XxHash32().update(bytes).digest();
+}
+
+/** `xxhash32` of the words from `start` to `end`, a positive multiple of four. It neither allocates nor copies. */
+export function xxhash32OfWords(words: Int32Array, start: number, end: number): number {
+  let a = (PRIME1 + PRIME2) | 0;
+  let b = PRIME2;
+  let c = 0;
+  let d = -PRIME1 | 0;
+  for (let at = start; at < end; at += 4) {
+    a = round(a, words[at]);
+    b = round(b, words[at + 1]);
+    c = round(c, words[at + 2]);
+    d = round(d, words[at + 3]);
+  }
+  return avalanche((merge(a, b, c, d) + 4 * (end - start)) | 0);
 }
