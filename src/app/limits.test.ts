@@ -114,6 +114,23 @@ const EXERCISES: Record<AdjustableLimit, readonly [value: number, exercise: Exer
   databaseNameBytes: [5, refuses('DATABASE_NAME', 'create table t (x)', 'longer')],
   transactionBytes: [100_000, refuses('TX_TOO_LARGE', LARGE)],
   bufferedResultBytes: [100_000, refuses('RESULT_TOO_LARGE', `${LARGE} returning x`)],
+  statementMemoryBytes: [
+    1_000_000,
+    (limits) => {
+      const world = new World({ limits, cacheBytes: 1_000_000 });
+      world.lead();
+      const request = world.statement('create table t as select length(hex(zeroblob(8000000)))');
+      return world.code(request) === 'SQLITE_NOMEM';
+    },
+  ],
+  temporaryBytes: [
+    1_000_000,
+    refuses(
+      'SQLITE_FULL',
+      `with recursive n(x) as (select 1 union all select x + 1 from n where x < 200)
+      select count(distinct x || hex(zeroblob(60000))) from n`,
+    ),
+  ],
   clientMessageBytes: [
     2000,
     refuses('MESSAGE_TOO_LARGE', `insert into t values ('${'x'.repeat(3000)}')`),

@@ -18,6 +18,9 @@ const HELP = {
   clientMessageBytes: 'maximum size of a statement together with its parameters',
   bufferedResultBytes:
     'maximum size of the result of a RETURNING clause, or of a query in a write transaction',
+  statementMemoryBytes: "maximum memory of one statement, besides SQLite's caches",
+  temporaryBytes:
+    "maximum size of one connection's sorts and temporary tables, beyond four times the size of its database",
   transactionIdleMs: 'how long a transaction can be idle while others are waiting to write',
   transactionTotalMs: 'maximum duration of a transaction',
   writeQueueMs: "how long a write waits for a database's write lock",

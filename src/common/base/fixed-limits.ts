@@ -7,6 +7,7 @@ const REPLICATION = 'it is internal to replication';
 export const FIXED_LIMITS = {
   valueBytes:
     'every member must be able to read every stored value; clientMessageBytes limits what clients send',
+  resultRowBytes: 'a row is sent as one message',
   likePatternBytes: 'a longer pattern could overflow the stack',
   schemaStallMs: 'set stallMs on the migration instead',
   schemaLeaseMs: 'clients renew their leases at a fixed rate',

@@ -1,5 +1,6 @@
 import type { Clock, Random, TemporaryFile } from '../../common/base/index.ts';
 import type { PragmaResult } from '../../common/sql/index.ts';
+import type { AllowanceLimits } from './allowance.ts';
 
 export type { PragmaResult };
 
@@ -18,6 +19,7 @@ export interface EngineOptions {
    * total limit, only one per cache, which is 16 MiB for a temporary table.
    */
   readonly cacheBytes?: number | undefined;
+  readonly limits?: Partial<AllowanceLimits>;
   /** For tests only: makes statements fail halfway. */
   readonly faults?: Faults | undefined;
 }

@@ -96,7 +96,7 @@ export class PackedRowsLoop {
     while (all.count < rows.count) {
       const next = this.#bind(row, end);
       if (next === 0) break;
-      const code = exports.sqlite3_step(at);
+      const code = this.#execution.step(at);
       if (code !== SQLITE.DONE) {
         all.error = this.#execution.errorOf(code);
         exports.sqlite3_reset(at);

@@ -23,8 +23,9 @@ const FCNTL_COMMIT_PHASETWO = 22;
 /** Flags for sqlite3_open_v2: SQLITE_OPEN_READWRITE | CREATE | NOMUTEX. */
 const OPEN_FLAGS = 2 | 4 | 0x8000;
 const OPEN_MAIN_DB = 0x100;
-/** xOpen flags of files kept only temporarily: TEMP_DB | TRANSIENT_DB | MAIN_JOURNAL | TEMP_JOURNAL | SUBJOURNAL. */
-const OPEN_TEMPORARY = 0x3e00;
+const OPEN_MAIN_JOURNAL = 0x800;
+/** xOpen flags of sorts, temporary tables and savepoints: TEMP_DB | TRANSIENT_DB | TEMP_JOURNAL | SUBJOURNAL. */
+const OPEN_TEMPORARY = 0x3600;
 /** POWERSAFE_OVERWRITE | SUBPAGE_READ: SQLite need not journal whole sectors, and may read parts of pages. */
 const DEVICE_CHARACTERISTICS = 0x9000;
 const SECTOR_BYTES = 512;
@@ -116,7 +117,9 @@ export class PageVfs {
 
   #open(name: Pointer, at: Pointer, flags: number): number {
     const handle = this.#opening;
-    if ((flags & OPEN_TEMPORARY) !== 0) return this.#temporary.open(at);
+    // A transaction's journal needs no limit, since it holds each page of the database at most once.
+    if ((flags & OPEN_MAIN_JOURNAL) !== 0) return this.#temporary.open(at);
+    if ((flags & OPEN_TEMPORARY) !== 0) return this.#temporary.openCounted(at);
     if (name === 0 || (flags & OPEN_MAIN_DB) === 0 || handle === undefined) return SQLITE.CANTOPEN;
     this.#opening = undefined;
     this.#files.open(at, this.#methods, handle);

@@ -41,13 +41,13 @@ function importedFunctions(module: WebAssembly.Module): ImportedFunctions {
 
 /**
  * Returns what sqlite3.wasm needs from its environment: memory and time. Every call for files, directories or
- * environment variables is answered with "not supported", so that SQL cannot reach the real file system. `onGrowth` is
+ * environment variables is answered with "not supported", so that SQL cannot reach the real file system. `heap.grown` is
  * called when the memory has a new buffer.
  */
 export function sqliteImports(
   module: WebAssembly.Module,
   options: EngineOptions,
-  onGrowth: () => void,
+  heap: { mayGrowTo(bytes: number): boolean; grown(): void },
 ): { readonly imports: Imports; readonly memory: WebAssembly.Memory } {
   const memory = reserveMemory();
   const env: Record<string, unknown> = { memory };
@@ -61,8 +61,8 @@ export function sqliteImports(
   env.emscripten_get_now = wallMs;
   env.emscripten_get_heap_max = () => MEMORY_PAGES_MAX * wasm.PAGE_BYTES;
   env.emscripten_resize_heap = (bytes: number) => {
-    if (!grow(memory, bytes >>> 0)) return 0;
-    onGrowth();
+    if (!heap.mayGrowTo(bytes >>> 0) || !grow(memory, bytes >>> 0)) return 0;
+    heap.grown();
     return 1;
   };
   env._tzset_js = () => undefined;

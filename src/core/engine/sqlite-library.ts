@@ -1,4 +1,5 @@
 import { assert, baseName, QuorateError, SQLITE } from '../../common/base/index.ts';
+import type { Allowance } from './allowance.ts';
 import { FaultInjector, type InjectorExports } from './fault-injector.ts';
 import type { EngineOptions } from './options.ts';
 import { type Pointer, type SqliteExports, TRANSIENT } from './sqlite-exports.ts';
@@ -6,6 +7,7 @@ import { sqliteImports } from './sqlite-imports.ts';
 import { type NumberFunction, type TypedFunction, trampolines } from './trampolines.ts';
 
 const CONFIG_PAGECACHE = 7;
+const STATUS_MEMORY_USED = 0;
 const CONFIG_LOOKASIDE = 13;
 /** Memory that each connection reserves for short allocations. SQLite's default of 47 KB makes nothing faster. */
 const LOOKASIDE_BYTES = 512;
@@ -55,12 +57,17 @@ export class SqliteLibrary {
   failure: unknown;
   /** The last error of a temporary file. SQLite may ignore it, so it only explains a result code, and fails nothing. */
   temporaryFileError: QuorateError | undefined;
+  /** The allowance of the connection whose statement SQLite is running; undefined between steps. */
+  allowance: Allowance | undefined;
   /** JavaScript callbacks that have a reserved slot in the WASM function table, but are not yet installed in it. */
   readonly #unlinked: TypedFunction[] = [];
   readonly #constants = new Map<string, Pointer>();
 
   constructor(module: WebAssembly.Module, options: EngineOptions) {
-    const { imports, memory } = sqliteImports(module, options, () => this.#refresh());
+    const { imports, memory } = sqliteImports(module, options, {
+      mayGrowTo: (bytes) => this.allowance?.admitsHeap(bytes) ?? true,
+      grown: () => this.#refresh(),
+    });
     this.memory = memory;
     this.#refresh();
     const instance = new WebAssembly.Instance(module, imports);
@@ -95,6 +102,12 @@ export class SqliteLibrary {
     this.bytes = new Uint8Array(this.memory.buffer);
     this.buffer = Buffer.from(this.memory.buffer);
     this.words = new Int32Array(this.memory.buffer);
+  }
+
+  /** The part of the heap that SQLite has allocated. */
+  get usedBytes(): number {
+    this.exports.sqlite3_status(STATUS_MEMORY_USED, this.out, this.out + 4, 0);
+    return this.words[this.out >> 2];
   }
 
   /** Returns memory from SQLite's heap. Throws QuorateError SQLITE_NOMEM. */

@@ -287,7 +287,7 @@ export class Statement {
       if (this.#optimizes) this.#changeBefore = newestChange(this.#execution);
       this.#running = true;
     }
-    const code = this.#exports.sqlite3_step(at);
+    const code = this.#execution.step(at);
     if (this.#execution.file.isInterrupted) this.#failAfterInterrupt(code);
     if (code === SQLITE.ROW) {
       if (this.#logged !== undefined) this.#logReturning();
@@ -416,6 +416,17 @@ export class Statement {
   /** Returns the SQLite type of a column in the current row, as one of `COLUMN_TYPE`. */
   type(column: number): number {
     return this.#exports.sqlite3_column_type(this.#at, this.#source(column));
+  }
+
+  /** Total size of the texts and blobs in the current row. Views of the heap stay valid. */
+  get rowBytes(): number {
+    let bytes = 0;
+    for (let column = 0; column < this.columnCount; column++) {
+      const type = this.type(column);
+      if (type !== COLUMN_TYPE.text && type !== COLUMN_TYPE.blob) continue;
+      bytes += this.#exports.sqlite3_column_bytes(this.#at, this.#source(column));
+    }
+    return bytes;
   }
 
   /** Returns a column of the current row as a double. A large integer is rounded. */

@@ -6,6 +6,7 @@ import {
   SQLITE,
   type TemporaryFile,
 } from '../../common/base/index.ts';
+import { type Allowance, TemporaryLimitError } from './allowance.ts';
 import { OpenFiles } from './open-files.ts';
 import type { Pointer } from './sqlite-exports.ts';
 import { type SqliteLibrary, sqliteError } from './sqlite-library.ts';
@@ -130,6 +131,39 @@ export class BufferedFile {
   }
 }
 
+/** A temporary file that counts against a connection's allowance. */
+class CountedFile extends BufferedFile {
+  readonly #allowance: Allowance;
+  #counted = 0;
+
+  constructor(create: CreateFile, allowance: Allowance) {
+    super(create);
+    this.#allowance = allowance;
+  }
+
+  override write(offset: number, heap: Uint8Array, from: number, count: number): void {
+    const growth = offset + count - this.size;
+    if (growth > 0) this.#allowance.admitFileGrowth(growth);
+    super.write(offset, heap, from, count);
+    this.#count();
+  }
+
+  override truncate(size: number): void {
+    super.truncate(size);
+    this.#count();
+  }
+
+  override close(): void {
+    super.close();
+    this.#count();
+  }
+
+  #count(): void {
+    this.#allowance.countFileGrowth(this.size - this.#counted);
+    this.#counted = this.size;
+  }
+}
+
 export type ByteFile = Readonly<
   Pick<BufferedFile, 'size' | 'read' | 'write' | 'truncate' | 'close'>
 >;
@@ -188,6 +222,12 @@ export class TemporaryFiles {
     return SQLITE.OK;
   }
 
+  /** Like `open`, for a file that counts against the allowance of the running statement's connection. */
+  openCounted(at: Pointer): number {
+    const { allowance } = this.#library;
+    return this.open(at, allowance && new CountedFile(this.#create, allowance));
+  }
+
   /** Wraps a file method. A full or failing disk fails only the statement, because these files hold nothing durable. */
   #function(
     signature: string,
@@ -197,8 +237,8 @@ export class TemporaryFiles {
       try {
         return run(this.#files.get(at), a, b, c);
       } catch (error) {
-        if (!(error instanceof DiskError)) throw error;
-        const failure = temporaryFileError(error);
+        if (!(error instanceof DiskError || error instanceof TemporaryLimitError)) throw error;
+        const failure = error instanceof DiskError ? temporaryFileError(error) : error;
         this.#library.temporaryFileError = failure;
         return must(failure.rawCode);
       }

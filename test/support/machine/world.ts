@@ -137,6 +137,7 @@ type Seal = Extract<FromMachine, { readonly kind: 'seal' }>;
 export interface WorldOptions {
   readonly limits?: Partial<Limits>;
   readonly statementMs?: number;
+  readonly cacheBytes?: number;
   readonly readPlace?: ReadStoredPage;
   /** Gets what a reader on another thread is told. */
   readonly feed?: TestPort<never, DirectoryMessage> | undefined;
@@ -206,6 +207,7 @@ export class World {
       clock: this.clock,
       random: new SeededRandom(1),
       arena: this.arena,
+      cacheBytes: options.cacheBytes,
       statementMs: options.statementMs ?? 0,
       readPlace: options.readPlace && withMemoryFiles(options.readPlace),
       temporaryFile: options.temporaryFile,

@@ -1,10 +1,13 @@
-import { assert, QuorateError, SQLITE } from '../../../common/base/index.ts';
+import { assert, LIMITS, QuorateError, SQLITE } from '../../../common/base/index.ts';
 import { ExtensionRowsWriter, RowSetWriter, type RowsWriter } from '../../../common/wire/index.ts';
 import { COLUMN_TYPE, type Statement } from '../../engine/index.ts';
 import type { RowFormat, RowMode } from '../messages.ts';
 
 /** A trivial query, run first in a transaction, that makes SQLite start its read snapshot and load the schema. */
 export const START_READ = 'SELECT 1 FROM sqlite_schema LIMIT 1';
+
+/** A row has at most 2,000 columns, so it can exceed its limit only if one of its values is larger than this. */
+const LARGE_VALUE_BYTES = LIMITS.resultRowBytes / 2000;
 
 export function rowsWriter(format: RowFormat): RowsWriter {
   return format === 'dqlite' ? new RowSetWriter() : new ExtensionRowsWriter();
@@ -46,7 +49,7 @@ export class StatementRun {
 
   /**
    * Steps until a batch is complete or the statement has finished, and returns the batch, if any. Throws QuorateError:
-   * SQLite's errors, and ROWS_NOT_EXPECTED.
+   * SQLite's errors, RESULT_TOO_LARGE and ROWS_NOT_EXPECTED.
    */
   advance(): Uint8Array | undefined {
     assert(!this.done, 'a finished statement was advanced');
@@ -90,15 +93,26 @@ function writeRow(writer: RowsWriter, statement: Statement, columns: number): vo
         writer.float(statement.double(i));
         break;
       case COLUMN_TYPE.text:
-        writer.text(statement.textBytes(i));
+        writer.text(withinRowLimit(statement, statement.textBytes(i)));
         break;
       case COLUMN_TYPE.blob:
-        writer.blob(statement.blobBytes(i));
+        writer.blob(withinRowLimit(statement, statement.blobBytes(i)));
         break;
       default:
         writer.null();
     }
   }
+}
+
+/** Refuses a row before its first large value is copied. SQLite limits each value of a result, but not their sum. */
+function withinRowLimit(statement: Statement, value: Uint8Array): Uint8Array {
+  if (value.length <= LARGE_VALUE_BYTES || statement.rowBytes <= LIMITS.resultRowBytes)
+    return value;
+  throw new QuorateError(
+    'RESULT_TOO_LARGE',
+    `a row of the result is larger than ${LIMITS.resultRowBytes} bytes: select its large values in separate queries`,
+    { rawCode: SQLITE.TOOBIG },
+  );
 }
 
 export function rowsNotExpected(): QuorateError {

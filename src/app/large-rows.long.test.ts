@@ -1,0 +1,16 @@
+import { expect, onTestFinished, test } from 'vitest';
+import { startNode } from './start-node.ts';
+
+test('a row above resultRowBytes is refused, and the write that returns it is undone', async () => {
+  const node = await startNode({ temporary: true, log: () => undefined });
+  onTestFinished(() => node.close({ handover: false }));
+  const db = node.database('app');
+  await db.execute('create table t (x)');
+  const values = [1, 2, 3].map((at) => `zeroblob(${45_000_000 + at})`);
+  await expect(db.query(`select ${values}`)).rejects.toMatchObject({ code: 'RESULT_TOO_LARGE' });
+  await expect(db.execute(`insert into t values (1) returning ${values}`)).rejects.toMatchObject({
+    code: 'SQLITE_TOOBIG',
+    outcome: 'rolled-back',
+  });
+  expect(await db.query('select x from t')).toEqual([]);
+});

@@ -1,0 +1,66 @@
+import { expect, test } from 'vitest';
+import { EnginePair, one } from '../../../test/support/engine-pair.ts';
+import { TemporaryDisk } from '../../../test/support/temporary-disk.ts';
+
+const MIB = 2 ** 20;
+const SORTED_JOIN = 'select * from t, t as u order by t.b || u.b';
+
+const exceeds = (code: string, limit: string) =>
+  expect.objectContaining({ code, message: expect.stringContaining(limit) });
+
+/** A database of 3 MB, with next to no allowance beyond what its size earns it. */
+function limited() {
+  const disk = new TemporaryDisk();
+  const limits = { temporaryBytes: 100_000, statementMemoryBytes: 16 * MIB };
+  const options = { temporaryFile: () => disk.file(), limits, cacheBytes: MIB };
+  const pair = new EnginePair(options, { cachePages: 16 });
+  pair.write('create table t (a integer primary key, b)');
+  pair.write(`with recursive n(x) as (select 1 union all select x + 1 from n where x < 6000)
+    insert into t select x, randomblob(450) from n`);
+  return { pair, disk };
+}
+
+test('a sorted join without its condition fails early, each time, and leaves no file (E12)', () => {
+  const { pair, disk } = limited();
+  for (let round = 0; round < 3; round++) {
+    const before = disk.written;
+    expect(() => one(pair.writer, SORTED_JOIN)).toThrow(exceeds('SQLITE_FULL', 'temporaryBytes'));
+    expect(disk.written - before).toBeLessThan(16 * MIB);
+    expect(disk.open).toBe(0);
+    expect(one(pair.writer, 'select count(distinct b) from t')).toBe(6000);
+  }
+});
+
+test('work on the whole database fits, also on what its transaction has just added (E12)', () => {
+  const { pair } = limited();
+  const doubling = 'insert into t (b) select randomblob(450) from t;';
+  pair.write(`begin; ${doubling.repeat(3)} create index t_b on t (b); commit`);
+  pair.write('begin; savepoint s; update t set b = randomblob(450); reindex; commit');
+  pair.write('vacuum');
+  expect(one(pair.writer, 'select count(*) from t')).toBe(48_000);
+  expect(pair.problem()).toBe('');
+});
+
+test('temporary tables count together, and only against their own connection (E12)', () => {
+  const { pair } = limited();
+  let copies = 0;
+  expect(() => {
+    for (; copies < 20; copies++) pair.write(`create temp table c${copies} as select * from t`);
+  }).toThrow(exceeds('SQLITE_FULL', 'temporaryBytes'));
+  expect(one(pair.writer, `select count(*) from t natural join c${copies - 1}`)).toBe(6000);
+  expect(one(pair.open({ cachePages: 16 }), 'select count(distinct b) from t')).toBe(6000);
+  pair.write('drop table c0; create temp table again as select * from t limit 3000');
+  pair.write('delete from t where a > 3000');
+});
+
+test('a statement that needs too much memory fails, and repeating it takes no more (E12)', () => {
+  const { pair } = limited();
+  const values = Array.from({ length: 40 }, (_, at) => `hex(zeroblob(${MIB + at}))`);
+  for (const connection of [pair.writer, pair.open({ cachePages: 16 }), pair.writer]) {
+    expect(() => one(connection, `select ${values}`)).toThrow(
+      exceeds('SQLITE_NOMEM', 'statementMemoryBytes'),
+    );
+    expect(pair.engine.memory.buffer.byteLength).toBeLessThan(28 * MIB);
+    expect(one(connection, `select length(${values[0]})`)).toBe(2 * MIB);
+  }
+});
