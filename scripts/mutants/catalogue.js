@@ -14,6 +14,7 @@ import { reads } from './reads.js';
 import { regressions } from './regressions.js';
 import { schema } from './schema.js';
 import { signals } from './signals.js';
+import { space } from './space.js';
 import { transactions } from './transactions.js';
 
 /**
@@ -44,6 +45,7 @@ export const MUTANTS = [
   ...coordination,
   ...backups,
   ...signals,
+  ...space,
   ...regressions,
 ];
 

@@ -14,6 +14,7 @@ import type { Metadata } from '../../common/wire/index.ts';
 import type { PersistOperation, SnapshotInfo } from '../raft/index.ts';
 import { COMMIT_FILE, type CommittedEntry, positionOf } from './commit-file.ts';
 import type { CountingDisk, DiskCounters } from './counting-disk.ts';
+import type { DirectoryUsage } from './directory-usage.ts';
 import { EntryReader } from './entry-reader.ts';
 import { predates, totalBytes } from './file-names.ts';
 import { DurableFloor } from './floor-file.ts';
@@ -28,8 +29,6 @@ import type { SnapshotContent, TakeMemory } from './snapshot-reader.ts';
 import { type SnapshotFileWriter, SnapshotStore } from './snapshot-store.ts';
 import { retryWhileFull } from './whole-file.ts';
 
-/** The floor file (a recent durable log position) is updated after this many bytes have been written. */
-const FLOOR_BYTES = 1024 * 1024;
 /** The commit index is saved to disk once this many periodic checks (`saveCommitIfIdle`) in a row find it unchanged. */
 const IDLE_CALLS = 3;
 
@@ -50,6 +49,8 @@ export interface SnapshotWriter {
   /** Makes the snapshot durable, as the newest one of the directory. Throws DISK_FULL, DISK_FAILED. */
   finish(): Promise<void>;
   abort(): Promise<void>;
+  /** Makes commands wait while more than `bytes` have been appended since the snapshot began, until it ends (L16). */
+  limitAppends(bytes: number): void;
 }
 
 /**
@@ -70,6 +71,7 @@ export class DurableLog {
   readonly #entries: EntryReader;
   readonly #snapshots: SnapshotStore;
   readonly #lock: DiskLock;
+  readonly #segmentBytes: number;
   readonly #queue: PersistQueue;
   #snapshotWriter: SnapshotFileWriter | undefined;
   #closed: Promise<void> | undefined;
@@ -101,6 +103,7 @@ export class DurableLog {
   ) {
     this.#disk = disk;
     this.#lock = lock;
+    this.#segmentBytes = segmentBytes;
     this.pages = loaded.pages;
     this.#metadata = loaded.metadata;
     this.#floor = new DurableFloor(disk, loaded.floor);
@@ -108,7 +111,7 @@ export class DurableLog {
     this.#segments = new SegmentWriter(disk, segmentBytes, loaded, removeOld);
     this.#entries = new EntryReader(disk, this.#segments);
     this.#snapshots = new SnapshotStore(disk, loaded, removeOld);
-    this.#queue = new PersistQueue(this.#segments, disk.counters, {
+    this.#queue = new PersistQueue(this.#segments, {
       alone: (operation) => this.#runAlone(operation),
       saveProgress: () => this.#saveProgressIfPossible(),
     });
@@ -120,23 +123,48 @@ export class DurableLog {
     return this.#segments.lastIndex;
   }
 
+  /** Index of the oldest entry on disk; `lastIndex` + 1 if there is none. */
+  get firstIndex(): number {
+    return this.#segments.closed[0]?.first ?? (this.#snapshots.newest?.index ?? 0) + 1;
+  }
+
   get snapshot(): SnapshotInfo | undefined {
     return this.#snapshots.newest;
   }
 
   statistics(): LogStatistics {
-    const { closed, openBytes, entriesWritten } = this.#segments;
-    const snapshots = this.#snapshots.stored.map(({ file }) => file);
+    const { closed, entriesWritten } = this.#segments;
     return {
-      bytes: totalBytes(closed) + openBytes + totalBytes(snapshots),
+      bytes: this.usage().logBytes,
       closedSegments: closed.length,
-      snapshots: snapshots.length,
+      snapshots: this.#snapshots.stored.length,
       snapshotIndex: this.#snapshots.newest?.index ?? 0,
       checkpointIndex: this.pages.checkpointIndex,
       entriesWritten,
       ...this.#disk.counters,
       state: this.#queue.broken !== undefined ? 'failed' : this.#queue.full ? 'full' : 'ok',
     };
+  }
+
+  usage(): DirectoryUsage {
+    const { closed, openBytes } = this.#segments;
+    const { stored, newest } = this.#snapshots;
+    const writer = this.#snapshotWriter;
+    const isUnfinished = writer !== undefined && writer.snapshot.file.name !== newest?.file.name;
+    return {
+      logBytes: totalBytes(closed) + openBytes + totalBytes(stored.map(({ file }) => file)),
+      snapshotBytes: newest?.file.sizeBytes ?? 0,
+      unfinishedBytes: isUnfinished ? writer.sizeBytes : 0,
+      pageFileBytes: this.pages.fileBytes,
+      pageBytes: this.pages.usedBytes,
+      tableBytes: this.pages.tableBytes,
+      segmentBytes: this.#segmentBytes,
+    };
+  }
+
+  /** See `SegmentWriter.entriesWithin`. */
+  entriesWithin(index: number, bytes: number): number {
+    return this.#segments.entriesWithin(index, bytes);
   }
 
   /** Returns roughly how many bytes of the log lie between the newest snapshot and `index`. */
@@ -179,12 +207,14 @@ export class DurableLog {
 
   /**
    * Starts writing a snapshot of exactly `contentBytes`. Entry `info.index` must be durable (S19). `finish` removes all
-   * but two snapshots, and the closed segments that end at or before `info.index` − `trailing` (L5).
+   * but two snapshots, and the closed segments that end at or before `info.index` − `trailing` (L5). Without
+   * `keepsPrevious`, the previous snapshot stays only if the log still leads from it to the new one.
    */
   async beginSnapshot(
     info: SnapshotInfo,
     contentBytes: number,
     trailing: number,
+    keepsPrevious = true,
   ): Promise<SnapshotWriter> {
     assert(
       info.index <= this.lastIndex,
@@ -198,6 +228,9 @@ export class DurableLog {
         await this.#snapshots.store(file);
         await this.#snapshots.removeOld();
         await this.#segments.removeUpTo(info.index - trailing);
+        const previous = this.#snapshots.stored.at(-2);
+        const isFallback = previous !== undefined && previous.index + 1 >= this.firstIndex;
+        if (!keepsPrevious && !isFallback) await this.#snapshots.removeOld(1);
       });
     });
   }
@@ -206,13 +239,18 @@ export class DurableLog {
    * Starts receiving a leader's snapshot. Finishing it replaces the whole log, after which the caller restores its
    * databases (S14).
    */
-  async beginInstall(info: SnapshotInfo, contentBytes: number): Promise<SnapshotWriter> {
+  async beginInstall(
+    info: SnapshotInfo,
+    contentBytes: number,
+    keepsPrevious = true,
+  ): Promise<SnapshotWriter> {
     return await this.#beginWriter(info, contentBytes, (file) =>
       this.#queue.control(async () => {
         // A full disk in this step is recoverable, because the old log is still intact.
         await this.#prepareToReplace();
         try {
           await fullDiskIsFatal(this.#replaceLog(info, file));
+          if (!keepsPrevious) await this.#snapshots.removeOld(1);
         } catch (error) {
           // Some segments may already be removed. Stop all writes, since only a restart can find out what is left.
           this.#queue.break(diskFailure(error, 'installing a snapshot'));
@@ -328,6 +366,7 @@ export class DurableLog {
     const end = (): void => {
       if (this.#snapshotWriter !== writer) return;
       this.#snapshotWriter = undefined;
+      this.#queue.limitAppends(Number.POSITIVE_INFINITY);
       if (this.#queue.broken === undefined) this.#segments.pool.resume();
     };
     /** Awaits a step of writing the snapshot. On failure, discards the snapshot and throws the step's error. */
@@ -343,7 +382,9 @@ export class DurableLog {
     const file = await orEnd(this.#snapshots.begin(info, contentBytes, freeSpace));
     writer = file;
     this.#snapshotWriter = file;
+    const { appendedBytes } = this.#segments;
     return {
+      limitAppends: (bytes) => this.#queue.limitAppends(appendedBytes + bytes),
       write: (chunk) => orEnd(file.write(chunk)),
       finish: async () => {
         await orEnd(file.finish().then(() => commit(file)));
@@ -363,7 +404,7 @@ export class DurableLog {
 
   async #prepareToReplace(): Promise<void> {
     await this.#segments.rotate();
-    this.#queue.saveProgressAt = 0;
+    this.#queue.saveProgressWhenIdle();
     // If the log may have lost entries, keep the floor file as it is: after a crash, it is the proof of that loss.
     if (this.#mayHaveLostEntries) return;
     // A crash may leave the old log or the new one, so record a durable position (the floor) that both have reached.
@@ -394,7 +435,7 @@ export class DurableLog {
     );
     if (index >= this.lastIndex) return;
     const end = { index, term: this.#segments.terms.at(index) };
-    this.#queue.saveProgressAt = 0;
+    this.#queue.saveProgressWhenIdle();
     await this.#floor.lower({ ...end, metadata: this.#metadata });
     await this.#truncate(operation.from);
   }
@@ -467,8 +508,8 @@ export class DurableLog {
       : lastIndex;
     if (this.#metadata.version === 0) return;
     // Mark the write as due until it succeeds, so that after a full disk it is retried whenever the log is idle.
-    this.#queue.saveProgressAt = 0;
+    this.#queue.saveProgressWhenIdle();
     await this.#floor.write({ index, term: terms.at(lastIndex), metadata: this.#metadata });
-    this.#queue.saveProgressAt = this.#disk.counters.writtenBytes + FLOOR_BYTES;
+    this.#queue.progressSaved();
   }
 }

@@ -1,5 +1,6 @@
 export { loadClusterName, storeClusterName } from './cluster-file.ts';
 export type { CommittedEntry } from './commit-file.ts';
+export type { DirectoryUsage } from './directory-usage.ts';
 export { DirectoryView } from './directory-view.ts';
 export { DurableLog, type LogStatistics, type SnapshotWriter } from './durable-log.ts';
 export { type ExaminedFile, examineSegments, examineSnapshots } from './examine-files.ts';

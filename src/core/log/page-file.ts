@@ -56,6 +56,8 @@ export class PageFile {
   /** Old file positions of pages that compaction has moved. The databases read from them until the checkpoint ends. */
   #moved: number[] = [];
   #unsyncedBytes = 0;
+  /** Length of the file, whose free end is cut off only when the next checkpoint begins. */
+  fileBytes: number;
   /** File positions that must not be reused yet, because older versions of a database still have pages there. */
   #retained = new Int32Array();
   /** File positions of outdated pages that could not be freed yet. The next checkpoint frees those no longer in use. */
@@ -76,15 +78,18 @@ export class PageFile {
     for (const { places } of this.#stored.values()) {
       for (const place of places) if (place !== 0) this.#places.take(place);
     }
+    this.fileBytes = this.sizeBytes;
   }
 
   /**
    * Begins an incremental checkpoint, to which only changed pages are written. `retained` lists the file positions that
-   * older database versions still use, and that must not be reused. Throws DiskError.
+   * older database versions still use, and that must not be reused. With more than `freeBytesMax` unused, the file
+   * is compacted. Throws DiskError.
    */
-  async begin(retained = new Int32Array()): Promise<void> {
+  async begin(retained = new Int32Array(), freeBytesMax = Number.POSITIVE_INFINITY): Promise<void> {
     assert(this.#file === undefined && this.isUsable, 'another checkpoint is being written');
     this.#retained = retained;
+    this.#places.freeMax = freeBytesMax / PAGE_SIZE_BYTES;
     this.#places.rewind();
     const existing = await this.#disk.open(PAGES_NAME, 'write').catch(ignoreMissing);
     this.#file = existing ?? (await this.#disk.open(PAGES_NAME, 'create'));
@@ -108,6 +113,10 @@ export class PageFile {
   /** Minimum length that the file must have to contain all pages in use. */
   get sizeBytes(): number {
     return this.#places.count === 0 ? 0 : this.#places.end * PAGE_SIZE_BYTES;
+  }
+
+  get usedBytes(): number {
+    return this.#places.count * PAGE_SIZE_BYTES;
   }
 
   get isBegun(): boolean {
@@ -145,6 +154,7 @@ export class PageFile {
       }
       await this.#begun.write(first * PAGE_SIZE_BYTES, run.map(image));
     }
+    this.fileBytes = Math.max(this.fileBytes, this.sizeBytes);
     this.#unsyncedBytes += filled.length * PAGE_SIZE_BYTES;
     if (this.#unsyncedBytes >= SYNC_BYTES) await this.#sync();
     return {
@@ -156,7 +166,7 @@ export class PageFile {
   }
 
   /**
-   * Compacts the page file if more than half of it is free, by moving pages of the databases `names` towards its
+   * Compacts the page file if too much of it is free, by moving pages of the databases `names` towards its
    * beginning, so that it can be truncated. Call this after all changed pages are written. Yields the new positions, a
    * few pages at a time. The caller may stop at any time. Throws DiskError.
    */
@@ -382,6 +392,7 @@ export class PageFile {
   /** Gives free space at the end of the file back to the disk. */
   async #shorten(file: DiskFile): Promise<void> {
     await file.truncate(this.#places.end * PAGE_SIZE_BYTES);
+    this.fileBytes = this.sizeBytes;
   }
 
   async #end(unused: readonly number[]): Promise<void> {

@@ -1,16 +1,17 @@
 import { DiskError, QuorateError } from '../../common/base/index.ts';
 import type { PersistOperation } from '../raft/index.ts';
 import type { AppendBatch } from './batch.ts';
-import type { DiskCounters } from './counting-disk.ts';
 import { diskFailure, isFull } from './log-errors.ts';
 import type { SegmentWriter } from './segment-writer.ts';
+
+/** The log's end and the commit index are saved again after this many bytes or entries. */
+const PROGRESS_BYTES = 1024 * 1024;
+const PROGRESS_ENTRIES = 256;
 
 /** Callbacks through which the queue does everything except appends. Calls never overlap. */
 export interface PersistWork {
   alone(operation: Exclude<PersistOperation, { kind: 'append' }>): Promise<void>;
-  /**
-   * Saves the log's durable end and the commit index. Called when idle, once total writes reach `saveProgressAt` bytes.
-   */
+  /** Saves the log's durable end and the commit index. Called when that is due and the queue is idle. */
   saveProgress(): Promise<void>;
 }
 
@@ -29,21 +30,22 @@ type ControlJob = () => Promise<void>;
  */
 export class PersistQueue {
   readonly #segments: SegmentWriter;
-  readonly #counters: DiskCounters;
   readonly #work: PersistWork;
   #queue: (PersistJob | ControlJob)[] = [];
   #working: Promise<void> | undefined;
   /** Whether an append failed for lack of space. Appends that would leave a gap after it are refused. */
   full = false;
-  /** The log's end and commit index are next saved when this many bytes are written in total; 0 = as soon as idle. */
-  saveProgressAt = 0;
+  /** The segment writer's counts at which the log's end and commit index are next saved. */
+  #saveAt = { bytes: 0, entries: 0 };
+  /** Commands wait while the segment writer has appended more bytes than this. */
+  #appendLimit = Number.POSITIVE_INFINITY;
+  #wake: (() => void) | undefined;
   /** The fatal error with which every further call fails; undefined = the log works. */
   broken: unknown;
   #ended = false;
 
-  constructor(segments: SegmentWriter, counters: DiskCounters, work: PersistWork) {
+  constructor(segments: SegmentWriter, work: PersistWork) {
     this.#segments = segments;
-    this.#counters = counters;
     this.#work = work;
   }
 
@@ -52,9 +54,28 @@ export class PersistQueue {
     this.broken ??= error;
   }
 
+  saveProgressWhenIdle(): void {
+    this.#saveAt = { bytes: 0, entries: 0 };
+  }
+
+  progressSaved(): void {
+    const { appendedBytes, entriesWritten } = this.#segments;
+    this.#saveAt = {
+      bytes: appendedBytes + PROGRESS_BYTES,
+      entries: entriesWritten + PROGRESS_ENTRIES,
+    };
+  }
+
+  /** Holds commands back while `SegmentWriter.appendedBytes` exceeds `bytes`, unless other work waits for them (L16). */
+  limitAppends(bytes: number): void {
+    this.#appendLimit = bytes;
+    this.#wake?.();
+  }
+
   /** Stops accepting jobs, and resolves when all queued jobs are done. */
   async end(): Promise<void> {
     this.#ended = true;
+    this.#wake?.();
     await this.#working;
   }
 
@@ -77,6 +98,7 @@ export class PersistQueue {
   #add(job: PersistJob | ControlJob): void {
     this.checkUsable();
     this.#queue.push(job);
+    if (this.#wake !== undefined && !hasOnlyCommands(job)) this.#wake();
     this.#working ??= this.#runAll();
   }
 
@@ -85,13 +107,24 @@ export class PersistQueue {
     // Everything queued in this turn of the event loop shares the first write.
     await Promise.resolve();
     for (let job = this.#queue.shift(); job !== undefined; job = this.#queue.shift()) {
+      while (this.#mustWait(job)) {
+        await new Promise<void>((resolve) => {
+          this.#wake = resolve;
+        });
+        this.#wake = undefined;
+      }
       if (typeof job === 'function') await job();
       else await this.#persist(job);
-      const isIdle = this.#queue.length === 0;
-      if (isIdle && this.#counters.writtenBytes >= this.saveProgressAt)
-        await this.#work.saveProgress();
+      const { appendedBytes, entriesWritten } = this.#segments;
+      const isDue = appendedBytes >= this.#saveAt.bytes || entriesWritten >= this.#saveAt.entries;
+      if (isDue && this.#queue.length === 0) await this.#work.saveProgress();
     }
     this.#working = undefined;
+  }
+
+  #mustWait(job: PersistJob | ControlJob): boolean {
+    if (this.#segments.appendedBytes <= this.#appendLimit || this.#ended) return false;
+    return hasOnlyCommands(job) && this.#queue.every(hasOnlyCommands);
   }
 
   /** Writes one queued `persist` call, and the appends queued right after it, so that they share a sync. */
@@ -151,4 +184,11 @@ export class PersistQueue {
       throw failure;
     }
   }
+}
+
+function hasOnlyCommands(job: PersistJob | ControlJob): boolean {
+  if (typeof job === 'function') return false;
+  return job.operations.every(
+    (each) => each.kind === 'append' && each.entries.every(({ type }) => type === 'command'),
+  );
 }

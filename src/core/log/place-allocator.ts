@@ -1,4 +1,4 @@
-/** Minimum number of adjacent file positions allocated at a time, unless most of the page file is free. */
+/** Minimum number of adjacent file positions allocated at a time, unless too much of the page file is free. */
 const RUN_PLACES = 16;
 /** Number of free positions that the page file may always have without being compacted. */
 const FREE_PLACES = 64;
@@ -8,6 +8,8 @@ export class PlaceAllocator {
   /** One more than the highest file position in use. Only this class may change `end` and `count`. */
   end = 1;
   count = 0;
+  /** Number of free positions above which the file is compacted, even if most of it is in use. */
+  freeMax = Number.POSITIVE_INFINITY;
   /** One byte for each position in the page file; 1 = in use. */
   #taken = new Uint8Array(1024);
   /** File position at which the search for free positions continues. */
@@ -17,11 +19,11 @@ export class PlaceAllocator {
 
   /**
    * Pages at or after this position should move towards the beginning, so that the file can be truncated. Undefined if
-   * less than half of the file is free.
+   * less than half of the file is free, and less than `freeMax`.
    */
   get movedFrom(): number | undefined {
-    const isMostlyFree = this.end > 2 * this.count + FREE_PLACES;
-    return isMostlyFree ? Math.ceil(1.5 * this.count) + FREE_PLACES / 2 : undefined;
+    const allowed = Math.min(this.count, this.freeMax) + FREE_PLACES;
+    return this.end > this.count + allowed ? Math.ceil(this.count + allowed / 2) : undefined;
   }
 
   take(place: number): void {

@@ -54,6 +54,8 @@ export class SegmentWriter {
   #group: WriteGroup | undefined;
   readonly #toClose: OpenSegment[] = [];
   entriesWritten = 0;
+  /** Total size of the batches that were appended. */
+  appendedBytes = 0;
   /** Incremented before and after each truncation or reset, so that readers can detect stale cached entries. */
   truncations = 0;
 
@@ -77,6 +79,16 @@ export class SegmentWriter {
 
   get openBytes(): number {
     return (this.#current?.sizeBytes ?? 0) + this.pool.readyCount * this.#segmentBytes;
+  }
+
+  /** Returns how many entries up to `index` are in the newest segments that have `bytes` together; Infinity = all. */
+  entriesWithin(index: number, bytes: number): number {
+    let left = bytes;
+    for (const { last, sizeBytes } of this.closed.toReversed()) {
+      if (last < index) left -= sizeBytes;
+      if (left < 0) return index - last;
+    }
+    return Number.POSITIVE_INFINITY;
   }
 
   /** Returns the segment that holds the durable entry `index`, under its current file name. */
@@ -131,6 +143,7 @@ export class SegmentWriter {
         const mark = group.chunks.length === 0 ? groupMark(group.end) : 0;
         for (const chunk of encodeBatch(entries, mark)) group.chunks.push(chunk);
         group.end += length;
+        this.appendedBytes += length;
         group.lastIndex += entries.length;
         this.terms.append(first, entries);
       }

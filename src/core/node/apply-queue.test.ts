@@ -222,3 +222,12 @@ test('the machine gets every entry once and in order, whatever happens', async (
   );
   await fc.assert(run, { numRuns: 200 });
 });
+
+test('the machine gets a bounded number of entries, however short they are (N8)', () => {
+  const world = new World();
+  world.node.isAwaited = true;
+  for (let i = 0; i < 1_000; i++) world.commit();
+  expect(world.posted).toHaveLength(256);
+  world.applyQueue.applied(logIndex(256));
+  expect(world.posted).toHaveLength(512);
+});

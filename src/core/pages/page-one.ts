@@ -14,6 +14,11 @@ export function headerPages(pageOne: Uint8Array): number {
   return header(pageOne, 28);
 }
 
+/** Returns the length of the free list from page 1 (offset 36). */
+export function headerFreePages(pageOne: Uint8Array): number {
+  return header(pageOne, 36);
+}
+
 /** Returns the schema number from page 1 (offset 40). */
 export function headerSchema(pageOne: Uint8Array): number {
   return header(pageOne, 40);
@@ -82,7 +87,7 @@ export function sizeAfterUpdate(
 }
 
 /** Throws if a replicated page 1 is invalid for a database of `pages` pages. Deletions are exempt (M10, fsm.md §9). */
-export function checkPageOne(images: Uint8Array, offset: number, pages: number): void {
+function checkPageOne(images: Uint8Array, offset: number, pages: number): void {
   const image = images.subarray(offset, offset + PAGE_SIZE_BYTES);
   const problem = headerPages(image) === 0 ? undefined : pageOneProblem(image, pages);
   if (problem !== undefined)
@@ -107,4 +112,18 @@ export function tooLarge(): QuorateError {
     `the database is too large: the maximum is ${LIMITS.databasePages} pages of ${PAGE_SIZE_BYTES} bytes`,
     { rawCode: 13 },
   );
+}
+
+/** Throws DATABASE_TOO_LARGE or MALFORMED unless the update can end a transaction that leaves `pages` pages. */
+export function checkUpdate(update: PageUpdate, pages: number): void {
+  checkImages(update);
+  if (pages > LIMITS.databasePages) throw tooLarge();
+  let pageOne = -1;
+  for (let i = 0; i < update.pageNumbers.length; i++) {
+    const number = update.pageNumbers[i];
+    if (!(number >= 1))
+      throw new QuorateError('MALFORMED', `a log entry contains the invalid page number ${number}`);
+    if (number === 1) pageOne = i;
+  }
+  if (pageOne >= 0) checkPageOne(update.images, pageOne * PAGE_SIZE_BYTES, pages);
 }

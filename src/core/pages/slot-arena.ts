@@ -9,6 +9,7 @@ import {
 } from '../../common/base/index.ts';
 import { crc32 } from '../../common/wire/index.ts';
 import { createPageCache } from './page-cache.ts';
+import { PageUsage } from './page-usage.ts';
 import { SharedStateAllocator } from './shared-state.ts';
 import {
   ABSENT,
@@ -30,6 +31,8 @@ const SLOTS_MAX = 2 ** 28;
 const CACHE_BYTES_MAX = 512 * 1024 * 1024;
 /** Limit on the page slots set aside for writes that arrive during a checkpoint. More would prolong the next one. */
 const SLOTS_KEPT_MAX = 16_384;
+/** Fewer dirty pages are not worth a checkpoint, however short memory is. */
+const DIRTY_PAGES_MIN = 256;
 /** Bytes of memory needed to track one page of the page file: its checksum and its generation number. */
 const PLACE_BYTES = 12;
 
@@ -68,6 +71,7 @@ export class SlotArena extends SlotMemory {
   #usedBefore: number | undefined;
   /** Allocates the shared memory in which each page store records its committed version and its readers. */
   readonly sharedStates = new SharedStateAllocator();
+  readonly usage = new PageUsage();
   /** Called with each new shared buffer before it is used. Must send the buffer to all reader threads at once (S7). */
   onPart: ((part: MemoryPart) => void) | undefined;
 
@@ -113,6 +117,12 @@ export class SlotArena extends SlotMemory {
   get isLowOnMemory(): boolean {
     const known = (this.#storedBorn.table.length * PLACE_BYTES) / PAGE_SIZE_BYTES;
     return this.#slotsUsed + known > (this.#slotsTarget * 2) / 3 || this.#usedInFile > 0;
+  }
+
+  /** Number of dirty pages from which a checkpoint must free their slots; Infinity = there are enough free ones. */
+  get dirtyPagesMax(): number {
+    if (this.#slotsUsed < this.#slotsTarget) return Number.POSITIVE_INFINITY;
+    return Math.max(DIRTY_PAGES_MIN, this.#slotsTarget / 3);
   }
 
   /** Records how many page slots are in use when a checkpoint begins. The checkpoint frees none until it ends. */

@@ -144,6 +144,18 @@ export class LiveVersions {
     );
   }
 
+  /**
+   * Frees the old positions of pages that have moved within the page file, if nobody reads the database. A later reader
+   * finds the new positions in the table. Otherwise an idle database would keep the file long until its next write.
+   */
+  releaseMoved(published: VersionRecord): void {
+    this.collect();
+    const isRead = published.references > 1 || this.#pins.has(published.generation);
+    if (isRead || this.list.length > 1) return;
+    for (const held of published.held) if (-held >= STORED) this.#arena.free(-held);
+    published.held = published.held.filter((held) => -held < STORED);
+  }
+
   /** Yields the positions in the page file whose pages only old versions still use (P10). */
   *retainedPlaces(): Iterable<number> {
     for (const { held } of this.list)

@@ -151,3 +151,10 @@ test('terms fall only where an operator has set new members', () => {
   expect(() => new LogTail(index(1), fallen, index(0), 0 as Term)).toThrow('must not decrease');
   expect(() => tail.append(entry(4))).toThrow('must not decrease');
 });
+
+test('the number of cached entries is bounded, however short they are', () => {
+  const entries = Array.from({ length: 50_000 }, () => entry(1));
+  const tail = new LogTail(index(1), entries, index(0), 0 as Term);
+  tail.evict(2 ** 24, 50_000);
+  expect(tail.lastIndex - tail.firstCachedIndex).toBeLessThan(20_000);
+});

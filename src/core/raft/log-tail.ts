@@ -7,6 +7,8 @@ import {
 } from '../../common/base/index.ts';
 
 const NO_DATA = new Uint8Array(0);
+/** Limit on the entries whose data is cached. The objects of a short entry take more memory than its bytes. */
+const CACHED_ENTRIES_MAX = 16_384;
 
 /**
  * The newest part of the log, held in memory. Entries before `firstCachedIndex` keep only their type and term, not
@@ -55,7 +57,10 @@ export class LogTail {
 
   #assertTerms(): void {
     let previous = 0;
-    for (const [i, entry] of this.#entries.entries()) {
+    for (let i = 0; i < this.#entries.length; i++) {
+      const entry = this.#entries[i];
+      // Most of a long log is one placeholder, repeated.
+      if (i > 0 && entry === this.#entries[i - 1]) continue;
       // The type of an entry whose data was never loaded is unknown. With term 1 it may be a configuration written by
       // dqlite's recovery tool, the one case in which terms may fall (see `mayFollow`).
       const mayBeRecovery = this.firstIndex + i < this.firstCachedIndex && entry.term === 1;
@@ -152,7 +157,11 @@ export class LogTail {
 
   /** Evicts payloads from memory, oldest first, until `bytesMax` bytes remain. Stops at `index`, which is on disk. */
   evict(bytesMax: number, index: number): void {
-    while (this.bytes > bytesMax && this.firstCachedIndex <= index) {
+    const tooOld = this.lastIndex - CACHED_ENTRIES_MAX;
+    while (
+      (this.bytes > bytesMax || this.firstCachedIndex <= tooOld) &&
+      this.firstCachedIndex <= index
+    ) {
       const position = this.firstCachedIndex - this.firstIndex;
       const { term, type, data } = this.#entries[position];
       this.bytes -= data.length;

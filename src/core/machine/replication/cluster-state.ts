@@ -14,11 +14,13 @@ import { HANDED_OVER, NOT_LEADER } from '../statement/failure.ts';
 import type { MachineDatabase } from '../writer/machine-database.ts';
 import type { MachineParts } from '../writer/parts.ts';
 import { SnapshotRestorer } from './snapshot-restorer.ts';
+import { UsageReporter } from './usage-reporter.ts';
 
 /** Carries out what consensus decides: leadership changes, commits, other leaders' commands, and snapshots. */
 export class ClusterState {
   readonly #state: MachineParts;
   #restorer: SnapshotRestorer | undefined;
+  readonly #usage = new UsageReporter();
   #announcedIndex: LogIndex | undefined;
   #announcedFull = false;
   /** Databases that were created (true) or deleted (false) since the rest of the node was last notified. */
@@ -274,6 +276,8 @@ export class ClusterState {
       port.post({ kind: 'databases', changes: this.#databaseChanges });
       this.#databaseChanges = new Map();
     }
+    // During a restore, the counts include both the old databases and the new ones.
+    if (this.#restorer === undefined) this.#usage.report(this.#state);
     const isMemoryFull = arena.isExceeded;
     const isKnown = applied === this.#announcedIndex && isMemoryFull === this.#announcedFull;
     if (isKnown || applied === 0) return;

@@ -85,11 +85,17 @@ export class SnapshotCuts {
       return;
     }
     if (cut.batches === undefined) {
-      if (isForFile) this.#state.arena.beginCheckpoint();
+      if (isForFile) this.#beginCheckpoint(cut);
       cut.isForFile = isForFile;
       cut.batches = batchesOf(cut.parts, isForFile);
     }
     postChanges(this.#state, id, cut.batches.next(memory).value ?? []);
+  }
+
+  #beginCheckpoint({ parts }: Cut): void {
+    this.#state.arena.beginCheckpoint();
+    for (const { database, pin } of parts)
+      database.store.usage.checkpointGeneration = pin.version.generation;
   }
 
   /** Unpins a snapshot. `stored` is set after a checkpoint, and says where in the page file its pages were written. */

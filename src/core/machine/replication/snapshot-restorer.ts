@@ -42,7 +42,7 @@ export class SnapshotRestorer {
   #error: string | undefined;
   #finished = false;
 
-  constructor(state: MachineState, { id, index, placed }: DecisionOf<'restore-begin'>) {
+  constructor(state: MachineState, { id, index, placed, checksOnly }: DecisionOf<'restore-begin'>) {
     this.#state = state;
     this.id = id;
     this.index = index;
@@ -50,6 +50,7 @@ export class SnapshotRestorer {
     this.#decoder = new SnapshotDecoder({
       database: (name) => this.#begin(name),
       page: (number, image) => {
+        if (checksOnly === true && number > 1) return;
         const built = must(this.#current, 'a snapshot page arrives before its database');
         // List each page only once: a snapshot from C dqlite may contain a page again in its WAL part.
         if (!built.store.isInSlot(number)) built.loaded.push(number);

@@ -1,12 +1,12 @@
 import { expect, it } from 'vitest';
 import { SimulatedDisk } from '../../../../proof/sim/twins/disk.ts';
-import { ProcessClock, Scheduler } from '../../../../proof/sim/twins/scheduler.ts';
+import { TestClock } from '../../../../test/fakes/test-clock.ts';
+import { withMeter } from '../../../../test/support/node/with-meter.ts';
 import { LIMITS, logIndex, SeededRandom } from '../../../common/base/index.ts';
 import { openLog } from '../../log/index.ts';
 import type { ToMachine } from '../../machine/index.ts';
 import { MachineCalls } from '../machine-calls.ts';
 import { Checkpointer } from './checkpointer.ts';
-import type { CuttingNode } from './cut-task.ts';
 
 /** A machine that has applied the first entry, and has no pages. */
 function machineCalls(): MachineCalls {
@@ -28,18 +28,20 @@ function machineCalls(): MachineCalls {
   return calls;
 }
 
-it('a checkpoint begins before the log is durable, and after a full disk the next waits for much more log', async () => {
+it('a checkpoint begins before the log is durable, and after a full disk the next waits for a while', async () => {
   const disk = new SimulatedDisk({ random: new SeededRandom(1) });
   const { log } = await openLog(disk.mount());
   const configuration = { members: [{ id: 1n, address: '10.0.0.1:9001', role: 'voter' }] } as const;
   const entry = await log.bootstrap(configuration);
   log.committed = { index: 1, entry };
+  log.applied = 1;
+  const clock = new TestClock();
   const failures: unknown[] = [];
   const queue = { appliedBytes: 0 };
   const durability = { stored: 0 };
   const node = {
     limits: LIMITS,
-    options: { clock: new ProcessClock(new Scheduler()), snapshot: { checkpointBytes: 10 } },
+    options: { clock, snapshot: { checkpointBytes: 10 } },
     calls: machineCalls(),
     log,
     raft: {
@@ -56,10 +58,11 @@ it('a checkpoint begins before the log is durable, and after a full disk the nex
     replica: { applyQueue: queue },
     notice: { log: (_: string, { reason }: { reason: string }) => failures.push(reason) },
   };
-  const checkpointer = new Checkpointer(node as unknown as CuttingNode);
+  const checkpointer = new Checkpointer(withMeter(node), { isRunning: false });
   const commit = async (times: number): Promise<void> => {
     for (let i = 0; i < times; i++) {
       queue.appliedBytes += 10;
+      clock.advance(1_000);
       checkpointer.check();
       for (let turns = 0; turns < 20; turns++)
         await new Promise((resolve) => setImmediate(resolve));

@@ -6,37 +6,106 @@ import {
 } from '../../../common/base/index.ts';
 import { isFull } from '../../log/index.ts';
 import type { Cut } from '../machine-calls.ts';
-import { CutTask, pause, reportFailure } from './cut-task.ts';
+import { CutTask, type CuttingNode, pause, reportFailure } from './cut-task.ts';
+import {
+  isCheckpointDue,
+  isReplayLong,
+  outdatedBytes,
+  type StorageFacts,
+  shareBytes,
+} from './policy.ts';
 
-/** A checkpoint that finds the disk full is retried after this many normal intervals, to leave space for the log. */
-const FULL_FACTOR = 64;
+/** After a checkpoint has found the disk full, the next one waits this long, to leave the space to the log. */
+const FULL_PAUSE_MS = 30_000;
+const FAILED_PAUSE_MS = 1_000;
+/**
+ * Shortening the page file takes four checkpoints: they free pages, move others, free the old positions, and cut the
+ * file. Readers may delay that, so there are more attempts, with a pause that doubles each time.
+ */
+const SHORTEN_ATTEMPTS = 12;
+const UNPAUSED_ATTEMPTS = 3;
+const SHORTEN_PAUSE_MS = 250;
 
 const FAILED = 'could not write a checkpoint to the page file (quorate-pages)';
 const REFUSED = 'the checkpoint file could not be replaced; the next checkpoint will try again';
 
 /** Periodically writes changed pages to the page file in the background, so that a restart replays little log. */
 export class Checkpointer extends CutTask {
-  /** Value of `appliedBytes` when the last checkpoint began. The distance to the next one counts from there. */
-  #last = 0;
+  /** Applied index from which a checkpoint is due regardless of the policy. */
+  #dueIndex = Number.POSITIVE_INFINITY;
+  #retryAt = Number.NEGATIVE_INFINITY;
+  /** Set while checkpoints are made in order to shorten the page file. `attempts` counts those that moved nothing. */
+  #shortening: { attempts: number; nextAt: number } | undefined;
+  readonly #taker: Pick<CutTask, 'isRunning'>;
   /** True while `exclusively` waits for the running checkpoint, so that no further one starts. */
   #isReserved = false;
 
-  /** Makes a checkpoint due now. Call this after loading a snapshot, so that a restart can use the page file. */
-  makeDue(): void {
-    this.#last = Math.min(this.#last, this.appliedBytes - this.#dueBytes);
+  constructor(node: CuttingNode, taker: Pick<CutTask, 'isRunning'>) {
+    super(node);
+    this.#taker = taker;
   }
 
-  /** Log bytes between checkpoints. At least the size of the page tables, which each checkpoint has to write. */
-  get #dueBytes(): number {
-    return Math.max(this.thresholds.checkpointBytes, this.node.log.pages.tableBytes);
+  /** Makes a checkpoint due now. Call this after loading a snapshot, so that a restart can use the page file. */
+  makeDue(): void {
+    this.#dueIndex = 0;
+  }
+
+  /** Gives the unused part of the page file back to the disk, in the background. */
+  shorten(): void {
+    this.#shortening = { attempts: 0, nextAt: Number.NEGATIVE_INFINITY };
   }
 
   /** Call this when entries were applied or became durable. */
-  check(): void {
-    if (this.running !== undefined || this.isCancelled || this.#isReserved) return;
-    if (this.appliedBytes - this.#last < this.#dueBytes) return;
-    if (!this.node.log.pages.isUsable) return;
-    this.#occupy(this.#run(false));
+  check(facts = this.node.storage.facts()): void {
+    if (this.#mayBegin() && this.#isDue(facts)) this.#occupy(this.#run(false));
+  }
+
+  async prepareRestart(): Promise<void> {
+    if (!isReplayLong(this.node.storage.facts())) return;
+    await this.running;
+    if (this.#mayBegin()) this.#occupy(this.#run(false));
+    await this.running;
+  }
+
+  #mayBegin(): boolean {
+    if (this.running !== undefined || this.isCancelled || this.#isReserved) return false;
+    const { log, storage } = this.node;
+    return log.pages.isUsable && Number.isFinite(storage.thresholds.checkpointBytes);
+  }
+
+  #isDue(facts: StorageFacts): boolean {
+    const { log, options } = this.node;
+    const isWanted =
+      log.applied >= this.#dueIndex ||
+      isCheckpointDue(facts, this.#taker.isRunning) ||
+      // A checkpoint needs an entry in the log (L12).
+      (log.applied >= log.firstIndex && (this.#isCutOff(facts) || this.#isShorteningDue(facts)));
+    return isWanted && options.clock.now() >= this.#retryAt;
+  }
+
+  /** Whether a snapshot has removed the log that a start from the last checkpoint would need. */
+  #isCutOff({ sinceCheckpoint }: StorageFacts): boolean {
+    const { pages, firstIndex } = this.node.log;
+    const { checkpointIndex } = pages;
+    return checkpointIndex > 0 && checkpointIndex < firstIndex && sinceCheckpoint.entries > 0;
+  }
+
+  #isShorteningDue({ files, dataBytes }: StorageFacts): boolean {
+    if (this.#shortening === undefined || this.#taker.isRunning) return false;
+    const { attempts, nextAt } = this.#shortening;
+    const isShort = files.pageFileBytes - dataBytes <= dataBytes / 16 + files.segmentBytes / 4;
+    if (isShort || attempts >= SHORTEN_ATTEMPTS) this.#shortening = undefined;
+    return this.#shortening !== undefined && this.node.options.clock.now() >= nextAt;
+  }
+
+  #planShortening(): void {
+    const { storage, options } = this.node;
+    const facts = storage.facts();
+    if (this.#shortening !== undefined) {
+      const delayed = this.#shortening.attempts++ - UNPAUSED_ATTEMPTS;
+      const pauseMs = delayed < 0 ? 0 : SHORTEN_PAUSE_MS * 2 ** delayed;
+      this.#shortening.nextAt = options.clock.now() + pauseMs;
+    } else if (outdatedBytes(facts) > 2 * shareBytes(facts)) this.shorten();
   }
 
   #occupy(work: Promise<unknown>): void {
@@ -89,20 +158,22 @@ export class Checkpointer extends CutTask {
    * Makes a checkpoint, and returns whether its pages were stored. `isScrubbing` = the old log has just been removed.
    */
   async #run(isScrubbing: boolean): Promise<boolean> {
-    const { calls, log } = this.node;
-    this.#last = this.appliedBytes;
+    const { calls, log, storage, options } = this.node;
+    this.#dueIndex = Number.POSITIVE_INFINITY;
     let cut: Cut | undefined;
     let stored: readonly StoredPages[] | undefined;
     try {
-      cut = await this.cut();
+      cut = await this.cut().finally(() => storage.markCheckpoint());
       stored = await this.#store(cut, isScrubbing);
     } catch (error) {
-      if (isFull(error)) this.#last += FULL_FACTOR * this.thresholds.checkpointBytes;
+      this.#retryAt = options.clock.now() + (isFull(error) ? FULL_PAUSE_MS : FAILED_PAUSE_MS);
+      this.#dueIndex = log.applied + 1;
       if (!this.isCancelled) reportFailure(this.node, FAILED, error);
     } finally {
       if (stored === undefined) await log.pages.abort().catch(() => undefined);
       if (cut !== undefined) calls.releaseCut(cut.id, stored);
     }
+    this.#planShortening();
     return stored !== undefined;
   }
 
@@ -118,7 +189,10 @@ export class Checkpointer extends CutTask {
     // Check this before reading pages, because cancelling releases the database versions that would be read.
     if (this.isCancelled) return undefined;
     const stored: StoredPages[] = [];
-    await log.pages.begin(retainedPlaces);
+    const facts = this.node.storage.facts();
+    const freeBytesMax =
+      this.#shortening === undefined ? shareBytes(facts) / 2 : facts.dataBytes / 32;
+    await log.pages.begin(retainedPlaces, freeBytesMax);
     let changes: readonly ChangedPages[] = [];
     for (;;) {
       const beganAt = clock.now();
@@ -132,6 +206,7 @@ export class Checkpointer extends CutTask {
     // Compaction would leave pages at outdated positions, which only the next checkpoint frees.
     for await (const moved of isScrubbing ? [] : log.pages.move(names)) {
       stored.push(moved);
+      if (this.#shortening !== undefined && moved.numbers.length > 0) this.#shortening.attempts = 0;
       if (this.isCancelled) return undefined;
       // Stop relocating pages in the file: writers need the memory that finishing this checkpoint will free.
       if (replica.applyQueue.isMemoryFull) break;
@@ -150,7 +225,7 @@ export class Checkpointer extends CutTask {
       // A restart cannot use this checkpoint, but keep the written pages in the file so their memory can be freed. The
       // next checkpoint is due at the next applied entry.
       await log.pages.keep(names);
-      this.#last += 1 - this.#dueBytes;
+      this.#dueIndex = index + 1;
     }
     return stored;
   }
@@ -162,7 +237,7 @@ export class Checkpointer extends CutTask {
   #isRestartable(committed: number, index: LogIndex, isScrubbing: boolean): boolean {
     const { log, raft } = this.node;
     const mayBeEmpty = log.pages.hasUnpublishedPages || isScrubbing;
-    const isInLog = !mayBeEmpty || committed > (log.snapshot?.index ?? 0);
+    const isInLog = !mayBeEmpty || committed >= log.firstIndex;
     return committed >= index && isInLog && raft.durability.stored >= committed;
   }
 }

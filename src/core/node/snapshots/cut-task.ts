@@ -1,14 +1,15 @@
 import { type Clock, messageOf, QuorateError } from '../../../common/base/index.ts';
 import type { NodeContext } from '../context.ts';
 import type { Cut } from '../machine-calls.ts';
-import { type SnapshotThresholds, snapshotThresholds } from '../options.ts';
 import type { ClusterName } from '../peers/cluster-name.ts';
 import type { Replica } from '../replica.ts';
+import type { StorageMeter } from './storage-meter.ts';
 
 const REST_MS_MAX = 20;
 
 export interface CuttingNode extends NodeContext {
   readonly replica: Replica;
+  readonly storage: StorageMeter;
   /** The cluster's name. It must be saved to disk before a snapshot or checkpoint covers the entry that set it. */
   readonly cluster: ClusterName;
 }
@@ -16,7 +17,6 @@ export interface CuttingNode extends NodeContext {
 /** Base class of the background tasks that write a consistent state of all databases: snapshots and checkpoints. */
 export abstract class CutTask {
   protected readonly node: CuttingNode;
-  protected readonly thresholds: SnapshotThresholds;
   protected running: Promise<void> | undefined;
   /** While true, no snapshot or checkpoint starts. */
   isCancelled = false;
@@ -25,11 +25,10 @@ export abstract class CutTask {
 
   constructor(node: CuttingNode) {
     this.node = node;
-    this.thresholds = { ...snapshotThresholds(node.limits), ...node.options.snapshot };
   }
 
-  protected get appliedBytes(): number {
-    return this.node.replica.applyQueue.appliedBytes;
+  get isRunning(): boolean {
+    return this.running !== undefined;
   }
 
   protected async cut(): Promise<Cut> {

@@ -34,14 +34,15 @@ export class SnapshotRestore implements SnapshotSink {
     this.#tracker = tracker;
   }
 
-  begin(info: SnapshotInfo, contentBytes: number, pages?: PageFile): void {
+  /** With `checksOnly` no pages are kept, so the restore must begin again before it can be finished. */
+  begin(info: SnapshotInfo, contentBytes: number, pages?: PageFile, checksOnly = false): void {
     this.#pages = pages?.isUsable ? pages : undefined;
     this.#work?.end();
     this.#contentBytes = contentBytes;
     this.#work = this.#tracker.begin(this.#task, 'bytes', contentBytes);
     this.bytes = 0;
     this.#id = this.#calls.nextId();
-    this.#calls.post({ kind: 'restore-begin', id: this.#id, index: info.index });
+    this.#calls.post({ kind: 'restore-begin', id: this.#id, index: info.index, checksOnly });
   }
 
   async placed({ index }: SnapshotInfo, databases: readonly PlacedDatabase[]): Promise<boolean> {

@@ -59,6 +59,12 @@ export class Scrubber {
     if (after < (this.#job?.boundary ?? 0)) this.#archiveLaggedAt = this.#archivedAt;
   }
 
+  /** Returns the last entry that the log of backups has; Infinity = it has not read from this node lately. */
+  archivedTo(): number {
+    const isRecent = this.#node.options.clock.now() - this.#archivedAt < SLOW_ARCHIVE_MS;
+    return isRecent ? this.#archivedTo : Number.POSITIVE_INFINITY;
+  }
+
   /**
    * Starts or continues a scrub. Returns '' if the directory holds nothing that had been deleted by `wanted`, or else
    * what keeps it from that, worded to follow the node's address.
@@ -138,7 +144,7 @@ export class Scrubber {
   #isArchiving(boundary: number): boolean {
     const now = this.#node.options.clock.now();
     if (now - this.#archiveLaggedAt < ARCHIVE_MS) return true;
-    return this.#archivedTo < boundary && now - this.#archivedAt < SLOW_ARCHIVE_MS;
+    return this.archivedTo() < boundary;
   }
 
   async #erasePages(job: ScrubJob): Promise<string> {

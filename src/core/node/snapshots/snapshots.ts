@@ -5,10 +5,14 @@ import type { SnapshotReceiver } from '../peers/incoming-streams.ts';
 import type { SendingNode } from '../peers/transport.ts';
 import { Checkpointer } from './checkpointer.ts';
 import { type CuttingNode, reportFailure } from './cut-task.ts';
+import { fitsTwice, keepsPreviousSnapshot } from './policy.ts';
 import { SnapshotRestore } from './restore.ts';
 import { Scrubber } from './scrubber.ts';
 import { sendSnapshot } from './sender.ts';
 import { SnapshotTaker } from './taker.ts';
+
+/** How long a planned stop waits for its checkpoint. */
+const LAST_CHECKPOINT_MS = 2_000;
 
 type Content = Uint8Array<ArrayBuffer>;
 type SnapshotNode = CuttingNode & SendingNode;
@@ -32,8 +36,11 @@ export class Snapshots {
   constructor(node: SnapshotNode) {
     this.#node = node;
     this.#recovered = node.raft.log.lastIndex;
-    this.#checkpointer = new Checkpointer(node);
-    this.#taker = new SnapshotTaker(node);
+    this.#taker = new SnapshotTaker(node, {
+      archivedTo: () => this.scrubber.archivedTo(),
+      shrunk: () => this.#checkpointer.shorten(),
+    });
+    this.#checkpointer = new Checkpointer(node, this.#taker);
     this.scrubber = new Scrubber(node, this.#taker, this.#checkpointer);
   }
 
@@ -44,8 +51,20 @@ export class Snapshots {
   }
 
   check(): void {
-    if (this.#node.replica.applied.index >= this.#recovered) this.#taker.check();
-    this.#checkpointer.check();
+    const facts = this.#node.storage.facts();
+    if (this.#node.replica.applied.index >= this.#recovered) this.#taker.check(facts);
+    this.#checkpointer.check(facts);
+  }
+
+  /** Waits for a checkpoint, but not for ever: a cut waits for the end of a large transaction, which may never come. */
+  prepareRestart(): Promise<void> {
+    return new Promise((resolve) => {
+      const timer = this.#node.options.clock.after(LAST_CHECKPOINT_MS, resolve);
+      void this.#checkpointer.prepareRestart().then(() => {
+        timer.cancel();
+        resolve();
+      });
+    });
   }
 
   /** Call this after loading the databases at startup or from the leader's snapshot. `bytes` is their total size. */
@@ -89,7 +108,8 @@ export class Snapshots {
 
   /**
    * Receives a snapshot from the leader, writing it both to disk and to new page stores beside the current ones. The
-   * state machine checks the content before it becomes durable, and switches to it only afterwards (S14).
+   * state machine checks the content before it becomes durable, and switches to it only afterwards (S14). If there
+   * is no space for both, the pages are loaded from the new snapshot once it has replaced the old one and the log.
    */
   install(info: SnapshotInfo, contentBytes: number): void {
     const { readable, writable } = new TransformStream<Content, Content>();
@@ -108,14 +128,18 @@ export class Snapshots {
     const task = 'receiving a snapshot from the leader';
     const restore = new SnapshotRestore(calls, task, recorder.work);
     let writer: SnapshotWriter | undefined;
+    const pages = this.#didNotFit ? undefined : log.pages;
+    let loadsLater = false;
     try {
       assert(contentBytes > 0, "the leader's snapshot is empty");
       if (leader !== undefined) await cluster.ask(leader);
       await cluster.store();
       replica.applyQueue.pause();
       await this.cancel();
-      writer = await log.beginInstall(info, contentBytes);
-      restore.begin(info, contentBytes, this.#didNotFit ? undefined : log.pages);
+      const facts = this.#node.storage.facts();
+      loadsLater = !fitsTwice(facts, contentBytes);
+      writer = await log.beginInstall(info, contentBytes, keepsPreviousSnapshot(facts));
+      restore.begin(info, contentBytes, loadsLater ? undefined : pages, loadsLater);
       for await (const bytes of content) {
         await writer.write(bytes);
         await restore.chunk(bytes);
@@ -131,6 +155,10 @@ export class Snapshots {
       return false;
     }
     try {
+      if (loadsLater) {
+        restore.begin(info, contentBytes, pages);
+        for await (const bytes of (await log.readSnapshot(info)).chunks) await restore.chunk(bytes);
+      }
       await restore.finish(true);
       await log.pages.keep();
     } catch (error) {
@@ -166,6 +194,7 @@ export class Snapshots {
     this.#node.counters.snapshotsInstalled++;
     this.#didNotFit = false;
     this.restored(bytes, 0);
+    this.#checkpointer.shorten();
     this.#finishInstall(true);
     this.#node.replica.installed(info);
     this.#node.emit({ kind: 'snapshot', index: info.index, bytes, ms, installed: true });

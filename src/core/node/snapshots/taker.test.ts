@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
 import { SimulatedDisk } from '../../../../proof/sim/twins/disk.ts';
 import { ProcessClock, Scheduler } from '../../../../proof/sim/twins/scheduler.ts';
+import { withMeter } from '../../../../test/support/node/with-meter.ts';
 import {
   type Configuration,
   type Entry,
@@ -15,7 +16,6 @@ import type { FromMachine, ToMachine } from '../../machine/index.ts';
 import type { RaftEvent } from '../../raft/index.ts';
 import { MachineCalls } from '../machine-calls.ts';
 import type { SnapshotThresholds } from '../options.ts';
-import type { CuttingNode } from './cut-task.ts';
 import { SnapshotTaker } from './taker.ts';
 
 const CONFIGURATION: Configuration = {
@@ -95,7 +95,10 @@ async function ahead(thresholds: Partial<SnapshotThresholds> = {}) {
     notice: { log: (what: string) => failures.push(what) },
     fatal: (error: unknown) => failures.push(error),
   };
-  const taker = new SnapshotTaker(node as unknown as CuttingNode);
+  const taker = new SnapshotTaker(withMeter(node), {
+    archivedTo: () => Number.POSITIVE_INFINITY,
+    shrunk: () => undefined,
+  });
   log.applied = 8;
   queue.appliedBytes = 8 * 8;
   taker.check();

@@ -6,50 +6,76 @@ import {
 } from '../../../common/wire/index.ts';
 import type { SnapshotInfo } from '../../raft/index.ts';
 import type { Cut } from '../machine-calls.ts';
-import { CutTask, pause, reportFailure } from './cut-task.ts';
+import { CutTask, type CuttingNode, pause, reportFailure } from './cut-task.ts';
+import {
+  appendableBytes,
+  hasShrunk,
+  isSnapshotDue,
+  keepsPreviousSnapshot,
+  type StorageFacts,
+  spareBytes,
+  trailingBytes,
+} from './policy.ts';
 
 /** After a snapshot fails on a full disk, wait `RETRY_FACTOR` times as long as it took, and at least `RETRY_MS`. */
 const RETRY_MS = 1_000;
 const RETRY_FACTOR = 10;
+/** After the data has shrunk, followers get this long to fetch the log, and further deletions share the snapshot. */
+const SHRUNK_MS = 8_000;
+
+/** What stays beside a new snapshot. */
+interface Retention {
+  readonly trailing: number;
+  readonly keepsPrevious: boolean;
+}
+
+interface TakerNeighbours {
+  /** Returns the last entry that the archiver of backups has; Infinity = none is reading this node's log. */
+  archivedTo(): number;
+  /** Called when a snapshot was taken of data that has shrunk. */
+  shrunk(): void;
+}
 
 /** Writes a snapshot to disk from time to time, in the background, without delaying writers or readers. */
 export class SnapshotTaker extends CutTask {
   #lastIndex = 0;
-  #lastBytes = 0;
-  /** Log index and value of `appliedBytes` from which the thresholds for the next snapshot are counted. */
-  #sinceIndex = 0;
-  #sinceBytes = 0;
+  /** Since when the data has been much smaller than it was. */
+  #shrunkAt: number | undefined;
+  readonly #neighbours: TakerNeighbours;
   /** True while the log deletes unneeded files to free disk space. */
   #isFreeingSpace = false;
   /** Time of the next attempt after a snapshot found no space. */
   #retryAt = 0;
   #wake: (() => void) | undefined;
 
+  constructor(node: CuttingNode, neighbours: TakerNeighbours) {
+    super(node);
+    this.#neighbours = neighbours;
+  }
+
   /**
    * Call this after the state machine has loaded its databases. `bytes` is their total size, and `logBytes` is the size
    * of the log entries applied since the newest snapshot.
    */
   restored(bytes: number, logBytes: number): void {
-    this.#lastIndex = this.node.log.snapshot?.index ?? 0;
-    this.#lastBytes = bytes;
-    this.#countFrom(this.#lastIndex, this.appliedBytes - logBytes);
+    const { log, storage } = this.node;
+    this.#lastIndex = log.snapshot?.index ?? 0;
+    const totals = storage.totals();
+    storage.markSnapshot(
+      { ...totals, entries: this.#lastIndex, logBytes: totals.logBytes - logBytes },
+      // A snapshot that is larger than the data shows that the data has shrunk since.
+      Math.max(bytes, log.usage().snapshotBytes),
+    );
   }
 
-  check(): void {
-    const { entries, logBytes } = this.thresholds;
-    const due =
-      this.node.log.applied - this.#sinceIndex >= entries ||
-      this.#logBytes >= Math.max(logBytes, this.#lastBytes);
-    if (due) this.makeDue();
+  check(facts = this.node.storage.facts()): void {
+    if (isSnapshotDue(facts) || this.#staysShrunk(facts)) this.makeDue();
   }
 
-  get #logBytes(): number {
-    return this.appliedBytes - this.#sinceBytes;
-  }
-
-  #countFrom(index: number, bytes: number = this.appliedBytes): void {
-    this.#sinceIndex = index;
-    this.#sinceBytes = bytes;
+  #staysShrunk(facts: StorageFacts): boolean {
+    const { clock } = this.node.options;
+    this.#shrunkAt = hasShrunk(facts) ? (this.#shrunkAt ?? clock.now()) : undefined;
+    return this.#shrunkAt !== undefined && clock.now() - this.#shrunkAt >= SHRUNK_MS;
   }
 
   /** Takes a snapshot even if none is due. */
@@ -81,7 +107,7 @@ export class SnapshotTaker extends CutTask {
         if (error instanceof QuorateError && error.code === 'DISK_FULL') {
           this.#retryAt =
             clock.now() + Math.max(RETRY_MS, RETRY_FACTOR * (clock.now() - startedAt));
-        } else this.#countFrom(this.node.log.applied);
+        } else this.node.storage.markSnapshot();
         this.#failed(error);
       });
   }
@@ -90,10 +116,16 @@ export class SnapshotTaker extends CutTask {
     if (!this.isCancelled) reportFailure(this.node, 'a snapshot could not be taken', error);
   }
 
-  #deleteOldFiles(): void {
+  /** Frees what a snapshot after shrinking would, when the newest snapshot is at `index` already. */
+  #shrinkWithoutSnapshot(index: LogIndex): void {
+    this.#deleteOldFiles(Math.min(index - 1, this.#neighbours.archivedTo()));
+    this.#neighbours.shrunk();
+  }
+
+  #deleteOldFiles(upTo?: number): void {
     this.#isFreeingSpace = true;
     void this.node.log
-      .freeSpace()
+      .freeSpace(upTo)
       .catch((error: unknown) => this.#failed(error))
       .finally(() => {
         this.#isFreeingSpace = false;
@@ -111,27 +143,35 @@ export class SnapshotTaker extends CutTask {
   }
 
   async #take(isFreeingSpace: boolean): Promise<void> {
-    const { calls, raft, options, counters, consensus } = this.node;
+    const { calls, raft, options, counters, consensus, storage } = this.node;
     const startedAt = options.clock.now();
     const cut = await this.cut();
     const { index } = cut;
-    const { appliedBytes } = this;
-    const trailing = this.#trailing(index);
+    const totals = { ...storage.totals(), entries: index };
+    const facts = storage.facts();
+    const isForShrinking = this.#staysShrunk(facts);
     try {
       this.#checkWanted();
       const snapshot = raft.stateAt(index);
       if (snapshot === undefined || index <= this.#lastIndex) {
-        this.#countFrom(index);
-        if (isFreeingSpace) this.#deleteOldFiles();
+        storage.markSnapshot(totals);
+        if (isForShrinking) this.#shrinkWithoutSnapshot(index);
+        else if (isFreeingSpace) this.#deleteOldFiles();
         return;
       }
       await this.#durable(index);
       const bytes = snapshotContentBytes(cut.databases);
-      await this.#write(cut, snapshot, bytes, trailing);
+      const trailing = this.#trailing(index, facts, isForShrinking);
+      const keepsPrevious = keepsPreviousSnapshot(facts);
+      await this.#write(cut, snapshot, bytes, { trailing, keepsPrevious });
       this.#lastIndex = index;
-      this.#lastBytes = bytes;
-      this.#countFrom(index, appliedBytes);
+      storage.markSnapshot(totals, bytes);
+      if (isForShrinking) this.#neighbours.shrunk();
+      // This snapshot came early and has kept the usual log, so another one has to follow.
+      else if (hasShrunk(facts)) storage.notePeak(facts.peakDataBytes);
       if (this.node.stopping) return;
+      // A previous snapshot that is still a fallback goes only once the new one has been verified (L10).
+      if (!keepsPrevious && this.node.log.statistics().snapshots > 1) this.#deleteOldFiles(0);
       const ms = options.clock.now() - startedAt;
       counters.snapshotsTaken++;
       consensus.step({ kind: 'snapshot-taken', snapshot, trailing });
@@ -156,15 +196,24 @@ export class SnapshotTaker extends CutTask {
     if (this.isCancelled) throw new QuorateError('CANCELLED', 'the snapshot was cancelled');
   }
 
-  async #write(cut: Cut, info: SnapshotInfo, bytes: number, trailing: number): Promise<void> {
-    const { calls, log, cluster, options } = this.node;
+  async #write(
+    cut: Cut,
+    info: SnapshotInfo,
+    bytes: number,
+    { trailing, keepsPrevious }: Retention,
+  ): Promise<void> {
+    const { calls, log, cluster, options, storage } = this.node;
     const { clock, recorder } = options;
-    const outrunBytes = this.#logBytes + Math.max(this.thresholds.logBytes, bytes) / 2;
-    const writer = await log.beginSnapshot(info, bytes, trailing);
+    const hasOlder = log.statistics().snapshots > 1;
+    if (hasOlder && spareBytes(storage.facts()) < 0) await log.freeSpace(0);
+    const before = storage.facts();
+    const writer = await log.beginSnapshot(info, bytes, trailing, keepsPrevious);
+    let written = 0;
     const work = recorder.work.begin('taking a snapshot', 'bytes', bytes);
     const write = async (content: Uint8Array): Promise<void> => {
       await writer.write(content);
       work.advance(content.length);
+      written += content.length;
     };
     try {
       await write(encodeSnapshotHeader(cut.databases.length));
@@ -172,6 +221,10 @@ export class SnapshotTaker extends CutTask {
       for (;;) {
         this.#checkWanted();
         const beganAt = clock.now();
+        const now = storage.facts();
+        // Half of the space is granted bit by bit, so that fast writers slow down instead of stopping.
+        const appendable = appendableBytes(before, now);
+        writer.limitAppends((appendable * (1 + written / bytes)) / 2);
         pieces = await calls.nextPages('read-cut', cut.id, pieces);
         if (pieces.length === 0) break;
         for (const { database, pages, numbers, images } of pieces) {
@@ -180,7 +233,8 @@ export class SnapshotTaker extends CutTask {
         }
         // Pause between chunks of the snapshot, unless the log is growing too fast: new writes pile up in the log and
         // in memory until the snapshot is done.
-        if (this.#logBytes < outrunBytes) await pause(clock, clock.now() - beganAt);
+        const appended = now.sinceSnapshot.logBytes - before.sinceSnapshot.logBytes;
+        if (appended < appendable / 4) await pause(clock, clock.now() - beganAt);
       }
       await cluster.store();
       this.#checkWanted();
@@ -193,10 +247,20 @@ export class SnapshotTaker extends CutTask {
     await writer.finish();
   }
 
-  /** Returns how many entries to keep before a snapshot at `index`, estimated from the average size of recent ones. */
-  #trailing(index: LogIndex): number {
-    const { trailing, trailingBytes } = this.thresholds;
-    const averageBytes = Math.max(1, this.#logBytes / Math.max(1, index - this.#sinceIndex));
-    return Math.min(trailing, Math.floor(trailingBytes / averageBytes));
+  /** Returns how many entries to keep before a snapshot at `index`. */
+  #trailing(index: LogIndex, facts: StorageFacts, isForShrinking: boolean): number {
+    const { thresholds, sinceSnapshot } = facts;
+    const bytes = trailingBytes(facts);
+    // The segments give an exact limit, and the average size of recent entries one within a segment.
+    const averageBytes = Math.max(1, sinceSnapshot.logBytes / Math.max(1, sinceSnapshot.entries));
+    const fitting = Math.min(
+      this.node.log.entriesWithin(index, bytes),
+      Math.floor(bytes / averageBytes),
+    );
+    const wanted = isForShrinking
+      ? Math.min(fitting, index - this.#neighbours.archivedTo())
+      : fitting;
+    // A checkpoint needs an entry in the log (L12).
+    return Math.min(thresholds.trailing, Math.max(1, wanted));
   }
 }

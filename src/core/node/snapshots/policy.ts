@@ -1,0 +1,147 @@
+import { PAGE_SIZE_BYTES } from '../../../common/base/index.ts';
+import type { DirectoryUsage } from '../../log/index.ts';
+import type { SnapshotThresholds } from '../options.ts';
+
+// When checkpoints and snapshots pay, and how much disk space they may take (N9). All functions are pure.
+//
+// While a snapshot is written, the data is on disk three times: in the page file, the old snapshot and the new one.
+// Everything else shares the working space, a quarter each: the log since the snapshot, the log before it, outdated
+// pages, and what arrives during the next snapshot.
+
+/** The open segment, two prepared ones, and the one that a snapshot covers only in part. */
+const FIXED_SEGMENTS = 4;
+/** However short an entry is, it takes memory and time to replay. So it counts as at least this many bytes of log. */
+const ENTRY_BYTES_MIN = 256;
+/** A checkpoint pays once a restart would replay this many changes for each page that the checkpoint has to write. */
+const CHANGES_PER_PAGE = 12;
+/** Whatever a checkpoint costs, it is due when the changed pages add up to this multiple of `checkpointBytes`. */
+const REPLAY_FACTOR_MAX = 48;
+
+/** What has been applied since a checkpoint or snapshot. */
+export interface Backlog {
+  readonly entries: number;
+  readonly logBytes: number;
+  /** Size of the changed pages, counted once for each entry. The time of a replay depends on it in any log format. */
+  readonly changedBytes: number;
+  /** Size of the distinct changed pages. */
+  readonly dirtyBytes: number;
+}
+
+export interface StorageFacts {
+  readonly thresholds: SnapshotThresholds;
+  readonly files: DirectoryUsage;
+  /** Size of the node's files plus the free space of its disk; Infinity = not measured. */
+  readonly capacityBytes: number;
+  readonly dataBytes: number;
+  /** Size of the data at the last snapshot, and the largest size since. */
+  readonly snapshotDataBytes: number;
+  readonly peakDataBytes: number;
+  /** Size of dirty pages from which a checkpoint must free their memory; Infinity = memory is not short. */
+  readonly dirtyBytesMax: number;
+  readonly sinceCheckpoint: Backlog;
+  readonly sinceSnapshot: Backlog;
+}
+
+function configuredWorkingBytes({ thresholds }: StorageFacts): number {
+  return 4 * Math.max(thresholds.logBytes, thresholds.trailingBytes);
+}
+
+/**
+ * The size within which the directory is kept. Large data needs working space in proportion, or a constant amount of
+ * log would cause all of it to be written again.
+ */
+function budgetBytes(facts: StorageFacts): number {
+  const { dataBytes, files, capacityBytes } = facts;
+  const working = Math.max(configuredWorkingBytes(facts), dataBytes / 4);
+  return Math.min(capacityBytes, 3 * dataBytes + working + FIXED_SEGMENTS * files.segmentBytes);
+}
+
+/** Assumes that nothing in the log since the last snapshot can be compressed. */
+function nextSnapshotBytes({ dataBytes, files, sinceSnapshot }: StorageFacts): number {
+  return Math.min(dataBytes, files.snapshotBytes + sinceSnapshot.logBytes);
+}
+
+/** A quarter of the working space. It has a minimum, so that a node on a disk that is too small still makes progress. */
+export function shareBytes(facts: StorageFacts): number {
+  const { dataBytes, files } = facts;
+  const needed = dataBytes + 2 * nextSnapshotBytes(facts) + FIXED_SEGMENTS * files.segmentBytes;
+  return Math.max(budgetBytes(facts) - needed, files.segmentBytes, dataBytes / 8) / 4;
+}
+
+/** What would be left of the budget if a checkpoint and a snapshot were written now. May be negative. */
+export function spareBytes(facts: StorageFacts): number {
+  const { files, sinceCheckpoint } = facts;
+  const pageBytes = Math.max(files.pageFileBytes, files.pageBytes + sinceCheckpoint.dirtyBytes);
+  return budgetBytes(facts) - files.logBytes - pageBytes - nextSnapshotBytes(facts);
+}
+
+/** By how much the page file is larger than the data. */
+export function outdatedBytes({ files, dataBytes }: StorageFacts): number {
+  return files.pageFileBytes - dataBytes;
+}
+
+/** Whether a restart would take noticeably longer than it does right after a checkpoint. */
+export function isReplayLong({ thresholds, files, sinceCheckpoint }: StorageFacts): boolean {
+  return sinceCheckpoint.changedBytes >= Math.max(thresholds.checkpointBytes, files.tableBytes);
+}
+
+export function isCheckpointDue(facts: StorageFacts, isTakingSnapshot: boolean): boolean {
+  const { logBytes, changedBytes, dirtyBytes } = facts.sinceCheckpoint;
+  const { checkpointBytes } = facts.thresholds;
+  // Each checkpoint writes the whole page table.
+  const { tableBytes } = facts.files;
+  if (dirtyBytes >= Math.max(facts.dirtyBytesMax, tableBytes)) return true;
+  // If only one of them fits, the snapshot goes first, because it frees space.
+  if (isTakingSnapshot && spareBytes(facts) < 0) return false;
+  if (logBytes >= Math.max(checkpointBytes, tableBytes)) return true;
+  // The page file holds both versions of each dirty page for a while.
+  if (dirtyBytes >= shareBytes(facts)) return true;
+  const paysAt = Math.min(CHANGES_PER_PAGE * dirtyBytes, REPLAY_FACTOR_MAX * checkpointBytes);
+  return isReplayLong(facts) && changedBytes >= paysAt + CHANGES_PER_PAGE * tableBytes;
+}
+
+export function isSnapshotDue(facts: StorageFacts): boolean {
+  const { thresholds, snapshotDataBytes } = facts;
+  const { entries, logBytes } = facts.sinceSnapshot;
+  if (entries >= thresholds.entries) return true;
+  const share = shareBytes(facts);
+  const spare = spareBytes(facts);
+  // After a catch-up or a large transaction, the snapshot fits only once the page file has been shortened.
+  if (spare < 0 && outdatedBytes(facts) > Math.max(2 * share, logBytes)) return false;
+  const weight = Math.max(logBytes, entries * ENTRY_BYTES_MIN);
+  if (weight >= Math.max(thresholds.logBytes, snapshotDataBytes)) return true;
+  return logBytes >= share / 2 && spare < share;
+}
+
+/** Whether so much data is gone that it pays to write the rest again, only to give disk space back. */
+export function hasShrunk(facts: StorageFacts): boolean {
+  const { dataBytes, peakDataBytes, files } = facts;
+  const worthwhile = Math.min(shareBytes(facts), Math.max(files.segmentBytes, dataBytes / 8));
+  return peakDataBytes - dataBytes >= Math.max(worthwhile, 256 * PAGE_SIZE_BYTES);
+}
+
+/** Size of the log that stays before a new snapshot, for followers that lag. */
+export function trailingBytes(facts: StorageFacts): number {
+  return Math.min(facts.thresholds.trailingBytes, shareBytes(facts));
+}
+
+/** Whether the current snapshot is small enough to stay beside its successor. */
+export function keepsPreviousSnapshot(facts: StorageFacts): boolean {
+  return !hasShrunk(facts) && facts.files.snapshotBytes <= shareBytes(facts) / 4;
+}
+
+/**
+ * Size of the log that may be appended while a snapshot is written, which began with the facts `before`. It is half of
+ * the spare space, since the same changes also reach the page file.
+ */
+export function appendableBytes(before: StorageFacts, now: StorageFacts): number {
+  const gained = Math.max(0, budgetBytes(now) - budgetBytes(before));
+  return (Math.max(spareBytes(before), shareBytes(before)) + gained) / 2;
+}
+
+/** Whether a leader's snapshot of this size fits twice beside the files that it replaces: as a file, and as pages. */
+export function fitsTwice(facts: StorageFacts, contentBytes: number): boolean {
+  const { logBytes, pageFileBytes } = facts.files;
+  const dataBytes = Math.max(facts.dataBytes, contentBytes);
+  return logBytes + pageFileBytes + 2 * contentBytes <= budgetBytes({ ...facts, dataBytes });
+}
