@@ -5,6 +5,7 @@ import { backups } from './backups.js';
 import { bootstrap } from './bootstrap.js';
 import { coordination } from './coordination.js';
 import { log } from './log.js';
+import { logFormat } from './log-format.js';
 import { memory } from './memory.js';
 import { node } from './node.js';
 import { pages } from './pages.js';
@@ -34,6 +35,7 @@ export const PROFILES = ['mixed', 'network', 'disk', 'threads'];
 export const MUTANTS = [
   ...raft,
   ...log,
+  ...logFormat,
   ...node,
   ...reads,
   ...bootstrap,

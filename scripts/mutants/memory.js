@@ -41,8 +41,8 @@ export const memory = [
     patches: [
       [
         'core/node/node.ts',
-        'const storedState = { recovered, starts, remembered, cluster };',
-        'const storedState = { recovered, starts, remembered: new Map(), cluster };',
+        'const storedState = { recovered, starts, remembered, cluster, format };',
+        'const storedState = { recovered, starts, remembered: new Map(), cluster, format };',
       ],
     ],
     directed: [file, 'waits for the only member that has the entries it acknowledged'],

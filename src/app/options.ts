@@ -88,6 +88,12 @@ export interface NodeOptions {
     | { readonly threshold?: number | undefined; readonly trailing?: number | undefined }
     | undefined;
   /**
+   * Format of the Raft log. 2 stores only the changed bytes of each page, and is used once all members allow it. 1 keeps
+   * the cluster on whole pages, and compacts this node's log so that older releases and C dqlite can open its directory
+   * (docs/compatibility.md). Default 2, or 1 in a cluster that came from C dqlite.
+   */
+  readonly raftLogFormat?: 1 | 2 | undefined;
+  /**
    * `false` runs the whole node on the caller's thread. Then a statement may take at most half an election timeout
    * (STATEMENT_TOO_LONG), and other work of the process on that thread delays consensus. Default `true`.
    */

@@ -108,6 +108,8 @@ const TUNING_OPTIONS: Options = {
     'number of log entries between snapshots; default: depends on the size of the log',
   '--snapshot-trailing N':
     'number of log entries that are kept after a snapshot, so that lagging members can catch up',
+  '--raft-log-format 1|2':
+    'with 1, older releases and C dqlite can read the Raft log; default: 2, or 1 in a cluster that came from C dqlite',
   '--threads on|off': 'use worker threads; with "off", everything runs on one thread; default: on',
   '--readers N': 'number of reader threads; default: 2, or 1 if --memory is below 128MiB',
   '--dqlite-reads LEVEL':
@@ -291,6 +293,7 @@ function nodeOptions(input: CommandInput, location: NodeLocation): NodeOptions {
       threshold: input.number('snapshot-threshold', 1, 2 ** 31),
       trailing: input.number('snapshot-trailing', 0, 2 ** 31),
     },
+    raftLogFormat: raftLogFormatOf(input),
     threads: input.choice('threads', ['on', 'off']) !== 'off',
     readers: input.number('readers', 1, 16),
     memoryBytes: input.quantity('memory'),
@@ -333,4 +336,9 @@ function logSink(input: CommandInput): (record: LogRecord) => void {
       : `${time} ${record.level.padEnd(5)} ${recordText(record)}`;
     process.stderr.write(`${line}\n`);
   };
+}
+
+function raftLogFormatOf(input: CommandInput): 1 | 2 | undefined {
+  const format = input.choice('raft-log-format', ['1', '2']);
+  return format && (format === '1' ? 1 : 2);
 }

@@ -64,7 +64,12 @@ function worldOf(options: BackupRunOptions, seed: number, nodes: number): World 
   const calm = drawProfile(streamOf(seed, 'profile'), 'calm');
   // Runs last minutes, and most of their events are heartbeats.
   const timers = { electionTimeoutMs: 3_000, heartbeatMs: 1_000 };
-  return new World(options, seed, { ...calm, ...timers, nodes, addresses: nodes }, options.trace);
+  return new World(
+    options,
+    seed,
+    { ...calm, ...timers, nodes, addresses: nodes, formats: 'format 1' },
+    options.trace,
+  );
 }
 
 /** Runs one seed: a cluster with scheduled backups meets faults of the bucket, its hosts and its network. */

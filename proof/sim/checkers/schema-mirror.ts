@@ -6,10 +6,9 @@ import {
   parseManifest,
 } from '../../../src/common/migration-rules/index.ts';
 import { canonicalSchema, quoteIdentifier } from '../../../src/common/sql/index.ts';
-import { decodeCommand } from '../../../src/common/wire/index.ts';
+import type { FramesCommand } from '../../../src/common/wire/index.ts';
 import { type Connection, Engine } from '../../../src/core/engine/index.ts';
 import { PageStore, SlotArena, sizeAfterUpdate } from '../../../src/core/pages/index.ts';
-import { WholeTransactions } from '../invariants/whole-transactions.ts';
 import { type Cell, EMPTY_VIEW, type SchemaView, type ViewState } from './schema-view.ts';
 
 const CLOCK = { wallMs: () => 0 };
@@ -18,7 +17,6 @@ const HAS_TABLES = "select 1 from sqlite_schema where name = '__quorate_schema_f
 /** A separate replica that applies committed entries and is examined after each. */
 export class SchemaMirror {
   readonly #store = new PageStore(new SlotArena());
-  readonly #whole = new WholeTransactions();
   readonly #database: string;
   readonly #connection: Connection;
   readonly #manifests = new Map<string, readonly ManifestEntry[]>();
@@ -32,10 +30,8 @@ export class SchemaMirror {
   /**
    * Must be called in the order of indexes, once for each. Returns false if the entry does not concern the database.
    */
-  apply(index: LogIndex, bytes: Uint8Array): boolean {
-    const entry = decodeCommand(bytes);
-    const command = entry.kind === 'frames' ? this.#whole.take(entry) : undefined;
-    if (command?.database !== this.#database) return false;
+  apply(index: LogIndex, command: FramesCommand): boolean {
+    if (command.database !== this.#database) return false;
     const { pages } = sizeAfterUpdate(command, this.#store.published.pages);
     this.#store.apply(command, pages, index);
     return true;

@@ -1,5 +1,6 @@
 import { type LogIndex, SeededRandom } from '../../../src/common/base/index.ts';
 import type { ManifestEntry } from '../../../src/common/migration-rules/index.ts';
+import type { FramesCommand } from '../../../src/common/wire/index.ts';
 import { type Connection, Engine } from '../../../src/core/engine/index.ts';
 import { PageStore, SlotArena } from '../../../src/core/pages/index.ts';
 import { misfit } from './schema-fit.ts';
@@ -57,7 +58,7 @@ export class SchemaWitness implements StepContext {
   }
 
   /** Handles a committed command. Must be called in the order of indexes, once for each. Throws Violation. */
-  applies(index: LogIndex, bytes: Uint8Array): void {
+  applies(index: LogIndex, bytes: FramesCommand): void {
     if (!this.#mirror.apply(index, bytes)) return;
     const before = this.#view;
     this.#view = this.#mirror.view();

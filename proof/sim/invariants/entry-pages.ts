@@ -1,8 +1,7 @@
 import type { LogIndex } from '../../../src/common/base/index.ts';
-import { decodeCommand } from '../../../src/common/wire/index.ts';
+import type { FramesCommand } from '../../../src/common/wire/index.ts';
 import { sizeAfterUpdate } from '../../../src/core/pages/index.ts';
 import { Violation } from './violation.ts';
-import { WholeTransactions } from './whole-transactions.ts';
 
 /** The page that SQLite never uses: the one with the lock bytes. */
 const LOCK_BYTE_PAGE = 2 ** 18 + 1;
@@ -10,16 +9,12 @@ const LOCK_BYTE_PAGE = 2 ** 18 + 1;
 /** M10: an entry has all pages by which its database grew, page 1 if the size changes, and none beyond the end. */
 export class EntryPages {
   readonly #sizes = new Map<string, number>();
-  readonly #whole = new WholeTransactions();
   #highest = 0 as LogIndex;
 
   /** Must be called once for each index, in order. Indexes that were seen before are ignored. */
-  check(index: LogIndex, bytes: Uint8Array): void {
+  check(index: LogIndex, command: FramesCommand): void {
     if (index <= this.#highest) return;
     this.#highest = index;
-    const entry = decodeCommand(bytes);
-    const command = entry.kind === 'frames' ? this.#whole.take(entry) : undefined;
-    if (command === undefined) return;
     const { database, pageNumbers } = command;
     const before = this.#sizes.get(database) ?? 0;
     const { pages, deleted } = sizeAfterUpdate(command, before);

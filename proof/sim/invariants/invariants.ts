@@ -7,6 +7,7 @@ import type {
   ReadStoredPage,
   Term,
 } from '../../../src/common/base/index.ts';
+import type { FramesCommand } from '../../../src/common/wire/index.ts';
 import type { Recovered } from '../../../src/core/log/index.ts';
 import { hashEntry, mix } from './entry-hash.ts';
 import { EntryPages } from './entry-pages.ts';
@@ -14,6 +15,7 @@ import { LeaderAnswers, type Moment } from './leader-answers.ts';
 import { ReadLeases } from './read-leases.ts';
 import { ReferenceState } from './reference-state.ts';
 import { Violation } from './violation.ts';
+import { WholePages } from './whole-pages.ts';
 
 export { Violation } from './violation.ts';
 
@@ -50,12 +52,13 @@ export class Invariants {
   /** Committed configurations as text, by index. */
   readonly #configurations = new Map<LogIndex, string>();
   readonly #holders = new Map<NodeId, Holder>();
+  readonly wholePages = new WholePages();
   readonly answers = new LeaderAnswers();
   readonly leases = new ReadLeases();
   #highestCommitted = 0 as LogIndex;
   checks = 0;
-  /** Called for each command when it is first applied, in the order of indexes. */
-  onCommand: ((index: LogIndex, command: Uint8Array) => void) | undefined;
+  /** Called for each transaction when it is first applied, in the order of indexes. */
+  onCommand: ((index: LogIndex, command: FramesCommand) => void) | undefined;
 
   /** Highest index that any node has called committed. */
   get highestCommitted(): LogIndex {
@@ -108,9 +111,11 @@ export class Invariants {
     const known = this.#applied.get(index);
     if (known === undefined) {
       this.#applied.set(index, command);
-      this.#pages.check(index, command);
-      this.#state.apply(index, command);
-      this.onCommand?.(index, command);
+      const whole = this.wholePages.take(index, command);
+      if (whole === undefined) return;
+      this.#pages.check(index, whole);
+      this.#state.apply(index, whole);
+      this.onCommand?.(index, whole);
     } else if (Buffer.compare(known, command) !== 0) {
       throw new Violation('SMS', `${id} applies something else at ${index}`);
     }

@@ -5,11 +5,10 @@ import {
   type ReadStoredPage,
   utf8,
 } from '../../../src/common/base/index.ts';
-import { decodeCommand, frameImage, SnapshotDecoder } from '../../../src/common/wire/index.ts';
+import { type FramesCommand, frameImage, SnapshotDecoder } from '../../../src/common/wire/index.ts';
 import { sizeAfterUpdate } from '../../../src/core/pages/index.ts';
 import { mix } from './entry-hash.ts';
 import { Violation } from './violation.ts';
-import { WholeTransactions } from './whole-transactions.ts';
 
 /**
  * Counters in page 1 that change with every transaction. An entry in which nothing else of that page changes leaves
@@ -23,17 +22,13 @@ const COUNTERS = [24, 92, 96] as const;
  */
 export class ReferenceState {
   readonly #pages = new Map<string, number[]>();
-  readonly #whole = new WholeTransactions();
   /** Index of the last entry that has changed a database, by its name. */
   readonly lastChanges = new Map<string, LogIndex>();
   #hash = 0;
   readonly #history: { readonly index: LogIndex; readonly hash: number }[] = [];
 
   /** In order of indexes, each once. */
-  apply(index: LogIndex, bytes: Uint8Array): void {
-    const entry = decodeCommand(bytes);
-    const command = entry.kind === 'frames' ? this.#whole.take(entry) : undefined;
-    if (command === undefined) return;
+  apply(index: LogIndex, command: FramesCommand): void {
     const { database, pageNumbers } = command;
     const pages = this.#pages.get(database) ?? [];
     const size = sizeAfterUpdate(command, pages.length);

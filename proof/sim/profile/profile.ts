@@ -24,6 +24,8 @@ export interface Profile {
   readonly segmentBytes: number;
   /** Pages in one log entry. Default: the seed draws them, and mostly very few. */
   readonly entryPages?: number | undefined;
+  /** Default: the seed draws 'format 2' or 'switching'. */
+  readonly formats?: FormatPlan | undefined;
   readonly network: NetworkFaults;
   readonly diskLatencyMs: { readonly min: number; readonly max: number };
   readonly ports: PortDelays;
@@ -58,6 +60,18 @@ export interface Profile {
   readonly trial?: Trial | undefined;
 }
 
+/**
+ * The log formats of a run. 'switching': each start of a node draws its setting. 'older joiners': some new members do
+ * not know format 2. 'wrong deltas': programs send some, and one replica finds some. 'timed': commit times are checked.
+ */
+export type FormatPlan =
+  | 'format 1'
+  | 'format 2'
+  | 'switching'
+  | 'older joiners'
+  | 'wrong deltas'
+  | 'timed';
+
 /** Whether `Profile.patience` applies to a node. */
 export function isPatient(id: NodeId): boolean {
   return id % 3n === 1n;
@@ -79,6 +93,7 @@ export const PROFILE_NAMES = [
   'slow-statements',
   'pipelines',
   'signals',
+  'formats',
 ] as const;
 export type ProfileName = (typeof PROFILE_NAMES)[number];
 
@@ -269,6 +284,7 @@ export function drawProfile(random: Random, name: ProfileName = 'mixed'): Profil
         ...still,
         ...timersOf({}),
         trial,
+        formats: 'format 2',
         nodes,
         addresses: nodes + trial.standBys,
         clients: trial.load === 'idle' ? 0 : 2,
@@ -280,6 +296,25 @@ export function drawProfile(random: Random, name: ProfileName = 'mixed'): Profil
         clockSkew: pick(0, 0.01),
         patience: 1,
         faultWeights: {},
+      };
+    }
+    case 'formats': {
+      const formats = pick('switching', 'older joiners', 'wrong deltas', 'wrong deltas', 'timed');
+      const nodes = pick(3, 3, 5);
+      return {
+        ...profile,
+        formats,
+        nodes,
+        addresses: nodes + 1,
+        entryPages: pick(6, 64, 64),
+        wallJumpMs: formats === 'timed' ? YEAR_MS : 0,
+        churnEveryMs: formats === 'wrong deltas' ? 0 : pick(1500, 3000),
+        damageShare: 0,
+        faultEveryMs: pick(1000, 2500),
+        faultWeights: {
+          ...weights('isolate-leader', 'partition', 'transfer', 'power', 'crash-in-call'),
+          kill: 2,
+        },
       };
     }
     case 'clock':

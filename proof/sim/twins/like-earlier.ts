@@ -1,4 +1,4 @@
-import { OLD_NAMES } from '../../../src/common/wire/index.ts';
+import { OLD_NAMES, READS_FORMAT_2 } from '../../../src/common/wire/index.ts';
 import type { NodeRequest, NodeServices, NodeSession } from '../../../src/core/node/index.ts';
 
 /**
@@ -7,13 +7,24 @@ import type { NodeRequest, NodeServices, NodeSession } from '../../../src/core/n
  * a kind, which are then breaking ones, and does not know the request that begins a column change. All else is the present code.
  */
 export function likeEarlier(services: NodeServices): NodeServices {
-  const changed: Partial<NodeServices> = {
-    who: (question) => {
-      const answer = services.who(question);
-      return { ...answer, abilities: answer.abilities & ~OLD_NAMES };
-    },
+  return lacking(OLD_NAMES | READS_FORMAT_2, services, {
     execute: (request, sink) => services.execute(asEarlier(request), sink),
     openSession: (options) => earlierSession(services.openSession(options)),
+  });
+}
+
+/** Returns the services of a node that does not announce `abilities`, with `others` replaced as well. */
+export function lacking(
+  abilities: bigint,
+  services: NodeServices,
+  others: Partial<NodeServices> = {},
+): NodeServices {
+  const changed: Partial<NodeServices> = {
+    ...others,
+    who: (question) => {
+      const answer = services.who(question);
+      return { ...answer, abilities: answer.abilities & ~abilities };
+    },
   };
   return new Proxy(services, {
     get: (target, name) => Reflect.get(changed, name) ?? Reflect.get(target, name),

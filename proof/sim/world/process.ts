@@ -22,6 +22,7 @@ import {
   crc32,
   encodeSnapshotDatabase,
   encodeSnapshotHeader,
+  READS_FORMAT_2,
 } from '../../../src/common/wire/index.ts';
 import type { Recovered } from '../../../src/core/log/index.ts';
 import type {
@@ -43,13 +44,14 @@ import { Witness } from '../invariants/witness.ts';
 import { routesOf } from '../twins/bottlenecks.ts';
 import { type DiskCall, type DiskFault, type DiskView, SimulatedDisk } from '../twins/disk.ts';
 import { likeC } from '../twins/like-c.ts';
-import { likeEarlier } from '../twins/like-earlier.ts';
+import { lacking, likeEarlier } from '../twins/like-earlier.ts';
 import type { SimulatedNetwork } from '../twins/network.ts';
 import { type PortDelays, simulatedPorts } from '../twins/ports.ts';
 import { ProcessClock, type Scheduler } from '../twins/scheduler.ts';
 import { type SlowStatements, StatementTimes } from '../twins/statement-times.ts';
 import { memoryFile, withMemoryFiles } from '../twins/temporary-file.ts';
 import type { TraceHash } from '../twins/trace-hash.ts';
+import type { LogFormats } from './log-formats.ts';
 import { CURRENT_CODE, type NodeCode } from './node-code.ts';
 import { type Arrival, watchedServices } from './watched-services.ts';
 
@@ -91,6 +93,7 @@ export interface Environment {
   startsEarlier(id: NodeId): boolean;
   /** The code of that version; undefined = today's code imitates it. */
   readonly earlierCode: NodeCode | undefined;
+  readonly formats: LogFormats;
   readonly trace: TraceHash;
   log(level: LogLevel, host: string, message: string): void;
   /** Adds a note for readers of the trace. */
@@ -281,6 +284,10 @@ export class SimulatedProcess {
     await this.start('wait');
   }
 
+  get formats(): LogFormats {
+    return this.#environment.formats;
+  }
+
   /** Gives a stopped machine an earlier state of its disk, as from a snapshot. */
   setBack(copy: SimulatedDisk): void {
     assert(!this.running, 'the disk of a machine that runs is not exchanged');
@@ -342,10 +349,11 @@ export class SimulatedProcess {
   }
 
   async #assemble(clock: ProcessClock, mode: 'bootstrap' | 'wait' | 'resume'): Promise<Node> {
-    const { module, random, ports, network, hash } = this.#environment;
+    const { module, random, ports, network, hash, formats } = this.#environment;
     const isEarlier = this.#environment.startsEarlier(this.id);
     const released = isEarlier ? this.#environment.earlierCode : undefined;
     const code = released ?? CURRENT_CODE;
+    const format = formats.starts(this.id);
     const own = new SeededRandom(random.uint32());
     const log = (level: LogLevel, message: string): void => {
       if (clock.alive) this.#environment.log(level, this.address, message);
@@ -421,6 +429,7 @@ export class SimulatedProcess {
         electionTimeoutMs: this.#environment.electionTimeoutMs(this.id),
         heartbeatMs: this.#environment.heartbeatMs,
         start: mode,
+        raftLogFormat: isEarlier || this.#environment.isReticent(this.id) ? 1 : format,
         hasPeers: this.hasPeers,
         snapshot: {
           entries: this.#environment.snapshotEntries,
@@ -442,7 +451,8 @@ export class SimulatedProcess {
         this.#ended(new Error(`node ${this.id} stopped: ${event.reason}`));
       }
     });
-    const services = watchedServices(node, (database) => this.#arrives(clock, database));
+    const watched = watchedServices(node, (database) => this.#arrives(clock, database));
+    const services = formats.isOlder(this.id) ? lacking(READS_FORMAT_2, watched) : watched;
     const server = new code.Server({
       services: isEarlier && !released ? likeEarlier(services) : services,
       hash,
@@ -488,7 +498,8 @@ export class SimulatedProcess {
       stepped: (input, output, raft) => {
         if (!clock.alive) return;
         witness.stepped(input, output, raft);
-        const { invariants } = this.#environment;
+        const { invariants, formats } = this.#environment;
+        this.#guard(() => formats.check(this.id, input));
         this.#guard(() => invariants.leases.check(invariants.highestCommitted));
       },
       sends: (envelopes, raft) => {
@@ -540,7 +551,10 @@ export class SimulatedProcess {
         } else if (message.kind === 'release-cut') cuts.delete(message.id);
         else if (message.kind === 'apply') {
           this.#guard(() => invariants.applies(this.id, message.index, message.command));
-        } else if (message.kind === 'install') {
+          port.post({ ...message, command: this.formats.applied(this.id, message.command) });
+          return;
+        } else if (message.kind === 'install' && message.isProposed !== false) {
+          // A released version has no such field, and proposes all of them.
           const { database, changes } = message;
           const command = must(changes.command, 'a commit without changes');
           seals.set(key({ ...changes, database }), [command]);
@@ -557,6 +571,9 @@ export class SimulatedProcess {
             const entries = seals.get(key(message));
             if (entries === undefined) seals.set(key(message), [message.command]);
             else entries.push(message.command);
+          } else if (message.kind === 'answer' && message.end?.kind === 'failed') {
+            const { failure } = message.end;
+            this.#guard(() => this.formats.checkFailure(this.id, failure.message));
           } else if (message.kind === 'cut') {
             const cut = cuts.get(message.id);
             if (cut !== undefined) {

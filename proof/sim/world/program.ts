@@ -25,6 +25,7 @@ import { ApplicationReads } from '../../../src/core/node/index.ts';
 import { Violation } from '../invariants/violation.ts';
 import { around } from '../profile/fault-plan.ts';
 import { ProcessClock, type Scheduler } from '../twins/scheduler.ts';
+import type { LogFormats } from './log-formats.ts';
 import type { SimulatedProcess } from './process.ts';
 
 /** Delay between the threads of program and consensus, in ms. */
@@ -50,6 +51,7 @@ interface Life {
   readonly confirmations: ApplicationReads;
   readonly reader: ShortReader;
   readonly forks: Forks;
+  readonly formats: LogFormats;
   /** Whether a transaction has ended that may have kept its turn. Turns of an earlier life are gone. */
   mayResume: boolean;
 }
@@ -141,7 +143,14 @@ export class HostingProgram implements InProcessNode {
         applied: () => this.applied,
         ask: (question, done) => this.#ask(question, done),
       });
-      this.#life = { published, confirmations, reader, forks, mayResume: false };
+      this.#life = {
+        published,
+        confirmations,
+        reader,
+        forks,
+        formats: this.#member.formats,
+        mayResume: false,
+      };
     }
     return this.#life;
   }
@@ -201,12 +210,17 @@ type Question = Parameters<NonNullable<SimulatedProcess['node']>['confirm']>[0];
 class HostedTransaction implements LocalTransaction {
   readonly #fork: Fork;
   readonly #life: Life;
-  readonly leave: Fork['leave'];
 
   constructor(fork: Fork, life: Life) {
     this.#fork = fork;
     this.#life = life;
-    this.leave = (drops) => fork.leave(drops);
+  }
+
+  leave(drops?: boolean): ReturnType<Fork['leave']> {
+    const collected = this.#fork.leave(drops);
+    if (collected?.changes.command === undefined) return collected;
+    const command = this.#life.formats.sometimesWrong(collected.changes.command);
+    return { ...collected, changes: { ...collected.changes, command } };
   }
 
   run(query: LocalQuery): ReturnType<LocalTransaction['run']> {

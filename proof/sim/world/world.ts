@@ -30,6 +30,7 @@ import {
 import { Churn } from './churn.ts';
 import { EarlierMembers } from './earlier-members.ts';
 import { Fleet } from './fleet.ts';
+import { LogFormats } from './log-formats.ts';
 import type { NodeCode } from './node-code.ts';
 import type { Environment } from './process.ts';
 import { HostingProgram } from './program.ts';
@@ -108,6 +109,7 @@ export class World {
     const { scheduler, invariants, trace } = this;
     this.network = new SimulatedNetwork(scheduler, this.stream('network'), profile.network, trace);
     this.network.calm();
+    invariants.wholePages.checksTimes = profile.formats === 'timed';
     const mayBeEarlier = only === 'upgrades' ? profile.nodes : 0;
     this.#earlier = new EarlierMembers(
       this.stream('earlier members'),
@@ -142,6 +144,7 @@ export class World {
       isReticent: (id: NodeId) =>
         profile.secondCluster && this.stream(`reticence of ${id}`).uint32() % 2 === 0,
       startsEarlier: (id: NodeId) => this.#earlier.starts(id),
+      formats: new LogFormats(this.stream('log formats'), profile),
       earlierCode: platform.earlierCode,
       trace,
       log: (level: LogLevel, host: string, message: string) => this.#log(level, host, message),

@@ -50,6 +50,7 @@ function clusterFlags(options: StartOptions): Flags {
     '--heartbeat': options.heartbeatMs,
     '--snapshot-threshold': snapshot?.threshold,
     '--snapshot-trailing': snapshot?.trailing,
+    '--raft-log-format': options.raftLogFormat,
     '--memory': memoryBytes && `${Math.floor(memoryBytes / 2 ** 20)}MiB`,
     '--readers': options.readers,
     '--dqlite-reads': options.dqliteReads,

@@ -68,6 +68,7 @@ const OPTIONS: OptionRules<NodeOptions> = {
   dir: TEXT,
   ...COMMON,
   peers: ADDRESSES,
+  raftLogFormat: ['1 or 2', (value) => value === 1 || value === 2],
   moved: BOOLEAN,
   bind: ADDRESS,
   start: oneWord('auto', 'bootstrap', 'wait'),

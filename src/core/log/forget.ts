@@ -3,6 +3,7 @@ import { CLUSTER_FILE } from './cluster-file.ts';
 import { COMMIT_FILE } from './commit-file.ts';
 import { snapshotMetaName, sortListing } from './file-names.ts';
 import { FLOOR_FILE } from './floor-file.ts';
+import { FORMAT_FILE } from './format-file.ts';
 import { MEMBERS_NAME } from './members-file.ts';
 import { START_FILE } from './start-file.ts';
 import { removeDurably } from './whole-file.ts';
@@ -12,7 +13,7 @@ const CLUSTER_FILES = [START_FILE.name, MEMBERS_NAME, CLUSTER_FILE.name];
 /** Removes an earlier node's state files from a directory without a log, so that a new node does not inherit them. */
 export function forgetNode(disk: Disk): Promise<void> {
   const logFiles = [CHECKPOINT_NAME, PAGES_NAME, FLOOR_FILE.name, COMMIT_FILE.name];
-  return removeDurably(disk, [...logFiles, ...CLUSTER_FILES]);
+  return removeDurably(disk, [...logFiles, FORMAT_FILE.name, ...CLUSTER_FILES]);
 }
 
 /** Removes the records of past starts, members and cluster name, when a node creates a new cluster from its data. */

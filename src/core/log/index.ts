@@ -6,6 +6,7 @@ export { DurableLog, type LogStatistics, type SnapshotWriter } from './durable-l
 export { type ExaminedFile, examineSegments, examineSnapshots } from './examine-files.ts';
 export { sortListing } from './file-names.ts';
 export { forgetNode, removeLog } from './forget.ts';
+export { type FormatRecord, loadFormatRecord, storeFormatRecord } from './format-file.ts';
 export { loadFounder, storeFounder } from './founder-file.ts';
 export { findCheckpoint, type LoadedDirectory, type Recovered } from './load-directory.ts';
 export { diskFailure, isFull } from './log-errors.ts';

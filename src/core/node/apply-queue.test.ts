@@ -26,6 +26,7 @@ class World {
     this.node = {
       options: { clock: this.clock },
       limits: { logMemoryBytes: 4 * memoryBytes },
+      logFormat: { sawCommand: () => undefined },
       calls: { post },
       log: this.#durableLog(readMs),
       isAwaited: false,

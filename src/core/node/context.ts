@@ -25,6 +25,16 @@ export interface NodeContext {
     readonly isDiskFull: boolean;
     step(event: RaftEvent): void;
   };
+  /** See `LogFormat`. */
+  readonly logFormat: {
+    readonly abilities: bigint;
+    readonly writesFormat2: boolean;
+    readonly commitMs: number;
+    prepare(command: Uint8Array): boolean;
+    sawCommand(command: Uint8Array): void;
+    sawTime(commitMs: number): void;
+    store(): Promise<void>;
+  };
   readonly members: readonly Member[];
   /** The current leader according to the Raft core. */
   readonly leader: LeaderHint | undefined;

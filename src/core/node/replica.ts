@@ -171,8 +171,8 @@ export class Replica {
   }
 
   /** Called when a snapshot from the leader is both on disk and loaded into the state machine. */
-  installed(info: SnapshotInfo): void {
-    this.outcomes.snapshot(info.index, info.term);
+  installed(info: SnapshotInfo, isRepair: boolean): void {
+    if (!isRepair) this.outcomes.snapshot(info.index, info.term);
     this.applyQueue.resume(info.index);
     this.advance(info.index);
   }

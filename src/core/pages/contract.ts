@@ -88,6 +88,8 @@ export interface Seal {
   readonly version: Version;
   /** The changed pages, ascending; at least one. Never the lock-byte page; always page 1 if the size changed (M10). */
   readonly pageNumbers: Int32Array;
+  /** The version that these changes follow. Its pages can be read until they are committed or reverted. */
+  readonly base: Version;
   /** Copies a changed page into `target`. Invalid once these changes are reverted or a newer version is committed. */
   copyPage(pageNumber: number, target: Uint8Array): void;
 }

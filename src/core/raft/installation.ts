@@ -12,7 +12,8 @@ export function considerInstall(raft: RaftState, from: Peer, message: InstallSna
   }
   const { lastIndex, lastTerm } = message;
   const known = raft.log.termOf(lastIndex);
-  if (lastIndex <= raft.commit || known === lastTerm) {
+  const isInLog = lastIndex <= raft.commit || known === lastTerm;
+  if (isInLog) {
     // This node already has everything in the snapshot, which contains only committed entries.
     if (known !== undefined && known !== lastTerm) {
       raft.fail(
@@ -24,22 +25,39 @@ export function considerInstall(raft: RaftState, from: Peer, message: InstallSna
     if (lastIndex > raft.leaderCommit) raft.leaderCommit = lastIndex;
     followCommit(raft);
     accept(raft, from);
-    raft.effect({ kind: 'skip-install' });
-    return;
+    if (!repairs(raft, lastIndex)) {
+      raft.effect({ kind: 'skip-install' });
+      return;
+    }
   }
   const { configurationIndex, configuration } = message;
   const snapshot = { index: lastIndex, term: lastTerm, configurationIndex, configuration };
-  raft.installation = { from, snapshot };
+  raft.installation = { from, snapshot, isRepair: isInLog };
   raft.effect({ kind: 'install', snapshot, contentBytes: message.dataLength });
 }
 
-/** Called when receiving a snapshot has ended. If `ok`, it has replaced the log and the state machine's data. */
+/** Whether a snapshot at `index` takes the state machine past the entry at which it is stuck, into the durable log. */
+function repairs(
+  { divergedAt, snapshot, commit, durability }: RaftState,
+  index: LogIndex,
+): boolean {
+  if (divergedAt === undefined || index > Math.min(commit, durability.stored)) return false;
+  return index >= Math.max(divergedAt, snapshot?.index ?? 0);
+}
+
+/** Called when receiving a snapshot has ended. If `ok`, it has replaced the state machine's data. */
 export function onInstallFinished(raft: RaftState, ok: boolean): void {
   const { installation } = raft;
   if (installation === undefined) return;
   raft.installation = undefined;
   raft.resetElectionTimer();
-  const { from, snapshot } = installation;
+  const { from, snapshot, isRepair } = installation;
+  if (ok) raft.divergedAt = undefined;
+  if (isRepair) {
+    // The whole log stays, since this node may have acknowledged entries after the snapshot (M33).
+    if (ok) onSnapshotTaken(raft, snapshot, snapshot.index);
+    return;
+  }
   if (ok) adopt(raft, snapshot);
   const current = raft.role === 'follower' && raft.leader === from.id;
   if (!current) return;

@@ -129,8 +129,12 @@ export class RaftState {
   candidacy: Candidacy | undefined;
   leadership: Leadership | undefined;
   transfer: Transfer | undefined;
-  /** The snapshot that is being received, and the leader that sends it. */
-  installation: { readonly from: Peer; readonly snapshot: SnapshotInfo } | undefined;
+  /** The snapshot that is being received, and the leader that sends it. A repair replaces only the databases. */
+  installation:
+    | { readonly from: Peer; readonly snapshot: SnapshotInfo; readonly isRepair: boolean }
+    | undefined;
+  /** The committed entry that the state machine cannot apply, until a snapshot has taken it past that entry (M33). */
+  divergedAt: LogIndex | undefined;
 
   /** On a follower: up to this index the log is known to equal the leader's. */
   verified = 0 as LogIndex;

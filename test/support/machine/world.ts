@@ -313,7 +313,16 @@ export class World {
     const request = ++this.#request;
     const { database } = of;
     const end = keeps ? 'commit and keep' : 'commit';
-    this.send({ kind: 'install', session, request, database, changes, format: 'extension', end });
+    this.send({
+      kind: 'install',
+      isProposed: true,
+      session,
+      request,
+      database,
+      changes,
+      format: 'extension',
+      end,
+    });
     return must(this.last(request), 'an installation without an answer');
   }
 

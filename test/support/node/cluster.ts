@@ -67,6 +67,11 @@ export class Process {
   reader: FakeReader | undefined;
   store = new FakeStore();
   electionTimeoutMs = 100;
+  raftLogFormat: NodeOptions['raftLogFormat'];
+  /** Error of the wall clock. */
+  wallOffsetMs = 0;
+  /** With SQLite: the pages of the databases. */
+  directory: NodeOptions['directory'] | undefined;
   /** For how long each of the next requests keeps the SQL thread busy. */
   readonly statementMs: number[] = [];
   readonly events: NodeEvent[] = [];
@@ -122,7 +127,7 @@ export class Cluster {
 
   async start(id: NodeId, start: NodeOptions['start']): Promise<Node> {
     const process = this.process(id);
-    process.clock = new ProcessClock(this.scheduler);
+    process.clock = new ProcessClock(this.scheduler, 1, () => process.wallOffsetMs);
     process.store = new FakeStore();
     const { clock, address } = process;
     const network = this.network.at(address);
@@ -149,6 +154,7 @@ export class Cluster {
       const arena = new SlotArena({ poison: true, ...memory });
       const readPlace = readerOf(process.disk);
       const { directory } = new Machine({ ...shared, port: machineEnd, arena, readPlace });
+      process.directory = directory;
       new Reader({ ...shared, port: readerEnd, directory });
       const published = { clock, random: this.random, engineBytes: LIMITS.engineBytes };
       const all = { ...published, module: () => SQLITE, directory: () => directory };
@@ -179,6 +185,7 @@ export class Cluster {
           start,
           electionTimeoutMs: process.electionTimeoutMs,
           heartbeatMs: this.heartbeatMs,
+          raftLogFormat: process.raftLogFormat,
           promiseMs: this.promiseMs,
           snapshot: this.snapshot,
           limits: this.limits,

@@ -115,6 +115,7 @@ describe('a delta', () => {
     });
     const other = { ...small, before: before.slice().fill(0, 100, 104) };
     expect(apply(must(encode(small)), other)).toBeInstanceOf(DeltaMismatch);
+    expect(apply(must(encode(small)).subarray(0, -8), small)).not.toBeInstanceOf(DeltaMismatch);
   });
 
   test('does not depend on the old database header (W8)', () => {

@@ -17,7 +17,12 @@ const CHECKSUM_BYTES = 4;
 export type CopyPage = (pageNumber: number, target: Uint8Array) => void;
 
 /** A delta gave other pages than its writer had, so it was applied to other pages than it was made from. */
-export class DeltaMismatch extends DecodeError {}
+export class DeltaMismatch extends DecodeError {
+  /** The inherited `instanceof` check would accept every DecodeError. */
+  static override [Symbol.hasInstance](value: unknown): boolean {
+    return Function.prototype[Symbol.hasInstance].call(DeltaMismatch, value);
+  }
+}
 
 export interface DeltaBody {
   readonly pageNumbers: Uint32Array;

@@ -8,7 +8,7 @@ export interface TransactionChanges {
   readonly epoch: number;
   /** Number that this transaction gets in the leader's sequence of commits, if it is replicated as one log entry. */
   readonly sequence: number;
-  /** The changed pages, encoded as a Raft log command (FRAMES); undefined = no page changed. */
+  /** The changed pages, encoded as a Raft log command (FRAMES or DELTA); undefined = no page changed. */
   readonly command: Uint8Array | undefined;
   /** Values of last_insert_rowid(), changes() and total_changes() after the transaction. */
   readonly counters: ConnectionCounters;

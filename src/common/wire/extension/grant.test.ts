@@ -5,6 +5,7 @@ import { ExtensionRowsReader } from './rows.ts';
 
 const GRANT: Grant = {
   mayHold: true,
+  takesDelta: true,
   turn: 7,
   epoch: 2,
   sequence: 3,

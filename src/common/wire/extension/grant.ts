@@ -19,6 +19,8 @@ export interface LentVersion {
   readonly databasePages: number;
   /** Number of pages that fit into one entry of the log. */
   readonly entryPages: number;
+  /** Whether the changes may be sent as a delta against this version. */
+  readonly takesDelta: boolean;
   /** How long the transaction may be silent while another writer waits, in ms; 0 = an older leader does not say. */
   readonly idleMs: number;
   readonly counters: TransactionChanges['counters'];
@@ -60,6 +62,7 @@ export function decodeGrant(text: string): Grant {
     index: integerOf(fields.index),
     databasePages: integerOf(fields.databasePages),
     entryPages: integerOf(fields.entryPages),
+    takesDelta: fields.takesDelta === true,
     idleMs: numberOf(fields.idleMs ?? 0),
     counters: { lastInsertRowid, changes, totalChanges },
     term: term(Math.max(0, integerOf(fields.term))),

@@ -28,6 +28,15 @@ export const OLD_NAMES = 64n;
 /** Capability bit: the node answers Confirm, with which one voter confirms another's reads or grants it a read lease. */
 export const READ_LEASES = 128n;
 
+/** Capability bit: the node reads entries of log format 2, and the notices that go with it (log-format-2.md). */
+export const READS_FORMAT_2 = 256n;
+
+/** Set beside `ABILITIES` by a node whose settings let the leader write log format 2. */
+export const ALLOWS_FORMAT_2 = 512n;
+
+/** Set beside `ABILITIES` by a node that knows that its cluster came from C dqlite. */
+export const FROM_DQLITE = 1024n;
+
 /**
  * Capability bits of this release: features, such as a new form of log entry, that may be used only once all members
  * have them. Nodes exchange these bits when they identify themselves. A bit never gets another meaning.
@@ -39,7 +48,8 @@ export const ABILITIES =
   NEW_TRIGGERS |
   VECTOR_DEFINITIONS |
   OLD_NAMES |
-  READ_LEASES;
+  READ_LEASES |
+  READS_FORMAT_2;
 
 /** Identifies one start of a node. Peers remember it, to detect a restart from an outdated copy of its directory. */
 export interface StartRecord {

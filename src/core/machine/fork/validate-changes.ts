@@ -1,11 +1,19 @@
-import { DecodeError, LIMITS, PAGE_SIZE_BYTES } from '../../../common/base/index.ts';
+import { DamagedPage, DecodeError, LIMITS, QuorateError } from '../../../common/base/index.ts';
 import {
-  decodeCommand,
+  decodeTransiently,
+  isFormat2,
   type LentVersion,
+  outlineOf,
   type TransactionChanges,
 } from '../../../common/wire/index.ts';
 
-import { LOCK_BYTE_PAGE, pageOneProblem, sizeAfterUpdate } from '../../pages/index.ts';
+import {
+  copyOldPage,
+  headerPages,
+  LOCK_BYTE_PAGE,
+  type PageMemory,
+  pageOneProblem,
+} from '../../pages/index.ts';
 
 /**
  * Whether the page changes that a client sent were made under the write lock lent to its session, and form a complete
@@ -31,21 +39,39 @@ function isNextVersion(
   pagesMax: number,
 ): boolean {
   try {
-    const command = decodeCommand(bytes);
-    if (command.kind !== 'frames' || command.database !== database) return false;
-    const { pageNumbers, images } = command;
-    const { pages, deleted } = sizeAfterUpdate(command, lent.pages);
-    if (deleted || pages > pagesMax || pageNumbers.length === 0) return false;
+    const command = outlineOf(bytes);
+    if (command?.database !== database || command.before > 0 || !command.isLast) return false;
+    if (isFormat2(bytes) && !(command.isDelta && lent.takesDelta)) return false;
+    const { pageNumbers, header } = command;
+    const pages = header === undefined ? lent.pages : headerPages(header);
+    if (pages === 0 || pages > pagesMax || pageNumbers.length === 0) return false;
     if (pageNumbers.some((number, i) => number <= (pageNumbers[i - 1] ?? 0) || number > pages)) {
       return false;
     }
     const added = pageNumbers.filter((number) => number > lent.pages).length;
     const spansLockBytePage = lent.pages < LOCK_BYTE_PAGE && LOCK_BYTE_PAGE <= pages;
     if (added !== Math.max(0, pages - lent.pages) - (spansLockBytePage ? 1 : 0)) return false;
-    const pageOne = images.subarray(0, PAGE_SIZE_BYTES);
-    return pageNumbers[0] !== 1 || pageOneProblem(pageOne, pages) === undefined;
+    return header === undefined || pageOneProblem(header, pages) === undefined;
   } catch (error) {
     if (error instanceof DecodeError) return false;
+    throw error;
+  }
+}
+
+/**
+ * Whether a client's delta gives the pages that it promises, on the version that was lent (M33). Also false if this
+ * thread cannot read an old page. The write lock must have been claimed, since that keeps the version readable.
+ */
+export function isVerifiedDelta(
+  memory: PageMemory,
+  { root }: LentVersion,
+  delta: Uint8Array,
+): boolean {
+  try {
+    decodeTransiently(delta, (_, number, target) => copyOldPage(memory, root, number, target));
+    return true;
+  } catch (error) {
+    if (error instanceof QuorateError || error instanceof DamagedPage) return false;
     throw error;
   }
 }

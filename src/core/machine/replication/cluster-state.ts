@@ -7,8 +7,14 @@ import {
   SQLITE,
   type Timer,
 } from '../../../common/base/index.ts';
-import { decodeCommand, type FramesCommand } from '../../../common/wire/index.ts';
-import { LOCK_BYTE_PAGE, sizeAfterUpdate } from '../../pages/index.ts';
+import {
+  type Command,
+  type CopyOldPage,
+  DeltaMismatch,
+  decodeTransiently,
+  type FramesCommand,
+} from '../../../common/wire/index.ts';
+import { copyOldPage, LOCK_BYTE_PAGE, sizeAfterUpdate } from '../../pages/index.ts';
 import type { DecisionOf } from '../messages.ts';
 import { HANDED_OVER, NOT_LEADER } from '../statement/failure.ts';
 import type { MachineDatabase } from '../writer/machine-database.ts';
@@ -28,6 +34,8 @@ export class ClusterState {
   /** ID of the request to finish open work before a leadership transfer; undefined once it is answered. */
   #drain: number | undefined;
   #drainTimer: Timer | undefined;
+  /** True from a delta that does not fit until a snapshot is restored. Entries are ignored meanwhile (M33). */
+  #hasDiverged = false;
 
   constructor(state: MachineParts) {
     this.#state = state;
@@ -149,18 +157,35 @@ export class ClusterState {
 
   /**
    * Applies a committed command from another leader, or from this node's earlier leadership (fsm.md §4). Throws
-   * QuorateError if the command cannot be decoded or does not fit the database; the node must then stop (M2).
+   * QuorateError if the command is malformed or would leave an invalid database; the node must then stop (M2).
    */
   apply({ index, command: bytes }: DecisionOf<'apply'>): void {
     assert(
       this.#state.epoch === undefined,
       'a command is applied while this node is executing writes as the leader',
     );
-    const command = decodeCommand(bytes);
+    const command = this.#hasDiverged ? undefined : this.#decode(index, bytes);
+    if (command === undefined) return;
     // Ignore the OPEN, UNDO and CHECKPOINT commands, which old dqlite versions write and which change no pages.
     if (command.kind === 'frames') this.#applyPages(index, command);
     this.#advanceTo(index);
   }
+
+  #decode(index: LogIndex, bytes: Uint8Array): Command | undefined {
+    try {
+      return decodeTransiently(bytes, this.#copyPublished);
+    } catch (error) {
+      if (!(error instanceof DeltaMismatch)) throw error;
+      this.#hasDiverged = true;
+      this.#state.port.post({ kind: 'diverged', index, reason: error.message });
+      return undefined;
+    }
+  }
+
+  readonly #copyPublished: CopyOldPage = (name, pageNumber, target) => {
+    const store = this.#state.databases.get(name)?.store;
+    if (store !== undefined) copyOldPage(store.memory, store.published.root, pageNumber, target);
+  };
 
   #applyPages(index: LogIndex, command: FramesCommand): void {
     const state = this.#state;
@@ -220,6 +245,7 @@ export class ClusterState {
   }
 
   advance({ index, barrier }: DecisionOf<'advance'>): void {
+    if (this.#hasDiverged) return;
     if (barrier) this.#state.dropUnfinished();
     this.#advanceTo(index);
   }
@@ -265,6 +291,7 @@ export class ClusterState {
       restorer.swap();
       for (const name of this.#state.databases.keys()) this.#databaseChanges.set(name, true);
       this.#state.applied = restorer.index;
+      this.#hasDiverged = false;
     }
     this.#state.port.post({ kind: 'restored', id, error });
   }

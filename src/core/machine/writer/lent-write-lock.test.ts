@@ -399,7 +399,7 @@ describe('a transaction with a borrowed write lock', () => {
     world.port.onDrain = () => {
       world.port.onDrain = undefined;
       const request = { session: 1, request: 9_999, end: 'commit', format: 'extension' } as const;
-      world.port.put({ kind: 'install', database, changes, ...request });
+      world.port.put({ kind: 'install', isProposed: true, database, changes, ...request });
       const index = logIndex(++world.index);
       world.port.put({ kind: 'publish', ...of, index, isLast: true });
     };

@@ -7,6 +7,7 @@ import {
   vectorFunction,
 } from '../../../common/sql/index.ts';
 import {
+  ALLOWS_FORMAT_2,
   LARGE_DATABASES,
   LARGE_TRANSACTIONS,
   NEW_TRIGGERS,
@@ -85,6 +86,14 @@ export class Members {
   /** Whether all members run Quorate. Deleting a database requires this: C nodes before 1.18.3 cannot do it (S11). */
   get allQuorate(): boolean {
     return this.all?.every(({ make }) => make === 'quorate') !== false;
+  }
+
+  /**
+   * Whether changes to a database of `pages` pages may become a delta (M32). Replicas may disagree about an empty
+   * database: a snapshot of C dqlite has a first page for one that was only opened.
+   */
+  takeDelta(pages: number): boolean {
+    return pages > 1 && this.all?.every((member) => has(member, ALLOWS_FORMAT_2)) === true;
   }
 
   /** Back-pressure: no transaction begins while more changed pages than this wait to be put into a log entry. */

@@ -12,6 +12,7 @@ import {
 import { RaftDecoder, type RaftDecoderEvents } from '../../../common/wire/index.ts';
 import type { Peer } from '../../raft/index.ts';
 import type { Replica } from '../replica.ts';
+import { noticeIn, type PeerNotice } from './notices.ts';
 import { askRole } from './role-question.ts';
 import type { SendingNode } from './transport.ts';
 
@@ -45,7 +46,10 @@ export interface SnapshotReceiver {
 
 interface ReceivingNode extends Omit<SendingNode, 'snapshots'> {
   readonly replica: Replica;
-  readonly snapshots: { takeReceiver(): SnapshotReceiver | undefined };
+  readonly snapshots: {
+    takeReceiver(): SnapshotReceiver | undefined;
+    noticed(from: NodeId, notice: PeerNotice): void;
+  };
   onLeaderContact(): void;
 }
 
@@ -239,7 +243,9 @@ class IncomingStream implements ConnectionEvents, RaftDecoderEvents {
       return;
     }
     transport.heard(from.id);
-    consensus.step({ kind: 'receive', from, message });
+    const notice = noticeIn(message);
+    if (notice !== undefined) snapshots.noticed(from.id, notice);
+    else consensus.step({ kind: 'receive', from, message });
     if (message.type === 'append-entries') this.#heardCommit(message);
   }
 

@@ -5,7 +5,7 @@ import {
   sameAddress,
   type Timer,
 } from '../../../common/base/index.ts';
-import { ABILITIES, type WhoRequest, type WhoResponse } from '../../../common/wire/index.ts';
+import type { WhoRequest, WhoResponse } from '../../../common/wire/index.ts';
 import type { VoteRestriction } from '../../raft/index.ts';
 import { FIRST_RESTORED_INDEX } from '../restored-directory.ts';
 import type { DiallingNode } from './dialler.ts';
@@ -93,7 +93,7 @@ export class OldCopyCheck {
     return {
       ...this.question,
       cluster: this.#node.cluster.name,
-      abilities: ABILITIES,
+      abilities: this.#node.logFormat.abilities,
       term,
       lastIndex,
       lastTerm: must(raft.log.termOf(lastIndex), 'the term of the last log entry is unknown'),

@@ -66,6 +66,7 @@ class World {
       stopping: false,
       options: { id: 1n, network, clock, logger },
       timers: { electionTimeoutMs, heartbeatMs: electionTimeoutMs / 4 },
+      logFormat: { abilities: ABILITIES },
       oldCopyCheck: {
         wasAskedBy: () => true,
         question: { id: 1n, address: '10.0.0.1:9000', start: undefined },

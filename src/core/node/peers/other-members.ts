@@ -1,5 +1,5 @@
 import type { Member, NodeId, Timer } from '../../../common/base/index.ts';
-import { ABILITIES, type WhoRequest, type WhoResponse } from '../../../common/wire/index.ts';
+import type { WhoRequest, WhoResponse } from '../../../common/wire/index.ts';
 import type { MemberSoftware } from '../../machine/index.ts';
 import type { NodeContext } from '../context.ts';
 import type { MemberRecords } from './member-records.ts';
@@ -102,7 +102,7 @@ export class OtherMembers {
         id: `${id}`,
         address,
         make: isSelf ? 'quorate' : (this.last(id)?.make ?? 'unknown'),
-        abilities: isSelf ? ABILITIES : (this.last(id)?.abilities ?? 0n),
+        abilities: isSelf ? this.#node.logFormat.abilities : (this.last(id)?.abilities ?? 0n),
         wasQuorate: this.last(id)?.wasQuorate,
       };
     });

@@ -10,8 +10,10 @@ import {
 } from '../../../common/base/index.ts';
 import {
   encodeRaftMessage,
+  isFormat2,
   isPartOfTransaction,
   LARGE_TRANSACTIONS,
+  READS_FORMAT_2,
 } from '../../../common/wire/index.ts';
 import type { Envelope } from '../../raft/index.ts';
 import { type DiallingNode, PeerDialler } from './dialler.ts';
@@ -134,16 +136,18 @@ export class Transport {
 }
 
 /**
- * False if the message has part of a multi-entry transaction that its receiver cannot read. C nodes and older releases
- * would stop at such an entry on every start. They may join after the transaction was written (M18).
+ * False if the message has an entry that its receiver cannot read: one of log format 2, or part of a large transaction.
+ * C nodes and older releases would stop at such an entry on every start. They may join after it was written (M18, M32).
  */
 export function isReadable(node: SendingNode, { to, message }: Envelope): boolean {
   if (message.type !== 'append-entries' || message.entries.length === 0) return true;
   const { otherMembers, snapshots, consensus } = node;
-  if (otherMembers.can(to, LARGE_TRANSACTIONS)) return true;
+  if (otherMembers.can(to, READS_FORMAT_2)) return true;
+  const readsParts = otherMembers.can(to, LARGE_TRANSACTIONS);
   const { entries, previousIndex } = message;
   const last = entries.findLastIndex(
-    ({ type, data }) => type === 'command' && isPartOfTransaction(data),
+    ({ type, data }) =>
+      type === 'command' && (isFormat2(data) || (!readsParts && isPartOfTransaction(data))),
   );
   if (last < 0) return true;
   // Send a snapshot instead, but only once the member's software is known: it may turn out to read these entries.

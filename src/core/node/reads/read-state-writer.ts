@@ -6,9 +6,10 @@ import {
   type NodeId,
 } from '../../../common/base/index.ts';
 import {
-  decodeCommand,
-  type FramesCommand,
+  type CommandOutline,
+  expandedBytes,
   isPartOfTransaction,
+  outlineOf,
   READ_LEASES,
 } from '../../../common/wire/index.ts';
 import type { NodeContext } from '../context.ts';
@@ -121,12 +122,11 @@ export class ReadStateWriter {
 }
 
 /** Decodes a command if a short list of pages says all that it changes. */
-function listable(data: Uint8Array): FramesCommand | undefined {
+function listable(data: Uint8Array): CommandOutline | undefined {
   // The last entry of a large transaction also makes the pages of the earlier ones visible (M18).
-  if (data.length > LISTED_BYTES_MAX || isPartOfTransaction(data)) return undefined;
+  if (expandedBytes(data) > LISTED_BYTES_MAX || isPartOfTransaction(data)) return undefined;
   try {
-    const command = decodeCommand(data);
-    return command.kind === 'frames' ? command : undefined;
+    return outlineOf(data);
   } catch (error) {
     // The state machine reports an unreadable command, if it is ever committed.
     if (error instanceof DecodeError) return undefined;

@@ -1,23 +1,21 @@
-import { beforeEach, expect, test } from 'vitest';
+import { beforeEach, expect, test, vi } from 'vitest';
+import { wrongDelta } from '../../../../proof/sim/twins/wrong-delta.ts';
+import { failureOf, type Outcome, request } from '../../../../test/support/node/cluster.ts';
+import { FormatCluster } from '../../../../test/support/node/format-cluster.ts';
+import { must, QuorateError } from '../../../common/base/index.ts';
 import {
-  Cluster,
-  failureOf,
-  type Outcome,
-  request,
-} from '../../../../test/support/node/cluster.ts';
-import { must } from '../../../common/base/index.ts';
-import { ExtensionRowsReader, encodeFrames } from '../../../common/wire/index.ts';
+  ExtensionRowsReader,
+  encodeDelta,
+  encodeFrames,
+  isDelta,
+} from '../../../common/wire/index.ts';
 import type { ChangesWork, NodeRequest, NodeSession } from '../contract.ts';
 
-let cluster: Cluster;
+let cluster: FormatCluster;
 
 beforeEach(async () => {
-  cluster = new Cluster();
-  cluster.sql = true;
-  cluster.readsHere = true;
-  await cluster.three();
-  await cluster.when(() => cluster.node(1n).isLeader());
-  await cluster.execute(1n, 'create table t (v)');
+  cluster = new FormatCluster();
+  await cluster.form();
 });
 
 function open(): NodeSession {
@@ -64,5 +62,60 @@ test.each(['commit', 'commit and keep', 'go on'] as const)(
     expect((await run(holder, {}, 'insert into t values (1)')).result.kind).toBe('done');
     expect((await run(holder, {}, 'commit')).result.kind).toBe('done');
     expect(must(cluster.leader()).isLeader()).toBe(true);
+  },
+);
+
+/** A delta that changes an unused byte of the table's page. */
+function delta(): Uint8Array {
+  const [before, after] = [cluster.page(1n), cluster.page(1n).with(2000, 7)];
+  return must(
+    encodeDelta(
+      'main',
+      [2],
+      (_, page) => page.set(before),
+      (_, page) => page.set(after),
+    ),
+  );
+}
+
+test.each(['commit', 'commit and hold', 'go on'] as const)(
+  'a wrong delta is rolled back, and never reaches the log (M33): %s',
+  async (end) => {
+    const session = open();
+    const changes = { ...(await borrow(session)), command: wrongDelta(delta()) };
+    const { lastIndex } = cluster.node(1n).status();
+    const outcome = await run(session, { work: { action: 'changes', changes, end } });
+    expect(failureOf(outcome)).toMatchObject({
+      code: 'TX_ABORTED',
+      message: expect.stringContaining('replica that differs'),
+    });
+    expect(cluster.node(1n).status().lastIndex).toBe(lastIndex);
+    await cluster.write();
+    await cluster.agree();
+    expect(cluster.page(1n)[2000]).toBe(0);
+  },
+);
+
+test.each(['is in memory', 'is on disk', 'must now be sent whole'])(
+  'a delta commits if its page %s (M33)',
+  async (situation) => {
+    const session = open();
+    const changes = { ...(await borrow(session)), command: delta() };
+    if (situation === 'is on disk') {
+      const { memory } = must(cluster.process(1n).directory?.find('main'));
+      vi.spyOn(memory, 'copy').mockImplementationOnce(() => {
+        throw new QuorateError('STATEMENT_TOO_LONG', 'this thread must not wait for the disk');
+      });
+    }
+    const isWhole = situation === 'must now be sent whole';
+    if (isWhole) {
+      cluster.process(3n).raftLogFormat = 1;
+      await cluster.restart(3n);
+    }
+    const { result } = await run(session, { work: { action: 'changes', changes, end: 'commit' } });
+    expect(result.kind).toBe('done');
+    await cluster.agree();
+    expect(cluster.page(2n)[2000]).toBe(7);
+    expect(isDelta(must((await cluster.commands(2n)).at(-1)))).toBe(!isWhole);
   },
 );

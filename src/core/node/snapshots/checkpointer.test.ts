@@ -50,6 +50,7 @@ it('a checkpoint begins before the log is durable, and after a full disk the nex
         return { index, term: entry.term, configurationIndex: index, configuration };
       },
     },
+    logFormat: { store: () => Promise.resolve() },
     cluster: {
       store: async () => {
         durability.stored = 1;

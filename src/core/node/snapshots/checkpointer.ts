@@ -214,6 +214,7 @@ export class Checkpointer extends CutTask {
       beganAt = clock.now();
     }
     await cluster.store();
+    await this.node.logFormat.store();
     if (this.isCancelled) return undefined;
     const isRestartable =
       committed !== undefined && this.#isRestartable(committed.index, index, isScrubbing);

@@ -38,6 +38,7 @@ function sendFrom(
     options: { clock: CLOCK, recorder: new NodeRecorder(CLOCK) },
     raft: { role: 'leader', term: term(1) },
     log,
+    logFormat: { commitMs: 0 },
     otherMembers: { can: () => true, isC: () => isC },
     transport: { dialler: { open } },
   };

@@ -1,5 +1,6 @@
 import { type Connection, LIMITS, type NodeId, QuorateError } from '../../../common/base/index.ts';
-import { encodeRaftMessage, LARGE_DATABASES } from '../../../common/wire/index.ts';
+import { encodeRaftMessage, LARGE_DATABASES, READS_FORMAT_2 } from '../../../common/wire/index.ts';
+import { noticeMessage } from '../peers/notices.ts';
 import type { SendingNode } from '../peers/transport.ts';
 import { pause } from './cut-task.ts';
 
@@ -31,6 +32,9 @@ export async function sendSnapshot(node: SendingNode, to: NodeId, address: strin
   const drained = watchOutput(connection);
   const work = recorder.work.begin(`sending a snapshot to ${address}`, 'bytes', contentBytes);
   try {
+    const value = node.logFormat.commitMs;
+    if (value > 0 && otherMembers.can(to, READS_FORMAT_2))
+      connection.writeAll(encodeRaftMessage(noticeMessage(term, { kind: 'commit-time', value })));
     const [head] = encodeRaftMessage({
       type: 'install-snapshot',
       term,

@@ -2,6 +2,7 @@ import { assert, type LogIndex, type NodeId, QuorateError } from '../../../commo
 import { isFull, type SnapshotWriter } from '../../log/index.ts';
 import type { SnapshotInfo } from '../../raft/index.ts';
 import type { SnapshotReceiver } from '../peers/incoming-streams.ts';
+import type { PeerNotice } from '../peers/notices.ts';
 import type { SendingNode } from '../peers/transport.ts';
 import { Checkpointer } from './checkpointer.ts';
 import { type CuttingNode, reportFailure } from './cut-task.ts';
@@ -16,6 +17,14 @@ const LAST_CHECKPOINT_MS = 2_000;
 
 type Content = Uint8Array<ArrayBuffer>;
 type SnapshotNode = CuttingNode & SendingNode;
+
+const done = (): Promise<void> => Promise.resolve();
+const STORED_ALREADY: SnapshotWriter = {
+  write: done,
+  finish: done,
+  abort: done,
+  limitAppends: () => undefined,
+};
 
 /** Snapshots of this node: taken, sent to followers, received from the leader. */
 export class Snapshots {
@@ -89,6 +98,20 @@ export class Snapshots {
     else consensus.step({ kind: 'snapshot-taken', snapshot, trailing: 0 });
   }
 
+  noticed(from: NodeId, { kind, value }: PeerNotice): void {
+    if (kind === 'commit-time') this.#node.logFormat.sawTime(value);
+    else this.#repair(from, value);
+  }
+
+  /** Sends a member a snapshot that covers `index`. If there is none, takes one, and the member asks again (M33). */
+  #repair(id: NodeId, index: number): void {
+    const { members, isLeader, replica, log } = this.#node;
+    const member = members.find((each) => each.id === id);
+    if (member === undefined || !isLeader || replica.applied.index < index) return;
+    if ((log.snapshot?.index ?? 0) < index) this.#taker.makeDue();
+    else void this.send(id, member.address);
+  }
+
   /** Sends the newest snapshot to a follower and reports the result to the Raft core. Never rejects. */
   async send(to: NodeId, address: string): Promise<void> {
     if (this.#sending.has(to)) return;
@@ -127,6 +150,7 @@ export class Snapshots {
     const startedAt = clock.now();
     const task = 'receiving a snapshot from the leader';
     const restore = new SnapshotRestore(calls, task, recorder.work);
+    const isRepair = this.#node.raft.installation?.isRepair === true;
     let writer: SnapshotWriter | undefined;
     const pages = this.#didNotFit ? undefined : log.pages;
     let loadsLater = false;
@@ -134,11 +158,14 @@ export class Snapshots {
       assert(contentBytes > 0, "the leader's snapshot is empty");
       if (leader !== undefined) await cluster.ask(leader);
       await cluster.store();
+      await this.#node.logFormat.store();
       replica.applyQueue.pause();
       await this.cancel();
       const facts = this.#node.storage.facts();
       loadsLater = !fitsTwice(facts, contentBytes);
-      writer = await log.beginInstall(info, contentBytes, keepsPreviousSnapshot(facts));
+      writer = isRepair
+        ? await this.#beginRepair(info, contentBytes)
+        : await log.beginInstall(info, contentBytes, keepsPreviousSnapshot(facts));
       restore.begin(info, contentBytes, loadsLater ? undefined : pages, loadsLater);
       for await (const bytes of content) {
         await writer.write(bytes);
@@ -166,8 +193,16 @@ export class Snapshots {
       this.#node.fatal(error);
       return false;
     }
-    this.#installed(info, contentBytes, clock.now() - startedAt);
+    this.#installed(info, contentBytes, clock.now() - startedAt, isRepair);
     return true;
+  }
+
+  /** A repair keeps the whole log, so its snapshot is stored like one of this node's own. */
+  async #beginRepair(info: SnapshotInfo, bytes: number): Promise<SnapshotWriter> {
+    const { log } = this.#node;
+    // After a crash in an earlier repair, the node has started from its old checkpoint although it has the snapshot.
+    if (log.snapshot?.index === info.index) return STORED_ALREADY;
+    return await log.beginSnapshot(info, bytes, info.index);
   }
 
   async #discard(writer: SnapshotWriter, restore: SnapshotRestore): Promise<void> {
@@ -189,14 +224,16 @@ export class Snapshots {
   }
 
   /** Completes an installation, once the snapshot is on disk and loaded into the state machine. */
-  #installed(info: SnapshotInfo, bytes: number, ms: number): void {
+  #installed(info: SnapshotInfo, bytes: number, ms: number, isRepair: boolean): void {
     if (this.#node.stopping) return;
     this.#node.counters.snapshotsInstalled++;
     this.#didNotFit = false;
     this.restored(bytes, 0);
     this.#checkpointer.shorten();
+    // The checkpoint still fits the log, but has the wrong pages.
+    if (isRepair) this.#checkpointer.makeDue();
     this.#finishInstall(true);
-    this.#node.replica.installed(info);
+    this.#node.replica.installed(info, isRepair);
     this.#node.emit({ kind: 'snapshot', index: info.index, bytes, ms, installed: true });
   }
 

@@ -83,6 +83,7 @@ async function ahead(thresholds: Partial<SnapshotThresholds> = {}) {
       },
     },
     replica: { applyQueue: queue },
+    logFormat: { store: () => Promise.resolve() },
     cluster: { store: () => Promise.resolve() },
     counters: { snapshotsTaken: 0 },
     consensus: {

@@ -237,6 +237,7 @@ export class SnapshotTaker extends CutTask {
         if (appended < appendable / 4) await pause(clock, clock.now() - beganAt);
       }
       await cluster.store();
+      await this.node.logFormat.store();
       this.#checkWanted();
     } catch (error) {
       await writer.abort();

@@ -1,0 +1,31 @@
+import type { Disk } from '../../common/base/index.ts';
+import { flag, format, INTEGER, struct } from '../../common/wire/index.ts';
+import { ignoreFull, withDiskErrors } from './log-errors.ts';
+import { RecordFile } from './record-file.ts';
+
+/** What a node must remember about its log even after a snapshot has replaced the entries. */
+export interface FormatRecord {
+  /** True if the cluster came from C dqlite. */
+  readonly isFromDqlite: boolean;
+  /** The newest commit time in the log, in ms since 1970; 0 = none. */
+  readonly commitMs: number;
+}
+
+const RECORD = struct({
+  format: format('log format', 1),
+  isFromDqlite: flag(8),
+  commitMs: INTEGER,
+});
+export const FORMAT_FILE = new RecordFile('quorate-log-format', RECORD);
+
+/** Throws DISK_FAILED. */
+export async function loadFormatRecord(disk: Disk): Promise<FormatRecord> {
+  const record = await withDiskErrors(FORMAT_FILE.load(disk), `reading ${FORMAT_FILE.name}`);
+  return record ?? { isFromDqlite: false, commitMs: 0 };
+}
+
+/** Returns false if the disk is full. Throws DISK_FAILED. */
+export async function storeFormatRecord(disk: Disk, record: FormatRecord): Promise<boolean> {
+  const storing = FORMAT_FILE.store(disk, record).then(() => true, ignoreFull);
+  return (await withDiskErrors(storing, `writing ${FORMAT_FILE.name}`)) === true;
+}

@@ -1,0 +1,92 @@
+import type { Entry, LogIndex } from '../../../common/base/index.ts';
+import { isFormat2, isPartOfTransaction } from '../../../common/wire/index.ts';
+import type { NodeContext } from '../context.ts';
+import type { Replica } from '../replica.ts';
+import { reportFailure } from '../snapshots/cut-task.ts';
+import type { Snapshots } from '../snapshots/snapshots.ts';
+import type { LogFormat } from './log-format.ts';
+
+const READ_BYTES = 1024 * 1024;
+const DONE = 'the Raft log is in format 1, which older releases and C dqlite can read';
+
+interface DowngradingNode extends NodeContext {
+  readonly replica: Replica;
+  readonly snapshots: Snapshots;
+  readonly logFormat: LogFormat;
+}
+
+/** With `raftLogFormat: 1`, compacts the log until older releases and C dqlite can read all of it (M32). */
+export class LogDowngrade {
+  readonly #node: DowngradingNode;
+  /** The part of the log from before this start that has not been searched yet. */
+  #next: number;
+  readonly #last: number;
+  /** The end of the log at the first contact with a leader, which from then on writes format 1. */
+  #switchedAt: number | undefined;
+  /** Index of the newest entry that has to go; 0 = none. */
+  #unreadable = 0;
+  #isDone = false;
+  #isRunning = false;
+
+  constructor(node: DowngradingNode) {
+    this.#node = node;
+    this.#next = node.raft.log.firstIndex;
+    this.#last = node.raft.log.lastIndex;
+  }
+
+  committed(index: LogIndex, { type, data }: Entry): void {
+    if (type !== 'command' || !isFormat2(data)) return;
+    this.#unreadable = index;
+    this.#isDone = false;
+  }
+
+  /** Call this regularly while the node has a leader. */
+  check(): void {
+    if (this.#isDone || this.#isRunning) return;
+    const { replica, raft, log } = this.#node;
+    const { applied, lag, ageMs } = replica.staleness();
+    if (!Number.isFinite(ageMs)) return;
+    this.#switchedAt ??= Math.max(raft.log.lastIndex, applied + lag);
+    // The leader may have truncated the end of the log meanwhile.
+    const end = Math.min(this.#switchedAt, Math.max(raft.log.lastIndex, applied + lag));
+    if (Math.min(applied, log.lastIndex) < end) return;
+    this.#isRunning = true;
+    this.#compact(Math.min(this.#last, end))
+      .catch((error: unknown) =>
+        reportFailure(this.#node, 'the Raft log could not be converted to format 1', error),
+      )
+      .finally(() => {
+        this.#isRunning = false;
+      });
+  }
+
+  async #compact(last: number): Promise<void> {
+    const { snapshots, notice, logFormat, options } = this.#node;
+    await this.#search(last);
+    const index = this.#unreadable;
+    const obstacle =
+      index === 0 || this.#node.stopping ? '' : await snapshots.scrubber.scrub(index);
+    if (this.#node.stopping || index !== this.#unreadable) return;
+    if (obstacle !== '') {
+      notice.log(`converting the Raft log to format 1: this node ${obstacle}`, undefined, 'info');
+      return;
+    }
+    this.#isDone = true;
+    await logFormat.forgetTime();
+    options.logger('info', DONE);
+  }
+
+  async #search(last: number): Promise<void> {
+    while (this.#next <= last && this.#unreadable < last && !this.#node.stopping) {
+      const entries = await this.#node.log.readEntries(this.#next, last, READ_BYTES);
+      // No entries means that a snapshot has replaced some, which leaves the others unknown.
+      if (entries.length === 0 || entries.some(isUnreadable))
+        this.#unreadable = Math.max(this.#unreadable, last);
+      this.#next += entries.length;
+    }
+  }
+}
+
+function isUnreadable({ type, data }: Entry): boolean {
+  return type === 'command' && (isFormat2(data) || isPartOfTransaction(data));
+}

@@ -1,0 +1,127 @@
+import { beforeEach, expect, test } from 'vitest';
+import { FormatCluster } from '../../../../test/support/node/format-cluster.ts';
+import { must, type NodeId } from '../../../common/base/index.ts';
+import {
+  commitTimeOf,
+  isDelta,
+  isFormat2,
+  isPartOfTransaction,
+} from '../../../common/wire/index.ts';
+
+const HOUR_MS = 3_600_000;
+let cluster: FormatCluster;
+
+beforeEach(() => {
+  cluster = new FormatCluster();
+});
+
+async function join(id: NodeId): Promise<void> {
+  await cluster.start(id, 'wait');
+  await cluster.when(() => cluster.leader() !== undefined);
+  await cluster.until(must(cluster.leader()).add(id, cluster.process(id).address));
+  await cluster.until(must(cluster.leader()).assign(id, 'voter'));
+}
+
+async function lead(id: NodeId): Promise<void> {
+  await cluster.when(() => cluster.leader() !== undefined);
+  if (!cluster.node(id).isLeader()) await cluster.until(must(cluster.leader()).transfer(id));
+  await cluster.when(() => cluster.node(id).isLeader());
+  await cluster.run(50);
+}
+
+test('a small write is a short delta, and every kind of entry has a commit time (M32)', async () => {
+  await cluster.form();
+  const small = await cluster.written();
+  expect(isDelta(small)).toBe(true);
+  expect(small.length).toBeLessThan(64);
+  expect(isDelta(await cluster.written('insert into t values (randomblob(100000))'))).toBe(false);
+  expect(
+    isPartOfTransaction(await cluster.written('insert into t values (zeroblob(2200000))')),
+  ).toBe(true);
+  await cluster.write('delete from t where rowid > 1');
+  await cluster.write('vacuum');
+  await cluster.write('insert into t values (zeroblob(20000))');
+  await cluster.agree();
+  const commands = await cluster.commands(2n);
+  expect(isDelta(commands[0])).toBe(false);
+  expect(commands.map(commitTimeOf)).not.toContain(undefined);
+});
+
+test('one member with format 1 keeps the cluster on it, even while it is down (M32)', async () => {
+  cluster.process(3n).raftLogFormat = 1;
+  await cluster.form();
+  await cluster.crash(3n);
+  await cluster.restart(1n);
+  await cluster.write();
+  expect((await cluster.commands(1n)).some(isFormat2)).toBe(false);
+  cluster.process(3n).raftLogFormat = 2;
+  await cluster.restart(3n);
+  expect(isDelta(await cluster.written())).toBe(true);
+});
+
+test('format 1 removes the other entries from a directory, also those that arrive late (M32)', async () => {
+  await cluster.form();
+  await cluster.crash(3n);
+  await cluster.write();
+  for (const id of [3n, 2n, 1n]) {
+    cluster.process(id).raftLogFormat = 1;
+    await cluster.restart(id);
+    await cluster.write();
+    await cluster.run(2_000);
+    expect((await cluster.commands(id)).some(isFormat2)).toBe(false);
+  }
+  await cluster.agree();
+});
+
+test('a C node that joins gets a snapshot, and format 2 resumes when it has left (M32)', async () => {
+  await cluster.form();
+  await cluster.write();
+  cluster.answersAsC.add(4n);
+  await join(4n);
+  await cluster.write();
+  await cluster.agree();
+  expect((await cluster.commands(4n)).map(isFormat2)).toEqual([false]);
+  await cluster.until(cluster.node(1n).remove(4n));
+  expect(isDelta(await cluster.written())).toBe(true);
+});
+
+test("a C node's directory keeps the cluster on format 1 after that node has gone, until all ask for format 2 (M32)", async () => {
+  cluster.process(1n).raftLogFormat = 1;
+  await cluster.start(1n, 'bootstrap');
+  await cluster.write('create table t (v)');
+  await cluster.crash(1n);
+  const { disk } = cluster.process(1n);
+  for (const { name } of await cluster.until(disk.mount().list()))
+    if (name.startsWith('quorate-')) disk.erase(name);
+  cluster.process(1n).raftLogFormat = undefined;
+  await cluster.restart(1n);
+  await cluster.restart(1n);
+  await join(2n);
+  await lead(2n);
+  await cluster.until(cluster.node(2n).remove(1n));
+  await cluster.restart(2n);
+  expect(isFormat2(await cluster.written())).toBe(false);
+  cluster.process(2n).raftLogFormat = 2;
+  await cluster.restart(2n);
+  expect(isDelta(await cluster.written())).toBe(true);
+});
+
+test('commit times never decrease: after a step of the clock, an election, a snapshot and a restart (M32)', async () => {
+  cluster.snapshot = { entries: 1, trailing: 0 };
+  await cluster.form();
+  cluster.process(1n).wallOffsetMs = HOUR_MS;
+  const aheadMs = Math.floor(cluster.process(1n).clock.wallMs());
+  await cluster.write();
+  cluster.process(1n).wallOffsetMs = 0;
+  await cluster.write();
+  await lead(2n);
+  await cluster.write();
+  cluster.snapshot = undefined;
+  cluster.process(4n).raftLogFormat = 2;
+  await join(4n);
+  await cluster.restart(4n);
+  expect(await cluster.commands(4n)).toEqual([]);
+  await lead(4n);
+  expect(commitTimeOf(await cluster.written())).toBeGreaterThanOrEqual(aheadMs);
+  expect(cluster.process(4n).warnings.join()).toContain('clock is behind');
+});

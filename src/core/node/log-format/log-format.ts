@@ -1,0 +1,154 @@
+import type { Disk } from '../../../common/base/index.ts';
+import {
+  ABILITIES,
+  ALLOWS_FORMAT_2,
+  commitTimeOf,
+  FROM_DQLITE,
+  isDelta,
+  READS_FORMAT_2,
+  stampCommitTime,
+} from '../../../common/wire/index.ts';
+import {
+  type FormatRecord,
+  type LoadedDirectory,
+  loadClusterName,
+  loadFormatRecord,
+  storeFormatRecord,
+} from '../../log/index.ts';
+import type { NodeContext } from '../context.ts';
+import type { OtherMembers } from '../peers/other-members.ts';
+
+/** The id that go-dqlite gives to the first node of every cluster. */
+const DQLITE_BOOTSTRAP_ID = 0x2dc171858c3155ben;
+/** A leader warns if its clock is this far behind the newest commit time. */
+const CLOCK_BEHIND_MS = 60_000;
+/** The commit time of an entry has 48 bits. */
+const COMMIT_MS_MAX = 2 ** 48 - 1;
+
+const CLOCK_BEHIND =
+  "this host's clock is behind the commit time of an earlier write. Until it catches up, new writes get that same time, " +
+  'so a point-in-time recovery cannot tell them apart. Check the clocks of all hosts. If a clock was far ahead, ' +
+  'run all nodes once with --raft-log-format 1, which makes them forget that time';
+
+interface FormatNode extends NodeContext {
+  readonly otherMembers: OtherMembers;
+  readonly cluster: { readonly name: string };
+}
+
+/** Call this before the log is opened, because that writes the files by whose absence a C node's directory is known. */
+export async function recallFormat(
+  disk: Disk,
+  found: LoadedDirectory | undefined,
+): Promise<FormatRecord> {
+  const stored = await loadFormatRecord(disk);
+  const mayBeOfC = found !== undefined && found.floor === undefined && found.lastIndex > 1;
+  if (stored.isFromDqlite || !mayBeOfC || (await loadClusterName(disk)) !== '') return stored;
+  const record = { ...stored, isFromDqlite: true };
+  await storeFormatRecord(disk, record);
+  return record;
+}
+
+/** Decides in which format a leader writes its entries, and gives those of format 2 their commit time (M32). */
+export class LogFormat {
+  readonly #node: FormatNode;
+  #isFromDqlite: boolean;
+  /** The newest commit time that this node knows of. Only this class changes it. */
+  commitMs: number;
+  /** Whether all members allow format 2. Reliable only on a leader. Only this class changes it. */
+  writesFormat2 = false;
+  #stored: FormatRecord;
+  /** Settles when the last write of the file has ended. Writes are chained, so that none overtakes another. */
+  written: Promise<void> = Promise.resolve();
+
+  constructor(node: FormatNode, stored: FormatRecord) {
+    this.#node = node;
+    this.#stored = stored;
+    this.#isFromDqlite = stored.isFromDqlite;
+    this.commitMs = stored.commitMs;
+  }
+
+  /** The capability bits that this node reports. */
+  get abilities(): bigint {
+    const { raftLogFormat = this.#isFromDqlite ? 1 : DEFAULT_FORMAT } = this.#node.options;
+    const origin = this.#isFromDqlite ? FROM_DQLITE : 0n;
+    return ABILITIES | origin | (raftLogFormat === 2 ? ALLOWS_FORMAT_2 : 0n);
+  }
+
+  /** Call this when the members have changed, or what is known about them. */
+  membersChanged(): void {
+    const { otherMembers, stopping } = this.#node;
+    if (!this.#isFromDqlite && !stopping && this.#showsDqliteOrigin()) {
+      this.#isFromDqlite = true;
+      this.store().catch((error: unknown) => this.#node.fatal(error));
+    }
+    const isAllowedHere = (this.abilities & ALLOWS_FORMAT_2) !== 0n;
+    this.writesFormat2 = isAllowedHere && otherMembers.allCan(ALLOWS_FORMAT_2);
+  }
+
+  #showsDqliteOrigin(): boolean {
+    const { members, otherMembers, cluster } = this.#node;
+    const ids = members.map(({ id }) => id);
+    if (ids.some((id) => id === DQLITE_BOOTSTRAP_ID || otherMembers.can(id, FROM_DQLITE)))
+      return true;
+    // A cluster gets its name as soon as all members run Quorate, so a C node in a named cluster has joined later.
+    const isNamed = cluster.name !== '' || ids.some((id) => otherMembers.last(id)?.who?.cluster);
+    return !isNamed && ids.some((id) => otherMembers.isC(id) && !otherMembers.last(id)?.wasQuorate);
+  }
+
+  /** Completes a command that this leader is about to propose. Returns false if it must not be proposed. */
+  prepare(command: Uint8Array): boolean {
+    if (!this.writesFormat2) {
+      if (!isDelta(command)) return true;
+      if (!this.#mayFinishDelta()) return false;
+    }
+    const nowMs = Math.floor(this.#node.options.clock.wallMs());
+    if (nowMs < this.commitMs - CLOCK_BEHIND_MS) this.#node.notice.log(CLOCK_BEHIND);
+    this.sawTime(nowMs);
+    stampCommitTime(command, this.commitMs);
+    return true;
+  }
+
+  /**
+   * Whether a delta that was made just before format 2 ended may still be proposed. Every join ends the format for a
+   * moment, and a refusal would abort all open transactions. But the commit must not need a member that cannot read it.
+   */
+  #mayFinishDelta(): boolean {
+    const { members, otherMembers, options } = this.#node;
+    return members.every(({ id, role }) => {
+      const isJoining = role === 'spare' && !otherMembers.isKnown(id);
+      return id === options.id || isJoining || otherMembers.can(id, READS_FORMAT_2);
+    });
+  }
+
+  /** Call this for each committed command before it is applied. */
+  sawCommand(command: Uint8Array): void {
+    this.sawTime(commitTimeOf(command) ?? 0);
+  }
+
+  sawTime(commitMs: number): void {
+    if (commitMs > this.commitMs) this.commitMs = Math.min(commitMs, COMMIT_MS_MAX);
+  }
+
+  /** Call this when the log has gone back to format 1, and so has no commit time any more. */
+  forgetTime(): Promise<void> {
+    this.commitMs = 0;
+    return this.store();
+  }
+
+  /** Call this before a snapshot or checkpoint makes entries unnecessary for a start. Throws DISK_FAILED. */
+  store(): Promise<void> {
+    const storing = this.written.then(() => this.#store());
+    this.written = storing.catch(() => undefined);
+    return storing;
+  }
+
+  async #store(): Promise<void> {
+    const record = { isFromDqlite: this.#isFromDqlite, commitMs: this.commitMs };
+    const { isFromDqlite, commitMs } = this.#stored;
+    if (record.isFromDqlite === isFromDqlite && record.commitMs === commitMs) return;
+    // A full disk must not stop the snapshot that frees space. The next one tries again.
+    if (await storeFormatRecord(this.#node.options.disk, record)) this.#stored = record;
+  }
+}
+
+const DEFAULT_FORMAT: number = 1;
