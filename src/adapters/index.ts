@@ -1,11 +1,11 @@
 /* What the module `drop-in` builds on. Each tool's own entry point is in its folder. */
 export {
   claimWrites,
+  type ExecuteOptions,
   fenceWrites,
   mayWrite,
   ObjectsLostError,
   runScript,
-  withFirstRow,
 } from './connection/index.ts';
 export {
   DriverConnection,

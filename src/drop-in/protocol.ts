@@ -49,6 +49,13 @@ export interface OpenOptions {
   readonly cacheSize: number;
 }
 
+export interface Compiled {
+  /** Whether the statement has result columns. */
+  readonly reader: boolean;
+  /** sqlite3_stmt_readonly */
+  readonly readonly: boolean;
+}
+
 export interface ResultForm {
   /** If false, only integers that a number cannot hold are bigints. */
   readonly bigints: boolean;
@@ -78,10 +85,17 @@ export interface Calls {
   admitBackup(file: ReplicatedFile, source: string | undefined): void;
   /** Returns the name of the database; undefined for one in memory. */
   open(id: number, options: OpenOptions): string | undefined;
-  /** Throws if SQLite cannot compile the statement. Returns whether it has result columns. */
-  compile(id: number, sql: string): boolean;
-  run(id: number, sql: string, values: readonly Value[], form: ResultForm): RunResult;
-  exec(id: number, script: string): void;
+  /** Throws if SQLite cannot compile the statement. */
+  compile(id: number, sql: string): Compiled;
+  /** Only the caller's thread notices when the program changes its time zone. */
+  run(
+    id: number,
+    sql: string,
+    values: readonly Value[],
+    form: ResultForm,
+    timeZone: string,
+  ): RunResult;
+  exec(id: number, script: string, timeZone: string): void;
   columns(id: number, sql: string): ColumnOrigin[];
   serialize(id: number): Uint8Array;
   /** Writes the committed database to a new file, and returns its number of pages. */

@@ -378,6 +378,19 @@ describe('describe', () => {
     expect((await describing(...before, 'selec')).code).toBe('SQLITE_ERROR');
   });
 
+  test.each([
+    'delete from item returning id',
+    'select id, id as "id:1" from item',
+    'explain delete from item',
+    'pragma table_info(item)',
+    'create table other (x)',
+    '; commit',
+  ])('describes "%s" alike inside and outside a transaction', async (sql) => {
+    const outside = await describing(sql);
+    expect(outside).toHaveProperty('cols');
+    expect(await describing('begin', sql)).toEqual(outside);
+  });
+
   test('sees the tables of its own transaction', async () => {
     const { cols } = await describing(
       'begin',

@@ -45,6 +45,14 @@ test('sqlite3 finds the rows that the earlier release keyed by large numbers', a
   expect(await run(visit)).toEqual({ 5000000000: 3, 6: 3, 7: 3 });
 });
 
+test('get fetches one row, although the leader cannot be told to stop there', async () => {
+  const printed = await run(`
+    const db = new (require('better-sqlite3'))('first.db');
+    const queries = ['WITH n(i) AS (VALUES (1) UNION ALL SELECT i + 1 FROM n) SELECT i FROM n; -- endless', 'VALUES (2), (3)'];
+    console.log(JSON.stringify(queries.map((sql) => db.prepare(sql).pluck().get())));`);
+  expect(printed).toEqual([1, 2]);
+});
+
 test('counters and columns are known, although the leader neither takes nor describes them', async () => {
   const printed = await run(`
     const db = new (require('better-sqlite3'))('counters.db');

@@ -120,6 +120,14 @@ describe.skipIf(missing !== undefined)(
       );
     });
 
+    test('time zones, first rows and descriptions are those of the real driver', async () => {
+      const real = await run(['contexts.mjs', 'real']);
+      expect(real).toMatchObject({ ...SUCCESS, stdout: expect.stringContaining('03:46:40') });
+      expect(await run(['--import', 'quorate/register', 'contexts.mjs', 'replicated'])).toEqual(
+        real,
+      );
+    });
+
     test('backups report the same steps', async () => {
       const real = await run(['backups.mjs']);
       expect(real).toMatchObject({ ...SUCCESS, stdout: expect.stringContaining('remainingPages') });

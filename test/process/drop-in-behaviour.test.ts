@@ -142,9 +142,14 @@ test("views, triggers and total_changes() have the connection's counters, and no
 });
 
 test('the leader describes a write without running it, also on a table of the open transaction', async () => {
-  const describe = 'EXPLAIN QUERY PLAN /*quorate:describe*/INSERT INTO t VALUES (?) RETURNING "x"';
+  const describe =
+    'EXPLAIN QUERY PLAN /*quorate:description*/INSERT INTO t VALUES (?) RETURNING "x"';
   const column = { name: 'x', column: 'x', table: 't', database: 'main', type: 'TEXT' };
-  const expected = [{ quorate_description: JSON.stringify([column]) }];
+  const expected = [
+    {
+      quorate_description: JSON.stringify({ readonly: false, parameters: [''], columns: [column] }),
+    },
+  ];
   const database = node.database('described');
   await database.transaction(async (tx) => {
     await tx.execute('CREATE TABLE t (x TEXT)');

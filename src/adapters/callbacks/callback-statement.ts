@@ -3,9 +3,9 @@ import { QuorateError } from '../../common/base/index.ts';
 import { classify, statementStart } from '../../common/sql/index.ts';
 import {
   type AdapterConnection,
+  type ExecuteOptions,
   ObjectsLostError,
   type Parameters,
-  withFirstRow,
 } from '../connection/index.ts';
 import { type Callback, callArguments, callbackOf, notify } from './arguments.ts';
 import type { CallbackQueue } from './queue.ts';
@@ -88,10 +88,7 @@ export class Statement<Owner> {
 
   /** Like `get`, for a statement that is used only once, and so need not fetch the further rows. */
   first(...rest: unknown[]): this {
-    return this.#call(
-      rest,
-      async () => (await withFirstRow(this.#sql, (sql) => this.#execute(sql)))[0],
-    );
+    return this.#call(rest, async () => (await this.#execute({ firstRowOnly: true }))[0]);
   }
 
   all(...rest: unknown[]): this {
@@ -172,8 +169,8 @@ export class Statement<Owner> {
     this.#unread = undefined;
   }
 
-  async #execute(sql = this.#sql): Promise<PlainRow[]> {
-    const result = await this.#host.execute<PlainRow>(sql, this.#parameters);
+  async #execute(how?: ExecuteOptions): Promise<PlainRow[]> {
+    const result = await this.#host.execute<PlainRow>(this.#sql, this.#parameters, how);
     this.lastID = Number(result.lastInsertRowid ?? 0);
     this.changes = result.rowsAffected;
     return result.rows;

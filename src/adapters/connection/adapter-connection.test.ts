@@ -57,6 +57,13 @@ test('a statement that has not arrived is repeated, and fails if it arrives late
   expect(await names()).toEqual([null]);
 });
 
+test('a time zone that the node does not know is refused before the statement runs', async () => {
+  const { database, names } = await open();
+  const connection = new AdapterConnection({ database, timeZone: () => 'Mars/Olympus' });
+  await expect(connection.execute(INSERT, [])).rejects.toMatchObject({ code: 'NOT_SUPPORTED' });
+  expect(await names()).toEqual([]);
+});
+
 test('an outcome stays unknown if no leader can be asked', async () => {
   const database = node.database('unreachable', { timeoutMs: 2_000 });
   const connection = new AdapterConnection({ database, settleOutcomes: true });

@@ -1,17 +1,17 @@
 import {
   type Args,
   type CallOptions,
-  type ConnectionCounters,
   changesData,
   countersOf,
   type Integers,
   type ResultSet,
   type Row,
+  type StatementContext,
   type Transaction,
   type Transactional,
   type TransactionMode,
   type TransactionOptions,
-  withCounters,
+  withContext,
 } from '../../client/index.ts';
 import { QuorateError, quorateErrorOf, type Value } from '../../common/base/index.ts';
 import {
@@ -47,12 +47,20 @@ export interface ConnectionSettings {
   /** Whether an unknown name in double quotes is a string, as in most builds of SQLite. */
   readonly allowsQuotedStrings?: boolean | undefined;
   readonly isReadOnly?: boolean | undefined;
-  /** Whether numbers are bound as `better-sqlite3` binds them. */
+  /** Whether numbers are bound as `better-sqlite3` binds them. Implies `isExact`. */
   readonly driverDefaults?: boolean | undefined;
   /** Whether foreign keys are on until the application sets them. Default true. */
   readonly foreignKeys?: boolean | undefined;
-  /** Whether a table that an ORM seems to rebuild is dropped with foreign keys off (`copied-table.ts`). Default true. */
-  readonly detectsRebuilds?: boolean | undefined;
+  /** Whether the connection follows the replaced driver even where Quorate's own rule is safer, as in `copied-table.ts`. */
+  readonly isExact?: boolean | undefined;
+  /** Returns the application's time zone. Without it or `driverDefaults`, statements use that of their node. */
+  readonly timeZone?: (() => string) | undefined;
+}
+
+export interface ExecuteOptions extends Pick<StatementContext, 'counters' | 'firstRowOnly'> {
+  readonly integers?: Integers | undefined;
+  /** Whether `cancel()` can abort the statement while it runs. */
+  readonly isCancellable?: boolean | undefined;
 }
 
 /** A transaction that the application has begun and not ended. */
@@ -140,29 +148,22 @@ export class AdapterConnection {
     if (this.#state === from) this.#state = to;
   }
 
-  /** Runs a statement. If `isCancellable` is true, `cancel()` can abort the statement while it runs. */
+  /** Runs a statement, and returns each row as a plain object. */
   async execute<R>(
     sql: string,
     values: Parameters,
-    isCancellable = false,
+    how?: ExecuteOptions,
   ): Promise<AdapterResult<R>> {
-    this.#running = isCancellable ? new AbortController() : undefined;
-    const options = { signal: this.#running?.signal, rows: 'indexed' } as const;
-    return adapterResult<R>(await this.#run(sql, this.#arguments(sql, values), options));
+    return adapterResult<R>(await this.#execute(sql, values, how));
   }
 
   /** Runs a statement, and returns each row as an array. */
   async arrays(
     sql: string,
     values: Parameters,
-    integers?: Integers,
-    counters?: ConnectionCounters,
+    how?: ExecuteOptions,
   ): Promise<AdapterResult<Value[]>> {
-    const args = this.#arguments(sql, values, counters);
-    const result = await this.#run(sql, args, {
-      rows: 'indexed',
-      integers,
-    });
+    const result = await this.#execute(sql, values, how);
     const { columns, rows, rowsAffected, lastInsertRowid } = result;
     return {
       columns,
@@ -173,8 +174,26 @@ export class AdapterConnection {
     };
   }
 
-  #arguments(sql: string, values: Parameters, counters?: ConnectionCounters): Args {
-    return withCounters(boundArguments(sql, values, this.#settings.driverDefaults), counters);
+  #execute(sql: string, values: Parameters, how: ExecuteOptions = {}): Promise<AdapterResult<Row>> {
+    this.#running = how.isCancellable === true ? new AbortController() : undefined;
+    const options = {
+      signal: this.#running?.signal,
+      rows: 'indexed',
+      integers: how.integers,
+    } as const;
+    return this.#run(sql, this.#arguments(sql, values, how), options);
+  }
+
+  #arguments(
+    sql: string,
+    values: Parameters,
+    { counters, firstRowOnly }: ExecuteOptions = {},
+  ): Args {
+    const { driverDefaults, timeZone } = this.#settings;
+    const args = boundArguments(sql, values, driverDefaults);
+    if (timeZone !== undefined)
+      return withContext(args, { counters, firstRowOnly, timeZone: timeZone() });
+    return counters || firstRowOnly ? withContext(args, { counters, firstRowOnly }) : args;
   }
 
   async #run(sql: string, args: Args, options: CallOptions): Promise<AdapterResult<Row>> {
@@ -204,7 +223,8 @@ export class AdapterConnection {
         ? this.#autocommit(sent, args, options, this.#session)
         : begun.transaction.execute(sent, args, options));
       if (begun !== undefined) this.#session?.ranInTransaction(sql);
-      if (this.#settings.detectsRebuilds !== false) this.#copied = copiedTable(sql) ?? this.#copied;
+      const { isExact, driverDefaults } = this.#settings;
+      if (!isExact && !driverDefaults) this.#copied = copiedTable(sql) ?? this.#copied;
       return result;
     } catch (error) {
       this.#reported(begun);
@@ -386,9 +406,9 @@ export class AdapterConnection {
     sql: string,
     values: Parameters,
     options?: CallOptions,
-    counters?: ConnectionCounters,
+    counters?: StatementContext['counters'],
   ): AsyncGenerator<R, undefined> {
-    const args = this.#arguments(sql, values, counters);
+    const args = this.#arguments(sql, values, { counters });
     if (!isStreamable(sql)) {
       const { rows, columns } = await this.#run(sql, args, { ...options, ...INDEXED });
       for (const row of rows) yield plainRow(row, columns) as R;

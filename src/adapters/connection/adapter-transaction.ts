@@ -34,8 +34,8 @@ export class AdapterTransaction<D extends object = Row> {
     return this.#noting(true, this.handle.batch(statements, 'write', options));
   }
 
-  executeMultiple(sql: string): Promise<void> {
-    return this.#noting(true, this.handle.executeMultiple(sql));
+  executeMultiple(sql: string, options?: CallOptions): Promise<void> {
+    return this.#noting(true, this.handle.executeMultiple(sql, options));
   }
 
   /** A write counts from when it is sent, since it may not be awaited, and may have effects although it fails. */

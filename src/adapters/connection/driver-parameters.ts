@@ -1,5 +1,6 @@
-import { type Args, ExactValues } from '../../client/index.ts';
+import { type Args, ExactValues, withContext } from '../../client/index.ts';
 import { QuorateError, type Value } from '../../common/base/index.ts';
+import { processTimeZone } from '../../common/platform/index.ts';
 import { parameterNames } from '../../common/sql/index.ts';
 import { type Parameters, toArguments } from './values.ts';
 
@@ -11,7 +12,14 @@ type Named = Readonly<Record<string, unknown>>;
 export function boundArguments(sql: string, values: Parameters, driverDefaults = false): Args {
   if (!driverDefaults) return toArguments(values);
   const list = Array.isArray(values) ? values : spreadParameters(sql, [values]);
-  return ExactValues.from(list, (value) => (Number.isNaN(value) ? null : (value ?? null)) as Value);
+  return inOwnTimeZone(
+    ExactValues.from(list, (value) => (Number.isNaN(value) ? null : (value ?? null)) as Value),
+  );
+}
+
+/** Makes a statement with these parameters, or a script with these options, use the application's time zone. */
+export function inOwnTimeZone<T extends object>(carrier: T): T {
+  return withContext(carrier, { timeZone: processTimeZone() });
 }
 
 /**

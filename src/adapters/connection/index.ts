@@ -2,14 +2,14 @@ export {
   AdapterConnection,
   type AdapterTarget,
   type ConnectionSettings,
+  type ExecuteOptions,
   isStreamable,
   mayWrite,
 } from './adapter-connection.ts';
 export { AdapterDatabase, countersLost, type Route } from './adapter-database.ts';
 export type { AdapterTransaction } from './adapter-transaction.ts';
-export { boundArguments, spreadParameters } from './driver-parameters.ts';
+export { boundArguments, inOwnTimeZone, spreadParameters } from './driver-parameters.ts';
 export { harmlessToRepeat, hasUnknownOutcome, isRepeatable, repeating } from './failover.ts';
-export { withFirstRow } from './first-row.ts';
 export { claimWrites, fenceWrites, hasUnversionedMarkers } from './marker.ts';
 export { executeScript, runScript } from './script.ts';
 export { isDatabase, ObjectsLostError } from './session-state.ts';

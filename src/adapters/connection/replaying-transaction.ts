@@ -62,9 +62,9 @@ export class ReplayingTransaction extends AdapterTransaction {
     return super.batch(statements, options);
   }
 
-  override executeMultiple(sql: string): Promise<void> {
+  override executeMultiple(sql: string, options?: CallOptions): Promise<void> {
     this.forgoReplay();
-    return super.executeMultiple(sql);
+    return super.executeMultiple(sql, options);
   }
 
   override async commit(): Promise<void> {

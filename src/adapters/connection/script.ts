@@ -2,6 +2,7 @@ import { scriptFailure, type Transactional } from '../../client/index.ts';
 import { QuorateError } from '../../common/base/index.ts';
 import { classify, placeholdersOf, splitStatements } from '../../common/sql/index.ts';
 import { AdapterConnection } from './adapter-connection.ts';
+import { inOwnTimeZone } from './driver-parameters.ts';
 import { isRepeatable, repeating, withDetails } from './failover.ts';
 import { createsObject } from './session-state.ts';
 
@@ -20,12 +21,14 @@ export async function executeScript(
   database: Transactional<object>,
   sql: string,
   settles = false,
+  driverDefaults = false,
 ): Promise<void> {
   if (!settles || splitStatements(sql).some(needsWholeScript))
-    return await database.executeMultiple(sql);
+    return await database.executeMultiple(sql, driverDefaults ? inOwnTimeZone({}) : {});
   const connection = new AdapterConnection({
     database: database as Transactional,
     settleOutcomes: true,
+    driverDefaults,
   });
   try {
     await runScript(database, sql, connection, true);

@@ -1,10 +1,11 @@
 import {
   type Args,
   type CallOptions,
+  contextOf,
   countersOf,
   type ResultSet,
   type Transaction,
-  withCounters,
+  withContext,
 } from '../../client/index.ts';
 import { isBytes, QuorateError } from '../../common/base/index.ts';
 import { mapParameters } from './values.ts';
@@ -34,7 +35,7 @@ export class TransactionRecord {
   add(sql: string, args: Args, options: CallOptions | undefined): RecordedStatement {
     this.#bytes += STATEMENT_BYTES + sql.length;
     const kept = mapParameters(args, (value) => this.#keep(value)) as Args;
-    const statement = { sql, args: withCounters(kept, countersOf(args)), options };
+    const statement = { sql, args: withContext(kept, contextOf(args)), options };
     this.#statements.push(statement);
     return statement;
   }

@@ -2,6 +2,8 @@
  * A connector for db0, and with it for Nitro and Nuxt.
  * @module quorate/db0
  */
+
+import { type StatementContext, withContext } from '../../client/index.ts';
 import type { AnyDatabase, PlainRow } from '../../client/public.ts';
 import {
   AdapterDatabase,
@@ -9,7 +11,6 @@ import {
   boundArguments,
   executeScript,
   spreadParameters,
-  withFirstRow,
 } from '../connection/index.ts';
 
 /** A parameter value, as db0 defines it. */
@@ -79,7 +80,7 @@ export function quorateConnector({
     capabilityOverrides: { transactions: false },
     getInstance: () => database,
     async exec(sql) {
-      await executeScript(database, sql, settleOutcomes);
+      await executeScript(database, sql, settleOutcomes, driverDefaults);
       return { success: true };
     },
     prepare: (sql) => prepared(statements, sql, driverDefaults),
@@ -93,10 +94,10 @@ function prepared(
   sql: string,
   driverDefaults?: boolean,
 ): Statement {
-  const execute = (params: Primitive[], text = sql) =>
+  const execute = (params: Primitive[], context?: StatementContext) =>
     database.execute(
-      text,
-      boundArguments(sql, spreadParameters(sql, params), driverDefaults),
+      sql,
+      withContext(boundArguments(sql, spreadParameters(sql, params), driverDefaults), context),
       PLAIN,
     );
   const statement: Statement = {
@@ -107,7 +108,7 @@ function prepared(
       get: () => statement.get(...params),
     }),
     all: async (...params) => (await execute(params)).rows,
-    get: async (...params) => (await withFirstRow(sql, (text) => execute(params, text))).rows.at(0),
+    get: async (...params) => (await execute(params, { firstRowOnly: true })).rows.at(0),
     run: async (...params) => {
       const { rowsAffected: changes, lastInsertRowid, rows } = await execute(params);
       return { success: true, changes, lastInsertRowid: asNumber(lastInsertRowid), rows };

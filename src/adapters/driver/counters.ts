@@ -1,7 +1,7 @@
-import type { ConnectionCounters, Integers } from '../../client/index.ts';
+import type { ConnectionCounters } from '../../client/index.ts';
 import { QuorateError, type Value } from '../../common/base/index.ts';
 import { classify, findOutside, wordsOf } from '../../common/sql/index.ts';
-import type { AdapterConnection, AdapterResult } from '../connection/index.ts';
+import type { AdapterConnection, AdapterResult, ExecuteOptions } from '../connection/index.ts';
 import { substituteCounters } from './substituted-counters.ts';
 
 type Result = AdapterResult<Value[]>;
@@ -23,16 +23,16 @@ export class Counters {
   }
 
   /** Runs a statement with the counters. Pass its result to `note`. */
-  async run(sql: string, values: readonly unknown[], integers?: Integers): Promise<Result> {
+  async run(sql: string, values: readonly unknown[], how?: ExecuteOptions): Promise<Result> {
     const statement = classify(sql);
     if (!this.#connection.inTransaction || statement.kind === 'begin') this.#hasInserted = false;
-    if (callsInDefinition(sql)) return await this.#connection.arrays(sql, values, integers);
+    if (callsInDefinition(sql)) return await this.#connection.arrays(sql, values, how);
     try {
-      return await this.#connection.arrays(sql, values, integers, this.current);
+      return await this.#connection.arrays(sql, values, { ...how, counters: this.current });
     } catch (error) {
       if (!(error instanceof QuorateError)) throw error;
       if (error.code === 'SESSION_STATE' && statement.readsCounters())
-        return await this.#runOnOlderServer(sql, values, integers);
+        return await this.#runOnOlderServer(sql, values, how);
       if (error.code === 'SQLITE_CONSTRAINT' && statement.isDml) await this.#noteFailure(error);
       throw error;
     }
@@ -41,13 +41,13 @@ export class Counters {
   async #runOnOlderServer(
     sql: string,
     values: readonly unknown[],
-    integers?: Integers,
+    how?: ExecuteOptions,
   ): Promise<Result> {
     // A new table would keep the replacement as the name of a column.
     if (this.#hasInserted || classify(sql).kind === 'create')
-      return await this.#connection.arrays(sql, values, integers);
+      return await this.#connection.arrays(sql, values, how);
     const substituted = substituteCounters(sql, this.current);
-    const result = await this.#connection.arrays(substituted.sql, values, integers);
+    const result = await this.#connection.arrays(substituted.sql, values, how);
     return { ...result, columns: result.columns.map(substituted.originalName) };
   }
 
@@ -71,7 +71,7 @@ export class Counters {
   async #noteFailure({ outcome }: QuorateError): Promise<void> {
     this.current = { ...this.current, changes: 0n };
     if (outcome !== 'unknown' || !this.#connection.inTransaction) return;
-    const { rows } = await this.#connection.arrays(READ, [], 'bigint');
+    const { rows } = await this.#connection.arrays(READ, [], { integers: 'bigint' });
     const [lastInsertRowid, changes, totalChanges] = rows[0].map((each) => BigInt(String(each)));
     this.current = { lastInsertRowid, changes, totalChanges };
   }

@@ -1,8 +1,9 @@
-import type { Integers, Transactional } from '../../client/public.ts';
+import type { Transactional } from '../../client/public.ts';
 import type { Value } from '../../common/base/index.ts';
 import {
   AdapterConnection,
   type AdapterResult,
+  type ExecuteOptions,
   hasUnknownOutcome,
   isRepeatable,
   repeating,
@@ -56,11 +57,11 @@ export class DriverConnection {
   async execute(
     text: string,
     values: readonly unknown[],
-    integers?: Integers,
+    how?: ExecuteOptions,
   ): Promise<AdapterResult<Value[]>> {
     this.#opened.reportBusy?.(true);
     try {
-      return await this.#execute(text, values, integers);
+      return await this.#execute(text, values, how);
     } finally {
       this.#opened.reportBusy?.(this.inTransaction);
     }
@@ -69,7 +70,7 @@ export class DriverConnection {
   async #execute(
     text: string,
     values: readonly unknown[],
-    integers?: Integers,
+    how?: ExecuteOptions,
   ): Promise<AdapterResult<Value[]>> {
     const connection = this.#connection;
     const sql = withoutInternalTables(withoutFileSetting(text));
@@ -78,7 +79,7 @@ export class DriverConnection {
       await writeCopy(this.database, (await connection.arrays(fileQuery, values)).rows[0][0]);
       return { columns: [], rows: [], rowsAffected: 0, lastInsertRowid: undefined };
     }
-    const result = await (this.#schema.execute(sql, values) ?? this.#run(sql, values, integers));
+    const result = await (this.#schema.execute(sql, values) ?? this.#run(sql, values, how));
     this.#counters.note(sql, result);
     return result;
   }
@@ -86,21 +87,21 @@ export class DriverConnection {
   async #run(
     sql: string,
     values: readonly unknown[],
-    integers?: Integers,
+    how?: ExecuteOptions,
   ): Promise<AdapterResult<Value[]>> {
     const connection = this.#connection;
-    const { keepsPartialWrites, settleOutcomes } = this.#opened;
-    const mayRunAgain = keepsPartialWrites && settleOutcomes && !connection.inTransaction;
+    const { isExact, settleOutcomes } = this.#opened;
+    const mayRunAgain = isExact && settleOutcomes && !connection.inTransaction;
     const before = this.#counters.current;
     try {
-      return await this.#counters.run(sql, values, integers);
+      return await this.#counters.run(sql, values, how);
     } catch (error) {
       if (!mayRunAgain || !(await mayKeepPart(connection, sql, error))) throw error;
     }
     const undone = this.#counters.current;
     return await repeating(this.database, isRepeatable, undefined, () => {
       this.#counters.current = before;
-      return keepingPart(connection, () => this.#counters.run(sql, values, integers));
+      return keepingPart(connection, () => this.#counters.run(sql, values, how));
     }).catch((error: unknown) => {
       // A deferred constraint may have undone what the conflict has left.
       if (!hasUnknownOutcome(error)) this.#counters.current = undone;

@@ -5,8 +5,6 @@ import type { ConnectionSettings } from '../connection/index.ts';
 /** The database behind a driver's file name. */
 export interface OpenedDatabase extends ConnectionSettings {
   readonly database: Transactional;
-  /** Whether the conflict mode FAIL keeps a statement's earlier changes with `settleOutcomes` too. */
-  readonly keepsPartialWrites?: boolean;
   /** Throws if a backup must not be written to this file. */
   admitBackup?(file: string): Promise<void>;
   /** Is told whether a statement is running or a transaction is open. */

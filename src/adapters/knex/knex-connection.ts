@@ -5,6 +5,7 @@ import { CallbackQueue } from '../callbacks/queue.ts';
 import {
   AdapterConnection,
   type AdapterResult,
+  type ExecuteOptions,
   mapParameters,
   type Parameters,
 } from '../connection/index.ts';
@@ -40,12 +41,16 @@ export class KnexConnection extends AdapterConnection implements StatementHost {
     run?.();
   }
 
-  override async execute<R>(sql: string, bindings: Parameters): Promise<AdapterResult<R>> {
+  override async execute<R>(
+    sql: string,
+    bindings: Parameters,
+    how?: ExecuteOptions,
+  ): Promise<AdapterResult<R>> {
     try {
       return await super.execute<R>(
         idempotentSetup(sql),
         mapParameters(bindings, dateAsMilliseconds),
-        true,
+        { ...how, isCancellable: true },
       );
     } catch (error) {
       throw knexError(error);

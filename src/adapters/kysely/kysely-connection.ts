@@ -25,7 +25,7 @@ export class KyselyConnection extends AdapterConnection implements DatabaseConne
     const { columns, rows, rowsAffected, lastInsertRowid } = await this.execute<R>(
       textOf(query),
       query.parameters,
-      options?.signal !== undefined,
+      { isCancellable: options?.signal !== undefined },
     ).catch((error: unknown) => this.#failed(error));
     const hasRows = columns.length > 0;
     if (hasRows && !CHANGING.has(query.query.kind)) return { rows };

@@ -147,7 +147,7 @@ class LibsqlClient implements Client {
 
   async executeMultiple(sql: string): Promise<void> {
     this.#checkOpen();
-    await translated(executeScript(this.#database, sql, this.#settles));
+    await translated(executeScript(this.#database, sql, this.#settles, this.#rules.driverDefaults));
   }
 
   async sync(): Promise<undefined> {

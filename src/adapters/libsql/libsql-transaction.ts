@@ -1,5 +1,9 @@
 import type { PlainRow } from '../../client/public.ts';
-import type { AdapterDatabase, AdapterTransaction } from '../connection/index.ts';
+import {
+  type AdapterDatabase,
+  type AdapterTransaction,
+  inOwnTimeZone,
+} from '../connection/index.ts';
 import { translated } from './libsql-errors.ts';
 import type { InArgs, IntMode, ResultSet, Transaction } from './libsql-types.ts';
 import { optionsFor, Result } from './results.ts';
@@ -42,7 +46,8 @@ export function libsqlTransaction(
       }
       return results;
     },
-    executeMultiple: (sql) => translated(begun.executeMultiple(sql)),
+    executeMultiple: (sql) =>
+      translated(begun.executeMultiple(sql, rules.driverDefaults ? inOwnTimeZone({}) : {})),
     rollback: () => translated(handle.rollback()),
     commit: () => translated(begun.commit()),
     close: () => handle.close(),

@@ -90,7 +90,9 @@ function databaseAdapter(options: PrismaQuorateOptions): SqlDriverAdapter {
   return {
     ...queryable(database, options, false),
     executeScript: (script) =>
-      mapped(false, () => executeScript(options.database, script, options.settleOutcomes)),
+      mapped(false, () =>
+        executeScript(options.database, script, options.settleOutcomes, options.driverDefaults),
+      ),
     // Every valid isolation level is accepted: transactions are always serialisable, which satisfies them all.
     async startTransaction(level = 'SERIALIZABLE') {
       if (!ISOLATION_LEVELS.has(level)) {

@@ -1,5 +1,6 @@
 import { ExactValues } from '../../client/index.ts';
 import { isDate, QuorateError } from '../../common/base/index.ts';
+import { processTimeZone } from '../../common/platform/index.ts';
 import { hasUnversionedMarkers, isDatabase } from '../connection/index.ts';
 import type { OpenedDatabase } from '../driver/index.ts';
 
@@ -7,8 +8,6 @@ import type { OpenedDatabase } from '../driver/index.ts';
 export interface Sqlite3Settings extends OpenedDatabase {
   /** Whether parameters are bound by `packageValues`, and integers beyond 2^53 in a result are rounded. */
   readonly hasPackageNumbers?: boolean;
-  /** Whether `lastID` and `changes` are those of the connection, and so may be left over from an earlier statement. */
-  readonly hasPackageCounters?: boolean;
 }
 
 export function withPackageDefaults(opened: OpenedDatabase): Sqlite3Settings {
@@ -20,10 +19,9 @@ export function withPackageDefaults(opened: OpenedDatabase): Sqlite3Settings {
   return {
     ...opened,
     foreignKeys: false,
-    detectsRebuilds: false,
-    keepsPartialWrites: true,
+    isExact: true,
+    timeZone: processTimeZone,
     hasPackageNumbers: true,
-    hasPackageCounters: true,
   };
 }
 

@@ -6,6 +6,7 @@ import type { StatementHost } from '../callbacks/callback-statement.ts';
 import { CallbackQueue } from '../callbacks/queue.ts';
 import {
   type AdapterResult,
+  type ExecuteOptions,
   isStreamable,
   type Parameters,
   plainRow,
@@ -45,11 +46,16 @@ export class Sqlite3Connection implements StatementHost {
     return this.#opened;
   }
 
-  async execute<R>(text: string, parameters: Parameters): Promise<AdapterResult<R>> {
+  async execute<R>(
+    text: string,
+    parameters: Parameters,
+    how?: ExecuteOptions,
+  ): Promise<AdapterResult<R>> {
     const connection = this.#open();
-    const result = await connection.execute(...this.#bound(text, parameters));
+    const result = await connection.execute(...this.#bound(text, parameters), how);
     const rows = result.rows.map((row) => this.#row(plainRow(row, result.columns) as R));
-    if (this.#settings?.hasPackageCounters !== true) return { ...result, rows };
+    if (this.#settings?.isExact !== true) return { ...result, rows };
+    // The package reports the connection's counters, which may be left over from an earlier statement.
     const { changes, lastInsertRowid } = connection.counters;
     return { columns: result.columns, rows, rowsAffected: changes, lastInsertRowid };
   }

@@ -22,14 +22,14 @@ export function takeValues(statement: Statement, query: LocalQuery): LocalResult
 }
 
 function bind(statement: Statement, parameters: LocalQuery['parameters']): void {
+  statement.bindContext(parameters.context);
   if (parameters.kind === 'named') {
     for (const [name, value] of parameters.values) {
       statement.bind(parameterIndex(statement, name), value);
     }
     return;
   }
-  const { values, exact = false, counters } = parameters;
-  if (counters !== undefined) statement.bindCounters(counters);
+  const { values, exact = false } = parameters;
   if (values.length > statement.parameterCount) throw tooManyParameters(values.length, statement);
   values.forEach((value, i) => {
     if (exact && typeof value === 'number') statement.bindDouble(i + 1, value);

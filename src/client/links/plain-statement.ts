@@ -9,10 +9,10 @@ import {
 } from '../../common/wire/index.ts';
 import type { Call } from '../call.ts';
 import { atStatement, withOutcome } from '../call-errors.ts';
-import { withoutCounters } from './carried-counters.ts';
 import type { RowsHandler, RunRequest, StatementText } from './link.ts';
 import type { PlainConnection } from './plain-connection.ts';
 import { refuseWrites } from './statement-effects.ts';
+import { withoutContext } from './without-context.ts';
 
 /** SQLite's text for success. A C dqlite node fails with it if a statement sent as a Query has no result columns. */
 const NO_COLUMNS = 'not an error';
@@ -35,7 +35,7 @@ async function runStatement(
   statementIndex = 0,
 ): Promise<StatementResult> {
   const { sql } = statement;
-  const parameters = positional(withoutCounters(statement));
+  const parameters = positional(withoutContext(statement));
   const exact = statement.parameters.kind === 'positional' && statement.parameters.exact;
   const sent = { db: 0n, sql, schema: parameterSchema(parameters.length), parameters, exact };
   const classified = classify(sql);

@@ -5,7 +5,7 @@ import {
   readIntegerBigint,
   type StatementResult,
 } from '../../common/wire/index.ts';
-import { withCounters } from '../links/carried-counters.ts';
+import { withContext } from '../links/statement-context.ts';
 import type { ExecutedBy, Integers, PlainRow, ResultSet, Row, RowForm } from '../types/index.ts';
 
 /** Functions that convert the integers in results, one for each value of the option `integers`. */
@@ -51,7 +51,7 @@ export class StatementResultSet implements ResultSet {
     this.index = index;
     this.executedBy = executedBy;
     this.#form = form;
-    withCounters(this, result.counters);
+    withContext(this, result.counters && { counters: result.counters });
   }
 
   toJSON(): unknown {

@@ -10,8 +10,8 @@ import {
 import { firstKeyword, firstPlaceholder, placeholdersOf } from '../../common/sql/index.ts';
 import type { ExtensionParameters } from '../../common/wire/index.ts';
 import { atStatement, invalidArgument } from '../call-errors.ts';
-import { countersOf } from '../links/carried-counters.ts';
 import type { StatementText } from '../links/link.ts';
+import { contextOf } from '../links/statement-context.ts';
 import type { Args, BatchStatement } from '../types/index.ts';
 import { isRow } from './results.ts';
 
@@ -83,13 +83,13 @@ export class ExactValues extends Array<Value> {}
  */
 export function toParameters(args: Args | undefined): ExtensionParameters {
   if (args === undefined) return NO_PARAMETERS;
+  const context = contextOf(args);
   if (Array.isArray(args)) {
     // Use a loop, because `map` would skip the holes of a sparse array instead of refusing them as undefined.
     const values = new Array<Value>(args.length);
     for (let i = 0; i < args.length; i++) values[i] = toValue(args[i], i);
     const exact = args instanceof ExactValues;
-    const counters = countersOf(args);
-    if (counters !== undefined) return { kind: 'positional', values, exact, counters };
+    if (context !== undefined) return { kind: 'positional', values, exact, context };
     if (exact) return { kind: 'positional', values, exact };
     return { kind: 'positional', values };
   }
@@ -102,7 +102,7 @@ export function toParameters(args: Args | undefined): ExtensionParameters {
     name,
     toValue(value, name),
   ]);
-  return { kind: 'named', values };
+  return context ? { kind: 'named', values, context } : { kind: 'named', values };
 }
 
 /**
@@ -160,14 +160,15 @@ export function toStatements(statements: readonly BatchStatement[]): StatementTe
 }
 
 /** Converts a text of several statements, which takes no values. Throws PARAMETERS if it has a placeholder. */
-export function toScript(sql: string): StatementText {
+export function toScript(sql: string, options?: object): StatementText {
   if (typeof sql !== 'string') throw notSql(sql);
   const placeholder = firstPlaceholder(sql);
   if (placeholder !== undefined) {
     const message = `a script for executeMultiple() cannot have parameters, but this one contains ${placeholder}; use batch() instead`;
     throw new QuorateError('PARAMETERS', message, { rawCode: RANGE });
   }
-  return withoutParameters(sql);
+  const context = contextOf(options);
+  return context ? { sql, parameters: { ...NO_PARAMETERS, context } } : withoutParameters(sql);
 }
 
 /** Wraps a string as a statement without checking for placeholders. Only for SQL that has none, or non-SQL payloads. */

@@ -155,7 +155,7 @@ export abstract class ExecutorBase implements Executor {
 
   executeMultiple(sql: string, options?: CallOptions): Promise<void> {
     return this.trackAwait(sql, async () => {
-      await this.collect('script', [toScript(sql)], options);
+      await this.collect('script', [toScript(sql, options)], options);
     });
   }
 

@@ -17,6 +17,7 @@ export * from './move-files.ts';
 export * from './page-file-reader.ts';
 export * from './placeholder.ts';
 export * from './process-name.ts';
+export * from './process-time-zone.ts';
 export * from './random.ts';
 export * from './real-timers.ts';
 export * from './replace-file.ts';

@@ -11,7 +11,7 @@ export * from './dqlite/row-set.ts';
 export * from './dqlite/tuple.ts';
 export type { ChangesEnd, CommitEnd, TransactionChanges } from './extension/changes.ts';
 export type { ConfirmRequest, ConfirmResponse } from './extension/confirm.ts';
-export { CARRIES_COUNTERS, type ConnectionCounters } from './extension/counters.ts';
+export type { ConnectionCounters } from './extension/counters.ts';
 export * from './extension/grant.ts';
 export * from './extension/node-request.ts';
 export * from './extension/request.ts';

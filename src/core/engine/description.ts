@@ -4,7 +4,9 @@ import {
   classify,
   DESCRIPTION_COLUMN,
   describedSql,
+  EXPLAIN,
   formatLiteral,
+  type StatementDescription,
 } from '../../common/sql/index.ts';
 import type { DoubleQuotes } from './exact-names.ts';
 import type { Statement } from './statement.ts';
@@ -14,20 +16,27 @@ interface Compiler {
   prepareAtAsIs(text: Uint8Array, offset: number): Statement | undefined;
 }
 
-/** If `sql` asks for the description of a query or a write of rows (`DESCRIBE`), compiles a query that returns it. */
+/** If `sql` is a `descriptionQuery`, compiles a query that returns it. */
 export function prepareDescription(
   connection: Compiler,
   sql: string,
   quotes: DoubleQuotes,
 ): Statement | undefined {
   const asked = describedSql(sql);
-  if (asked === undefined) return undefined;
-  // Other statements may act while they are compiled.
-  const { kind, isDml } = classify(asked);
-  const described = kind === 'select' || isDml ? connection.prepare(asked, quotes) : undefined;
-  if (described === undefined) return undefined;
-  const written = sql.slice(0, -asked.length) + described.sql;
-  const json = JSON.stringify(originsOf(described));
+  if (asked === undefined || classify(sql).kind !== 'explain') return undefined;
+  const { kind, isDml, pragma } = classify(asked);
+  // A pragma may act while it is compiled, so the caller must get that statement itself.
+  if (pragma !== undefined) return undefined;
+  // EXPLAIN keeps the checks of a definition from running. It does not change `sqlite3_stmt_readonly`.
+  const mayHaveColumns = kind === 'select' || kind === 'explain' || isDml;
+  const prefix = mayHaveColumns ? '' : EXPLAIN;
+  const described = must(connection.prepare(prefix + asked, quotes));
+  const written = sql.slice(0, -asked.length) + described.sql.slice(prefix.length);
+  const json = JSON.stringify({
+    readonly: described.readonly,
+    parameters: described.parameterNames,
+    columns: mayHaveColumns ? originsOf(described) : [],
+  } satisfies StatementDescription);
   described.release();
   const answer = must(connection.prepareAtAsIs(utf8(`SELECT ${formatLiteral(json)}`), 0));
   answer.standFor({ sql: written, tail: utf8(written).length, columnNames: [DESCRIPTION_COLUMN] });

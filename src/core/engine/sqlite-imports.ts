@@ -1,4 +1,4 @@
-import { QuorateError, wasm } from '../../common/base/index.ts';
+import { QuorateError, type TimeZone, wasm } from '../../common/base/index.ts';
 import type { EngineOptions } from './options.ts';
 
 const ENOSYS = 52;
@@ -42,12 +42,13 @@ function importedFunctions(module: WebAssembly.Module): ImportedFunctions {
 /**
  * Returns what sqlite3.wasm needs from its environment: memory and time. Every call for files, directories or
  * environment variables is answered with "not supported", so that SQL cannot reach the real file system. `heap.grown` is
- * called when the memory has a new buffer.
+ * called when the memory has a new buffer. `timeZone` returns the running statement's zone, if it has its own.
  */
 export function sqliteImports(
   module: WebAssembly.Module,
   options: EngineOptions,
   heap: { mayGrowTo(bytes: number): boolean; grown(): void },
+  timeZone: () => TimeZone | undefined,
 ): { readonly imports: Imports; readonly memory: WebAssembly.Memory } {
   const memory = reserveMemory();
   const env: Record<string, unknown> = { memory };
@@ -67,7 +68,7 @@ export function sqliteImports(
   };
   env._tzset_js = () => undefined;
   env._localtime_js = (seconds: bigint, at: number) => {
-    writeLocalTime(new Int32Array(memory.buffer, at, 10), Number(seconds));
+    writeLocalTime(new Int32Array(memory.buffer, at, 10), Number(seconds) * 1000, timeZone());
   };
   wasi.clock_time_get = (_clock: number, _precision: bigint, at: number) => {
     new DataView(memory.buffer).setBigInt64(at, BigInt(wallMs()) * 1_000_000n, true);
@@ -110,17 +111,21 @@ function grow(memory: WebAssembly.Memory, wanted: number): boolean {
 }
 
 /** Writes a struct tm, for the modifier 'localtime'. */
-function writeLocalTime(out: Int32Array, seconds: number): void {
-  const date = new Date(seconds * 1000);
-  const newYear = new Date(date.getFullYear(), 0, 1);
-  out[0] = date.getSeconds();
-  out[1] = date.getMinutes();
-  out[2] = date.getHours();
-  out[3] = date.getDate();
-  out[4] = date.getMonth();
-  out[5] = date.getFullYear() - 1900;
-  out[6] = date.getDay();
-  out[7] = Math.floor((date.getTime() - newYear.getTime()) / 86_400_000);
+function writeLocalTime(out: Int32Array, atMs: number, zone: TimeZone = zoneOfProcess): void {
+  const offset = zone(atMs);
+  const date = new Date(atMs + offset * 1000);
+  out[0] = date.getUTCSeconds();
+  out[1] = date.getUTCMinutes();
+  out[2] = date.getUTCHours();
+  out[3] = date.getUTCDate();
+  out[4] = date.getUTCMonth();
+  out[5] = date.getUTCFullYear() - 1900;
+  out[6] = date.getUTCDay();
+  out[7] = Math.floor((date.getTime() - Date.UTC(date.getUTCFullYear())) / 86_400_000);
   out[8] = 0;
-  out[9] = -date.getTimezoneOffset() * 60;
+  out[9] = offset;
+}
+
+function zoneOfProcess(atMs: number): number {
+  return -60 * new Date(atMs).getTimezoneOffset();
 }

@@ -1,4 +1,4 @@
-import { assert, baseName, QuorateError, SQLITE } from '../../common/base/index.ts';
+import { assert, baseName, QuorateError, SQLITE, type TimeZone } from '../../common/base/index.ts';
 import type { Allowance } from './allowance.ts';
 import { FaultInjector, type InjectorExports } from './fault-injector.ts';
 import type { EngineOptions } from './options.ts';
@@ -61,13 +61,19 @@ export class SqliteLibrary {
   allowance: Allowance | undefined;
   /** JavaScript callbacks that have a reserved slot in the WASM function table, but are not yet installed in it. */
   readonly #unlinked: TypedFunction[] = [];
+  #timeZone: TimeZone | undefined;
   readonly #constants = new Map<string, Pointer>();
 
   constructor(module: WebAssembly.Module, options: EngineOptions) {
-    const { imports, memory } = sqliteImports(module, options, {
-      mayGrowTo: (bytes) => this.allowance?.admitsHeap(bytes) ?? true,
-      grown: () => this.#refresh(),
-    });
+    const { imports, memory } = sqliteImports(
+      module,
+      options,
+      {
+        mayGrowTo: (bytes) => this.allowance?.admitsHeap(bytes) ?? true,
+        grown: () => this.#refresh(),
+      },
+      () => this.#timeZone,
+    );
     this.memory = memory;
     this.#refresh();
     const instance = new WebAssembly.Instance(module, imports);
@@ -108,6 +114,17 @@ export class SqliteLibrary {
   get usedBytes(): number {
     this.exports.sqlite3_status(STATUS_MEMORY_USED, this.out, this.out + 4, 0);
     return this.words[this.out >> 2];
+  }
+
+  /** Makes the date modifiers 'localtime' and 'utc' use `zone` during a step. */
+  inTimeZone(zone: TimeZone, step: () => number): number {
+    const outer = this.#timeZone;
+    this.#timeZone = zone;
+    try {
+      return step();
+    } finally {
+      this.#timeZone = outer;
+    }
   }
 
   /** Returns memory from SQLite's heap. Throws QuorateError SQLITE_NOMEM. */

@@ -4,6 +4,8 @@ import {
   isInt64,
   QuorateError,
   SQLITE,
+  type TimeZone,
+  timeZoneNamed,
   type Value,
 } from '../../common/base/index.ts';
 import { classify } from '../../common/sql/index.ts';
@@ -39,6 +41,13 @@ export interface WrittenAs extends Pick<Statement, 'sql' | 'tail'> {
   readonly sources?: readonly number[];
 }
 
+/** The protocol's `StatementContext`. */
+interface Context {
+  readonly counters?: Omit<SessionCounters, 'inserted'> | undefined;
+  readonly timeZone?: string | undefined;
+  readonly firstRowOnly?: boolean | undefined;
+}
+
 /** A compiled statement of one connection. Long because binding, stepping and reading all work on one pointer. */
 export class Statement {
   sql: string;
@@ -56,7 +65,7 @@ export class Statement {
   readonly changesObjects: boolean;
   /** True if the statement uses last_insert_rowid(), changes() or total_changes(), even in a view or trigger. */
   readonly usesCounters: boolean;
-  /** True from `bindCounters` until the statement is released. */
+  /** Whether `bindContext` has brought counters. */
   hasBoundCounters = false;
   /** True if the statement inserts rows or uses `sqlite_sequence`. It is known only for callers with old names. */
   readonly usesSequences: boolean;
@@ -83,6 +92,8 @@ export class Statement {
   #changeBefore = 0;
   #at: Pointer;
   #running = false;
+  #timeZone: TimeZone | undefined;
+  #endsAfterFirstRow = false;
   /** Set while the statement runs, if it concerns the log of changed rows. */
   #logged: LoggedRun | undefined;
   #parameterNames: readonly string[] | undefined;
@@ -195,10 +206,15 @@ export class Statement {
 
   // ---- binding ----
 
-  /** Replaces the session's counters by those that a client keeps itself, if the statement can read or change them. */
-  bindCounters(counters: Omit<SessionCounters, 'inserted'>): void {
-    this.hasBoundCounters = true;
-    if (this.usesCounters || !this.readonly) Object.assign(this.#execution.counters, counters);
+  /** Applies a client's context until the next call or `release`. Throws NOT_SUPPORTED for an unknown time zone. */
+  bindContext(context: Context | undefined): void {
+    const zone = context?.timeZone;
+    this.#timeZone = zone === undefined ? undefined : knownTimeZone(zone);
+    this.#endsAfterFirstRow =
+      context?.firstRowOnly === true && classify(this.sql).kind === 'select';
+    this.hasBoundCounters = context?.counters !== undefined;
+    if (this.hasBoundCounters && (this.usesCounters || !this.readonly))
+      Object.assign(this.#execution.counters, context?.counters);
   }
 
   /** Binds parameter `index`, from 1. NaN becomes NULL. Throws SQLITE_RANGE (25), SQLITE_TOOBIG (18) (E7). */
@@ -286,8 +302,12 @@ export class Statement {
       if (this.#checksIntegrity) refreshVirtualTables(this.#execution);
       if (this.#optimizes) this.#changeBefore = newestChange(this.#execution);
       this.#running = true;
+    } else if (this.#endsAfterFirstRow) {
+      this.reset();
+      return false;
     }
-    const code = this.#execution.step(at);
+    const zone = this.#timeZone;
+    const code = zone === undefined ? this.#execution.step(at) : this.#stepIn(zone);
     if (this.#execution.file.isInterrupted) this.#failAfterInterrupt(code);
     if (code === SQLITE.ROW) {
       if (this.#logged !== undefined) this.#logReturning();
@@ -311,6 +331,10 @@ export class Statement {
     // The authorizer has stopped the statement before it began, because its rows must be logged now.
     if (this.changesLoggedRows !== changesLoggedRows) return this.step();
     throw error;
+  }
+
+  #stepIn(zone: TimeZone): number {
+    return this.#library.inTimeZone(zone, () => this.#execution.step(this.#at));
   }
 
   #begin(): void {
@@ -396,7 +420,7 @@ export class Statement {
 
   /** Resets the statement, clears its bindings and returns it to the connection. Do not use it afterwards. */
   release(): void {
-    this.hasBoundCounters = false;
+    this.bindContext(undefined);
     if (this.#at === 0) return;
     if (this.#running) this.reset();
     this.#exports.sqlite3_clear_bindings(this.#at);
@@ -487,4 +511,12 @@ export class Statement {
         return null;
     }
   }
+}
+
+/** SQLite cannot be told of a failure when it asks for the local time, so the zone is checked beforehand. */
+function knownTimeZone(name: string): TimeZone {
+  const zone = timeZoneNamed(name);
+  if (zone !== undefined) return zone;
+  const text = `this node does not know the application's time zone ${name}: upgrade Node.js on the nodes, or set the application's TZ to another zone`;
+  throw new QuorateError('NOT_SUPPORTED', text, { rawCode: SQLITE.ERROR });
 }

@@ -77,20 +77,26 @@ export class SyncDatabase implements Types.Database {
     });
   }
 
-  /** Returns the one statement of a text, and whether it has result columns. */
-  #compile(source: string): { sql: string; reader: boolean } {
+  /** Returns the one statement of a text, and what SQLite says of it. */
+  #compile(source: string): { sql: string; reader: boolean; readonly: boolean } {
     this.#handle.checkUsable();
     const [sql, ...others] = splitStatements(source);
     if (sql === undefined) throw new RangeError('The supplied SQL string contains no statements');
-    const reader = this.#handle.connection.compile(sql);
-    if (others.length === 0) return { sql, reader };
+    const { reader, readonly } = this.#handle.connection.compile(sql);
+    if (others.length === 0) return { sql, reader, readonly };
     throw new RangeError('The supplied SQL string contains more than one statement');
   }
 
   prepare<Values extends unknown[], Row>(source: string): Types.Statement<Values, Row> {
     checkString(source);
-    const { sql, reader } = this.#compile(source);
-    const statement = new Statement(this.#handle, { database: this, source, sql, reader });
+    const { sql, reader, readonly } = this.#compile(source);
+    const statement = new Statement(this.#handle, {
+      database: this,
+      source,
+      sql,
+      reader,
+      readonly,
+    });
     return statement as Types.Statement<Values, Row>;
   }
 
@@ -115,8 +121,14 @@ export class SyncDatabase implements Types.Database {
     const isSimple = booleanOption(optionsOf(options, 'second'), 'simple');
     this.#handle.checkWritable();
     const source = `PRAGMA ${text}`;
-    const { sql } = this.#compile(source);
-    const statement = new Statement(this.#handle, { database: this, source, sql, reader: true });
+    const { sql, readonly } = this.#compile(source);
+    const statement = new Statement(this.#handle, {
+      database: this,
+      source,
+      sql,
+      reader: true,
+      readonly,
+    });
     return isSimple ? statement.pluck().get() : statement.all();
   }
 

@@ -14,6 +14,7 @@ export interface StatementSource {
   readonly source: string;
   readonly sql: string;
   readonly reader: boolean;
+  readonly readonly: boolean;
 }
 
 export class Statement implements Types.Statement {
@@ -42,7 +43,7 @@ export class Statement implements Types.Statement {
       throw new TypeError('Statements can only be constructed by the db.prepare() method');
     }
     this.reader = from.reader;
-    this.readonly = isReadOnly(from.sql);
+    this.readonly = from.readonly;
     this.source = from.source;
     this.database = from.database;
     Object.defineProperty(this, 'busy', Statement.#BUSY);
@@ -196,12 +197,4 @@ export class Statement implements Types.Statement {
     const isBound = this.#bound !== undefined && this.#handle.connection.isOpen;
     return isBound ? expanded(this.#sql, this.#bound ?? []) : this.source;
   }
-}
-
-/** Follows `sqlite3_stmt_readonly`. */
-function isReadOnly(sql: string): boolean {
-  const { kind, isRead, control, pragma } = classify(sql);
-  if (control !== undefined) return (control.mode ?? 'deferred') === 'deferred';
-  if (pragma !== undefined) return isRead || pragma.value === undefined;
-  return isRead || kind === 'attach' || kind === 'detach';
 }

@@ -2,11 +2,18 @@ import { existsSync, readFileSync } from 'node:fs';
 import { withoutInternalTables } from '../../adapters/index.ts';
 import type { ColumnOrigin } from '../../app/index.ts';
 import { QuorateError, type Value } from '../../common/base/index.ts';
-import { absolutePath, contentOf, realPath, replaceFile } from '../../common/platform/index.ts';
+import {
+  absolutePath,
+  contentOf,
+  processTimeZone,
+  realPath,
+  replaceFile,
+} from '../../common/platform/index.ts';
 import { classify } from '../../common/sql/index.ts';
 import type {
   Answer,
   Calls,
+  Compiled,
   OpenOptions,
   ReplicatedFile,
   ResultForm,
@@ -92,8 +99,8 @@ export class SyncConnection {
   readonly #name: string | undefined;
   readonly #id = ++connections;
   readonly #errorOf: (failure: SqliteFailure) => Error;
-  /** The statements that have compiled since this connection last changed the schema, and whether they have columns. */
-  readonly #compiled = new Map<string, boolean>();
+  /** The statements that have compiled since this connection last changed the schema. */
+  readonly #compiled = new Map<string, Compiled>();
   readonly functions = new OwnFunctions(
     (sql) => this.query(sql, [], { bigints: false, rows: 'all' }).rows,
   );
@@ -126,17 +133,17 @@ export class SyncConnection {
     return this.functions.refusalFor(error) ?? this.#errorOf(sqliteFailure(error));
   }
 
-  /** Throws if a single statement has an error. Returns whether it has result columns. */
-  compile(sql: string): boolean {
-    const hasColumns = this.#compiled.get(sql) ?? this.#call('compile', [this.#id, sql]);
+  /** Throws if a single statement has an error. */
+  compile(sql: string): Compiled {
+    const compiled = this.#compiled.get(sql) ?? this.#call('compile', [this.#id, sql]);
     if (this.#compiled.size >= COMPILED_MAX) this.#compiled.clear();
-    if (sql.length <= COMPILED_LENGTH_MAX) this.#compiled.set(sql, hasColumns);
-    return hasColumns;
+    if (sql.length <= COMPILED_LENGTH_MAX) this.#compiled.set(sql, compiled);
+    return compiled;
   }
 
   run(sql: string, values: readonly Value[], form: ResultForm): RunResult {
     if (CHANGES_SCHEMA.has(classify(sql).kind)) this.#compiled.clear();
-    return this.#call('run', [this.#id, sql, values, form]);
+    return this.#call('run', [this.#id, sql, values, form, processTimeZone()]);
   }
 
   /** Like `run`, without the counters. A short query needs no other thread if the embedded node has a read lease. */
@@ -160,7 +167,7 @@ export class SyncConnection {
   /** Runs the statements of a script, up to the first that fails. */
   exec(script: string): void {
     this.#compiled.clear();
-    this.#call('exec', [this.#id, script]);
+    this.#call('exec', [this.#id, script, processTimeZone()]);
   }
 
   columns(sql: string): ColumnOrigin[] {

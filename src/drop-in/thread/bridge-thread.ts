@@ -71,8 +71,8 @@ const handlers: Handlers = {
     return name;
   },
   compile: (id, sql) => connectionOf(id).compile(sql),
-  run: (id, sql, values, form) => connectionOf(id).run(sql, values, form),
-  exec: (id, script) => connectionOf(id).exec(script),
+  run: (id, sql, values, form, timeZone) => connectionOf(id).run(sql, values, form, timeZone),
+  exec: (id, script, timeZone) => connectionOf(id).exec(script, timeZone),
   columns: (id, sql) => connectionOf(id).columns(sql),
   serialize: (id) => connectionOf(id).serialize(),
   copy: (id, path, progress) => connectionOf(id).copy(path, progress),

@@ -1,10 +1,10 @@
 import {
   DriverConnection,
+  type ExecuteOptions,
   mayWrite,
   ObjectsLostError,
   openInMemory,
   runScript,
-  withFirstRow,
   withoutFileSetting,
   writeCopy,
 } from '../../adapters/index.ts';
@@ -13,15 +13,18 @@ import { type Database, ExactValues } from '../../client/index.ts';
 import { isBytes, QuorateError, SQLITE, type Value } from '../../common/base/index.ts';
 import {
   classify,
-  DESCRIBE,
-  DESCRIPTION_COLUMN,
+  descriptionIn,
+  descriptionQuery,
+  isReadOnlyKind,
   PARAMETERS_MAX,
   placeholdersOf,
+  type StatementDescription,
 } from '../../common/sql/index.ts';
 import { Activity } from '../activity.ts';
 import {
   type Answer,
   COPIED_PAGES,
+  type Compiled,
   IS_CANCELLED,
   type OpenOptions,
   type ResultForm,
@@ -49,6 +52,8 @@ export class BridgedConnection {
   readonly #isReadOnly: boolean;
   /** Settings that the cluster accepts and ignores, and that programs read back. */
   readonly #settings: { busy_timeout: number; cache_size: number };
+  /** The caller's zone at its latest statement. */
+  #timeZone = 'GMT';
   /** Settles when all copies have ended. */
   #copies: Promise<unknown> = Promise.resolve();
 
@@ -87,8 +92,8 @@ export class BridgedConnection {
       replaysTransactions: settleOutcomes,
       isReadOnly,
       allowsQuotedStrings,
-      detectsRebuilds: false,
-      keepsPartialWrites: true,
+      isExact: true,
+      timeZone: () => this.#timeZone,
     });
   }
 
@@ -104,48 +109,53 @@ export class BridgedConnection {
     return await watch[cleansUp ? 'limit' : 'run'](database, this.#settings.busy_timeout, call);
   }
 
-  async compile(sql: string): Promise<boolean> {
+  async compile(text: string): Promise<Compiled> {
+    const sql = withoutFileSetting(text);
     const statement = classify(sql);
-    const { kind, control, target } = statement;
-    // EXPLAIN would run a pragma, and the adapter itself runs an edit of the schema.
-    if (kind === 'pragma') return await this.#pragmaHasColumns(withoutFileSetting(sql));
-    if (control?.isAlone === true || /^sqlite_(master|schema)$/.test(target?.name ?? ''))
-      return false;
-    const explain = kind === 'explain' ? sql : `EXPLAIN QUERY PLAN ${sql}`;
-    try {
-      await this.#watched(() => this.#connection.execute(explain, argumentsOf(sql, [])));
-    } catch (error) {
-      // The loss of temporary objects is reported only once. Without it, the statement could reach a table that one hid.
-      if (error instanceof ObjectsLostError) throw error;
-      onlyMistakes(error);
-    }
-    return statement.isRead || statement.hasReturning();
+    // A reading pragma may name a database that only this connection has attached.
+    if (statement.pragma !== undefined && statement.isRead) return { reader: true, readonly: true };
+    const described = await (statement.pragma === undefined
+      ? this.#describe(sql)
+      : this.#watched(() => this.#place.database.prepare(sql).describe())
+    ).catch(onlyMistakes);
+    if (described !== undefined)
+      return { reader: described.columns.length > 0, readonly: described.readonly };
+    const readsPragma = statement.pragma !== undefined && statement.pragma.value === undefined;
+    const reader = statement.isRead || readsPragma || statement.hasReturning();
+    return { reader, readonly: isReadOnlyKind(sql) };
   }
 
-  async #pragmaHasColumns(sql: string): Promise<boolean> {
-    const { pragma, isRead } = classify(sql);
-    if (isRead) return true;
-    const described = await this.#watched(() => this.#place.database.prepare(sql).describe()).catch(
-      onlyMistakes,
+  /** Asks SQLite, on this connection. Returns undefined if the statement has no description there. */
+  async #describe(sql: string): Promise<StatementDescription | undefined> {
+    const { pragma, control, target } = classify(sql);
+    // Compiling a pragma may run it. The adapter itself runs transaction control and edits of the schema.
+    if (pragma !== undefined || control?.isAlone === true) return undefined;
+    if (/^sqlite_(master|schema)$/.test(target?.name ?? '')) return undefined;
+    return descriptionIn(
+      await this.#watched(() => this.#connection.execute(descriptionQuery(sql), [])),
     );
-    if (described !== undefined) return described.columns.length > 0;
-    // The cluster describes no setting that needs a dedicated connection, or that it refuses.
-    return pragma?.value === undefined;
   }
 
-  async run(sql: string, values: readonly Value[], form: ResultForm): Promise<RunResult> {
-    const execute = (text: string) => this.#execute(text, values, form.bigints);
-    const { columns, rows } = await (form.rows === 'all'
-      ? execute(sql)
-      : withFirstRow(sql, execute));
+  async run(
+    sql: string,
+    values: readonly Value[],
+    form: ResultForm,
+    timeZone: string,
+  ): Promise<RunResult> {
+    this.#timeZone = timeZone;
+    const { columns, rows } = await this.#execute(sql, values, {
+      integers: form.bigints ? 'bigint' : 'auto',
+      firstRowOnly: form.rows !== 'all',
+    });
     const wanted = form.rows === 'all' ? rows : rows.slice(0, form.rows === 'first' ? 1 : 0);
     return { columns, rows: wanted.map(withOwnBytes), ...this.#connection.counters };
   }
 
-  async exec(script: string): Promise<void> {
+  async exec(script: string, timeZone: string): Promise<void> {
+    this.#timeZone = timeZone;
     const connection = this.#connection;
     const statements = {
-      execute: (sql: string) => this.#execute(sql, [], false),
+      execute: (sql: string) => this.#execute(sql, [], { integers: 'auto' }),
       get inTransaction() {
         return connection.inTransaction;
       },
@@ -159,13 +169,13 @@ export class BridgedConnection {
   async #execute(
     text: string,
     values: readonly Value[],
-    bigints: boolean,
+    how: ExecuteOptions,
   ): Promise<Pick<RunResult, 'columns' | 'rows'>> {
     const connection = this.#connection;
     const { database } = this.#place;
     const { sql, takesLock } = this.#plan(text);
     const args = argumentsOf(sql, values);
-    const execute = () => connection.execute(sql, args, bigints ? 'bigint' : 'auto');
+    const execute = () => connection.execute(sql, args, how);
     try {
       const result = await this.#watched(execute, classify(sql).kind === 'rollback');
       this.#noteSetting(sql);
@@ -226,13 +236,9 @@ export class BridgedConnection {
   }
 
   async columns(sql: string): Promise<ColumnOrigin[]> {
-    const ask = (query: string) => this.#watched(() => this.#connection.execute(query, []));
-    const { kind, isDml } = classify(sql);
-    if (kind === 'select' || (isDml && !this.#isReadOnly)) {
-      const { columns, rows } = await ask(DESCRIBE + sql);
-      if (columns[0] === DESCRIPTION_COLUMN) return JSON.parse(String(rows[0][0]));
-    }
-    const { rows } = await ask(DEFINITIONS);
+    const described = await this.#describe(sql).catch(onlyMistakes);
+    if (described !== undefined) return described.columns;
+    const { rows } = await this.#watched(() => this.#connection.execute(DEFINITIONS, []));
     return columnOrigins(rows.flat().map(String), sql);
   }
 
@@ -278,6 +284,8 @@ function argumentsOf(sql: string, values: readonly Value[]): ExactValues {
 
 /** Rethrows a mistake in the SQL, or the lack of a leader. Any other objection is left to the statement's execution. */
 function onlyMistakes(error: unknown): undefined {
+  // The loss of temporary objects is reported only once. Without it, the statement could reach a table that one hid.
+  if (error instanceof ObjectsLostError) throw error;
   if (!(error instanceof QuorateError) || error.code === 'SQLITE_ERROR' || error.retryable)
     throw error;
 }

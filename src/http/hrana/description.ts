@@ -1,9 +1,11 @@
 import type { Database, DatabaseConnection, StatementInfo } from '../../client/index.ts';
-import { classify, placeholdersOf, splitStatements } from '../../common/sql/index.ts';
+import { quorateErrorOf } from '../../common/base/index.ts';
+import { classify, descriptionIn, descriptionQuery } from '../../common/sql/index.ts';
+import { describedByOlderLeader } from './older-description.ts';
 import { columnsJson } from './result-text.ts';
 
-/** Matches a column name such as `id:1`. SQLite adds such a suffix to duplicate column names in a subquery. */
-const REPEATED = /^(.*):\d+$/s;
+/** Describes a pragma that changes a setting of its connection. */
+const SETTING: StatementInfo = { readonly: true, parameters: [], columns: [], columnTypes: [] };
 
 /** Returns a description of a statement as JSON, without running it. Throws QuorateError if it has an error. */
 export async function describe(
@@ -13,39 +15,35 @@ export async function describe(
 ): Promise<string> {
   const isOpen = connection?.inTransaction === true;
   const { readonly, parameters, columns, columnTypes } = isOpen
-    ? await describedWithin(sql, connection)
+    ? await describedWithin(sql, database, connection)
     : await database.prepare(sql).describe();
   const names = parameters.map((name) => ({ name: name || null }));
   const isExplain = classify(sql).kind === 'explain';
   return `{"params":${JSON.stringify(names)},"cols":${columnsJson(columns, columnTypes)},"is_explain":${isExplain},"is_readonly":${readonly}}`;
 }
 
-/**
- * Describes a statement inside an open transaction, whose tables only its own connection sees. That connection cannot
- * describe, only execute, so a query is run as a subquery with LIMIT 0. The columns of RETURNING are not described.
- */
+/** Describes a statement inside an open transaction, whose tables only its own connection sees. */
 async function describedWithin(
   sql: string,
+  database: Database,
   connection: DatabaseConnection,
 ): Promise<StatementInfo> {
-  const [statement = sql] = splitStatements(sql);
-  const { kind, control } = classify(sql);
-  const { count, names } = placeholdersOf(sql);
-  const values = Array.from({ length: count }, () => null);
-  const parameters = values.map((_, i) => names.get(i + 1)?.replace(/^\?$/, '') ?? '');
-  // EXPLAIN reveals errors and proves that the text is a single statement, so it is safe to use as a subquery.
-  await connection.execute(kind === 'explain' ? sql : `EXPLAIN ${sql}`, values);
-  if (kind !== 'select') {
-    // SQLite also reports transaction control as read-only (`sqlite3_stmt_readonly`).
-    const readonly = kind === 'explain' || control !== undefined;
-    return { readonly, columns: [], columnTypes: [], parameters };
+  if (classify(sql).pragma !== undefined) {
+    // Its columns depend on no table, and on the transaction's connection it would take effect.
+    return await database
+      .prepare(sql)
+      .describe()
+      .catch((error: unknown) =>
+        quorateErrorOf(error)?.code === 'SESSION_STATE' ? SETTING : Promise.reject(error),
+      );
   }
-  const query = `SELECT * FROM (${statement.replace(/;\s*$/, '')}\n) LIMIT 0`;
-  const { columns, columnTypes } = await connection.execute(query, values);
-  return { readonly: true, columns: columns.map(asWritten), columnTypes, parameters };
-}
-
-function asWritten(name: string, position: number, columns: readonly string[]): string {
-  const written = REPEATED.exec(name)?.[1];
-  return written !== undefined && columns.slice(0, position).includes(written) ? written : name;
+  const description = descriptionIn(
+    await connection.execute(descriptionQuery(sql), [], { rows: 'indexed' }),
+  );
+  if (description === undefined) return await describedByOlderLeader(sql, connection);
+  return {
+    ...description,
+    columns: description.columns.map(({ name }) => name),
+    columnTypes: description.columns.map(({ type }) => type ?? ''),
+  };
 }

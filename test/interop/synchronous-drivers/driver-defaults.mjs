@@ -15,6 +15,8 @@ import { PrismaQuorate } from 'quorate/prisma';
 import { typeormDriver } from 'quorate/typeorm';
 import { DataSource } from 'typeorm';
 
+process.env.TZ = 'Asia/Kolkata';
+const LOCAL = "datetime(1e9, 'unixepoch', 'localtime') AS local";
 const VALUES = [
   0,
   100,
@@ -95,7 +97,7 @@ for (const intMode of ['number', 'bigint', 'string']) {
 for (const [name, [real, ours, query, forms = FORMS]] of Object.entries(TOOLS)) {
   let compared = 0;
   for (const [parameter, args] of forms.flatMap((form) => VALUES.map(form))) {
-    const sql = `SELECT typeof(v) AS type, 1999 / v AS part, count(*) AS n FROM (SELECT ${parameter} AS v)`;
+    const sql = `SELECT typeof(v) AS type, 1999 / v AS part, count(*) AS n, ${LOCAL} FROM (SELECT ${parameter} AS v)`;
     const on = async (db) => ({ name, sql, args, rows: await query(db, sql, args) });
     const expected = await on(real).catch(() => undefined);
     if (expected === undefined) continue;
@@ -103,5 +105,24 @@ for (const [name, [real, ours, query, forms = FORMS]] of Object.entries(TOOLS)) 
     compared++;
   }
   ok(compared > VALUES.length / 2, `${name} has refused most values`);
+}
+
+/** A copy that looks like an ORM's rebuild must not keep DROP TABLE from cascading. */
+const ARCHIVING = [
+  'CREATE TABLE team (id PRIMARY KEY)',
+  'CREATE TABLE team_backup (id)',
+  'CREATE TABLE member (team REFERENCES team ON DELETE CASCADE)',
+  'INSERT INTO team VALUES (1)',
+  'INSERT INTO member VALUES (1)',
+  'INSERT INTO "team_backup" SELECT * FROM "team"',
+  'DROP TABLE "team"',
+];
+for (const db of TOOLS.typeorm.slice(0, 2)) {
+  for (const sql of ARCHIVING) await db.query(sql);
+  deepStrictEqual(await db.query('SELECT * FROM member'), []);
+}
+for (const db of TOOLS.db0.slice(0, 2)) {
+  await db.exec(`CREATE TABLE script (local); INSERT INTO script SELECT ${LOCAL}`);
+  deepStrictEqual(await db.prepare('SELECT * FROM script').get(), { local: '2001-09-09 07:16:40' });
 }
 process.exit(0);

@@ -146,7 +146,8 @@ export function generator(seed, { modes, inTransaction, hasTransactions }) {
       const prepared = db.prepare(sql);
       if (mode !== undefined) prepared[mode](true);
       const result = prepared[method](...args);
-      if (method !== 'iterate') return [prepared.reader, result];
+      if (method !== 'iterate')
+        return [prepared.reader, sql.includes('journal_mode') || prepared.readonly, result];
       try {
         return [...result];
       } finally {

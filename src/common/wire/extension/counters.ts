@@ -7,9 +7,6 @@ export interface ConnectionCounters {
   readonly totalChanges: bigint;
 }
 
-/** Bit of the features in a server's Hello: it takes counters with a statement's parameters, and returns them. */
-export const CARRIES_COUNTERS = 1;
-
 export const COUNTERS: Field<ConnectionCounters> = {
   write: (writer, { lastInsertRowid, changes, totalChanges }) => {
     writer.i64(lastInsertRowid).i64(changes).i64(totalChanges);

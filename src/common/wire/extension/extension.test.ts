@@ -281,6 +281,25 @@ test('a repeated text is sent once', () => {
   ]);
 });
 
+test('parameters keep each part of their context', () => {
+  const counters = { lastInsertRowid: -1n, changes: 2n, totalChanges: 3n };
+  const contexts = fc.record({
+    counters: fc.constantFrom(counters, undefined),
+    timeZone: fc.constantFrom('Europe/Berlin', undefined),
+    firstRowOnly: fc.boolean(),
+  });
+  fc.assert(
+    fc.property(parameters, contexts, (sent, context) => {
+      const writer = new ByteWriter();
+      writeParameters(writer, { ...sent, context });
+      const reader = new ByteReader(writer.finish());
+      const read = readParameters(reader);
+      expect(read.context ?? { firstRowOnly: false }).toEqual(context);
+      expect([read.kind, reader.offset]).toEqual([sent.kind, reader.bytes.length]);
+    }),
+  );
+});
+
 test('a batch is refused exactly if its parameters cannot be read', () => {
   const isFine = (run: () => unknown): boolean => {
     try {

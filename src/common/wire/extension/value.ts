@@ -12,16 +12,25 @@ import {
 import { type Field, readCount } from '../message-table.ts';
 import { COUNTERS, type ConnectionCounters } from './counters.ts';
 
+/** What a statement would get from its caller if SQLite ran in the caller's process. */
+export interface StatementContext {
+  /** The counters of the connection that the client emulates, which the statement sees in place of its session's. */
+  readonly counters?: ConnectionCounters | undefined;
+  /** The zone of the date modifiers 'localtime' and 'utc', as `timeZoneNamed` takes it. */
+  readonly timeZone?: string | undefined;
+  /** Whether a SELECT ends after its first row. Other statements always run to their end. */
+  readonly firstRowOnly?: boolean | undefined;
+}
+
 /** SQL parameters, by position or by name (a prefix like `:` is optional). `exact` sends whole numbers as floats. */
-export type ExtensionParameters =
+export type ExtensionParameters = { readonly context?: StatementContext | undefined } & (
   | {
       readonly kind: 'positional';
       readonly values: readonly Value[];
       readonly exact?: boolean | undefined;
-      /** The counters of the connection that the client emulates, which the statement sees in place of its session's. */
-      readonly counters?: ConnectionCounters | undefined;
     }
-  | { readonly kind: 'named'; readonly values: readonly (readonly [string, Value])[] };
+  | { readonly kind: 'named'; readonly values: readonly (readonly [string, Value])[] }
+);
 
 export interface StatementText {
   readonly sql: string;
@@ -30,8 +39,11 @@ export interface StatementText {
 
 /** Flag in the protocol's *parameters* field: a name precedes each value. */
 const NAMED = 1;
-/** The other flag: counters precede the values, which are positional. */
+/** The other flags are the parts of a `StatementContext`. */
 const COUNTED = 2;
+const ZONED = 4;
+const FIRST_ROW_ONLY = 8;
+const ALL_FLAGS = NAMED | COUNTED | ZONED | FIRST_ROW_ONLY;
 
 /** Appends the protocol's *bytes* field: length, content, padding. */
 export function writeBytes(writer: ByteWriter, bytes: Uint8Array): void {
@@ -169,13 +181,13 @@ function readValue(reader: ByteReader): Value {
 /** Appends the protocol's *parameters* field. */
 export function writeParameters(writer: ByteWriter, parameters: ExtensionParameters): void {
   writer.u32(parameters.values.length);
+  const flags = parameters.kind === 'named' ? NAMED : 0;
+  if (parameters.context === undefined) writer.u32(flags);
+  else writeContext(writer, flags, parameters.context);
   if (parameters.kind === 'positional') {
-    if (parameters.counters === undefined) writer.u32(0);
-    else COUNTERS.write(writer.u32(COUNTED), parameters.counters);
     for (const value of parameters.values) writeValue(writer, value, parameters.exact);
     return;
   }
-  writer.u32(NAMED);
   for (const [name, value] of parameters.values) {
     writeString(writer, name);
     writeValue(writer, value);
@@ -186,16 +198,33 @@ export function writeParameters(writer: ByteWriter, parameters: ExtensionParamet
 export function readParameters(reader: ByteReader): ExtensionParameters {
   const count = readCount(reader, reader.u32());
   const flags = reader.u32();
-  if (flags > COUNTED) throw new DecodeError(`the parameter list has the unknown flags ${flags}`);
-  if (flags === NAMED) {
+  if (flags > ALL_FLAGS) throw new DecodeError(`the parameter list has the unknown flags ${flags}`);
+  const context = flags > NAMED ? readContext(reader, flags) : undefined;
+  if (flags & NAMED) {
     const values: [string, Value][] = [];
     for (let i = 0; i < count; i++) values.push([readString(reader), readValue(reader)]);
-    return { kind: 'named', values };
+    return context ? { kind: 'named', values, context } : { kind: 'named', values };
   }
-  const counters = flags === COUNTED ? COUNTERS.read(reader) : undefined;
   const values: Value[] = [];
   for (let i = 0; i < count; i++) values.push(readValue(reader));
-  return counters ? { kind: 'positional', values, counters } : { kind: 'positional', values };
+  return context ? { kind: 'positional', values, context } : { kind: 'positional', values };
+}
+
+function writeContext(writer: ByteWriter, flags: number, context: StatementContext): void {
+  const { counters, timeZone, firstRowOnly } = context;
+  writer.u32(
+    flags | (counters ? COUNTED : 0) | (timeZone ? ZONED : 0) | (firstRowOnly ? FIRST_ROW_ONLY : 0),
+  );
+  if (counters) COUNTERS.write(writer, counters);
+  if (timeZone) writeString(writer, timeZone);
+}
+
+function readContext(reader: ByteReader, flags: number): StatementContext {
+  return {
+    counters: flags & COUNTED ? COUNTERS.read(reader) : undefined,
+    timeZone: flags & ZONED ? readName(reader) : undefined,
+    firstRowOnly: (flags & FIRST_ROW_ONLY) !== 0,
+  };
 }
 
 /** Skips the *parameters* of the given number of statements. Refuses whatever `readParameters` would refuse. */
@@ -204,13 +233,13 @@ export function skipParameters(reader: ByteReader, statements: number): void {
   const view = new DataView(buffer, byteOffset, byteLength);
   for (let i = 0; i < statements; i++) {
     const end = endOfParameters(view, reader.offset);
-    // `readParameters` reads counters too, and throws the precise error if the parameters are malformed.
+    // `readParameters` reads a context too, and throws the precise error if the parameters are malformed.
     if (end === 0) readParameters(reader);
     else reader.offset = end;
   }
 }
 
-/** Returns the end of the *parameters* at `at`; 0 = malformed or with counters. Inline, as a batch has thousands. */
+/** Returns the end of the *parameters* at `at`; 0 = malformed or with a context. Inline, as a batch has thousands. */
 function endOfParameters(view: DataView, at: number): number {
   const { byteLength } = view;
   if (at + 8 > byteLength) return 0;

@@ -77,6 +77,7 @@ export class TextCursor implements WorkCursor {
   bind(statement: Statement): void {
     const refuses = this.rows === 'send';
     const parameters = this.#parameters;
+    statement.bindContext(parameters.context);
     if (parameters.kind === 'named') {
       for (const [name, value] of parameters.values) {
         const index = refuses ? parameterIndex(statement, name) : findParameter(statement, name);
@@ -84,8 +85,7 @@ export class TextCursor implements WorkCursor {
       }
       return;
     }
-    const { values, counters } = parameters;
-    if (counters !== undefined) statement.bindCounters(counters);
+    const { values } = parameters;
     const from = this.#taken;
     const taken = Math.min(statement.parameterCount, Math.max(0, values.length - from));
     for (let i = 0; i < taken; i++) bindValue(statement, i + 1, values[from + i]);
@@ -97,7 +97,7 @@ export class TextCursor implements WorkCursor {
   }
 
   hasCounters(): boolean {
-    return 'counters' in this.#parameters;
+    return this.#parameters.context?.counters !== undefined;
   }
 
   advance(): void {
@@ -146,21 +146,21 @@ export class BatchCursor implements WorkCursor {
     this.#parameters.offset = this.#start;
     statement.clearBindings();
     const parameters = readParameters(this.#parameters);
+    statement.bindContext(parameters.context);
     if (parameters.kind === 'named') {
       for (const [name, value] of parameters.values) {
         bindValue(statement, parameterIndex(statement, name), value);
       }
       return;
     }
-    const { values, counters } = parameters;
-    if (counters !== undefined) statement.bindCounters(counters);
+    const { values } = parameters;
     if (values.length > statement.parameterCount) throw tooManyParameters(values.length, statement);
     for (const [i, value] of values.entries()) bindValue(statement, i + 1, value);
   }
 
   hasCounters(): boolean {
     this.#parameters.offset = this.#start;
-    return 'counters' in readParameters(this.#parameters);
+    return readParameters(this.#parameters).context?.counters !== undefined;
   }
 
   /** The encoded parameters of the batch's next statements, as far as they repeat the current statement's SQL. */

@@ -11,7 +11,6 @@ import {
 } from '../../../common/base/index.ts';
 import { classify } from '../../../common/sql/index.ts';
 import {
-  CARRIES_COUNTERS,
   type ConfirmResponse,
   decodeExtensionRequest,
   EXTENSION_REQUEST,
@@ -22,6 +21,7 @@ import {
   GOODBYE_REQUEST,
   type ReceivedRequest,
   type ReceivedRun,
+  TAKES_CONTEXT,
   WATCHES_MEMBERS,
 } from '../../../common/wire/index.ts';
 import type { NodeSession, NodeStatus } from '../../node/index.ts';
@@ -184,7 +184,7 @@ export class ExtensionSession {
       requestsInFlight: this.#requestsMax,
       batchesAhead: limits.rowsBatchesAhead,
       messageBytes: asksMessageBytes ? limits.clientMessageBytes : undefined,
-      features: asksMessageBytes && asksFeatures ? CARRIES_COUNTERS | WATCHES_MEMBERS : undefined,
+      features: asksMessageBytes && asksFeatures ? TAKES_CONTEXT | WATCHES_MEMBERS : undefined,
     });
     this.#leader = '';
     this.#sendLeader();

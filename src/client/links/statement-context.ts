@@ -1,0 +1,28 @@
+import type { ConnectionCounters, StatementContext } from '../../common/wire/index.ts';
+
+/*
+ * A driver's connection is emulated: each of its statements may run on another SQLite connection and host. So its context
+ * travels with a statement's parameters or a script's options, and the counters come back with the result of a write.
+ */
+
+export type { ConnectionCounters, StatementContext };
+
+const CONTEXT = Symbol('context');
+
+/** Adds to the context of parameters, options or a result, and returns that same object. */
+export function withContext<T extends object>(
+  carrier: T,
+  context: StatementContext | undefined,
+): T {
+  if (context === undefined) return carrier;
+  const earlier = contextOf(carrier);
+  return Object.assign(carrier, { [CONTEXT]: earlier ? { ...earlier, ...context } : context });
+}
+
+export function contextOf(carrier: object | undefined): StatementContext | undefined {
+  return (carrier as { readonly [CONTEXT]?: StatementContext } | undefined)?.[CONTEXT];
+}
+
+export function countersOf(carrier: object | undefined): ConnectionCounters | undefined {
+  return contextOf(carrier)?.counters;
+}
