@@ -45,6 +45,22 @@ test('sqlite3 finds the rows that the earlier release keyed by large numbers', a
   expect(await run(visit)).toEqual({ 5000000000: 3, 6: 3, 7: 3 });
 });
 
+test('sqlite3 refuses to miss an imported float key, and says how to convert it', async () => {
+  const open = "const db = new (require('sqlite3').Database)('floats.db');";
+  const imported =
+    "CREATE TABLE chat (id TEXT PRIMARY KEY); INSERT INTO chat VALUES (5e9), ('v1.0')";
+  const missing = `${open} db.exec("${imported}").run('INSERT INTO chat VALUES (?)', 6e9)
+    .all('SELECT * FROM chat WHERE id = ?', 5e9, (error, rows) => console.log(JSON.stringify(rows)))`;
+  expect(await run(missing, EARLIER_REGISTER)).toEqual([]);
+  const printed = await run(`${open}
+    const find = (id) => new Promise((done) => db.get('SELECT * FROM chat WHERE id = ?', id, (error, row) => done(error ?? row.id)));
+    Promise.all([find(5e9), find(6e9)]).then(async ([{ code, message }, own]) => {
+      db.run(message.slice(message.indexOf('UPDATE')));
+      console.log(JSON.stringify([code, own, await find(5e9), await find('v1.0')]));
+    });`);
+  expect(printed).toEqual(['NOT_SUPPORTED', '6000000000', '5000000000', 'v1.0']);
+});
+
 test('get fetches one row, although the leader cannot be told to stop there', async () => {
   const printed = await run(`
     const db = new (require('better-sqlite3'))('first.db');

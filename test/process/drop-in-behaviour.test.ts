@@ -158,3 +158,35 @@ test('the leader describes a write without running it, also on a table of the op
   expect(await database.query(describe)).toEqual(expected);
   expect(await database.query('SELECT * FROM t')).toEqual([]);
 });
+
+test('a DROP TABLE is refused if it cascades only because a transaction cannot turn foreign keys off', async () => {
+  const printed = await run(`
+    const db = new Database('rebuilt.db');
+    db.exec('CREATE TABLE team (id PRIMARY KEY); CREATE TABLE member (team REFERENCES team ON DELETE CASCADE)');
+    db.exec('INSERT INTO team VALUES (1); INSERT INTO member VALUES (1)');
+    const dropping = (before) => {
+      try {
+        return db.exec(before + '; DROP TABLE team').prepare('SELECT count(*) FROM member').pluck().get();
+      } catch ({ cause }) {
+        return cause.code;
+      } finally {
+        db.exec('ROLLBACK');
+      }
+    };
+    const off = 'PRAGMA foreign_keys = OFF;';
+    print(...['BEGIN;' + off, 'BEGIN', 'BEGIN; DELETE FROM team;' + off, off + 'BEGIN;' + off].map(dropping));`);
+  expect(printed).toEqual(['DROP_CASCADES', 0, 0, 1]);
+});
+
+test('data_version changes with each write of another connection, and stays without one', async () => {
+  const printed = await run(`
+    const [reader, writer] = [new Database('versions.db'), new Database('versions.db')];
+    writer.exec('CREATE TABLE t (x)');
+    const version = () => reader.pragma('data_version', { simple: true });
+    print(...[1, 2, 3, 4].map(() => {
+      writer.exec('PRAGMA foreign_keys = OFF; INSERT INTO t VALUES (1); PRAGMA foreign_keys = ON');
+      return [...new Set([version(), reader.transaction(version)(), version()])];
+    }));`);
+  expect(printed.flat()).toHaveLength(4);
+  expect(new Set(printed.flat()).size).toBe(4);
+});

@@ -1,5 +1,6 @@
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { AdapterConnection } from '../../../dist/adapters/connection/index.js';
+import { DriverConnection } from '../../../dist/adapters/driver/index.js';
 import { connect, type Database, QuorateError, type QuorateNode } from '../../../dist/index.js';
 import { startTestNode } from '../../../test/support/adapters/test-node.ts';
 
@@ -47,6 +48,15 @@ test('a statement whose answer was lost gets its result from the marker', async 
   loseNextBatch(database, true);
   expect(await run('create table other (x)')).toMatchObject({ rowsAffected: 0 });
   expect(await names()).toEqual(['a', 'b']);
+});
+
+test('total_changes() counts the work of triggers although the answer was lost', async () => {
+  const { database, run } = await open();
+  await run('create trigger renaming after insert on item begin update item set name = 1; end');
+  const driver = new DriverConnection({ database, settleOutcomes: true });
+  loseNextBatch(database, true);
+  await driver.execute(INSERT, []);
+  expect((await driver.execute('select changes(), total_changes()', [])).rows).toEqual([[1, 2]]);
 });
 
 test('a statement that has not arrived is repeated, and fails if it arrives later', async () => {

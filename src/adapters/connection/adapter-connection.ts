@@ -28,7 +28,13 @@ import { copiedTable, droppedTable } from './copied-table.ts';
 import { boundArguments } from './driver-parameters.ts';
 import { ReplayingTransaction } from './replaying-transaction.ts';
 import { isDatabase, KEYS_OFF, mayChangeState, SessionState } from './session-state.ts';
-import { type AdapterResult, adapterResult, type Parameters, plainRow } from './values.ts';
+import {
+  type AdapterResult,
+  adapterResult,
+  emptyResult,
+  type Parameters,
+  plainRow,
+} from './values.ts';
 
 /**
  * The database or transaction on which a query builder, such as Knex, runs its statements. If it is a transaction, the
@@ -171,6 +177,8 @@ export class AdapterConnection {
       rowsAffected,
       lastInsertRowid,
       counters: countersOf(result),
+      totalChanges: result.totalChanges,
+      index: result.index,
     };
   }
 
@@ -201,7 +209,7 @@ export class AdapterConnection {
       () => this.#isExclusive(sql),
       () => this.#control(sql) ?? this.#statement(sql, args, options),
     );
-    return result ?? { columns: [], rows: [], rowsAffected: 0, lastInsertRowid: undefined };
+    return result ?? emptyResult();
   }
 
   /** In a transaction the client keeps the order, and COMMIT and ROLLBACK must see the calls that are still running. */

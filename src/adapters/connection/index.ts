@@ -9,7 +9,13 @@ export {
 export { AdapterDatabase, countersLost, type Route } from './adapter-database.ts';
 export type { AdapterTransaction } from './adapter-transaction.ts';
 export { boundArguments, inOwnTimeZone, spreadParameters } from './driver-parameters.ts';
-export { harmlessToRepeat, hasUnknownOutcome, isRepeatable, repeating } from './failover.ts';
+export {
+  harmlessToRepeat,
+  hasUnknownOutcome,
+  isFailover,
+  isRepeatable,
+  repeating,
+} from './failover.ts';
 export { claimWrites, fenceWrites, hasUnversionedMarkers } from './marker.ts';
 export { executeScript, runScript } from './script.ts';
 export { isDatabase, ObjectsLostError } from './session-state.ts';

@@ -17,7 +17,8 @@ const MARKERS_MIN = 1_000;
 
 /**
  * Leaders of earlier releases let clients write only to some internal tables, among them `__quorate_key_…`. Without a
- * rowid, the table leaves `last_insert_rowid()` alone. `changes` is NULL if write `number` was fenced off.
+ * rowid, the table leaves `last_insert_rowid()` alone. `changes` is NULL if write `number` was fenced off. Otherwise it
+ * has both `changes()` and `total_changes()`, since release 86e31e1d needs exactly these columns. Only its writer reads a row.
  */
 const TABLE = '__quorate_key_marker';
 /** Part of the table's stored definition, unless release 86e31e1d has created it. The columns are the same. */
@@ -28,7 +29,7 @@ const CREATE = `create table if not exists ${TABLE} ( ${VERSION}
 /** Violates NOT NULL, and so fails the whole write, if that write has been fenced off. */
 const recordOf = (
   number: string,
-): string => `insert into ${TABLE} values (?, ${number}, changes(), last_insert_rowid(), ${NOW_MS})
+): string => `insert into ${TABLE} values (?, ${number}, changes() || ' ' || total_changes(), last_insert_rowid(), ${NOW_MS})
   on conflict (id) do update set number = case when number < excluded.number then excluded.number end,
   changes = excluded.changes, last_rowid = excluded.last_rowid, at_ms = excluded.at_ms`;
 const RECORD = recordOf('?');
@@ -177,7 +178,8 @@ export class Marker {
     ).catch(() => Promise.reject(unknown));
     const [{ changes, last_rowid: rowid }] = read.rows;
     if (changes === null) throw withoutEffect(unknown);
-    const rowsAffected = Number(changes);
+    const [own, total] = String(changes).split(' ');
+    const rowsAffected = Number(own);
     const lastInsertRowid = rowsAffected > 0 && typeof rowid === 'bigint' ? rowid : undefined;
     return Object.assign(read, {
       columns: [],
@@ -185,6 +187,7 @@ export class Marker {
       rows: [],
       rowsAffected,
       lastInsertRowid,
+      totalChanges: BigInt(total),
     });
   }
 }

@@ -12,6 +12,14 @@ export interface AdapterResult<R = Record<string, Value>> {
   readonly lastInsertRowid: bigint | undefined;
   /** The connection's counters after a write, if they were sent with it and its answer has them. */
   readonly counters?: ConnectionCounters | undefined;
+  /** Instead, if its answer was lost: `total_changes()` as the marker has recorded it. */
+  readonly totalChanges?: bigint | undefined;
+  /** The log index that a query has seen. */
+  readonly index?: number | undefined;
+}
+
+export function emptyResult<R>(): AdapterResult<R> {
+  return { columns: [], rows: [], rowsAffected: 0, lastInsertRowid: undefined };
 }
 
 /** Replaces undefined parameters by NULL, as SQLite drivers do, because Quorate's client refuses undefined. */

@@ -1,11 +1,21 @@
 import type { ConnectionCounters } from '../../client/index.ts';
 import { QuorateError, type Value } from '../../common/base/index.ts';
-import { classify, findOutside, wordsOf } from '../../common/sql/index.ts';
-import type { AdapterConnection, AdapterResult, ExecuteOptions } from '../connection/index.ts';
+import { classify, descriptionQuery, findOutside, wordsOf } from '../../common/sql/index.ts';
+import {
+  type AdapterConnection,
+  type AdapterResult,
+  type ExecuteOptions,
+  isFailover,
+} from '../connection/index.ts';
 import { substituteCounters } from './substituted-counters.ts';
 
 type Result = AdapterResult<Value[]>;
 
+const RUN_TIME_ERRORS: ReadonlySet<string> = new Set([
+  'SQLITE_CONSTRAINT',
+  'SQLITE_MISMATCH',
+  'SQLITE_TOOBIG',
+]);
 const READ = 'SELECT last_insert_rowid(), changes(), total_changes()';
 
 /**
@@ -33,7 +43,7 @@ export class Counters {
       if (!(error instanceof QuorateError)) throw error;
       if (error.code === 'SESSION_STATE' && statement.readsCounters())
         return await this.#runOnOlderServer(sql, values, how);
-      if (error.code === 'SQLITE_CONSTRAINT' && statement.isDml) await this.#noteFailure(error);
+      if (statement.isDml && (await this.#hasRun(sql, error))) await this.#noteFailure(error);
       throw error;
     }
   }
@@ -51,7 +61,7 @@ export class Counters {
     return { ...result, columns: result.columns.map(substituted.originalName) };
   }
 
-  note(sql: string, { rowsAffected, lastInsertRowid, counters }: Result): void {
+  note(sql: string, { rowsAffected, lastInsertRowid, counters, totalChanges = 0n }: Result): void {
     const { isDml, kind } = classify(sql);
     const inserted = kind === 'insert' ? lastInsertRowid : undefined;
     if (inserted) this.#hasInserted = true;
@@ -59,12 +69,22 @@ export class Counters {
     else if (isDml) {
       // The server is older, or its answer was lost and the marker has told the result.
       const changes = BigInt(rowsAffected);
+      const least = this.current.totalChanges + changes;
       this.current = {
         lastInsertRowid: inserted || this.current.lastInsertRowid,
         changes,
-        totalChanges: this.current.totalChanges + changes,
+        totalChanges: totalChanges > least ? totalChanges : least,
       };
     }
+  }
+
+  /** Whether SQLite has failed a write while running it. One that does not compile leaves the counters alone. */
+  async #hasRun(sql: string, { code }: QuorateError): Promise<boolean> {
+    if (code !== 'SQLITE_ERROR') return RUN_TIME_ERRORS.has(code);
+    return await this.#connection.arrays(descriptionQuery(sql), []).then(
+      () => true,
+      (error: unknown) => (isFailover(error) ? Promise.reject(error) : false),
+    );
   }
 
   /** An error has no counters. If OR FAIL has left rows in the transaction, its SQLite connection is asked. */

@@ -4,12 +4,15 @@ import {
   AdapterConnection,
   type AdapterResult,
   type ExecuteOptions,
+  emptyResult,
   hasUnknownOutcome,
   isRepeatable,
   repeating,
 } from '../connection/index.ts';
 import { Counters } from './counters.ts';
+import { asksDataVersion, dataVersionQuery } from './data-version.ts';
 import { vacuumTarget, withoutFileSetting, writeCopy } from './files.ts';
+import { IgnoredKeysOff } from './ignored-keys-off.ts';
 import type { OpenedDatabase } from './in-memory.ts';
 import { withoutInternalTables } from './internal-tables.ts';
 import { keepingPart, mayKeepPart } from './partial-writes.ts';
@@ -24,11 +27,13 @@ export class DriverConnection {
   readonly #connection: AdapterConnection;
   readonly #schema: WritableSchema;
   readonly #counters: Counters;
+  readonly #keysOff: IgnoredKeysOff;
 
   constructor(opened: OpenedDatabase) {
     this.#opened = opened;
     this.#connection = new AdapterConnection(opened);
     this.#counters = new Counters(this.#connection);
+    this.#keysOff = new IgnoredKeysOff(this.#connection);
     this.#schema = new WritableSchema(opened.database, this.#connection);
   }
 
@@ -73,11 +78,15 @@ export class DriverConnection {
     how?: ExecuteOptions,
   ): Promise<AdapterResult<Value[]>> {
     const connection = this.#connection;
-    const sql = withoutInternalTables(withoutFileSetting(text));
+    if (this.#opened.isExact === true && this.#keysOff.ignores(text)) return emptyResult();
+    if (this.#keysOff.isWanted) await this.#keysOff.checkDrop(text);
+    const sql = asksDataVersion(text)
+      ? await dataVersionQuery(connection)
+      : withoutInternalTables(withoutFileSetting(text));
     const fileQuery = connection.inTransaction ? undefined : vacuumTarget(sql);
     if (fileQuery !== undefined) {
       await writeCopy(this.database, (await connection.arrays(fileQuery, values)).rows[0][0]);
-      return { columns: [], rows: [], rowsAffected: 0, lastInsertRowid: undefined };
+      return emptyResult();
     }
     const result = await (this.#schema.execute(sql, values) ?? this.#run(sql, values, how));
     this.#counters.note(sql, result);

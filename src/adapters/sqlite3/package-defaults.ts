@@ -8,6 +8,8 @@ import type { OpenedDatabase } from '../driver/index.ts';
 export interface Sqlite3Settings extends OpenedDatabase {
   /** Whether parameters are bound by `packageValues`, and integers beyond 2^53 in a result are rounded. */
   readonly hasPackageNumbers?: boolean;
+  /** Whether they are not, although the data may come from the package (`earlier-numbers.ts`). */
+  readonly hasEarlierNumbers?: boolean;
 }
 
 export function withPackageDefaults(opened: OpenedDatabase): Sqlite3Settings {
@@ -25,14 +27,15 @@ export function withPackageDefaults(opened: OpenedDatabase): Sqlite3Settings {
   };
 }
 
-/**
- * Returns the settings under `quorate/register`. Release 86e31e1d bound every whole number as an integer, so its TEXT
- * columns have '2147483648' where the package looks for '2147483648.0'. Its databases therefore keep that rule.
- */
+/** Returns the settings under `quorate/register`. */
 export async function asRegistered(opened: OpenedDatabase): Promise<Sqlite3Settings> {
   try {
-    const hasPackageNumbers = !(await hasUnversionedMarkers(opened.database));
-    return { ...withPackageDefaults(opened), hasPackageNumbers };
+    const hasEarlierNumbers = await hasUnversionedMarkers(opened.database);
+    return {
+      ...withPackageDefaults(opened),
+      hasPackageNumbers: !hasEarlierNumbers,
+      hasEarlierNumbers,
+    };
   } catch (error) {
     await opened.close?.();
     throw error;

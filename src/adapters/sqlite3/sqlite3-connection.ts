@@ -13,6 +13,7 @@ import {
   runScript,
 } from '../connection/index.ts';
 import { DriverConnection, writeCopy } from '../driver/index.ts';
+import { refuseFloatKeys } from './earlier-numbers.ts';
 import { packageValues, type Sqlite3Settings, withRoundedIntegers } from './package-defaults.ts';
 import { positional } from './parameters.ts';
 import { sqlite3Error } from './sqlite3-errors.ts';
@@ -52,7 +53,7 @@ export class Sqlite3Connection implements StatementHost {
     how?: ExecuteOptions,
   ): Promise<AdapterResult<R>> {
     const connection = this.#open();
-    const result = await connection.execute(...this.#bound(text, parameters), how);
+    const result = await connection.execute(...(await this.#bound(text, parameters)), how);
     const rows = result.rows.map((row) => this.#row(plainRow(row, result.columns) as R));
     if (this.#settings?.isExact !== true) return { ...result, rows };
     // The package reports the connection's counters, which may be left over from an earlier statement.
@@ -64,10 +65,12 @@ export class Sqlite3Connection implements StatementHost {
    * Returns the first statement and its values. The package ignores any further statements, and Sequelize relies on it:
    * `truncate({ restartIdentity: true })` sends a second one that is not valid.
    */
-  #bound(sql: string, parameters: Parameters): [string, unknown[]] {
+  async #bound(sql: string, parameters: Parameters): Promise<[string, unknown[]]> {
     const [first = ''] = sql.includes(';') ? splitStatements(sql) : [sql];
     const values = positional(first, parameters);
     if (this.#settings?.hasPackageNumbers === true) return [first, packageValues(values)];
+    if (this.#settings?.hasEarlierNumbers === true)
+      await refuseFloatKeys(this.#settings.database, values);
     return [first, values.map(dateAsMilliseconds)];
   }
 
@@ -82,7 +85,7 @@ export class Sqlite3Connection implements StatementHost {
 
   async *stream<R>(text: string, parameters: Parameters): AsyncGenerator<R, undefined> {
     if (isStreamable(text)) {
-      const rows = this.#open().stream<R>(...this.#bound(text, parameters));
+      const rows = this.#open().stream<R>(...(await this.#bound(text, parameters)));
       for await (const row of rows) yield this.#row(row);
     } else yield* (await this.execute<R>(text, parameters)).rows;
   }

@@ -22,6 +22,9 @@ const STATEMENTS = [
   "CREATE TRIGGER early BEFORE DELETE ON u BEGIN INSERT INTO t (x) VALUES (12); SELECT RAISE(FAIL, 'early'); END",
   'DELETE FROM u',
   'SELECT * FROM u',
+  ...["(x) VALUES (json('malformed'))", "(rowid) VALUES ('text')", '(missing) VALUES (1)'].flatMap(
+    (failing) => [`INSERT INTO u VALUES (1); INSERT INTO u ${failing}`, 'SELECT changes()'],
+  ),
   'SELECT name FROM pragma_table_list() ORDER BY 1',
   'SELECT l.name FROM main.pragma_table_list( )l ORDER BY 1',
   "SELECT name FROM 'main'.sqlite_master",
