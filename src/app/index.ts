@@ -1,4 +1,5 @@
 export { makeTemporary, timeLimit } from '../common/platform/index.ts';
+export { missingText } from '../core/offline/index.ts';
 export { directoryAddress } from '../host/index.ts';
 export { type ClusterClient, type ConnectOptions, connect, openClient } from './connect.ts';
 export type { CredentialSource } from './credentials/watched-credentials.ts';

@@ -26,4 +26,4 @@ export {
 export { S3_URL, s3Settings } from './storage/s3-options.ts';
 export { S3Storage } from './storage/s3-storage.ts';
 export type { Staging } from './storage/staging.ts';
-export { temporaryRoot } from './storage/temporary-directory.ts';
+export { temporaryFailure, temporaryRoot } from './storage/temporary-directory.ts';

@@ -1,4 +1,4 @@
-import { type DumpResult, dumpDatabase } from '../app/index.ts';
+import { type DumpResult, dumpDatabase, missingText } from '../app/index.ts';
 import { printableLines } from '../common/base/index.ts';
 import { type Command, type CommandInput, UsageError } from './command.ts';
 import { KEY_FILE_OPTION, keyFileOf } from './connection-options.ts';
@@ -51,7 +51,7 @@ async function runDump(input: CommandInput): Promise<number> {
 }
 
 function remarks(
-  { index, committed, lastIndex, damage, lost, problem }: DumpResult,
+  { index, committed, lastIndex, damage, bypassed, missing, lost, problem }: DumpResult,
   file: string,
 ): string[] {
   const lines: string[] = [];
@@ -59,6 +59,9 @@ function remarks(
     lines.push(
       `the log is damaged, so the dump lacks everything after log entry ${index}: ${damage}`,
     );
+  if (bypassed !== undefined)
+    lines.push(`a file is damaged, but the dump did not need the damaged part: ${bypassed}`);
+  if (missing !== undefined) lines.push(`lost: ${missingText(missing)}`);
   if (lost !== undefined) {
     lines.push(
       `the dump may lack recent writes, because part of the log may have been lost (${lost})`,

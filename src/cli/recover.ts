@@ -1,4 +1,4 @@
-import { planRecovery, type RecoveryPlan, recoverCluster } from '../app/index.ts';
+import { missingText, planRecovery, type RecoveryPlan, recoverCluster } from '../app/index.ts';
 import { namesText, printableLines } from '../common/base/index.ts';
 import { type Command, type CommandInput, UsageError } from './command.ts';
 import { KEY_FILE_OPTION, keyFileOf } from './connection-options.ts';
@@ -10,7 +10,7 @@ export const recoverCommand: Command = {
   name: 'recover',
   summary:
     'rebuild a cluster from a surviving node after a majority of the voters is permanently lost',
-  usage: 'quorate recover SURVIVOR … [--dry-run] [--offline]',
+  usage: 'quorate recover SURVIVOR … [--dry-run] [--offline] [--until-damage]',
   description:
     'Turns the surviving data directory that has the newest log into a new single-node cluster, which the other ' +
     'nodes then join. Stop all surviving nodes first, and name every one of them as a SURVIVOR.\n\n' +
@@ -22,6 +22,8 @@ export const recoverCommand: Command = {
   options: {
     ...KEY_FILE_OPTION,
     '--dry-run': 'show what would be done, but change nothing',
+    '--until-damage':
+      'if the log is damaged, keep everything before the damage and give up the rest',
     '--offline':
       'do not check whether the other members are still running; use this if other servers now have their addresses',
   },
@@ -37,9 +39,10 @@ async function runRecover(input: CommandInput): Promise<number> {
   const { positionals } = input;
   if (positionals.length === 0)
     throw new UsageError('specify the data directories of the surviving nodes');
+  const choices = { isOffline: input.has('offline'), untilDamage: input.has('until-damage') };
   const plan = await withProgress(
     (done, total) => `read ${Math.floor((100 * done) / Math.max(1, total))} %`,
-    (progress) => planRecovery(positionals, input.has('offline'), progress, keyFileOf(input)),
+    (progress) => planRecovery(positionals, choices, progress, keyFileOf(input)),
   );
   console.log(printableLines(describe(plan)));
   if (input.has('dry-run')) {
@@ -68,6 +71,8 @@ function describe({ survivors, chosen, member, outside }: RecoveryPlan): string 
     `   The new cluster keeps all data up to log entry ${chosen.lastIndex}. Databases: ${names}.`,
     '   Writes that were stored only on the lost members are lost, even if they were acknowledged.',
   ];
+  if (chosen.missing !== undefined)
+    lines.push(`   Lost from this directory: ${missingText(chosen.missing)}.`);
   if (outside.length > 0) {
     const addresses = outside.map(({ address }) => address).join(', ');
     lines.push(
@@ -85,7 +90,7 @@ function describe({ survivors, chosen, member, outside }: RecoveryPlan): string 
   for (const problem of chosen.problems) lines.push('', `Note: ${problem}`);
   if (!chosen.ok) {
     lines.push(
-      `Before you recover, check that the databases in this directory are intact: quorate dump ${chosen.directory} DATABASE FILE`,
+      `Before you recover, check that the databases in this directory are intact: quorate dump ${chosen.directory} DATABASE FILE --until-damage`,
     );
   }
   return lines.join('\n');

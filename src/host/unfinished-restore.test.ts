@@ -36,10 +36,10 @@ async function restore(disk: SimulatedDisk): Promise<void> {
 /** Returns whether a start finds no node, an unfinished restore, or all databases. */
 async function stateOf(disk: SimulatedDisk): Promise<'empty' | 'unfinished' | 'whole'> {
   const view = disk.mount();
-  const content = await readDirectory(view, undefined);
-  if ('damage' in content) throw content.damage;
+  const content = await readDirectory(view);
+  if (content.damage !== undefined) throw content.damage;
   if ((await readIdentity(view)) !== undefined) {
-    expect(content.replay.databases).toMatchObject([{ name: 'app', pages: PAGES }]);
+    expect(content.databases).toMatchObject([{ name: 'app', pages: PAGES }]);
     return 'whole';
   }
   const refusal: unknown = await refuseUnfinished(view).catch((error: unknown) => error);

@@ -1,5 +1,5 @@
 import { type Disk, QuorateError } from '../common/base/index.ts';
-import { readDirectory, removeLog } from '../core/offline/index.ts';
+import { hasLog, removeLog } from '../core/offline/index.ts';
 import { type Identity, INFO, readIdentity, removeText, writeIdentity } from './identity.ts';
 
 /**
@@ -49,13 +49,6 @@ export async function refuseUnfinished(disk: Disk): Promise<void> {
 
 async function isUnfinished(disk: Disk): Promise<boolean> {
   return (await disk.list()).some(({ name }) => name === UNFINISHED);
-}
-
-async function hasLog(disk: Disk): Promise<boolean> {
-  const content = await readDirectory(disk, undefined);
-  if ('damage' in content) return true;
-  const { term, lastIndex } = content.loaded;
-  return term > 0 || lastIndex > 0;
 }
 
 async function undo(disk: Disk, wasUnfinished: boolean): Promise<void> {

@@ -215,6 +215,8 @@ describe('errors say what is wrong and what to do', () => {
     expect((await quorateInProcess(['inspect', copy])).stdout).toMatch(
       new RegExp(`${name} .*DAMAGED`),
     );
+    // A checkpoint after the damaged entry would make up for it.
+    rmSync(join(copy, 'quorate-checkpoint'));
     const path = file('damaged.sqlite');
     const refused = await quorateInProcess(['dump', copy, 'app', path]);
     expect(refused).toMatchObject({ code: 1, stderr: expect.stringContaining('--until-damage') });

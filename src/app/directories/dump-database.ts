@@ -2,18 +2,26 @@ import { randomBytes } from 'node:crypto';
 import { dirname, resolve } from 'node:path';
 import { checkFiles } from '../../backups/index.ts';
 import { BackupFile } from '../../client/index.ts';
-import { namesText, PAGE_SIZE_BYTES, printable, QuorateError } from '../../common/base/index.ts';
-import type { DirectoryOptions } from '../../common/platform/index.ts';
-import { checkAborted } from '../../common/platform/index.ts';
 import {
-  type DirectoryView,
+  must,
+  namesText,
+  PAGE_SIZE_BYTES,
+  printable,
+  QuorateError,
+} from '../../common/base/index.ts';
+import type { DirectoryOptions } from '../../common/platform/index.ts';
+import { checkAborted, directoryUser } from '../../common/platform/index.ts';
+import {
+  type DirectoryContent,
   databaseImages,
-  type Replay,
+  type MissingEntries,
+  missingText,
   readDirectory,
-  type StoredDatabase,
+  type ScratchSpace,
 } from '../../core/offline/index.ts';
 import { backupDestination } from '../files/backup-destination.ts';
-import { withStoredDirectory } from './stored-directory.ts';
+import { withScratchSpace } from './scratch-space.ts';
+import { type StoredDirectory, withStoredDirectory } from './stored-directory.ts';
 
 export interface DumpOptions extends DirectoryOptions {
   readonly database: string;
@@ -21,7 +29,7 @@ export interface DumpOptions extends DirectoryOptions {
   readonly file: string;
   /** Dumps only entries that the directory's files show to be committed. Default false: all entries in the log. */
   readonly committedOnly?: boolean | undefined;
-  /** If the log is damaged, dumps the data up to the damage. Default false: a damaged log is an error. */
+  /** If damage has made entries unusable, dumps the data before them. Default false: that is an error. */
   readonly untilDamage?: boolean | undefined;
   /** Cancels the dump and leaves nothing behind. */
   readonly signal?: AbortSignal | undefined;
@@ -35,8 +43,12 @@ export interface DumpResult {
   /** `committed` is the last entry that a majority is known to have; `lastIndex` is the last entry of the log. */
   readonly committed: number;
   readonly lastIndex: number;
-  /** The damage at which reading the log stopped; undefined = the log is intact. */
+  /** The damage at which reading the log stopped; undefined = it was read to its end. */
   readonly damage: string | undefined;
+  /** Damage that has cost no data, because other files hold the same; undefined = none. */
+  readonly bypassed: string | undefined;
+  /** The entries that the dump lacks because of `damage` or `lost`. */
+  readonly missing: MissingEntries | undefined;
   /** Reason why newer entries may be missing although the log is readable to its end; undefined = none. */
   readonly lost: string | undefined;
   /** First problem that `integrity_check` finds in the file; undefined = none. */
@@ -49,7 +61,7 @@ export interface DumpResult {
  * the errors of `inspectDirectory`.
  */
 export async function dumpDatabase(options: DumpOptions): Promise<DumpResult> {
-  const { dir, file, signal } = options;
+  const { dir, file, signal, database, committedOnly, encryptionKey } = options;
   const open = backupDestination(file);
   const path = resolve(file);
   if (dirname(path) === resolve(dir)) {
@@ -59,14 +71,21 @@ export async function dumpDatabase(options: DumpOptions): Promise<DumpResult> {
     );
   }
   const check = (): void => checkAborted(signal, 'the dump');
-  return await withStoredDirectory(options, check, async (view, owner) => {
-    const { replay, ...extent } = await contentOf(view, owner?.id, options);
-    const database = wanted(view, replay, options);
-    const { pages } = database;
+  const dump = async (
+    { view, owner }: StoredDirectory,
+    scratch: ScratchSpace,
+  ): Promise<DumpResult> => {
+    const content = await readDirectory(view, { id: owner?.id, scratch, database, committedOnly });
+    const extent = extentOf(content, (await directoryUser(view.path)) !== undefined);
+    if (extent.damage !== undefined && options.untilDamage !== true) throw refusal(content);
+    if (content.databases.length === 0) {
+      const all = await readDirectory(view, { id: owner?.id, scratch, sizesOnly: true });
+      throw notFound(view.path, database, all);
+    }
+    const [{ pages }] = content.databases;
     const target = await BackupFile.create(await open(), randomBytes(4).toString('hex'));
     try {
-      const chunks = databaseImages(view, replay, (each) => each === database);
-      for await (const { first, images } of chunks) {
+      for await (const { first, images } of databaseImages(content)) {
         check();
         for (let at = 0; at < images.length; at += PAGE_SIZE_BYTES) {
           const image = images.subarray(at, at + PAGE_SIZE_BYTES);
@@ -82,54 +101,58 @@ export async function dumpDatabase(options: DumpOptions): Promise<DumpResult> {
       await target.discard();
       throw error;
     }
-  });
-}
-
-/** Replays the log to its end, or as far as `committedOnly` and `untilDamage` allow. */
-async function contentOf(
-  view: DirectoryView,
-  id: bigint | undefined,
-  options: DumpOptions,
-): Promise<Omit<DumpResult, 'pages' | 'problem'> & { readonly replay: Replay }> {
-  let content = await readDirectory(view, id);
-  if ('damage' in content) {
-    const { damage, replay } = content;
-    if (options.untilDamage !== true) {
-      const remedy = 'To dump the data from before the damaged part, add --until-damage';
-      throw new QuorateError(damage.code, `${damage.message} ${remedy}`);
-    }
-    const committed = replay.snapshot?.index ?? 0;
-    const index = replay.applied;
-    return { replay, index, committed, lastIndex: index, damage: damage.message, lost: undefined };
-  }
-  const { committed, loaded } = content;
-  if (options.committedOnly === true && committed < loaded.lastIndex) {
-    const database = wanted(view, content.replay, options);
-    content = await readDirectory(view, id, committed);
-    if (!content.replay.databases.some(({ name }) => name === database.name)) {
-      throw new QuorateError(
-        'DATABASE_NOT_FOUND',
-        `${view.path} contains the database ${printable(database.name)}, but only in log entries that are not known to be committed. Until the node takes its next snapshot, ` +
-          `only ${committed} of its ${loaded.lastIndex} entries are known to be committed. To dump everything in the log, omit --committed-only`,
-      );
-    }
-  }
-  const { lastIndex } = loaded;
-  const { replay } = content;
-  const index = Math.min(lastIndex, replay.applied);
-  return { replay, index, committed, lastIndex, damage: undefined, lost: loaded.quarantineReason };
-}
-
-function wanted(
-  { path }: DirectoryView,
-  { databases }: Replay,
-  options: DumpOptions,
-): StoredDatabase {
-  const database = databases.find(({ name }) => name === options.database);
-  if (database !== undefined) return database;
-  const names = printable(namesText(databases.map(({ name }) => name)));
-  throw new QuorateError(
-    'DATABASE_NOT_FOUND',
-    `${path} contains no database named '${printable(options.database)}'; ${names === '' ? 'it contains no databases at all. Pass the directory that the node was started with (--dir)' : `it contains ${names}`}`,
+  };
+  return await withScratchSpace({ dir: dirname(path), encryptionKey }, (scratch) =>
+    withStoredDirectory(options, check, (stored) => dump(stored, scratch)),
   );
+}
+
+function extentOf(
+  content: DirectoryContent,
+  isInUse: boolean,
+): Omit<DumpResult, 'pages' | 'problem'> {
+  const { damage, missing, committed, loaded, sources } = content;
+  // The files of a newer release may hold more than this one can see.
+  const isHarmless = missing === undefined && damage?.code !== 'FORMAT_UNSUPPORTED';
+  // A running node may be in the middle of a write.
+  const isTorn = isHarmless && sources.hasUnreadableEnd && !isInUse;
+  const torn = isTorn ? 'its last write is incomplete, which is normal after a crash' : undefined;
+  return {
+    index: content.lastIndex,
+    committed,
+    lastIndex: content.usableIndex,
+    damage: isHarmless ? undefined : damage?.message,
+    bypassed: isHarmless ? damage?.message : undefined,
+    missing,
+    lost: loaded?.quarantineReason ?? torn,
+  };
+}
+
+function refusal({ damage, missing, usableIndex }: DirectoryContent): QuorateError {
+  const { code, message } = must(damage);
+  const without = missing === undefined ? '' : `, without ${missingText(missing)}`;
+  return new QuorateError(
+    code,
+    `${message} To dump the data up to log entry ${usableIndex}${without}, add --until-damage`,
+  );
+}
+
+function notFound(path: string, database: string, content: DirectoryContent): QuorateError {
+  const { databases, committed, lastIndex, missing } = content;
+  if (databases.some(({ name }) => name === database)) {
+    return new QuorateError(
+      'DATABASE_NOT_FOUND',
+      `${path} contains the database ${printable(database)}, but only in log entries that are not known to be committed. Until the node takes its next snapshot, ` +
+        `only ${committed} of its ${lastIndex} entries are known to be committed. To dump everything in the log, omit --committed-only`,
+    );
+  }
+  const names = printable(namesText(databases.map(({ name }) => name)));
+  const sentences = [
+    `${path} contains no database named '${printable(database)}'; it contains ${names || 'no databases at all'}`,
+  ];
+  if (missing !== undefined)
+    sentences.push(`The directory has lost ${missingText(missing)}: see quorate inspect`);
+  else if (names === '')
+    sentences.push('Pass the directory that the node was started with (--dir)');
+  return new QuorateError('DATABASE_NOT_FOUND', sentences.join('. '));
 }

@@ -3,20 +3,29 @@ import { resolve } from 'node:path';
 import { type Member, QuorateError, settingsText } from '../../common/base/index.ts';
 import { checkAborted, openDisk, openNetwork } from '../../common/platform/index.ts';
 import {
+  missingText,
   newestSurvivor,
   rebuildCluster,
   refused,
   type Survivor,
 } from '../../core/offline/index.ts';
-import { LockedDisk, restoreOwnership } from '../../host/index.ts';
+import { LockedDisk, restoreOwnership, writeIdentity } from '../../host/index.ts';
 import { clearFlag } from '../start/flags.ts';
 import { writeMembers } from '../start/membership-file.ts';
 import { whyUnreachable } from '../start/unreachable-servers.ts';
 import { type InspectedDirectory, inspectDirectory } from './inspect.ts';
+import { withScratchSpace } from './scratch-space.ts';
 import type { ReadProgress } from './stored-directory.ts';
 
 /** Matches a member's last log entry as `quorate inspect` prints it: TERM:INDEX, or with a name, "n3=7:4120". */
 const POSITION = /^(?:([^=]+)=)?(\d{1,15}):(\d{1,15})$/;
+
+export interface RecoveryChoices {
+  /** Skips the check that no member still runs. */
+  readonly isOffline: boolean;
+  /** Accepts that the entries after a damaged part of the log are lost. */
+  readonly untilDamage: boolean;
+}
 
 export interface RecoveryPlan {
   readonly survivors: readonly Survivor[];
@@ -31,12 +40,12 @@ export interface RecoveryPlan {
 
 /**
  * Plans the recovery of a cluster that has lost a majority of its voters: compares the surviving members and selects
- * the one with the newest log. Changes nothing. Unless `isOffline`, checks that no member still runs. Throws
+ * the one with the newest log. Changes nothing. Throws
  * RECOVERY_REFUSED with the reason, and the errors of `inspectDirectory`.
  */
 export async function planRecovery(
   named: readonly string[],
-  isOffline: boolean,
+  { isOffline, untilDamage }: RecoveryChoices,
   progress?: ReadProgress,
   encryptionKey?: string,
 ): Promise<RecoveryPlan> {
@@ -44,25 +53,34 @@ export async function planRecovery(
   for (const name of named) survivors.push(await readSurvivor(name, progress, encryptionKey));
   const { dir, name } = newestSurvivor(survivors);
   const chosen = await inspectDirectory(dir, undefined, encryptionKey);
-  const { owner, members, usedBy, problems } = chosen;
+  const { owner, members, usedBy } = chosen;
   if (usedBy !== undefined)
     throw refused(`${name} is in use by ${usedBy}: stop that process first`);
   if (owner === undefined) {
     const known = members.map(({ id, address }) => `${id} at ${address}`).join(', ');
     throw refused(
-      `${name} has no info.yaml, so it is not known which member it belongs to. Create that file with the three lines "Address: HOST:PORT", "ID: NUMBER" and ` +
+      `${name} has no info.yaml, or a damaged one, so it is not known which member it belongs to. Create that file with the three lines "Address: HOST:PORT", "ID: NUMBER" and ` +
         `"Role: 0". The members are ${known}: use the address and id of the member that owned this directory`,
     );
   }
-  if (chosen.isDamaged) {
-    throw refused(
-      `${problems[0]} To save the data from before the damaged part, run quorate dump ${name} DATABASE FILE --until-damage, and then restore that file with quorate restore`,
-    );
-  }
+  checkLoss(name, chosen, untilDamage);
   const outside = members.filter(({ id }) => id !== owner.id);
   if (!isOffline) await checkNoMemberListens(name, owner.address, outside);
   const member = { id: owner.id, address: owner.address };
   return { survivors, chosen, member, outside, encryptionKey };
+}
+
+/** A recovery removes the damaged files, so it gives up their entries only if the operator has asked for that. */
+function checkLoss(name: string, chosen: InspectedDirectory, untilDamage: boolean): void {
+  const { isDamaged, missing, lastIndex, problems } = chosen;
+  if (!isDamaged) return;
+  if (lastIndex === 0)
+    throw refused(`${problems[0]} No data in ${name} is readable, so there is nothing to recover`);
+  if (missing === undefined || untilDamage) return;
+  throw refused(
+    `${problems[0]} A recovery would keep all data up to log entry ${lastIndex}, and lose ${missingText(missing)} for good. ` +
+      `To accept that, make a copy of ${name} and add --until-damage`,
+  );
 }
 
 /**
@@ -153,19 +171,24 @@ export async function recoverCluster(
     // Clear the flags that a crash while joining a cluster may have left, or the recovered node would join again.
     await clearFlag(disk, 'joining');
     await clearFlag(disk, 'fresh');
+    // Repair `info.yaml` first, because the recovery removes the only other file that names the owner.
+    await writeIdentity(disk, member);
     const { lastTerm, lastIndex } = chosen;
-    await rebuildCluster(disk, {
-      member,
-      lastTerm,
-      lastIndex,
-      // Continue at a much higher log index. A client session waits until a node has reached the highest index that the
-      // session has seen, and it may have seen entries that are now lost.
-      index: Date.now(),
-      progress: (done, total) => {
-        checkAborted(signal, 'the recovery');
-        progress(done, total);
-      },
-    });
+    await withScratchSpace({ dir: disk.path, encryptionKey }, (scratch) =>
+      rebuildCluster(disk, {
+        scratch,
+        member,
+        lastTerm,
+        lastIndex,
+        // Continue at a much higher log index. A client session waits until a node has reached the highest index that the
+        // session has seen, and it may have seen entries that are now lost.
+        index: Date.now(),
+        progress: (done, total) => {
+          checkAborted(signal, 'the recovery');
+          progress(done, total);
+        },
+      }),
+    );
     await writeMembers(disk, [{ ...member, role: 'voter' }]);
   } catch (error) {
     if (!(error instanceof QuorateError && error.code === 'DISK_FULL')) throw error;

@@ -2,22 +2,29 @@ import { stat } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 import { codeOf, DiskError, QuorateError } from '../../common/base/index.ts';
 import { type DirectoryOptions, openDisk } from '../../common/platform/index.ts';
-import { type DirectoryOwner, DirectoryView } from '../../core/offline/index.ts';
-import { readIdentity, refuseUnfinished } from '../../host/index.ts';
+import { type DirectoryOwner, DirectoryView, loadAnyStarts } from '../../core/offline/index.ts';
+import { type Identity, readIdentity, refuseUnfinished } from '../../host/index.ts';
 import { readFlags } from '../start/flags.ts';
 import { wasDqliteSpare } from '../start/membership-file.ts';
 
 /** Called with the progress of reading a directory. The callback may throw to stop the reading. */
 export type ReadProgress = (doneBytes: number, totalBytes: number) => void;
 
+export interface StoredDirectory {
+  readonly view: DirectoryView;
+  /** If `info.yaml` is damaged, the id comes from the node's restart history, and the address is ''. */
+  readonly owner: DirectoryOwner | undefined;
+  readonly isIdentityDamaged: boolean;
+}
+
 /**
  * Calls `run` with a read-only view of a data directory, which is neither changed nor locked. Throws
- * DIRECTORY_UNUSABLE, DISK_FAILED, IDENTITY_DAMAGED.
+ * DIRECTORY_UNUSABLE, DISK_FAILED.
  */
 export async function withStoredDirectory<T>(
   { dir, encryptionKey }: DirectoryOptions,
   progress: ReadProgress | undefined,
-  run: (view: DirectoryView, owner: DirectoryOwner | undefined) => Promise<T>,
+  run: (directory: StoredDirectory) => Promise<T>,
 ): Promise<T> {
   const path = resolve(dir);
   await checkDirectory(path);
@@ -27,21 +34,33 @@ export async function withStoredDirectory<T>(
     const total = view.openBytes;
     let done = 0;
     view.onRead = (bytes) => {
-      // Never report more bytes than the directory has, although the files of a damaged one are read twice.
+      // Never report more bytes than the directory has, although files are read more than once.
       done = Math.min(total, done + bytes);
       progress?.(done, total);
     };
-    const identity = await readIdentity(view);
+    const { identity, isIdentityDamaged } = await findIdentity(view);
     if (identity === undefined) await refuseUnfinished(view);
     const { joining, fresh } = await readFlags(view);
     const isSpare = identity !== undefined && (await wasDqliteSpare(view, identity.id));
     const owner = identity && { ...identity, isWaiting: joining || fresh || isSpare };
-    return await run(view, owner);
+    return await run({ view, owner, isIdentityDamaged });
   } catch (error) {
     if (error instanceof DiskError) throw unreadable(path, error);
     throw error;
   } finally {
     await view?.close();
+  }
+}
+
+async function findIdentity(
+  view: DirectoryView,
+): Promise<{ readonly identity: Identity | undefined; readonly isIdentityDamaged: boolean }> {
+  try {
+    return { identity: await readIdentity(view), isIdentityDamaged: false };
+  } catch (error) {
+    if (codeOf(error) !== 'IDENTITY_DAMAGED') throw error;
+    const starts = await loadAnyStarts(view);
+    return { identity: starts && { id: starts.owner, address: '' }, isIdentityDamaged: true };
   }
 }
 

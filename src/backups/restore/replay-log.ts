@@ -45,7 +45,7 @@ export async function replayLog(
       }
       const entries = run.entries.slice(skipped, stop.last + 1 - run.first);
       if (entries.length === 0) continue;
-      await replay.apply({ entries }).catch((error: unknown) => {
+      await replay.apply({ first: done.last + 1, entries }).catch((error: unknown) => {
         if (!(error instanceof DecodeError)) throw error;
         throw damaged(
           backup,
@@ -57,6 +57,7 @@ export async function replayLog(
       const last = done.last + entries.length;
       done = { last, time: last < manifest.index ? manifest.time : run.time };
     }
+    await replay.flush();
     const databases = [...replay.files].map(([name, file]) => [name, join(temporary, file)]);
     return Object.fromEntries(databases);
   } catch (error) {

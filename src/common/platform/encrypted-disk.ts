@@ -135,7 +135,10 @@ export async function withKeys(
     throw new DiskError('ENOKEY', `${disk.path} is not encrypted, but a key was given: ${remedy}`);
   }
   // If the directory's encryption marker file is damaged, accept the key: opening the other files will check it.
-  const fits = needed === undefined || FileCipher.open(header, keys) !== undefined;
+  const fits =
+    needed === undefined ||
+    keys.some(({ id }) => id === needed) ||
+    FileCipher.open(header, keys) !== undefined;
   if (!isGiven || !fits) throw missingKey(disk.path, needed, keys);
   const isOwn = ({ id }: FileKey): boolean => keepsKey && id === needed;
   return new EncryptedDisk(disk, [...keys.filter(isOwn), ...keys.filter((key) => !isOwn(key))]);

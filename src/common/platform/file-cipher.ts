@@ -5,7 +5,7 @@ import {
   type KeyObject,
   randomBytes,
 } from 'node:crypto';
-import { fromUtf8, utf8 } from '../base/index.ts';
+import { utf8 } from '../base/index.ts';
 import type { FileKey } from './file-keys.ts';
 
 /** The header takes a whole page, so that the content keeps its alignment to the disk's sectors and pages. */
@@ -111,7 +111,8 @@ export class FileCipher {
 /** Returns the id of the key that a file needs; undefined if it is not encrypted or its header is damaged. */
 export function keyIdIn(header: Uint8Array): string | undefined {
   const isEncrypted = Buffer.compare(header.subarray(0, MAGIC.length), MAGIC) === 0;
-  return isEncrypted ? fromUtf8(header.subarray(MAGIC.length, ID_END)) : undefined;
+  const id = String.fromCharCode(...header.subarray(MAGIC.length, ID_END));
+  return isEncrypted && /^[0-9a-f]{16}$/.test(id) ? id : undefined;
 }
 
 /** Splits bytes at the boundaries of XTS units. */

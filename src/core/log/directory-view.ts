@@ -6,6 +6,7 @@ import {
   type FileInfo,
   ignoreMissing,
   type OpenMode,
+  PAGES_NAME,
 } from '../../common/base/index.ts';
 import { type DirectoryListing, sortListing, totalBytes } from './file-names.ts';
 import { FLOOR_FILE } from './floor-file.ts';
@@ -74,12 +75,14 @@ export class DirectoryView implements Disk {
       this.#contents.set(name, await readBackwards(disk, name, sizeBytes));
     }
     const stable = [...listing.closed, ...listing.snapshots].map(nameOf);
-    if (listing.sizes.has(CHECKPOINT_NAME)) stable.push(CHECKPOINT_NAME);
+    // The page file is written in place, but the checkpoint's checksums show which pages have changed since.
+    stable.push(...[CHECKPOINT_NAME, PAGES_NAME].filter((name) => listing.sizes.has(name)));
+    stable.push(...listing.leftovers.filter((name) => name.startsWith('snapshot-')));
     for (const name of stable) this.#open.set(name, await disk.open(name, 'read'));
     return logFiles(sortListing(await disk.list())) === logFiles(listing);
   }
 
-  /** Length of the files that stay open: closed segments, snapshots and the checkpoint. */
+  /** Length of the files that stay open: closed segments, snapshots, the checkpoint and the page file. */
   get openBytes(): number {
     return totalBytes(this.#files.filter(({ name }) => this.#open.has(name)));
   }
@@ -115,6 +118,7 @@ export class DirectoryView implements Disk {
   /** Closes the files that were kept open. Never throws. */
   async close(): Promise<void> {
     for (const file of this.#open.values()) await file.close().catch(() => undefined);
+    this.#open.clear();
   }
 }
 

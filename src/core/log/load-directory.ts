@@ -30,6 +30,7 @@ import { logDamaged } from './log-errors.ts';
 import { MEMBERS_NAME } from './members-file.ts';
 import { checkAgainstFloor, type LoadedMetadata, loadMetadata } from './metadata-file.ts';
 import { PageFile } from './page-file.ts';
+import { withoutReplacedLog } from './recovery-file.ts';
 import { scanClosedSegment, scanOpenSegment } from './segment-scan.ts';
 import {
   isDamage,
@@ -106,7 +107,7 @@ export interface Cleanup {
  * The file is long because each step builds on the findings of the earlier ones.
  */
 export async function loadDirectory(disk: Disk, sink?: SnapshotSink): Promise<LoadedDirectory> {
-  const listing = sortListing(await disk.list());
+  const listing = sortListing(await withoutReplacedLog(disk, await disk.list()));
   const checkpoint = await loadCheckpoint(disk, listing.sizes);
   const notes: string[] = [];
   if (checkpoint !== undefined && sink?.placed !== undefined) {
@@ -135,7 +136,7 @@ export async function loadDirectory(disk: Disk, sink?: SnapshotSink): Promise<Lo
 
 /** Returns the checkpoint's log index if startup would use the checkpoint, else 0. Throws like `loadDirectory`. */
 export async function findCheckpoint(disk: Disk): Promise<number> {
-  const listing = sortListing(await disk.list());
+  const listing = sortListing(await withoutReplacedLog(disk, await disk.list()));
   const checkpoint = await loadCheckpoint(disk, listing.sizes);
   if (checkpoint === undefined || !listing.sizes.has(PAGES_NAME)) return 0;
   const pages = new PageFile(disk, checkpoint);
@@ -163,9 +164,11 @@ async function load(source: Source): Promise<LoadedDirectory | undefined> {
     );
   }
   const metadata = await loadMetadata(disk, listing.sizes);
-  const floor = await FLOOR_FILE.load(disk);
+  const storedFloor = await FLOOR_FILE.load(disk);
+  // The listing leaves out the floor of a log that a recovery has replaced.
+  const floor = listing.sizes.has(FLOOR_FILE.name) ? storedFloor : undefined;
   if (floor !== undefined) checkAgainstFloor(disk, metadata, floor.metadata);
-  const mayLeaveOnDisk = sink !== undefined && sink.segment === undefined && metadata.version > 0;
+  const mayLeaveOnDisk = sink !== undefined && sink.dropsCommands !== true && metadata.version > 0;
   const log = new LogLoader(source, await COMMIT_FILE.load(disk), mayLeaveOnDisk);
   const { notes, cleanup } = log;
   if (floor === undefined && listing.sizes.has(FLOOR_FILE.name)) {
@@ -323,7 +326,6 @@ class LogLoader {
   async loadSegments(snapshot: StoredSnapshot | undefined): Promise<void> {
     const { disk, listing, sink } = this.#source;
     const base = snapshot?.index ?? 0;
-    sink?.logBegins?.(snapshot);
     const contiguous = this.#newestContiguous(this.#withoutTruncationRemains(listing.closed));
     this.firstIndex = contiguous[0]?.first ?? base + 1;
     this.#checkStart(base, contiguous[0]?.name ?? '');
@@ -341,7 +343,7 @@ class LogLoader {
       next = read(i + 1);
       const found = this.#scanClosed(segment, bytes);
       if (this.#canStayOnDisk(segment, found)) this.#leftOnDisk.push(segment);
-      this.#addEntries(segment.name, bytes, found);
+      this.#addEntries(found);
       sink?.logRead?.(segment.sizeBytes, bytesToRead);
     }
     await this.#readOpenSegments();
@@ -419,13 +421,12 @@ class LogLoader {
   }
 
   /** Adds the entries of a segment. Data that is not needed does not stay in memory. */
-  #addEntries(name: string, bytes: Uint8Array, found: readonly Entry[]): void {
+  #addEntries(found: readonly Entry[]): void {
     const { sink, checkpoint } = this.#source;
     const first = this.lastIndex + 1;
-    sink?.segment?.(name, first, found, bytes);
     this.#findCommitted(this.#storedCommit, first, found);
     if (this.#findCommitted(checkpoint?.committed, first, found)) this.matchesCheckpoint = true;
-    const isLeft = sink?.segment !== undefined || this.#leftOnDisk.at(-1)?.first === first;
+    const isLeft = sink?.dropsCommands === true || this.#leftOnDisk.at(-1)?.first === first;
     for (const entry of found) this.entries.push(isLeft ? withoutCommandData(entry) : entry);
   }
 
@@ -520,7 +521,7 @@ class LogLoader {
           const what = `it ends with an incomplete write, although ${file.name} was written after it`;
           throw logDamaged({ ...location, file: torn.name }, what, `entries from ${first}`);
         }
-        this.#addEntries(file.name, bytes, scanned.entries);
+        this.#addEntries(scanned.entries);
         const last = this.lastIndex;
         const name = closedSegmentName(first, last);
         const closed = { name, first, last, sizeBytes: scanned.usedBytes };

@@ -8,7 +8,8 @@ import {
 
 const ADVICE =
   `Nothing was changed. ${REPLACEMENT_ADVICE}. ` +
-  'If the cluster has only this node, restore its newest backup into a new data directory (quorate restore). ' +
+  'If the cluster has only this node, restore its newest backup into a new data directory (quorate restore), ' +
+  'or continue with the intact part of this one (quorate recover). ' +
   'Do not use an old copy of the data directory, because the cluster could lose acknowledged writes';
 
 export interface DamageLocation {
@@ -33,6 +34,17 @@ export function formatUnsupported(location: DamageLocation, what: string): Quora
     `${location.directory}/${location.file} cannot be read: ${what}. The file was written by a newer release. ` +
       'Nothing was changed. Start the node with that release.',
   );
+}
+
+/** Whether an error is about the content of a file, as opposed to an I/O failure. */
+export function isUnreadable(error: unknown): error is QuorateError {
+  const codes = ['LOG_DAMAGED', 'FORMAT_UNSUPPORTED', 'MALFORMED'];
+  return error instanceof QuorateError && codes.includes(error.code);
+}
+
+/** A `catch` handler that ignores unreadable content and rethrows every other error. */
+export function ignoreDamage(error: unknown): undefined {
+  if (!isUnreadable(error)) throw error;
 }
 
 /** Decodes a file whose first 8 bytes must hold the format version 1. Throws LOG_DAMAGED or FORMAT_UNSUPPORTED. */

@@ -3,7 +3,6 @@ import {
   type Disk,
   DiskError,
   type DiskFile,
-  type Entry,
   logIndex,
   type PlacedDatabase,
   QuorateError,
@@ -67,10 +66,10 @@ export async function loadSnapshotInfo(
 }
 
 /** Returns LOG_DAMAGED for a DecodeError in the content of a snapshot, and any other error as it is. */
-function asDamage(error: unknown, disk: Disk, { file, index }: StoredSnapshot): unknown {
+function asDamage(error: unknown, disk: Disk, { file }: Pick<StoredSnapshot, 'file'>): unknown {
   if (!(error instanceof DecodeError)) return error;
   const location = { directory: disk.path, file: file.name };
-  return logDamaged(location, error.message, `the snapshot at entry ${index}`);
+  return logDamaged(location, error.message, `the snapshot at entry ${file.index}`);
 }
 
 /** Allocates memory for a chunk of this length. The receiver of the chunk owns it. */
@@ -79,7 +78,7 @@ export type TakeMemory = (bytes: number) => Uint8Array<ArrayBuffer>;
 /** Opens compressed or raw content (disk-format.md §8.2). `closed` is called when the file is no longer needed. */
 export async function openSnapshotContent(
   disk: Disk,
-  snapshot: StoredSnapshot,
+  snapshot: Pick<StoredSnapshot, 'file'>,
   take: TakeMemory = (bytes) => new Uint8Array(bytes),
   closed: () => void = () => undefined,
 ): Promise<SnapshotContent> {
@@ -179,7 +178,7 @@ async function* rawChunks(file: DiskFile, take: TakeMemory, sizeBytes: number): 
   }
 }
 
-/** Receives a snapshot's content at startup, then the log. The content must not be used until it has been verified. */
+/** Receives a snapshot's content at startup. The content must not be used until it has been verified. */
 export interface SnapshotSink {
   /** Begins a snapshot, replacing any earlier content. Pages that do not fit in memory may be written to `pages`. */
   begin(info: SnapshotInfo, contentBytes: number, pages?: PageFile): void;
@@ -187,16 +186,10 @@ export interface SnapshotSink {
   chunk(bytes: Uint8Array<ArrayBuffer>): Promise<void>;
   /** Called instead of `begin` and `chunk` if startup uses the page file. Resolves to false if that is unusable. */
   placed?(state: SnapshotInfo, databases: readonly PlacedDatabase[]): Promise<boolean>;
-  /** Called before the log is read, with the snapshot that precedes it. undefined = discard any content received. */
-  logBegins?(snapshot: StoredSnapshot | undefined): void;
   /** Reports progress: another `bytes` of the log were read. `totalBytes` is the size of all segments to read. */
   logRead?(bytes: number, totalBytes: number): void;
-  /**
-   * Receives all entries, segment by segment. `name` is the file's current name. Entry data shares memory with `bytes`.
-   * The loader then drops the data of commands, so a long log needs little memory. If the snapshot supersedes the log,
-   * `Recovered.entries` is empty and the received entries must be discarded.
-   */
-  segment?(name: string, first: number, entries: readonly Entry[], bytes: Uint8Array): void;
+  /** If true, the loader verifies commands and then drops their data, so a long log needs little memory. */
+  readonly dropsCommands?: boolean;
 }
 
 /** Verifies a snapshot by reading all of it. Uncompressed ones have no checksum, so only structure is checked. */

@@ -44,7 +44,11 @@ export class SnapshotStore {
   /** Cached results of verifying snapshots: true = intact. */
   readonly #isIntact = new WeakMap<StoredSnapshot, boolean>();
 
-  constructor(disk: Disk, loaded: LoadedDirectory, removeOld: RemoveOld) {
+  constructor(
+    disk: Disk,
+    loaded: Pick<LoadedDirectory, 'snapshots' | 'unusableSnapshots' | 'isSnapshotRead'>,
+    removeOld: RemoveOld,
+  ) {
     this.#disk = disk;
     this.#removeOld = removeOld;
     this.stored = [...loaded.snapshots];

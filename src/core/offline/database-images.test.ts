@@ -67,10 +67,10 @@ test('each database gets its own pages of the snapshot, whatever happened to the
   await log.close();
 
   const view = await DirectoryView.take(disk.mount());
-  const content = await readDirectory(view, undefined);
-  if ('damage' in content) throw content.damage;
+  const content = await readDirectory(view);
+  if (content.damage !== undefined) throw content.damage;
   const found = new Map<string, Uint8Array[]>();
-  for await (const { database, images } of databaseImages(view, content.replay)) {
+  for await (const { database, images } of databaseImages(content)) {
     found.set(database.name, [...(found.get(database.name) ?? []), images]);
   }
   await view.close();

@@ -1,8 +1,21 @@
-export { DirectoryView, LATE_RUN_MS, type LogRun, readRuns, removeLog } from '../log/index.ts';
+export {
+  DirectoryView,
+  LATE_RUN_MS,
+  type LogRun,
+  loadAnyStarts,
+  readRuns,
+  removeLog,
+} from '../log/index.ts';
 export { databaseImages, type PageChunk } from './database-images.ts';
 export { FileReplay } from './file-replay.ts';
-export { readDirectory } from './read-directory.ts';
+export { ScratchSpace } from './overlay.ts';
+export {
+  type DirectoryContent,
+  hasLog,
+  type MissingEntries,
+  missingText,
+  readDirectory,
+} from './read-directory.ts';
 export { type RebuildOptions, rebuildCluster } from './rebuild-cluster.ts';
-export type { Replay, StoredDatabase } from './replay.ts';
 export { type DirectoryOwner, type DirectoryReport, inspectDirectory } from './report.ts';
 export { newestSurvivor, refused, type Survivor } from './survivors.ts';

@@ -26,13 +26,13 @@ describe.each(DIRECTORIES)('the directory of a C node: %s', (name) => {
       simulated.put(file, new Uint8Array(readFileSync(join(data, file))));
     const before = simulated.names().map((file) => [file, simulated.image(file)]);
     const view = await DirectoryView.take(simulated.mount());
-    const content = await readDirectory(view, undefined);
-    if ('damage' in content) throw content.damage;
-    expect(content.loaded.lastIndex).toBe(expected.lastIndex);
+    const content = await readDirectory(view);
+    if (content.damage !== undefined) throw content.damage;
+    expect(content.lastIndex).toBe(expected.lastIndex);
     const found: Record<string, { pages: number; sha256: string }> = {};
-    for (const { name: database, pages } of content.replay.databases) {
+    for (const { name: database, pages } of content.databases) {
       const hash = createHash('sha256');
-      const images = databaseImages(view, content.replay, (each) => each.name === database);
+      const images = databaseImages(await readDirectory(view, { database }));
       let next = 1;
       for await (const chunk of images) {
         expect(chunk.first).toBe(next);

@@ -1,39 +1,184 @@
-import { type Disk, type NodeId, QuorateError } from '../../common/base/index.ts';
-import { findLog, type KnownNode, type LoadedDirectory, loadMembers } from '../log/index.ts';
-import { Replay } from './replay.ts';
+import {
+  type Disk,
+  type Member,
+  must,
+  type NodeId,
+  QuorateError,
+} from '../../common/base/index.ts';
+import {
+  findLog,
+  ignoreDamage,
+  isUnreadable,
+  type LoadedDirectory,
+  type SnapshotSink,
+} from '../log/index.ts';
+import { type BaseState, EMPTY_STATE, isIntact } from './base-states.ts';
+import type { KnownConfiguration } from './log-survey.ts';
+import { type ReplayedState, type ReplayOptions, replayState } from './replay-state.ts';
+import { findSources, type Sources } from './sources.ts';
 
-/** The content of a directory, as a node that starts there would find it. */
-export interface DirectoryContent {
-  readonly loaded: LoadedDirectory;
-  readonly replay: Replay;
-  /** Highest log index that is known to be committed. */
-  readonly committed: number;
+/** Log entries that a directory once had, and that the databases lack because of damage. */
+export interface MissingEntries {
+  readonly first: number;
+  /** The last entry of which a file has a trace; undefined = none from `first` on has left one. */
+  readonly last: number | undefined;
+  /** Whether the log ends in unreadable bytes, which may have held later entries. */
+  readonly mayBeMore: boolean;
+  /** Set if the files cannot show whether the log lost its end, or a whole segment file before this entry. */
+  readonly orBefore: number | undefined;
 }
 
-/** What could be read of a directory, up to the damage in its log. */
-export interface DamagedContent {
-  readonly damage: QuorateError;
-  readonly replay: Replay;
+/** The newest state of the databases that the intact parts of a directory yield. */
+export interface DirectoryContent extends ReplayedState {
+  readonly sources: Sources;
+  /** What a starting node would find; undefined = it would refuse to start. */
+  readonly loaded: LoadedDirectory | undefined;
+  /** The first damage that was found. It has cost no data unless entries are `missing`. */
+  readonly damage: QuorateError | undefined;
+  readonly missing: MissingEntries | undefined;
+  /** The last usable entry. It is after `lastIndex` only with `committedOnly`. */
+  readonly usableIndex: number;
+  /** Highest log index that is known to be committed. */
+  readonly committed: number;
+  readonly members: readonly Member[];
+}
+
+export interface ReadOptions extends ReplayOptions {
+  /** The node that owns the directory. */
+  readonly id?: NodeId | undefined;
+  readonly committedOnly?: boolean | undefined;
+}
+
+/** Makes `findLog` verify the files without keeping their content. */
+const DISCARD: SnapshotSink = {
+  begin: () => undefined,
+  chunk: () => Promise.resolve(),
+  dropsCommands: true,
+};
+
+/** Reads a directory without changing it. Damage is part of the result. Throws DISK_FAILED, DiskError. */
+export async function readDirectory(
+  disk: Disk,
+  options: ReadOptions = {},
+): Promise<DirectoryContent> {
+  const found = await findLog(disk, DISCARD).catch(returnDamage);
+  const isRefused = found instanceof QuorateError;
+  const sources = await findSources(disk, isRefused || found.quarantined);
+  const loaded = isRefused ? await loadFromCheckpoint(disk, sources) : found;
+  const { state, usableIndex, rejected } = await newestState(sources, options);
+  const isShort = usableIndex < (loaded?.lastIndex ?? 0);
+  const shortfall = isShort ? (rejected ?? gapAfter(disk, usableIndex)) : undefined;
+  const damage = state.failure ?? (isRefused ? found : shortfall);
+  // What a node accepts as the end of its log is the end: anything after it is the remains of a crash.
+  const isComplete = loaded?.quarantined === false && !isShort;
+  return {
+    ...state,
+    sources,
+    loaded,
+    damage,
+    missing: isComplete ? undefined : missingAfter(usableIndex, sources),
+    usableIndex,
+    committed: lastCommitted(sources, state.base, usableIndex, options.id),
+    members: configurationsOf(sources, state.base, usableIndex).at(-1)?.members ?? [],
+  };
+}
+
+/** Whether a directory has a term or an entry, readable or not. */
+export async function hasLog(disk: Disk): Promise<boolean> {
+  const loaded = await findLog(disk, DISCARD).catch(ignoreDamage);
+  return loaded === undefined || loaded.term > 0 || loaded.lastIndex > 0;
+}
+
+/** Names the entries for a message, as in "the dump lacks log entries 5 to 7". */
+export function missingText({ first, last, mayBeMore, orBefore }: MissingEntries): string {
+  if (last === undefined) return `any log entries from ${first} on`;
+  const known = first === last ? `log entry ${first}` : `log entries ${first} to ${last}`;
+  const all = mayBeMore ? `${known} and any later ones` : known;
+  if (orBefore === undefined) return all;
+  return `${all} (unless a segment file after entry ${orBefore - 1} was deleted or emptied: the data is then inconsistent)`;
+}
+
+function returnDamage(error: unknown): QuorateError {
+  if (isUnreadable(error)) return error;
+  throw error;
+}
+
+/** A node that starts from its checkpoint does not notice damage in the snapshot or in older segments. */
+async function loadFromCheckpoint(
+  disk: Disk,
+  { checkpoint }: Sources,
+): Promise<LoadedDirectory | undefined> {
+  if (checkpoint === undefined) return undefined;
+  return await findLog(disk, { ...DISCARD, placed: () => isIntact(checkpoint) }).catch(
+    ignoreDamage,
+  );
+}
+
+interface Choice {
+  readonly state: ReplayedState;
+  readonly usableIndex: number;
+  /** The damage in the most promising base state that could not be used. */
+  readonly rejected: QuorateError | undefined;
 }
 
 /**
- * Reads a directory without changing it. `id` is the node that owns it; entries after `end` are not applied. Throws
- * like `findLog`, except that damage is returned as `DamagedContent`.
+ * Replays from the intact base state from which the log leads furthest. The checkpoint comes last among equals, because
+ * a running node may overwrite its pages.
  */
-export async function readDirectory(
-  disk: Disk,
-  id: NodeId | undefined,
-  end?: number,
-): Promise<DirectoryContent | DamagedContent> {
-  const replay = new Replay(end);
-  try {
-    const loaded = await findLog(disk, replay);
-    const known = [...(await loadMembers(disk)).values()];
-    return { loaded, replay, committed: lastCommitted(id, loaded, replay, known) };
-  } catch (error) {
-    if (error instanceof QuorateError && DAMAGE.has(error.code)) return { damage: error, replay };
-    throw error;
+async function newestState(sources: Sources, options: ReadOptions): Promise<Choice> {
+  const { survey, snapshots, checkpoint } = sources;
+  // A snapshot that conflicts with the log was about to replace it, however long the log is (S14).
+  const replacesLog = (base: BaseState): boolean =>
+    base === snapshots[0] && survey.conflictsWith(base);
+  const rank = (base: BaseState): number =>
+    replacesLog(base) ? Number.MAX_SAFE_INTEGER : survey.reachFrom(base);
+  const bases = [...snapshots, EMPTY_STATE, checkpoint].filter((base) => base !== undefined);
+  let best: Choice | undefined;
+  let rejected: QuorateError | undefined;
+  for (const base of bases.sort((a, b) => rank(b) - rank(a))) {
+    const reach = survey.reachFrom(base);
+    if (best !== undefined && reach <= best.usableIndex) break;
+    const end =
+      options.committedOnly === true ? lastCommitted(sources, base, reach, options.id) : reach;
+    const state = await replayState(base, end, sources, options).catch(returnDamage);
+    if (state instanceof QuorateError) rejected ??= state;
+    else if (state.lastIndex === end) return { state, usableIndex: reach, rejected };
+    else if (state.lastIndex > (best?.usableIndex ?? -1))
+      best = { state, usableIndex: state.lastIndex, rejected };
   }
+  return must(best, 'the empty state cannot be damaged');
+}
+
+function gapAfter({ path }: Disk, index: number): QuorateError {
+  return new QuorateError(
+    'LOG_DAMAGED',
+    `the log in ${path} has a gap after entry ${index}: a segment file, or its end, is missing.`,
+  );
+}
+
+function missingAfter(index: number, sources: Sources): MissingEntries | undefined {
+  const { highestIndex, hasUnreadableEnd: mayBeMore, unconfirmedFrom = index + 1 } = sources;
+  const last = highestIndex > index ? highestIndex : undefined;
+  if (last === undefined && !mayBeMore) return undefined;
+  const orBefore = last !== undefined && unconfirmedFrom <= index ? unconfirmedFrom : undefined;
+  return { first: index + 1, last, mayBeMore, orBefore };
+}
+
+/** Returns the configurations from that of the base state up to entry `end`. */
+function configurationsOf(
+  { survey, snapshots, checkpoint }: Sources,
+  base: BaseState,
+  end: number,
+): readonly KnownConfiguration[] {
+  // If a snapshot has lost its `.meta` file, another state may still know the members.
+  const info = [base, checkpoint, ...snapshots].find(
+    (each) => each?.info !== undefined && each.index <= end,
+  )?.info;
+  const later = survey.configurations.filter(
+    ({ index }) => index > (info?.index ?? 0) && index <= end,
+  );
+  if (info === undefined) return later;
+  return [{ index: info.configurationIndex, members: info.configuration.members }, ...later];
 }
 
 /**
@@ -41,22 +186,20 @@ export async function readDirectory(
  * hold only committed entries, a configuration proves the previous one committed (CFG), and a sole voter commits alone.
  */
 function lastCommitted(
+  sources: Sources,
+  base: BaseState,
+  end: number,
   id: NodeId | undefined,
-  { lastIndex, committed }: LoadedDirectory,
-  { configurations, snapshot }: Replay,
-  known: readonly KnownNode[],
 ): number {
+  const configurations = configurationsOf(sources, base, end);
   const members = configurations.at(-1)?.members ?? [];
   const voters = members.filter(({ role }) => role === 'voter');
   const isOwn = id === undefined ? members.length === 1 : voters[0]?.id === id;
-  if (voters.length === 1 && isOwn) return lastIndex;
-  const acknowledged = known.map((member) => member.acknowledged);
+  if (voters.length === 1 && isOwn) return end;
   return Math.max(
-    Math.min(snapshot?.index ?? 0, lastIndex),
+    base.index,
     configurations.at(-2)?.index ?? 0,
-    committed,
-    ...acknowledged.filter((index) => index <= lastIndex),
+    Math.min(sources.committed, end),
+    ...sources.acknowledged.filter((index) => index <= end),
   );
 }
-
-const DAMAGE: ReadonlySet<string> = new Set(['LOG_DAMAGED', 'FORMAT_UNSUPPORTED', 'MALFORMED']);

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
 import { type DiskFault, SimulatedDisk } from '../../../proof/sim/twins/disk.ts';
 import { must, QuorateError, SeededRandom } from '../../common/base/index.ts';
-import { DirectoryView, openLog } from '../log/index.ts';
+import { openLog } from '../log/index.ts';
 import { databaseImages } from './database-images.ts';
 import { readDirectory } from './read-directory.ts';
 import { rebuildCluster } from './rebuild-cluster.ts';
@@ -34,21 +34,18 @@ async function stateOf(
   disk: SimulatedDisk,
 ): Promise<{ members: string; end: string; data: string; memory: string[] }> {
   const view = disk.mount();
-  const content = await readDirectory(view, MEMBER.id);
-  if ('damage' in content) throw content.damage;
-  const { loaded, replay } = content;
+  const content = await readDirectory(view, { id: MEMBER.id });
+  if (content.damage !== undefined) throw content.damage;
+  const { members, lastTerm, lastIndex } = content;
   const hash = createHash('sha256');
-  const captured = await DirectoryView.take(view);
-  for await (const { database, first, images } of databaseImages(captured, replay, () => true)) {
+  for await (const { database, first, images } of databaseImages(content)) {
     // How the pages are grouped does not matter.
     if (first === 1) hash.update(database.name);
     hash.update(images);
   }
-  await captured.close();
-  const { members } = replay.configurations.at(-1) ?? { members: [] };
   return {
     members: members.map(({ id }) => id).join(),
-    end: `${loaded.lastTerm}:${loaded.lastIndex}`,
+    end: `${lastTerm}:${lastIndex}`,
     data: hash.digest('hex'),
     memory: disk.names().filter((name) => name.startsWith('quorate-') && name !== 'quorate-floor'),
   };

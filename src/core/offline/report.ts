@@ -2,6 +2,7 @@ import {
   type Disk,
   type Member,
   type NodeId,
+  PAGES_NAME,
   RECOVERY_ADVICE,
   REPLACEMENT_ADVICE,
 } from '../../common/base/index.ts';
@@ -10,12 +11,20 @@ import {
   examineSegments,
   examineSnapshots,
   findCheckpoint,
+  type LoadedDirectory,
   loadClusterName,
   loadRecovery,
   loadStarts,
   sortListing,
 } from '../log/index.ts';
-import { type DirectoryContent, readDirectory } from './read-directory.ts';
+import { isIntact } from './base-states.ts';
+import type { ScratchSpace } from './overlay.ts';
+import {
+  type DirectoryContent,
+  type MissingEntries,
+  missingText,
+  readDirectory,
+} from './read-directory.ts';
 
 /** The node that owns a data directory, as found in files other than the log. */
 export interface DirectoryOwner {
@@ -31,6 +40,8 @@ export interface DirectoryReport {
   readonly ok: boolean;
   /** Whether snapshot and log cannot be read to their end, so that no node can start here. */
   readonly isDamaged: boolean;
+  /** The entries that a dump or a recovery would lack; undefined = none are known to be missing. */
+  readonly missing: MissingEntries | undefined;
   readonly owner: DirectoryOwner | undefined;
   /** Name of the cluster, 32 hexadecimal digits; '' = unknown. */
   readonly cluster: string;
@@ -60,6 +71,7 @@ const EMPTY =
 const LOST = 'the log of this node is missing';
 const INTERRUPTED =
   'a recovery was interrupted just before it finished. To complete it, start the node or run quorate recover again';
+const PAGES_DAMAGED = `${PAGES_NAME} does not match its checkpoint, so a node has to rebuild it from the snapshot and the log`;
 const REMOVED =
   'this node was removed from its cluster and serves no clients. ' +
   'To add it again, rename its data directory and start it with --join and the addresses of the members';
@@ -68,49 +80,61 @@ const REMOVED =
 export async function inspectDirectory(
   disk: Disk,
   owner: DirectoryOwner | undefined,
+  scratch?: ScratchSpace,
 ): Promise<DirectoryReport> {
-  const content = await readDirectory(disk, owner?.id);
+  const content = await readDirectory(disk, { id: owner?.id, scratch, sizesOnly: true });
   const listing = sortListing(await disk.list());
-  const { replay } = content;
-  const isDamaged = 'damage' in content;
-  const loaded = isDamaged ? undefined : content.loaded;
-  const snapshots = await examineSnapshots(disk, listing, loaded?.snapshot?.file.name);
-  const segments = isDamaged
-    ? await examineSegments(disk, listing, replay.snapshot?.index ?? 0)
-    : intactSegments(content);
-  const members = replay.configurations.at(-1)?.members ?? [];
-  const problems = isDamaged
-    ? [content.damage.message]
-    : await problemsOf(disk, content, owner, members);
+  const { loaded, damage, missing, members, lastIndex, sources } = content;
+  const isDamaged = loaded === undefined || lastIndex < loaded.lastIndex;
+  const verified = damage === undefined ? loaded : undefined;
+  const snapshots = await examineSnapshots(disk, listing, verified?.snapshot?.file.name);
+  const segments =
+    verified === undefined
+      ? await examineSegments(disk, listing, listing.snapshots.at(-1)?.index ?? 0)
+      : intactSegments(verified);
+  const problems = damage === undefined ? [] : [damage.message];
+  if (!isDamaged) problems.push(...(await problemsOf(disk, loaded, owner, members)));
   for (const { name, problem } of snapshots) {
     const isNew = problem !== undefined && !problems.some((each) => each.includes(name));
-    if (isNew) problems.push(`${problem} A newer snapshot is intact, so the node can still start`);
+    if (isNew)
+      problems.push(
+        isDamaged ? problem : `${problem} The node can still start without this snapshot`,
+      );
   }
+  if (damage !== undefined || missing !== undefined) problems.push(outcomeOf(content));
+  const notes = [...(loaded?.notes ?? [])];
+  if (sources.checkpoint !== undefined && !(await isIntact(sources.checkpoint)))
+    notes.push(PAGES_DAMAGED);
   return {
     directory: disk.path,
     ok: problems.length === 0,
     isDamaged,
+    missing,
     owner,
     cluster: await loadClusterName(disk),
     term: loaded?.term ?? 0,
     vote: loaded?.vote ?? 0n,
     firstIndex: loaded?.firstIndex ?? segments[0]?.first ?? 0,
-    lastIndex: loaded?.lastIndex ?? replay.applied,
-    lastTerm: loaded?.lastTerm ?? 0,
-    committed: isDamaged
-      ? Math.min(replay.snapshot?.index ?? 0, replay.applied)
-      : content.committed,
+    lastIndex,
+    lastTerm: content.lastTerm,
+    committed: content.committed,
     checkpointIndex: isDamaged ? 0 : await findCheckpoint(disk),
     segments,
     snapshots,
     members,
-    databases: replay.databases.map(({ name, pages }) => ({ name, pages })),
+    databases: content.databases.map(({ name, pages }) => ({ name, pages })),
     problems,
-    notes: loaded?.notes ?? [],
+    notes,
   };
 }
 
-function intactSegments({ loaded }: DirectoryContent): ExaminedFile[] {
+function outcomeOf({ missing, lastIndex }: DirectoryContent): string {
+  if (missing === undefined)
+    return `no data is lost: quorate dump and quorate recover can read everything up to the end of the log, entry ${lastIndex}`;
+  return `this directory has lost ${missingText(missing)}. With --until-damage, quorate dump and quorate recover keep all data up to entry ${lastIndex}`;
+}
+
+function intactSegments(loaded: LoadedDirectory): ExaminedFile[] {
   const names = new Map(loaded.cleanup.close.map(({ name, closed }) => [closed.name, name]));
   return loaded.closed.map(({ name, first, last, sizeBytes }) => ({
     name: names.get(name) ?? name,
@@ -123,7 +147,7 @@ function intactSegments({ loaded }: DirectoryContent): ExaminedFile[] {
 
 async function problemsOf(
   disk: Disk,
-  { loaded }: DirectoryContent,
+  loaded: LoadedDirectory,
   owner: DirectoryOwner | undefined,
   members: readonly Member[],
 ): Promise<string[]> {

@@ -53,8 +53,8 @@ export function newestSurvivor(
         `Start them with their usual commands, and they will elect a leader${unless}`,
     );
   }
-  const damaged = survivors.find((each) => each.isDamaged);
-  if (damaged !== undefined && survivors.length > 1) {
+  const damaged = survivors.find((each) => each.isDamaged && each !== newest);
+  if (damaged !== undefined) {
     throw refused(
       `${damaged.name} is damaged, but may have the newest log. ` +
         'Save its readable data first (quorate dump DIR DATABASE FILE --until-damage). ' +

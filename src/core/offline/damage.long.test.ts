@@ -1,0 +1,173 @@
+import process from 'node:process';
+import { describe, expect, test } from 'vitest';
+import { damage, intactReach } from '../../../test/support/offline/damage.ts';
+import { digests, MEMBER, randomHistory } from '../../../test/support/offline/history.ts';
+import {
+  diskWith,
+  filesOf,
+  mount,
+  writeDirectory,
+} from '../../../test/support/offline/written-directory.ts';
+import {
+  type Disk,
+  DiskError,
+  must,
+  QuorateError,
+  randomBelow,
+  SeededRandom,
+} from '../../common/base/index.ts';
+import { DirectoryView, findLog, ignoreDamage, openLog } from '../log/index.ts';
+import { databaseImages } from './database-images.ts';
+import { readDirectory } from './read-directory.ts';
+import { rebuildCluster } from './rebuild-cluster.ts';
+import { inspectDirectory } from './report.ts';
+
+/** For a longer search: DAMAGE_SEEDS=100 npx vitest run src/core/offline/damage */
+const SEEDS = Array.from({ length: Number(process.env.DAMAGE_SEEDS ?? 3) }, (_, i) => i + 1);
+const OWNER = { ...MEMBER, isWaiting: false };
+
+async function dump(disk: Disk) {
+  const content = await readDirectory(await DirectoryView.take(disk));
+  const found = new Map<string, Uint8Array[]>();
+  for await (const { database, images } of databaseImages(content))
+    found.set(database.name, [...(found.get(database.name) ?? []), images]);
+  return { ...content, data: digests(found) };
+}
+
+async function recover(disk: Disk): Promise<void> {
+  const { lastTerm, lastIndex } = await readDirectory(disk);
+  await rebuildCluster(disk, {
+    member: MEMBER,
+    lastTerm,
+    lastIndex,
+    index: 1000,
+    progress: () => undefined,
+  });
+}
+
+/** The last entry that a node would serve; 0 = it would not start, or be quarantined. */
+async function served(disk: Disk, hasIntactPages: boolean): Promise<number> {
+  const sink = {
+    begin: () => undefined,
+    chunk: async () => undefined,
+    placed: async () => hasIntactPages,
+  };
+  const loaded = await findLog(disk, sink).catch(ignoreDamage);
+  return loaded?.quarantined === false ? loaded.lastIndex : 0;
+}
+
+async function directory(seed: number, format: 1 | 2, isEncrypted: boolean) {
+  const random = new SeededRandom(4 * seed + 2 * format + Number(isEncrypted));
+  const history = randomHistory(random, format, 50);
+  const disk = diskWith(new Map());
+  const original = mount(disk, isEncrypted);
+  await writeDirectory(original, history, random);
+  const stateAt = (index: number) => digests(index === 0 ? new Map() : history[index - 1].after);
+  return { random, original, stateAt, end: history.length, files: await filesOf(disk.mount()) };
+}
+
+describe.each([
+  [1, false],
+  [1, true],
+  [2, false],
+  [2, true],
+] as const)('log format %i, encrypted: %s', (format, isEncrypted) => {
+  test.each(SEEDS)(
+    'one damaged file costs only what no other file holds: seed %i',
+    async (seed) => {
+      const { random, original, stateAt, end, files } = await directory(seed, format, isEncrypted);
+      expect(await dump(original)).toMatchObject({
+        data: stateAt(end),
+        damage: undefined,
+        missing: undefined,
+      });
+      for (const [name, { length }] of files) {
+        for (let round = 0; round < (length > 5000 ? 4 : 2); round++) {
+          const changed = new Map(files);
+          const what = damage(changed, name, random);
+          const disk = mount(diskWith(changed), isEncrypted);
+          const { data, lastIndex, missing } = await dump(disk);
+          expect(data, what).toEqual(stateAt(lastIndex));
+          expect(lastIndex, what).toBeGreaterThanOrEqual(
+            await intactReach(original, await filesOf(disk), format),
+          );
+          expect(lastIndex, what).toBeGreaterThanOrEqual(
+            await served(disk, name !== 'quorate-pages'),
+          );
+          if (lastIndex < end)
+            expect(missing, what).toMatchObject({ first: lastIndex + 1, last: end });
+          else expect(missing?.last, what).toBeUndefined();
+          if (round > 0) continue;
+          const report = await inspectDirectory(disk, OWNER);
+          expect(report, what).toMatchObject({ lastIndex, missing });
+          expect(report.ok && lastIndex < end, what).toBe(false);
+          await recover(disk);
+          expect((await dump(disk)).data, what).toEqual(data);
+          expect((await inspectDirectory(disk, OWNER)).problems, what).toEqual([]);
+        }
+      }
+    },
+  );
+
+  test.each(SEEDS)(
+    'several damaged files give a state of the history, or say that they may not: seed %i',
+    async (seed) => {
+      const { random, stateAt, files } = await directory(seed, format, isEncrypted);
+      for (let round = 0; round < 15; round++) {
+        const changed = new Map(files);
+        const any = (): string => [...changed.keys()][randomBelow(random, changed.size)];
+        const what = [1, 2, 3].map(() => damage(changed, any(), random)).join('; ');
+        const { data, lastIndex, missing } = await dump(mount(diskWith(changed), isEncrypted));
+        // Once its landmarks are damaged too, nothing shows that the file before an open segment is gone.
+        if (missing?.orBefore !== undefined && /(-\d{16}|open-\d): (remove|empty)/.test(what))
+          continue;
+        expect(data, what).toEqual(stateAt(lastIndex));
+      }
+    },
+  );
+});
+
+test('an interrupted recovery of a damaged directory loses nothing more, and can be repeated', async () => {
+  const { files } = await directory(1, 2, false);
+  const last = must(
+    [...files.keys()]
+      .filter((name) => /^(\d|open)/.test(name))
+      .sort()
+      .at(-1),
+  );
+  const changed = new Map([
+    ...files,
+    [last, must(files.get(last)).subarray(0, 100)],
+    ['metadata1', new Uint8Array(32).fill(7)],
+  ]);
+  const before = await dump(diskWith(changed).mount());
+  expect(before).toMatchObject({ loaded: undefined, missing: { first: before.lastIndex + 1 } });
+  const ends = new Set<number>();
+  for (let failing = 1, isDone = false; !isDone; failing++) {
+    const disk = diskWith(changed, failing);
+    const progress = (): void => {
+      const at = disk.calls + failing;
+      disk.setFault(() => (disk.calls >= at ? { kind: 'error', code: 'EIO' } : undefined));
+    };
+    try {
+      await rebuildCluster(disk.mount(), { ...before, member: MEMBER, index: 1000, progress });
+      isDone = true;
+    } catch (error) {
+      if (!(error instanceof QuorateError || error instanceof DiskError)) throw error;
+    }
+    disk.setFault(undefined);
+    disk.crash();
+    const { data, lastIndex } = await dump(disk.mount());
+    expect(data).toEqual(before.data);
+    ends.add(lastIndex);
+    // Once the recovery has taken effect, a start finishes it too.
+    if (lastIndex === 1000 && failing % 2 === 0) await (await openLog(disk.mount())).log.close();
+    else await recover(disk.mount());
+    expect(await dump(disk.mount())).toMatchObject({
+      data,
+      damage: undefined,
+      loaded: { quarantined: false },
+    });
+  }
+  expect([...ends]).toEqual([before.lastIndex, 1000]);
+});
