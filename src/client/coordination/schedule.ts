@@ -1,4 +1,4 @@
-import { durationMs } from '../../common/base/index.ts';
+import { durationMs, timeZoneNamed } from '../../common/base/index.ts';
 import { invalidArgument } from '../call-errors.ts';
 import type { JobOptions } from '../types/index.ts';
 
@@ -75,18 +75,11 @@ function daily(timeOfDayMs: number, timeZone: string): Schedule {
 
 /** Returns a function that tells how many ms the zone's clocks are ahead of UTC at a time. */
 function offsetOf(timeZone: string): (time: number) => number {
-  let format: Intl.DateTimeFormat;
-  try {
-    format = new Intl.DateTimeFormat('en-US', { timeZone, timeZoneName: 'longOffset' });
-  } catch {
+  const zone = timeZoneNamed(timeZone);
+  if (zone === undefined) {
     throw invalidArgument(
       `timeZone must be a time zone that this host knows, such as 'Europe/Vienna', not '${timeZone}'`,
     );
   }
-  return (time) => {
-    // The formatted date ends with the zone's offset, such as "GMT+05:30", or with just "GMT".
-    const [, sign, hours, minutes] = /([+-])(\d+):(\d+)/.exec(format.format(time)) ?? [];
-    const ms = sign === undefined ? 0 : (Number(hours) * 60 + Number(minutes)) * 60_000;
-    return sign === '-' ? -ms : ms;
-  };
+  return (time) => zone(time) * 1000;
 }
