@@ -159,7 +159,7 @@ test('the leader describes a write without running it, also on a table of the op
   expect(await database.query('SELECT * FROM t')).toEqual([]);
 });
 
-test('a DROP TABLE is refused if it cascades only because a transaction cannot turn foreign keys off', async () => {
+test('a DROP TABLE keeps child rows only if the program has asked for foreign keys to be off', async () => {
   const printed = await run(`
     const db = new Database('rebuilt.db');
     db.exec('CREATE TABLE team (id PRIMARY KEY); CREATE TABLE member (team REFERENCES team ON DELETE CASCADE)');
@@ -175,7 +175,7 @@ test('a DROP TABLE is refused if it cascades only because a transaction cannot t
     };
     const off = 'PRAGMA foreign_keys = OFF;';
     print(...['BEGIN;' + off, 'BEGIN', 'BEGIN; DELETE FROM team;' + off, off + 'BEGIN;' + off].map(dropping));`);
-  expect(printed).toEqual(['DROP_CASCADES', 0, 0, 1]);
+  expect(printed).toEqual([1, 0, 0, 1]);
 });
 
 test('data_version changes with each write of another connection, and stays without one', async () => {

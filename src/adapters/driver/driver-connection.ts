@@ -12,7 +12,6 @@ import {
 import { Counters } from './counters.ts';
 import { asksDataVersion, dataVersionQuery } from './data-version.ts';
 import { vacuumTarget, withoutFileSetting, writeCopy } from './files.ts';
-import { IgnoredKeysOff } from './ignored-keys-off.ts';
 import type { OpenedDatabase } from './in-memory.ts';
 import { withoutInternalTables } from './internal-tables.ts';
 import { keepingPart, mayKeepPart } from './partial-writes.ts';
@@ -27,13 +26,11 @@ export class DriverConnection {
   readonly #connection: AdapterConnection;
   readonly #schema: WritableSchema;
   readonly #counters: Counters;
-  readonly #keysOff: IgnoredKeysOff;
 
   constructor(opened: OpenedDatabase) {
     this.#opened = opened;
     this.#connection = new AdapterConnection(opened);
     this.#counters = new Counters(this.#connection);
-    this.#keysOff = new IgnoredKeysOff(this.#connection);
     this.#schema = new WritableSchema(opened.database, this.#connection);
   }
 
@@ -78,8 +75,6 @@ export class DriverConnection {
     how?: ExecuteOptions,
   ): Promise<AdapterResult<Value[]>> {
     const connection = this.#connection;
-    if (this.#opened.isExact === true && this.#keysOff.ignores(text)) return emptyResult();
-    if (this.#keysOff.isWanted) await this.#keysOff.checkDrop(text);
     const sql = asksDataVersion(text)
       ? await dataVersionQuery(connection)
       : withoutInternalTables(withoutFileSetting(text));

@@ -103,7 +103,8 @@ const CONTROL = [
   ['BEGIN', 'BEGIN IMMEDIATE', 'BEGIN DEFERRED', 'COMMIT', 'COMMIT', 'END', 'ROLLBACK'],
   ['ROLLBACK', 'SAVEPOINT s', 'RELEASE s', 'ROLLBACK TO s'],
 ].flat();
-const CONNECTION_STATE = [
+/** Inside a transaction these differ from SQLite, as docs/sql.md says. */
+const OUTSIDE_TRANSACTIONS = [
   'PRAGMA foreign_keys = OFF',
   'PRAGMA foreign_keys = ON',
   'CREATE TEMP TABLE scratch AS SELECT id, name FROM owner',
@@ -112,7 +113,7 @@ const CONNECTION_STATE = [
 ];
 
 /** `modes` are the driver's methods that switch a statement to another form of result. */
-export function generator(seed, { modes, hasTransactions }) {
+export function generator(seed, { modes, inTransaction, hasTransactions }) {
   let state = seed;
   const below = (limit) => {
     state = (Math.imul(state, 1_664_525) + 1_013_904_223) >>> 0;
@@ -161,10 +162,10 @@ export function generator(seed, { modes, hasTransactions }) {
     return { about: ['exec', sql], run: (db) => void db.exec(sql) };
   };
 
-  const connectionState = () => {
-    const sql = pick(CONNECTION_STATE);
+  const outside = () => {
+    const sql = pick(OUTSIDE_TRANSACTIONS);
     const method = sql.startsWith('SELECT') ? 'get' : 'run';
-    return { about: [sql], run: (db) => db.prepare(sql)[method]() };
+    return { about: [sql], run: (db) => inTransaction(db) || db.prepare(sql)[method]() };
   };
 
   const transaction = () => {
@@ -184,7 +185,7 @@ export function generator(seed, { modes, hasTransactions }) {
     const kind = below(20);
     if (kind < 3 && hasTransactions) return transaction();
     if (kind === 3) return script();
-    return kind === 4 ? connectionState() : statement();
+    return kind === 4 ? outside() : statement();
   }
   return next;
 }
