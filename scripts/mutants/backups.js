@@ -6,6 +6,7 @@ const RETENTION = 'backups/schedule/retention.ts';
 const SIMULATED = 'proof/sim/backups/backups.long.test.ts';
 const FULL = [SIMULATED, 'a full bucket is reported'];
 const RECOVERY = [SIMULATED, 'half a minute of a recovery'];
+const BUSY = [SIMULATED, 'made during writes'];
 const UPLOAD = [SIMULATED, 'that the server has not finished'];
 
 /** @type {import('./catalogue.js').Mutant[]} */
@@ -28,6 +29,18 @@ export const backups = [
       ],
     ],
     directed: FULL,
+  },
+  {
+    name: 'backups-apply-a-delta-twice',
+    rule: 'BASE',
+    patches: [['backups/schedule/make-backup.ts', 'index: indexes[i],', 'index: start?.last,']],
+    directed: BUSY,
+  },
+  {
+    name: 'backups-forget-a-database-deleted-before-the-listing',
+    rule: 'BASE',
+    patches: [['backups/schedule/make-backup.ts', 'start?.databases ?? []', '[]']],
+    directed: BUSY,
   },
   {
     name: 'backups-count-an-unfinished-upload',

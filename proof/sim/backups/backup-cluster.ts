@@ -99,7 +99,10 @@ export class BackupCluster {
   /** Databases come and go, so old backups have files that no newer one has. */
   async #replaceTenant(number: number): Promise<void> {
     await this.#client.database(`tenant-${number}`).execute(TABLE, [], CALL);
-    if (number > 1) await this.#client.database(`tenant-${number - 1}`).deleteDatabase(CALL);
+    if (number === 1) return;
+    const leaving = this.#client.database(`tenant-${number - 1}`);
+    await leaving.execute('insert into t values (0, 0)', [], CALL).catch(expectQuorateError);
+    await leaving.deleteDatabase(CALL);
   }
 
   /** Lets time pass, and checks the promises meanwhile. */

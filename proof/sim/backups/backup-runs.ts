@@ -1,6 +1,6 @@
 import { type Random, randomBelow } from '../../../src/common/base/index.ts';
 import { Violation } from '../invariants/violation.ts';
-import { drawProfile } from '../profile/profile.ts';
+import { drawProfile, type FormatPlan } from '../profile/profile.ts';
 import { drawPartition } from '../world/partitions.ts';
 import { type Platform, streamOf, World } from '../world/world.ts';
 import { BackupCluster } from './backup-cluster.ts';
@@ -46,6 +46,8 @@ type Fault = (typeof FAULTS)[number] | 'full' | 'unfinished-upload' | 'restart-i
 
 export interface BackupRunOptions extends Platform {
   readonly tools: BackupTools;
+  /** Default: the seed decides. */
+  readonly formats?: FormatPlan;
   readonly trace?: ((line: string) => void) | undefined;
 }
 
@@ -67,7 +69,7 @@ function worldOf(options: BackupRunOptions, seed: number, nodes: number): World 
   return new World(
     options,
     seed,
-    { ...calm, ...timers, nodes, addresses: nodes, formats: 'format 1' },
+    { ...calm, ...timers, nodes, addresses: nodes, formats: options.formats },
     options.trace,
   );
 }
@@ -291,6 +293,17 @@ export async function runWithDamage(
   const problems = await damageFile(cluster, target, damage);
   await cluster.expectTidy(HEAL_MS, false);
   return problems;
+}
+
+/** BASE: makes slow backups while databases are written and deleted. Resolves to the number of restores. */
+export async function runWithBusyBackups(options: BackupRunOptions): Promise<number> {
+  const schedule = { everyMs: 15_000, to: 's3://bucket', keep: 1 };
+  const plan = { schedule, tools: options.tools, checkMs: 10_000, writeEveryMs: 200 };
+  const cluster = new BackupCluster(worldOf(options, 1, 1), plan);
+  await cluster.start();
+  await cluster.advance(2 * schedule.everyMs);
+  await cluster.expectSaved(GAP_MS, 'two backups');
+  return cluster.promises.restores;
 }
 
 /** What can happen at one call: a fault of the bucket, or the death of the process that has just sent it. */

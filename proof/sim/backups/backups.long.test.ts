@@ -4,6 +4,7 @@ import { loadSqlite, sha256, turn } from '../platform.ts';
 import {
   CALL_FAULTS,
   runBackupSeed,
+  runWithBusyBackups,
   runWithDamage,
   runWithFaultAtCall,
   runWithOneFault,
@@ -69,6 +70,10 @@ test(
   LIMIT_MS,
 );
 
+test('a backup that is made during writes replays its log (BASE)', async () => {
+  expect(await runWithBusyBackups({ ...options, formats: 'format 2' })).toBeGreaterThan(5);
+});
+
 test('a full bucket is reported with its cause, and the backups catch up afterwards', async () => {
   const lines: string[] = [];
   const logged = { ...options, trace: (line: string) => void lines.push(line) };
@@ -82,7 +87,10 @@ test('a full bucket is reported with its cause, and the backups catch up afterwa
 });
 
 test('a moment is refused if a restart has lost the times of the writes around it', async () => {
-  const { moments } = await runWithOneFault(options, 'restart-in-outage');
+  const { moments } = await runWithOneFault(
+    { ...options, formats: 'format 1' },
+    'restart-in-outage',
+  );
   expect(moments.slice(0, 3)).toEqual([false, false, false]);
 });
 

@@ -23,7 +23,7 @@ export interface BackupSetting {
   readonly bucket: SimulatedBucket;
   readonly tools: BackupTools;
   readonly servers: readonly string[];
-  /** Time that checking the copies of a backup takes. */
+  /** Time that making and checking the copies of a backup takes. */
   readonly checkMs: number;
 }
 
@@ -66,12 +66,21 @@ export class BackupMember {
         address,
         status: async () => node.status(),
         report: () => node.report(),
-        readLog: (after) => node.readLog(after),
+        readLog: async (after) => {
+          const piece = await node.readLog(after);
+          // Writes and deletions come between the beginning of a backup's log and its copies (BASE).
+          if (after === undefined) await this.#halfOfWork(clock);
+          return piece;
+        },
         updateReport: (report) => {
           node.program = { ...node.program, ...report };
         },
       },
     });
+  }
+
+  #halfOfWork(clock: ProcessClock): Promise<void> {
+    return new Promise((resolve) => clock.after(this.#setting.checkMs / 2, resolve));
   }
 
   #staging(clock: ProcessClock): Staging {
@@ -90,7 +99,7 @@ export class BackupMember {
   }
 
   #platform(clock: ProcessClock): BackupPlatform {
-    const { tools, checkMs } = this.#setting;
+    const { tools } = this.#setting;
     const open = async (path: string): Promise<Disk> => must(this.staged.get(path));
     return {
       clock,
@@ -103,7 +112,7 @@ export class BackupMember {
         await file.write(0, [bytes]);
       },
       check: async (path, names) => {
-        await new Promise<void>((resolve) => clock.after(checkMs, resolve));
+        await this.#halfOfWork(clock);
         const disk = await open(path);
         const sizes = new Map((await disk.list()).map(({ name, sizeBytes }) => [name, sizeBytes]));
         const checking = names.map(async (name) => {

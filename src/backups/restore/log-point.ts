@@ -1,5 +1,5 @@
 import { CLAIMS_DATABASE, type Entry, ignore, QuorateError } from '../../common/base/index.ts';
-import { decodeCommand } from '../../common/wire/index.ts';
+import { outlineOf } from '../../common/wire/index.ts';
 import { LATE_RUN_MS, type LogRun } from '../../core/offline/index.ts';
 import { steadyTimes } from '../storage/log-files.ts';
 import { type LoggedBackup, type LogPoint, runsOf } from './read-log.ts';
@@ -54,8 +54,8 @@ async function checkNoLateWrites(
   isWanted: (name: string) => boolean,
 ): Promise<void> {
   const isWantedWrite = ({ type, data }: Entry): boolean => {
-    const command = type === 'command' ? decodeCommand(data) : undefined;
-    if (command?.kind !== 'frames') return false;
+    const command = type === 'command' ? outlineOf(data) : undefined;
+    if (command === undefined) return false;
     return command.database !== CLAIMS_DATABASE && isWanted(command.database);
   };
   let lastKnown: number | undefined;

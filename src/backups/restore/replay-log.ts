@@ -23,11 +23,11 @@ export async function replayLog(
   const isLeftOut = (name: string): boolean => name === CLAIMS_DATABASE || !isWanted(name);
   const replay = new FileReplay(await openDisk(temporary), isLeftOut);
   try {
-    for (const [i, { name }] of manifest.databases.entries()) {
+    for (const [i, { name, index }] of manifest.databases.entries()) {
       const { size } = await stat(files[i]);
       const file = join(temporary, basename(files[i]));
       if (file !== files[i]) await copyFile(files[i], file, constants.COPYFILE_FICLONE);
-      await replay.add(name, basename(file), size / PAGE_SIZE_BYTES);
+      await replay.add(name, basename(file), size / PAGE_SIZE_BYTES, index);
     }
     for (const name of manifest.deleted ?? []) replay.skipUntilDeleted(name);
     let done: LogPoint = { last: manifest.logAfter ?? 0, time: manifest.time };

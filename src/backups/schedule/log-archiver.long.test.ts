@@ -158,7 +158,7 @@ test('another member continues when the writing member stops, and of two writers
   };
 
   const staged = await storage.stage('one-1');
-  expect(await one.begin(staged, signal)).toBe(10);
+  expect((await one.begin(staged, signal)).last).toBe(10);
   const manifest = { ...backup, index: 12, logAfter: 10 };
   const name = backupName(manifest);
   writeFileSync(join(staged, MANIFEST), manifestText(manifest));

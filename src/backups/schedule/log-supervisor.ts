@@ -1,5 +1,6 @@
 import { messageOf, must } from '../../common/base/index.ts';
 import { unlessAborted } from '../../common/platform/index.ts';
+import type { LogPiece } from '../../core/node/index.ts';
 import { encryptedBytes, keyWithId } from '../storage/encrypted-files.ts';
 import { backupName, type Manifest } from '../storage/manifest.ts';
 import type { BackupStorage } from '../storage/storage.ts';
@@ -167,20 +168,20 @@ export class LogSupervisor {
     this.#answer = { at: this.#now, failure: '' };
   }
 
-  /** Starts copying Raft entries into an unfinished backup. Resolves to the index after which the copy begins. */
-  async begin(staged: string, signal: AbortSignal): Promise<number> {
+  /** Starts copying Raft entries into an unfinished backup. Resolves to the point after which the copy begins. */
+  async begin(staged: string, signal: AbortSignal): Promise<LogPiece> {
     await this.drop();
     const { storage, platform, readLog } = this.#options;
-    const after = must(await unlessAborted(readLog(undefined), signal)).last;
+    const start = must(await unlessAborted(readLog(undefined), signal));
     const staging: LogStorage = {
       write: (folder, file, bytes) =>
         platform.writeLog(folder, file, encryptedBytes(bytes, storage.encryptionKey)),
       // A staged file is written only once, so there are no earlier versions.
       remove: () => Promise.resolve(),
     };
-    this.#next = new LogArchiver(after, readLog, platform);
+    this.#next = new LogArchiver(start.last, readLog, platform);
     this.#next.start(staging, staged, true);
-    return after;
+    return start;
   }
 
   /** Stages the entries up to `index`, and stops writing to the staging directory, which is about to be published. */

@@ -78,8 +78,11 @@ export async function makeBackup(
   try {
     // Start copying the Raft log before listing the databases. A database that is created too late for the list can
     // then be restored entirely from the copied entries.
-    const logAfter = await supervisor?.begin(staged, signal);
-    const named = [...fileNames(await databasesAt(parts, job.index, signal))];
+    const start = await supervisor?.begin(staged, signal);
+    // A database that has been deleted since may have entries in that log too, so the manifest must name it (BASE).
+    const listed = await databasesAt(parts, job.index, signal);
+    const names = new Set([...listed, ...savedDatabases({ databases: start?.databases ?? [] })]);
+    const named = [...fileNames([...names])];
     const { databases } = await node.report();
     const allBytes = databases.reduce((sum, { bytes }) => sum + bytes, 0);
     await platform.requireFreeSpace(staged, allBytes);
@@ -88,15 +91,17 @@ export async function makeBackup(
     const copied = await inParallel(named, PARALLEL, ([name, file]) =>
       copyUnlessDeleted(parts, name, fileOf(file), signal),
     );
-    const files = named.filter((_, i) => copied[i]);
-    const deleted = named.filter((_, i) => !copied[i]).map(([name]) => name);
+    const files = named.filter((_, i) => copied[i] !== undefined);
+    const indexes = copied.filter((each) => each !== undefined);
+    const deleted = named.filter((_, i) => copied[i] === undefined).map(([name]) => name);
     if (files.length === 0) {
       throw new QuorateError(
         'DATABASE_NOT_FOUND',
         'all databases were deleted while the backup was being made',
       );
     }
-    const { applied: index } = await node.status();
+    const { applied } = await node.status();
+    const index = indexes.reduce((one, other) => Math.max(one, other), applied);
     // A backup's name has whole seconds. Round up, so that no data in the backup is newer than the time in its name.
     const time = Math.ceil(platform.clock.wallMs() / 1_000) * 1_000;
     const copies = files.map(([, file]) => file);
@@ -114,10 +119,11 @@ export async function makeBackup(
           file,
           bytes,
           sha256,
+          index: indexes[i],
           problem: problem && shownProblem(problem, encryptionKey),
         };
       }),
-      logAfter,
+      logAfter: start?.last,
       deleted: deleted.length === 0 ? undefined : deleted,
       keyId: keyIdsOf(encryptionKey).at(0),
       isExtra: job.isExtra || undefined,
@@ -173,21 +179,20 @@ export function savedDatabases({ databases }: Pick<NodeStatus, 'databases'>): re
   return databases.filter((name) => name !== CLAIMS_DATABASE);
 }
 
-/** Resolves to false if the database, which existed when the backup began, has been deleted. */
+/** Resolves to the last log entry that the copy contains; undefined = the database has been deleted meanwhile. */
 async function copyUnlessDeleted(
   { client, node }: BackupContext,
   name: string,
   file: FileLocation,
   signal: AbortSignal,
-): Promise<boolean> {
+): Promise<number | undefined> {
   const database = client.database(name);
   try {
     // Copy from this node only, since another node may be ahead of the log index that the manifest will record. No read
     // index is requested: this node has already applied the entry that began the backup, and C dqlite offers none.
-    await databaseHandleOf(database).copyFrom(node.address, file, signal);
-    return true;
+    return await databaseHandleOf(database).copyFrom(node.address, file, signal);
   } catch (error) {
-    if (error instanceof QuorateError && error.code === 'DATABASE_NOT_FOUND') return false;
+    if (error instanceof QuorateError && error.code === 'DATABASE_NOT_FOUND') return undefined;
     throw error;
   } finally {
     await database.close();

@@ -23,6 +23,11 @@ export interface BackedUpDatabase {
   readonly bytes: number;
   /** SHA-256 of the stored file, in hex. For an encrypted file, the hash reveals nothing about the content. */
   readonly sha256: string;
+  /**
+   * The last log entry that the copy contains (BASE). Releases that record none cannot apply deltas, so the entries that
+   * their copies may already contain are whole pages, which can be applied twice.
+   */
+  readonly index?: number | undefined;
   /** First finding of `pragma integrity_check` in the copy, which is kept all the same; undefined = it is intact. */
   readonly problem?: string | undefined;
 }
@@ -117,6 +122,7 @@ const FIELDS = objectOf({
       file: text(),
       bytes: count,
       sha256: text(),
+      index: optional(count),
       problem: optional(text()),
     }),
   ),

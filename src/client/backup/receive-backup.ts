@@ -7,7 +7,7 @@ import {
   type Random,
   withResolvers,
 } from '../../common/base/index.ts';
-import { DumpDecoder, encodeClientRequest } from '../../common/wire/index.ts';
+import { DumpDecoder, encodeClientRequest, INDEXED_DUMP } from '../../common/wire/index.ts';
 import type { Call, EndListener } from '../call.ts';
 import { connectionLost, NotAnswered } from '../call-errors.ts';
 import type { FileLocation } from '../client-context.ts';
@@ -24,6 +24,8 @@ export interface BackupSource {
   readonly database: string;
   /** A new connection to the node, dedicated to this backup. Nothing may have been sent on it yet. */
   readonly connection: Connection;
+  /** Asks for the last log entry that the copy contains. Older releases and C dqlite do not tell it. */
+  readonly onIndex?: (index: number) => void;
 }
 
 /**
@@ -57,7 +59,7 @@ export async function receiveBackup(
 
 /** Requests the database from the node, writes its pages to `file` and counts them. Always closes the connection. */
 function transfer(
-  { connection, address, database }: BackupSource,
+  { connection, address, database, onIndex }: BackupSource,
   file: BackupFile,
   call: Call,
   progress: BackupOptions['progress'],
@@ -120,6 +122,7 @@ function transfer(
       end(failure.code === 'DATABASE_NOT_FOUND' ? notFound(database) : failure);
     },
     absent: () => end(notFound(database)),
+    index: (index) => onIndex?.(index),
     begin: (pages) => {
       totalPages = pages;
     },
@@ -132,7 +135,8 @@ function transfer(
   call.listeners.add(listener);
   connection.start({ data, close: (reason) => end(lost(address, reason)) });
   connection.write(HANDSHAKE);
-  connection.write(encodeClientRequest({ type: 'dump', name: database }));
+  const request = { type: 'dump', name: database } as const;
+  connection.write(encodeClientRequest(onIndex ? { ...request, schema: INDEXED_DUMP } : request));
   return outcome.promise;
 }
 

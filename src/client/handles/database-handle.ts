@@ -1,4 +1,4 @@
-import { checkOption, LIMITS, utf8 } from '../../common/base/index.ts';
+import { checkOption, LIMITS, QuorateError, utf8 } from '../../common/base/index.ts';
 import { connectToReplica } from '../backup/backup-source.ts';
 import { notFound, receiveBackup } from '../backup/receive-backup.ts';
 import type { Call } from '../call.ts';
@@ -187,13 +187,22 @@ export class DatabaseHandle extends TransactionalHandle implements Database {
     }
   }
 
-  /** Downloads one node's replica into a file, even if that replica is stale. Throws the errors of `receiveBackup`. */
-  async copyFrom(address: string, place: FileLocation, signal: AbortSignal): Promise<void> {
+  /**
+   * Downloads one node's replica into a file, even if that replica is stale. Resolves to the last log entry that the
+   * file contains. Throws the errors of `receiveBackup`.
+   */
+  async copyFrom(address: string, place: FileLocation, signal: AbortSignal): Promise<number> {
     const call = this.begin({ signal }, Number.POSITIVE_INFINITY);
     try {
       const connection = await this.context.pool.dial(address);
-      const source = { connection, address, database: this.name };
+      let index: number | undefined;
+      const onIndex = (last: number): void => {
+        index = last;
+      };
+      const source = { connection, address, database: this.name, onIndex };
       await receiveBackup(source, () => Promise.resolve(place), call, this.context.random);
+      if (index !== undefined) return index;
+      throw new QuorateError('PROTOCOL', `${address} sent a database without its log index`);
     } finally {
       this.finish(call);
     }

@@ -74,9 +74,10 @@ export async function readCommittedLog(
   const { calls, raft, replica, log, marks, options } = node;
   const now = options.clock.wallMs();
   if (after === undefined) {
-    const { id, index } = await calls.cut(calls.nextId());
+    const { id, index, databases: cut } = await calls.cut(calls.nextId());
     calls.releaseCut(id);
-    return { last: index, time: now, isAll: false, bytes: new Uint8Array(0) };
+    const databases = cut.map(({ name }) => name);
+    return { last: index, time: now, isAll: false, bytes: new Uint8Array(0), databases };
   }
   node.snapshots.scrubber.archiving(after);
   const applied = replica.applied.index;

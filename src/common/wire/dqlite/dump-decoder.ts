@@ -2,6 +2,7 @@ import { ByteReader, DecodeError, pad8 } from '../../base/index.ts';
 import { imageSizes, readMainImage, readWal } from '../disk/snapshot-content.ts';
 import { type FieldParser, ParsedStream } from '../field-stream.ts';
 import { MESSAGE_HEADER_BYTES } from '../message.ts';
+import { INDEXED_DUMP } from './request.ts';
 import { decodeFailure, type FailureResponse, RESPONSE } from './response.ts';
 
 const WORD_BYTES = 8;
@@ -15,6 +16,8 @@ export interface DumpDecoderEvents {
   refused(response: FailureResponse): void;
   /** The database does not exist, which dqlite before 1.17 reports with two empty files. Nothing follows. */
   absent(): void;
+  /** Only if the request has asked for it: the dump is the database as it was after this log entry. */
+  index?(index: number): void;
   /** Called before the first page, with the number of pages in the main database file (without its WAL). */
   begin(pages: number): void;
   /** A page image. Old C nodes send the WAL separately, and its pages replace those of the main file. */
@@ -38,7 +41,11 @@ function* readAnswer(events: DumpDecoderEvents): FieldParser {
   const bodyBytes = header.u32() * WORD_BYTES;
   const type = header.u8();
   if (bodyBytes === 0) throw new DecodeError('the message has no body');
-  if (type === RESPONSE.files) yield* readFiles(bodyBytes, events);
+  if (type === RESPONSE.files && header.u8() === INDEXED_DUMP) {
+    const index = yield* integer();
+    events.index?.(index);
+    yield* readFiles(bodyBytes - WORD_BYTES, events);
+  } else if (type === RESPONSE.files) yield* readFiles(bodyBytes, events);
   else if (type === RESPONSE.failure && bodyBytes <= FAILURE_BYTES_MAX) {
     events.refused(decodeFailure(yield bodyBytes, false));
   } else throw new DecodeError(`unexpected response type ${type} to a Dump request`);

@@ -38,11 +38,15 @@ const REQUESTS = new MessageTable({
 
 export const REQUEST = REQUESTS.codes;
 
+/** Schema of a Dump request, and of its response, with the log index of the database (client-protocol.md §8.12). */
+export const INDEXED_DUMP = 128;
+
 type Message = NonNullable<ReturnType<typeof REQUESTS.read>>;
 type WithParameters = 'exec' | 'query' | 'exec-sql' | 'query-sql';
 
 type Requests<P> =
-  | Exclude<Message, { readonly type: 'prepare' | WithParameters }>
+  | Exclude<Message, { readonly type: 'prepare' | 'dump' | WithParameters }>
+  | (Extract<Message, { readonly type: 'dump' }> & { readonly schema?: typeof INDEXED_DUMP })
   | (Extract<Message, { readonly type: 'prepare' }> & { readonly schema: number })
   | (Extract<Message, { readonly type: WithParameters }> & {
       /** Encoding of the parameter list: 0 = the number of parameters is an 8-bit field, 1 = a 32-bit field. */
@@ -63,7 +67,7 @@ export type DecodedRequest =
 
 /** Encodes a request, header included (W1). Throws RangeError for values the protocol cannot carry. */
 export function encodeClientRequest(request: ClientRequest): Uint8Array<ArrayBuffer> {
-  const schema = 'schema' in request ? request.schema : 0;
+  const schema = 'schema' in request ? (request.schema ?? 0) : 0;
   const writer = beginMessage(new ByteWriter(128), REQUEST[request.type], schema);
   REQUESTS.write(writer, request);
   if ('parameters' in request) writeTuple(writer, request.parameters, schema, request.exact);
@@ -91,6 +95,8 @@ export function decodeClientRequest(
   switch (request.type) {
     case 'prepare':
       return Object.assign(request, { schema });
+    case 'dump':
+      return schema === INDEXED_DUMP ? { ...request, schema } : request;
     case 'exec':
     case 'query':
     case 'exec-sql':

@@ -20,7 +20,7 @@ import {
   U32,
   U64,
 } from '../message-table.ts';
-import { CLIENT_ROLES } from './request.ts';
+import { CLIENT_ROLES, INDEXED_DUMP } from './request.ts';
 import { RowSetReader } from './row-set.ts';
 
 const WORD_BYTES = 8;
@@ -111,18 +111,24 @@ export function encodeClientResponse(response: ClientResponse): Uint8Array<Array
  */
 export function encodeFilesParts(
   files: readonly { readonly name: string; readonly sizeBytes: number }[],
+  logIndex?: number,
 ): Uint8Array<ArrayBuffer>[] {
   let bodyBytes = 0;
   const parts = files.map(({ name, sizeBytes }, index) => {
     assert(sizeBytes % 8 === 0, 'the size of a dumped file is not a multiple of 8 bytes');
     const part = new ByteWriter(64);
-    if (index === 0) part.zeros(MESSAGE_HEADER_BYTES).safe(files.length);
+    if (index === 0) {
+      part.zeros(MESSAGE_HEADER_BYTES);
+      if (logIndex !== undefined) part.safe(logIndex);
+      part.safe(files.length);
+    }
     part.text(name).safe(sizeBytes);
     bodyBytes += part.length + sizeBytes;
     return part.finish();
   });
   assert(parts.length > 0, 'a Files response must have at least one file');
-  parts[0].set(encodeMessageHeader(RESPONSE.files, 0, bodyBytes - MESSAGE_HEADER_BYTES));
+  const schema = logIndex === undefined ? 0 : INDEXED_DUMP;
+  parts[0].set(encodeMessageHeader(RESPONSE.files, schema, bodyBytes - MESSAGE_HEADER_BYTES));
   return parts;
 }
 

@@ -5,6 +5,7 @@ import {
   decodeClientRequest,
   encodeClientResponse,
   encodeFilesParts,
+  INDEXED_DUMP,
   REQUEST,
   RowSetWriter,
   type WireMessage,
@@ -147,7 +148,8 @@ export class PlainSession implements AnswerSink {
       return;
     }
     this.#busy = true;
-    const hasSchemas = SCHEMAS.has(message.type);
+    const hasSchemas =
+      SCHEMAS.has(message.type) || (request.type === 'dump' && request.schema === INDEXED_DUMP);
     // Reject an unsupported format version. If the request type has several versions, that decodes as `unknown`.
     if (request.type === 'unknown' ? hasSchemas : message.schema !== 0 && !hasSchemas) {
       this.#finish(failure(FAILURE.parse, 'unrecognized schema version'));
@@ -181,7 +183,7 @@ export class PlainSession implements AnswerSink {
       case 'dump':
         if (this.#output.usesExtension) this.#finish(DUMP_ELSEWHERE);
         else if (!this.#output.admit()) this.#finish(NOT_ADMITTED);
-        else this.#dump(request.name).catch((error: unknown) => this.#output.end(String(error)));
+        else this.#dump(request).catch((error: unknown) => this.#output.end(String(error)));
         return;
       default: {
         const answer = nodeAnswer(this.#context.services, request, this.#output.isLegacy);
@@ -278,12 +280,12 @@ export class PlainSession implements AnswerSink {
     this.#finish(dropped ? undefined : response);
   }
 
-  async #dump(name: string): Promise<void> {
+  async #dump({ name, schema }: Extract<DecodedRequest, { type: 'dump' }>): Promise<void> {
     this.isDumping = true;
     const image = await this.#context.services.image(name);
     // If the client is gone, close the iterator, or the node would keep this version of the database forever.
     if (this.#closed) await image?.chunks().return?.();
-    else if (image !== undefined) await this.#sendFiles(name, image);
+    else if (image !== undefined) await this.#sendFiles(name, image, schema === INDEXED_DUMP);
     this.isDumping = false;
     this.#finish(image === undefined ? NOTHING_TO_DUMP : undefined);
   }
@@ -292,12 +294,13 @@ export class PlainSession implements AnswerSink {
    * Sends the Files response with the image of a database and an empty WAL (client-protocol.md §8.12). It goes in parts,
    * so that the whole image is never in memory. The parts are one message of known length, so all must be sent.
    */
-  async #sendFiles(name: string, image: DatabaseImage): Promise<void> {
+  async #sendFiles(name: string, image: DatabaseImage, withIndex: boolean): Promise<void> {
     const sizeBytes = image.pages * PAGE_SIZE_BYTES;
-    const [head, tail] = encodeFilesParts([
+    const files = [
       { name, sizeBytes },
       { name: `${name}-wal`, sizeBytes: 0 },
-    ]);
+    ];
+    const [head, tail] = encodeFilesParts(files, withIndex ? image.index : undefined);
     await this.#sendPart(head);
     let left = sizeBytes;
     for await (const chunk of image.chunks()) {
