@@ -27,7 +27,7 @@ export async function readIdentity(disk: Disk): Promise<Identity | undefined> {
   }
   throw new QuorateError(
     'IDENTITY_DAMAGED',
-    `${disk.path}/${INFO} does not contain a valid ID and Address; correct the file, using the id and address that quorate cluster list shows for this node`,
+    `${disk.path}/${INFO} does not contain a valid ID and Address; correct the file, using the id and address that quorate inspect or quorate cluster list shows for this node`,
   );
 }
 

@@ -12,7 +12,7 @@ export async function withScratchSpace<T>(
   run: (scratch: ScratchSpace) => Promise<T>,
 ): Promise<T> {
   const scratch = new ScratchSpace(() =>
-    openIfPossible({ dir: temporaryRoot(dir), encryptionKey }),
+    openScratchFile({ dir: temporaryRoot(dir), encryptionKey }),
   );
   try {
     return await run(scratch);
@@ -21,7 +21,8 @@ export async function withScratchSpace<T>(
   }
 }
 
-function openIfPossible(options: DirectoryOptions): TemporaryFile | undefined {
+/** Returns undefined if no file can be created there. */
+export function openScratchFile(options: DirectoryOptions): TemporaryFile | undefined {
   try {
     const file = openTemporaryFile(options);
     const write = (offset: number, bytes: Uint8Array): void => {

@@ -480,7 +480,7 @@ class LogLoader {
     const lost = this.#lostSnapshot;
     const why = lost === undefined ? '' : ` (${lost.file.name} cannot be used)`;
     const what = `the log begins at entry ${start}, and no snapshot covers the entries before that${why}`;
-    const location = { directory: this.#source.disk.path, file };
+    const location = { directory: this.#source.disk.path, file: lost?.file.name ?? file };
     throw logDamaged(location, what, `entries ${base + 1} to ${start - 1}`);
   }
 

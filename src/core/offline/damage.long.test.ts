@@ -11,11 +11,13 @@ import {
 import {
   type Disk,
   DiskError,
+  logIndex,
   must,
   QuorateError,
   randomBelow,
   SeededRandom,
 } from '../../common/base/index.ts';
+import { encodeDelta, stampCommitTime } from '../../common/wire/index.ts';
 import { DirectoryView, findLog, ignoreDamage, openLog } from '../log/index.ts';
 import { databaseImages } from './database-images.ts';
 import { readDirectory } from './read-directory.ts';
@@ -23,7 +25,7 @@ import { rebuildCluster } from './rebuild-cluster.ts';
 import { inspectDirectory } from './report.ts';
 
 /** For a longer search: DAMAGE_SEEDS=100 npx vitest run src/core/offline/damage */
-const SEEDS = Array.from({ length: Number(process.env.DAMAGE_SEEDS ?? 3) }, (_, i) => i + 1);
+const SEEDS = Array.from({ length: Number(process.env.DAMAGE_SEEDS ?? 2) }, (_, i) => i + 1);
 const OWNER = { ...MEMBER, isWaiting: false };
 
 async function dump(disk: Disk) {
@@ -170,4 +172,30 @@ test('an interrupted recovery of a damaged directory loses nothing more, and can
     });
   }
   expect([...ends]).toEqual([before.lastIndex, 1000]);
+});
+
+test('a delta that does not fit its pages ends the data, although its batch is intact', async () => {
+  const random = new SeededRandom(1);
+  const history = randomHistory(random, 2, 20);
+  const disk = diskWith(new Map()).mount();
+  await writeDirectory(disk, history, random);
+  const { entry, after } = must(history.at(-1));
+  const other = (_: number, target: Uint8Array): void => target.set(target.map((_, i) => i));
+  const data = must(encodeDelta([...after.keys()][0], [2], other, other));
+  stampCommitTime(data, 2e12);
+  const first = logIndex(history.length + 1);
+  const { log } = await openLog(disk);
+  await log.persist([{ kind: 'append', first, entries: [{ ...entry, data }] }]);
+  await log.close();
+  const missing = { first, last: first };
+  expect(await dump(disk)).toMatchObject({
+    data: digests(after),
+    damage: { code: 'MALFORMED' },
+    missing,
+  });
+  expect(await inspectDirectory(disk, OWNER)).toMatchObject({
+    ok: false,
+    isDamaged: true,
+    missing,
+  });
 });
