@@ -54,8 +54,7 @@ export class IntactLog {
 
   /** Yields the entries in order, leaving out the closed segments that end at or before `after`. Throws DiskError. */
   async *read(after = 0): AsyncGenerator<IntactEntries> {
-    const { closed, open, snapshots } = this.#listing;
-    for (const segment of closed.filter(({ last }) => last > after)) {
+    for (const segment of this.#listing.closed.filter(({ last }) => last > after)) {
       for (const { offset, end, entries } of chainsOf(await readWhole(this.#disk, segment))) {
         const fromEnd = end === segment.sizeBytes ? segment.last + 1 - entries.length : undefined;
         const first =
@@ -66,6 +65,12 @@ export class IntactLog {
           yield* intactParts(first, entries.slice(0, segment.last + 1 - first));
       }
     }
+    yield* this.#readOpen();
+  }
+
+  async *#readOpen(): AsyncGenerator<IntactEntries> {
+    const { closed, open, snapshots } = this.#listing;
+    let unconfirmed: IntactEntries[] = [];
     let lowest = (closed.at(-1)?.last ?? snapshots.at(-1)?.index ?? 0) + 1;
     /** Whether the next entry must have the index `lowest`, because nothing uncounted precedes it. */
     let isCounted = true;
@@ -78,16 +83,20 @@ export class IntactLog {
         readTo = end;
         isCounted = first !== undefined;
         this.hasUnreadableEnd = !isCounted || entries.at(-1) === undefined;
+        // A wrong count means that entries are missing somewhere before, perhaps before the unconfirmed ones.
+        if (counted !== undefined && first !== counted) unconfirmed = [];
         if (first === undefined) continue;
-        const isConfirmed = this.#landmarks.some((each) => isAt(each, entries[each.index - first]));
-        this.unconfirmedFrom = isConfirmed ? undefined : (this.unconfirmedFrom ?? first);
         lowest = first + entries.length;
-        yield* intactParts(first, entries);
+        unconfirmed.push(...intactParts(first, entries));
+        const isConfirmed = this.#landmarks.some((each) => isAt(each, entries[each.index - first]));
+        if (isConfirmed && first === counted) yield* unconfirmed.splice(0);
       }
       if (isZero(bytes.subarray(readTo))) continue;
       isCounted = false;
       this.hasUnreadableEnd = true;
     }
+    this.unconfirmedFrom = unconfirmed[0]?.first;
+    yield* unconfirmed;
   }
 
   /**
@@ -104,8 +113,7 @@ export class IntactLog {
     for (const landmark of this.#landmarks) {
       const expected = counted === undefined ? undefined : entries[landmark.index - counted];
       if (isAt(landmark, expected)) return counted;
-      // In an intact directory, a landmark that does not match stems from before a recovery.
-      if (expected !== undefined && this.#isSuspect) isRefuted = true;
+      if (expected !== undefined) isRefuted = true;
       const matches = entries.filter((entry) => isAt(landmark, entry));
       if (matches.length !== 1) continue;
       const [entry] = matches;
@@ -115,7 +123,8 @@ export class IntactLog {
       if (entry?.type === 'command' && commitTimeOf(entry.data) !== undefined) return first;
       isRefuted = true;
     }
-    return isRefuted ? undefined : counted;
+    // In an intact directory, a landmark that disagrees has a twin, or stems from before a recovery.
+    return isRefuted && this.#isSuspect ? undefined : counted;
   }
 }
 

@@ -26,6 +26,7 @@ import { inspectDirectory } from './report.ts';
 
 /** For a longer search: DAMAGE_SEEDS=100 npx vitest run src/core/offline/damage */
 const SEEDS = Array.from({ length: Number(process.env.DAMAGE_SEEDS ?? 2) }, (_, i) => i + 1);
+const LOST_SEGMENT = /(-\d{16}|open-\d): (remove|empty)/;
 const OWNER = { ...MEMBER, isWaiting: false };
 
 async function dump(disk: Disk) {
@@ -65,7 +66,13 @@ async function directory(seed: number, format: 1 | 2, isEncrypted: boolean) {
   const original = mount(disk, isEncrypted);
   await writeDirectory(original, history, random);
   const stateAt = (index: number) => digests(index === 0 ? new Map() : history[index - 1].after);
-  return { random, original, stateAt, end: history.length, files: await filesOf(disk.mount()) };
+  return {
+    random,
+    original,
+    stateAt,
+    end: history.length,
+    files: await filesOf(disk.mount()),
+  };
 }
 
 describe.each([
@@ -88,7 +95,7 @@ describe.each([
           const changed = new Map(files);
           const what = damage(changed, name, random);
           const disk = mount(diskWith(changed), isEncrypted);
-          const { data, lastIndex, missing } = await dump(disk);
+          const { data, lastIndex, missing, damage: found } = await dump(disk);
           expect(data, what).toEqual(stateAt(lastIndex));
           expect(lastIndex, what).toBeGreaterThanOrEqual(
             await intactReach(original, await filesOf(disk), format),
@@ -103,6 +110,11 @@ describe.each([
           const report = await inspectDirectory(disk, OWNER);
           expect(report, what).toMatchObject({ lastIndex, missing });
           expect(report.ok && lastIndex < end, what).toBe(false);
+          // A damaged version number looks like the file of a newer release, which a recovery must not remove.
+          if (found?.code === 'FORMAT_UNSUPPORTED') {
+            await expect(recover(disk), what).rejects.toThrow(/newer release/);
+            continue;
+          }
           await recover(disk);
           expect((await dump(disk)).data, what).toEqual(data);
           expect((await inspectDirectory(disk, OWNER)).problems, what).toEqual([]);
@@ -119,10 +131,14 @@ describe.each([
         const changed = new Map(files);
         const any = (): string => [...changed.keys()][randomBelow(random, changed.size)];
         const what = [1, 2, 3].map(() => damage(changed, any(), random)).join('; ');
-        const { data, lastIndex, missing } = await dump(mount(diskWith(changed), isEncrypted));
+        const result = await dump(mount(diskWith(changed), isEncrypted)).catch((error: unknown) => {
+          // A header whose key id and key are both damaged looks like that of a file with another key.
+          expect(error, what).toMatchObject({ code: 'ENOKEY' });
+        });
+        if (result === undefined) continue;
+        const { data, lastIndex, missing } = result;
         // Once its landmarks are damaged too, nothing shows that the file before an open segment is gone.
-        if (missing?.orBefore !== undefined && /(-\d{16}|open-\d): (remove|empty)/.test(what))
-          continue;
+        if (missing?.orBefore !== undefined && LOST_SEGMENT.test(what)) continue;
         expect(data, what).toEqual(stateAt(lastIndex));
       }
     },
