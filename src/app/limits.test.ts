@@ -243,7 +243,7 @@ const EXERCISES: Record<AdjustableLimit, readonly [value: number, exercise: Exer
       const append = vi.spyOn(LogTail.prototype, 'append');
       const { db } = await nodeWith(limits);
       // Of the entries that every member has, a node keeps only a small share of the limit.
-      for (let i = 0; i < 4; i++) await db.execute('insert into t values (1)');
+      for (let i = 0; i < 4; i++) await db.execute('insert into t values (randomblob(4200))');
       return (append.mock.contexts.at(-1) as LogTail).bytes < 4 * 4096;
     },
   ],

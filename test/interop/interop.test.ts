@@ -7,6 +7,7 @@ import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { connect } from '../../src/app/index.ts';
 import { defineMigrations, sqlMigration } from '../../src/migrations/public.ts';
 import { answerOf } from '../process/program.ts';
+import { convertToFormat1, FORMAT_1, formatsIn } from './log-formats.ts';
 import { type ListedMember, listMembers, votersAmong } from './members.ts';
 import { buildPeers, interoperabilityRequired, type Peers } from './peers.ts';
 import { eventually, freePort, NodeProcess, runCommand } from './processes.ts';
@@ -386,6 +387,34 @@ describe.skipIf(typeof built === 'string')(
         rows,
       );
       expect(await shell([again], 'app', 'PRAGMA integrity_check')).toContain('ok');
+    });
+
+    it('a directory of log format 2 starts under C once it is converted', async () => {
+      const [port, directory] = [await freePort(), join(root, 'converted')];
+      const q = await start(NodeProcess.quorate(1, port, directory));
+      await shell([q], 'app', `CREATE TABLE t (v); ${inserts(20, 'q')}`);
+      const rows = await shell([q], 'app', 'SELECT * FROM t');
+      await q.stop('SIGKILL');
+      expect(await formatsIn(directory)).toEqual([2]);
+      await convertToFormat1(await start(NodeProcess.quorate(1, port, directory, FORMAT_1)));
+      const c = await start(NodeProcess.c(peers.cNode, 1, port, directory));
+      expect(await eventually('C to serve', () => shell([c], 'app', 'SELECT * FROM t'))).toBe(rows);
+    });
+
+    it('a node that has joined a C cluster stays on log format 1 when the C node has left', async () => {
+      const c = await start(
+        NodeProcess.c(peers.cNode, 1, await freePort(), mkdtempSync(join(root, 'left-'))),
+      );
+      const q = await start(
+        NodeProcess.quorate(2, await freePort(), join(root, 'stays'), ['--roles', 'manual']),
+      );
+      await eventually('the C node to lead', () => cluster([c], 'add', '2', q.address));
+      await cluster([c], 'assign', '2', 'voter');
+      await cluster([c], 'transfer', '2');
+      await eventually('the C node to leave', () => cluster([q], 'remove', '1'));
+      await shell([q], 'app', `CREATE TABLE t (v); ${inserts(3, 'q')}`);
+      await q.stop('SIGKILL');
+      expect(await formatsIn(q.directory)).toEqual([1]);
     });
 
     it('a directory written by C starts under Quorate and the reverse', async () => {

@@ -7,6 +7,7 @@ import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import * as app from '../../src/index.ts';
 import { answerOf } from '../process/program.ts';
 import { buildRelease, RELEASE_1 } from './earlier-releases.ts';
+import { FORMAT_1 } from './log-formats.ts';
 import { lead, oneOfEach } from './members.ts';
 import { eventually, freePort, NodeProcess, runCommand } from './processes.ts';
 
@@ -227,7 +228,7 @@ describe('beside nodes and clients of release 1', () => {
     };
     const replace = async (i: number, program?: string): Promise<void> => {
       await nodes[i].stop();
-      const options = program === undefined ? schedule : [];
+      const options = program === undefined ? [...schedule, ...FORMAT_1] : [];
       nodes[i] = await start(NodeProcess.inPlace(ports[i], place(i), options, program));
       await eventually('three voters', async () => {
         const members = await client.cluster.members();

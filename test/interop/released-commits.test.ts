@@ -8,6 +8,7 @@ import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { type Database as Client, connect, type QuorateError } from '../../src/index.ts';
 import { answerOf } from '../process/program.ts';
 import { buildRelease, RELEASES } from './earlier-releases.ts';
+import { convertToFormat1, FORMAT_1, formatsIn } from './log-formats.ts';
 import { lead, oneOfEach, votersAmong } from './members.ts';
 import { eventually, freePort, NodeProcess, runCommand } from './processes.ts';
 
@@ -189,9 +190,9 @@ describe.each(RELEASES)('commit $commit', ({ commit, hasScheduledBackups, hasEnc
   );
 
   if (hasScheduledBackups) {
-    it('it restores a log that this release has archived across a kill', async () => {
+    it('it restores a log that this release has archived in format 1 across a kill', async () => {
       const at = (name: string): string => join(root, `${commit}-newer-${name}`);
-      const schedule = ['--backup-every', '1d', '--backup-to', at('backups')];
+      const schedule = ['--backup-every', '1d', '--backup-to', at('backups'), ...FORMAT_1];
       const port = await freePort();
       let node = await start(NodeProcess.inPlace(port, at('data'), schedule));
       const client = connect({ servers: [node.address], ...PATIENT });
@@ -213,6 +214,50 @@ describe.each(RELEASES)('commit $commit', ({ commit, hasScheduledBackups, hasEnc
       const restored = await runCommand([process.execPath, old, ...restore, at('backups')]);
       expect(restored).toMatchObject({ code: 0 });
       await expectItems(port, at('restored'), 10);
+    });
+  }
+
+  if (commit === '86e31e1d') {
+    it('it joins a cluster of log format 2, and opens its directory once that is converted', async () => {
+      const [port, dir] = [await freePort(), join(root, 'converted')];
+      const manual = ['--roles', 'manual'];
+      const first = await start(NodeProcess.inPlace(port, dir, manual));
+      const client = connect({ servers: [first.address], ...PATIENT });
+      for (const statement of SCHEMA) await client.execute(statement);
+      await addItems(client, 1, 5);
+      await first.stop('SIGKILL');
+      expect(await formatsIn(dir)).toEqual([2]);
+      const refused = await runCommand([
+        process.execPath,
+        old,
+        'start',
+        '--dir',
+        dir,
+        '--address',
+        first.address,
+      ]);
+      expect(refused.output).toContain('FORMAT_UNSUPPORTED');
+
+      const again = await start(NodeProcess.inPlace(port, dir, manual));
+      const flags = [...manual, '--id', '2', '--start', 'wait'];
+      const joiner = await start(
+        NodeProcess.inPlace(await freePort(), `${dir}-joiner`, flags, old),
+      );
+      await succeed('cluster', 'add', '-s', first.address, '2', joiner.address);
+      await client.cluster.assign(2n, 'voter');
+      await addItems(client, 6, 10);
+      await again.stop();
+      await convertToFormat1(await start(NodeProcess.inPlace(port, dir, [...manual, ...FORMAT_1])));
+
+      await start(NodeProcess.inPlace(port, dir, manual, old));
+      await addItems(client, 11, 12);
+      for (const readFrom of [first.address, joiner.address]) {
+        const rows = await client.query('select name from item order by id', [], { readFrom });
+        expect(rows.map(({ name }) => name)).toEqual(
+          Array.from({ length: 12 }, (_, i) => item(i + 1).name),
+        );
+      }
+      await client.close();
     });
   }
 
@@ -266,5 +311,7 @@ describe.each(RELEASES)('commit $commit', ({ commit, hasScheduledBackups, hasEnc
       expect([...stored].filter((id) => refused.has(id) || id.startsWith('again'))).toEqual([]);
     }
     await client.close();
+    await nodes[0].stop('SIGKILL');
+    if (!hasEncryption) expect(await formatsIn(place(0))).toContain(2);
   });
 });

@@ -5,6 +5,7 @@ import { pathToFileURL } from 'node:url';
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
 import * as app from '../../src/index.ts';
 import { buildRelease, RELEASE_2 } from './earlier-releases.ts';
+import { FORMAT_1 } from './log-formats.ts';
 import { eventually, freePort, NodeProcess } from './processes.ts';
 
 /* Renames beside the nodes and clients of an earlier version of Quorate, which cannot serve old names. */
@@ -96,7 +97,7 @@ it('a rename waits until all members serve old names, and a downgraded node refu
   await old.execute("insert into user (full_name) values ('Bob')");
 
   await first.stop();
-  first = await start(ports[0], []);
+  first = await start(ports[0], FORMAT_1);
   await fresh.schema?.ready();
   await old.execute("insert into user (full_name) values ('Cy')");
   for (const readFrom of servers) {

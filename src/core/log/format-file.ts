@@ -1,5 +1,7 @@
 import type { Disk } from '../../common/base/index.ts';
 import { flag, format, INTEGER, struct } from '../../common/wire/index.ts';
+import { CLUSTER_FILE } from './cluster-file.ts';
+import { FLOOR_FILE } from './floor-file.ts';
 import { ignoreFull, withDiskErrors } from './log-errors.ts';
 import { RecordFile } from './record-file.ts';
 
@@ -17,6 +19,7 @@ const RECORD = struct({
   commitMs: INTEGER,
 });
 export const FORMAT_FILE = new RecordFile('quorate-log-format', RECORD);
+const OWN_FILES = [FLOOR_FILE.name, CLUSTER_FILE.name, FORMAT_FILE.name];
 
 /** Throws DISK_FAILED. */
 export async function loadFormatRecord(disk: Disk): Promise<FormatRecord> {
@@ -28,4 +31,14 @@ export async function loadFormatRecord(disk: Disk): Promise<FormatRecord> {
 export async function storeFormatRecord(disk: Disk, record: FormatRecord): Promise<boolean> {
   const storing = FORMAT_FILE.store(disk, record).then(() => true, ignoreFull);
   return (await withDiskErrors(storing, `writing ${FORMAT_FILE.name}`)) === true;
+}
+
+/**
+ * Records that a directory with a log is that of a C node, if it has none of the files that Quorate would have written.
+ * Call this before anything writes them. Throws DISK_FAILED.
+ */
+export async function recordOrigin(disk: Disk): Promise<void> {
+  const files = await withDiskErrors(disk.list(), 'listing the data directory');
+  if (files.some(({ name }) => OWN_FILES.includes(name))) return;
+  await storeFormatRecord(disk, { isFromDqlite: true, commitMs: 0 });
 }

@@ -18,7 +18,12 @@ export {
 } from './file-names.ts';
 export { FLOOR_FILE } from './floor-file.ts';
 export { forgetNode, removeLog } from './forget.ts';
-export { type FormatRecord, loadFormatRecord, storeFormatRecord } from './format-file.ts';
+export {
+  type FormatRecord,
+  loadFormatRecord,
+  recordOrigin,
+  storeFormatRecord,
+} from './format-file.ts';
 export { loadFounder, storeFounder } from './founder-file.ts';
 export { IntactLog } from './intact-entries.ts';
 export { findCheckpoint, type LoadedDirectory, type Recovered } from './load-directory.ts';

@@ -2,6 +2,7 @@ import { CHECKPOINT_NAME, type Disk, PAGES_NAME, silent } from '../../common/bas
 import type { SnapshotInfo } from '../raft/index.ts';
 import { COMMIT_FILE } from './commit-file.ts';
 import { TEMPORARY_PREFIX } from './file-names.ts';
+import { recordOrigin } from './format-file.ts';
 import { diskFailure, fullDiskIsFatal } from './log-errors.ts';
 import { oldFileRemover } from './old-files.ts';
 import { openLog } from './open-log.ts';
@@ -26,6 +27,7 @@ export async function replaceLog(
     // An interrupted attempt may have filled the disk.
     for (const { name } of await disk.list())
       if (name.startsWith(TEMPORARY_PREFIX)) await removeOld(name);
+    await recordOrigin(disk);
     const store = new SnapshotStore(disk, NO_SNAPSHOTS, removeOld);
     const writer = await store.begin(info, contentBytes, () => Promise.resolve(false));
     try {

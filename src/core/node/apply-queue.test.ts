@@ -1,7 +1,8 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { TestClock } from '../../../test/fakes/test-clock.ts';
-import { type Entry, logIndex, term } from '../../common/base/index.ts';
+import { type Entry, logIndex, must, term } from '../../common/base/index.ts';
+import { encodeDelta } from '../../common/wire/index.ts';
 import type { DurableLog } from '../log/index.ts';
 import type { ToMachine } from '../machine/index.ts';
 import { type ApplyingNode, ApplyQueue } from './apply-queue.ts';
@@ -88,6 +89,18 @@ test('awaited entries and long entries are not held back for a batch', () => {
   world.commit();
   world.applyQueue.flush();
   expect(world.posted).toEqual([1, 2, 3, 4, 5]);
+});
+
+test('a delta counts with the pages that it will become', () => {
+  const world = new World(8192);
+  world.node.isAwaited = true;
+  const empty = (): void => undefined;
+  const data = must(encodeDelta('main', [2, 3], empty, empty));
+  for (const index of [1, 2])
+    world.applyQueue.push(logIndex(index), { term: term(1), type: 'command', data }, false);
+  expect(world.posted).toEqual([1]);
+  world.applyQueue.applied(logIndex(1));
+  expect(world.posted).toEqual([1, 2]);
 });
 
 test('entries that do not fit in memory are read from the log later', async () => {

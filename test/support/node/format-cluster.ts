@@ -9,7 +9,6 @@ export class FormatCluster extends Cluster {
   override readsHere = true;
 
   async form(): Promise<void> {
-    for (const id of [1n, 2n, 3n]) this.process(id).raftLogFormat ??= 2;
     await this.three();
     await this.write('create table t (v)');
   }

@@ -117,7 +117,6 @@ test('commit times never decrease: after a step of the clock, an election, a sna
   await lead(2n);
   await cluster.write();
   cluster.snapshot = undefined;
-  cluster.process(4n).raftLogFormat = 2;
   await join(4n);
   await cluster.restart(4n);
   expect(await cluster.commands(4n)).toEqual([]);

@@ -1,4 +1,3 @@
-import type { Disk } from '../../../common/base/index.ts';
 import {
   ABILITIES,
   ALLOWS_FORMAT_2,
@@ -8,13 +7,7 @@ import {
   READS_FORMAT_2,
   stampCommitTime,
 } from '../../../common/wire/index.ts';
-import {
-  type FormatRecord,
-  type LoadedDirectory,
-  loadClusterName,
-  loadFormatRecord,
-  storeFormatRecord,
-} from '../../log/index.ts';
+import { type FormatRecord, storeFormatRecord } from '../../log/index.ts';
 import type { NodeContext } from '../context.ts';
 import type { OtherMembers } from '../peers/other-members.ts';
 
@@ -33,19 +26,6 @@ const CLOCK_BEHIND =
 interface FormatNode extends NodeContext {
   readonly otherMembers: OtherMembers;
   readonly cluster: { readonly name: string };
-}
-
-/** Call this before the log is opened, because that writes the files by whose absence a C node's directory is known. */
-export async function recallFormat(
-  disk: Disk,
-  found: LoadedDirectory | undefined,
-): Promise<FormatRecord> {
-  const stored = await loadFormatRecord(disk);
-  const mayBeOfC = found !== undefined && found.floor === undefined && found.lastIndex > 1;
-  if (stored.isFromDqlite || !mayBeOfC || (await loadClusterName(disk)) !== '') return stored;
-  const record = { ...stored, isFromDqlite: true };
-  await storeFormatRecord(disk, record);
-  return record;
 }
 
 /** Decides in which format a leader writes its entries, and gives those of format 2 their commit time (M32). */
@@ -69,7 +49,7 @@ export class LogFormat {
 
   /** The capability bits that this node reports. */
   get abilities(): bigint {
-    const { raftLogFormat = this.#isFromDqlite ? 1 : DEFAULT_FORMAT } = this.#node.options;
+    const { raftLogFormat = this.#isFromDqlite ? 1 : 2 } = this.#node.options;
     const origin = this.#isFromDqlite ? FROM_DQLITE : 0n;
     return ABILITIES | origin | (raftLogFormat === 2 ? ALLOWS_FORMAT_2 : 0n);
   }
@@ -150,5 +130,3 @@ export class LogFormat {
     if (await storeFormatRecord(this.#node.options.disk, record)) this.#stored = record;
   }
 }
-
-const DEFAULT_FORMAT: number = 1;
