@@ -34,7 +34,8 @@ const HELP = {
   requestsInFlightPerConnection: 'maximum number of unanswered requests on one connection',
   handshakeMs: 'time limit for the handshake of a new connection',
   messageMs: 'time limit for receiving the rest of a message once it has begun',
-  rehearsalBytes: 'maximum amount of data that a dry run of migrations can write',
+  rehearsalBytes:
+    'memory for the changes of a dry run of migrations; the rest goes to a temporary file',
   schemaClients: 'maximum number of clients that have registered their migrations',
   gateBytes:
     'maximum memory for responses that are held until their writes commit; above it, new transactions wait',

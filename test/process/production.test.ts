@@ -1,10 +1,11 @@
-import { execFileSync } from 'node:child_process';
+import { execFile, execFileSync } from 'node:child_process';
 import * as fs from 'node:fs';
 import { get } from 'node:https';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { freePort } from '../interop/processes.ts';
 import { Program, quorate } from './program.ts';
@@ -15,6 +16,7 @@ const pathOf = (path: string) => fileURLToPath(new URL(`../../${path}`, import.m
 const EXAMPLE = pathOf('examples/production');
 const PAGE = fs.readFileSync(pathOf('docs/production.md'), 'utf8');
 const COMMANDS = PAGE.replaceAll('\\\n', '').split('\n');
+const CLUSTER = /^CLUSTER='(.*)'$/m.exec(PAGE)?.[1] ?? '';
 const UNIT = fs.readFileSync(join(EXAMPLE, 'notes.service'), 'utf8');
 const PATIENT = { timeout: 120_000, interval: 500 };
 
@@ -71,11 +73,10 @@ class Host {
 
 /** Runs the command of the page that begins with this text, on n1. */
 function run(beginning: string) {
-  const cluster = /^CLUSTER='(.*)'$/m.exec(PAGE)?.[1] ?? '';
   const [line] = COMMANDS.filter((each) => each.startsWith(beginning));
   const plain = line
     .replace(/ +#.*/, '')
-    .replace('$CLUSTER', cluster)
+    .replace('$CLUSTER', CLUSTER)
     .replace('$BACKUP_TO', backups);
   const words =
     hosts[0]
@@ -90,6 +91,17 @@ const status = async () => (await run('quorate status')).stdout;
 async function untilHealthy(): Promise<void> {
   for (const host of hosts) await expect.poll(() => host.check('/readyz'), PATIENT).toBe(200);
   await expect.poll(status, PATIENT).toMatch(/^OK: .*3 of 3 voters/);
+}
+
+/** Runs the page's deployment loop in a shell. */
+async function deploymentLoop(host: Host): Promise<void> {
+  const [line] = COMMANDS.filter((each) => each.startsWith('until '));
+  const loop = host.local(
+    line.replace('$CLUSTER', CLUSTER).replace(':8080', `:${host.ports[8080]}`),
+  );
+  const alias = `quorate() { '${process.execPath}' '${pathOf('bin/quorate.js')}' "$@"; }`;
+  const env = { ...process.env, no_proxy: '127.0.0.1' };
+  await promisify(execFile)('sh', ['-c', `${alias}; ${loop}`], { env, timeout: PATIENT.timeout });
 }
 
 let written = 0;
@@ -161,8 +173,9 @@ test('a release with a migration is rolled out while clients write', async () =>
     const [stopped] = await Promise.all([host.program.stop(), write().then(write).then(write)]);
     expect(stopped.code).toBe(0);
     host.start();
-    await untilHealthy();
+    await deploymentLoop(host);
   }
+  await untilHealthy();
   expect(await countOn(hosts[0])).toBe(written);
   expect(await run('quorate migrate check')).toMatchObject({
     code: 0,
@@ -176,7 +189,7 @@ test('a migration that breaks the old release is applied when the last host is r
   const deploy = async (host: Host): Promise<void> => {
     expect(await host.program.stop()).toMatchObject({ code: 0 });
     host.start();
-    await expect.poll(() => host.check('/readyz'), PATIENT).toBe(200);
+    await deploymentLoop(host);
   };
   await deploy(hosts[0]);
   await deploy(hosts[1]);

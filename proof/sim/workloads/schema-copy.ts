@@ -3,6 +3,7 @@ import { type Clock, QuorateError, type Random } from '../../../src/common/base/
 import { openSchema } from '../../../src/migrations/index.ts';
 import type { SchemaView, ViewMember } from '../checkers/index.ts';
 import { Violation } from '../invariants/violation.ts';
+import { watchHeartbeats } from './heartbeat-watch.ts';
 import type { Release } from './schema-releases.ts';
 
 /** The surroundings in which participants start. */
@@ -42,6 +43,8 @@ export class SchemaCopy {
   /** Whether it was told that it may use the database. The fence judges its later statements. */
   declared = false;
   serving = false;
+  /** For a client: whether migrations must wait for it, also shortly after it has crashed. */
+  readonly isSurelyPresent: () => boolean;
   readonly #start: string;
   readonly #host: ParticipantHost;
   readonly #close: () => Promise<void>;
@@ -59,6 +62,7 @@ export class SchemaCopy {
     const connection = host.connect(`app-${id}`);
     this.database = connection.database;
     this.#close = () => connection.close();
+    this.isSurelyPresent = watchHeartbeats(this.database, host.clock);
     this.schema = openSchema(
       this.database,
       {

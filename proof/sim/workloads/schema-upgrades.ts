@@ -34,15 +34,11 @@ interface Place {
   readonly id: string;
   readonly kind: 'node' | 'client';
   copy: SchemaCopy | undefined;
-  /** When its last copy started or ended. */
-  changedAt: number;
   busy: boolean;
 }
 
 const NODES = ['1', '2', '3'];
 const CLIENTS = ['a', 'b', 'c'];
-/** After this silence, migrations may or may not wait for a client. */
-const SURELY_PRESENT_MS = 40_000;
 const LOOK_MS = 200;
 const UNKNOWN = new Set(['PARTICIPANT_NOT_FOUND', 'MIGRATION_UNKNOWN']);
 
@@ -73,7 +69,9 @@ export class SchemaUpgrades implements Workload {
   readonly #places: readonly Place[] = [
     ...NODES.map((id) => ({ id, kind: 'node' as const })),
     ...CLIENTS.map((id) => ({ id, kind: 'client' as const })),
-  ].map((place) => ({ ...place, copy: undefined, changedAt: 0, busy: false }));
+  ].map((place) => ({ ...place, copy: undefined, busy: false }));
+  /** For each start of a copy: whether migrations must wait for it. */
+  readonly #presence = new Map<string, () => boolean>();
   readonly #told = new Map<number, Outcome>();
   #host: ParticipantHost | undefined;
   #decisions = 0;
@@ -86,7 +84,8 @@ export class SchemaUpgrades implements Workload {
     const { participants: host, random } = actor;
     if (host === undefined) return;
     this.#host = host;
-    if (host.witness !== undefined) host.witness.presence = (member) => this.#isPresent(member.id);
+    if (host.witness !== undefined)
+      host.witness.presence = (member) => this.#isPresent(member.id, member.release);
     const draw = random.float();
     if (draw < 0.12 || this.#starts === 0) await this.#change(random, host);
     else if (draw < 0.2) await this.#operate(random, host);
@@ -94,11 +93,10 @@ export class SchemaUpgrades implements Workload {
     else await this.#use(actor);
   }
 
-  #isPresent(id: string): boolean {
+  #isPresent(id: string, start: string): boolean {
     const place = this.#places.find((each) => each.id === id);
     if (place === undefined || place.kind === 'node') return this.#host?.members.has(id) !== false;
-    const silentMs = (this.#host?.clock.now() ?? 0) - place.changedAt;
-    return place.copy !== undefined || silentMs < SURELY_PRESENT_MS;
+    return this.#presence.get(start)?.() !== false;
   }
 
   /** Starts, ends or kills a copy, or replaces it by another release. */
@@ -111,7 +109,7 @@ export class SchemaUpgrades implements Workload {
       const old = place.copy;
       const restarts = random.float() < 0.7;
       if (old !== undefined) {
-        await this.#end(place, random.float() < 0.5, host);
+        await this.#end(place, random.float() < 0.5);
         if (!restarts) return;
       }
       this.#start(place, this.#drawRelease(random, host), host);
@@ -133,15 +131,14 @@ export class SchemaUpgrades implements Workload {
 
   #start(place: Place, release: Release, host: ParticipantHost): void {
     place.copy = new SchemaCopy(host, place.id, place.kind, ++this.#starts, release);
-    place.changedAt = host.clock.now();
+    this.#presence.set(`${release.name}#${this.#starts}`, place.copy.isSurelyPresent);
   }
 
-  async #end(place: Place, crashes: boolean, host: ParticipantHost): Promise<void> {
+  async #end(place: Place, crashes: boolean): Promise<void> {
     const { copy } = place;
     if (copy === undefined) return;
     await (crashes ? copy.crash() : copy.stop());
     place.copy = undefined;
-    place.changedAt = host.clock.now();
   }
 
   /** MI10: an operator's decision succeeds whenever there is a leader. */
@@ -267,7 +264,7 @@ export class SchemaUpgrades implements Workload {
     for (const place of this.#places) {
       if (place.copy === undefined) await this.#surely(host, database, 'exclude', place.id);
       else if (place.copy.release !== V3_RELEASE) {
-        await this.#end(place, false, host);
+        await this.#end(place, false);
         this.#start(place, V3_RELEASE, host);
       }
     }
@@ -276,7 +273,7 @@ export class SchemaUpgrades implements Workload {
     }
     await this.#until(host, 'ML1', () => this.#expandStuck(host));
     await this.#until(host, 'ML2', () => this.#unfinished());
-    for (const place of this.#places) await this.#end(place, false, host);
+    for (const place of this.#places) await this.#end(place, false);
     const rows = await database.query<{ number: number }>('select number from trail');
     const found = rows.map(({ number }) => number);
     refuse(this.name, checkOutcomes(this.#told, found));

@@ -68,6 +68,11 @@ export const hiddenDecisionCommands: readonly Command[] = [
     'MIGRATION',
     'apply a migration even if a member runs C dqlite instead of Quorate; such a member cannot keep older application code from using the new schema',
   ),
+  plainCommand(
+    'skip-dry-run',
+    'MIGRATION',
+    'let a rollout go ahead although the dry run of a migration could not finish',
+  ),
   plainCommand('finalize', 'MIGRATION', 'the same as release MIGRATION'),
   plainCommand(
     'finalize-policy',

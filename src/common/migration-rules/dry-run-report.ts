@@ -42,7 +42,7 @@ export interface MigrationDryRun {
   readonly stallLimitMs: number;
   /** Tables whose number of rows changed, a renamed one under its new name; null = the table does not exist. */
   readonly rows: readonly RowChange[];
-  /** Number of rows whose foreign key points nowhere. */
+  /** Number of rows whose foreign key points nowhere, in the tables that the pending migrations can affect. */
   readonly violationsBefore: number;
   readonly violationsAfter: number;
   readonly fingerprint: string;

@@ -49,9 +49,13 @@ function judged(
 }
 
 test('new code waits for older instances only after its migrations succeeded on a copy of the data', () => {
-  expect(judged()).toBe('not-ready: a dry run of migration 2 is in progress on a copy of the data');
+  expect(judged()).toBe(
+    'not-ready: 2: a dry run of the migration is in progress on a copy of the data',
+  );
   expect(judged({}, PASSED)).toMatch(/^waiting: 2 is waiting for 10.0.0.2:9000 \(release old\)/);
-  expect(judged({}, { ...PASSED, outcome: 'unknown', text: 'too large' })).toMatch(/^waiting/);
+  expect(judged({}, { ...PASSED, outcome: 'unknown', text: 'too large' })).toMatch(
+    /^not-ready: .*too large.*skip-dry-run 2$/,
+  );
   expect(judged({}, FAILED)).toMatch(
     /^not-ready: 2: the migration would fail.*UNIQUE constraint failed$/,
   );

@@ -6,8 +6,8 @@ import type { Situation, Trial } from './situation.ts';
 import {
   blockers,
   effectiveEntry,
-  failedTrial,
   type Presence,
+  trialObjection,
   type Wait,
   waitsOf,
   waitText,
@@ -39,9 +39,8 @@ export function schemaReadiness(
       `migration ${name} is being applied${done === 0 ? '' : `: ${done} rows so far`}`,
     );
   }
-  if (trial === undefined)
-    return notReady(`a dry run of migration ${name} is in progress on a copy of the data`);
-  if (trial.outcome === 'failed') return notReady(`${name}: ${failedTrial(trial)}`);
+  const objection = trialObjection(situation, name, trial);
+  if (objection !== undefined) return notReady(`${name}: ${objection}`);
   return { state: 'waiting', reason: waitText(end) };
 }
 

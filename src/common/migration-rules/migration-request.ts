@@ -155,6 +155,7 @@ const CONTROL_ACTIONS = [
   'rerecord',
   'accept-drift',
   'override',
+  'skip-dry-run',
 ] as const;
 
 export type ControlAction = (typeof CONTROL_ACTIONS)[number];
@@ -176,6 +177,8 @@ const REQUESTS = {
     databases: optional(WORD),
     /** Whether the client's change feeds follow a renamed table. Those of earlier versions would fall silent. */
     followsRenames: FLAG,
+    /** Whether the client sends `heartbeat` requests. Those of earlier versions do not. */
+    heartbeats: FLAG,
   },
   /** Reports statements that an application has just begun to use, ahead of its next `register`. Nothing is written. */
   sent: { participant: PARTICIPANT, declaration: WORD, statements: STATEMENTS },
@@ -184,6 +187,9 @@ const REQUESTS = {
    * before that one are taken from the lists that other instances have registered.
    */
   knows: { id: ID, release: REMARK, name: WORD },
+  /** Says that a client is running. The server sends `disconnected` when the connection closes. Nothing is written. */
+  heartbeat: { id: ID },
+  disconnected: { id: ID },
   leave: { id: WORD, boot: WORD },
   /** Asks when the leader last had contact with each participant. Nothing is written. */
   presence: {},

@@ -219,6 +219,7 @@ export function stateOf(row: Row): SchemaState {
 
 export function participantOf(row: Row): Participant {
   const state = text(row[4]);
+  const { auto, heartbeats } = JSON.parse(text(row[8]) || '{}');
   return {
     id: text(row[1]),
     kind: row[2] === 'node' ? 'node' : 'client',
@@ -227,7 +228,8 @@ export function participantOf(row: Row): Participant {
     release: text(row[5]),
     manifest: text(row[6]),
     seenMs: Number(row[7]),
-    auto: JSON.parse(text(row[8]) || '{}').auto,
+    auto,
+    heartbeats,
   };
 }
 

@@ -126,7 +126,7 @@ test('a wait for older code states the downtime that the dry run measured', () =
   };
   const before = 'instances that run older code would break: upgrade them';
   const after = (time: string) =>
-    `${before} (expect about ${time} of downtime after the last older instance stops)`;
+    `${before} (expect about ${time} of downtime after the last older instance stops, replication included; no migration exceeds its stallMs)`;
   expect([why(), why(1), why(2_100), why(100_000)]).toEqual([
     before,
     after('1 s'),

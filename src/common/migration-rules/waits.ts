@@ -3,6 +3,7 @@ import { type ManifestEntry, WHOLE_CLUSTER } from './manifest.ts';
 import { breaksOlderCode, knowsMigration, neededNext } from './rules.ts';
 import type { Participant } from './schema-state.ts';
 import { type Attempts, type Job, NO_ATTEMPTS, type Situation, type Trial } from './situation.ts';
+import { outageText, unfinishedTrial } from './trial-text.ts';
 
 /** Number of failed attempts after which a migration is not tried again automatically (ML4). */
 export const ATTEMPTS_MAX = 3;
@@ -27,6 +28,8 @@ export interface Presence {
   readonly nowMs: number | undefined;
   /** Time since the leader's last contact with a participant, in ms; undefined = unknown. */
   silentMs(id: string): number | undefined;
+  /** Whether a client that sends heartbeats has had no connection to the leader for `RECONNECT_MS`. */
+  isDisconnected?(id: string): boolean;
 }
 
 /** A member of the cluster, as its leader knows it. */
@@ -122,14 +125,15 @@ export interface Wait {
 
 /**
  * Whether migrations wait for a participant. A node counts while it is a member of the cluster. A client counts while
- * it keeps contacting the leader.
+ * it keeps contacting the leader, and only briefly after its connection has closed.
  */
 export function counts(
-  { state, kind, id }: Pick<Participant, 'state' | 'kind' | 'id'>,
+  { state, kind, id, heartbeats }: Pick<Participant, 'state' | 'kind' | 'id' | 'heartbeats'>,
   presence: Presence,
 ): boolean {
   if (state !== 'active') return false;
   if (kind === 'node') return presence.members?.has(id) !== false;
+  if (heartbeats && presence.isDisconnected?.(id)) return false;
   return (presence.silentMs(id) ?? 0) <= LIMITS.schemaLeaseMs;
 }
 
@@ -221,8 +225,8 @@ export function olderParticipants(
   });
 }
 
-/** An operator's permission for one migration: to break older code, or to run although members may run C dqlite. */
-export type Permission = 'finalized' | 'override-fence';
+/** An operator's permission for one migration: to break older code, to run beside C dqlite, or to go without a dry run. */
+export type Permission = 'finalized' | 'override-fence' | 'skip-dry-run';
 
 /**
  * Returns the key under which a permission for one migration is stored. Older versions of Quorate use `permission`
@@ -232,10 +236,10 @@ export function permissionKey(permission: Permission, migration: string): string
   return `${permission} ${migration}`;
 }
 
-function isPermitted(
+export function isPermitted(
   { controls }: Pick<Situation, 'controls'>,
   permission: Permission,
-  { name }: ManifestEntry,
+  { name }: Pick<ManifestEntry, 'name'>,
 ): boolean {
   return controls.get(permission) === name || controls.has(permissionKey(permission, name));
 }
@@ -281,17 +285,19 @@ export function trialOf({ participants, jobs }: Situation, name: string): Trial 
     .sort((a, b) => b.at - a.at)[0];
 }
 
-/** Returns the message for a migration that failed in its dry run on a copy of the data. */
-export function failedTrial({ text }: Trial): string {
-  return `the migration would fail, so keep the older instances running, and fix the data or the migration. Its dry run reported: ${text}`;
-}
-
-/** Describes the downtime expected while a migration runs. Rounded coarsely, since the estimate varies each time. */
-function outageText({ outageMs }: Partial<Trial> = {}): string {
-  if (outageMs === undefined) return '';
-  const seconds = Math.ceil(outageMs / 1000);
-  const time = seconds > 90 ? `${Math.ceil(seconds / 60)} min` : `${seconds} s`;
-  return ` (expect about ${time} of downtime after the last older instance stops)`;
+/** Returns why older instances must keep running, given the dry run of the migration `name`; undefined = they may stop. */
+export function trialObjection(
+  situation: Pick<Situation, 'controls'>,
+  name: string,
+  trial: Trial | undefined,
+): string | undefined {
+  if (trial?.outcome === 'failed') {
+    return `the migration would fail, so keep the older instances running, and fix the data or the migration. Its dry run reported: ${trial.text}`;
+  }
+  if (trial?.outcome === 'passed' || isPermitted(situation, 'skip-dry-run', { name }))
+    return undefined;
+  if (trial === undefined) return 'a dry run of the migration is in progress on a copy of the data';
+  return unfinishedTrial(name, trial.text);
 }
 
 /**
@@ -372,7 +378,8 @@ export function waitsOf(
     const trial = trialOf(situation, name);
     const cause = found ?? whyBreaking(situation, entry, presence) ?? breaks?.why;
     const reason = cause === undefined ? '' : ` (${cause})`;
-    if (trial?.outcome === 'failed') add('older-code', failedTrial(trial), [], older, false);
+    const objection = trial && trialObjection(situation, name, trial);
+    if (objection !== undefined) add('older-code', objection, [], older, false);
     else {
       const why = `instances that run older code would break${reason}: upgrade them${outageText(trial)}`;
       add('older-code', why, [], older);

@@ -1,6 +1,13 @@
 import { expect, it } from 'vitest';
 import { one, testEngine } from '../../../test/support/engine-pair.ts';
-import { ForkStore, PageStore, type Pin, SlotArena } from '../pages/index.ts';
+import {
+  ForkStore,
+  type Overflow,
+  PageStore,
+  type Pin,
+  SlotArena,
+  SpilledPages,
+} from '../pages/index.ts';
 import type { Connection } from './index.ts';
 
 const engine = testEngine();
@@ -20,8 +27,8 @@ function below(): PageStore {
   return store;
 }
 
-function fork(store: PageStore, pagesMax?: number): { copy: ForkStore; pin: Pin } {
-  const copy = new ForkStore(store.memory, pagesMax);
+function fork(store: PageStore, overflow?: Overflow): { copy: ForkStore; pin: Pin } {
+  const copy = new ForkStore(store.memory, overflow);
   const pin = store.pinPublished();
   copy.begin(pin.version, pin);
   return { copy, pin };
@@ -57,10 +64,11 @@ it('a fork starts as its base version, keeps its writes private, and survives sh
 
 it('a fork reports that its memory is used up, and its base version stays intact', () => {
   const store = below();
-  const { copy, pin } = fork(store, 256);
+  const file = new SpilledPages(undefined);
+  const { copy, pin } = fork(store, { memoryPages: 256, file });
   const connection = open(copy);
   expect(() => connection.execute('update t set x = zeroblob(9000)')).toThrow();
-  expect(copy.memory.isExhausted).toBe(true);
+  expect(file.failure).toMatch(/no directory/);
   connection.close();
   store.release(pin);
   const reader = engine.open(store);

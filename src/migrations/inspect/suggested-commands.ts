@@ -30,7 +30,7 @@ export function migrateLine(
  * match includes the placeholder `-m PATH`, which `migrateLine` fills in.
  */
 const COMMAND =
-  /quorate migrate ((?:exclude|include|repair|rerecord|override|finalize|release) \S+?|[a-z-]+)(?: -m PATH)?(?=[,;:)\s]|\.\s|\.?$)/g;
+  /quorate migrate ((?:exclude|include|repair|rerecord|override|skip-dry-run|finalize|release) \S+?|[a-z-]+)(?: -m PATH)?(?=[,;:)\s]|\.\s|\.?$)/g;
 
 /** Adds the connection options to each command in a message from the server. */
 export function withTargetOptions(text: string, namespace: string, target: CommandTarget): string {

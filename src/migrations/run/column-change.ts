@@ -5,14 +5,14 @@ import {
   type DryRunReport,
   inLine,
   type MigrationClaim,
+  unfinishedTrial,
   upgradeFirst,
 } from '../../common/migration-rules/index.ts';
 import type { Migrations } from '../define.ts';
 import { optionsOf, REASON_MAX, type SchemaClient, workOf } from '../schema-client.ts';
 import type { SqlStep } from '../steps.ts';
+import { DRY_RUN_MS } from './trial.ts';
 
-/** Time limit of a dry run. It is long because the dry run fills the whole table. */
-const DRY_RUN_MS = 600_000;
 /** Errors that mean that the table is too large to be rehearsed to its end. */
 const TOO_LARGE = new Set(['REHEARSAL_TOO_LARGE', 'TIMEOUT', 'SNAPSHOT_TOO_OLD']);
 
@@ -39,8 +39,12 @@ export async function requestColumnChange(
     });
   };
   const answer = await send();
-  if (JSON.parse(answer).outcome !== 'rehearse') return answer;
-  return await send({ failure: await dryRunChange(client, migrations, step.name, call) });
+  const { outcome, maySkip } = JSON.parse(answer);
+  if (outcome !== 'rehearse') return answer;
+  // The steps repeat their checks when they run, and stop before they break the old release or lose a value.
+  return await send({
+    failure: maySkip ? '' : await dryRunChange(client, migrations, step.name, call),
+  });
 }
 
 /**
@@ -71,9 +75,8 @@ async function dryRunChange(
     const options = { ...call, readFrom: 'leader', timeoutMs: DRY_RUN_MS };
     report = JSON.parse(await client.access.dryRun(request, options));
   } catch (error) {
-    // The steps repeat their checks when they run, and stop before they break the old release or lose a value.
-    if (error instanceof QuorateError && TOO_LARGE.has(error.code)) return '';
-    throw error;
+    if (!(error instanceof QuorateError) || !TOO_LARGE.has(error.code)) throw error;
+    return unfinishedTrial(name, error.message);
   }
   // The last step cannot be judged without a contract that is code, which runs only in the instance.
   const lacksContract = report.migrations.some(

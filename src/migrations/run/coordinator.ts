@@ -39,6 +39,8 @@ export interface CoordinatorOptions
   readonly history: Pick<RecordedHistory, 'syncLists' | 'token'>;
   /** The pattern of the databases that follow this one. */
   readonly databases?: string | undefined;
+  /** Whether the instance sends heartbeats. */
+  readonly heartbeats?: boolean;
   readonly mode: NonNullable<SchemaOptions['mode']>;
   /** Runs the application's hooks, tasks and `schema.policy`, before each migration and after each check for work. */
   readonly migrationHooks?: InstanceHooks | undefined;
@@ -223,8 +225,12 @@ export class Coordinator {
     const call = { ...CALL, signal: this.#abandon.signal };
     switch (task.kind) {
       case 'register': {
-        const { databases } = this.#options;
-        const registered = await client.register(participant, migrations, { ...call, databases });
+        const { databases, heartbeats = false } = this.#options;
+        const registered = await client.register(participant, migrations, {
+          ...call,
+          databases,
+          heartbeats,
+        });
         return { kind: 'registered', registered };
       }
       case 'compare': {

@@ -5,6 +5,7 @@ import { refuseToResumeEditedBackfill } from '../leader-of-release-1.ts';
 import type { Step } from '../steps.ts';
 import { BackgroundJobs } from './background-jobs.ts';
 import { Policies } from './policies.ts';
+import type { ReadinessCheck } from './readiness-check.ts';
 import type { Instance, Reconciliation } from './reconciliation.ts';
 import { RecordedWork } from './recorded-work.ts';
 
@@ -27,6 +28,7 @@ export class InstanceHooks {
   constructor(
     instance: Instance,
     { hooks = {}, policy = {} }: SchemaOptions,
+    dryRuns: ReadinessCheck,
     template?: Followers,
   ) {
     this.#template = template;
@@ -34,7 +36,7 @@ export class InstanceHooks {
     this.#hooks = hooks;
     this.#jobs = new BackgroundJobs(instance);
     this.#work = new RecordedWork(instance, this.#jobs);
-    this.#policies = new Policies(instance, policy);
+    this.#policies = new Policies(instance, policy, dryRuns);
   }
 
   /** Starts a migration's `before` hooks, and returns true once they have succeeded. Throws if a policy delays it. */

@@ -33,7 +33,7 @@ test('a migration waits for older code whose statements would fail, and the stat
       { migration: '0002_phone', obstacle: 'older-code', participants: [{ id: 'old' }] },
     ]);
     expect(waits[0]?.why).toMatch(
-      /^instances that run older code would break \(release release-of-1 runs `insert into user values \(null, ''\)` \(last seen \d+ s ago on old\); after 0002_phone, the statement fails: table user has 3 columns but 2 values were supplied\): upgrade them(?: \(expect about \d+ s of downtime after the last older instance stops\))?$/,
+      /^instances that run older code would break \(release release-of-1 runs `insert into user values \(null, ''\)` \(last seen \d+ s ago on old\); after 0002_phone, the statement fails: table user has 3 columns but 2 values were supplied\): upgrade them(?: \(expect about \d+ s of downtime after the last older instance stops, replication included; no migration exceeds its stallMs\))?$/,
     );
     await world.sleep(TOLD_MS);
     // The migration is not tried again and again, and the old release continues to serve.

@@ -15,6 +15,7 @@ import { SchemaMeter } from '../schema-metrics.ts';
 import { checkSchemaOptions } from './check-options.ts';
 import { Coordinator } from './coordinator.ts';
 import { EventHub } from './event-hub.ts';
+import { sendHeartbeats } from './heartbeats.ts';
 import { InstanceHooks } from './instance-hooks.ts';
 import { ReadinessCheck } from './readiness-check.ts';
 import type { SchemaPlatform } from './reconciliation.ts';
@@ -56,11 +57,17 @@ export function openSchema(
   const observer = access.observer();
   asOperator(observer);
   const participant = { ...identity, boot, release };
+  const heartbeats = identity.kind === 'client';
   const meter = new SchemaMeter(clock);
   const listeners = [
     (event: SchemaEvent) => meter.count(event),
     (event: SchemaEvent) => onEvent?.(event),
     (event: SchemaEvent) => sink?.(database.name, event),
+    (event: SchemaEvent) => {
+      if (event.kind !== 'failed') return;
+      const { code, message } = event.error;
+      log('error', `migration ${event.name} failed: ${message}`, { database: database.name, code });
+    },
   ];
   const hub = new EventHub(listeners, warn);
   const instance = {
@@ -80,18 +87,21 @@ export function openSchema(
       ? undefined
       : new RunningTemplate(instance, platform, databases, applies);
   if (template !== undefined) access.context.templates.add(template);
+  const readinessCheck = new ReadinessCheck(instance, databases);
   const coordinator: Coordinator = new Coordinator({
     ...platform,
     ...instance,
     mode,
     databases,
+    heartbeats,
     history: new RecordedHistory(observer),
-    migrationHooks: new InstanceHooks(instance, options, template),
-    readinessCheck: new ReadinessCheck(instance),
+    migrationHooks: new InstanceHooks(instance, options, readinessCheck, template),
+    readinessCheck,
     onWaiting: waitLog(log, clock, database.name),
   });
   reportNewStatements(instance);
   coordinator.start();
+  if (heartbeats) sendHeartbeats(instance, platform);
   return runningSchema(instance, coordinator, hub, meter, template);
 }
 

@@ -4,6 +4,7 @@ import { type ControlAction, permissionKey } from '../../common/migration-rules/
 import type { Migrations } from '../define.ts';
 import { readOverview } from '../inspect/status.ts';
 import type { Step } from '../steps.ts';
+import type { ReadinessCheck } from './readiness-check.ts';
 import type { Instance, Reconciliation } from './reconciliation.ts';
 
 /**
@@ -13,11 +14,13 @@ import type { Instance, Reconciliation } from './reconciliation.ts';
 export class Policies {
   readonly #instance: Instance;
   readonly #policy: SchemaPolicy;
+  readonly #dryRuns: ReadinessCheck;
   /** For each participant whose older code blocks a migration: when that began, and the events emitted so far. */
   readonly #blockers = new Map<string, Blocker>();
   #isSet = false;
 
-  constructor(instance: Instance, policy: SchemaPolicy) {
+  constructor(instance: Instance, policy: SchemaPolicy, dryRuns: ReadinessCheck) {
+    this.#dryRuns = dryRuns;
     this.#instance = instance;
     this.#policy = policy;
   }
@@ -103,6 +106,8 @@ export class Policies {
           const then = this.#policy[event.kind]?.then;
           if (then === 'fail-start' && !serving) refusal = error;
           if (then !== 'exclude') continue;
+          // If one migration locked the older release out and the next one failed, nothing would serve.
+          if (event.kind === 'lagging' && !(await this.#dryRuns.hasPassed())) continue;
           await this.#control(namespace, 'exclude', id);
           onEvent({ kind: 'excluded', namespace, participant: id });
           break;

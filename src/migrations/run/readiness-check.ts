@@ -6,24 +6,24 @@ import {
 } from '../../common/base/index.ts';
 import {
   blockedOnlyByOlderCode,
-  type DryRunReport,
+  neededNext,
   nextInLine,
+  type Situation,
   schemaReadiness,
   type Trial,
+  trialObjection,
   whyChangeWaits,
 } from '../../common/migration-rules/index.ts';
 import type { Migrations } from '../define.ts';
-import { dryRunOf } from '../inspect/plan.ts';
 import { readTables } from '../inspect/status.ts';
 import { changeLineOf, claimOf, REASON_MAX } from '../schema-client.ts';
 import type { Instance } from './reconciliation.ts';
+import { runTrial } from './trial.ts';
 
-/** A dry run's result is reused for HOLDS_MS, or HOLDS_TIMES times its duration if longer, as the data changes. */
+/** A dry run's result is reused for VALID_MS, or VALID_FACTOR times its duration if longer, as the data changes. */
 const VALID_MS = 15_000;
 const VALID_FACTOR = 9;
 const CALL = { timeoutMs: 10_000 };
-const TRIAL_MS = 600_000;
-const TOO_SLOW = new Set(['TIMEOUT', 'SNAPSHOT_TOO_OLD']);
 
 /**
  * Finds out what an instance waits for before it may serve. Meanwhile this class tries the migrations on a
@@ -31,22 +31,24 @@ const TOO_SLOW = new Set(['TIMEOUT', 'SNAPSHOT_TOO_OLD']);
  */
 export class ReadinessCheck {
   readonly #instance: Instance;
+  readonly #databases: string | undefined;
   /** Dry-run results by hash of the migration list. A fallback for leaders whose release is too old to store them. */
   readonly #trials = new Map<string, Trial>();
   #isDryRunning = false;
 
-  constructor(instance: Instance) {
+  /** `databases` is the pattern of the databases that follow this one. */
+  constructor(instance: Instance, databases: string | undefined) {
+    this.#databases = databases;
     this.#instance = instance;
   }
 
   /** Returns whether this process can replace older ones, and dry-runs its migrations if due. Throws QuorateError. */
   async check(migrations: readonly Migrations[]): Promise<Readiness> {
-    const { observer, clock, closing } = this.#instance;
+    const { observer, closing } = this.#instance;
     const sight = await readTables(observer, { ...CALL, signal: closing.signal });
     if (sight === undefined)
       return notReady('the instance has not registered its migrations with the leader yet');
     const { tables, presence } = sight;
-    const nowMs = presence.nowMs ?? clock.wallMs();
     const parts = migrations.map((list) => {
       const { program, namespace } = list;
       const situation = tables.of(namespace);
@@ -54,26 +56,49 @@ export class ReadinessCheck {
       const isChange = next !== undefined && changeLineOf(next) !== undefined;
       const upgrade = isChange ? whyChangeWaits(next.name, presence) : undefined;
       if (upgrade !== undefined && situation.state.version < program.min) return notReady(upgrade);
-      const blocked = blockedOnlyByOlderCode(program, situation, presence) ?? '';
-      const recorded = situation.jobs.get(blocked)?.trials[program.digest];
-      const trial = recorded ?? this.#trials.get(program.digest);
-      if (blocked !== '' && !isStillValid(trial, nowMs)) void this.#dryRun(list, blocked);
+      const blocked = blockedOnlyByOlderCode(program, situation, presence);
+      const trial =
+        blocked === undefined ? undefined : this.#trialOf(list, blocked, situation, presence.nowMs);
       return schemaReadiness(program, situation, presence, trial);
     });
     return overallReadiness(parts);
   }
 
+  /** Whether all migrations that the instance needs have passed their dry run. Starts it if due. Throws QuorateError. */
+  async hasPassed(): Promise<boolean> {
+    const { observer, migrations, closing } = this.#instance;
+    const sight = await readTables(observer, { ...CALL, signal: closing.signal });
+    if (sight === undefined) return false;
+    return migrations.every((list) => {
+      const situation = sight.tables.of(list.namespace);
+      const name = neededNext(list.program, situation.state);
+      if (name === undefined) return true;
+      const trial = this.#trialOf(list, name, situation, sight.presence.nowMs);
+      return trialObjection(situation, name, trial) === undefined;
+    });
+  }
+
+  /** Returns the latest dry run that began with the migration `name`, and starts another if that one is outdated. */
+  #trialOf(
+    list: Migrations,
+    name: string,
+    { jobs }: Situation,
+    nowMs = this.#instance.clock.wallMs(),
+  ): Trial | undefined {
+    const { digest } = list.program;
+    const trial = jobs.get(name)?.trials[digest] ?? this.#trials.get(digest);
+    if (!isStillValid(trial, nowMs)) void this.#dryRun(list, name);
+    return trial;
+  }
+
   async #dryRun(migrations: Migrations, blocked: string): Promise<void> {
-    const { observer, client, participant, clock, poke } = this.#instance;
+    const { client, participant, clock, poke } = this.#instance;
     if (this.#isDryRunning) return;
     this.#isDryRunning = true;
     const { signal } = this.#instance.closing;
     const startedAt = clock.now();
     try {
-      const found = await dryRunOf(observer, migrations, { timeoutMs: TRIAL_MS, signal }).then(
-        (report) => ({ ...trialResultOf(report), outageMs: estimateOutageMs(report, migrations) }),
-        unknownResult,
-      );
+      const found = await runTrial(this.#instance, migrations, this.#databases);
       const text = found.text.slice(0, REASON_MAX);
       const ms = Math.ceil(clock.now() - startedAt);
       const trial = { ...found, text, ms };
@@ -90,51 +115,7 @@ export class ReadinessCheck {
   }
 }
 
-type TrialResult = Pick<Trial, 'outcome' | 'text'>;
-
 function isStillValid(trial: Trial | undefined, nowMs: number): boolean {
   if (trial === undefined) return false;
   return nowMs < trial.at + Math.max(VALID_MS, trial.ms * VALID_FACTOR);
-}
-
-/** Estimates the downtime in ms: how long the migrations that the instance needs take, with pauses between batches. */
-function estimateOutageMs({ migrations }: DryRunReport, declared: Migrations): number {
-  const { program } = declared;
-  const times = migrations.map(({ name, ms, stallMs, batches }) => {
-    if ((program.ordinal(name) ?? Number.POSITIVE_INFINITY) > program.min) return 0;
-    if (batches === 0) return stallMs;
-    const own = declared.step(name);
-    return ms + (own?.step === 'batch' && own.pauseMs !== undefined ? batches * own.pauseMs : ms);
-  });
-  return Math.ceil(times.reduce((sum, each) => sum + each, 0));
-}
-
-/**
- * Reduces a dry run to passed, failed or unknown. Ignores `contract` (clean-up) migrations, which no instance needs.
- */
-function trialResultOf({ migrations }: DryRunReport): TrialResult {
-  const needed = migrations.filter(({ kind }) => kind !== 'contract');
-  for (const { name, outcome, message, stallMs, stallLimitMs } of needed) {
-    if (outcome === 'failed') {
-      return { outcome, text: message.startsWith(name) ? message : `${name}: ${message}` };
-    }
-    if (stallMs > stallLimitMs) {
-      const text = `${name} blocks writers for ${stallMs} ms, but its limit is ${stallLimitMs} ms (stallMs)`;
-      return { outcome: 'failed', text };
-    }
-  }
-  const skipped = needed.find(({ outcome }) => outcome === 'skipped');
-  if (skipped === undefined) return { outcome: 'passed', text: '' };
-  return { outcome: 'unknown', text: `${skipped.name}: ${skipped.message}` };
-}
-
-/**
- * Turns an error that prevented the dry run, such as too much data or a timeout, into the outcome 'unknown'. Temporary
- * errors are rethrown instead, so that the dry run is attempted again soon.
- */
-function unknownResult(error: unknown): TrialResult {
-  if (!(error instanceof QuorateError)) throw error;
-  const { code, retryable } = error;
-  if (code === 'REHEARSAL_BUSY' || (retryable && !TOO_SLOW.has(code))) throw error;
-  return { outcome: 'unknown', text: error.message };
 }

@@ -14,7 +14,7 @@ export interface SchemaPlatform {
   readonly sink?: ((database: string, event: SchemaEvent) => void) | undefined;
   /** Called for unknown option names, and once for each distinct error that an event listener throws. */
   readonly warn?: ((error: QuorateError) => void) | undefined;
-  /** Is told why the application has to wait for a migration. */
+  /** Is told why the application has to wait for a migration, and why one has failed. */
   readonly log?: Logger | undefined;
   /** Called when `Schema.readiness` has changed. */
   readonly onReadiness?: (() => void) | undefined;

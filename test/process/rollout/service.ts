@@ -5,11 +5,14 @@ import { join } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { expect } from 'vitest';
+import type { SchemaPolicy } from '../../../src/client/index.ts';
 import { freePort } from '../../interop/processes.ts';
 import { Program } from '../program.ts';
 
 const COPY = fileURLToPath(new URL('copy.mjs', import.meta.url));
-const REQUEST_MS = 5_000;
+const STATEMENT_MS = 2_000;
+/** How much longer than its statement a request may take. */
+const HTTP_MS = 3_000;
 const PRE_STOP_MS = 200;
 const READY_MS = 200_000;
 /** What waiting does not help against. */
@@ -32,6 +35,11 @@ export interface Release {
   readonly add: string;
   /** Finds `name` of the row ?1. */
   readonly find: string;
+  /** Set if the instances are clients of these nodes, and embed none. */
+  readonly servers?: readonly string[] | undefined;
+  /** Time limit of a statement. */
+  readonly timeoutMs?: number;
+  readonly policy?: SchemaPolicy | undefined;
 }
 
 /** One process of the service, and how the load balancer sees it. */
@@ -45,6 +53,8 @@ class Copy {
   said = '';
   #isEnding = false;
   #misses = 0;
+  #timeoutMs = STATEMENT_MS;
+  #lastRequest: Promise<unknown> | undefined;
 
   private constructor(root: string, places: readonly string[], others: readonly string[]) {
     this.#root = root;
@@ -63,10 +73,11 @@ class Copy {
     return this.#places[0] ?? '';
   }
 
-  start({ version, files, ...code }: Release): void {
+  start({ version, files, timeoutMs = STATEMENT_MS, ...code }: Release): void {
+    this.#timeoutMs = timeoutMs;
     const folder = mkdtempSync(join(this.#root, 'release-'));
     mkdirSync(join(folder, 'migrations'));
-    writeFileSync(join(folder, 'code.json'), JSON.stringify(code));
+    writeFileSync(join(folder, 'code.json'), JSON.stringify({ ...code, timeoutMs }));
     for (const [file, text] of Object.entries(files)) {
       writeFileSync(join(folder, 'migrations', `${file}.sql`), text);
     }
@@ -80,7 +91,7 @@ class Copy {
     this.#isEnding = true;
     this.serves = false;
     // Requests that are on their way arrive first, as with a `preStop` pause of Kubernetes.
-    await pause(PRE_STOP_MS);
+    await Promise.allSettled([pause(PRE_STOP_MS), this.#lastRequest]);
     await this.#program?.stop(signal);
     this.#isEnding = false;
   }
@@ -104,22 +115,24 @@ class Copy {
   }
 
   /** Waits until the copy is ready; returns '' then, or why it is not and stays so. */
-  async hindrance(): Promise<string> {
+  async hindrance(probe = '/readyz'): Promise<string> {
     const deadline = performance.now() + READY_MS;
     for (;;) {
-      const answer = await this.ask('/readyz');
+      const answer = await this.ask(probe);
       if (answer.startsWith('200')) return '';
       if (FINAL.test(answer) || performance.now() > deadline) {
         await pause(STAYS_MS);
-        return await this.ask('/readyz');
+        return await this.ask(probe);
       }
       await pause(100);
     }
   }
 
   async request(method: string, path: string): Promise<string> {
-    const signal = AbortSignal.timeout(REQUEST_MS);
-    const { status, text } = await send(method, `http://${this.#places[2]}/${path}`, signal);
+    const signal = AbortSignal.timeout(this.#timeoutMs + HTTP_MS);
+    const sent = send(method, `http://${this.#places[2]}/${path}`, signal);
+    this.#lastRequest = sent;
+    const { status, text } = await sent;
     if (status === 200) return text;
     throw new Error(text);
   }
@@ -139,6 +152,8 @@ export class Service {
   readonly failures: string[] = [];
   /** What the copies said when fewer served than ever before. */
   dips: string[] = [];
+  /** The health check by which the platform decides that it may go on with a rollout. */
+  probe = '/readyz';
   requests = 0;
   fewest = Number.POSITIVE_INFINITY;
   readonly #root = mkdtempSync(join(tmpdir(), 'quorate-rollout-'));
@@ -174,13 +189,20 @@ export class Service {
     await expect.poll(() => this.serving, { timeout: 60_000 }).toBe(3);
   }
 
-  /** Replaces one copy after another as soon as `/readyz` of the one before says yes, `count` at most. */
+  /** Replaces one copy after another as soon as the probe of the one before says yes, `count` at most. */
   async rollOut(release: Release, count = 3): Promise<Rollout> {
-    for (const [i, copy] of this.copies.slice(0, count).entries()) {
-      await copy.stop();
+    for (const [i, old] of this.copies.slice(0, count).entries()) {
+      // A node needs its directory, and so restarts in place. A client starts beside the one that it replaces.
+      const copy = release.servers === undefined ? old : await Copy.create(this.#root, []);
+      if (copy === old) await old.stop();
       copy.start(release);
-      const why = await copy.hindrance();
-      if (why !== '') return { replaced: i + 1, why };
+      const why = await copy.hindrance(this.probe);
+      if (copy !== old && why !== '') await copy.stop();
+      if (why !== '') return { replaced: copy === old ? i + 1 : i, why };
+      if (copy !== old) {
+        this.copies[i] = copy;
+        await old.stop();
+      }
       // What an orchestrator waits for besides: the load balancer has seen the copy.
       const isSeen = (): boolean => copy.serves || copy.said.includes('older code would break');
       await expect.poll(isSeen, { timeout: 20_000 }).toBe(true);

@@ -58,7 +58,7 @@ test('the report of a dry run is readable, and contains no control characters', 
   const lines = dryRunLines({ ...REPORT, migrations: [APPLIED, failed, skipped] });
   expect(lines).toEqual([
     'dry run on a copy of the data at log index 7; the estimates of how long writers are blocked assume replication at 20 MB/s',
-    '  0002_x (breaking): 3 pages, 12288 bytes, 2 ms, blocks writers for about 2 ms',
+    '  0002_x (breaking): 3 pages, 12288 bytes, 2 ms, blocks writers for about 2 ms (stallMs is 10)',
     '    table t dropped',
     '    rows of t: 2 → dropped',
     '    rows that violate a foreign key: 0 → 1',

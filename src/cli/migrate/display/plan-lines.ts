@@ -24,7 +24,7 @@ function triedLines(tried: Tried): readonly string[] {
   const { name, kind, outcome, code, message } = tried;
   if (outcome === 'skipped') return [`${name} (${kind}): skipped in the dry run: ${message}`];
   if (outcome === 'failed') return [`${name} (${kind}): FAILS with ${code}: ${message}`];
-  const { entryPages, entryBytes, ms, stallMs, batches, changedRows } = tried;
+  const { entryPages, entryBytes, ms, stallMs, stallLimitMs, batches, changedRows } = tried;
   const backfill = batches === 0 ? '' : `, ${changedRows} rows in ${batches} batches`;
   const { violationsBefore, violationsAfter, fingerprint } = tried;
   const violations =
@@ -32,7 +32,7 @@ function triedLines(tried: Tried): readonly string[] {
       ? []
       : [`  rows that violate a foreign key: ${violationsBefore} → ${violationsAfter}`];
   return [
-    `${name} (${kind}): ${entryPages} pages, ${entryBytes} bytes, ${Math.ceil(ms)} ms, blocks writers for about ${stallMs} ms${backfill}`,
+    `${name} (${kind}): ${entryPages} pages, ${entryBytes} bytes, ${Math.ceil(ms)} ms, blocks writers for about ${stallMs} ms (stallMs is ${stallLimitMs})${backfill}`,
     ...tried.changes.map((line) => `  ${line}`),
     ...tried.rows.map(
       ({ table, before, after }) =>

@@ -62,6 +62,9 @@ export function control(
     case 'override':
       permit('override-fence');
       break;
+    case 'skip-dry-run':
+      permit('skip-dry-run');
+      break;
     case 'repair':
       refuseUnknown(store, value);
       retryJob(sql, namespace, value);

@@ -4,7 +4,6 @@ import {
   LIMITS,
   type Limits,
   limitNamed,
-  must,
   PAGE_SIZE_BYTES,
   QuorateError,
   SQLITE,
@@ -16,37 +15,41 @@ import {
   type DryRunRequest,
   type DryRunStep,
   inLine,
+  isApplied,
   type ManifestEntry,
   type MigrationDryRun,
   olderParticipants,
   parseDryRun,
   pending,
   presenceOf,
-  type RowChange,
   type SentStatement,
   schemaScript,
   stallLimit,
 } from '../../../common/migration-rules/index.ts';
-import type { Connection, Engine } from '../../engine/index.ts';
-import { ForkStore, type PageSource, PageStore, SlotArena } from '../../pages/index.ts';
-import { type Catalog, readCatalog } from './catalog.ts';
-import { tryAllValues } from './column-change/fill.ts';
-import { changeOfStep } from './column-change/steps.ts';
+import type { Connection, Engine, EngineOptions } from '../../engine/index.ts';
+import {
+  ForkStore,
+  type Overflow,
+  type PageSource,
+  PageStore,
+  SlotArena,
+  SpilledPages,
+} from '../../pages/index.ts';
 import type { LockOut } from './compatibility.ts';
+import { type Measured, measuring, rowChanges } from './dry-run-measures.ts';
 import { repeat } from './repeat.ts';
-import { countRows } from './row-counts.ts';
 import { copySchema } from './schema-copy.ts';
-import { meaningOf, pairNames, schemaDifference } from './schema-difference.ts';
+import { meaningOf, schemaDifference } from './schema-difference.ts';
 import { applyBatch, applyScript, prepare } from './schema-transaction.ts';
 import { SchemaSql } from './sql.ts';
 import { SchemaStore, schemaFingerprint } from './store.ts';
-import { type NewNames, TableTracker } from './table-tracker.ts';
+import { TableTracker } from './table-tracker.ts';
 
 /** Assumed replication speed in bytes per millisecond (20 MB/s). The report states this assumption. */
 const BYTES_PER_MS = 20_000;
 
 /** What a dry run needs from its thread. */
-export interface DryRunPlatform {
+export interface DryRunPlatform extends Pick<EngineOptions, 'temporaryFile'> {
   readonly engine: Engine;
   readonly clock: Clock;
   readonly limits: Pick<Limits, 'rehearsalBytes'>;
@@ -56,16 +59,8 @@ export interface DryRunPlatform {
 
 /** Whether `contract` migrations (which remove what old code needs) run as early as allowed, or after all others. */
 type Order = 'early' | 'late';
-type RowCounts = ReadonlyMap<string, number>;
 /** A mutable report, filled in while the migration runs. */
 type Result = { -readonly [K in keyof MigrationDryRun]: MigrationDryRun[K] };
-
-/** The database between two migrations. */
-interface Measured {
-  readonly catalog: Catalog;
-  readonly rows: RowCounts;
-  readonly violations: number;
-}
 
 interface OrderResult extends Pick<DryRunReport, 'index' | 'version' | 'migrations'> {
   /** Final schema, row counts and failures as lines of text, to compare dry runs with different migration orders. */
@@ -83,22 +78,32 @@ export function* dryRunSteps(
   request: DryRunRequest,
 ): Generator<undefined, DryRunReport> {
   const pin = source.pinPublished();
-  const pagesMax = Math.ceil(platform.limits.rehearsalBytes / PAGE_SIZE_BYTES);
+  const memoryPages = Math.ceil(platform.limits.rehearsalBytes / PAGE_SIZE_BYTES);
   // Both migration orders are tried on the same database version, so concurrent writes cannot cause a difference.
   function* tryAll(order: Order): Generator<undefined, OrderResult> {
-    const whole = new ForkStore(source.memory, pagesMax);
+    const file = new SpilledPages(platform.temporaryFile);
+    const whole = new ForkStore(source.memory, { memoryPages, file });
     whole.begin(pin.version, pin);
     const dryRun = new OrderedDryRun(
       platform,
-      request.withoutRows ? emptyCopy(pagesMax) : whole,
+      request.withoutRows ? emptyCopy({ memoryPages, file }) : whole,
       request,
     );
     try {
       if (request.withoutRows) dryRun.takeSchemaOf(platform.engine.open(whole));
-      return yield* dryRun.run(order);
+      const result = yield* dryRun.run(order);
+      if (file.failure === undefined) return result;
+    } catch (error) {
+      if (file.failure === undefined) throw error;
     } finally {
       dryRun.connection.close();
+      file.close();
     }
+    const why =
+      `the migrations change more than the ${platform.limits.rehearsalBytes} bytes that a dry run keeps in memory ` +
+      `(${limitNamed('rehearsalBytes')}), and a temporary file cannot hold the rest (${file.failure}): ` +
+      'free some disk space, or test the migrations on a restored backup';
+    throw new QuorateError('REHEARSAL_TOO_LARGE', why);
   }
   try {
     const { index, version, migrations, sum } = yield* tryAll('early');
@@ -121,7 +126,7 @@ export function replay(
   requests: readonly string[],
 ): (readonly MigrationDryRun[])[] {
   const platform = { engine, clock, limits: LIMITS, interrupted: () => false };
-  const copy = emptyCopy(Number.POSITIVE_INFINITY);
+  const copy = emptyCopy();
   return requests.map((json) => {
     const dryRun = new OrderedDryRun(platform, copy, parseDryRun(json));
     try {
@@ -142,9 +147,9 @@ export function finish<T>(steps: Generator<undefined, T>): T {
   }
 }
 
-function emptyCopy(pagesMax: number): ForkStore {
+function emptyCopy(overflow?: Overflow): ForkStore {
   const empty = new PageStore(new SlotArena());
-  const copy = new ForkStore(empty.memory, pagesMax);
+  const copy = new ForkStore(empty.memory, overflow);
   copy.begin(empty.published);
   return copy;
 }
@@ -152,7 +157,6 @@ function emptyCopy(pagesMax: number): ForkStore {
 /** Tries all pending migrations in one order, on a private copy of the database. */
 class OrderedDryRun {
   readonly #clock: Clock;
-  readonly #bytesMax: number;
   readonly #copy: ForkStore;
   readonly #request: DryRunRequest;
   readonly connection: Connection;
@@ -165,7 +169,6 @@ class OrderedDryRun {
 
   constructor(platform: DryRunPlatform, copy: ForkStore, request: DryRunRequest) {
     this.#clock = platform.clock;
-    this.#bytesMax = platform.limits.rehearsalBytes;
     this.#copy = copy;
     this.#request = request;
     const beforeCommit = (): number => {
@@ -211,14 +214,16 @@ class OrderedDryRun {
   *run(order: Order): Generator<undefined, OrderResult> {
     const { index } = this.#copy.head;
     this.#sql.transaction(() => SchemaStore.create(this.#sql));
-    const { version } = this.#store.stateFor(this.#request.manifest);
+    const { manifest, steps, withoutRows } = this.#request;
+    const state = this.#store.stateFor(manifest);
     const tried = new Map<string, MigrationDryRun>();
-    const measures = !this.#request.withoutRows;
-    let before = measures ? this.#measure() : undefined;
+    const due = steps.filter(({ name }) => !isApplied(manifest, state, name));
+    const measure = withoutRows ? undefined : measuring(this.#sql, due);
+    let before = measure?.();
     for (let next = this.#next(order, tried); next; next = this.#next(order, tried)) {
       yield;
       const result = yield* this.#migration(next);
-      const after = measures ? this.#measure() : undefined;
+      const after = measure?.();
       const isMeasured = result.outcome !== 'skipped';
       tried.set(
         next.name,
@@ -234,7 +239,7 @@ class OrderedDryRun {
     for (const { name, outcome, code } of migrations) {
       if (outcome === 'failed') sum.push(`${name} fails with ${code}`);
     }
-    return { migrations, version, index, sum };
+    return { migrations, version: state.version, index, sum };
   }
 
   #next(order: Order, tried: ReadonlyMap<string, MigrationDryRun>): ManifestEntry | undefined {
@@ -266,12 +271,8 @@ class OrderedDryRun {
     this.#tracker = undefined;
     const result: Result = { ...skipped(entry, ''), outcome: 'applied' };
     const longest = { ms: 0, pages: 0 };
-    let started = this.#clock.now();
+    const started = this.#clock.now();
     try {
-      // The fill of a large table exceeds the memory of a dry run. Its values are checked first, so that all are seen.
-      const change = changeOfStep({ store: this.#store, entry }, 'fill');
-      if (change !== undefined) yield* tryAllValues(this.#sql, change, step.batch?.rows ?? 1);
-      started = this.#clock.now();
       for (let over = false; !over; ) {
         const begun = this.#clock.now();
         over = this.#step(entry, step, result);
@@ -370,37 +371,11 @@ class OrderedDryRun {
 
   /** Returns why the migration failed. Errors that end the whole dry run are thrown. */
   #failure(error: unknown): Pick<MigrationDryRun, 'code' | 'message'> {
-    if (this.#copy.memory.isExhausted) {
-      const why =
-        `the migrations change more than ${this.#bytesMax} bytes, ` +
-        `the limit of a dry run (${limitNamed('rehearsalBytes')}): raise the limit, or test the migrations on a restored backup`;
-      throw new QuorateError('REHEARSAL_TOO_LARGE', why);
-    }
     const { code, message, rawCode, retryable } = failureOf(error);
     if (rawCode === SQLITE.INTERRUPT || retryable) throw error;
     if (!this.connection.tooLarge) return { code, message };
     const why = 'the migration exceeds the size limit of a transaction: do the work in batches';
     return { code: 'MIGRATION_TOO_LARGE', message: why };
-  }
-
-  #measure(): Measured {
-    const catalog = readCatalog(this.#sql);
-    const rows = new Map<string, number>();
-    for (const table of catalog.userTables.values()) {
-      const count = countRows(this.#sql, table);
-      if (count !== undefined) rows.set(table.written, count);
-    }
-    return { catalog, rows, violations: this.#violations() };
-  }
-
-  /** Counts foreign key violations. Returns 0 if a key refers to an unsuitable column: SQLite reports that on use. */
-  #violations(): number {
-    try {
-      return this.#sql.count('select count(*) from pragma_foreign_key_check');
-    } catch (error) {
-      if (failureOf(error).rawCode === SQLITE.ERROR) return 0;
-      throw error;
-    }
   }
 }
 
@@ -410,19 +385,6 @@ function skipped({ name, kind }: ManifestEntry, message: string): MigrationDryRu
   const sameRows = { rows: [], violationsBefore: 0, violationsAfter: 0 };
   const nothing = { ...noWork, ...noDelay, ...sameRows, fingerprint: '', changes: [], broken: [] };
   return { name, kind, outcome: 'skipped', code: '', message, ...nothing };
-}
-
-/** A renamed table is listed under its new name, and only if its number of rows has changed. */
-function rowChanges(before: RowCounts, after: RowCounts, tableNames: NewNames): RowChange[] {
-  const count = (counts: RowCounts, table: string | undefined): number | null =>
-    table === undefined ? null : must(counts.get(table));
-  return pairNames(before.keys(), after.keys(), tableNames)
-    .map(({ from, to }) => ({
-      table: must(to ?? from),
-      before: count(before, from),
-      after: count(after, to),
-    }))
-    .filter((change) => change.before !== change.after);
 }
 
 /** Whether the order of migrations can vary: a `contract` migration is followed by one of another kind. */

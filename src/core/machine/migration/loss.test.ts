@@ -167,3 +167,31 @@ describe('references to a table whose rows are deleted', () => {
     expect(remade('set null', anew)).toMatchObject({ code: 'ROWCOUNT_TRIPWIRE', kept: 2 });
   });
 });
+
+describe('the tables whose foreign keys are checked', () => {
+  // Checking `unrelated` would fail, because its key refers to a column that is not unique.
+  const TABLES = `create table parent(id integer primary key, name); create table child(p references parent);
+    create table unrelated(n references child(p)); create table log(x); create table setting(p references parent);
+    insert into parent values (1, 'a'); insert into child values (1);
+    create trigger moves after insert on log begin update parent set id = 2; end`;
+
+  it.each([
+    [
+      'done',
+      'create table s(p references parent); drop table setting; alter table s rename to setting',
+    ],
+    ['FK_VIOLATION', 'update parent set id = 2'],
+    ['FK_VIOLATION', 'insert into log values (1)'],
+    ['FK_VIOLATION', 'alter table parent rename to p2; update p2 set id = 2'],
+    ['FK_VIOLATION', 'create table s(p references parent); insert into s values (9)'],
+  ])('%s: %s', (code, sql) => {
+    const release = new Release(
+      { name: '0001', kind: 'expand', sql: TABLES },
+      { name: '0002', kind: 'breaking', sql: `pragma foreign_keys = off; ${sql}` },
+    );
+    const cluster = new SchemaCluster();
+    cluster.register('1', release);
+    expect(cluster.migrate(release, '0001').code).toBe('done');
+    expect(cluster.migrate(release, '0002').code).toBe(code);
+  });
+});

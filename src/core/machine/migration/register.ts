@@ -61,6 +61,7 @@ export function register(
     participant,
     manifests,
     followsRenames = true,
+    heartbeats = false,
   }: Pick<Register, 'participant' | 'manifests'> & Partial<Register>,
   presence: Presence,
   nowMs: number,
@@ -76,6 +77,10 @@ export function register(
   }
   sql.rows`update __quorate_schema_member set x = json_set(x, '$.followsRenames', ${Number(followsRenames)})
     where id = ${participant.id} and x ->> 'followsRenames' is not ${Number(followsRenames)}`;
+  if (heartbeats) {
+    sql.rows`update __quorate_schema_member set x = json_set(x, '$.heartbeats', json('true'))
+      where id = ${participant.id} and x ->> 'heartbeats' is null`;
+  }
   for (const program of manifests) {
     const store = new SchemaStore(sql, program.manifest.namespace);
     if (retryAfterEarlierClients(store, program, presence)) changed = true;

@@ -1,6 +1,7 @@
 import { failureOf, QuorateError, SQLITE } from '../../../common/base/index.ts';
 import { CHANGE_PREFIX, mayLose } from '../../../common/migration-rules/index.ts';
 import { foldCase, quoteIdentifier } from '../../../common/sql/index.ts';
+import { affectedNames } from './affected-tables.ts';
 import type { Catalog, SchemaObject } from './catalog.ts';
 import type { SchemaSql } from './sql.ts';
 import type { NewNames } from './table-tracker.ts';
@@ -16,7 +17,9 @@ export function watchRowCounts(
   names: ReadonlySet<string> | undefined,
   mayLoseRows: readonly string[],
 ): (after: Catalog, tableNames?: NewNames) => void {
-  const counts = (names === undefined ? [...before.userTables.values()] : atRisk(before, names))
+  const counts = (
+    names === undefined ? [...before.userTables.values()] : atRisk(sql, before, names)
+  )
     .filter(({ name }) => !mayLose(mayLoseRows, name))
     .map((table) => [table, countRows(sql, table) ?? 0] as const);
   return (after, tableNames) => {
@@ -59,18 +62,13 @@ export function namesRemoval(names: ReadonlySet<string>): boolean {
  * Returns the tables from which SQL with these words may remove rows: directly, through a trigger, or through ON
  * CONFLICT REPLACE. For other SQL, counting the rows of large tables would only delay writers.
  */
-function atRisk(catalog: Catalog, names: ReadonlySet<string>): readonly SchemaObject[] {
+function atRisk(
+  sql: SchemaSql,
+  catalog: Catalog,
+  names: ReadonlySet<string>,
+): readonly SchemaObject[] {
   const triggers = catalog.objects.filter(({ type }) => type === 'trigger');
-  const isStored = (name: string): boolean =>
-    catalog.userTables.has(name) || catalog.find({ type: 'view', name }) !== undefined;
-  const reached = new Set([...names].filter(isStored));
-  // The loop also visits the names that it adds.
-  for (const name of reached) {
-    for (const { child, parent } of catalog.foreignKeys) if (parent === name) reached.add(child);
-    for (const { table, words } of triggers) {
-      if (table === name) for (const word of words) if (isStored(word)) reached.add(word);
-    }
-  }
+  const reached = affectedNames(catalog, names, sql.count('PRAGMA foreign_keys') === 1);
   const tables = [...catalog.userTables.values()].filter(({ name }) => reached.has(name));
   // The triggers of an open column change delete only from a table of their own.
   const deletes = ({ name, table, words }: SchemaObject): boolean =>

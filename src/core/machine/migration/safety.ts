@@ -12,6 +12,7 @@ import {
   quoteIdentifier,
   wordsOf,
 } from '../../../common/sql/index.ts';
+import { affectedNames, writingWords } from './affected-tables.ts';
 import type { Catalog, SchemaObject } from './catalog.ts';
 import { LENIENT_REMEDY, queryRows } from './query.ts';
 import { namesRemoval, watchRowCounts } from './row-counts.ts';
@@ -33,16 +34,17 @@ export function watchSafety(
   mayLoseRows: readonly string[],
   allowsMissingParents = false,
 ): (after: Catalog, tableNames: NewNames) => void {
-  const checkRows = watchRowCounts(sql, before, script?.names, mayLoseRows);
+  const words = script && writingWords(script);
+  const checkRows = watchRowCounts(sql, before, words, mayLoseRows);
   const isEnforced = sql.count('PRAGMA foreign_keys') === 1;
   const checkReferences = isEnforced
-    ? script && countReferences(sql, before, script, mayLoseRows)
-    : watchViolations(sql);
+    ? words && countReferences(sql, before, words, script.writes, mayLoseRows)
+    : watchViolations(sql, before, words ?? before.userTables.keys());
   const isDefining = script?.definesSchema !== false;
   const brokenBefore = isDefining ? brokenObjects(sql, before, allowsMissingParents) : undefined;
   return (after, tableNames) => {
     checkRows(after, tableNames);
-    checkReferences?.(tableNames);
+    checkReferences?.(after, tableNames);
     if (brokenBefore === undefined) return;
     for (const [name, reason] of brokenObjects(sql, after, allowsMissingParents)) {
       if (brokenBefore.has(name)) continue;
@@ -83,9 +85,12 @@ interface Violation {
   readonly rows: string[];
 }
 
-function violations(sql: SchemaSql): Violation[] {
+function violations(sql: SchemaSql, tables: readonly string[]): Violation[] {
   const found: Violation[] = [];
-  const all = sql.texts`select lower("table"), lower(parent), ifnull(cast(rowid as text), '?') from pragma_foreign_key_check`;
+  const all = tables.flatMap(
+    (name) =>
+      sql.texts`select lower("table"), lower(parent), ifnull(cast(rowid as text), '?') from pragma_foreign_key_check(${name}, 'main')`,
+  );
   for (const [table, parent, row] of all) {
     const known = found.findLast((each) => each.table === table && each.parent === parent);
     if (known === undefined) found.push({ table, parent, rows: [row] });
@@ -98,13 +103,25 @@ function violations(sql: SchemaSql): Violation[] {
  * Records foreign key violations before a migration that runs with foreign keys off. The returned function throws
  * FK_VIOLATION if their number has grown. Row ids are not compared, since rebuilding a table may change them.
  */
-function watchViolations(sql: SchemaSql): (tableNames: NewNames) => void {
-  const before = violations(sql);
+function watchViolations(
+  sql: SchemaSql,
+  catalog: Catalog,
+  words: Iterable<string>,
+): (after: Catalog, tableNames: NewNames) => void {
+  const changed = affectedNames(catalog, words, false);
+  const referring = new Set(
+    catalog.foreignKeys.flatMap(({ child, parent }) => (changed.has(parent) ? child : [])),
+  );
+  const checkedIn = ({ userTables }: Catalog): string[] =>
+    [...userTables.keys()].filter((name) => {
+      return changed.has(name) || referring.has(name) || !catalog.userTables.has(name);
+    });
+  const before = violations(sql, checkedIn(catalog));
   const rowsBefore = (table: string, parent: string): readonly string[] | undefined =>
     before.find((each) => each.table === table && each.parent === parent)?.rows;
-  return (tableNames) => {
+  return (after, tableNames) => {
     const earlier = new Map(Array.from(tableNames, ([from, to]) => [foldCase(to), foldCase(from)]));
-    const added = violations(sql).flatMap(({ table, parent, rows }) => {
+    const added = violations(sql, checkedIn(after)).flatMap(({ table, parent, rows }) => {
       const known =
         rowsBefore(table, parent) ??
         rowsBefore(earlier.get(table) ?? table, earlier.get(parent) ?? parent);
@@ -176,7 +193,8 @@ function firingStatement(
 function countReferences(
   sql: SchemaSql,
   { userTables, foreignKeys }: Catalog,
-  { names, writes }: SchemaScript,
+  names: ReadonlySet<string>,
+  writes: ReadonlySet<string>,
   mayLoseRows: readonly string[],
 ): (() => void) | undefined {
   if (!namesRemoval(names)) return undefined;

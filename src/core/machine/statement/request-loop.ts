@@ -51,6 +51,7 @@ export abstract class RequestLoop<S extends SqlSession & { current: SqlJob<S> | 
   readonly #options: LoopOptions;
   readonly clock: Clock;
   readonly limits: Limits;
+  protected readonly temporaryFile: EngineOptions['temporaryFile'];
   /** The SQLite instance. Replaced when its memory has grown too large. */
   engine: Engine;
   /** Timer that replaces the SQLite instance to free its memory. Set while it uses more than most work needs. */
@@ -77,6 +78,7 @@ export abstract class RequestLoop<S extends SqlSession & { current: SqlJob<S> | 
     this.#options = options;
     this.engine = this.newEngine();
     this.clock = clock;
+    this.temporaryFile = options.temporaryFile;
     this.limits = { ...LIMITS, ...limits };
     this.guard = new SqlGuard({
       clock,

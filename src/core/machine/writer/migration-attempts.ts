@@ -16,6 +16,7 @@ import {
   counts,
   effectiveEntry,
   isApplied,
+  isPermitted,
   type ManifestEntry,
   MIGRATION_FAILURES,
   type MigrationClaim,
@@ -122,7 +123,10 @@ export function beginColumnChange(work: SchemaWork, request: SchemaRequest<'chan
     refuseAheadOfTemplate(work, context);
     const why = whyChangeWaits(request.name, work.participants.presence());
     if (why !== undefined) throw new QuorateError('MIGRATION_BLOCKED', why);
-    return { outcome: 'rehearse' };
+    return {
+      outcome: 'rehearse',
+      maySkip: isPermitted(context.store.situation(), 'skip-dry-run', request),
+    };
   };
   return write(work, look, false);
 }

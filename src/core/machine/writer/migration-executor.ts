@@ -1,5 +1,6 @@
-import { assert, LIMITS, QuorateError } from '../../../common/base/index.ts';
+import { assert, LIMITS, QuorateError, type RequestFailure } from '../../../common/base/index.ts';
 import {
+  MIGRATION_FAILURES,
   parseSchemaRequest,
   type SchemaRequest,
   silentNodes,
@@ -32,7 +33,8 @@ import { SchemaParticipants } from './schema-participants.ts';
 import type { WriterJob } from './writer-session.ts';
 
 /** Requests about running instances and their statements. The leader's memory has the answer. */
-type InMemory = SchemaRequest<'presence' | 'statements' | 'sent'>;
+const IN_MEMORY = ['presence', 'statements', 'sent', 'heartbeat', 'disconnected'] as const;
+type InMemory = SchemaRequest<(typeof IN_MEMORY)[number]>;
 type Single = Exclude<SchemaRequest, InMemory | SchemaRequest<'end'>>;
 /** Requests that change the stored migration state of one namespace (a set of migrations) in a short transaction. */
 type RecordChange = SchemaRequest<'control' | 'baseline' | 'task' | 'failed' | 'tried' | 'undo'>;
@@ -60,7 +62,7 @@ export class MigrationExecutor {
     }
     if (request.op === 'end') return this.#end(job, database, request.run);
     // These requests bypass the write queue.
-    if (request.op === 'presence' || request.op === 'statements' || request.op === 'sent') {
+    if (isInMemory(request)) {
       return this.#respond(job, answerFromMemory(this.#participants, database.name, request));
     }
     if (job.session.ownConnection !== undefined) {
@@ -85,6 +87,7 @@ export class MigrationExecutor {
         return state.fail(job, explain(job, connection, state, error));
       }
       const reason = reasonOf(work, request, error);
+      logFailure(work, request.name, reason);
       if (op !== 'begin') noteFailure(work, request, error, reason, op === 'batch');
       return state.fail(job, reason);
     } finally {
@@ -143,21 +146,46 @@ export class MigrationExecutor {
   }
 }
 
+/** Has the node log a migration that has failed. One that only has to wait is not logged. */
+function logFailure(
+  { state, database }: SchemaWork,
+  name: string,
+  { code, message }: Pick<RequestFailure, 'code' | 'message'>,
+): void {
+  if (!MIGRATION_FAILURES.has(code)) return;
+  state.port.post({ kind: 'migration-failed', database: database.name, name, reason: message });
+}
+
+function isInMemory(request: SchemaRequest): request is InMemory {
+  return IN_MEMORY.some((op) => op === request.op);
+}
+
 function answerFromMemory(
   participants: SchemaParticipants,
   database: string,
   request: InMemory,
 ): object {
-  if (request.op === 'presence') return participants.report(database);
-  if (request.op === 'sent') {
-    const { participant, declaration, statements } = request;
-    participants.statements.add(database, participant, declaration, statements);
-    return {};
+  switch (request.op) {
+    case 'presence':
+      return participants.report(database);
+    case 'heartbeat':
+      participants.recordHeartbeat(request.id);
+      return {};
+    case 'disconnected':
+      participants.recordDisconnection(request.id);
+      return {};
+    case 'sent': {
+      const { participant, declaration, statements } = request;
+      participants.statements.add(database, participant, declaration, statements);
+      return {};
+    }
+    case 'statements': {
+      const { short, long } = splitByLength(
+        participants.statements.of(database, participants.presence()),
+      );
+      return { statements: short, long };
+    }
   }
-  const { short, long } = splitByLength(
-    participants.statements.of(database, participants.presence()),
-  );
-  return { statements: short, long };
 }
 
 function perform(work: SchemaWork, request: Single): object {
@@ -249,6 +277,7 @@ function changeRecord(work: SchemaWork, store: SchemaStore, request: RecordChang
     case 'failed': {
       const entry = store.registered(request.manifest).entry(request.name);
       if (entry !== undefined) recordFailure(store, entry, request, nowMs);
+      logFailure(work, request.name, { code: 'MIGRATION_FAILED', message: request.reason });
       return { noted: entry !== undefined };
     }
     case 'tried': {

@@ -1,5 +1,10 @@
 import { LIMITS, matchesDatabase } from '../../../common/base/index.ts';
-import { type Presence, presenceOf, SILENT_MS } from '../../../common/migration-rules/index.ts';
+import {
+  type Presence,
+  presenceOf,
+  RECONNECT_MS,
+  SILENT_MS,
+} from '../../../common/migration-rules/index.ts';
 import type { MachineState } from './machine-state.ts';
 import { ReportedStatements } from './reported-statements.ts';
 
@@ -11,6 +16,8 @@ export class SchemaParticipants {
   readonly #state: MachineState;
   /** Time at which each running instance last contacted this leader. */
   readonly #lastContact = new Map<string, number>();
+  /** Those of these instances whose heartbeats arrive over a connection that is still open. */
+  readonly #connected = new Set<string>();
   readonly statements: ReportedStatements;
   /** For each template database, the instances that use it, and the pattern of the databases that follow it. */
   readonly #templates = new Map<string, Map<string, string>>();
@@ -31,7 +38,17 @@ export class SchemaParticipants {
     return {
       ...presenceOf(members.known, clock.wallMs(), (id) => this.#silentMs(id)),
       judges: true,
+      isDisconnected: (id) => !this.#connected.has(id) && this.#silentMs(id) > RECONNECT_MS,
     };
+  }
+
+  recordHeartbeat(id: string): void {
+    this.recordContact(id);
+    this.#connected.add(id);
+  }
+
+  recordDisconnection(id: string): void {
+    this.#connected.delete(id);
   }
 
   recordContact(id: string): void {
@@ -39,12 +56,15 @@ export class SchemaParticipants {
     if (this.#lastContact.size >= most) {
       // Too many instances are tracked. Drop those whose lease has expired: untracked ones count as silent anyway.
       for (const each of this.#lastContact.keys()) {
-        if (this.#isGone(each)) this.#lastContact.delete(each);
+        if (!this.#isGone(each)) continue;
+        this.#lastContact.delete(each);
+        this.#connected.delete(each);
       }
     }
     if (this.#lastContact.size >= most) {
       // Still too many instances: forget them all. Each then counts as just seen, so no migration can run too early.
       this.#lastContact.clear();
+      this.#connected.clear();
       this.#since = this.#state.clock.now();
     }
     this.#lastContact.set(id, this.#state.clock.now());
@@ -61,6 +81,7 @@ export class SchemaParticipants {
     return {
       sinceMs: Math.floor(now - this.#since),
       heard: Array.from(this.#lastContact, ([id, at]) => ({ id, ms: Math.floor(now - at) })),
+      connected: [...this.#connected],
       nowMs: clock.wallMs(),
       members: members.known,
       judges: true,

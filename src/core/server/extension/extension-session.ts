@@ -31,6 +31,7 @@ import {
   type SessionOutput,
   TOO_MANY_CONNECTIONS,
 } from '../session-context.ts';
+import { ConnectedInstances } from './connected-instances.ts';
 import { ExtensionCall, STOPPING } from './extension-call.ts';
 
 type Request<T extends ReceivedRequest['type']> = Extract<ReceivedRequest, { readonly type: T }>;
@@ -71,6 +72,7 @@ export class ExtensionSession {
    * the same names for renamed tables and columns as the client's statements (M24).
    */
   readonly #declarations = new Map<string, string>();
+  readonly #instances: ConnectedInstances;
   #unansweredBytes = 0;
   #arrivals = 0;
   nodeId = 0n;
@@ -85,6 +87,7 @@ export class ExtensionSession {
   constructor(context: SessionContext, output: SessionOutput) {
     this.#context = context;
     this.output = output;
+    this.#instances = new ConnectedInstances(context);
     this.#requestsMax = Math.max(2, context.limits.requestsInFlightPerConnection);
   }
 
@@ -164,6 +167,7 @@ export class ExtensionSession {
     for (const call of this.#unanswered.values()) if (call.stream === 0) call.cancel();
     this.#streams.clear();
     this.#unanswered.clear();
+    this.#instances.close();
   }
 
   #send(response: ExtensionResponse): void {
@@ -309,6 +313,7 @@ export class ExtensionSession {
       if (this.#declarations.size >= DECLARATIONS_MAX) this.#declarations.clear();
       this.#declarations.set(database, declaration);
     }
+    if (work.action === 'schema') this.#instances.note(database, work.json);
     if (work.action === 'script' && work.parameters.kind === 'named') {
       this.#refuse(
         run,

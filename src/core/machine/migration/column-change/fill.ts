@@ -84,25 +84,6 @@ function endFill(sql: SchemaSql, change: OpenChange): void {
   ]);
 }
 
-/**
- * Tries the fill on every row and keeps nothing, so it needs little memory however large the table is. Call it outside a
- * transaction. It yields after each `rows` rows. Throws PRECHECK_FAILED.
- */
-export function* tryAllValues(
-  sql: SchemaSql,
-  change: OpenChange,
-  rows: number,
-): Generator<undefined, void> {
-  const rowids = `select rowid as id from ${quoteIdentifier(change.table)} where rowid > ?1 order by rowid limit ?2`;
-  for (let after: Value = Number.NEGATIVE_INFINITY; ; yield) {
-    const upto: Value =
-      sql.first(`select max(id) from (${rowids})`, after, Math.max(1, rows))?.[0] ?? null;
-    if (upto === null) return;
-    sql.transaction(() => fillRange(sql, change, after, upto), false);
-    after = upto;
-  }
-}
-
 /** The new columns of an unfilled row have their defaults: the triggers restore these when the row becomes stale. */
 function isUnfilled(change: OpenChange): string {
   if (change.kind === 'require') return `${quoteIdentifier(change.old[0])} is null`;

@@ -1,0 +1,38 @@
+import { heartbeatSender } from '../../../common/migration-rules/index.ts';
+import type { AnswerSink } from '../../node/index.ts';
+import { requestWithoutLimits, type SessionContext } from '../session-context.ts';
+
+const NO_ANSWER: AnswerSink = { rows: () => undefined, end: () => undefined };
+
+/** The instances that send heartbeats over one connection. Migrations stop waiting for them soon after it closes. */
+export class ConnectedInstances {
+  readonly #context: SessionContext;
+  /** The database of each instance, by its id. */
+  readonly #databases = new Map<string, string>();
+
+  constructor(context: SessionContext) {
+    this.#context = context;
+  }
+
+  /** Call this with each schema request. */
+  note(database: string, json: string): void {
+    const id = heartbeatSender(json);
+    if (id === undefined) return;
+    // Those that still run are back with their next heartbeat.
+    if (this.#databases.size >= this.#context.limits.schemaClients) this.#databases.clear();
+    this.#databases.set(id, database);
+  }
+
+  /** Reports that the connection has closed. If that fails, the instances count until their lease ends. */
+  close(): void {
+    const { services } = this.#context;
+    for (const [id, database] of services.isLeader() ? this.#databases : []) {
+      const work = { action: 'schema', json: JSON.stringify({ op: 'disconnected', id }) } as const;
+      services.execute(
+        requestWithoutLimits(database, work, 'extension', 'linearizable'),
+        NO_ANSWER,
+      );
+    }
+    this.#databases.clear();
+  }
+}

@@ -1,0 +1,89 @@
+import { expect, test } from 'vitest';
+import type { World } from '../../../proof/sim/world/world.ts';
+import { Copy, story, until } from '../../../test/support/migrations/copies.ts';
+import { must } from '../../common/base/index.ts';
+import { codeMigration, defineMigrations, operate, sqlMigration } from '../index.ts';
+
+const USER = sqlMigration('0001_user', 'create table user (email text, old text)');
+const DROP = sqlMigration('0002_drop', 'alter table user drop old');
+const UNIQUE = 'create unique index user_email on user (email)';
+const DUPLICATES = "insert into user (email) values ('a'), ('a')";
+const R1 = defineMigrations({ entries: [USER] });
+const R2 = defineMigrations({ entries: [USER, DROP] });
+const R3 = defineMigrations({ entries: [USER, DROP, sqlMigration('0003_email', UNIQUE)] });
+
+async function oldInstance(world: World, database = 'app'): Promise<Copy> {
+  const old = new Copy(world, 'old', R1, {}, 'client', database);
+  await old.schema.ready();
+  return old;
+}
+
+function untilReason(world: World, { schema }: Copy, text: string): Promise<void> {
+  return until(world, text, () => schema.readiness.reason.includes(text));
+}
+
+function isolate({ network }: World, host: string): void {
+  network.blackhole((from, to) => from === host || to === host);
+}
+
+test.each([
+  { old: 'has ended', elects: false, state: 'serving' },
+  { old: 'has ended', elects: true, state: 'serving' },
+  { old: 'runs', elects: true, state: 'waiting' },
+  { old: 'is silent', elects: false, state: 'waiting' },
+])('if the old client $old (election: $elects), the new one is $state', ({ old, elects, state }) =>
+  story(51, async (world) => {
+    await oldInstance(world);
+    const next = new Copy(world, 'new', R2);
+    await untilReason(world, next, 'replication included');
+    if (old === 'has ended') world.network.kill('app-old');
+    if (old !== 'runs') isolate(world, 'app-old');
+    if (elects) {
+      const leader = must(world.fleet.leader);
+      isolate(world, leader.address);
+      await until(world, 'an election', () => (world.fleet.leader ?? leader) !== leader);
+    }
+    await world.sleep(state === 'serving' ? 8_000 : 15_000);
+    expect(next.schema.readiness.state).toBe(state);
+  }),
+);
+
+test('the policy excludes older instances only after the dry run has passed', () =>
+  story(52, async (world) => {
+    const { database } = await oldInstance(world);
+    await database.execute(DUPLICATES);
+    const then = 'exclude';
+    const next = new Copy(world, 'new', R3, {
+      policy: { lagging: { waitMs: 1, then } },
+    });
+    await untilReason(world, next, 'UNIQUE constraint failed');
+    await world.sleep(3_000);
+    await database.execute('delete from user');
+    await next.schema.ready();
+    await expect(database.execute(DUPLICATES)).rejects.toMatchObject({ code: 'SCHEMA_FENCED' });
+  }));
+
+test('a dry run that cannot finish has not passed, unless an operator skips it', () =>
+  story(53, async (world) => {
+    const { database } = await oldInstance(world);
+    const code = codeMigration('0002_code', { revision: 1, run: () => Promise.resolve() });
+    const next = new Copy(world, 'new', defineMigrations({ entries: [USER, code] }));
+    await untilReason(world, next, 'quorate migrate skip-dry-run 0002_code');
+    expect(next.schema.readiness.state).toBe('not-ready');
+    const decision = { namespace: 'app', value: code.name, by: 'operator', reason: '' };
+    await operate(database, { action: 'skip-dry-run', ...decision });
+    await until(world, 'readiness', () => next.schema.readiness.state === 'waiting');
+  }));
+
+test('with tenants, a release is ready only once its dry run has passed on all of them', () =>
+  story(54, async (world) => {
+    await oldInstance(world);
+    await oldInstance(world, 'tenant-1');
+    const { database } = await oldInstance(world, 'tenant-2');
+    await database.execute(DUPLICATES);
+    const next = new Copy(world, 'new', R3, { databases: 'tenant-*' });
+    await untilReason(world, next, 'database tenant-2: 0003_email');
+    expect(next.schema.readiness.state).toBe('not-ready');
+    await database.execute('delete from user');
+    await until(world, 'readiness', () => next.schema.readiness.state === 'waiting');
+  }));
