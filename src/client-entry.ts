@@ -39,6 +39,7 @@ export type {
   LatencyHistogram,
   NodeProfile,
   ProfileReport,
+  SpaceReport,
   WorkProgress,
 } from './common/metrics/public.ts';
 export type { TlsOptions } from './common/platform/public.ts';

@@ -33,6 +33,10 @@ groups:
         expr: quorate_disk_free_bytes < 0.1 * quorate_disk_bytes and quorate_disk_free_bytes < clamp_min(quorate_log_bytes, 2 ^ 30)
         for: 1m
         annotations: { summary: '{{ $labels.instance }} is low on disk space', see: 'repair.md#a-full-disk' }
+      - alert: QuorateDataLimitNear
+        expr: quorate_data_available_bytes < 0.15 * quorate_disk_free_bytes
+        for: 1m
+        annotations: { summary: 'little more data fits on {{ $labels.instance }}', see: 'repair.md#a-full-disk' }
       - alert: QuorateLeaderChanges
         expr: changes(quorate_raft_term[15m]) > 4
         annotations: { summary: 'leader elections are frequent: a disk, a CPU or the network may be slow', see: 'operating.md#checking-cluster-health' }

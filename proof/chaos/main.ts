@@ -19,7 +19,7 @@ function say(text: string): void {
 
 async function random(options: ChaosOptions): Promise<boolean> {
   const { seed, nodes, cNodes, faults } = options;
-  const withDisks = faults.has('disk');
+  const withDisks = faults.has('disk') || faults.has('outgrow');
   if (withDisks && !canMount()) say('no disk is filled: that needs root and mount');
   const stage = Stage.make({
     ...options,

@@ -9,15 +9,15 @@ Real node processes, each link through a proxy, faults of all kinds under load, 
   --minutes M       length of the run under faults (default 5); or --seconds S
   --seed N          of the schedule of faults (default: drawn, and printed)
   --nodes N         3 to 7 (default 3)
-  --faults LIST     of ${FAULT_NAMES.join(', ')} (default: all; with C nodes all but disk);
+  --faults LIST     of ${FAULT_NAMES.join(', ')} (default: all; with C nodes all but disk and outgrow);
                     none: no faults, and every client must be answered all the time
   --clients KIND    usual (default); bad: beside the usual clients others that hold connections, never end or read
                     what they began, and write values of many megabytes; or pipelined: each node is embedded in an
                     application, which runs bursts of pipelined transactions beside the usual clients
   --threads MODE    threads (default) or inline: everything of a node on one thread
   --c-nodes K       so many of the nodes are of C dqlite; needs Debian's libdqlite-dev and gcc
-  --disk-megabytes  size of the small disk of each node (default 96, with C nodes or bad clients 512), which also decides
-                    how large the database is; needs root, else no disk is filled
+  --disk-megabytes  size of the small disk of each node (default 96 plus 40 a minute, with C nodes or bad clients at least 512),
+                    which also decides how large the database is; needs root, else no disk is filled
   --directed [CASE] the directed cases instead, or one of them
   --signals LIST    instead, compare status, /serving and /readyz of three nodes with what is so, under silent faults;
                     all, or the rounds whose names contain one of these words, such as disk,narrow-leader/busy; needs gcc
@@ -91,10 +91,13 @@ export function parseOptions(args: readonly string[], drawnSeed: number): ChaosO
   // After a full disk, a node of C dqlite answers SQLITE_NOMEM until it is restarted.
   const all = Object.values(FAULT_GROUPS)
     .flatMap((group) => Object.keys(group))
-    .filter((fault) => cNodes === 0 || fault !== 'disk');
+    .filter((fault) => cNodes === 0 || (fault !== 'disk' && fault !== 'outgrow'));
+  const milliseconds = seconds === undefined ? (minutes ?? 5) * 60_000 : seconds * 1_000;
+  const baseMegabytes =
+    cNodes === 0 && clients !== 'bad' ? SMALL_DISK_MEGABYTES : ROOMY_DISK_MEGABYTES;
   return {
     help: values.help === true,
-    milliseconds: seconds === undefined ? (minutes ?? 5) * 60_000 : seconds * 1_000,
+    milliseconds,
     seed: count('--seed', values.seed, 0, 2 ** 32 - 1) ?? drawnSeed,
     nodes,
     cNodes,
@@ -104,7 +107,10 @@ export function parseOptions(args: readonly string[], drawnSeed: number): ChaosO
     threads: threads === 'threads',
     diskMegabytes:
       count('--disk-megabytes', values['disk-megabytes'], 48, 4_096) ??
-      (cNodes === 0 && clients !== 'bad' ? SMALL_DISK_MEGABYTES : ROOMY_DISK_MEGABYTES),
+      Math.max(
+        baseMegabytes,
+        SMALL_DISK_MEGABYTES + Math.ceil((MEGABYTES_PER_MINUTE * milliseconds) / 60_000),
+      ),
     directed: values.directed === true ? (directedCase ?? '') : undefined,
     signals: values.signals?.split(',').flatMap(chooseRounds),
     lie: chooseLie(values.lie),
@@ -118,6 +124,8 @@ export function parseOptions(args: readonly string[], drawnSeed: number): ChaosO
  */
 const SMALL_DISK_MEGABYTES = 96;
 const ROOMY_DISK_MEGABYTES = 512;
+/** The load adds about 7 MB a minute, which the checkers need until the end. */
+const MEGABYTES_PER_MINUTE = 40;
 
 function chooseRounds(word: string): readonly Round[] {
   const rounds = ROUNDS.filter((round) => word === 'all' || roundName(round).includes(word));

@@ -5,14 +5,13 @@ import { eventually } from './waiting.ts';
 /** A node reads all pages for its digest. */
 const CALL_MS = 30_000;
 
-/** Ends all faults: stopped processes run, cut links work, disks have room for all that the load has written. */
+/** Ends all faults: stopped processes run, cut links work, disks hold only the nodes' files. */
 export async function restore(fleet: Fleet): Promise<void> {
   fleet.links.heal();
   for (const machine of fleet.machines) {
     machine.process.resume();
     machine.stallingDisk?.release();
     machine.disk?.relieve();
-    machine.disk?.enlarge();
     // C 1.11 may accept requests and answer none until it is restarted.
     if (machine.kind === 'c') await machine.process.stop('SIGKILL');
   }

@@ -3,6 +3,12 @@
 /** @type {import('./catalogue.js').Mutant[]} */
 export const space = [
   {
+    name: 'no-space-kept-for-a-snapshot',
+    rule: 'N10',
+    patches: [['core/node/snapshots/policy.ts', 'forCopies / 3', 'forCopies / 2']],
+    directed: ['core/node/disk-space.long.test.ts', 'no disk ever runs full'],
+  },
+  {
     name: 'dirty-pages-ignored',
     rule: 'N9',
     patches: [
@@ -37,7 +43,7 @@ export const space = [
   {
     name: 'directory-budget-ignored',
     rule: 'N9',
-    patches: [['core/node/snapshots/policy.ts', 'spare < share;', 'false;']],
+    patches: [['core/node/snapshots/policy.ts', 'spare < share ||', '']],
     directed: ['core/node/directory-size.long.test.ts', 'within the formula'],
   },
   {

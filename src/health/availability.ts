@@ -92,6 +92,10 @@ export function availabilityOf(
       `THE LEADER IS NOT HEALTHY (${unhealthyLeader.address}), so reads and writes may have to wait until it has recovered or handed over: ${storing} of ${voters.length} voters are healthy`,
     );
   }
+  if (context.leader.state?.space?.refusesWrites === true) {
+    const summary = `WRITES THAT ADD DATA ARE REFUSED, because the disks are too full: delete some data, or enlarge the disks. Reads, DELETE and DROP still work; ${storing} of ${voters.length} voters are healthy`;
+    return { ...nothingWorks(summary), reads: true };
+  }
   const works = { reads: true, writes: true, ok: storing === voters.length };
   if (voters.length === 1) {
     const summary =

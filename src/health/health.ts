@@ -180,7 +180,9 @@ function minorProblems(state: NodeStatusReport, context: HealthContext): string 
   // Ignore this member's backup error if another member has made a newer backup. Its next attempt clears the error.
   const isSuperseded = last < context.lastBackup;
   const problems = [
-    ...resourceWarnings(state).map(({ text }) => text),
+    ...resourceWarnings(state).map(({ text, amount }) =>
+      amount === undefined ? text : `${text}. It has ${amount}`,
+    ),
     ...clockSkewProblem(state, context.leader?.state),
     ...(state.bootstrap?.held ? [`is waiting for its peers: ${state.bootstrap.held}`] : []),
     ...readinessProblem(state),

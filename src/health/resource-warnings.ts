@@ -1,5 +1,5 @@
 import type { NodeStatusReport } from '../client/index.ts';
-import type { LogLevel } from '../common/base/index.ts';
+import { type LogLevel, sizeText } from '../common/base/index.ts';
 import type { ProfileReport } from '../common/metrics/index.ts';
 
 const DAY_MS = 86_400_000;
@@ -11,25 +11,33 @@ const EXPIRY_WARNING_MS = 30 * DAY_MS;
  */
 const FREE_FRACTION = 0.1;
 const FREE_BYTES = 2 ** 30;
+/** It is also short once less than this part of its limit on data is available. */
+const AVAILABLE_FRACTION = 0.2;
 
 /** A problem that stops a node now or soon. `text` is a sentence without its subject, such as "is low on disk space". */
 export interface ResourceWarning {
   readonly level: LogLevel;
   readonly text: string;
+  /** A figure that changes all the time. It is kept apart, so that the warning is not logged again for each value. */
+  readonly amount?: string | undefined;
 }
 
 export function resourceWarnings({
   logBytes,
   profile,
-}: Pick<NodeStatusReport, 'logBytes' | 'profile'>): readonly ResourceWarning[] {
+  space,
+}: Pick<NodeStatusReport, 'logBytes' | 'profile' | 'space'>): readonly ResourceWarning[] {
   if (profile === undefined) return [];
   const certificate = [...certificateWarnings(profile), ...reloadWarnings(profile)];
   const { freeBytes = Number.POSITIVE_INFINITY, diskBytes = 0 } = profile;
   const isShort = freeBytes < Math.min(diskBytes * FREE_FRACTION, Math.max(FREE_BYTES, logBytes));
-  if (!isShort) return certificate;
+  const isNearLimit =
+    space !== undefined && space.availableBytes < space.limitBytes * AVAILABLE_FRACTION;
+  if (!isShort && !isNearLimit) return certificate;
   const text =
-    'is low on disk space, and cannot store writes once the disk is full: free some space outside its data directory, or enlarge its volume';
-  return [{ level: 'warn', text }, ...certificate];
+    'is low on disk space: delete some data, free some space outside its data directory, or enlarge its volume';
+  const amount = space && `space for ${sizeText(space.availableBytes)} of further data`;
+  return [{ level: 'warn', text, amount }, ...certificate];
 }
 
 function reloadWarnings({ credentialsProblem }: ProfileReport): readonly ResourceWarning[] {

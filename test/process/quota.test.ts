@@ -1,3 +1,4 @@
+import { execFileSync, spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -158,4 +159,36 @@ test('a migration that would exceed the quota fails whole', async () => {
   const other = CLIENTS.connect('migrated');
   expect(await other.query("select 1 from sqlite_schema where name = 't'")).toEqual([]);
   await other.close();
+});
+
+test('a disk that is too full refuses every kind of write like a quota (N10)', async (context) => {
+  const dir = mkdtempSync(join(root, 'small-'));
+  const { status } = spawnSync('mount', ['-t', 'tmpfs', '-o', 'size=48m', 'tmpfs', dir]);
+  context.skip(status !== 0, 'mounting a small disk needs root');
+  context.onTestFinished(() => void execFileSync('umount', ['-l', dir]));
+  const node = await startNode({ dir, address: `127.0.0.1:${await freePort()}` });
+  context.onTestFinished(() => node.close());
+  const full = { ...FULL, message: expect.stringContaining('disks are too full') };
+  const cases = [
+    ...Object.values(WRITES).map((write) => ({ write, pipelined: false })),
+    { write: WRITES.transaction, pipelined: true },
+  ];
+  for (const { write, pipelined } of cases) {
+    const db = node.database('small', { pipelined });
+    await db.execute('create table t (x)');
+    let written = 0;
+    const fill = async () => {
+      for (; written < 1_000; written++) await write(db);
+    };
+    const writers = Array.from({ length: pipelined ? 8 : 1 }, fill);
+    await Promise.all(writers.map((writer) => expect(writer).rejects.toMatchObject(full)));
+    expect(await rowsOf(db)).toBe(2 * written);
+    const { space } = await node.status();
+    expect(space?.refusesWrites).toBe(true);
+    expect((4096 * (await pagesOf(db))) / Number(space?.limitBytes)).toBeLessThan(1.1);
+    await expect(db.copyTo('copy')).rejects.toMatchObject(full);
+    await db.execute('drop table t');
+    await db.execute('vacuum');
+    await db.close();
+  }
 });

@@ -49,12 +49,3 @@ export async function victims(context: FaultContext): Promise<Machine[]> {
 export function names(machines: readonly Machine[]): string {
   return machines.map(({ name }) => name).join(' ');
 }
-
-/** Does what a node's warning about disk space asks of an operator. */
-export function enlargeOutgrown(context: FaultContext, machines: readonly Machine[]): void {
-  for (const { name, disk } of machines) {
-    if (disk?.isOutgrown !== true) continue;
-    context.note(`the disk of ${name} is enlarged`);
-    disk.enlarge();
-  }
-}

@@ -1,6 +1,7 @@
 import type { Fault } from './fault.ts';
 import { leave, replace, role, transfer } from './member-faults.ts';
 import { halfOpen, partition, reset, slow } from './network-faults.ts';
+import { outgrow } from './outgrow.ts';
 import { fillDisk, freeze, kill, terminate } from './process-faults.ts';
 
 /**
@@ -15,6 +16,7 @@ export const FAULT_GROUPS: Readonly<Record<string, Readonly<Record<string, Fault
     terminate,
     'half-open': halfOpen,
     disk: fillDisk,
+    outgrow,
     replace,
     leave,
     role,

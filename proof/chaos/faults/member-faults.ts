@@ -1,7 +1,7 @@
 import { type Member, QuorateError, type Role } from '../../../src/common/base/index.ts';
 import type { Machine } from '../cluster/machine.ts';
 import { eventually } from '../waiting.ts';
-import { enlargeOutgrown, type Fault, type FaultContext, shuffled } from './fault.ts';
+import { type Fault, type FaultContext, shuffled } from './fault.ts';
 
 const CALL_MS = 5_000;
 const REPLACE_LIMIT_MS = 60_000;
@@ -86,8 +86,6 @@ export const leave: Fault = async (context) => {
  */
 async function comeBack(context: FaultContext, machine: Machine): Promise<void> {
   const { fleet } = context;
-  // A change of the members is a write, which needs free space on the other machines.
-  enlargeOutgrown(context, fleet.machines);
   if (fleet.manual) {
     if (!(await fleet.expel(machine))) {
       // An empty machine must not run under the id of a member.
@@ -103,7 +101,6 @@ async function comeBack(context: FaultContext, machine: Machine): Promise<void> 
   const former = await formerId(context, machine);
   if (!(await fleet.start(machine))) fleet.report(`${machine.name} did not start empty`);
   await eventually(`${machine.name} to be a new member`, REPLACE_LIMIT_MS, async () => {
-    enlargeOutgrown(context, fleet.machines);
     const member = await fleet.memberOf(machine);
     return member !== undefined && member.id !== former && member.role !== 'spare';
   });

@@ -1,5 +1,5 @@
 import type { Machine } from '../cluster/machine.ts';
-import { enlargeOutgrown, type Fault, type FaultContext, names, victims } from './fault.ts';
+import { type Fault, type FaultContext, names, victims } from './fault.ts';
 
 /** Runs kill -9, and starts the node on the same directory. */
 export const kill: Fault = (context) => down(context, 'SIGKILL');
@@ -65,7 +65,6 @@ export const fillDisk: Fault = async (context) => {
   return async () => {
     context.note(`room on the disk of ${names(machines)}`);
     for (const { disk } of machines) disk?.relieve();
-    enlargeOutgrown(context, machines);
     await Promise.all(machines.map((machine) => startAgain(context, machine)));
   };
 };

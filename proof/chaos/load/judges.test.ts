@@ -91,7 +91,7 @@ describe('options', () => {
     expect(parseOptions(['--seconds', '25'], 7).milliseconds).toBe(25_000);
     expect([...parseOptions(['--faults', 'kill, pause'], 7).faults]).toEqual(['kill', 'pause']);
     expect(parseOptions(['--faults', 'none'], 7).faults.size).toBe(0);
-    expect(parseOptions([], 7)).toMatchObject({ badClients: false, diskMegabytes: 96 });
+    expect(parseOptions([], 7)).toMatchObject({ badClients: false, diskMegabytes: 296 });
     expect(parseOptions(['--clients', 'bad'], 7)).toMatchObject({
       badClients: true,
       diskMegabytes: 512,

@@ -24,6 +24,7 @@ const EXPECTED: ReadonlySet<string> = new Set([
 /** Whether faults may cause an error. */
 export function isExpected(error: unknown): error is QuorateError {
   if (!(error instanceof QuorateError)) return false;
+  if (error.code === 'SQLITE_FULL') return error.message.includes('disks are too full');
   // With a server that was slow to answer Hello the client speaks plain dqlite, which has no other code for a write
   // with an unknown outcome.
   return EXPECTED.has(error.code) || (error.code === 'SQLITE_IOERR' && error.outcome === 'unknown');

@@ -50,8 +50,8 @@ export function watchResources(
     // A cleared `diskFull` is not enough: a small write such as a vote clears it while log writes would still fail.
     else if (freeBytes >= USABLE_BYTES)
       full.resolved('the disk has free space again: this node has resumed storing writes');
-    for (const { level, text } of resourceWarnings(status)) {
-      upcoming.log(`this node ${text}`, undefined, level);
+    for (const { level, text, amount } of resourceWarnings(status)) {
+      upcoming.log(`this node ${text}`, amount === undefined ? undefined : { amount }, level);
     }
     timer = clock.after(EVERY_MS, () => void check());
   };

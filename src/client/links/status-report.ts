@@ -80,6 +80,14 @@ const STATUS = objectOf({
   databases: listOf(text()),
   quarantined: flag,
   diskFull: optional(flag, false),
+  space: optional(
+    objectOf({
+      limitBytes: count,
+      workingBytes: count,
+      availableBytes: count,
+      refusesWrites: flag,
+    }),
+  ),
   health: optional(HEALTH_EVIDENCE),
   unreachableVoters: optional(listOf(id)),
   counters: recordOf(count),

@@ -8,7 +8,12 @@ import type {
   Role,
   Term,
 } from '../../common/base/public.ts';
-import type { BootstrapReport, ProfileReport, WorkProgress } from '../../common/metrics/public.ts';
+import type {
+  BootstrapReport,
+  ProfileReport,
+  SpaceReport,
+  WorkProgress,
+} from '../../common/metrics/public.ts';
 
 /** Progress of a follower, as its leader sees it. */
 export interface FollowerReport {
@@ -44,6 +49,8 @@ export interface NodeStatusReport {
   readonly quarantined: boolean;
   /** True if the node's disk is full, so it stores no writes. Nodes of earlier releases do not report this. */
   readonly diskFull: boolean;
+  /** Missing if the disk cannot be measured, and in earlier releases. */
+  readonly space?: SpaceReport | undefined;
   /** Recent evidence that the node makes progress. Nodes of earlier releases do not report it. */
   readonly health?: HealthEvidence | undefined;
   /** On a follower: the voters that answer the leader but not this node, which would hinder an election. */

@@ -169,6 +169,10 @@ function ofLog({ log }: NodeMeasurements): Metrics {
       log?.freeBytes,
     ],
     quorate_disk_bytes: ['Total size of the disk that holds the data directory.', log?.diskBytes],
+    quorate_data_available_bytes: [
+      'How much more data fits on the disk of this node.',
+      log?.availableBytes,
+    ],
     quorate_log_syncs_total: ['Number of times that the Raft log was synced to disk.', log?.syncs],
     quorate_log_entries_written_total: [
       'Number of entries written to the Raft log.',

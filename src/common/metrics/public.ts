@@ -78,6 +78,17 @@ export interface ProfileReport extends NodeProfile {
   readonly commits: LatencyHistogram;
 }
 
+/** How much data a node's disk can hold. That is about a third of its space, since snapshots need the rest. */
+export interface SpaceReport {
+  /** The largest total size of the databases, and the space that is then left for the log. */
+  readonly limitBytes: number;
+  readonly workingBytes: number;
+  /** How much more data fits, including the free pages inside the databases. */
+  readonly availableBytes: number;
+  /** True on a leader that refuses writes which add data, because they would not fit on a majority of the voters. */
+  readonly refusesWrites: boolean;
+}
+
 /** What a node with the option `peers` tells the others while they bootstrap their cluster. */
 export interface BootstrapReport {
   readonly peers: readonly string[];
@@ -146,6 +157,8 @@ export interface LogMeasurements {
   /** Free bytes on the log's disk, and the size of that disk; missing while unknown. */
   readonly freeBytes?: number | undefined;
   readonly diskBytes?: number | undefined;
+  /** See `SpaceReport.availableBytes`. */
+  readonly availableBytes?: number | undefined;
   readonly syncs: number;
   readonly entriesWritten: number;
   readonly writtenBytes: number;

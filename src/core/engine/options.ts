@@ -61,6 +61,15 @@ export interface ConnectionOptions {
   readonly hooks?: ConnectionHooks;
 }
 
+/** What a transaction does to a database, in pages. */
+export interface SizeChange {
+  /** Growth of the database; negative if it shrinks. */
+  readonly added: number;
+  /** Pages that new content takes from the free list; negative if that list grows. */
+  readonly reused: number;
+  readonly written: number;
+}
+
 /**
  * All hooks are optional. They run inside calls of SQLite, so they must not call the connection or the engine, and must
  * not throw.
@@ -71,6 +80,8 @@ export interface ConnectionHooks {
    * to proceed, or a SQLite I/O error code with which the statement then fails (for example 10250, IOERR_NOT_LEADER).
    */
   beforeCommit?(): number;
+  /** Called while a database grows, and before a commit. Return a message to roll back with SQLITE_FULL. */
+  sizeRefused?(change: SizeChange): string | undefined;
   /** Called after a local commit, before replication (COMMIT_PHASETWO). `changed` = whether any page changed. */
   committed?(changed: boolean): void;
   /**

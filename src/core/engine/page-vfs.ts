@@ -1,7 +1,6 @@
 import {
   assert,
   LIMITS,
-  limitNamed,
   must,
   PAGE_SIZE_BYTES,
   QuorateError,
@@ -13,6 +12,7 @@ import { type FileHandle, type FileRefusal, LOCK } from './execution.ts';
 import { OpenFiles } from './open-files.ts';
 import type { EngineOptions } from './options.ts';
 import { registerVfs, VFS_NAME } from './register-vfs.ts';
+import { commitRefusal, growthRefusal } from './size-limits.ts';
 import type { Pointer } from './sqlite-exports.ts';
 import type { SqliteLibrary } from './sqlite-library.ts';
 import { TemporaryFiles } from './temporary-files.ts';
@@ -53,16 +53,6 @@ const TOO_OLD: FileRefusal = {
   codes: [SQLITE.ABORT],
   retryable: true,
 };
-
-function databaseFull(pages: number): FileRefusal {
-  const limit = `its limit of ${pages} pages of 4 KiB (${limitNamed('databasePages')})`;
-  const message =
-    pages === LIMITS.smallDatabasePages
-      ? `the database would exceed 4 GiB. Either that is ${limit}, or a cluster member runs ` +
-        'an older version of Quorate or C dqlite and cannot store more: delete some data, raise the limit, or upgrade all members'
-      : `the database would exceed ${limit}: delete some data, or raise the limit`;
-  return { code: 'SQLITE_FULL', message, codes: [SQLITE.FULL] };
-}
 
 function damaging(problem: string): FileRefusal {
   const message = `the transaction would damage the database: ${problem}`;
@@ -199,9 +189,8 @@ export class PageVfs {
     if (!file.pin?.writes) return SQLITE.IOERR_WRITE;
     const pageNumber = Math.floor(offset / PAGE_SIZE_BYTES) + 1;
     if (count !== PAGE_SIZE_BYTES || offset % PAGE_SIZE_BYTES !== 0) return SQLITE.IOERR_WRITE;
-    if (this.#outgrowsLimit(file, pageNumber)) {
-      return this.#refuse(file, SQLITE.FULL, databaseFull(this.databasePages));
-    }
+    const refusal = growthRefusal(file, pageNumber, this.databasePages);
+    if (refusal !== undefined) return this.#refuse(file, SQLITE.FULL, refusal);
     const store = must(file.store);
     const set = store.writeSet;
     file.dirty = true;
@@ -222,11 +211,6 @@ export class PageVfs {
       for (const i of FORMAT_BYTES) page[i] = 2;
     }
     return SQLITE.OK;
-  }
-
-  /** Whether a size of `pages` is refused. A database that is already above the limit may keep its size, or shrink. */
-  #outgrowsLimit(file: FileHandle, pages: number): boolean {
-    return pages > this.databasePages && pages > must(file.pin).version.pages;
   }
 
   /** Fails a write so that SQLite rolls back, even during a flush, which would leave the transaction open (E5). */
@@ -300,10 +284,8 @@ export class PageVfs {
     if (Math.max(set.numbers.length, growth) > this.transactionPages) {
       return this.#refuse(file, SQLITE.FULL, TOO_LARGE);
     }
-    // The pages of a transaction that began on another thread did not pass through `#write`.
-    if (this.#outgrowsLimit(file, set.pages)) {
-      return this.#refuse(file, SQLITE.FULL, databaseFull(this.databasePages));
-    }
+    const refusal = commitRefusal(file, this.databasePages);
+    if (refusal !== undefined) return this.#refuse(file, SQLITE.FULL, refusal);
     // Check the written pages for corruption, but not the size: SQLite truncates a shrinking database only later.
     const problem = writeProblem(store, false);
     if (problem !== undefined) return this.#refuse(file, SQLITE.IOERR_WRITE, damaging(problem));

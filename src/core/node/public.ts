@@ -9,7 +9,12 @@ import type {
   Role,
   Term,
 } from '../../common/base/public.ts';
-import type { BootstrapReport, ProfileReport, WorkProgress } from '../../common/metrics/public.ts';
+import type {
+  BootstrapReport,
+  ProfileReport,
+  SpaceReport,
+  WorkProgress,
+} from '../../common/metrics/public.ts';
 
 /** The leader, as far as this node knows. */
 export interface LeaderHint {
@@ -53,6 +58,8 @@ export interface NodeStatus extends ProgramReport {
   readonly quarantined: boolean;
   /** True if the disk is full. The node stores no writes until space is free again. */
   readonly diskFull: boolean;
+  /** Missing if the disk cannot be measured, and in earlier releases. */
+  readonly space?: SpaceReport | undefined;
   /** Recent evidence that this node makes progress, from which its health is judged. */
   readonly health: HealthEvidence;
   /** On a follower: the voters that answer the leader but not this node, which would hinder an election. */

@@ -42,6 +42,7 @@ export function nodeReport(
       state: status.diskFull ? 'full' : log.state,
       freeBytes: status.profile?.freeBytes,
       diskBytes: status.profile?.diskBytes,
+      availableBytes: status.space?.availableBytes,
       syncs: log.syncs,
       entriesWritten: log.entriesWritten,
       writtenBytes: log.writtenBytes,

@@ -33,6 +33,7 @@ export function nodeStatus(
     databases: [...parts.databases],
     quarantined: raft.quarantined,
     diskFull: parts.consensus.isDiskFull,
+    space: parts.space.report(),
     health: parts.health.own(),
     unreachableVoters: parts.voterReach.unreachable(),
     counters: { ...parts.counters, syncs: log.syncs, entriesWritten: log.entriesWritten },

@@ -50,6 +50,7 @@ export function measured(more: Partial<NodeMeasurements> = {}): NodeMeasurements
       bytes: 1,
       state: 'ok',
       freeBytes: 1,
+      availableBytes: 1,
       diskBytes: 2,
       syncs: 1,
       entriesWritten: 1,

@@ -72,6 +72,8 @@ export class Process {
   wallOffsetMs = 0;
   /** With SQLite: the pages of the databases. */
   directory: NodeOptions['directory'] | undefined;
+  /** Size of the disk; undefined = the node does not measure its free space. */
+  diskBytes: number | undefined;
   /** For how long each of the next requests keeps the SQL thread busy. */
   readonly statementMs: number[] = [];
   readonly events: NodeEvent[] = [];
@@ -190,6 +192,10 @@ export class Cluster {
           snapshot: this.snapshot,
           limits: this.limits,
           segmentBytes: 64 * 1024,
+          freeDiskBytes:
+            process.diskBytes === undefined
+              ? undefined
+              : async () => Math.max(0, (process.diskBytes ?? 0) - process.disk.usedBytes),
           recorder,
         },
         found,

@@ -219,6 +219,8 @@ export class SqlGuard<S extends SqlSession = SqlSession> {
     const { isDml, kind, target } = classify(statement.sql);
     const dml = isDml && !statement.readonly;
     request.isSureToFinish = MAINTENANCE.has(kind) || target?.type === 'index';
+    session.hasDeleted =
+      kind === 'delete' || kind === 'drop' || (session.hasDeleted && !connection.autocommit);
     let failedAtWork = false;
     try {
       cursor.bind(statement);

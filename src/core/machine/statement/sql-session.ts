@@ -9,6 +9,8 @@ export abstract class SqlSession {
   readonly counters = freshCounters();
   /** True if an explicit transaction is open. */
   inTransaction = false;
+  /** True if the running statement or its transaction has a DELETE or DROP, for which a full disk keeps a reserve. */
+  hasDeleted = false;
   /** The database version that the open transaction reads; undefined until its first statement that reads data. */
   base: Observed | undefined;
   /** Time on the clock at which the open transaction must end. */

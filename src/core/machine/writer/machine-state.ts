@@ -11,6 +11,7 @@ import { type LoopOptions, RequestLoop } from '../statement/request-loop.ts';
 import { type DirectoryMessage, StoreDirectory } from '../store-directory.ts';
 import { type DatabaseHost, MachineDatabase } from './machine-database.ts';
 import { Members } from './members.ts';
+import { SpaceLimit } from './space-limit.ts';
 import { type WriterJob, WriterSession } from './writer-session.ts';
 
 export interface MachineOptions extends LoopOptions {
@@ -46,6 +47,7 @@ export abstract class MachineState extends RequestLoop<WriterSession> implements
   gateOpen = true;
   draining = false;
   readonly members = new Members(this.limits);
+  readonly space: SpaceLimit;
   /** Raft events, such as commits and leadership changes, that must be handled before the next statement. */
   readonly decisions: Decision[] = [];
   /** Requests that can continue. Some may have ended meanwhile. */
@@ -70,8 +72,10 @@ export abstract class MachineState extends RequestLoop<WriterSession> implements
         port.post(message, transfer);
       },
     };
+    this.space = new SpaceLimit(this.arena.usage, () => port.post({ kind: 'data-refused' }));
     this.hooks = {
       ...this.guard.hooks,
+      sizeRefused: (change) => this.space.refusal(change, this.guard.running),
       definition: (sql) => this.members.definitionRefused(sql),
     };
     this.limitEngine();

@@ -1,4 +1,5 @@
 import {
+  count,
   DecodeError,
   flag,
   HEALTH_EVIDENCE,
@@ -24,6 +25,8 @@ const REPORT = objectOf({
   diskFull: optional(flag),
 });
 
+const SPACE = objectOf({ space: optional(objectOf({ limitBytes: count, workingBytes: count })) });
+
 // An id is a number, or a string if it is large.
 const FOLLOWERS = objectOf({ followers: listOf(objectOf({ id: String, state: text() })) });
 
@@ -33,6 +36,13 @@ export type ReportedHealth = { readonly [K in keyof HealthFacts]?: HealthFacts[K
 /** Asks a Quorate node for its status. The result is empty if the node does not answer. Never rejects. */
 export async function askHealth(target: ProbeTarget): Promise<ReportedHealth> {
   return (await askStatus(target, REPORT)) ?? {};
+}
+
+/** Asks a member how much data its disk can hold; undefined = it does not answer. Never rejects. */
+export function askSpace(
+  target: ProbeTarget,
+): Promise<Partial<ReturnType<typeof SPACE>> | undefined> {
+  return askStatus(target, SPACE);
 }
 
 /** Asks a leader whether a member answers it; undefined = it does not say. Never rejects. */

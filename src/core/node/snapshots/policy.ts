@@ -1,5 +1,6 @@
 import { PAGE_SIZE_BYTES } from '../../../common/base/index.ts';
 import type { DirectoryUsage } from '../../log/index.ts';
+import type { DataLimit } from '../../machine/index.ts';
 import type { SnapshotThresholds } from '../options.ts';
 
 // When checkpoints and snapshots pay, and how much disk space they may take (N9). All functions are pure.
@@ -42,18 +43,35 @@ export interface StorageFacts {
   readonly sinceSnapshot: Backlog;
 }
 
-function configuredWorkingBytes({ thresholds }: StorageFacts): number {
-  return 4 * Math.max(thresholds.logBytes, thresholds.trailingBytes);
+/** Large data needs working space in proportion, or a constant amount of log would cause all of it to be rewritten. */
+function workingBytes({ thresholds, capacityBytes }: StorageFacts, dataBytes: number): number {
+  const configured = 4 * Math.max(thresholds.logBytes, thresholds.trailingBytes);
+  return Math.min(capacityBytes / 6, Math.max(configured, dataBytes / 4));
+}
+
+/** The size within which the directory is kept. */
+function budgetBytes(facts: StorageFacts): number {
+  const { dataBytes, files, capacityBytes } = facts;
+  const besides = workingBytes(facts, dataBytes) + FIXED_SEGMENTS * files.segmentBytes;
+  return Math.min(capacityBytes, 3 * dataBytes + besides);
 }
 
 /**
- * The size within which the directory is kept. Large data needs working space in proportion, or a constant amount of
- * log would cause all of it to be written again.
+ * The most data for which the disk has the whole budget (N10). `savedBytes` is what compression has saved in the last
+ * snapshot; further data is assumed not to compress.
  */
-function budgetBytes(facts: StorageFacts): number {
-  const { dataBytes, files, capacityBytes } = facts;
-  const working = Math.max(configuredWorkingBytes(facts), dataBytes / 4);
-  return Math.min(capacityBytes, 3 * dataBytes + working + FIXED_SEGMENTS * files.segmentBytes);
+export function dataLimit(facts: StorageFacts, savedBytes: number): DataLimit {
+  const { capacityBytes, files, dataBytes, snapshotDataBytes } = facts;
+  const working = workingBytes(facts, capacityBytes / 3.25);
+  // The data that was deleted since may be the part that compressed well.
+  const saved = Math.max(0, savedBytes - Math.max(0, snapshotDataBytes - dataBytes));
+  const forCopies = capacityBytes - working - FIXED_SEGMENTS * files.segmentBytes + 2 * saved;
+  // On a tiny disk, a snapshot borrows the space of the prepared segments.
+  const limit = Math.max(forCopies / 3, capacityBytes / 16);
+  return {
+    dataPages: Math.floor(limit / PAGE_SIZE_BYTES),
+    workingPages: Math.floor(working / PAGE_SIZE_BYTES),
+  };
 }
 
 /** Assumes that nothing in the log since the last snapshot can be compressed. */
@@ -110,7 +128,15 @@ export function isSnapshotDue(facts: StorageFacts): boolean {
   if (spare < 0 && outdatedBytes(facts) > Math.max(2 * share, logBytes)) return false;
   const weight = Math.max(logBytes, entries * ENTRY_BYTES_MIN);
   if (weight >= Math.max(thresholds.logBytes, snapshotDataBytes)) return true;
-  return logBytes >= share / 2 && spare < share;
+  return logBytes >= share / 2 && (spare < share || mayRaiseLimit(facts));
+}
+
+/** Whether the data nears its limit, and only a snapshot can show how well its new part compresses. */
+function mayRaiseLimit(facts: StorageFacts): boolean {
+  const { dataBytes, snapshotDataBytes, files } = facts;
+  if (dataBytes < 1.25 * snapshotDataBytes || !Number.isFinite(facts.capacityBytes)) return false;
+  const { dataPages } = dataLimit(facts, snapshotDataBytes - files.snapshotBytes);
+  return dataBytes > 0.7 * dataPages * PAGE_SIZE_BYTES;
 }
 
 /** Whether so much data is gone that it pays to write the rest again, only to give disk space back. */

@@ -4,6 +4,7 @@ import {
   limitNamed,
   PAGE_SIZE_BYTES,
   QuorateError,
+  SQLITE,
 } from '../../../../common/base/index.ts';
 import type { RestoreGoal, RestoreStep } from '../../../../common/wire/index.ts';
 import type { ForkStore, PageStore } from '../../../pages/index.ts';
@@ -93,12 +94,12 @@ function originalOf({ databases }: MachineParts, name: string): PageStore {
 }
 
 function begin(work: RestoreWork, source: number | PageStore, goal: RestoreGoal): object {
-  const { state, job, database } = work;
+  const { job, database } = work;
   const pages = typeof source === 'number' ? source : source.published.pages;
   const isFullRestore = goal.tables.length === 0;
   checkTarget(database, goal);
   checkSize(pages, isFullRestore ? allowedPages(work) : LIMITS.databasePages);
-  if (isFullRestore) checkWrittenPages(state, pages - database.store.head.pages);
+  if (isFullRestore) checkReplacement(work, pages, pages - database.store.head.pages);
   job.session.dropRestore();
   job.session.restore = new Staging(database.store, source, goal);
   return { pages };
@@ -135,6 +136,18 @@ function checkWrittenPages({ members }: MachineParts, pages: number): void {
     'TX_TOO_LARGE',
     `a restore runs as a single transaction, and ${members.tooLarge}`,
   );
+}
+
+/** Throws unless the database may get the size `pages` in a transaction that writes `written` of them. */
+function checkReplacement({ state, database }: RestoreWork, pages: number, written: number): void {
+  checkWrittenPages(state, written);
+  const refusal = state.space.refusal({
+    added: pages - database.store.head.pages,
+    reused: 0,
+    written,
+  });
+  if (refusal !== undefined)
+    throw new QuorateError('SQLITE_FULL', refusal, { rawCode: SQLITE.FULL });
 }
 
 function commit(work: RestoreWork, staging: Staging): object {
@@ -187,7 +200,7 @@ function replacePages(work: RestoreWork, staging: Staging, fork: ForkStore): obj
   staging.checkUsable();
   const { pages } = fork.head;
   checkSize(pages, allowedPages(work));
-  const admit = (written: number): void => checkWrittenPages(state, written);
+  const admit = (written: number): void => checkReplacement(work, pages, written);
   const changedPages = staging.staged.replace(database.store, fork, admit);
   job.observe(state.committed(database));
   return { pages, changedPages, tables: [], dangling: [] };
