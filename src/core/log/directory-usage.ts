@@ -4,6 +4,8 @@ export interface DirectoryUsage {
   readonly logBytes: number;
   /** The newest snapshot's part of that. */
   readonly snapshotBytes: number;
+  /** The closed segments after the one that is being applied. */
+  readonly unappliedBytes: number;
   /** The snapshot that is being written. */
   readonly unfinishedBytes: number;
   /** The page file, and the part of it that is in use. */

@@ -49,8 +49,6 @@ export interface SnapshotWriter {
   /** Makes the snapshot durable, as the newest one of the directory. Throws DISK_FULL, DISK_FAILED. */
   finish(): Promise<void>;
   abort(): Promise<void>;
-  /** Makes commands wait while more than `bytes` have been appended since the snapshot began, until it ends (L16). */
-  limitAppends(bytes: number): void;
 }
 
 /**
@@ -155,11 +153,23 @@ export class DurableLog {
       logBytes: totalBytes(closed) + openBytes + totalBytes(stored.map(({ file }) => file)),
       snapshotBytes: newest?.file.sizeBytes ?? 0,
       unfinishedBytes: isUnfinished ? writer.sizeBytes : 0,
+      unappliedBytes: totalBytes(
+        closed.slice(closed.findLastIndex(({ last }) => last <= this.applied) + 2),
+      ),
       pageFileBytes: this.pages.fileBytes,
       pageBytes: this.pages.usedBytes,
       tableBytes: this.pages.tableBytes,
       segmentBytes: this.#segmentBytes,
     };
+  }
+
+  get appendedBytes(): number {
+    return this.#segments.appendedBytes;
+  }
+
+  /** Makes commands wait while `appendedBytes` exceeds `bytes` (L16). */
+  limitAppends(bytes: number): void {
+    this.#queue.limitAppends(bytes);
   }
 
   /** See `SegmentWriter.entriesWithin`. */
@@ -223,8 +233,8 @@ export class DurableLog {
     return await this.#beginWriter(info, contentBytes, async (file) => {
       // Close the open segment first. Its name does not give its first index, so once the new snapshot exists, startup
       // would assume that the segment begins right after the snapshot.
-      await this.#queue.control(() => this.#segments.rotate());
-      await this.#queue.control(async () => {
+      await this.#queue.maintain(() => this.#segments.rotate());
+      await this.#queue.maintain(async () => {
         await this.#snapshots.store(file);
         await this.#snapshots.removeOld();
         await this.#segments.removeUpTo(info.index - trailing);
@@ -268,7 +278,7 @@ export class DurableLog {
   async freeSpace(upTo = Number.POSITIVE_INFINITY): Promise<boolean> {
     this.#queue.checkUsable();
     if (!(await this.#snapshots.verifyNewest())) return false;
-    return await this.#queue.control(() => this.#removeSuperseded(upTo));
+    return await this.#queue.maintain(() => this.#removeSuperseded(upTo));
   }
 
   /**
@@ -310,7 +320,7 @@ export class DurableLog {
     if (committed !== this.#idleAt) this.#idleCalls = 0;
     this.#idleAt = committed;
     if (committed === undefined || ++this.#idleCalls < IDLE_CALLS) return;
-    this.#queue.control(() => this.#writeCommitted()).catch(() => undefined);
+    this.#queue.maintain(() => this.#writeCommitted()).catch(() => undefined);
   }
 
   /** Completes a checkpoint, so that the next startup begins from the pages just written. See `PageFile.finish`. */
@@ -361,12 +371,11 @@ export class DurableLog {
     this.#queue.checkUsable();
     // On a full disk, first remove the older snapshot, which frees about as much as the new one needs.
     const freeSpace = async (): Promise<boolean> =>
-      (await this.freeSpace()) || (await this.#queue.control(() => this.#segments.pool.hold()));
+      (await this.freeSpace()) || (await this.#queue.maintain(() => this.#segments.pool.hold()));
     let writer: SnapshotFileWriter | undefined;
     const end = (): void => {
       if (this.#snapshotWriter !== writer) return;
       this.#snapshotWriter = undefined;
-      this.#queue.limitAppends(Number.POSITIVE_INFINITY);
       if (this.#queue.broken === undefined) this.#segments.pool.resume();
     };
     /** Awaits a step of writing the snapshot. On failure, discards the snapshot and throws the step's error. */
@@ -382,9 +391,7 @@ export class DurableLog {
     const file = await orEnd(this.#snapshots.begin(info, contentBytes, freeSpace));
     writer = file;
     this.#snapshotWriter = file;
-    const { appendedBytes } = this.#segments;
     return {
-      limitAppends: (bytes) => this.#queue.limitAppends(appendedBytes + bytes),
       write: (chunk) => orEnd(file.write(chunk)),
       finish: async () => {
         await orEnd(file.finish().then(() => commit(file)));

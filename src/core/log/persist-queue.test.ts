@@ -35,19 +35,16 @@ it('commands wait for the space of a snapshot, but never delay a vote (L16)', as
     16,
     0,
   );
-  writer.limitAppends(0);
-  await append(2);
-  const releases = [
-    () => log.persist([{ kind: 'metadata', term: term(2), vote: 1n }]),
-    () => writer.limitAppends(100),
-    () => writer.abort(),
-  ];
-  for (const release of releases) {
-    const { lastIndex } = log;
-    const appended = append(lastIndex + 1);
-    await setImmediate();
-    expect(log.lastIndex).toBe(lastIndex);
-    await Promise.all([release(), appended]);
-  }
+  log.limitAppends(0);
+  const appends = [2, 3, 4].map(append);
+  await writer.write(Uint8Array.of(1, ...new Uint8Array(15)));
+  await writer.finish();
+  expect(log.lastIndex).toBe(2);
+  log.limitAppends(log.appendedBytes);
+  await appends[1];
+  await setImmediate();
+  expect(log.lastIndex).toBe(3);
+  await log.persist([{ kind: 'metadata', term: term(2), vote: 1n }]);
+  expect(log.lastIndex).toBe(4);
   await log.close();
 });

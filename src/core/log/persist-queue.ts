@@ -1,6 +1,6 @@
 import { DiskError, QuorateError } from '../../common/base/index.ts';
 import type { PersistOperation } from '../raft/index.ts';
-import type { AppendBatch } from './batch.ts';
+import { type AppendBatch, batchBytes } from './batch.ts';
 import { diskFailure, isFull } from './log-errors.ts';
 import type { SegmentWriter } from './segment-writer.ts';
 
@@ -39,6 +39,8 @@ export class PersistQueue {
   #saveAt = { bytes: 0, entries: 0 };
   /** Commands wait while the segment writer has appended more bytes than this. */
   #appendLimit = Number.POSITIVE_INFINITY;
+  /** The jobs of `maintain`. */
+  readonly #overtaking = new WeakSet<PersistJob | ControlJob>();
   #wake: (() => void) | undefined;
   /** The fatal error with which every further call fails; undefined = the log works. */
   broken: unknown;
@@ -69,7 +71,7 @@ export class PersistQueue {
   /** Holds commands back while `SegmentWriter.appendedBytes` exceeds `bytes`, unless other work waits for them (L16). */
   limitAppends(bytes: number): void {
     this.#appendLimit = bytes;
-    this.#wake?.();
+    if (this.#segments.appendedBytes <= bytes) this.#wake?.();
   }
 
   /** Stops accepting jobs, and resolves when all queued jobs are done. */
@@ -95,6 +97,15 @@ export class PersistQueue {
     );
   }
 
+  /** Like `control`, for work that concerns only durable entries, and so may overtake commands that are held back. */
+  maintain<T>(run: () => Promise<T>): Promise<T> {
+    return new Promise((resolve, reject) => {
+      const job = (): Promise<void> => this.#runControl(run).then(resolve, reject);
+      this.#overtaking.add(job);
+      this.#add(job);
+    });
+  }
+
   #add(job: PersistJob | ControlJob): void {
     this.checkUsable();
     this.#queue.push(job);
@@ -106,12 +117,14 @@ export class PersistQueue {
   async #runAll(): Promise<void> {
     // Everything queued in this turn of the event loop shares the first write.
     await Promise.resolve();
-    for (let job = this.#queue.shift(); job !== undefined; job = this.#queue.shift()) {
-      while (this.#mustWait(job)) {
+    while (this.#queue.length > 0) {
+      const job = this.#takeNext();
+      if (job === undefined) {
         await new Promise<void>((resolve) => {
           this.#wake = resolve;
         });
         this.#wake = undefined;
+        continue;
       }
       if (typeof job === 'function') await job();
       else await this.#persist(job);
@@ -122,19 +135,27 @@ export class PersistQueue {
     this.#working = undefined;
   }
 
-  #mustWait(job: PersistJob | ControlJob): boolean {
-    if (this.#segments.appendedBytes <= this.#appendLimit || this.#ended) return false;
-    return hasOnlyCommands(job) && this.#queue.every(hasOnlyCommands);
+  /** Returns undefined if all jobs are held back. */
+  #takeNext(): PersistJob | ControlJob | undefined {
+    if (this.#segments.appendedBytes <= this.#appendLimit || this.#ended)
+      return this.#queue.shift();
+    const at = this.#queue.findIndex((job) => !hasOnlyCommands(job));
+    if (at < 0) return undefined;
+    return this.#queue.splice(this.#overtaking.has(this.#queue[at]) ? at : 0, 1)[0];
   }
 
   /** Writes one queued `persist` call, and the appends queued right after it, so that they share a sync. */
   async #persist(first: PersistJob): Promise<void> {
     const jobs = [first];
-    while (this.#queue.length > 0) {
+    // Commands that a vote takes along are beyond the limit anyway, and share one sync.
+    const allowed = this.#appendLimit - this.#segments.appendedBytes;
+    let bytes = bytesOf(first);
+    while (this.#queue.length > 0 && (bytes <= allowed || allowed < 0)) {
       const [next] = this.#queue;
       if (typeof next === 'function' || next.operations.some(({ kind }) => kind !== 'append'))
         break;
       jobs.push(next);
+      bytes += bytesOf(next);
       this.#queue.shift();
     }
     try {
@@ -184,6 +205,12 @@ export class PersistQueue {
       throw failure;
     }
   }
+}
+
+function bytesOf({ operations }: PersistJob): number {
+  let bytes = 0;
+  for (const each of operations) if (each.kind === 'append') bytes += batchBytes(each.entries);
+  return bytes;
 }
 
 function hasOnlyCommands(job: PersistJob | ControlJob): boolean {

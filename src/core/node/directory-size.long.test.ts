@@ -122,3 +122,20 @@ it('dirty pages cause checkpoints when memory is short, although the log does no
   const { memory } = await cluster.until(cluster.node(1n).report());
   expect(memory.pageBytes).toBeLessThan(2 ** 22);
 });
+
+it('a member frees the pages that a snapshot has replaced, even if no entry follows it', async () => {
+  cluster.snapshot = { ...cluster.snapshot, trailing: 0 };
+  await cluster.three();
+  await fill(ROWS / 2);
+  await cluster.run(500);
+  await cluster.crash(3n);
+  await write(`update t set x = randomblob(${ROW_BYTES})`);
+  await cluster.run(500);
+  const returned = await cluster.start(3n, 'resume');
+  await cluster.run(2_000);
+  const { snapshotIndex, lastIndex, counters } = returned.status();
+  expect([counters.snapshotsInstalled, snapshotIndex]).toEqual([1, lastIndex]);
+  expect(cluster.process(3n).disk.image('quorate-pages').size).toBeLessThan(0.6 * DATA_BYTES);
+  const sample = 'select group_concat(hex(substr(x, -4))) from t';
+  expect((await cluster.execute(3n, sample)).rows).toBe((await cluster.execute(1n, sample)).rows);
+});

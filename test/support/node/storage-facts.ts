@@ -17,6 +17,7 @@ export function storageFacts(
     files: {
       logBytes: (snapshotMiB + 24) * MIB + backlog.logBytes,
       snapshotBytes: snapshotMiB * MIB,
+      unappliedBytes: 0,
       unfinishedBytes: 0,
       pageFileBytes: dataBytes,
       pageBytes: dataBytes,

@@ -15,7 +15,7 @@ import {
   shareBytes,
 } from './policy.ts';
 
-/** After a checkpoint has found the disk full, the next one waits this long, to leave the space to the log. */
+/** After a checkpoint has found the disk full, the next one waits this long or for a snapshot, which frees space. */
 const FULL_PAUSE_MS = 30_000;
 const FAILED_PAUSE_MS = 1_000;
 /**
@@ -34,8 +34,12 @@ export class Checkpointer extends CutTask {
   /** Applied index from which a checkpoint is due regardless of the policy. */
   #dueIndex = Number.POSITIVE_INFINITY;
   #retryAt = Number.NEGATIVE_INFINITY;
+  /** Index of the snapshot at the time of the last failure. */
+  #failedWith: number | undefined;
   /** Set while checkpoints are made in order to shorten the page file. `attempts` counts those that moved nothing. */
   #shortening: { attempts: number; nextAt: number } | undefined;
+  /** Whether the last checkpoint has moved pages within the file. */
+  #hasMoved = false;
   readonly #taker: Pick<CutTask, 'isRunning'>;
   /** True while `exclusively` waits for the running checkpoint, so that no further one starts. */
   #isReserved = false;
@@ -57,7 +61,23 @@ export class Checkpointer extends CutTask {
 
   /** Call this when entries were applied or became durable. */
   check(facts = this.node.storage.facts()): void {
-    if (this.#mayBegin() && this.#isDue(facts)) this.#occupy(this.#run(false));
+    if (this.#mayBegin() && this.#isDue(facts)) this.#occupy(this.#runInBackground());
+  }
+
+  /** Resolves when the page file is as short as it can be made without a pause. */
+  async shortened(): Promise<void> {
+    this.check();
+    while (this.#shortening !== undefined && this.running !== undefined) await this.running;
+  }
+
+  async #runInBackground(): Promise<void> {
+    const { log } = this.node;
+    if (!(await this.#run(false)) || this.#hasMoved) return;
+    // After a leader's snapshot the log is empty. The old checkpoint is then useless, and no new one can free its pages.
+    if (log.applied >= log.firstIndex || !log.pages.hasUnpublishedPages) return;
+    await log.pages
+      .dropCheckpoint()
+      .catch((error: unknown) => reportFailure(this.node, FAILED, error));
   }
 
   async prepareRestart(): Promise<void> {
@@ -78,9 +98,12 @@ export class Checkpointer extends CutTask {
     const isWanted =
       log.applied >= this.#dueIndex ||
       isCheckpointDue(facts, this.#taker.isRunning) ||
+      this.#isShorteningDue(facts) ||
       // A checkpoint needs an entry in the log (L12).
-      (log.applied >= log.firstIndex && (this.#isCutOff(facts) || this.#isShorteningDue(facts)));
-    return isWanted && options.clock.now() >= this.#retryAt;
+      (log.applied >= log.firstIndex && this.#isCutOff(facts));
+    return (
+      isWanted && (options.clock.now() >= this.#retryAt || log.snapshot?.index !== this.#failedWith)
+    );
   }
 
   /** Whether a snapshot has removed the log that a start from the last checkpoint would need. */
@@ -102,6 +125,7 @@ export class Checkpointer extends CutTask {
     const { storage, options } = this.node;
     const facts = storage.facts();
     if (this.#shortening !== undefined) {
+      if (this.#hasMoved) this.#shortening.attempts = 0;
       const delayed = this.#shortening.attempts++ - UNPAUSED_ATTEMPTS;
       const pauseMs = delayed < 0 ? 0 : SHORTEN_PAUSE_MS * 2 ** delayed;
       this.#shortening.nextAt = options.clock.now() + pauseMs;
@@ -160,6 +184,7 @@ export class Checkpointer extends CutTask {
   async #run(isScrubbing: boolean): Promise<boolean> {
     const { calls, log, storage, options } = this.node;
     this.#dueIndex = Number.POSITIVE_INFINITY;
+    this.#hasMoved = false;
     let cut: Cut | undefined;
     let stored: readonly StoredPages[] | undefined;
     try {
@@ -168,6 +193,7 @@ export class Checkpointer extends CutTask {
     } catch (error) {
       this.#retryAt = options.clock.now() + (isFull(error) ? FULL_PAUSE_MS : FAILED_PAUSE_MS);
       this.#dueIndex = log.applied + 1;
+      this.#failedWith = log.snapshot?.index;
       if (!this.isCancelled) reportFailure(this.node, FAILED, error);
     } finally {
       if (stored === undefined) await log.pages.abort().catch(() => undefined);
@@ -206,7 +232,7 @@ export class Checkpointer extends CutTask {
     // Compaction would leave pages at outdated positions, which only the next checkpoint frees.
     for await (const moved of isScrubbing ? [] : log.pages.move(names)) {
       stored.push(moved);
-      if (this.#shortening !== undefined && moved.numbers.length > 0) this.#shortening.attempts = 0;
+      this.#hasMoved ||= moved.numbers.length > 0;
       if (this.isCancelled) return undefined;
       // Stop relocating pages in the file: writers need the memory that finishing this checkpoint will free.
       if (replica.applyQueue.isMemoryFull) break;

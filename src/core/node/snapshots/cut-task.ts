@@ -4,12 +4,14 @@ import type { Cut } from '../machine-calls.ts';
 import type { ClusterName } from '../peers/cluster-name.ts';
 import type { Replica } from '../replica.ts';
 import type { StorageMeter } from './storage-meter.ts';
+import type { WriteThrottle } from './write-throttle.ts';
 
 const REST_MS_MAX = 20;
 
 export interface CuttingNode extends NodeContext {
   readonly replica: Replica;
   readonly storage: StorageMeter;
+  readonly throttle: WriteThrottle;
   /** The cluster's name. It must be saved to disk before a snapshot or checkpoint covers the entry that set it. */
   readonly cluster: ClusterName;
 }

@@ -46,6 +46,12 @@ describe('a snapshot', () => {
     expect(isSnapshotDue({ ...facts, capacityBytes: 400 * MIB })).toBe(true);
   });
 
+  it('waits for a follower that receives the last one, if the disk allows it', () => {
+    const facts = storageFacts(500, 500, { logBytes: 220 * MIB });
+    expect(isSnapshotDue(facts, true)).toBe(false);
+    expect(isSnapshotDue({ ...facts, capacityBytes: 1800 * MIB }, true)).toBe(true);
+  });
+
   it('does not rewrite large data after a small deletion', () => {
     const facts = storageFacts(10_000, 4_000);
     expect(hasShrunk({ ...facts, peakDataBytes: 10_100 * MIB })).toBe(false);

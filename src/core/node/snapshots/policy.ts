@@ -46,7 +46,7 @@ export interface StorageFacts {
 /** Large data needs working space in proportion, or a constant amount of log would cause all of it to be rewritten. */
 function workingBytes({ thresholds, capacityBytes }: StorageFacts, dataBytes: number): number {
   const configured = 4 * Math.max(thresholds.logBytes, thresholds.trailingBytes);
-  return Math.min(capacityBytes / 6, Math.max(configured, dataBytes / 4));
+  return Math.min(capacityBytes / 5, Math.max(configured, dataBytes / 4));
 }
 
 /** The size within which the directory is kept. */
@@ -93,6 +93,14 @@ export function spareBytes(facts: StorageFacts): number {
   return budgetBytes(facts) - files.logBytes - pageBytes - nextSnapshotBytes(facts);
 }
 
+/** What would be left of the disk itself, once the whole log is applied and another segment is prepared. */
+export function diskSpareBytes(facts: StorageFacts): number {
+  const { capacityBytes, files } = facts;
+  // Pages that spill to a temporary file, and writes that are under way, are not counted anywhere else.
+  const reserved = files.unappliedBytes + files.segmentBytes + shareBytes(facts) / 2;
+  return capacityBytes - budgetBytes(facts) + spareBytes(facts) - reserved;
+}
+
 /** By how much the page file is larger than the data. */
 export function outdatedBytes({ files, dataBytes }: StorageFacts): number {
   return files.pageFileBytes - dataBytes;
@@ -118,12 +126,17 @@ export function isCheckpointDue(facts: StorageFacts, isTakingSnapshot: boolean):
   return isReplayLong(facts) && changedBytes >= paysAt + CHANGES_PER_PAGE * tableBytes;
 }
 
-export function isSnapshotDue(facts: StorageFacts): boolean {
+/**
+ * While a follower receives the snapshot, only the disk limits the log, and not the budget. Otherwise the follower
+ * would find the next entries gone each time, and never catch up.
+ */
+export function isSnapshotDue(facts: StorageFacts, isSending = false): boolean {
   const { thresholds, snapshotDataBytes } = facts;
   const { entries, logBytes } = facts.sinceSnapshot;
   if (entries >= thresholds.entries) return true;
   const share = shareBytes(facts);
-  const spare = spareBytes(facts);
+  const onDisk = diskSpareBytes(facts);
+  const spare = isSending ? onDisk : Math.min(spareBytes(facts), onDisk);
   // After a catch-up or a large transaction, the snapshot fits only once the page file has been shortened.
   if (spare < 0 && outdatedBytes(facts) > Math.max(2 * share, logBytes)) return false;
   const weight = Math.max(logBytes, entries * ENTRY_BYTES_MIN);
@@ -148,7 +161,9 @@ export function hasShrunk(facts: StorageFacts): boolean {
 
 /** Size of the log that stays before a new snapshot, for followers that lag. */
 export function trailingBytes(facts: StorageFacts): number {
-  return Math.min(facts.thresholds.trailingBytes, shareBytes(facts));
+  const share = shareBytes(facts);
+  const beyondBudget = facts.capacityBytes - budgetBytes(facts);
+  return Math.min(facts.thresholds.trailingBytes, share, share / 2 + beyondBudget);
 }
 
 /** Whether the current snapshot is small enough to stay beside its successor. */

@@ -4,11 +4,24 @@ import { noticeMessage } from '../peers/notices.ts';
 import type { SendingNode } from '../peers/transport.ts';
 import { pause } from './cut-task.ts';
 
+const OUTDATED = 'a newer snapshot has replaced it, and will be sent instead';
+
+/** A snapshot on its way to a follower. */
+export interface Transfer {
+  readonly index: number;
+  abort(): void;
+}
+
 /**
  * Sends the newest snapshot on a separate connection, so that heartbeats do not wait behind the snapshot. Throws
  * SNAPSHOT_TOO_LARGE if the follower closes the connection and the snapshot is larger than some C nodes accept (M13).
  */
-export async function sendSnapshot(node: SendingNode, to: NodeId, address: string): Promise<void> {
+export async function sendSnapshot(
+  node: SendingNode,
+  to: NodeId,
+  address: string,
+  onOpen?: (transfer: Transfer) => void,
+): Promise<void> {
   const { log, raft, transport, otherMembers, options } = node;
   const { clock, recorder } = options;
   const { term } = raft;
@@ -30,6 +43,7 @@ export async function sendSnapshot(node: SendingNode, to: NodeId, address: strin
     throw error;
   });
   const drained = watchOutput(connection);
+  onOpen?.({ index: info.index, abort: () => connection.destroy(new Error(OUTDATED)) });
   const work = recorder.work.begin(`sending a snapshot to ${address}`, 'bytes', contentBytes);
   try {
     const value = node.logFormat.commitMs;

@@ -6,14 +6,16 @@ import type { PeerNotice } from '../peers/notices.ts';
 import type { SendingNode } from '../peers/transport.ts';
 import { Checkpointer } from './checkpointer.ts';
 import { type CuttingNode, reportFailure } from './cut-task.ts';
-import { fitsTwice, keepsPreviousSnapshot } from './policy.ts';
+import { fitsTwice, keepsPreviousSnapshot, spareBytes } from './policy.ts';
 import { SnapshotRestore } from './restore.ts';
 import { Scrubber } from './scrubber.ts';
-import { sendSnapshot } from './sender.ts';
+import { sendSnapshot, type Transfer } from './sender.ts';
 import { SnapshotTaker } from './taker.ts';
 
 /** How long a planned stop waits for its checkpoint. */
 const LAST_CHECKPOINT_MS = 2_000;
+/** How long a leader's snapshot waits until the pages that the previous one replaced have left the disk. */
+const SHORTENING_MS = 10_000;
 
 type Content = Uint8Array<ArrayBuffer>;
 type SnapshotNode = CuttingNode & SendingNode;
@@ -23,7 +25,6 @@ const STORED_ALREADY: SnapshotWriter = {
   write: done,
   finish: done,
   abort: done,
-  limitAppends: () => undefined,
 };
 
 /** Snapshots of this node: taken, sent to followers, received from the leader. */
@@ -37,7 +38,7 @@ export class Snapshots {
    * outdated before it was written.
    */
   readonly #recovered: LogIndex;
-  readonly #sending = new Set<NodeId>();
+  readonly #sending = new Map<NodeId, Transfer | undefined>();
   #receiver: SnapshotReceiver | undefined;
   /** True if the last snapshot from the leader did not fit on disk. The next is loaded without using the page file. */
   #didNotFit = false;
@@ -47,6 +48,7 @@ export class Snapshots {
     this.#recovered = node.raft.log.lastIndex;
     this.#taker = new SnapshotTaker(node, {
       archivedTo: () => this.scrubber.archivedTo(),
+      isSending: () => node.raft.followers.some(({ state }) => state === 'snapshot'),
       shrunk: () => this.#checkpointer.shorten(),
     });
     this.#checkpointer = new Checkpointer(node, this.#taker);
@@ -63,13 +65,27 @@ export class Snapshots {
     const facts = this.#node.storage.facts();
     if (this.#node.replica.applied.index >= this.#recovered) this.#taker.check(facts);
     this.#checkpointer.check(facts);
+    this.#node.throttle.update(facts);
+    if (this.#sending.size > 0 && spareBytes(facts) < 0) this.#abortOutdated();
   }
 
-  /** Waits for a checkpoint, but not for ever: a cut waits for the end of a large transaction, which may never come. */
+  /** A snapshot that the log no longer continues would not let a follower catch up, and its file takes needed space. */
+  #abortOutdated(): void {
+    for (const transfer of this.#sending.values()) {
+      if (transfer !== undefined && transfer.index + 1 < this.#node.log.firstIndex)
+        transfer.abort();
+    }
+  }
+
   prepareRestart(): Promise<void> {
+    return this.#waitAtMost(LAST_CHECKPOINT_MS, this.#checkpointer.prepareRestart());
+  }
+
+  /** A checkpoint waits for the end of a large transaction, which may never come. */
+  #waitAtMost(ms: number, checkpoints: Promise<void>): Promise<void> {
     return new Promise((resolve) => {
-      const timer = this.#node.options.clock.after(LAST_CHECKPOINT_MS, resolve);
-      void this.#checkpointer.prepareRestart().then(() => {
+      const timer = this.#node.options.clock.after(ms, resolve);
+      void checkpoints.then(() => {
         timer.cancel();
         resolve();
       });
@@ -115,10 +131,12 @@ export class Snapshots {
   /** Sends the newest snapshot to a follower and reports the result to the Raft core. Never rejects. */
   async send(to: NodeId, address: string): Promise<void> {
     if (this.#sending.has(to)) return;
-    this.#sending.add(to);
+    this.#sending.set(to, undefined);
+    const { log } = this.#node;
+    const sent = log.snapshot;
     let ok = false;
     try {
-      await sendSnapshot(this.#node, to, address);
+      await sendSnapshot(this.#node, to, address, (transfer) => this.#sending.set(to, transfer));
       ok = true;
     } catch (error) {
       reportFailure(this.#node, `a snapshot could not be sent to ${address}`, error);
@@ -126,6 +144,7 @@ export class Snapshots {
       if (error instanceof QuorateError && error.code === 'LOG_DAMAGED') this.#taker.makeDue();
     }
     this.#sending.delete(to);
+    if (log.snapshot !== sent) this.#taker.removePrevious();
     this.#node.consensus.step({ kind: 'snapshot-sent', to, ok });
   }
 
@@ -160,6 +179,8 @@ export class Snapshots {
       await cluster.store();
       await this.#node.logFormat.store();
       replica.applyQueue.pause();
+      if (!fitsTwice(this.#node.storage.facts(), contentBytes))
+        await this.#waitAtMost(SHORTENING_MS, this.#checkpointer.shortened());
       await this.cancel();
       const facts = this.#node.storage.facts();
       loadsLater = !fitsTwice(facts, contentBytes);

@@ -98,6 +98,7 @@ async function ahead(thresholds: Partial<SnapshotThresholds> = {}) {
   };
   const taker = new SnapshotTaker(withMeter(node), {
     archivedTo: () => Number.POSITIVE_INFINITY,
+    isSending: () => false,
     shrunk: () => undefined,
   });
   log.applied = 8;

@@ -9,6 +9,7 @@ import type { Cut } from '../machine-calls.ts';
 import { CutTask, type CuttingNode, pause, reportFailure } from './cut-task.ts';
 import {
   appendableBytes,
+  diskSpareBytes,
   hasShrunk,
   isSnapshotDue,
   keepsPreviousSnapshot,
@@ -32,6 +33,8 @@ interface Retention {
 interface TakerNeighbours {
   /** Returns the last entry that the archiver of backups has; Infinity = none is reading this node's log. */
   archivedTo(): number;
+  /** Whether a follower is receiving or loading a snapshot. */
+  isSending(): boolean;
   /** Called when a snapshot was taken of data that has shrunk. */
   shrunk(): void;
 }
@@ -69,7 +72,13 @@ export class SnapshotTaker extends CutTask {
   }
 
   check(facts = this.node.storage.facts()): void {
-    if (isSnapshotDue(facts) || this.#staysShrunk(facts)) this.makeDue();
+    const isDue = isSnapshotDue(facts) && isSnapshotDue(facts, this.#neighbours.isSending());
+    if (isDue || this.#staysShrunk(facts)) this.makeDue();
+  }
+
+  /** Removes the previous snapshot, once the newest one has been verified (L10). */
+  removePrevious(): void {
+    if (!this.isCancelled && this.node.log.statistics().snapshots > 1) this.#deleteOldFiles(0);
   }
 
   #staysShrunk(facts: StorageFacts): boolean {
@@ -170,15 +179,21 @@ export class SnapshotTaker extends CutTask {
       // This snapshot came early and has kept the usual log, so another one has to follow.
       else if (hasShrunk(facts)) storage.notePeak(facts.peakDataBytes);
       if (this.node.stopping) return;
-      // A previous snapshot that is still a fallback goes only once the new one has been verified (L10).
-      if (!keepsPrevious && this.node.log.statistics().snapshots > 1) this.#deleteOldFiles(0);
+      if (!keepsPrevious) this.removePrevious();
       const ms = options.clock.now() - startedAt;
       counters.snapshotsTaken++;
       consensus.step({ kind: 'snapshot-taken', snapshot, trailing });
       this.node.emit({ kind: 'snapshot', index, bytes, ms, installed: false });
     } finally {
       calls.releaseCut(cut.id);
+      this.#limitWrites(Number.POSITIVE_INFINITY);
     }
+  }
+
+  #limitWrites(appendedBytes: number): void {
+    const { throttle, storage } = this.node;
+    throttle.snapshotLimit = appendedBytes;
+    throttle.update(storage.facts());
   }
 
   /** Waits until `index` is on disk. A leader may apply entries that its own disk has not stored yet, or never will. */
@@ -208,6 +223,7 @@ export class SnapshotTaker extends CutTask {
     if (hasOlder && spareBytes(storage.facts()) < 0) await log.freeSpace(0);
     const before = storage.facts();
     const writer = await log.beginSnapshot(info, bytes, trailing, keepsPrevious);
+    const appendedBefore = log.appendedBytes;
     let written = 0;
     const work = recorder.work.begin('taking a snapshot', 'bytes', bytes);
     const write = async (content: Uint8Array): Promise<void> => {
@@ -221,10 +237,9 @@ export class SnapshotTaker extends CutTask {
       for (;;) {
         this.#checkWanted();
         const beganAt = clock.now();
-        const now = storage.facts();
         // Half of the space is granted bit by bit, so that fast writers slow down instead of stopping.
-        const appendable = appendableBytes(before, now);
-        writer.limitAppends((appendable * (1 + written / bytes)) / 2);
+        const appendable = appendableBytes(before, storage.facts());
+        this.#limitWrites(appendedBefore + (appendable * (1 + written / bytes)) / 2);
         pieces = await calls.nextPages('read-cut', cut.id, pieces);
         if (pieces.length === 0) break;
         for (const { database, pages, numbers, images } of pieces) {
@@ -233,8 +248,10 @@ export class SnapshotTaker extends CutTask {
         }
         // Pause between chunks of the snapshot, unless the log is growing too fast: new writes pile up in the log and
         // in memory until the snapshot is done.
-        const appended = now.sinceSnapshot.logBytes - before.sinceSnapshot.logBytes;
-        if (appended < appendable / 4) await pause(clock, clock.now() - beganAt);
+        const isUrgent =
+          log.appendedBytes - appendedBefore >= appendable / 4 ||
+          diskSpareBytes(storage.facts()) <= 0;
+        if (!isUrgent) await pause(clock, clock.now() - beganAt);
       }
       await cluster.store();
       await this.node.logFormat.store();
