@@ -35,6 +35,7 @@ export {
   type Value,
 } from './common/base/public.ts';
 export type {
+  ActivityEntry,
   BootstrapReport,
   LatencyHistogram,
   NodeProfile,

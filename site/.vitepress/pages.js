@@ -36,6 +36,7 @@ export const PAGES = {
     Backups: 'docs/backups.md',
     'Together with C dqlite': 'docs/dqlite.md',
     Monitoring: 'docs/monitoring.md',
+    'Blocked writes': 'docs/blocked-writes.md',
     'The dashboard': 'docs/dashboard.md',
     'The shell': 'docs/shell.md',
     'Compatibility between releases': 'docs/compatibility.md',

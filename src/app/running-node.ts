@@ -203,7 +203,8 @@ class RunningNode implements QuorateNode {
       },
     });
     const readiness = (): Promise<Readiness> => this.readiness();
-    http?.serve({ client: createClient(reaching), address: handle.address, readiness });
+    const ofHttp = { ...reaching, who: `the HTTP port of ${reaching.who}`, servesTenants: true };
+    http?.serve({ client: createClient(ofHttp), address: handle.address, readiness });
     this.#backups = startBackups?.(createClient(reaching), handle);
   }
 

@@ -11,6 +11,8 @@ export const COMMANDS: ReadonlyMap<string, () => Promise<Command>> = new Map([
   ['start', async () => (await import('./start.ts')).startCommand],
   ['shell', async () => (await import('./shell/shell.ts')).shellCommand],
   ['status', async () => (await import('./status/status.ts')).statusCommand],
+  ['activity', async () => (await import('./activity.ts')).activityCommand],
+  ['cancel', async () => (await import('./activity.ts')).cancelCommand],
   ['dashboard', async () => (await import('./dashboard.ts')).dashboardCommand],
   ['cluster', async () => (await import('./cluster.ts')).clusterCommand],
   ['migrate', async () => (await import('./migrate/migrate.ts')).migrateCommand],

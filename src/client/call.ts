@@ -27,12 +27,14 @@ export class Call implements Expiring {
   readonly listeners = new Set<EndListener>();
   readonly #timeoutMs: number;
   #unlisten: (() => void) | undefined;
-  /** The error, such as TIMEOUT or ABORTED, that has ended this API call early, if any. Only `end` sets it. */
+  /** The error, such as TIMEOUT or ABORTED, that has ended this API call early, if any. Only this class sets it. */
   ended: QuorateError | undefined;
   /** Id under which the database handle tracks this API call, so that `close` can end it. */
   number = 0;
   /** For whom this API call is made. A tenant gets only a share of a connection's requests; '' = no such limit. */
   tenant = '';
+  /** Time that this API call has waited for the write lock. */
+  waitedMs = 0;
   /** Error of the last failed attempt, which is included in the TIMEOUT message if the deadline passes. */
   lastFailure: unknown;
   /** Set while this API call waits for a leader. Returns why none was found, for the TIMEOUT message. */
@@ -81,6 +83,14 @@ export class Call implements Expiring {
         cause: last,
       }),
     );
+  }
+
+  /** Adds a wait that the server has reported. Its word about the `holder` comes after this call's own timeout. */
+  waited(ms: number, holder: string): void {
+    this.waitedMs += ms;
+    const { ended } = this;
+    if (ended?.code !== 'TIMEOUT' || holder === '') return;
+    this.ended = new QuorateError(ended.code, `${ended.message}; ${holder}`, ended);
   }
 
   /** Milliseconds until the deadline, rounded up and never less than 1. */

@@ -74,8 +74,10 @@ export interface ClientOptions {
     | undefined;
   /** Whether the client's timers keep the process alive for a while after its last API call. Default true. */
   readonly keepsAlive?: boolean | undefined;
-  /** Name of this application, which is shown as the holder of its locks. */
+  /** Name of this application, which is shown as the holder of its locks and in `cluster.activity`. */
   readonly who?: string | undefined;
+  /** True if errors are passed on to tenants, so that they must say nothing of other clients. */
+  readonly servesTenants?: boolean | undefined;
   /** Called with warnings: likely mistakes in the application that do not make a call fail. */
   readonly warn?: ((error: QuorateError) => void) | undefined;
 }

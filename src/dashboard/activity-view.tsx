@@ -1,5 +1,6 @@
 import { durationText, numberText, timeText } from './format.ts';
 import { inOrder } from './in-order.ts';
+import { InProgress } from './in-progress.tsx';
 import type { ActivityReport } from './public.ts';
 import { type Column, Table } from './table.tsx';
 import { useCall, useTicks } from './use-call.ts';
@@ -18,21 +19,24 @@ const SLOW_COLUMNS: readonly Column<ActivityReport['slowStatements'][number]>[] 
   ],
   ['Count', ({ count }) => numberText(count), 'number'],
   ['Mean', ({ count, totalMs }) => durationText(totalMs / count), 'number'],
-  ['Longest', ({ maxMs }) => durationText(maxMs), 'number'],
-  ['Total', ({ totalMs }) => durationText(totalMs), 'number wide-only'],
+  ['Longest', ({ maxMs }) => durationText(maxMs), 'number wide-only'],
+  ['Total', ({ totalMs }) => durationText(totalMs), 'number'],
+  ['Lock wait', ({ waitedMs }) => durationText(waitedMs), 'number wide-only'],
   ['Last run', ({ lastAt }) => timeText(lastAt), 'number wide-only'],
 ];
 
-export function ActivityView({ cluster: { address } }: ViewProps) {
-  const { value, failure } = useCall<ActivityReport>('activity', {}, useTicks(POLL_MS));
+export function ActivityView({ cluster: { address, canWrite } }: ViewProps) {
+  const ticks = useTicks(POLL_MS);
+  const { value, failure } = useCall<ActivityReport>('activity', {}, ticks);
   if (value === undefined) return <p class="quiet">{failure ?? 'Loading …'}</p>;
   const { slowStatements: slow, events } = value;
   return (
     <>
+      <InProgress canWrite={canWrite} ticks={ticks} />
       <section class="panel scrolls">
-        <h2>Slow statements</h2>
+        <h2>Statements by total time on {address}</h2>
         {slow.length === 0 ? (
-          <p class="quiet empty">No statement has taken 100 ms or more on {address}.</p>
+          <p class="quiet empty">No statement has run here yet.</p>
         ) : (
           <Table columns={SLOW_COLUMNS} rows={slow} keyOf={(row) => `${row.database} ${row.sql}`} />
         )}

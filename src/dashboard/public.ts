@@ -1,6 +1,7 @@
 // JSON messages between the dashboard page and a node's HTTP port. Ids and 64-bit integers are strings.
 import type { BackupReport, Role } from '../common/base/public.ts';
 import type {
+  ActivityEntry,
   LatencyHistogram,
   NodeMeasurements,
   ProfileReport,
@@ -52,6 +53,12 @@ export interface ClusterReport {
 /** The long parts of a node's measurements, which the page requests separately. */
 export type ActivityReport = Pick<NodeMeasurements, 'events' | 'slowStatements'>;
 export type OwnMeasurements = Omit<NodeMeasurements, keyof ActivityReport>;
+
+/** The write locks and long queries of all members, as `cluster.activity` returns them. */
+export interface InProgressReport {
+  readonly entries: readonly ActivityEntry[];
+  readonly unknown: readonly { readonly address: string; readonly reason: string }[];
+}
 
 export interface PastMeasurements {
   readonly at: number;

@@ -2,6 +2,7 @@ import type { NodeStatusReport } from '../client/index.ts';
 import type { BackupReport, Member } from '../common/base/index.ts';
 import { type Availability, availabilityOf, type MemberHealth } from './availability.ts';
 import { backupWarnings, lacksNewestKey } from './backup-findings.ts';
+import { withBlockedWrites } from './blocked-writes.ts';
 import { withBrokenLinks } from './broken-links.ts';
 import { encryptionWarnings } from './encryption.ts';
 import { missingEvidenceWarnings } from './member-facts.ts';
@@ -65,7 +66,8 @@ export function assessCluster({ members, answers }: ClusterReplies): ClusterHeal
     .map(([address, answer]) => nonMemberHealth(address, answer, members));
   const all = [...known, ...nonMembers];
   const refused = [...answers.values()].filter(({ kind }) => kind === 'refused').length;
-  const verdict = availabilityOf(known, context, { refused, separated });
+  const availability = availabilityOf(known, context, { refused, separated });
+  const verdict = withBlockedWrites(availability, leader?.state);
   const isHealthy = verdict.ok && all.every(({ problem }) => problem === undefined);
   const ok = isHealthy && !lacksNewestKey(states, context.lastBackup);
   const answering = members.filter(({ id }) =>

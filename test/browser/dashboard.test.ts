@@ -172,7 +172,7 @@ describe.skipIf(CHROMIUM === undefined)('in a browser', () => {
             await page.getByRole('link', { name: 'accounts', exact: true }).click();
             await page.getByText('0003_no_name').first().waitFor();
           }
-          if (view === 'Activity') await page.getByText('Slow statements').waitFor();
+          if (view === 'Activity') await page.getByText('Statements by total time').waitFor();
           const width = Number(await page.evaluate('document.documentElement.scrollWidth'));
           expect(width, `${view}, ${size}`).toBeLessThanOrEqual(viewport.width);
           await keep(`${view}-${size}-${colorScheme}`);
@@ -181,6 +181,23 @@ describe.skipIf(CHROMIUM === undefined)('in a browser', () => {
     }
     await page.setViewportSize(DESK);
     await page.emulateMedia({ colorScheme: 'light' });
+  });
+
+  test('a forgotten transaction is found and cancelled', async () => {
+    const forgotten = await stage.database.transaction('write', { idleMs: 60_000 });
+    await forgotten.execute("insert into notes (text) values ('a secret')");
+    await open('Activity');
+    await page.getByText('WRITES TO shop ARE BLOCKED').waitFor();
+    const row = page.getByRole('row', { name: /holds the lock.*into notes/ });
+    await row.waitFor();
+    expect(await page.content()).not.toContain('a secret');
+    await keep('forgotten-transaction');
+    const { x = 0, width = Number.POSITIVE_INFINITY } = (await row.boundingBox()) ?? {};
+    expect(x + width, 'the button is in view').toBeLessThan(DESK.width);
+    page.once('dialog', (dialog) => dialog.accept());
+    await row.getByRole('button', { name: 'Cancel' }).click();
+    await page.getByText(/^Cancelled /).waitFor();
+    await expect(forgotten.commit()).rejects.toMatchObject({ outcome: 'rolled-back' });
   });
 
   test('the table of members fits 1280 px with long addresses, keys and large numbers', async () => {

@@ -17,7 +17,7 @@ import { type SentRequest, unpacked } from '../support/batches.ts';
 import type { TestNetwork } from './test-network.ts';
 
 export type RunRequest = Extract<SentRequest, { type: 'run' }>;
-type IdTable = Exclude<SentRequest, { type: 'hello' | 'member' }>;
+type IdTable = Exclude<SentRequest, { type: 'hello' | 'member' | 'client' | 'progress' }>;
 
 /** One connection as the script of a server sees it. */
 export interface Peer {
@@ -174,6 +174,9 @@ export class FakeServer {
       peer.send({ type: 'leader', term: this.term, ...this.leader });
       this.#peers.add(peer);
       return;
+    }
+    if (request.type === 'client' || request.type === 'progress') {
+      throw new Error('this server has not announced that it shows activity');
     }
     if (request.type === 'member') {
       this.namedMembers.push(request.id);

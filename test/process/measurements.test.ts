@@ -67,7 +67,7 @@ describe.each([{ threads: true }, { threads: false }])(
       const run = db.query(endless, [1e9], { timeoutMs: 300 });
       await expect(run).rejects.toThrow(/within 300 ms|longer than/);
       const slow = async () => (await nodes.leader.measurements()).slowStatements;
-      const expected = { database: 'slow', sql: endless, count: 1 };
+      const expected = { database: 'slow', sql: endless.replaceAll('1', '?'), count: 1 };
       await expect.poll(slow).toContainEqual(expect.objectContaining(expected));
     });
   },

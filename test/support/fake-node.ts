@@ -236,6 +236,12 @@ export class FakeNode implements NodeServices {
   transfer(to: NodeId): Promise<void> {
     return this.#change(`transfer ${to}`);
   }
+  async activity(): Promise<[]> {
+    return [];
+  }
+  async cancel(): Promise<boolean> {
+    return false;
+  }
   async scrub(): Promise<string> {
     return '';
   }

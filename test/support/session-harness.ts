@@ -62,7 +62,7 @@ export class SessionHarness implements Connection {
         limits: { ...LIMITS, ...limits },
         logger: (level, message, fields) => {
           if (level === 'error') throw new Error(`${message}: ${fields?.error}`);
-          this.ended = String(fields?.reason);
+          if (fields?.caller === undefined) this.ended = String(fields?.reason);
         },
         dqliteReads,
         clock: this.clock,

@@ -9,6 +9,7 @@ import {
 } from '../../../src/common/base/index.ts';
 import { Aborts } from './aborts.ts';
 import { Bank } from './bank.ts';
+import { Cancellations } from './cancellations.ts';
 import { Claims } from './claims.ts';
 import { Connections } from './connections.ts';
 import { Coordination } from './coordination.ts';
@@ -66,6 +67,8 @@ export class Mix {
       [new Copies(), [0]],
       [new Pipelines([lists, bank]), [0, 0.1]],
       [new Aborts(), [0, 0, 0.2]],
+      // It would cancel the statements of the others, which do not expect that: `--only cancellations`.
+      [new Cancellations(), [0]],
     ];
     this.#drift = drift;
     this.workloads = weighted.map(([workload]) => workload);

@@ -37,6 +37,8 @@ export function watchedServices(node: NodeServices, arrives: Arrival): NodeServi
     remove: (id) => node.remove(id),
     transfer: (to) => node.transfer(to),
     image: (database) => node.image(database),
+    activity: () => node.activity(),
+    cancel: (id, caller) => node.cancel(id, caller),
     scrub: (index) => node.scrub(index),
     get failureDomain() {
       return node.failureDomain;
@@ -85,6 +87,7 @@ function watchedSession(session: NodeSession, arrives: Arrival): NodeSession {
       };
       return session.submit(request, { rows: (batch) => sink.rows(batch), end });
     },
+    progress: (progress) => session.progress?.(progress),
     close: () => session.close(),
   };
 }

@@ -7,6 +7,7 @@ import {
   type NodeReport,
   RecentEvents,
   SharedRequest,
+  type StatementRecorder,
   type WorkProgress,
 } from '../../common/metrics/index.ts';
 import { Credentials, parseFileKeys, systemClock } from '../../common/platform/index.ts';
@@ -40,6 +41,7 @@ export class Measurements {
   #hasStopped = false;
   /** Latencies of the reads that the application ran directly on its own thread, without a request to the node. */
   #ownReads = new Latency();
+  #ownStatements: StatementRecorder | undefined;
 
   constructor(options: StartOptions) {
     const certificate = options.tls && new Credentials(options.tls);
@@ -83,6 +85,7 @@ export class Measurements {
   serve(node: NodeServerHandle): void {
     this.#address = node.address;
     this.#ownReads = node.inProcess.reads;
+    this.#ownStatements = node.inProcess.statements;
     this.#reportRequest = new SharedRequest(systemClock, ANSWER_MS, () => node.report());
   }
 
@@ -108,6 +111,7 @@ export class Measurements {
       events: this.#events.list(),
       logged: this.#events.counts,
       requests: { ...report.requests, reads },
+      slowStatements: this.#ownStatements?.list(report.slowStatements) ?? report.slowStatements,
       memory: { residentBytes: rss, heapBytes: heapUsed, ...report.memory },
     };
   }

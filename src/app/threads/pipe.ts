@@ -21,7 +21,7 @@ type PipeMessage = 'end' | readonly [taken: number, bytes: string | Uint8Array];
 
 /** A stream between two threads of one process, as a socket is between two processes. */
 export class PipeConnection implements Connection {
-  readonly remoteAddress = 'this process';
+  readonly remoteAddress = 'embedded';
   bufferedBytes = 0;
   readonly #port: MessagePort;
   readonly #waiting: Uint8Array[] = [];

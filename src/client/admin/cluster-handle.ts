@@ -1,9 +1,11 @@
 import {
+  codeOf,
   flag,
   hexadecimal,
   ignore,
   type Member,
   matchesDatabase,
+  messageOf,
   type NodeId,
   objectOf,
   optional,
@@ -25,11 +27,12 @@ import type { ClientContext } from '../client-context.ts';
 import { ExtensionLink } from '../links/extension-link.ts';
 import type { Endpoint } from '../links/link.ts';
 import { PlainConnection } from '../links/plain-connection.ts';
-import { parseStatusReport } from '../links/status-report.ts';
+import { parseActivity, parseStatusReport } from '../links/status-report.ts';
 import { checkOptions } from '../options.ts';
 import type {
   CallOptions,
   Cluster,
+  ClusterActivity,
   Database,
   DatabaseDigest,
   NodeStatusReport,
@@ -40,6 +43,8 @@ import { clusterTokens, type TokenStore } from './tokens.ts';
 const TIMEOUT_MS = 30_000;
 /** How long to look for a leader before reporting that there is none. */
 const LEADER_MS = 3_000;
+/** How long each member may take to list its activity, or to cancel a part of it. */
+const ACTIVITY_MS = 5_000;
 const CAPABILITIES = objectOf({ canScrub: optional(flag, false) });
 
 /** Sends cluster requests in dqlite's own protocol, which both Quorate nodes and C nodes understand. */
@@ -200,6 +205,52 @@ export class ClusterHandle implements Cluster {
     });
   }
 
+  async activity(options: CallOptions = {}): Promise<ClusterActivity> {
+    const unknown: ClusterActivity['unknown'][number][] = [];
+    const lists = (await this.members(options)).map(({ address }) =>
+      this.#aboutActivity(address, options, (link, call) => link.activity(call)).then(
+        parseActivity,
+        (error: unknown) => {
+          if (options.signal?.aborted) throw error;
+          unknown.push({ address, reason: messageOf(error) });
+          return [];
+        },
+      ),
+    );
+    return { entries: (await Promise.all(lists)).flat(), unknown };
+  }
+
+  async cancel(id: string, options: CallOptions = {}): Promise<boolean> {
+    if (typeof id !== 'string' || !/^[0-9a-z]{1,10}-\d{1,16}$/.test(id)) {
+      throw invalidArgument('expected an id from the list of activity, such as 3k9f2-1742');
+    }
+    const answers = await Promise.allSettled(
+      (await this.members(options)).map(({ address }) =>
+        this.#aboutActivity(address, options, (link, call) => link.terminate(id, call)),
+      ),
+    );
+    if (answers.some((answer) => answer.status === 'fulfilled' && answer.value)) return true;
+    for (const answer of answers) {
+      // An older release gives out no ids, so this one is not from there.
+      if (answer.status === 'rejected' && codeOf(answer.reason) !== 'NOT_SUPPORTED')
+        throw answer.reason;
+    }
+    return false;
+  }
+
+  #aboutActivity<T>(
+    address: string,
+    options: CallOptions,
+    ask: (link: ExtensionLink, call: Call) => Promise<T>,
+  ): Promise<T> {
+    const run = async (call: Call): Promise<T> => {
+      const link = await this.#extensionLink(address, call);
+      if (!link.showsActivity) throw olderRelease(address);
+      return await ask(link, call);
+    };
+    return this.#within(options, run, ACTIVITY_MS);
+  }
+
   /** Returns a log index that includes everything acknowledged so far. */
   readIndex(options: CallOptions = {}): Promise<number> {
     return this.#within(options, (call) =>
@@ -230,8 +281,7 @@ export class ClusterHandle implements Cluster {
 
   async #linkForScrub(address: string, call: Call): Promise<ExtensionLink> {
     const link = await this.#extensionLink(address, call);
-    const older = (): QuorateError =>
-      new QuorateError('NOT_SUPPORTED', `${address} runs an older release of Quorate`);
+    const older = (): QuorateError => olderRelease(address);
     if (readJson(await link.status(call), CAPABILITIES, older).canScrub) return link;
     throw older();
   }
@@ -241,6 +291,10 @@ export class ClusterHandle implements Cluster {
     if (link instanceof ExtensionLink) return link;
     throw new QuorateError('NOT_SUPPORTED', `${address} runs C dqlite rather than Quorate`);
   }
+}
+
+function olderRelease(address: string): QuorateError {
+  return new QuorateError('NOT_SUPPORTED', `${address} runs an older release of Quorate`);
 }
 
 function checkId(id: NodeId): NodeId {

@@ -6,6 +6,7 @@ import { idempotentWrite, unpack } from '../coordination/idempotent-write.ts';
 import {
   type DatabaseRequest,
   JsonResponse,
+  type LinkStream,
   type RunRequest,
   type RunResponse,
   type StatementText,
@@ -14,6 +15,7 @@ import { mayWrite } from '../links/statement-effects.ts';
 import { checkStalenessLimits, NO_OPTIONS } from '../options.ts';
 import { INTEGER_READERS } from '../rows/results.ts';
 import { ExecutorBase } from '../statements/executor.ts';
+import { beginAndPublish, STATEMENTS } from '../statements/statement-channel.ts';
 import { beginStream } from '../transactions/begin-stream.ts';
 import {
   controlRequest,
@@ -293,7 +295,9 @@ export abstract class TransactionalHandle extends ExecutorBase implements Transa
       const pipelined =
         defaults.pipelined === true && options.pipelined !== false && writes && first === undefined;
       const opened = { database: this.name, readOnly, idleMs: options.idleMs ?? 0, pipelined };
-      const stream = await beginStream(this.context, opened, this.runOf(begin, options), call);
+      const run = this.runOf(begin, options);
+      const open = (): Promise<LinkStream> => beginStream(this.context, opened, run, call);
+      const stream = await (STATEMENTS.hasSubscribers ? beginAndPublish(run, call, open) : open());
       const transaction = new ServerTransaction(settings, stream);
       if (transaction.isOpen) this.#transactions.add(transaction);
       return transaction;

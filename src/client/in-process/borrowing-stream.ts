@@ -43,6 +43,7 @@ import { INTEGER_READERS } from '../rows/results.ts';
 import { EarlierTransactions } from './earlier-transactions.ts';
 import { firstBigint, type LocalResult, localQuery } from './local-reader.ts';
 import type { InProcessNode, LocalStatementResult, LocalTransaction } from './node.ts';
+import { BEGIN, type OpenTransaction, type ProgressReports } from './progress-reports.ts';
 
 /** A granted write lock, with the log index and the application's schema version at which it was granted. */
 export interface Loan {
@@ -60,6 +61,7 @@ export interface KeptLoan extends Loan {
 /** What the transactions of one client share. */
 export interface Borrower {
   readonly node: InProcessNode;
+  readonly reports: ProgressReports;
   /** Whether a request begins a transaction on this thread or, if one is open (`isBorrowed`), runs in it. */
   takes(run: RunRequest, isBorrowed: boolean): boolean;
   keep(database: string, loan: KeptLoan): void;
@@ -94,6 +96,7 @@ export class BorrowingStream implements LinkStream {
   /** The open transaction, while it runs on this thread. */
   #transaction: LocalTransaction | undefined;
   #loan: Loan | undefined;
+  #progress: OpenTransaction | undefined;
   /** A proof of a moment after BEGIN (M6). */
   #proof: Proof | undefined;
   /** True once a statement has run here. From then on, even a ROLLBACK needs the proof. */
@@ -245,13 +248,17 @@ export class BorrowingStream implements LinkStream {
     this.#proof = undefined;
     this.#hasRun = false;
     this.#reportedAt = call.clock.now();
-    if (this.#resumes(run)) return this.#step('granted', run, call);
+    if (this.#resumes(run)) {
+      this.#progress = this.#borrower.reports.begin(this.#stream, this.#reportedAt);
+      return this.#step('granted', run, call);
+    }
     const { grant, ...done } = await this.#stream.run({ ...run, borrows: true }, call);
     if (grant !== undefined) {
       this.#loan = { grant, index: done.index, declaration: run.declaration };
       this.#transaction = await this.#beginOn(grant, done.index, run, call);
     }
     const isHere = this.#transaction !== undefined;
+    if (isHere) this.#progress = this.#borrower.reports.begin(this.#stream, call.clock.now());
     this.#state = nextStep(this.#state, isHere ? 'granted' : 'declined').state;
     // Without a grant the leader runs the transaction already, as for an empty database or in an older release.
     if (grant !== undefined && !isHere) await this.#send(noChanges(grant), 'go on', run, call);
@@ -300,8 +307,15 @@ export class BorrowingStream implements LinkStream {
     requireStack();
     // The node reports INTEGER_RANGE, since its error says whether a write with RETURNING has taken effect.
     const accepts = run.integers === INTEGER_READERS.number ? hasNoBigint : undefined;
+    const { statements: recorder } = this.#borrower.node;
+    const weight = recorder?.draw() ?? 0;
+    const beganAt = weight > 0 ? call.clock.now() : 0;
     const answer = this.#inFork(() => transaction.run(localQuery(run), accepts));
     if (answer === undefined) return this.#step('declined', run, call);
+    const { database, statements } = run;
+    if (weight > 0)
+      recorder?.record({ database, statements, weight, ranMs: call.clock.now() - beganAt });
+    must(this.#progress).unreported = statements[0].sql;
     if (!this.#isLeaderLocal) this.#reportActivity(run, call);
     this.#hasRun = true;
     const mustProve = needsProof(answer.result) && !this.isPipelined && !this.#isCovered();
@@ -390,6 +404,7 @@ export class BorrowingStream implements LinkStream {
     earlier.changes = collected.changes;
     this.#earlier = earlier;
     transaction.beginNext();
+    must(this.#progress).unreported = BEGIN;
     this.#proof = undefined;
     this.#hasRun = false;
     return earlier.outcome(call);
@@ -524,6 +539,7 @@ export class BorrowingStream implements LinkStream {
   #detach(): LocalTransaction | undefined {
     const transaction = this.#transaction;
     this.#transaction = undefined;
+    if (this.#progress !== undefined) this.#borrower.reports.end(this.#progress);
     this.#keepAlive?.cancel();
     this.#keepAlive = undefined;
     return transaction;
@@ -543,7 +559,9 @@ export class BorrowingStream implements LinkStream {
       void this.#sharedCommit.then(() => this.close());
       return;
     }
-    const loan = this.#isStateless && this.#isLeaderLocal ? this.#loan : undefined;
+    // The leader would take the next transaction for the reported one, and could cancel it in that one's place.
+    const mayKeep = this.#isStateless && this.#isLeaderLocal && !this.#progress?.isReported;
+    const loan = mayKeep ? this.#loan : undefined;
     if (loan !== undefined && transaction?.keepWriteLock()) this.#keep(loan);
     if (!this.#isKept) this.#stream.close();
   }

@@ -35,7 +35,10 @@ function openOnFollower(
     openStream: () => ({ ...leader, endpoint: place }) as LinkStream,
   };
   const options = { database: 'app', readOnly: false, idleMs: 0 };
-  return new InProcessTransactions(node as InProcessNode).openStream(place as Endpoint, options);
+  return new InProcessTransactions(node as InProcessNode, new TestClock()).openStream(
+    place as Endpoint,
+    options,
+  );
 }
 
 test('a cancelled BEGIN whose follower is catching up leaves no transaction behind', async () => {

@@ -1,9 +1,11 @@
+import type { Clock } from '../../common/base/index.ts';
 import { FastPaths } from '../../common/paths/index.ts';
 import { type Call, pause } from '../call.ts';
 import type { Endpoint, LinkStream, RunRequest, StreamOptions } from '../links/link.ts';
 import { type Borrower, BorrowingStream, type KeptLoan } from './borrowing-stream.ts';
 import { type InProcessNode, statementOf } from './node.ts';
 import { type Pipeline, PipelinedStream } from './pipelined-stream.ts';
+import { ProgressReports } from './progress-reports.ts';
 
 /** Maximum number of databases whose write lock is kept for the next transaction. Each ties up a server connection. */
 const KEPT_MAX = 64;
@@ -20,12 +22,14 @@ const BUSY_MS = 4;
  */
 export class InProcessTransactions implements Borrower {
   readonly node: InProcessNode;
+  readonly reports: ProgressReports;
   readonly #paths: FastPaths;
   readonly #kept = new Map<string, KeptLoan>();
   readonly #pipelines = new Map<string, Pipeline>();
   #busySince = 0;
 
-  constructor(node: InProcessNode) {
+  constructor(node: InProcessNode, clock: Clock) {
+    this.reports = new ProgressReports(clock);
     this.node = node;
     this.#paths = new FastPaths(node.forcedPaths);
   }

@@ -91,7 +91,12 @@ export class PipelinedStream implements LinkStream {
     if (this.#state === 'waiting') {
       const { promise, resolve } = withResolvers<void>();
       this.#wake = resolve;
-      await call.race(promise);
+      const queuedAt = call.clock.now();
+      try {
+        await call.race(promise);
+      } finally {
+        call.waitedMs += call.clock.now() - queuedAt;
+      }
     }
     const passed = this.#stream;
     const stream = passed ?? this.#host.openBorrowing();

@@ -4,6 +4,7 @@ import type {
   Grant,
   IntegerReader,
   StatementResult,
+  TransactionProgress,
 } from '../../common/wire/index.ts';
 import type { Call } from '../call.ts';
 import type { ExecutedBy, ReadFrom, RowForm, StatementInfo } from '../types/index.ts';
@@ -93,6 +94,8 @@ export interface LinkStream {
   /** True once a pipelined transaction has run a statement, whose result only the transaction's end confirms (M30). */
   readonly readsAhead?: boolean;
   run(run: RunRequest, call: Call): Promise<RunResponse>;
+  /** Tells the server what a transaction does that runs in this process, if the server can take that. */
+  report?(progress: TransactionProgress): void;
   /** Closes the stream and rolls back its open transaction, without waiting for the server. */
   close(): void;
 }
@@ -120,6 +123,13 @@ export interface Link extends Endpoint {
   /** Returns all members that the node knows; none while no leader has contacted it. */
   members(call: Call): Promise<readonly LinkMember[]>;
   destroy(reason?: Error): void;
+}
+
+/** What a client tells each node about itself. See `ClientOptions`. */
+export interface ClientIdentity {
+  readonly member?: NodeId | undefined;
+  readonly who?: string | undefined;
+  readonly servesTenants?: boolean | undefined;
 }
 
 export interface LinkEvents {

@@ -5,13 +5,12 @@ import {
   LIMITS,
   messageOf,
   type Network,
-  type NodeId,
   sameAddress,
 } from '../../common/base/index.ts';
 import { Call } from '../call.ts';
 import { closedError, NotAnswered } from '../call-errors.ts';
 import { ExtensionLink, NotSupported } from './extension-link.ts';
-import type { Link, LinkEvents } from './link.ts';
+import type { ClientIdentity, Link, LinkEvents } from './link.ts';
 import { PlainLink } from './plain-link.ts';
 import { OTHER_PROTOCOL } from './search-failures.ts';
 
@@ -26,11 +25,10 @@ export interface LocalServer {
   dial(): Promise<Connection>;
 }
 
-export interface LinkPoolOptions {
+export interface LinkPoolOptions extends ClientIdentity {
   readonly network: Pick<Network, 'dial'>;
   readonly deadlines: Deadlines;
   readonly localServer?: LocalServer | undefined;
-  readonly member?: NodeId | undefined;
 }
 
 /** Keeps one connection to each node, opened when it is first needed and again after it was lost. */
@@ -89,9 +87,15 @@ export class LinkPool {
   }
 
   async #negotiate(address: string): Promise<Link> {
-    const { deadlines, member } = this.#options;
+    const { deadlines } = this.#options;
     const { clock } = deadlines;
-    const hello = new ExtensionLink(await this.dial(address), address, clock, this.#events, member);
+    const hello = new ExtensionLink(
+      await this.dial(address),
+      address,
+      clock,
+      this.#events,
+      this.#options,
+    );
     const forget = (): unknown => this.#opening.delete(hello);
     hello.opened.then(forget, forget);
     this.#opening.add(hello);

@@ -18,7 +18,7 @@ import {
   term,
   text,
 } from '../../common/base/index.ts';
-import type { WorkProgress } from '../../common/metrics/index.ts';
+import type { ActivityEntry, WorkProgress } from '../../common/metrics/index.ts';
 import type { NodeStatusReport } from '../types/index.ts';
 
 const ROLES: readonly Role[] = ['voter', 'stand-by', 'spare'];
@@ -64,6 +64,19 @@ const WORK = objectOf({
   remainingMs: optional(count),
 });
 
+const ACTIVITY = listOf(
+  objectOf({
+    id: text(),
+    node: text(),
+    database: text(),
+    state: oneOf('holding', 'waiting', 'running'),
+    client: text(),
+    ageMs: count,
+    idleMs: count,
+    sql: text(),
+  }),
+);
+
 const STATUS = objectOf({
   id,
   address: text(),
@@ -90,6 +103,7 @@ const STATUS = objectOf({
   ),
   health: optional(HEALTH_EVIDENCE),
   unreachableVoters: optional(listOf(id)),
+  blockers: optional(ACTIVITY),
   counters: recordOf(count),
   logBytes: count,
   followers: listOf(
@@ -132,6 +146,11 @@ export function parseMembers(json: string): readonly Member[] {
 /** Parses the progress report of a node that is starting. Throws QuorateError PROTOCOL. */
 export function parseWork(json: string): readonly WorkProgress[] {
   return readJson(json, listOf(WORK), refusal);
+}
+
+/** Parses a node's answer to Activity. Throws QuorateError PROTOCOL. */
+export function parseActivity(json: string): readonly ActivityEntry[] {
+  return readJson(json, ACTIVITY, refusal);
 }
 
 function refusal(why: string, cause: unknown): QuorateError {

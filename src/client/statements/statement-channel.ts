@@ -1,4 +1,5 @@
 import { channel } from 'node:diagnostics_channel';
+import { isOwnStatement } from '../../common/metrics/index.ts';
 import type { Call } from '../call.ts';
 import { asQuorateError } from '../call-errors.ts';
 import type { RowsHandler, RunRequest, RunResponse } from '../links/link.ts';
@@ -12,11 +13,8 @@ export async function runAndPublish(
   call: Call,
   perform: (run: RunRequest) => Promise<RunResponse>,
 ): Promise<RunResponse> {
-  // Schema requests and dry runs are not reported, because they contain none of the application's SQL.
-  if (run.kind === 'schema' || run.kind === 'dry-run') return perform(run);
-  const { clock } = call;
-  const startedAt = clock.wallMs();
-  const beganAt = clock.now();
+  if (isOwn(run)) return perform(run);
+  const publish = publisher(run, call);
   let rows = 0;
   const counting = (): RowsHandler => {
     const take = run.rows?.();
@@ -27,12 +25,55 @@ export async function runAndPublish(
       else take(statementIndex, columns, values, taken);
     };
   };
-  const publish = (end: RunResponse | undefined, error: StatementEvent['error']): void => {
+  try {
+    const end = await perform({ ...run, rows: counting });
+    publish(rows, end, undefined);
+    return end;
+  } catch (error) {
+    publish(rows, undefined, asQuorateError(error));
+    throw error;
+  }
+}
+
+/** Begins a transaction. Its BEGIN is reported only if it has waited for the write lock. */
+export async function beginAndPublish<T>(
+  run: RunRequest,
+  call: Call,
+  begin: () => Promise<T>,
+): Promise<T> {
+  const publish = publisher(run, call);
+  let failure: StatementEvent['error'];
+  try {
+    return await begin();
+  } catch (error) {
+    failure = asQuorateError(error);
+    throw error;
+  } finally {
+    if (call.waitedMs >= 1 && !isOwn(run)) publish(0, undefined, failure);
+  }
+}
+
+/** Whether a request contains none of the application's SQL. */
+function isOwn({ kind, database, statements }: RunRequest): boolean {
+  if (kind === 'schema' || kind === 'dry-run') return true;
+  return statements.every(({ sql }) => isOwnStatement(database, sql));
+}
+
+/** Starts timing a request. Returns the function that publishes its message. */
+function publisher(
+  run: RunRequest,
+  call: Call,
+): (rows: number, end: RunResponse | undefined, error: StatementEvent['error']) => void {
+  const { clock } = call;
+  const startedAt = clock.wallMs();
+  const beganAt = clock.now();
+  return (rows, end, error) => {
     const event: StatementEvent = {
       database: run.database,
       sql: run.statements.map(({ sql }) => sql).join('; '),
       startedAt,
       durationMs: clock.now() - beganAt,
+      waitedMs: call.waitedMs,
       rows,
       rowsAffected: end?.results.reduce((sum, each) => sum + each.rowsAffected, 0) ?? 0,
       error,
@@ -43,12 +84,4 @@ export async function runAndPublish(
     };
     STATEMENTS.publish(event);
   };
-  try {
-    const end = await perform({ ...run, rows: counting });
-    publish(end, undefined);
-    return end;
-  } catch (error) {
-    publish(undefined, asQuorateError(error));
-    throw error;
-  }
 }

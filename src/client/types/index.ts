@@ -1,12 +1,6 @@
-import type {
-  LogIndex,
-  Member,
-  NodeId,
-  QuorateError,
-  Role,
-  Value,
-} from '../../common/base/public.ts';
+import type { LogIndex, Member, NodeId, Role } from '../../common/base/public.ts';
 import type { DatabaseEvents, Schema, SchemaOptions } from '../schema/schema-types.ts';
+import type { ClusterActivity } from './activity-types.ts';
 import type {
   CopyOptions,
   CopyResult,
@@ -31,6 +25,7 @@ import type { Tokens } from './token-types.ts';
 export type * from '../schema/events.ts';
 export type * from '../schema/schema-types.ts';
 export type * from '../schema/status-types.ts';
+export type * from './activity-types.ts';
 export type * from './restore-types.ts';
 export type * from './row-change.ts';
 export type * from './statement-types.ts';
@@ -627,23 +622,6 @@ export interface Session<D extends object = Row> extends Transactional<D> {
   readonly token: string;
 }
 
-/** Message on the `node:diagnostics_channel` named `quorate:statement`, sent when a call that ran SQL has ended. */
-export interface StatementEvent {
-  readonly database: string;
-  /** For a batch, the SQL of all its statements, concatenated. */
-  readonly sql: string;
-  /** Time at which the call began, in ms since 1970. */
-  readonly startedAt: number;
-  readonly durationMs: number;
-  /** Number of returned rows. */
-  readonly rows: number;
-  readonly rowsAffected: number;
-  /** Error of the call; its `outcome` tells what happened to a write. */
-  readonly error: QuorateError | undefined;
-  /** Returns each statement's parameters. It is a function so that logging the event does not print their values. */
-  parameters(): readonly (readonly Value[] | Readonly<Record<string, Value>>)[];
-}
-
 /** Checksum of one database's pages on one replica. */
 export interface DatabaseDigest {
   /** Index of the last applied log entry. Replicas at the same index have equal digests. */
@@ -682,6 +660,13 @@ export interface Cluster {
   ): Promise<{ readonly failureDomain: number; readonly weight: number }>;
   /** Returns the state of the node at this address. Not supported by nodes that run C dqlite. */
   status(address: string, options?: CallOptions): Promise<NodeStatusReport>;
+  /** Lists who holds each write lock, who waits for it, and which queries have run for a second or more. */
+  activity(options?: CallOptions): Promise<ClusterActivity>;
+  /**
+   * Rolls back the transaction, or interrupts the statement, that `activity` lists under this id. Returns false if it
+   * has ended by itself. Throws if no member knows the id and some could not be asked.
+   */
+  cancel(id: string, options?: CallOptions): Promise<boolean>;
   /** Returns the checksum of a database on the node at this address. Not supported by nodes that run C dqlite. */
   digest(address: string, database: string, options?: CallOptions): Promise<DatabaseDigest>;
 }

@@ -9,6 +9,7 @@ import type {
   Term,
 } from '../../common/base/public.ts';
 import type {
+  ActivityEntry,
   BootstrapReport,
   ProfileReport,
   SpaceReport,
@@ -55,6 +56,8 @@ export interface NodeStatusReport {
   readonly health?: HealthEvidence | undefined;
   /** On a follower: the voters that answer the leader but not this node, which would hinder an election. */
   readonly unreachableVoters?: readonly NodeId[] | undefined;
+  /** On the leader: the transactions that have kept other writes waiting for several seconds. */
+  readonly blockers?: readonly ActivityEntry[] | undefined;
   /** Event counters since the node started, by name: syncs, entriesWritten, transactionsProposed, readRounds, … */
   readonly counters: Readonly<Record<string, number>>;
   /** Size of the log on disk. */

@@ -1,10 +1,13 @@
 export * from './exposition.ts';
 export { nodeMetrics } from './families.ts';
+export { holderText } from './holder-text.ts';
 export { addHistograms, Latency } from './latency.ts';
 export { NodeRecorder } from './node-recorder.ts';
 export type { NodeReport } from './node-report.ts';
 export type * from './public.ts';
 export { RecentEvents } from './recent-events.ts';
-export { type RequestRecorder, SLOW_MS } from './request-recorder.ts';
+export type { RequestRecorder } from './request-recorder.ts';
 export { SharedRequest } from './shared-request.ts';
+export { applicationSql, isOwnStatement, withoutValues } from './shown-sql.ts';
+export { SLOW_MS, StatementRecorder } from './statement-recorder.ts';
 export { type Work, WorkTracker, workText } from './work-tracker.ts';

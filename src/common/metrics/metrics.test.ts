@@ -4,21 +4,55 @@ import type { WorkProgress } from './public.ts';
 import { RecentEvents } from './recent-events.ts';
 import { RequestRecorder } from './request-recorder.ts';
 import { SharedRequest } from './shared-request.ts';
+import { applicationSql } from './shown-sql.ts';
 import { WorkTracker } from './work-tracker.ts';
 
 test('an endless number of texts and codes uses no further memory', () => {
   const recorder = new RequestRecorder(new TestClock());
   for (let i = 0; i < 5_000; i++) {
-    recorder.slow('app', `SELECT ${i}${'x'.repeat(2_000)}`, 100 + i);
+    const statements = [{ sql: `SELECT c${i}${'x'.repeat(4_000)}` }];
+    recorder.statements.record({ database: 'app', statements, weight: 1, ranMs: 100 + i });
     recorder.failed(`CODE_${i}`);
   }
-  const slow = recorder.slowStatements();
+  const slow = recorder.statements.list();
   expect(slow).toHaveLength(50);
   expect(slow[0]).toMatchObject({ maxMs: 5_099, count: 1 });
-  expect(slow[0].sql.length).toBeLessThan(1_010);
+  expect(slow[0].sql.length).toBeLessThan(2_010);
   const { failures } = recorder.measurements();
   expect(Object.keys(failures)).toHaveLength(101);
   expect(failures.OTHER).toBe(4_900);
+});
+
+test('sampling finds a fast statement that runs often, even in a fixed sequence', () => {
+  const { statements: recorder } = new RequestRecorder(new TestClock());
+  let samples = 0;
+  for (let i = 0; i < 2_000_000; i++) {
+    const weight = recorder.draw();
+    if (weight === 0) continue;
+    samples++;
+    const statements = [{ sql: `SELECT ${i % 4 === 0 ? 'rare' : 'often'}, ${i}` }];
+    recorder.record({ database: 'app', statements, weight, ranMs: 0.01 });
+  }
+  const [first, second] = recorder.list();
+  expect(first.sql).toBe('SELECT often, ?');
+  expect(Math.abs(first.count / 1_500_000 - 1)).toBeLessThan(0.15);
+  expect(Math.abs(second.count / 500_000 - 1)).toBeLessThan(0.15);
+  expect(samples).toBeLessThan(2_500);
+});
+
+test.each([
+  [["INSERT INTO t VALUES (1, 'a''b'), (2.5, x'00') -- secret"], 'INSERT INTO t VALUES (?, ?)'],
+  [['SELECT "a" /* secret */\nFROM t WHERE b IN (1, :c, ?3)'], 'SELECT "a" FROM t WHERE b IN (?)'],
+  [[`SELECT '${'secret '.repeat(400)}'`], 'SELECT ?…'],
+  [["SELECT 'open", "SELECT 'secret'"], 'SELECT ?; SELECT ?'],
+  [['DELETE FROM __quorate_locks', 'SELECT 1'], 'SELECT ?'],
+])('SQL is shown without its values: %#', (batch, shown) => {
+  expect(
+    applicationSql(
+      'app',
+      batch.map((sql) => ({ sql })),
+    ),
+  ).toBe(shown);
 });
 
 test('the newest events are kept, and a repeated event counts as one', () => {

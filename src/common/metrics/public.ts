@@ -210,14 +210,36 @@ export interface DatabaseMeasurements {
   readonly transactions: number;
 }
 
-/** Statements with the same SQL that took 100 ms or more. */
+/** The runs of one statement, whatever its values. Runs of less than 100 ms are sampled, so sums are estimates. */
 export interface SlowStatement {
   readonly database: string;
-  /** The SQL as it was sent, without parameters. Long statements are truncated. */
+  /** The SQL, with `?` for its values. Long statements are truncated. */
   readonly sql: string;
   readonly count: number;
+  /** Time spent running, without the waits for the write lock and for replication. */
   readonly totalMs: number;
+  /** Time spent waiting for the write lock. */
+  readonly waitedMs: number;
   readonly maxMs: number;
-  /** Time of the latest slow execution, in ms since 1970. */
+  /** Time of the latest recorded run, in ms since 1970. */
   readonly lastAt: number;
+}
+
+/** A transaction or statement in progress, from `cluster.activity()`. */
+export interface ActivityEntry {
+  /** What `cluster.cancel` takes. It names this transaction or statement, not its connection. */
+  readonly id: string;
+  /** Address of the node that reports it. */
+  readonly node: string;
+  readonly database: string;
+  /** It is 'holding' the write lock, 'waiting' for it, or a query that has been 'running' for a second or more. */
+  readonly state: 'holding' | 'waiting' | 'running';
+  /** The client's process and host, as it names them, and the address of its connection. */
+  readonly client: string;
+  /** Time since the transaction or the single statement began. */
+  readonly ageMs: number;
+  /** Time since its last statement; 0 while one is under way. */
+  readonly idleMs: number;
+  /** Its current or last SQL, with `?` for the values; '' = not known. */
+  readonly sql: string;
 }

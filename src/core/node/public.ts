@@ -10,6 +10,7 @@ import type {
   Term,
 } from '../../common/base/public.ts';
 import type {
+  ActivityEntry,
   BootstrapReport,
   ProfileReport,
   SpaceReport,
@@ -64,6 +65,8 @@ export interface NodeStatus extends ProgramReport {
   readonly health: HealthEvidence;
   /** On a follower: the voters that answer the leader but not this node, which would hinder an election. */
   readonly unreachableVoters?: readonly NodeId[] | undefined;
+  /** On the leader: the transactions that have kept other writes waiting for several seconds. */
+  readonly blockers?: readonly ActivityEntry[] | undefined;
   /** Event counts since this node started. */
   readonly counters: {
     readonly entriesProposed: number;

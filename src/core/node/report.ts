@@ -64,7 +64,7 @@ export function nodeReport(
         return { name, bytes: pages * PAGE_SIZE_BYTES, transactions };
       })
       .toSorted((one, other) => (one.name < other.name ? -1 : 1)),
-    slowStatements: recorder.requests.slowStatements(),
+    slowStatements: recorder.requests.statements.list(),
   };
 }
 

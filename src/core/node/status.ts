@@ -36,6 +36,7 @@ export function nodeStatus(
     space: parts.space.report(),
     health: parts.health.own(),
     unreachableVoters: parts.voterReach.unreachable(),
+    blockers: parts.router.context.activity.blockers(),
     counters: { ...parts.counters, syncs: log.syncs, entriesWritten: log.entriesWritten },
     logBytes: log.bytes,
     work: recorder.work.list(),

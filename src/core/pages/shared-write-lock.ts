@@ -59,6 +59,11 @@ export class SharedWriteLock {
     }
   }
 
+  /** Whether the holder only keeps the write lock for its next transaction. */
+  get isIdle(): boolean {
+    return (this.#word() & STATE_MASK) === STATE.idle;
+  }
+
   /** A counter that the writing transaction increments as it works, so that a stalled one can be detected. */
   get activity(): number {
     return Atomics.load(this.#words, ACTIVITY_WORD);

@@ -18,6 +18,7 @@ import {
   REQUEST,
   type WireMessage,
 } from '../../common/wire/index.ts';
+import type { Caller } from '../node/index.ts';
 import { ExtensionSession } from './extension/extension-session.ts';
 import { MemberWatch } from './member-watch.ts';
 import { FAILURE, failure } from './plain/failure.ts';
@@ -56,6 +57,7 @@ export class ClientConnection implements SessionOutput, ConnectionEvents {
   #plain: PlainSession | undefined;
   readonly #extension: ExtensionSession;
   readonly #memberWatch: MemberWatch;
+  readonly caller: Caller;
   isAdmitted = false;
   isLegacy = false;
   usesExtension = false;
@@ -74,6 +76,7 @@ export class ClientConnection implements SessionOutput, ConnectionEvents {
     this.#options = options;
     this.#connection = connection;
     this.#admission = admission;
+    this.caller = { name: connection.remoteAddress, maySeeOthers: false };
     this.#reader = new MessageReader(options.limits.clientMessageBytes);
     this.#extension = new ExtensionSession(options, this);
     this.#memberWatch = new MemberWatch(options, this.#extension);

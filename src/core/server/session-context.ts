@@ -1,8 +1,10 @@
 import { type HashFactory, type Limits, type Logger, logIndex } from '../../common/base/index.ts';
-import type { NodeRequest, NodeServices } from '../node/index.ts';
+import type { Caller, NodeRequest, NodeServices } from '../node/index.ts';
 
 /** The connection as a session sees it, for sessions of both dqlite's protocol and Quorate's extension of it. */
 export interface SessionOutput {
+  /** The client, known only by its address. */
+  readonly caller: Caller;
   /** Bytes that were sent but not yet accepted by the operating system. */
   readonly bufferedBytes: number;
   /** Sends whole messages or parts of one. The bytes must not change afterwards. Ignored once the connection ends. */

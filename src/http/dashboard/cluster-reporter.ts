@@ -1,6 +1,11 @@
 import type { CallOptions } from '../../client/index.ts';
 import type { Role } from '../../common/base/index.ts';
-import type { ActivityReport, ClusterReport, MemberReport } from '../../dashboard/public.ts';
+import type {
+  ActivityReport,
+  ClusterReport,
+  InProgressReport,
+  MemberReport,
+} from '../../dashboard/public.ts';
 import { askMembers, assessCluster, statusReportsOf } from '../../health/index.ts';
 import type { HttpContext } from '../http-context.ts';
 import { HttpError } from '../http-error.ts';
@@ -17,9 +22,8 @@ const SILENT = {
 } as const;
 /** Time limit of a role change, since a new voter must first get all data. */
 const CHANGE_MS = 20_000;
-
-/** Matches SQL that names Quorate's internal tables, as dashboard and migration queries do, to hide it from users. */
-const OWN = /__quorate_|\\_\\_quorate\\_/;
+/** A silent member must be given up before the page asks again. */
+const IN_PROGRESS_MS = 1_500;
 
 /** The part of the report that does not depend on the caller's token. */
 type SharedReport = Omit<ClusterReport, 'canWrite'>;
@@ -92,7 +96,15 @@ function inOrder(databases: Iterable<string>): readonly string[] {
 
 export const reportActivity: Call = async (_, { measurements }): Promise<ActivityReport> => {
   const { events, slowStatements } = await measurements();
-  return { events, slowStatements: slowStatements.filter(({ sql }) => !OWN.test(sql)) };
+  return { events, slowStatements };
+};
+
+export const reportInProgress: Call = (_, { client }, signal): Promise<InProgressReport> =>
+  client().cluster.activity({ signal, timeoutMs: IN_PROGRESS_MS });
+
+export const cancelEntry: Call = async (request, context, signal) => {
+  requireWriting(request, context);
+  return { isCancelled: await context.client().cluster.cancel(request.text('id'), { signal }) };
 };
 
 export const transferLeadership: Call = async (request, context, signal) => {

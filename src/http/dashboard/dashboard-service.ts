@@ -6,8 +6,10 @@ import { parseJsonRequest } from '../json-request.ts';
 import type { Endpoint, Service } from '../service.ts';
 import {
   assignRole,
+  cancelEntry,
   clusterReporter,
   reportActivity,
+  reportInProgress,
   transferLeadership,
 } from './cluster-reporter.ts';
 import type { Call } from './dashboard-call.ts';
@@ -33,6 +35,8 @@ export function dashboardService(context: HttpContext, past: readonly PastMeasur
   const calls: Readonly<Record<string, Call>> = {
     cluster: clusterReporter(),
     activity: reportActivity,
+    'in-progress': reportInProgress,
+    cancel: cancelEntry,
     past: async () => ({ list: past }),
     tables: reportTables,
     sizes: reportSizes,

@@ -17,6 +17,7 @@ import {
   type EngineOptions,
 } from '../../engine/index.ts';
 import type {
+  Cancellation,
   FromReader,
   Observed,
   RequestEnd,
@@ -107,6 +108,8 @@ export abstract class RequestLoop<S extends SqlSession & { current: SqlJob<S> | 
   protected abstract newSession(id: number): S;
   /** Rolls back the transaction of a session, and takes its connection away. */
   protected abstract leave(session: S): void;
+  /** Only the SQL thread has transactions that can be in the way of others. */
+  protected cancelTransaction?(cancellation: Cancellation): void;
   /** Runs one step of a request. Returns false if it must wait or has ended. */
   protected abstract advance(job: SqlJob<S>): boolean;
   /** Ends a request with a failure, even if it is waiting or its client has not read all rows; returns false. */
@@ -197,7 +200,8 @@ export abstract class RequestLoop<S extends SqlSession & { current: SqlJob<S> | 
   /** Takes the oldest message that can be handled now. A session cannot be closed inside its own statement. */
   nextMessage(): SessionMessage | undefined {
     const message = take(this.messages, (each) => {
-      return each.kind !== 'close-session' || !this.guard.isActive(each.session);
+      const endsTransaction = each.kind === 'close-session' || each.kind === 'cancel';
+      return !endsTransaction || !this.guard.isActive(each.session);
     });
     if (this.#controlMessages.length > 0) take(this.#controlMessages, (each) => each === message);
     return message;
@@ -206,6 +210,7 @@ export abstract class RequestLoop<S extends SqlSession & { current: SqlJob<S> | 
   handle(message: SessionMessage): void {
     if (message.kind === 'submit') this.run(this.accept(message));
     else if (message.kind === 'close-session') this.#closeSession(message.session);
+    else if (message.kind === 'cancel') this.cancelTransaction?.(message);
     else {
       // The message is for a waiting request: `SqlGuard.heeds` has already handled those for running requests.
       const job = this.jobs.get(message.request);
@@ -252,6 +257,7 @@ export abstract class RequestLoop<S extends SqlSession & { current: SqlJob<S> | 
   run(job: SqlJob<S>): void {
     if (job.done) return;
     job.timer?.cancel();
+    job.endWait(this.clock);
     try {
       while (!job.done && this.advance(job));
     } catch (error) {

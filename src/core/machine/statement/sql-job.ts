@@ -1,4 +1,5 @@
 import {
+  type Clock,
   LIMITS,
   type Limits,
   limitNamed,
@@ -83,6 +84,9 @@ export class SqlJob<S extends SqlSession = SqlSession> {
   granted = false;
   /** Time when the request began to wait in the write queue; undefined = it is not waiting, or has no time limit. */
   waitsSince: number | undefined;
+  /** Start of the current wait for the database, and the sum of the earlier ones. */
+  queuedAt: number | undefined;
+  #waitedMs: number | undefined;
   /** True if the running statement is sure to finish (VACUUM, for example), so no default time limit applies. */
   isSureToFinish = false;
   /** True if the statement has failed but some of its changes remain. */
@@ -110,6 +114,13 @@ export class SqlJob<S extends SqlSession = SqlSession> {
   get isLimited(): boolean {
     const ends = Math.min(this.deadline, this.session.transactionDeadline);
     return ends < Number.POSITIVE_INFINITY || this.isSureToFinish;
+  }
+
+  /** Call this when the request goes on or fails, whether or not it has waited. */
+  endWait(clock: Clock): void {
+    if (this.queuedAt === undefined) return;
+    this.#waitedMs = (this.#waitedMs ?? 0) + clock.now() - this.queuedAt;
+    this.queuedAt = undefined;
   }
 
   /** Stops the running statement. An earlier reason to stop is kept, unless it was only a preemption. */
@@ -235,6 +246,7 @@ export class SqlJob<S extends SqlSession = SqlSession> {
       end,
       state: submit.session === 0 ? NO_STATE : session.state,
       lent,
+      waitedMs: this.#waitedMs,
     };
   }
 }

@@ -64,6 +64,7 @@ export class Scheduler {
   #hold(submit: Submit): void {
     const { clock, limits, ready } = this.#state;
     const job = this.#state.accept(submit);
+    job.queuedAt = clock.now();
     // No queue timeout inside a transaction: it must not fail just because its next statement came at a bad time.
     if (!job.session.inTransaction) job.waitsSince = clock.now();
     if (ready.length >= limits.writeQueue) this.#state.fail(job, QUEUE_FULL);

@@ -42,6 +42,8 @@ export class WriterSession extends SqlSession {
   /** Set while the session has borrowed the write lock, to run its transaction on another thread. */
   lent: WriteLockLoan | undefined;
   aborted: Aborted | undefined;
+  /** The last request that committed pages from another thread. */
+  installedBy = 0;
   /** True if the open transaction deletes the database when it commits. */
   deletes = false;
   /** True if the transaction or batch has switched foreign keys off, which SQLite ignores inside a transaction. */

@@ -129,3 +129,11 @@ export const WITH_LEADER_ADDRESS: ReadonlySet<string> = new Set([
 
 /** Failures that report an earlier end of the transaction, rather than a problem with the request itself. */
 export const TRANSACTION_ENDED: ReadonlySet<string> = new Set(['TX_ABORTED', 'TX_CLOSED']);
+
+/** Says why a statement was interrupted, which its thread does not know. */
+export const CANCELLED_BY_OPERATOR = { message: 'the statement was cancelled by an operator' };
+export const EXPIRED = {
+  code: 'TIMEOUT',
+  message: 'the request was interrupted, because it exceeded its timeout',
+  retryable: true,
+};

@@ -7,6 +7,8 @@ import {
   type Term,
 } from '../../../common/base/index.ts';
 import type { Installation, SessionMessage, SqlAnswer } from '../../machine/index.ts';
+import { type ActiveRequest, type ActiveSession, Activity } from '../activity/activity.ts';
+import type { Act } from '../activity/audit.ts';
 import type { NodeContext } from '../context.ts';
 import type { NodeRequest, RequestFailure, RunningRequest } from '../contract.ts';
 import type { ReadIndex } from '../read-index.ts';
@@ -38,7 +40,9 @@ export interface RequestNode extends NodeContext {
 }
 
 /** The operations that a request in progress offers to its session and to the node. */
-export interface StartedRequest extends RunningRequest {
+export interface StartedRequest extends RunningRequest, ActiveRequest {
+  /** Set if the SQL thread has found the request to be an administrative act. */
+  act: Act | undefined;
   readonly request: NodeRequest;
   readonly done: boolean;
   start(): void;
@@ -61,12 +65,14 @@ export class RequestContext {
   readonly started = new IdTable<StartedRequest>();
   /** Requests that wait until this node may execute as leader. */
   readonly awaitingEpoch = new Set<StartedRequest>();
+  readonly activity: Activity;
 
-  constructor(node: RequestNode) {
+  constructor(node: RequestNode, sessions: ReadonlyMap<number, ActiveSession>) {
     const { clock, machine, readers, shortReader, forcedPaths } = node.options;
     assert(readers.length > 0, 'a node needs at least one reader thread');
     this.clock = clock;
     this.node = node;
+    this.activity = new Activity(node, this.started, sessions);
     this.machine = { port: machine, isReader: false, load: 0 };
     this.#readers = readers.map((port) => ({ port, isReader: true, load: 0 }));
     this.shortReads = new ShortReads(shortReader, forcedPaths);

@@ -39,19 +39,13 @@ export function contentOf(
   return result.columns.length === 0 ? 'begun' : 'data';
 }
 
-/** Returns the SQL that the client wrote; undefined = the request has none. */
-function sqlOf(work: NodeRequest['work']): string | undefined {
-  if (work.action === 'batch') return work.statements.runs.map(({ sql }) => sql).join('; ');
-  return work.action === 'statement' || work.action === 'script' ? work.sql : undefined;
-}
-
-/** Records a request's metrics. `result` undefined = the caller is gone. `ranMs` = time since a thread got it. */
+/** Records a request's metrics. `result` undefined = the caller is gone. `ranMs` is negative if it never ran. */
 export function recordMetrics(
   recorder: RequestRecorder,
   { database, work, consistency, minimumIndex }: NodeRequest,
   result: RequestResult | undefined,
   wrote: boolean,
-  { tookMs, ranMs }: { readonly tookMs: number; readonly ranMs: number },
+  { tookMs, ranMs, waitedMs }: Readonly<Record<'tookMs' | 'ranMs' | 'waitedMs', number>>,
 ): void {
   // Skip the latency of reads that deliberately wait for a future entry: it says nothing about read speed.
   const isLongPoll = consistency === 'local' && minimumIndex > 0;
@@ -59,7 +53,10 @@ export function recordMetrics(
   else if (isLongPoll) return;
   else if (result !== undefined && wrote) recorder.commits.record(tookMs);
   else if (result?.kind === 'done' && !result.inTransaction) recorder.reads.record(tookMs);
-  if (ranMs < SLOW_MS) return;
-  const sql = sqlOf(work);
-  if (sql !== undefined) recorder.slow(database, sql, ranMs);
+  const isSql = work.action === 'batch' || work.action === 'statement' || work.action === 'script';
+  if (!isSql || isLongPoll || ranMs < 0) return;
+  const weight = ranMs + waitedMs < SLOW_MS ? recorder.statements.draw() : 1;
+  if (weight === 0) return;
+  const statements = work.action === 'batch' ? work.statements.runs : [work];
+  recorder.statements.record({ database, statements, weight, ranMs, waitedMs });
 }

@@ -9,7 +9,7 @@ import {
   ROWS_END,
   type SentEnd,
 } from '../../../common/wire/index.ts';
-import type { AnswerSink, RequestResult, RunningRequest } from '../../node/index.ts';
+import type { AnswerSink, Caller, RequestResult, RunningRequest } from '../../node/index.ts';
 import { OUTPUT_HIGH_BYTES, type SessionOutput } from '../session-context.ts';
 
 /** Maximum number of row batches requested from the node at once, even if the client accepts more. Bounds buffering. */
@@ -25,6 +25,8 @@ export const STOPPING = failure('NODE_STOPPED', 'the node is stopping', {
 
 interface CallOwner {
   readonly nodeId: bigint;
+  /** The client as it has named itself; undefined = it has not, and does not know the message Waited. */
+  readonly client: Caller | undefined;
   readonly output: SessionOutput;
   /** Called once, after the last message was sent. */
   ended(call: ExtensionCall): void;
@@ -60,6 +62,16 @@ export class ExtensionCall implements AnswerSink {
     this.request = request;
     this.stream = stream;
     this.bytes = bytes;
+  }
+
+  get caller(): Caller {
+    return this.#session.client ?? this.#session.output.caller;
+  }
+
+  waited(ms: number, holder: string): void {
+    if (ms < 1 || this.#session.client === undefined) return;
+    const waited = { type: 'waited', request: this.request, ms: Math.round(ms), holder } as const;
+    this.#session.output.send([encodeExtensionResponse(waited)]);
   }
 
   credit(batches: number): void {

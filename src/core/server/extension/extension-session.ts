@@ -6,6 +6,7 @@ import {
   limitNamed,
   messageOf,
   type NodeId,
+  printable,
   QuorateError,
   type RequestFailure,
 } from '../../../common/base/index.ts';
@@ -21,10 +22,11 @@ import {
   GOODBYE_REQUEST,
   type ReceivedRequest,
   type ReceivedRun,
+  SHOWS_ACTIVITY,
   TAKES_CONTEXT,
   WATCHES_MEMBERS,
 } from '../../../common/wire/index.ts';
-import type { NodeSession, NodeStatus } from '../../node/index.ts';
+import type { Caller, NodeSession, NodeStatus } from '../../node/index.ts';
 import {
   requestWithoutLimits,
   type SessionContext,
@@ -33,10 +35,14 @@ import {
 } from '../session-context.ts';
 import { ConnectedInstances } from './connected-instances.ts';
 import { ExtensionCall, STOPPING } from './extension-call.ts';
+import { answerSlowly } from './slow-answers.ts';
 
 type Request<T extends ReceivedRequest['type']> = Extract<ReceivedRequest, { readonly type: T }>;
 /** A request that has an id and gets one final answer. */
-type Question = Exclude<ReceivedRequest, Request<'hello' | 'credit' | 'cancel' | 'member'>>;
+type Question = Exclude<
+  ReceivedRequest,
+  Request<'hello' | 'credit' | 'cancel' | 'member' | 'client' | 'progress'>
+>;
 
 /** One of several sessions that a client can open on a connection. Its requests run one after another. */
 interface Stream {
@@ -51,10 +57,9 @@ interface Stream {
 /** Maximum total bytes of a connection's unanswered requests. A larger request is allowed if it is the only one. */
 const IN_FLIGHT_BYTES = 128 * 1024 * 1024;
 
-/** Time limit in ms for a `read-index` request that has no deadline of its own. */
-const READ_INDEX_MS = 10_000;
 /** Number of databases for which a connection's declaration is remembered. */
 const DECLARATIONS_MAX = 1024;
+const CLIENT_NAME_MAX = 200;
 
 const SAFE_TO_RETRY = { retryable: true, outcome: 'rolled-back' } as const;
 const NOT_ADMITTED = failure('TOO_MANY_CONNECTIONS', TOO_MANY_CONNECTIONS, SAFE_TO_RETRY);
@@ -78,6 +83,7 @@ export class ExtensionSession {
   nodeId = 0n;
   /** The member in whose process the client runs, if it has named one. */
   member: NodeId | undefined;
+  client: Caller | undefined;
   #unsubscribe: (() => void) | undefined;
   #leader = '';
   /** What a stopping node refuses: first new work, and later the statements of open transactions too. */
@@ -112,7 +118,7 @@ export class ExtensionSession {
     );
   }
 
-  /** Handles one extension request (message types 32 to 45). Throws DecodeError if it is malformed or not allowed. */
+  /** Handles one extension request (message types 32 to 49). Throws DecodeError if it is malformed or not allowed. */
   accept(type: number, body: Uint8Array): void {
     if (type !== EXTENSION_REQUEST.hello && this.#unsubscribe === undefined) {
       throw new DecodeError(`the client sent a message of type ${type} before its Hello message`);
@@ -127,6 +133,17 @@ export class ExtensionSession {
         return;
       case 'cancel':
         this.#unanswered.get(request.request)?.cancel();
+        return;
+      case 'client': {
+        const name = printable(request.name.slice(0, CLIENT_NAME_MAX));
+        this.client = {
+          name: `${name} (${this.output.caller.name})`,
+          maySeeOthers: !request.servesTenants,
+        };
+        return;
+      }
+      case 'progress':
+        this.#streams.get(request.stream)?.session.progress?.(request);
         return;
       case 'member':
         this.member = request.id;
@@ -188,7 +205,10 @@ export class ExtensionSession {
       requestsInFlight: this.#requestsMax,
       batchesAhead: limits.rowsBatchesAhead,
       messageBytes: asksMessageBytes ? limits.clientMessageBytes : undefined,
-      features: asksMessageBytes && asksFeatures ? TAKES_CONTEXT | WATCHES_MEMBERS : undefined,
+      features:
+        asksMessageBytes && asksFeatures
+          ? TAKES_CONTEXT | WATCHES_MEMBERS | SHOWS_ACTIVITY
+          : undefined,
     });
     this.#leader = '';
     this.#sendLeader();
@@ -264,13 +284,6 @@ export class ExtensionSession {
       case 'close-stream':
         this.#closeStream(request);
         return;
-      case 'read-index':
-        void this.#answerLater(id, async () => ({
-          type: 'read-index',
-          request: id,
-          index: await services.readIndex(request.deadlineMs || READ_INDEX_MS),
-        }));
-        return;
       case 'confirm':
         this.#send(confirmed(id, services.confirmVoter(request)));
         return;
@@ -280,15 +293,8 @@ export class ExtensionSession {
       case 'who':
         this.#send({ ...services.who(request), type: 'who', request: id });
         return;
-      case 'scrub':
-        void this.#answerLater(id, async () => ({
-          type: 'scrub',
-          request: id,
-          obstacle: await services.scrub(request.index),
-        }));
-        return;
-      case 'digest':
-        void this.#answerLater(id, () => this.#digest(request));
+      default:
+        void this.#answerLater(id, (caller) => answerSlowly(this.#context, request, caller));
     }
   }
 
@@ -346,6 +352,7 @@ export class ExtensionSession {
     // A client may lower the server's limit on a transaction's duration, and set any idle timeout up to that limit.
     const totalMs = Math.min(asked.totalMs || limits.transactionTotalMs, limits.transactionTotalMs);
     const session = services.openSession({
+      caller: this.client ?? this.output.caller,
       readOnly,
       transactionIdleMs: Math.min(asked.idleMs || limits.transactionIdleMs, totalMs),
       transactionTotalMs: totalMs,
@@ -377,24 +384,17 @@ export class ExtensionSession {
   }
 
   /** Answers with the result of `work`. Any error but a QuorateError is a bug, reported as INTERNAL. */
-  async #answerLater(request: number, work: () => Promise<ExtensionResponse>): Promise<void> {
+  async #answerLater(
+    request: number,
+    work: (caller: Caller) => Promise<ExtensionResponse>,
+  ): Promise<void> {
     const call = this.#enter(request, 0, 0);
-    const response = await work().catch((error: unknown) => {
+    const response = await work(call.caller).catch((error: unknown) => {
       if (error instanceof QuorateError) return failed(request, failureOf(error));
       return failed(request, failure('INTERNAL', messageOf(error)));
     });
     this.ended(call);
     this.#send(response);
-  }
-
-  async #digest({ request, database }: Request<'digest'>): Promise<ExtensionResponse> {
-    const image = await this.#context.services.image(database);
-    if (image === undefined)
-      throw new QuorateError('DATABASE_NOT_FOUND', `this node has no database "${database}"`);
-    const hash = this.#context.hash();
-    for await (const chunk of image.chunks()) hash.update(chunk);
-    const { index, pages } = image;
-    return { type: 'digest', request, index, pages, sha256: hash.digest() };
   }
 
   #enter(request: number, stream: number, bytes: number): ExtensionCall {

@@ -8,7 +8,7 @@ import {
 } from '../../../common/base/index.ts';
 import { statementStart } from '../../../common/sql/index.ts';
 import { areUsable, type ClientResponse, type DecodedRequest } from '../../../common/wire/index.ts';
-import type { NodeRequest, NodeSession, RequestResult } from '../../node/index.ts';
+import type { Caller, NodeRequest, NodeSession, RequestResult } from '../../node/index.ts';
 import { requestWithoutLimits, type SessionContext } from '../session-context.ts';
 import {
   BAD_PARAMETERS,
@@ -95,12 +95,19 @@ export class PlainDatabase {
    * `declaration` identifies the schema migrations that the client's code knows; '' = it declared none. `lost` is
    * called when the session's state is gone, as after a loss of leadership.
    */
-  constructor(context: SessionContext, name: string, declaration: string, lost: () => void) {
+  constructor(
+    context: SessionContext,
+    name: string,
+    declaration: string,
+    caller: Caller,
+    lost: () => void,
+  ) {
     this.#name = name;
     this.#declaration = declaration;
     this.#reads = context.dqliteReads;
     this.statements = new PreparedStatements(context.limits.statementsPerConnection);
     this.session = context.services.openSession({
+      caller,
       readOnly: false,
       transactionIdleMs: context.limits.transactionIdleMs,
       transactionTotalMs: context.limits.transactionTotalMs,

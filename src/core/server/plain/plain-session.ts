@@ -186,7 +186,7 @@ export class PlainSession implements AnswerSink {
         else this.#dump(request).catch((error: unknown) => this.#output.end(String(error)));
         return;
       default: {
-        const answer = nodeAnswer(this.#context.services, request, this.#output.isLegacy);
+        const answer = nodeAnswer(this.#context, request, this.#output);
         if (isPromise(answer)) answer.then((response) => this.#finish(response));
         else this.#finish(answer);
       }
@@ -204,7 +204,13 @@ export class PlainSession implements AnswerSink {
     const declaration = openDeclaration(vfs);
     if (declaration === undefined) return BAD_DECLARATION;
     const lost = (): void => this.#lost(database);
-    const database: PlainDatabase = new PlainDatabase(this.#context, name, declaration, lost);
+    const database: PlainDatabase = new PlainDatabase(
+      this.#context,
+      name,
+      declaration,
+      this.#output.caller,
+      lost,
+    );
     this.#database = database;
     return { type: 'db', db: 0 };
   }

@@ -1,0 +1,18 @@
+import { expect, test } from 'vitest';
+import { loadSqlite, sha256, turn } from './platform.ts';
+import { runSeed } from './run.ts';
+
+const platform = { module: loadSqlite(), hash: sha256, turn };
+
+test.each([9310000, 9310001])(
+  'a cancelled write is not stored, and its client is told the truth, seed %i',
+  async (seed) => {
+    const report = await runSeed({
+      ...platform,
+      seed,
+      hours: 0.003,
+      profile: { only: 'cancellations' },
+    });
+    expect(report.acknowledged).toBeGreaterThan(0);
+  },
+);

@@ -1,0 +1,29 @@
+import type { QuorateError, Value } from '../../common/base/public.ts';
+import type { ActivityEntry } from '../../common/metrics/public.ts';
+
+/** Message on the `node:diagnostics_channel` named `quorate:statement`, sent when a call that ran SQL has ended. */
+export interface StatementEvent {
+  readonly database: string;
+  /** For a batch, the SQL of all its statements, concatenated. */
+  readonly sql: string;
+  /** Time at which the call began, in ms since 1970. */
+  readonly startedAt: number;
+  readonly durationMs: number;
+  /** The part of `durationMs` in which the call waited for the write lock. Nodes of earlier releases do not report it. */
+  readonly waitedMs: number;
+  /** Number of returned rows. */
+  readonly rows: number;
+  readonly rowsAffected: number;
+  /** Error of the call; its `outcome` tells what happened to a write. */
+  readonly error: QuorateError | undefined;
+  /** Returns each statement's parameters. It is a function so that logging the event does not print their values. */
+  parameters(): readonly (readonly Value[] | Readonly<Record<string, Value>>)[];
+}
+
+/** The result of `cluster.activity()`. */
+export interface ClusterActivity {
+  /** At most 1,000 of each node: first the holders of write locks, then long queries, then waiting writes. */
+  readonly entries: readonly ActivityEntry[];
+  /** The members whose activity is missing, because they did not answer or run an older release. */
+  readonly unknown: readonly { readonly address: string; readonly reason: string }[];
+}

@@ -1,0 +1,44 @@
+import { isInternalDatabase } from '../base/index.ts';
+import { piecesOf } from '../sql/index.ts';
+
+/** Only this many characters of a statement are read, so that a huge one cannot hold up a thread. */
+const SQL_LENGTH_MAX = 2_000;
+/** An illegal token may be a string without its end. */
+const VALUES: ReadonlySet<string> = new Set(['text', 'blob', 'number', 'parameter', 'illegal']);
+const SAME_ROWS = /(\((?:\?, ?)*\?\))(?:, ?\1)+/g;
+const IN_LIST = /\b(in ?\()\?(?:, ?\?)+\)/gi;
+/** Names that are reserved for Quorate, also as they are escaped in a LIKE pattern. */
+const OWN_NAMES = /__quorate_|\\_\\_quorate\\_|\bquorate_changes\(/;
+
+/** Returns SQL for lists and logs: on one line, without comments, and with `?` for each value or list of values. */
+export function withoutValues(sql: string): string {
+  const parts: string[] = [];
+  let endBefore = 0;
+  for (const { kind, start, end, text } of piecesOf(sql.slice(0, SQL_LENGTH_MAX))) {
+    if (parts.length > 0 && start > endBefore) parts.push(' ');
+    parts.push(VALUES.has(kind) ? '?' : text);
+    endBefore = end;
+  }
+  if (sql.length > SQL_LENGTH_MAX) parts.push('…');
+  return parts.join('').replace(SAME_ROWS, '$1').replace(IN_LIST, '$1?)');
+}
+
+/** Whether a statement uses Quorate's own databases or tables, as those of locks, feeds and backups do. */
+export function isOwnStatement(database: string, sql: string): boolean {
+  return isInternalDatabase(database) || OWN_NAMES.test(sql.slice(0, SQL_LENGTH_MAX));
+}
+
+/** Returns the application's first statements of a request, without their values; '' = all are Quorate's own. */
+export function applicationSql(
+  database: string,
+  statements: readonly { readonly sql: string }[],
+): string {
+  let joined = '';
+  for (const { sql } of statements) {
+    if (joined.length > SQL_LENGTH_MAX) break;
+    if (isOwnStatement(database, sql)) continue;
+    // Each is read alone, since an open comment or quote in one would turn the next one's values into words.
+    joined += `${joined === '' ? '' : '; '}${withoutValues(sql)}`;
+  }
+  return joined;
+}

@@ -1,0 +1,215 @@
+import { type ActivityEntry, holderText } from '../../../common/metrics/index.ts';
+import type { LockHolder } from '../../machine/index.ts';
+import type { NodeContext } from '../context.ts';
+import type { Caller } from '../contract.ts';
+import type { Trail } from './trail.ts';
+
+/** A query is listed once it has run for this long, in ms. */
+const LONG_MS = 1_000;
+/** A holder counts as a blocker once writes have waited for it for this long, and until none has for `QUIET_MS`. */
+const BLOCKING_MS = 3_000;
+const QUIET_MS = 30_000;
+/** Shortest time between two log messages about holders. Under overload, each timeout may meet another one. */
+const LOG_MS = 1_000;
+const ENTRIES_MAX = 1_000;
+const BLOCKERS_MAX = 10;
+
+export interface ActiveSession {
+  readonly number: number;
+  readonly readOnly: boolean;
+  readonly current: ActiveRequest | undefined;
+  /** The trail of its open transaction or its request, if it has either. */
+  readonly trail: Trail | undefined;
+}
+
+export interface ActiveRequest {
+  readonly number: number;
+  readonly trail: Trail | undefined;
+  readonly session: ActiveSession | undefined;
+  /** When a thread got the request; undefined = no thread has it now. */
+  readonly runningSince: number | undefined;
+  /** Interrupts the request for an operator. Resolves when it has ended: true if the interrupt has ended it. */
+  cancel(): Promise<boolean>;
+}
+
+interface Requests {
+  get(number: number): ActiveRequest | undefined;
+  values(): readonly ActiveRequest[];
+}
+
+interface Found {
+  readonly state: ActivityEntry['state'];
+  readonly trail: Trail;
+  readonly session: ActiveSession | undefined;
+  readonly request: ActiveRequest | undefined;
+}
+
+/** A holder for which writes have waited, with the times of the first and the last such report. */
+interface Blocker {
+  readonly holder: LockHolder;
+  readonly trail: Trail;
+  readonly since: number;
+  lastAt: number;
+  isLogged: boolean;
+}
+
+/** Shows who holds and awaits the write locks and which long queries run, and ends any of them for an operator. */
+export class Activity {
+  readonly #node: NodeContext;
+  readonly #requests: Requests;
+  readonly #sessions: ReadonlyMap<number, ActiveSession>;
+  readonly #startedAt: number;
+  readonly #blockers = new Map<string, Blocker>();
+  #loggedAt = Number.NEGATIVE_INFINITY;
+
+  constructor(node: NodeContext, requests: Requests, sessions: ReadonlyMap<number, ActiveSession>) {
+    this.#node = node;
+    this.#requests = requests;
+    this.#sessions = sessions;
+    this.#startedAt = Math.floor(node.options.clock.wallMs());
+  }
+
+  async list(): Promise<readonly ActivityEntry[]> {
+    const found = (await this.#find()).slice(0, ENTRIES_MAX);
+    return found
+      .map((each) => this.#entryOf(each))
+      .filter(({ state, sql }) => state === 'holding' || sql !== '');
+  }
+
+  async cancel(id: string, caller: Caller): Promise<boolean> {
+    const found = (await this.#find()).find(({ trail }) => this.#idOf(trail) === id);
+    if (found === undefined) return false;
+    const { database, client, sql } = this.#entryOf(found);
+    // The rollback is sent first, so that no COMMIT can follow the interrupted statement.
+    const ended = await Promise.all([this.#rollBack(found), found.request?.cancel()]);
+    if (!ended.includes(true)) return false;
+    const fields = { id, database, client, sql, caller: caller.name };
+    this.#node.options.logger('info', 'cancelled a transaction or statement', fields);
+    return true;
+  }
+
+  async #rollBack({ session, trail }: Found): Promise<boolean> {
+    if (session?.trail !== trail || session.readOnly) return false;
+    const { calls } = this.#node;
+    const of = { session: session.number, request: trail.number };
+    return (await calls.ask('cancelled', { kind: 'cancel', id: calls.nextId(), ...of }))
+      .isRolledBack;
+  }
+
+  /** Returns the holders, the long queries and the waiting requests, in this order. */
+  async #find(): Promise<readonly Found[]> {
+    const { calls, options } = this.#node;
+    const locks = await calls.ask('write-locks', { kind: 'write-locks', id: calls.nextId() });
+    const holders = locks.holders.flatMap((holder) => this.#holding(holder) ?? []);
+    const held = new Set(holders.map(({ trail }) => trail));
+    const queued = new Set(locks.waiting);
+    const longAgo = options.clock.now() - LONG_MS;
+    const running: Found[] = [];
+    const waiting: Found[] = [];
+    for (const request of this.#requests.values()) {
+      const { trail, session, runningSince } = request;
+      if (trail === undefined || runningSince === undefined || held.has(trail)) continue;
+      if (queued.has(request.number)) waiting.push({ state: 'waiting', trail, session, request });
+      else if (runningSince <= longAgo) running.push({ state: 'running', trail, session, request });
+    }
+    return [...holders, ...running, ...waiting];
+  }
+
+  #holding(holder: LockHolder): Found | undefined {
+    const session = this.#sessions.get(holder.session);
+    // The session may have sent a request that the SQL thread had not yet seen.
+    const request = session?.current ?? this.#requests.get(holder.request);
+    const trail = (session ?? request)?.trail;
+    return trail && { state: 'holding', trail, session, request };
+  }
+
+  #entryOf({ state, trail, request }: Found): ActivityEntry {
+    const { clock, address } = this.#node.options;
+    const now = clock.now();
+    const { database, caller, beganAt = now, activeAt = beganAt } = trail;
+    return {
+      id: this.#idOf(trail),
+      node: address,
+      database,
+      state,
+      client: caller.name,
+      ageMs: Math.round(now - beganAt),
+      idleMs: request === undefined ? Math.round(now - activeAt) : 0,
+      sql: trail.sql(state === 'holding'),
+    };
+  }
+
+  /** The prefix keeps an id from matching on another node, or after a restart. */
+  #idOf({ number }: Trail): string {
+    const prefix = BigInt.asUintN(24, this.#node.options.id * 1_000_003n + BigInt(this.#startedAt));
+    return `${prefix.toString(36)}-${number}`;
+  }
+
+  // — holders that are in the way —
+
+  /** Called when the SQL thread reports that writes wait for this holder. */
+  blocked(holder: LockHolder): void {
+    const found = this.#holding(holder);
+    if (found === undefined) return;
+    const { trail } = found;
+    const now = this.#node.options.clock.now();
+    const known = this.#blockers.get(holder.database);
+    if (known?.trail !== trail) {
+      this.#forgetEnded();
+      this.#blockers.set(holder.database, {
+        holder,
+        trail,
+        since: now,
+        lastAt: now,
+        isLogged: false,
+      });
+      return;
+    }
+    known.lastAt = now;
+    if (now - known.since < BLOCKING_MS) return;
+    // A client whose thread is stuck cannot report when its transaction began.
+    trail.beganAt ??= known.since;
+    this.#logOnce(known, found);
+  }
+
+  /** Returns the holders that have kept writes waiting for long; undefined = none. */
+  blockers(): readonly ActivityEntry[] | undefined {
+    if (this.#blockers.size === 0) return undefined;
+    this.#forgetEnded();
+    const now = this.#node.options.clock.now();
+    const found = [...this.#blockers.values()]
+      .filter(({ since, lastAt }) => now - since >= BLOCKING_MS && now - lastAt < QUIET_MS)
+      .flatMap(({ holder }) => this.#holding(holder) ?? []);
+    return found.length === 0
+      ? undefined
+      : found.slice(0, BLOCKERS_MAX).map((each) => this.#entryOf(each));
+  }
+
+  /** Names the holder to a request that has given up waiting, as far as its caller may know; '' = there is none. */
+  holderFor(own: Trail, isQueueTimeout: boolean): string {
+    const { database, caller } = own;
+    const blocker = this.#blockers.get(database);
+    const found = blocker && this.#holding(blocker.holder);
+    if (blocker === undefined || found?.trail !== blocker.trail || found.trail === own) return '';
+    if (isQueueTimeout) this.#logOnce(blocker, found);
+    const entry = this.#entryOf(found);
+    if (caller.maySeeOthers) return holderText(entry);
+    return `a transaction that began ${Math.round(entry.ageMs / 1_000)} s ago holds the write lock`;
+  }
+
+  #forgetEnded(): void {
+    for (const [database, { holder, trail }] of this.#blockers) {
+      if (this.#holding(holder)?.trail !== trail) this.#blockers.delete(database);
+    }
+  }
+
+  #logOnce(blocker: Blocker, found: Found): void {
+    if (blocker.isLogged || blocker.lastAt - this.#loggedAt < LOG_MS) return;
+    blocker.isLogged = true;
+    this.#loggedAt = blocker.lastAt;
+    const { database } = found.trail;
+    this.#node.options.logger('warn', `writes are blocked: ${holderText(this.#entryOf(found))}`, {
+      database,
+    });
+  }
+}

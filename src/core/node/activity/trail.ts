@@ -1,0 +1,49 @@
+import { applicationSql, withoutValues } from '../../../common/metrics/index.ts';
+import type { TransactionProgress } from '../../../common/wire/index.ts';
+import type { Caller, NodeRequest } from '../contract.ts';
+
+type Statements = readonly { readonly sql: string }[];
+
+/** Stands for the SQL of any schema request. Most of them are the heartbeats of instances. */
+const MIGRATION = '(migration)';
+const UNKNOWN: Caller = { name: 'an unknown client', maySeeOthers: false };
+
+/** What is known of one transaction, or of one request outside a transaction. It keeps no parameters. */
+export class Trail {
+  /** Number of its first request. */
+  readonly number: number;
+  readonly database: string;
+  readonly caller: Caller;
+  /** Undefined while unknown: a client that has kept the write lock begins its next transaction without a message. */
+  beganAt: number | undefined;
+  activeAt: number | undefined;
+  #last: string | Statements = '';
+
+  constructor(number: number, database: string, caller: Caller = UNKNOWN) {
+    this.number = number;
+    this.database = database;
+    this.caller = caller;
+  }
+
+  started(work: NodeRequest['work'], now: number): void {
+    if (work.action === 'changes') return;
+    this.beganAt ??= now;
+    if (work.action === 'batch') this.#last = work.statements.runs;
+    else if (work.action === 'restore') this.#last = '(restore or copy)';
+    else this.#last = 'sql' in work ? work.sql : MIGRATION;
+  }
+
+  progress({ ageMs, sql }: TransactionProgress, now: number): void {
+    this.beganAt ??= now - ageMs;
+    this.activeAt = now;
+    this.#last = sql;
+  }
+
+  /** The last SQL without its values. Unless `withOwn` is set, '' stands for Quorate's own statements. */
+  sql(withOwn: boolean): string {
+    if (this.#last === MIGRATION && !withOwn) return '';
+    const statements = typeof this.#last === 'string' ? [{ sql: this.#last }] : this.#last;
+    const shown = applicationSql(this.database, statements);
+    return shown === '' && withOwn ? withoutValues(statements.at(-1)?.sql ?? '') : shown;
+  }
+}

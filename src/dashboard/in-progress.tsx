@@ -1,0 +1,89 @@
+import { useState } from 'preact/hooks';
+import type { ActivityEntry } from '../common/metrics/public.ts';
+import { call } from './call.ts';
+import { durationText } from './format.ts';
+import type { InProgressReport } from './public.ts';
+import { type Column, Table } from './table.tsx';
+import { useCall } from './use-call.ts';
+
+const STATES = { holding: 'holds the lock', waiting: 'waits', running: 'runs' } as const;
+
+const COLUMNS: readonly Column<ActivityEntry>[] = [
+  [
+    'State',
+    ({ state }) => (state === 'holding' ? <strong>{STATES[state]}</strong> : STATES[state]),
+  ],
+  ['Database', ({ database }) => database, 'wide-only'],
+  [
+    'Last SQL',
+    ({ sql }) => (
+      <span class="sql brief" title={sql}>
+        {sql}
+      </span>
+    ),
+  ],
+  ['Client', ({ client }) => client, 'wide-only'],
+  ['Age', ({ ageMs }) => durationText(ageMs), 'number'],
+  ['Idle', ({ idleMs }) => (idleMs === 0 ? '' : durationText(idleMs)), 'number wide-only'],
+];
+
+interface InProgressProps {
+  readonly canWrite: boolean;
+  /** The list is fetched again whenever this changes. */
+  readonly ticks: number;
+}
+
+/** The holders of write locks, the writes that wait for them, and long queries, on all members. */
+export function InProgress({ canWrite, ticks }: InProgressProps) {
+  const [message, setMessage] = useState('');
+  const [attempts, setAttempts] = useState(0);
+  const { value, failure } = useCall<InProgressReport>('in-progress', {}, ticks + attempts);
+  const cancel = async ({ id, client, sql }: ActivityEntry): Promise<void> => {
+    // Rows move while the list refreshes, so the click may have hit another one than was meant.
+    if (!confirm(`Cancel this work of ${client}?\n\n${sql}`)) return;
+    try {
+      const { isCancelled } = await call<{ isCancelled: boolean }>(
+        'cancel',
+        { id },
+        AbortSignal.timeout(30_000),
+      );
+      setMessage(isCancelled ? `Cancelled ${id}.` : `${id} had already ended.`);
+    } catch (error) {
+      setMessage(error instanceof Error ? error.message : String(error));
+    }
+    setAttempts((before) => before + 1);
+  };
+  const action: Column<ActivityEntry> = [
+    'To end it',
+    (entry) =>
+      canWrite ? (
+        <button type="button" onClick={() => cancel(entry)}>
+          Cancel
+        </button>
+      ) : (
+        <code>quorate cancel {entry.id}</code>
+      ),
+  ];
+  const nothing =
+    value === undefined ? 'Loading …' : 'No write lock is held, and no long query is running.';
+  return (
+    <section class="panel scrolls">
+      <h2>Write locks and long queries</h2>
+      {failure !== undefined || value === undefined || value.entries.length === 0 ? (
+        <p class="quiet empty">{failure ?? nothing}</p>
+      ) : (
+        <Table columns={[...COLUMNS, action]} rows={value.entries} keyOf={({ id }) => id} />
+      )}
+      {value?.unknown.map(({ address, reason }) => (
+        <p key={address} class="quiet empty">
+          The activity of {address} is unknown: {reason}
+        </p>
+      ))}
+      {message !== '' && (
+        <p class="empty" role="status">
+          {message}
+        </p>
+      )}
+    </section>
+  );
+}
