@@ -101,6 +101,20 @@ export const backups = [
     directed: [SIMULATED, 'a restart has lost the times'],
   },
   {
+    name: 'backups-restore-a-second-too-little',
+    rule: 'WHEN',
+    patches: [
+      ['backups/restore/commit-time-cut.ts', 'commitMs <= at ||', 'commitMs <= at - 1_000 ||'],
+    ],
+    directed: [SIMULATED, 'with commit times'],
+  },
+  {
+    name: 'backups-trust-a-clock-that-was-ahead',
+    rule: 'WHEN',
+    patches: [['backups/restore/commit-time-cut.ts', 'shown >= included.time || ', '']],
+    directed: ['backups/restore/commit-time-cut.test.ts', 'far ahead'],
+  },
+  {
     name: 'backups-remove-the-old-one-first',
     rule: 'KEPT',
     patches: [[RETENTION, 'own.filter(({ files }) => files.has(MANIFEST))', 'own.slice(0, 0)']],

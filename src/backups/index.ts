@@ -13,7 +13,12 @@ export { previewTables } from './restore/table-preview.ts';
 export type { BackupPlatform } from './schedule/backup-platform.ts';
 export { BackupTask } from './schedule/backup-task.ts';
 export { hostPlatform } from './schedule/host-platform.ts';
-export { type ListedBackup, listBackups, openSource } from './storage/catalogue.ts';
+export {
+  type ListedBackup,
+  listBackups,
+  openSource,
+  type RestoreTarget,
+} from './storage/catalogue.ts';
 export { backupsHolding, type HoldingBackup } from './storage/holding-backups.ts';
 export { backupFileName, MANIFEST, parseBackupName, parseManifest } from './storage/manifest.ts';
 export { openStorage } from './storage/open-storage.ts';

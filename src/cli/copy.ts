@@ -61,7 +61,7 @@ async function copy(
     if (undoCommand === undefined) return 1;
   }
   const copied = await database.copyTo(to, { replace, signal, progress: progress.pagesOf(to) });
-  const undo = undoCommand?.(to, []);
+  const undo = undoCommand?.(copied, []);
   if (input.has('json')) progress.print(JSON.stringify({ ...copied, undo }));
   else {
     progress.print(printable(`copied ${from} to ${to}: ${pagesText(copied.pages)}`));

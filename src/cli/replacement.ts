@@ -31,8 +31,11 @@ export interface Replacing {
   readonly signal: AbortSignal;
 }
 
-/** Returns the command that brings back what a database, or some of its tables, held before the latest commit. */
-export type UndoCommand = (database: string, tables: readonly string[]) => string | undefined;
+/** Returns the command that brings back what a database, or some of its tables, held before the log entry `index`. */
+export type UndoCommand = (
+  commit: { readonly database: string; readonly index: number },
+  tables: readonly string[],
+) => string | undefined;
 
 /**
  * Announces that `what` will be replaced and whether that can be undone, and asks if there is a terminal. Resolves to
@@ -50,7 +53,7 @@ export async function confirmReplacement(
     progress.warn(`in the cluster at ${input.required('servers')}, this replaces ${what}`);
     progress.warn(
       obstacle === undefined
-        ? 'to undo this, restore from the archived log to a time just before it, which can lose the writes of the last second. The exact command is printed afterwards'
+        ? 'to undo this, restore from the archived log with the command that is printed afterwards'
         : `the archived log CANNOT undo this, because ${obstacle}. To keep the present content, save it first: ${commandLine(input, 'backup', [database, 'before.sqlite'])}`,
     );
   }
@@ -62,13 +65,13 @@ export async function confirmReplacement(
   if (obstacle !== undefined) return () => undefined;
   const archiver = backups.reports.find(({ loggedTo }) => loggedTo !== undefined);
   const keyFile = input.text('backup-key-file') ?? 'KEY-FILE';
-  return (name, tables) =>
+  return ({ database: name, index }, tables) =>
     commandLine(input, 'restore', [
       '--only',
       name,
       ...tables.flatMap((table) => ['--table', table]),
-      '--at',
-      new Date(progress.commitBeganAt).toISOString(),
+      '--at-index',
+      String(index - 1),
       ...(archiver?.keyIds?.length ? ['--backup-key-file', keyFile] : []),
       ...optionsGiven(input, ['s3-endpoint', 's3-region']),
       archiver?.place ?? 'BACKUPS',

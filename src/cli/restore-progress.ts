@@ -14,13 +14,10 @@ export class RestoreProgress {
   readonly #timer = setInterval(() => this.#show(), TICK_MS);
   #isAsking = false;
   phase = 'connecting';
-  /** When the latest commit began, in ms since 1970: the last time at which its database had the earlier content. */
-  commitBeganAt = 0;
 
   /** Returns the `progress` option for the database with this label. */
   pagesOf(label: string): (donePages: number, totalPages: number) => void {
     return (done, total) => {
-      if (done === total) this.commitBeganAt = Date.now();
       this.phase = `${label}: ${done < total ? pagesDoneText(done, total) : 'committing'}`;
     };
   }

@@ -2,6 +2,7 @@ import {
   clusterBackups,
   previewTables,
   type RestoreSource,
+  type RestoreTarget,
   restoreFromSource,
   withRestoreSource,
 } from '../backups/index.ts';
@@ -37,7 +38,7 @@ export interface RunningRestore {
   /** A SQLite file, or a directory or bucket with backups. */
   readonly from: string;
   readonly only: readonly string[];
-  readonly at: number | undefined;
+  readonly at: RestoreTarget | undefined;
 }
 
 /** Runs `quorate restore -s …`. Each database is restored by a transaction of its own. */
@@ -113,7 +114,7 @@ interface RestoreRun {
 interface RestorePlan {
   readonly notes: readonly string[];
   /** Returns the command that undoes the restore of a database which has just been committed; undefined = none. */
-  undoOf(database: string): string | undefined;
+  undoOf(result: DatabaseRestoreResult): string | undefined;
 }
 
 /** Says what is going to happen, and asks on a terminal if data is replaced. Resolves to undefined for a no. */
@@ -149,9 +150,9 @@ async function announce(
   const [first] = replaced.keys();
   const undo = await confirmReplacement({ input, cluster, progress, signal }, what, first);
   if (undo === undefined) return undefined;
-  const undoOf = (database: string): string | undefined => {
-    const own = replaced.get(database);
-    return own && undo(database, own);
+  const undoOf = (result: DatabaseRestoreResult): string | undefined => {
+    const own = replaced.get(result.database);
+    return own && undo(result, own);
   };
   return { notes, undoOf };
 }
@@ -181,7 +182,7 @@ async function restoreAll(
     try {
       const own = { ...options, progress: progress.pagesOf(label) };
       const result = await restoreFromSource(client, source, name, own);
-      const undo = undoOf(result.database);
+      const undo = undoOf(result);
       restored.push({ ...result, undo });
       if (!isJson) progress.print(describeResult(result));
       if (!isJson && undo !== undefined) progress.warn(`to undo: ${undo}`);

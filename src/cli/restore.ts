@@ -4,6 +4,7 @@ import {
   listBackups,
   moveFile,
   openSource,
+  type RestoreTarget,
   restoreBackup,
 } from '../backups/index.ts';
 import { namesText, printable, sizeText } from '../common/base/index.ts';
@@ -31,7 +32,7 @@ import { formatTable } from './tables/format-table.ts';
 /** With more databases than this, only their count and total size are printed. */
 const LISTED_MAX = 50;
 const AT_NEEDS_BACKUPS =
-  '--at needs a backup directory or s3://BUCKET/PREFIX as the source, not a SQLite file';
+  '--at needs a backup directory or s3://BUCKET/PREFIX as the source, not a SQLite file; so does --at-index';
 const CLUSTER_NEEDS_BACKUPS = '--cluster selects backups, so it cannot be used with a SQLite file';
 const LATER_DATABASES =
   'A database created after a backup is not listed, but can be restored from the archived log of that backup.';
@@ -46,7 +47,9 @@ const NEW_CLUSTER_OPTIONS = {
 const SOURCE_OPTIONS = {
   '--list': 'list the backups instead of restoring one',
   '--at TIME':
-    'restore the state at this point in time, such as 2026-12-20T14:00:05Z; writes from the last second before that time may be missing; default: the latest state',
+    'restore the state at this point in time, such as 2026-12-20T14:00:05Z, by the clock of the leader; default: the latest state',
+  '--at-index N':
+    'restore the state after this log entry, as the command that undoes a restore does',
   "--only DATABASE|'PATTERN' …":
     "databases to restore, such as app or 'customer-*'; may be repeated; default with --dir: all",
   "--except DATABASE|'PATTERN' …":
@@ -115,7 +118,7 @@ async function runRestore(input: CommandInput): Promise<number> {
     );
   }
   if (input.has('list')) return await showBackups(input, from);
-  const at = input.parsed('at', timeOf);
+  const at = targetOf(input);
   if (at !== undefined && from === undefined) {
     throw new UsageError(AT_NEEDS_BACKUPS);
   }
@@ -188,7 +191,7 @@ function runningRestoreOf(input: CommandInput): RunningRestore {
     );
   }
   if (isNamed && !isFileSource(from)) throw new UsageError(`the file ${from} does not exist`);
-  const at = input.parsed('at', timeOf);
+  const at = targetOf(input);
   if (!isFileSource(from)) return { from, only, at };
   if (at !== undefined) throw new UsageError(AT_NEEDS_BACKUPS);
   if (input.has('cluster')) throw new UsageError(CLUSTER_NEEDS_BACKUPS);
@@ -253,6 +256,15 @@ async function showBackups(input: CommandInput, from: string | undefined): Promi
 
 function isoOf(time: number | undefined): string | undefined {
   return time === undefined ? undefined : new Date(time).toISOString();
+}
+
+function targetOf(input: CommandInput): RestoreTarget | undefined {
+  const index = input.text('at-index');
+  if (index === undefined) return input.parsed('at', timeOf);
+  if (input.has('at')) throw new UsageError('use either --at or --at-index, not both');
+  if (!/^\d{1,15}$/.test(index))
+    throw new UsageError(`--at-index must be the number of a log entry, not "${index}"`);
+  return { index: Number(index) };
 }
 
 /** Format of --at. The time zone is required, so that the text means the same moment on every host. */

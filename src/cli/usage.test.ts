@@ -135,6 +135,8 @@ describe('wrong use ends with 2, says what is wrong, and prints the usage', () =
     [['cluster', 'remove', '-s', '127.0.0.1:9001'], 'specify the member'],
     [['cluster', 'remove', '-s', '127.0.0.1:9001', '5', '6'], 'unexpected argument "6"'],
     [['status', '127.0.0.1:9002'], 'to name a server, use -s HOST:PORT'],
+    [['restore', 'backups', '--at-index', '1e3'], '--at-index must be the number of a log entry'],
+    [['restore', 'backups', '--at-index', '7', '--at', '2026-02-20T12:00Z'], 'not both'],
     [['restore', 'backups', '--at', '2026-02-29T12:00Z'], '--at must be a valid date and time'],
     [['cluster', 'assign', '-s', '127.0.0.1:9001', '5', 'king'], 'the role must be'],
     [['migrate'], 'specify an action'],

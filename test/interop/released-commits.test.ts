@@ -1,4 +1,12 @@
-import { existsSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  cpSync,
+  existsSync,
+  lstatSync,
+  mkdtempSync,
+  readdirSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
@@ -178,6 +186,10 @@ describe.each(RELEASES)('commit $commit', ({ commit, hasScheduledBackups, hasEnc
       await client.close();
       await node.stop('SIGKILL');
 
+      cpSync(at('data'), at('spanning'), {
+        recursive: true,
+        filter: (path) => !lstatSync(path).isSocket(),
+      });
       await succeed('inspect', at('data'), ...key);
       await expectItems(port, at('data'), 55, key);
       const restore = ['restore', '--address', node.address, '--dir'];
@@ -186,6 +198,28 @@ describe.each(RELEASES)('commit $commit', ({ commit, hasScheduledBackups, hasEnc
       if (!hasScheduledBackups) return;
       await succeed(...restore, at('from-log'), ...backupKey, at('backups'));
       await expectItems(port, at('from-log'), 55);
+      if (kind !== 'plain' || commit !== '86e31e1d') return;
+
+      // This release continues the same archive with deltas, and the older one then refuses it.
+      node = await start(NodeProcess.inPlace(port, at('spanning'), schedule));
+      const newer = connect({ servers: [node.address], ...PATIENT });
+      await addItems(newer, 56, 60);
+      const moment = new Date().toISOString();
+      await eventually('a longer log', async () => loggedUpTo(at('backups')) > index || undefined);
+      await delay(2);
+      await addItems(newer, 61, 62);
+      await newer.close();
+      await node.stop();
+      await succeed(...restore, at('from-both'), '--at', moment, at('backups'));
+      await expectItems(port, at('from-both'), 60);
+      const refused = await runCommand([
+        process.execPath,
+        old,
+        ...restore,
+        at('refused'),
+        at('backups'),
+      ]);
+      expect(refused).toMatchObject({ code: 1, output: expect.stringContaining('format 2') });
     },
   );
 

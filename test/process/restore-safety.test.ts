@@ -89,12 +89,6 @@ test('a restore says what it replaces, and the command that it prints undoes it'
   const file = join(root, 'before.sqlite');
   await db.backup(file);
   await db.executeMultiple("update t set v = 'newer'; create index by_v on t (v)");
-  // An undo can lose the last second, so wait until the log has the write.
-  const written = Date.now();
-  await eventually('the log', async () => {
-    await staging.database('app').execute('update t set pad = random()');
-    return ((await staging.status()).backup?.loggedTo ?? 0) > written + 1_500 || undefined;
-  });
   const { said } = await restore(
     staging,
     '--table',
@@ -129,7 +123,7 @@ test('a restore says what it replaces, and the command that it prints undoes it'
     'shop-a',
   ]);
   expect(JSON.parse(copied.said).undo).toMatch(
-    /--only shop-a --at \S+ --backup-key-file KEY-FILE /,
+    /--only shop-a --at-index \d+ --backup-key-file KEY-FILE /,
   );
 });
 

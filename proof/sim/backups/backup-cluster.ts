@@ -93,7 +93,8 @@ export class BackupCluster {
     fillRandom(this.#random, body);
     const sentAt = this.#world.scheduler.wallMs();
     const { index } = await database.execute('insert into t values (?, ?)', [id, body], CALL);
-    this.promises.writes.push({ id, index, sentAt, at: this.#world.scheduler.wallMs() });
+    const isDated = !this.#world.invariants.wholePages.undated.has(index);
+    this.promises.writes.push({ id, index, isDated, sentAt, at: this.#world.scheduler.wallMs() });
   }
 
   /** Databases come and go, so old backups have files that no newer one has. */

@@ -145,8 +145,12 @@ class BackupRun {
     const { promises } = this.#cluster;
     const start = promises.writes[0].at;
     const restored: boolean[] = [];
-    for (let at = Math.floor(end); at > start; at -= MOMENTS_APART_MS)
+    for (let at = Math.floor(end); at > start; at -= MOMENTS_APART_MS) {
       restored.push(await promises.checkMoment(at));
+      // The moments next to a write show whether the restore is exact.
+      const write = this.#pick(promises.writes.filter((each) => each.at < at).slice(-3));
+      await promises.checkMoment(this.#pick([Math.floor(write.sentAt) - 1, Math.ceil(write.at)]));
+    }
     return restored;
   }
 

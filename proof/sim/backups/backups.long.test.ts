@@ -94,6 +94,14 @@ test('a moment is refused if a restart has lost the times of the writes around i
   expect(moments.slice(0, 3)).toEqual([false, false, false]);
 });
 
+test('with commit times, the moments of an outage are restored exactly after a restart', async () => {
+  const { moments } = await runWithOneFault(
+    { ...options, formats: 'format 2' },
+    'restart-in-outage',
+  );
+  expect(moments.slice(0, 4)).toEqual([true, true, true, true]);
+});
+
 test('an upload that the server has not finished is no backup', async () => {
   expect((await runWithOneFault(options, 'unfinished-upload', 30_000)).restores).toBeGreaterThan(5);
 });

@@ -18,6 +18,8 @@ export interface AcknowledgedWrite {
   readonly sentAt: number;
   /** When the client was told, in ms since 1970. */
   readonly at: number;
+  /** Whether its entry has a commit time. */
+  readonly isDated: boolean;
 }
 
 /** How far a process had applied the log at each check. */
@@ -89,10 +91,16 @@ export class BackupPromises {
     // An old backup counts as damaged while it is being deleted.
     const ids = await tools
       .restoredIds(bucket.objects, schedule.encryptionKey, at)
-      .catch(ignore('BACKUP_NOT_FOUND', 'BACKUP_DAMAGED'));
+      .catch((error: unknown) => {
+        if (messageOf(error).includes('clock'))
+          throw new Violation('WHEN', `all clocks are right, but: ${messageOf(error)}`);
+        return ignore('BACKUP_NOT_FOUND', 'BACKUP_DAMAGED')(error);
+      });
     if (ids === undefined) return false;
     const wrong = this.writes.find((write) =>
-      ids.has(write.id) ? write.sentAt > at : write.at < at - LATE_RUN_MS,
+      ids.has(write.id)
+        ? Math.floor(write.sentAt) > at
+        : write.at < at - (write.isDated ? 0 : LATE_RUN_MS),
     );
     if (wrong === undefined) return true;
     const verb = ids.has(wrong.id) ? 'has' : 'lacks';

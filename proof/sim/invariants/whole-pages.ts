@@ -18,9 +18,12 @@ export class WholePages {
   #commitMs = 0;
   /** Whether commit times must never decrease. A node may forget them with format 1, or on a full or damaged disk. */
   checksTimes = false;
+  /** Indexes of the commands that have no commit time. */
+  readonly undated = new Set<number>();
 
   /** Must be called once for each index, in order. Returns the transaction that the entry completes, if any. */
   take(index: LogIndex, bytes: Uint8Array): FramesCommand | undefined {
+    if (commitTimeOf(bytes) === undefined) this.undated.add(index);
     const commitMs = commitTimeOf(bytes) ?? this.#commitMs;
     if (this.checksTimes && commitMs < this.#commitMs)
       throw new Violation('M32', `entry ${index} has an earlier commit time than the one before`);

@@ -1,5 +1,10 @@
 import { namesText, QuorateError } from '../../common/base/index.ts';
-import { type BackupSource, foldersOfCluster } from '../storage/catalogue.ts';
+import {
+  type BackupSource,
+  foldersOfCluster,
+  isMadeBy,
+  type RestoreTarget,
+} from '../storage/catalogue.ts';
 import { MANIFEST, parseBackupName } from '../storage/manifest.ts';
 import { type BackupFolder, readManifest } from '../storage/storage.ts';
 
@@ -27,7 +32,7 @@ export interface ClusterFolders {
  */
 export async function chooseCluster(
   source: ChosenSource,
-  at: number | undefined,
+  at: RestoreTarget | undefined,
   signal: AbortSignal | undefined,
 ): Promise<ClusterFolders> {
   const { from, cluster, ownCluster } = source;
@@ -37,7 +42,7 @@ export async function chooseCluster(
   const clusters = [...new Set(backups.flatMap((folder) => clusterOf(folder) ?? []))].sort();
   if (clusters.length === 0) return { folders: all, notes: [] };
   const own = foldersOfCluster(backups, ownCluster ?? '');
-  const hasOwn = own.some(({ time }) => at === undefined || time <= at);
+  const hasOwn = own.some((backup) => isMadeBy(backup, at));
   const chosen = cluster ?? (clusters.length === 1 ? clusters[0] : hasOwn ? ownCluster : undefined);
   if (chosen === undefined || !clusters.includes(chosen)) {
     const lines = await Promise.all(

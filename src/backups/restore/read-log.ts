@@ -2,7 +2,14 @@ import { readFile, rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { promisify } from 'node:util';
 import { gunzip } from 'node:zlib';
-import { messageOf, QuorateError } from '../../common/base/index.ts';
+import {
+  CLAIMS_DATABASE,
+  type Entry,
+  ignore,
+  messageOf,
+  QuorateError,
+} from '../../common/base/index.ts';
+import { commitTimeOf, outlineOf } from '../../common/wire/index.ts';
 import { type LogRun, readRuns } from '../../core/offline/index.ts';
 import { decryptedPath } from '../storage/encrypted-files.ts';
 import { type LogFile, logFilesIn, type StoredLog } from '../storage/log-files.ts';
@@ -38,15 +45,78 @@ export async function* runsOf(
     for (const [i, content] of contents.entries()) {
       backup.signal?.throwIfAborted();
       try {
+        let next = some[i].first;
         for (const run of readRuns(await unpack(content))) {
           // Skip entries beyond the file's listed end: a running cluster may have extended the file since the listing.
           if (run.first <= some[i].last) yield run;
+          next = run.first + run.entries.length;
         }
+        // A file that is cut between two of its parts is valid gzip.
+        if (next <= some[i].last) throw new Error(`it ends before entry ${next}`);
       } catch (error) {
         throw damaged(backup, `${some[i].name} is damaged (${messageOf(error)})`, done());
       }
     }
   }
+}
+
+/** Reads the entries after `point`, each once. Throws BACKUP_DAMAGED. */
+export async function* runsAfter(
+  backup: LoggedBackup,
+  point: LogPoint,
+): AsyncGenerator<LogRun, undefined> {
+  const files = backup.chain.filter(({ last }) => last > point.last);
+  let done = point;
+  for await (const run of runsOf(backup, files, () => done)) {
+    const first = done.last + 1;
+    const entries = run.entries.slice(Math.max(0, first - run.first));
+    if (entries.length === 0) continue;
+    yield { ...run, first, entries };
+    done = { last: done.last + entries.length, time: run.time };
+  }
+  return undefined;
+}
+
+/** Ends at a damaged file, since the error about such a file recommends the time of the one before it. */
+export async function* untilDamage(runs: AsyncIterable<LogRun>): AsyncGenerator<LogRun> {
+  try {
+    yield* runs;
+  } catch (error) {
+    ignore('BACKUP_DAMAGED')(error);
+  }
+}
+
+/** Returns the commit time of a run's entry, or the time of the run if it has none or a later one. */
+export function timeOfEntry({ entries, time }: LogRun, position: number): number {
+  const { type, data } = entries[position];
+  return Math.min(time, (type === 'command' ? commitTimeOf(data) : undefined) ?? time);
+}
+
+/** Returns the last time up to `stop` that was recorded: that of a run that is not late, or a commit time. */
+export async function lastKnownTime(backup: LoggedBackup, stop: LogPoint): Promise<number> {
+  const { chain, manifest } = backup;
+  for (const file of chain.filter(({ first }) => first <= stop.last).reverse()) {
+    let known: number | undefined;
+    for await (const run of runsOf(backup, [file], () => stop)) {
+      if (run.first > stop.last) continue;
+      const times =
+        run.since === undefined
+          ? [run.time]
+          : run.entries.map((_, i) => timeOfEntry(run, i)).filter((time) => time < run.time);
+      known = times.findLast((time) => time <= stop.time) ?? known;
+    }
+    if (known !== undefined) return Math.max(known, manifest.time);
+  }
+  return manifest.time;
+}
+
+export function isWriteTo({ type, data }: Entry, isWanted: (name: string) => boolean): boolean {
+  const database = type === 'command' ? outlineOf(data)?.database : undefined;
+  return database !== undefined && database !== CLAIMS_DATABASE && isWanted(database);
+}
+
+export function isoOf(time: number): string {
+  return new Date(time).toISOString();
 }
 
 /**
@@ -82,6 +152,6 @@ export function damaged(
   const remedy =
     done.last < manifest.index
       ? 'To restore the backup without its archived log, pass the path of its folder and omit --at'
-      : `The latest time that can be restored is --at ${new Date(done.time).toISOString()}`;
+      : `The latest time that can be restored is --at ${isoOf(done.time)}`;
   return new QuorateError('BACKUP_DAMAGED', `${folder.name}: ${what}. ${remedy}`);
 }

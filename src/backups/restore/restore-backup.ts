@@ -3,7 +3,7 @@ import { codeOf, matchesDatabase, messageOf, QuorateError } from '../../common/b
 import { inParallel } from '../../common/platform/index.ts';
 import { checkFiles } from '../files/check-files.ts';
 import type { RestoreOptions, RestoreResult, S3Options } from '../options.ts';
-import { type LostFiles, openSource } from '../storage/catalogue.ts';
+import { type LostFiles, openSource, type RestoreTarget } from '../storage/catalogue.ts';
 import { decryptedPath, isEncryptedBackup, openBackupFile } from '../storage/encrypted-files.ts';
 import { MANIFEST, parseBackupName } from '../storage/manifest.ts';
 import { temporaryFailure } from '../storage/temporary-directory.ts';
@@ -27,8 +27,8 @@ export interface RestoreBackupOptions extends Omit<RestoreOptions, 'databases'> 
    * unless `at` is given: then the state of its cluster at that moment is restored.
    */
   readonly from: string;
-  /** Time to restore to, in ms since 1970. The result may be slightly older. Default: the newest state. */
-  readonly at?: number | undefined;
+  /** Default: the newest state. */
+  readonly at?: RestoreTarget | undefined;
   /** The cluster whose backups are restored. Required if `from` holds those of several. */
   readonly cluster?: string | undefined;
   /** Only databases that match one of these patterns, in which `*` stands for any characters. Default: all. */
@@ -148,7 +148,7 @@ async function buildDatabases(
   const isWanted = (name: string): boolean =>
     (only === undefined || matchesAny([only].flat(), name)) && !matchesAny(except, name);
   let point = await findRestorePoint(source, at, temporary, signal, isWanted);
-  if (mustReachAt && at !== undefined) checkReached(point.backup, at);
+  if (mustReachAt && typeof at === 'number') checkReached(point.backup, at);
   try {
     for (;;) {
       const { backup } = point;
@@ -200,7 +200,7 @@ function checkReached({ manifest, chain }: LoggedBackup, at: number): void {
       : `the ${gap}. Check the time and its time zone, and whether quorate status reports a backup problem`;
   throw new QuorateError(
     'BACKUP_NOT_FOUND',
-    `${advice}. If nothing was written since, --at ${last} restores the latest state, including that last change. To undo that change, choose a time one second earlier`,
+    `${advice}. If nothing was written since, --at ${last} restores the latest state, including that last change. To undo that change, choose a time before it was made, usually one second earlier`,
   );
 }
 

@@ -5,12 +5,13 @@ import {
   foldersOfCluster,
   type LostFiles,
   missingFiles,
+  type RestoreTarget,
 } from '../storage/catalogue.ts';
 import { logOf } from '../storage/log-files.ts';
 import { readManifest } from '../storage/storage.ts';
 import { type ChosenSource, chooseCluster } from './choose-cluster.ts';
-import { lastKnownTime, logPointAt } from './log-point.ts';
-import type { LoggedBackup, LogPoint } from './read-log.ts';
+import { type LogStop, logPointAt } from './log-point.ts';
+import { isoOf, type LoggedBackup, type LogPoint, lastKnownTime } from './read-log.ts';
 
 /** What a restore uses: a backup, and how far to replay the Raft log that is stored with it. */
 export interface RestorePoint {
@@ -45,12 +46,12 @@ export class DamagedFiles extends QuorateError {
 }
 
 /**
- * Finds the backup and the position in its log for a moment (`at`, in ms since 1970), or for the newest state. The
+ * Finds the backup and the position in its log for the target `at`, or for the newest state. The
  * backup's manifest lists only the databases that `isWanted` selects. Throws BACKUP_NOT_FOUND, BACKUP_DAMAGED, OPTIONS.
  */
 export async function findRestorePoint(
   source: ChosenSource,
-  at: number | undefined,
+  at: RestoreTarget | undefined,
   temporary: string,
   signal: AbortSignal | undefined,
   isWanted: (name: string) => boolean = () => true,
@@ -72,6 +73,8 @@ export async function findRestorePoint(
   const gapIn = (logged: LoggedBackup): Promise<QuorateError | undefined> =>
     gapOf(logged, chosen, at, { path: pathOf(logged.folder.name), isNamed: source.isOne });
   const { folder, manifest } = backup;
+  const notesWith = ({ note }: LogStop): string[] =>
+    note === undefined ? notes : [...notes, note];
 
   /**
    * Tries to reach the requested time by replaying the Raft log on the previous backup instead of the chosen one. This
@@ -86,14 +89,14 @@ export async function findRestorePoint(
     const stop = await logPointAt(before, at, isWanted);
     const fail = (lost: LostFiles): Promise<never> =>
       Promise.reject(new DamagedFiles(before, lost));
-    return stop && { backup: before, stop, notes, fallBack: fail };
+    return stop && { backup: before, stop, notes: notesWith(stop), fallBack: fail };
   };
   const fallBack = async (lost: LostFiles): Promise<RestorePoint> => {
     const found = await earlier();
     if (found === undefined) throw new DamagedFiles(backup, lost, previous && pathOf(previous));
     const [why] = lost.values();
     const note = `${name} ${why}. The previous backup and its archived log were used instead`;
-    return { ...found, notes: [...notes, note] };
+    return { ...found, notes: [...found.notes, note] };
   };
 
   const missing = missingFiles(folder, manifest);
@@ -108,7 +111,7 @@ export async function findRestorePoint(
   const gap = await gapIn(backup);
   if (gap !== undefined) throw gap;
   const stop = await logPointAt(backup, at, isWanted);
-  if (stop !== undefined) return { ...alone, stop };
+  if (stop !== undefined) return { ...alone, stop, notes: notesWith(stop) };
   const found = await earlier();
   if (found !== undefined) return found;
   if (at === undefined && manifest.logAfter === undefined) return alone;
@@ -124,11 +127,12 @@ export async function findRestorePoint(
 async function gapOf(
   backup: LoggedBackup,
   { next }: ChosenBackup,
-  at: number | undefined,
+  at: RestoreTarget | undefined,
   { path, isNamed }: { readonly path: string; readonly isNamed: boolean },
 ): Promise<QuorateError | undefined> {
   const { folder, manifest, chain, hasGap } = backup;
-  if (manifest.logAfter === undefined) return undefined;
+  // Whether the log reaches an index is plain to see, and `logPointAt` checks it.
+  if (manifest.logAfter === undefined || typeof at === 'object') return undefined;
   const { last, time } = chain.at(-1) ?? { last: manifest.logAfter, time: manifest.time };
   const isCut = hasGap || (next !== undefined && last < next.index);
   const end = Math.max(time, manifest.time);
@@ -145,8 +149,4 @@ async function gapOf(
     'BACKUP_NOT_FOUND',
     `the archived log of the backup ${folder.name} has a gap after ${isoOf(known)}${until}. The latest time before the gap that can be restored is --at ${isoOf(known)}${more}`,
   );
-}
-
-function isoOf(time: number): string {
-  return new Date(time).toISOString();
 }

@@ -26,7 +26,8 @@ export async function restoreRunning(
   const own = isFileSource(from)
     ? undefined
     : await clusterBackups(databaseHandleOf(database).context.cluster(), signal);
-  const wanted = { ...options, only: [name], ownCluster: own?.name };
+  const at = options.at === undefined ? undefined : Number(options.at);
+  const wanted = { ...options, at, only: [name], ownCluster: own?.name };
   return await withRestoreSource(from, wanted, async (source) => {
     const preview =
       tables && (await previewTables(database, as, source.databases[name], tables, signal));

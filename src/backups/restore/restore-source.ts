@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import type { DatabaseRestoreOptions, DatabaseRestoreResult } from '../../client/public.ts';
 import { codeOf, QuorateError } from '../../common/base/index.ts';
 import { checkAborted, makeTemporary } from '../../common/platform/index.ts';
-import { openSource } from '../storage/catalogue.ts';
+import { openSource, type RestoreTarget } from '../storage/catalogue.ts';
 import { temporaryRoot } from '../storage/temporary-directory.ts';
 import type { ChosenSource, ClusterChoice } from './choose-cluster.ts';
 import {
@@ -29,8 +29,9 @@ export interface RestoreSource
 }
 
 export interface RestoreSourceOptions
-  extends Pick<DatabaseRestoreOptions, 'at' | 'backupKey' | 's3' | 'signal'>,
+  extends Pick<DatabaseRestoreOptions, 'backupKey' | 's3' | 'signal'>,
     ClusterChoice {
+  readonly at?: RestoreTarget | undefined;
   /** Names or patterns of the databases to take from backups. For a SQLite file, the one name that it gets. */
   readonly only: readonly string[];
   /** Names or patterns of databases to leave out. */
@@ -51,9 +52,9 @@ export async function withRestoreSource<T>(
   options: RestoreSourceOptions,
   use: (source: RestoreSource) => Promise<T>,
 ): Promise<T> {
-  const { only, except, cluster, ownCluster, signal } = options;
+  const { at, only, except, cluster, ownCluster, signal } = options;
   if (isFileSource(from)) {
-    if (options.at !== undefined) {
+    if (at !== undefined) {
       const why = `${from} is a SQLite file, so it cannot be restored to a point in time: omit the option at (--at), or pass the backup destination instead`;
       throw new QuorateError('INVALID_ARGUMENT', why);
     }
@@ -64,7 +65,6 @@ export async function withRestoreSource<T>(
     const databases = { [only[0]]: from };
     return await use({ databases, backup: undefined, loggedTo: undefined, notes: [] });
   }
-  const at = options.at === undefined ? undefined : Number(options.at);
   const backups = {
     ...(await openSource(from, options.s3, options.backupKey)),
     cluster,

@@ -105,6 +105,25 @@ test('entries that cannot be stored wait in the Raft log, and are all backed up 
   expect(files.size).toBeLessThan(4);
 });
 
+test('a trickle of small writes does not upload a large file again and again', async () => {
+  const log = new FakeLog(150);
+  const sizes: number[] = [];
+  const store: LogStorage = {
+    write: async (_, __, bytes) => void sizes.push(bytes.length),
+    remove: () => Promise.resolve(),
+  };
+  const archiver = new LogArchiver(log.last, (after) => log.read(after), platform);
+  const [uploads, writesEach] = [200, 5];
+  for (let i = 0; i < uploads; i++) {
+    archiver.start(store, 'backup');
+    log.last += writesEach;
+    await archiver.pause(log.last);
+  }
+  await archiver.finish(0);
+  expect(archiver.shipped).toBe(log.last);
+  expect(sizes.reduce((sum, size) => sum + size) / (uploads * writesEach)).toBeLessThan(3_000);
+});
+
 test('if the backup storage refuses deletes, log files are no longer rewritten as they grow', async () => {
   const log = new FakeLog(1_000);
   const files = new Set<string>();

@@ -5,13 +5,15 @@ import { type LogEnd, logFileName } from '../storage/log-files.ts';
 import type { BackupStorage } from '../storage/storage.ts';
 import type { BackupPlatform } from './backup-platform.ts';
 
-/** Pause between two reads of the Raft log. This is also the precision of a point-in-time restore. */
+/** Pause between two reads of the Raft log. */
 const READ_MS = 1_000;
 /** Maximum time until new Raft entries are copied to the backup. This much is lost if all members are destroyed. */
 const SHIP_MS = 5_000;
 /** A file of backed-up Raft entries is full when its compressed or its uncompressed size reaches its limit here. */
 const FILE_BYTES = 256 * 1024;
 const FILE_PLAIN_BYTES = 16 * 1024 * 1024;
+/** A file is not stored again once its versions add up to this size, or each small write would upload a large file. */
+const UPLOADED_BYTES_MAX = 256 * 1024;
 /** Compression is slow, so log entries are compressed only if their first `SAMPLE_BYTES` shrink by this fraction. */
 const SAVING_MIN = 0.3;
 const SAMPLE_BYTES = 64 * 1024;
@@ -46,6 +48,8 @@ class GrowingFile {
   time = 0;
   /** Name under which this file was last stored. That copy is deleted once a longer version has been stored. */
   writtenAs: string | undefined;
+  /** Total size of the versions that were stored. */
+  uploadedBytes = 0;
 
   constructor(first: number) {
     this.first = first;
@@ -213,11 +217,12 @@ export class LogArchiver {
     const file = this.#file;
     if (file === undefined || file.last === this.shipped) return;
     const name = logFileName(file);
+    const content = file.content();
     signal.throwIfAborted();
     this.#names.add(name);
     this.#isWriting = true;
     try {
-      await unlessAborted(storage.write(this.folder, name, file.content(), signal), signal);
+      await unlessAborted(storage.write(this.folder, name, content, signal), signal);
     } finally {
       this.#isWriting = false;
     }
@@ -226,12 +231,14 @@ export class LogArchiver {
     this.#shippedAt = this.#platform.clock.now();
     const { writtenAs } = file;
     file.writtenAs = name;
+    file.uploadedBytes += content.length;
     if (writtenAs !== undefined) {
       // Delete the file's previous, shorter version. If that fails, the backup merely has some entries twice.
       await unlessAborted(storage.remove(this.folder, [writtenAs], signal), signal).catch(() => {
         this.#cannotDelete = true;
       });
     }
-    if (file.isFull || this.#cannotDelete) this.#file = undefined;
+    if (file.isFull || file.uploadedBytes >= UPLOADED_BYTES_MAX || this.#cannotDelete)
+      this.#file = undefined;
   }
 }

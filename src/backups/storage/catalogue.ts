@@ -22,6 +22,9 @@ const AT_ONCE = 16;
 /** Maximum number of folders that a message lists as not being backups. An S3 bucket may have very many. */
 const SKIPPED_MAX = 10;
 
+/** The state to restore: that at a time in ms since 1970, or that after a log entry. */
+export type RestoreTarget = number | { readonly index: number };
+
 /** A backup folder, as it is listed for a user who wants to restore. */
 export interface ListedBackup extends Partial<Pick<Manifest, 'time' | 'node' | 'databases'>> {
   readonly name: string;
@@ -52,7 +55,7 @@ export interface BackupSource {
   /** True if the user has named one backup. */
   readonly isOne: boolean;
   /** Lists backup folders. If the user named one backup, lists only that, or with `at` all backups of its cluster. */
-  folders(signal?: AbortSignal, at?: number): Promise<readonly BackupFolder[]>;
+  folders(signal?: AbortSignal, at?: RestoreTarget): Promise<readonly BackupFolder[]>;
 }
 
 /** Opens a directory or bucket with backups (as in `--backup-to`), or one backup in it. Throws OPTIONS. */
@@ -143,14 +146,22 @@ export function missingFile(folder: BackupFolder, manifest: Manifest): string | 
   return why;
 }
 
+export function isMadeBy({ time, index }: BackupName, at: RestoreTarget | undefined): boolean {
+  return at === undefined || (typeof at === 'number' ? time <= at : index <= at.index);
+}
+
+function targetText(at: RestoreTarget): string {
+  return typeof at === 'number' ? new Date(at).toISOString() : `log index ${at.index}`;
+}
+
 /**
- * Selects the newest backup, or the last one before `at` (ms since 1970). The backups among the folders must be of one
+ * Selects the newest backup, or the last one before `at`. The backups among the folders must be of one
  * cluster. Throws BACKUP_NOT_FOUND.
  */
 export function chooseBackup(
   folders: readonly BackupFolder[],
   from: string,
-  at = Number.POSITIVE_INFINITY,
+  at?: RestoreTarget,
 ): ChosenBackup {
   const skipped: string[] = [];
   const backups: NamedFolder[] = [];
@@ -164,12 +175,12 @@ export function chooseBackup(
   const rest = skipped.splice(SKIPPED_MAX).length;
   if (rest > 0) skipped.push(`and ${rest} more, which --list shows`);
   backups.sort((one, other) => one.index - other.index || one.time - other.time);
-  const usable = Number.isFinite(at) ? withoutSkewedClocks(backups) : backups;
-  const earlier = usable.filter(({ time }) => time <= at);
-  const later = usable.filter(({ time }) => time > at);
+  const usable = typeof at === 'number' ? withoutSkewedClocks(backups) : backups;
+  const earlier = usable.filter((backup) => isMadeBy(backup, at));
+  const later = usable.filter((backup) => !isMadeBy(backup, at));
   const chosen = earlier.at(-1);
   if (chosen === undefined) {
-    const when = Number.isFinite(at) ? ` from before ${new Date(at).toISOString()}` : '';
+    const when = at === undefined ? '' : ` from before ${targetText(at)}`;
     const others = skipped.length === 0 ? '' : `; ${skipped.join('; ')}`;
     const remedy =
       later.length > 0

@@ -1,4 +1,5 @@
 import { logIndex } from '../../common/base/index.ts';
+import { commitTimeOf } from '../../common/wire/index.ts';
 import { encodeRun, LATE_RUN_MS, RUN_ENTRIES_MAX } from '../log/index.ts';
 import type { NodeContext } from './context.ts';
 import type { LogPiece } from './contract.ts';
@@ -8,7 +9,7 @@ import type { Snapshots } from './snapshots/snapshots.ts';
 /** Size limit of a `LogPiece`, in bytes of entry data. A single entry may be larger. */
 const PIECE_BYTES = 4 * 1024 * 1024;
 
-/** Minimum time in ms between two records of the commit index. This is the precision of a point-in-time restore. */
+/** Minimum time in ms between two records of the commit index. In log format 1, a restore is this precise. */
 const APART_MS = 1_000;
 /** Maximum number of (commit index, time) records kept: enough for an hour of continuous writes. */
 const MARKS_MAX = 3_600;
@@ -21,8 +22,9 @@ interface CommitTime {
 }
 
 /**
- * Records how far the log was committed at which time. Entries have no timestamp, and are often read much later. A node
- * that was down or cut off knows only a long span for the entries that it has missed.
+ * Records how far the log was committed at which time. This dates entries of log format 1, and reveals a leader's
+ * wrong clock in format 2. Entries are often read much later. A node that was down or cut off knows only a long span
+ * for the entries that it has missed.
  */
 export class CommitTimes {
   #marks: CommitTime[] = [];
@@ -100,5 +102,9 @@ export async function readCommittedLog(
     since: isLate ? since : undefined,
     entries,
   });
-  return { last: end, time, isAll: end === applied, bytes };
+  const isAll = end === applied;
+  // A restore takes the time of the last file as how far the log reaches, which a part of a backlog must not overstate.
+  const command = isLate && !isAll ? entries.findLast(({ type }) => type === 'command') : undefined;
+  const reached = Math.min(time, (command && commitTimeOf(command.data)) ?? time);
+  return { last: end, time: reached, isAll, bytes };
 }

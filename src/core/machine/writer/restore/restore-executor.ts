@@ -154,6 +154,8 @@ function commit(work: RestoreWork, staging: Staging): object {
   const { state, job, database } = work;
   staging.checkComplete();
   checkTarget(database, staging.goal);
+  // A restore is undone by going back to the entry before its own, so earlier writes must not share that entry.
+  state.sealer.sealNow(database);
   const fork = staging.staged.fork();
   const source = openSource(state, fork);
   try {

@@ -396,3 +396,16 @@ describe('single tables', () => {
     expect(leader.restore(image, only('u', 't')).tables).toHaveLength(2);
   });
 });
+
+it('a restore shares its log entry with no earlier write, so that an undo loses none', () => {
+  const leader = new Leader({ sealWindow: 1 });
+  leader.write('create table t (v)');
+  leader.stage(leader.image());
+  // The second write waits for the entry of the first.
+  for (const value of [1, 2]) leader.run('insert into t values (?)', [value]);
+  const database = must(leader.machine.databases.get(MAIN));
+  expect(database.unsealedTransactions).toBe(1);
+  const { sequence } = database;
+  leader.finishRestore();
+  expect(database.sequence).toBe(sequence + 2);
+});

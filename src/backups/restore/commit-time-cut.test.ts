@@ -1,0 +1,122 @@
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { gzipSync } from 'node:zlib';
+import fc from 'fast-check';
+import { afterAll, expect, test } from 'vitest';
+import { must, term } from '../../common/base/index.ts';
+import { encodeFrames, stampCommitTime } from '../../common/wire/index.ts';
+import { encodeRun } from '../../core/log/index.ts';
+import { openSource, type RestoreTarget } from '../storage/catalogue.ts';
+import { logFileName } from '../storage/log-files.ts';
+import { backupName, MANIFEST, manifestText } from '../storage/manifest.ts';
+import { findRestorePoint } from './restore-point.ts';
+
+const root = mkdtempSync(join(tmpdir(), 'quorate-cut-'));
+afterAll(() => rmSync(root, { recursive: true, force: true }));
+
+const YEAR = 365 * 86_400;
+
+/** A write's commit time, the time of its run, and `since` if that is late. All are in seconds. */
+type Write = readonly [commit: number | undefined, archived: number, since?: number];
+
+/** Stores a backup from second 1 with its log, and returns a function that finds where a restore stops. */
+function archive(writes: readonly Write[], perFile: number, { damagedFrom = 0, index = 0 } = {}) {
+  const databases = [{ name: 'app', file: 'app.sqlite', bytes: 4, sha256: '0'.repeat(64) }];
+  const origin = { cluster: 'one', period: 0, node: 'n1:1' };
+  const manifest = { ...origin, time: 1_000, index, logAfter: 0, databases };
+  const from = mkdtempSync(join(root, 'backups-'));
+  const folder = join(from, backupName(manifest));
+  mkdirSync(folder);
+  writeFileSync(join(folder, 'app.sqlite'), 'text');
+  writeFileSync(join(folder, MANIFEST), manifestText(manifest));
+  const runs = writes.map(([commit, archived, since], i) => {
+    const data = encodeFrames('app', [2], () => undefined);
+    if (commit !== undefined) stampCommitTime(data, commit * 1_000);
+    const entries = [{ term: term(1), type: 'command', data }] as const;
+    const times = { time: archived * 1_000, since: since && since * 1_000 };
+    return { first: i + 1, previousTerm: 1, entries, ...times };
+  });
+  for (let first = 1; first <= runs.length; first += perFile) {
+    const own = runs.slice(first - 1, first - 1 + perFile);
+    const { first: last, time } = must(own.at(-1));
+    const content = first === damagedFrom ? 'noise' : gzipSync(Buffer.concat(own.map(encodeRun)));
+    writeFileSync(join(folder, logFileName({ first, last, time })), content);
+  }
+  return async (at: RestoreTarget): Promise<readonly unknown[]> => {
+    const target = typeof at === 'number' ? at * 1_000 : at;
+    const source = await openSource(from, undefined);
+    const { stop, notes } = await findRestorePoint(source, target, root, undefined);
+    return [stop?.last, ...notes];
+  };
+}
+
+const inTime = (...times: number[]): Write[] => times.map((time) => [time, time]);
+const stuckAt = (commit: number, ...times: number[]): Write[] =>
+  times.map((time) => [commit, time]);
+const PER_FILE = [1, 2, 100];
+
+test('a restore has exactly the writes committed by its time, whenever they were archived (WHEN)', async () => {
+  const times = fc.array(fc.integer({ min: 5, max: 60 }), { minLength: 1, maxLength: 12 });
+  const second = fc.integer({ min: 2, max: 70 });
+  const skew = fc.constantFrom(-2.5, 0.5, 600.5);
+  const perFile = fc.constantFrom(...PER_FILE);
+  await fc.assert(
+    fc.asyncProperty(times, second, second, skew, perFile, async (all, at, outage, ahead, n) => {
+      const writes = all
+        .toSorted((one, other) => one - other)
+        .map((time): Write => (time < outage ? [time, time + ahead] : [time, 900, 0]));
+      expect(await archive(writes, n)(at)).toEqual([all.filter((time) => time <= at).length]);
+    }),
+  );
+});
+
+test.each(PER_FILE)('a time that a clock has shown twice means the first (%i)', async (n) => {
+  const stopAt = archive(
+    [...inTime(100, 110, 120), ...stuckAt(120, 50, 104, 116), ...inTime(130)],
+    n,
+  );
+  expect(await stopAt(105)).toEqual([1, expect.stringMatching(/set back.*--at-index 5$/)]);
+  expect(await stopAt(125)).toEqual([6, expect.stringMatching(/restored too.*--at-index 3$/)]);
+  expect(await stopAt(135)).toEqual([7]);
+  expect(await stopAt({ index: 5 })).toEqual([5]);
+});
+
+test.each(PER_FILE)('times after a clock was far ahead are refused (%i)', async (n) => {
+  for (const archived of [30, YEAR]) {
+    const stopAt = archive([...inTime(10, 20), ...stuckAt(YEAR, archived, 40, 50, 60)], n);
+    expect(await stopAt(15)).toEqual([1]);
+    await expect(stopAt(35)).rejects.toThrow('clock was wrong');
+    await expect(stopAt(55)).rejects.toThrow('--at-index 5,');
+    await expect(stopAt(70)).rejects.toThrow('--at-index 6,');
+  }
+});
+
+test.each(PER_FILE)('a leader whose clock is behind adds no later writes (%i)', async (n) => {
+  const stopAt = archive([...inTime(10, 20), ...stuckAt(20, 30, 40, 50, 60)], n);
+  await expect(stopAt(45)).rejects.toThrow('--at-index 4,');
+  expect(await stopAt(70)).toEqual([6]);
+});
+
+test.each(PER_FILE)('only writes of format 1 go by the time of archiving (%i)', async (n) => {
+  const late = [30, 40, undefined, 60, 70].map((time): Write => [time, 100, 20]);
+  const stopAt = archive([[undefined, 10], [undefined, 20], ...late], n);
+  for (const [i, at] of [15, 25, 35].entries()) expect(await stopAt(at)).toEqual([i + 1]);
+  await expect(stopAt(50)).rejects.toThrow(/not recorded.*--at \S+00:40.000Z/);
+  expect(await stopAt(40)).toEqual([4]);
+  expect(await stopAt(65)).toEqual([6]);
+});
+
+test('a target that a damaged or short log does not reach is refused', async () => {
+  const stopAt = archive(inTime(10, 20, 30, 40), 2, { damagedFrom: 3 });
+  for (const at of [35, { index: 4 }])
+    await expect(stopAt(at)).rejects.toThrow(/is damaged.*--at \S+00:20.000Z/);
+  expect(await stopAt(20)).toEqual([2]);
+  await expect(stopAt({ index: 5 })).rejects.toThrow('ends at index 4');
+});
+
+test('a backup that already has later writes is not used', async () => {
+  const stopAt = archive(stuckAt(3, 0.5, 0.75), 2, { index: 2 });
+  await expect(stopAt(2)).rejects.toThrow('--at-index 0');
+  await expect(stopAt({ index: 1 })).rejects.toThrow('no backup from before log index 1');
+});
