@@ -1,4 +1,5 @@
 import type { Figures } from './figures.ts';
+import type { Transactions } from './order-entry.ts';
 import type { WorkName } from './works.ts';
 
 /** What the clients in one process do, and for how long. */
@@ -19,6 +20,7 @@ export interface Load {
 /** Order of the bench to one of its processes. */
 export type Order =
   | ({ readonly order: 'load' } & Load)
+  | ({ readonly order: 'transactions' } & Transactions)
   | { readonly order: 'run'; readonly sql: readonly string[] }
   /** Takes the write lock and never gives it back, with further transactions in the queue. */
   | { readonly order: 'hold' }

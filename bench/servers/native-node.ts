@@ -61,6 +61,8 @@ function main(text: string): void {
         return { answer: 'done' };
       case 'usage':
         return ownUsage();
+      case 'transactions':
+        throw new Error('order entry is measured only on clusters');
       case 'hold':
         throw new Error('only a node of Quorate can be told to hold the write lock');
       case 'leads':

@@ -3,6 +3,7 @@ import process from 'node:process';
 import { answerOrders, ownUsage } from '../load/answering.ts';
 import { closedLoop } from '../load/closed-loop.ts';
 import type { Answer, Load } from '../load/order.ts';
+import { runTransactions, type SqlConnection } from '../load/order-entry.ts';
 import { postgresWork } from '../load/postgres-works.ts';
 import type { Query } from '../load/transfers.ts';
 
@@ -37,6 +38,16 @@ function queryOn(client: Client): Query {
     client.query(values === undefined ? { text: sql } : { ...prepare(sql), values });
 }
 
+function connectionTo(client: Client): SqlConnection {
+  const query = queryOn(client);
+  const transaction: SqlConnection['transaction'] = async (run) => {
+    await query('BEGIN');
+    await run(query);
+    await query('COMMIT');
+  };
+  return { query, transaction };
+}
+
 /** An application of PostgreSQL in its own process. `installed` has the package; the server is named by PG* variables. */
 function main(installed: string): void {
   const require = createRequire(`${installed}/package.json`);
@@ -67,6 +78,9 @@ function main(installed: string): void {
     switch (order.order) {
       case 'load':
         return await load(order);
+      case 'transactions':
+        await runTransactions(connectionTo(await connection(0)), order);
+        return { answer: 'done' };
       case 'run':
         for (const text of order.sql) await (await connection(0)).query({ text });
         return { answer: 'done' };

@@ -31,6 +31,8 @@ export class PostgresCluster {
   readonly hosts: Hosts;
   readonly #directory: string;
   readonly #servers: ServerProcess[] = [];
+  /** Tells PostgreSQL's programs how to reach the primary. */
+  #env: Readonly<Record<string, string>> = {};
   #client: WorkerProcess | undefined;
 
   private constructor(directory: string, hosts: Hosts) {
@@ -58,18 +60,13 @@ export class PostgresCluster {
       PGPASSWORD: password,
       PGDATABASE: 'postgres',
     };
-    const tool = async (name: string, ...args: string[]): Promise<string> => {
-      const options = { cwd: '/', env: { PATH: process.env.PATH, ...env } };
-      return (
-        await run('setpriv', [...USER, join(programs, name), ...args], options)
-      ).stdout.trim();
-    };
+    this.#env = env;
     await this.#createDirectory(password);
     const passwordFile = `--pwfile=${this.#directory}/password`;
     for (const [i, port] of ports.entries()) {
       const data = join(this.#directory, String(i));
       if (i === 0)
-        await tool(
+        await this.#tool(
           'initdb',
           '-D',
           data,
@@ -81,7 +78,8 @@ export class PostgresCluster {
           'UTF8',
           passwordFile,
         );
-      else await tool('pg_basebackup', '-D', data, '--write-recovery-conf', '--checkpoint=fast');
+      else
+        await this.#tool('pg_basebackup', '-D', data, '--write-recovery-conf', '--checkpoint=fast');
       const args = ['-D', data, ...settingsOf(i, port).flatMap((setting) => ['-c', setting])];
       // After SIGQUIT the server ends its own processes and frees its shared memory.
       this.#servers.push(
@@ -91,17 +89,28 @@ export class PostgresCluster {
           user: USER,
         }),
       );
-      await this.#until(async () => (await tool('pg_isready', '-p', port)) !== '');
+      await this.#until(async () => (await this.#tool('pg_isready', '-p', port)) !== '');
     }
     const standbys =
       "select count(*) from pg_stat_replication where sync_state = 'quorum' and state = 'streaming'";
-    await this.#until(async () => (await tool('psql', '-XAtc', standbys)) === String(NODES - 1));
+    await this.#until(async () => (await this.query(0, standbys)) === String(NODES - 1));
     this.#client = await WorkerProcess.startWith(
       { ...processOptions, env },
       '../servers/postgres-client.js',
       installed,
     );
     await this.#client.ask({ order: 'run', sql: POSTGRES_SCHEMA });
+  }
+
+  /** Runs a statement on a server, of which 0 is the primary. Resolves to its result as text. */
+  query(server: number, sql: string): Promise<string> {
+    return this.#tool('psql', '-p', portOf(this.hosts.nodes[server].bind), '-XAtc', sql);
+  }
+
+  async #tool(name: string, ...args: string[]): Promise<string> {
+    const options = { cwd: '/', env: { PATH: process.env.PATH, ...this.#env } };
+    const program = join(programDirectory(), name);
+    return (await run('setpriv', [...USER, program, ...args], options)).stdout.trim();
   }
 
   async #createDirectory(password: string): Promise<void> {

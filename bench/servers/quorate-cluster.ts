@@ -1,5 +1,6 @@
 import { mkdirSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { NodeOptions } from 'quorate';
 import { type Figures, together } from '../load/figures.ts';
 import type { Load } from '../load/order.ts';
 import { WorkerProcess } from '../load/worker-process.ts';
@@ -150,6 +151,16 @@ export class QuorateCluster implements BenchCluster {
       module,
       options,
     );
+  }
+
+  /** Restarts one node after another, with scheduled backups. */
+  async restartWith(more: Pick<NodeOptions, 'backup'>): Promise<void> {
+    for (const [i, options] of this.#options.entries()) {
+      this.#options[i] = JSON.stringify({ ...JSON.parse(options), ...more });
+      await this.kill(i);
+      await this.restart(i);
+      await this.settled();
+    }
   }
 
   async stop(): Promise<void> {

@@ -3,6 +3,7 @@ import type { Database, NodeOptions } from 'quorate';
 import { answerOrders, ownUsage } from '../load/answering.ts';
 import { closedLoop, openLoop, tightLoop } from '../load/closed-loop.ts';
 import type { Answer, Load } from '../load/order.ts';
+import { runTransactions, type SqlConnection } from '../load/order-entry.ts';
 import { SELECT, workOn } from '../load/works.ts';
 
 const HOLDING_TRANSACTIONS = 4;
@@ -12,6 +13,14 @@ async function holdWriteLock(database: Database): Promise<void> {
   await Promise.any(
     Array.from({ length: HOLDING_TRANSACTIONS }, () => database.transaction('write')),
   );
+}
+
+function connectionTo(database: Database): SqlConnection {
+  return {
+    query: (sql, values) => database.execute(sql, values),
+    transaction: (run) =>
+      database.transaction((tx) => run((sql, values) => tx.execute(sql, values))),
+  };
 }
 
 /**
@@ -53,10 +62,15 @@ async function main(module: string, text: string): Promise<void> {
         : await openLoop(order, perSecond, operation);
     return { answer: 'figures', figures };
   };
+  let connection: SqlConnection | undefined;
   answerOrders(async (order) => {
     switch (order.order) {
       case 'load':
         return await load(order);
+      case 'transactions':
+        connection ??= connectionTo(node.database('bench', { timeoutMs: 120_000 }));
+        await runTransactions(connection, order);
+        return { answer: 'done' };
       case 'run':
         for (const sql of order.sql) {
           await node.database('bench', { timeoutMs: 120_000 }).execute(sql);
