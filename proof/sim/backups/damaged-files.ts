@@ -15,6 +15,8 @@ const SETTLE_MS = 120_000;
 const ARCHIVE_MS = 18_000;
 /** A few such rows fill a log file. */
 const LARGE_ROW_BYTES = 150_000;
+/** With many more, a backup would take longer than its period, and one would always be in progress. */
+const LARGE_ROWS_MAX = 30;
 
 /**
  * INTACT: damages a file of the newest backup of a healthy cluster. Some member must soon report that, with its real
@@ -57,8 +59,12 @@ export async function damageFile(
 async function prepare(cluster: BackupCluster, target: Target): Promise<void> {
   if (target === 'first log file') {
     cluster.rowBytes = LARGE_ROW_BYTES;
-    await cluster.until(() => new Set(logFiles(cluster).map(firstEntry)).size > 1, SETTLE_MS);
+    const { writes } = cluster.promises;
+    const writesMax = writes.length + LARGE_ROWS_MAX;
+    const hasTwoFiles = (): boolean => new Set(logFiles(cluster).map(firstEntry)).size > 1;
+    await cluster.until(() => hasTwoFiles() || writes.length >= writesMax, SETTLE_MS);
     cluster.rowBytes = ROW_BYTES;
+    await cluster.until(hasTwoFiles, SETTLE_MS);
   }
   cluster.isWriting = target !== 'last log file';
   await cluster.advance(ARCHIVE_MS);
