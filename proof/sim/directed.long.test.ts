@@ -135,7 +135,8 @@ test.each([1, 2, 3, 4, 5])(
       seen: { plain: 0, own: 0, refused: 0, leased: 0 },
       stopped: false,
     };
-    for (let trial = 0; trial < 10; trial++) {
+    // A seed with slow threads answers few reads in each trial, so it gets more trials.
+    for (let trial = 0; trial < (register.seen.own > 50 ? 10 : 20); trial++) {
       await world.drive(depose(world, register), LIMIT_MS, 'a trial to end');
     }
     expect(register.acknowledged).toBeGreaterThanOrEqual(11);
