@@ -65,14 +65,14 @@ export const logFormat = [
   {
     name: 'delta-of-a-pipeline-against-an-old-version',
     rule: 'M33',
-    profiles: ['pipelines'],
     patches: [['core/machine/fork/fork.ts', 'takesDelta && !this.#isBehind', 'takesDelta']],
+    directed: [clientTest, 'pipelined transactions send a delta only if they have its base'],
   },
   {
     name: 'delta-against-the-published-version',
     rule: 'M33',
-    profiles: ['formats'],
     patches: [['core/machine/writer/sealer.ts', 'base.root', 'store.published.root']],
+    directed: [formatTest, 'a delta follows the previous entry'],
   },
   {
     name: 'entries-applied-after-a-delta-that-did-not-fit',

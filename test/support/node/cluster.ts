@@ -74,6 +74,8 @@ export class Process {
   directory: NodeOptions['directory'] | undefined;
   /** Size of the disk; undefined = the node does not measure its free space. */
   diskBytes: number | undefined;
+  /** With SQLite: runs transactions on these pages. */
+  forks: Forks | undefined;
   /** For how long each of the next requests keeps the SQL thread busy. */
   readonly statementMs: number[] = [];
   readonly events: NodeEvent[] = [];
@@ -161,6 +163,7 @@ export class Cluster {
       const published = { clock, random: this.random, engineBytes: LIMITS.engineBytes };
       const all = { ...published, module: () => SQLITE, directory: () => directory };
       const forks = Forks.short(all);
+      process.forks = forks;
       if (this.readsHere) here = { shortReader: new ShortReader(forks), forks, directory };
     } else {
       process.machine = new FakeMachine(machineEnd, process.store);

@@ -47,6 +47,21 @@ test('a small write is a short delta, and every kind of entry has a commit time 
   expect(commands.map(commitTimeOf)).not.toContain(undefined);
 });
 
+test('a delta follows the previous entry, even if that is not committed yet (M33)', async () => {
+  await cluster.form();
+  await cluster.write("insert into t values ('first value')");
+  const { commit } = cluster.node(1n).status();
+  cluster.isolate(1n);
+  for (const value of ['other value', 'first value']) {
+    void cluster.submit(1n, `update t set v = '${value}'`);
+    await cluster.run(10);
+  }
+  expect(cluster.node(1n).status()).toMatchObject({ commit, lastIndex: commit + 2 });
+  cluster.network.heal();
+  await cluster.agree();
+  expect(cluster.node(2n).status().counters.snapshotsInstalled).toBe(0);
+});
+
 test('one member with format 1 keeps the cluster on it, even while it is down (M32)', async () => {
   cluster.process(3n).raftLogFormat = 1;
   await cluster.form();

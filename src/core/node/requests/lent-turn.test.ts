@@ -7,6 +7,7 @@ import {
   ExtensionRowsReader,
   encodeDelta,
   encodeFrames,
+  type Grant,
   isDelta,
 } from '../../../common/wire/index.ts';
 import type { ChangesWork, NodeRequest, NodeSession } from '../contract.ts';
@@ -36,12 +37,19 @@ function run(session: NodeSession, options: Partial<NodeRequest>, sql = ''): Pro
   return cluster.until(answer);
 }
 
-/** Begins a transaction that its client runs, and returns its changes. */
-async function borrow(session: NodeSession): Promise<ChangesWork['changes']> {
+function grantOf({ result }: Outcome): Grant {
+  return must(result.kind === 'done' ? result.grant : undefined, 'no write lock');
+}
+
+async function begin(session: NodeSession): Promise<Grant> {
   const { work } = request('begin immediate', {});
   if (work.action !== 'statement') throw new Error('no statement');
-  const { result } = await run(session, { work: { ...work, borrows: true } });
-  const { turn, epoch, sequence } = must(result.kind === 'done' ? result.grant : undefined);
+  return grantOf(await run(session, { work: { ...work, borrows: true } }));
+}
+
+/** Begins a transaction that its client runs, and returns its changes. */
+async function borrow(session: NodeSession): Promise<ChangesWork['changes']> {
+  const { turn, epoch, sequence } = await begin(session);
   const command = encodeFrames('main', [2], (_, target) => target.fill(0));
   const counters = { lastInsertRowid: 0n, changes: 0n, totalChanges: 0n };
   return { turn, epoch, sequence, command, counters };
@@ -117,5 +125,40 @@ test.each(['is in memory', 'is on disk', 'must now be sent whole'])(
     await cluster.agree();
     expect(cluster.page(2n)[2000]).toBe(7);
     expect(isDelta(must((await cluster.commands(2n)).at(-1)))).toBe(!isWhole);
+  },
+);
+
+test.each([
+  ['the leader', 1n, [true, true]],
+  ['a follower', 2n, [true, false]],
+])(
+  'pipelined transactions send a delta only if they have its base (M33): on %s',
+  async (_, id, expected) => {
+    await cluster.write("insert into t values ('first value')");
+    const session = open();
+    const grant = await begin(session);
+    const forks = must(cluster.process(id).forks);
+    const fork = must(
+      id === 1n ? forks.write('main', grant) : forks.follow('main', grant, grant.index),
+    );
+    const deltas: boolean[] = [];
+    // The second update restores the bytes of the version that a follower still reads.
+    for (const value of ['other value', 'first value']) {
+      fork.run(`update t set v = '${value}' where rowid = 1`, 'extension', (statement) =>
+        statement.step(),
+      );
+      const { changes } = must(fork.leave());
+      deltas.push(isDelta(must(changes.command)));
+      fork.beginNext();
+      fork.renew(
+        grantOf(
+          await run(session, { work: { action: 'changes', changes, end: 'commit and hold' } }),
+        ),
+      );
+    }
+    fork.end();
+    expect(deltas).toEqual(expected);
+    await cluster.agree();
+    expect(Buffer.from(cluster.page(3n)).includes('first value')).toBe(true);
   },
 );
