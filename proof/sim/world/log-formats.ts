@@ -42,7 +42,7 @@ export class LogFormats {
   }
 
   sometimesWrong(command: Uint8Array): Uint8Array {
-    const isWrong = this.#plan === 'wrong deltas' && this.#random.float() < 0.05;
+    const isWrong = this.#plan === 'wrong deltas' && this.#random.float() < 0.2;
     return isWrong ? wrongDelta(command) : command;
   }
 
