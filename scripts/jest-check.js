@@ -63,6 +63,15 @@ test('a migration that is an ES module is loaded', async () => {
   expect(await quorate.migrationsFromFolder('es-modules')).toHaveLength(1);
 });
 `;
+const REGISTERED = `
+test('quorate/register replaces an installed driver', () => {
+  const db = require('better-sqlite3')('app.db').exec('CREATE TABLE t (x)');
+  db.prepare('INSERT INTO t VALUES (@x)').run({ x: 1 });
+  expect(db.prepare('SELECT x FROM t').all()).toEqual([{ x: 1 }]);
+});
+`;
+const SETTINGS = `process.env.QUORATE_DIR = 'registered';
+process.env.QUORATE_ADDRESS = '127.0.0.1:' + (30000 + (process.pid % 2700));`;
 const COMMONJS = `const fs = require('node:fs');
 const { setTimeout: sleep } = require('node:timers/promises');
 const quorate = require('quorate');`;
@@ -77,7 +86,13 @@ export function checkJest(project, tool) {
   const directory = join(project, 'jest');
   mkdirSync(join(directory, 'migrations'), { recursive: true });
   mkdirSync(join(directory, 'es-modules'));
+  mkdirSync(join(directory, 'node_modules/better-sqlite3/lib'), { recursive: true });
   const files = {
+    'node_modules/better-sqlite3/package.json':
+      '{ "name": "better-sqlite3", "main": "lib/index.js" }',
+    'node_modules/better-sqlite3/lib/index.js': 'throw new Error("the driver was not replaced");',
+    'settings.cjs': SETTINGS,
+    'registered.test.js': REGISTERED,
     'package.json': '{}',
     'migrations/0001_item.cjs': MIGRATION,
     'es-modules/0001_item.mjs': 'export function up() {}',
@@ -92,5 +107,8 @@ export function checkJest(project, tool) {
   // The timers are already fake when the package is loaded.
   jest([], { testMatch: ['**/required.test.js'], fakeTimers: { enableGlobally: true } });
   jest(['--experimental-vm-modules'], { testMatch: ['**/imported.test.mjs'], transform: {} });
-  console.log('Jest: passes with CommonJS and with ES modules');
+  jest(['--require', './settings.cjs', '--import', 'quorate/register'], {
+    testMatch: ['**/registered.test.js'],
+  });
+  console.log('Jest: passes with CommonJS, with ES modules and under quorate/register');
 }

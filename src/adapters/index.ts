@@ -1,16 +1,23 @@
 /* What the module `drop-in` builds on. Each tool's own entry point is in its folder. */
 export {
+  AdapterDatabase,
+  checkWrites,
   claimWrites,
   type ExecuteOptions,
   fenceWrites,
+  MARKER_TABLE,
   mayWrite,
   ObjectsLostError,
   runScript,
+  type TransactionCheck,
+  type WriteCheck,
 } from './connection/index.ts';
 export {
   DriverConnection,
+  type GuardedConnection,
   type OpenedDatabase,
   openInMemory,
+  type StatementGuard,
   withoutFileSetting,
   withoutInternalTables,
   writeCopy,

@@ -5,6 +5,7 @@ import {
   isNewNameAllowed,
   LIMITS,
   QuorateError,
+  shellWord,
 } from '../common/base/index.ts';
 import { absolutePath, realPath } from '../common/platform/index.ts';
 
@@ -60,6 +61,14 @@ export class FileSelection {
   }
 }
 
+/** Says how to make a file the database `name`, while all other files stay replicated. */
+export function naming({ namedBy, relativePath }: SelectedFile, name: string): string {
+  const entry = `${name}=${relativePath}`;
+  return namedBy === 'file name'
+    ? `set QUORATE_FILES=${shellWord(`${entry},/**`)}`
+    : `add ${entry} to QUORATE_FILES`;
+}
+
 /** Returns the database that the last part of a path names. */
 export function nameOfFile(path: string): string {
   return databaseNameOf(basename(path));
@@ -110,7 +119,7 @@ function matches({ base, rest }: Entry, paths: readonly string[]): boolean {
   return tails.some((tail) => tail !== undefined && rest.test(tail === '' ? '' : `${tail}/`));
 }
 
-function pathWithin(directory: string, path: string): string | undefined {
+export function pathWithin(directory: string, path: string): string | undefined {
   const tail = withSlashes(relative(directory, path));
   return isAbsolute(tail) || tail.split('/')[0] === '..' ? undefined : tail;
 }
@@ -120,7 +129,7 @@ function withSlashes(path: string): string {
 }
 
 /** Leaves a path unchanged if its directory is missing, which is reported when the file is opened. */
-function withoutLinks(path: string): string {
+export function withoutLinks(path: string): string {
   try {
     return realPath(path);
   } catch {

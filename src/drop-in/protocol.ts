@@ -32,6 +32,8 @@ export interface Instance {
 export interface ReplicatedFile extends SelectedFile {
   readonly settings: Settings;
   readonly instance: Instance;
+  /** The evidence that `relativePath` starts at the application's directory. A mere working directory is none. */
+  readonly rootIs: 'configured' | 'above the program' | 'working directory';
   readonly mustExist: boolean;
   /** Whether the program has deleted the placeholder, and so expects an empty database. */
   readonly wasDeleted: boolean;

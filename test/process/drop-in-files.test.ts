@@ -3,6 +3,7 @@ import {
   existsSync,
   mkdirSync,
   readdirSync,
+  renameSync,
   rmSync,
   symlinkSync,
   writeFileSync,
@@ -183,7 +184,7 @@ test('a file that the program has deleted does not open with its old rows', asyn
       outcomes.push([fs.existsSync(file), visit(file), visit(file)]);
     }
     print(...outcomes);`);
-  const refused = saying('was deleted by this program');
+  const refused = saying('was deleted, but');
   expect(printed).toEqual(Array(9).fill([false, refused, refused]));
 });
 
@@ -196,6 +197,74 @@ test('a program that begins by deleting its file is refused at each start, until
   expect(await node.database('fresh.db').query('SELECT * FROM t')).toHaveLength(2);
   await node.database('fresh.db').deleteDatabase();
   expect(await run(program)).toEqual([1, 2]);
+});
+
+test('a file that another process has deleted does not show its old rows, unless it is named', async () => {
+  const files = ['gone.db', 'gone/below.db'];
+  await visit(files);
+  for (const path of ['gone.db', 'gone']) rmSync(join(project.root, path), { recursive: true });
+  const refused = saying('was deleted, but');
+  expect(await visit(files)).toEqual([refused, refused]);
+  expect(await visit(files, { QUORATE_FILES: 'gone.db=gone.db,/**' })).toEqual([2, refused]);
+});
+
+test('a program may delete its file and then remove the old rows itself', async () => {
+  const steps = [
+    ['SELECT * FROM v', 'SQLITE_CANTOPEN'],
+    ['PRAGMA user_version', 'SQLITE_CANTOPEN'],
+    ['CREATE TABLE c AS SELECT * FROM "A"', 'SQLITE_CANTOPEN'],
+    ['BEGIN; DROP TABLE a; ROLLBACK; SELECT * FROM a', 'SQLITE_CANTOPEN'],
+    [
+      'BEGIN; DROP TABLE a; CREATE TABLE a (x); INSERT INTO a VALUES (2); COMMIT; SELECT * FROM v',
+      'done',
+    ],
+    ['INSERT INTO b VALUES (2)', 'SQLITE_CANTOPEN'],
+    ['CREATE TABLE IF NOT EXISTS b (x); DELETE FROM b; INSERT INTO b VALUES (2)', 'done'],
+    ['PRAGMA user_version = 1; PRAGMA user_version', 'done'],
+  ];
+  const printed = await run(`
+    new Database('reset.db').exec('CREATE TABLE a AS SELECT 1 x; CREATE TABLE b AS SELECT 1 x; CREATE VIEW v AS SELECT * FROM a; PRAGMA user_version = 1').close();
+    fs.unlinkSync('reset.db');
+    const db = new Database('reset.db');
+    print(...${JSON.stringify(steps)}.map(([sql]) => { try { db.exec(sql); return [sql, 'done']; } catch ({ code }) { return [sql, code]; } }));`);
+  expect(printed).toEqual(steps);
+  expect(
+    await run("print(...new Database('reset.db').prepare('SELECT * FROM a, b').raw().get())"),
+  ).toEqual([2, 2]);
+});
+
+test('one path in two working directories is refused, until the root is set', async () => {
+  const visitIn = (directory: string, env = {}) =>
+    run(
+      `fs.mkdirSync('${directory}', { recursive: true }); process.chdir('${directory}');
+      process.env.QUORATE_SERVERS = '${node.address}'; print(visit('notes.db'));`,
+      { QUORATE_SERVERS: '', ...env },
+    );
+  expect(await visitIn('one')).toEqual([1]);
+  expect(await visitIn('two')).toEqual([saying('set QUORATE_ROOT')]);
+  expect(await visitIn('two', { QUORATE_ROOT: '.' })).toEqual([2]);
+});
+
+test('a copy that is put back does not pass for a restore', async () => {
+  const files = ['replaced.db', 'overwritten.db', 'archived.db'];
+  await visit(files);
+  const [replaced, overwritten, archived] = files.map((file) => join(project.root, file));
+  for (const path of [replaced, overwritten]) copyFileSync(path, `${path}.bak`);
+  renameSync(`${replaced}.bak`, replaced);
+  copyFileSync(archived, write('unpacked/archived.db', ''));
+  const stray = saying('is a copied or renamed placeholder');
+  const newCluster = {
+    QUORATE_SERVERS: '',
+    QUORATE_DIR: 'new',
+    QUORATE_ADDRESS: await freeAddress(),
+  };
+  expect(await visit(['unpacked/archived.db'], newCluster)).toEqual([stray]);
+  copyFileSync(`${overwritten}.bak`, overwritten);
+  const code = `${PRELUDE} print(visit('replaced.db'), visit('overwritten.db'))`;
+  expect(await project.start(code, { QUORATE_SERVERS: node.address }).finish()).toMatchObject({
+    stdout: stray,
+    stderr: saying('overwritten.db was overwritten or touched'),
+  });
 });
 
 test("a file that was open before is refused once another database's placeholder has replaced it", async () => {

@@ -61,6 +61,29 @@ describe('starting in turn', () => {
     expect(await holders('start of shop.db')).toEqual([]);
   });
 
+  test('migrators that have paused and lost their turns cannot repeat the migration', async () => {
+    const paused = node.database('paused.db');
+    await paused.execute('CREATE TABLE item AS SELECT 5 AS price');
+    const migration = "'UPDATE item SET price = price * 100; PRAGMA user_version = 1'";
+    const pause = `console.log('paused');
+      while (!existsSync('resumed')) await new Promise((done) => setTimeout(done, 10));`;
+    const migrators = [
+      start(
+        `const db = new Database('paused.db'); db.pragma('user_version'); ${pause} db.exec(${migration});`,
+      ),
+      start(`const db = new sqlite3.Database('paused.db');
+        db.get('PRAGMA user_version', async () => { ${pause} db.exec(${migration}); });`),
+    ];
+    for (const each of migrators) await each.says('paused\n');
+    await start(
+      `new Database('paused.db').exec('PRAGMA user_version').exec(${migration});`,
+    ).finish();
+    allow('resumed');
+    const stderr = expect.stringContaining('would repeat a migration');
+    for (const each of migrators) expect(await each.finish()).toMatchObject({ code: 1, stderr });
+    expect(await paused.query('SELECT price FROM item')).toEqual([{ price: 500 }]);
+  });
+
   test('listening ends the turn of a program that keeps changing the schema', async () => {
     const server = start(`const db = new Database('server.db');
       setInterval(() => db.exec('CREATE TABLE t (x); DROP TABLE t'), 50);

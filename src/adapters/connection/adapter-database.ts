@@ -22,6 +22,7 @@ import {
   withDetails,
 } from './failover.ts';
 import { Marker } from './marker.ts';
+import { checkOf } from './write-check.ts';
 
 const CONTROL: ReadonlySet<StatementKind> = new Set(['begin', 'commit', 'rollback']);
 
@@ -60,9 +61,9 @@ export class AdapterDatabase<D extends object = Row> {
         throw countersLost();
       if (!changesData(sql)) return await on.execute(sql, args, options).catch(harmlessToRepeat);
       if (!this.#settles) return await on.execute(sql, args, options);
-      const sent = classify(sql).hasReturning()
-        ? undefined
-        : await this.#inBatch(on, sql, args, options);
+      const needsTransaction =
+        classify(sql).hasReturning() || checkOf(this.#database, sql) !== undefined;
+      const sent = needsTransaction ? undefined : await this.#inBatch(on, sql, args, options);
       return (
         sent ?? (await this.#inTransaction(on, options, (tx) => tx.execute(sql, args, options)))
       );

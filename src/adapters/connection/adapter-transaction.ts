@@ -11,6 +11,7 @@ import {
 import { QuorateError, withResolvers } from '../../common/base/index.ts';
 import { harmlessToRepeat, hasUnknownOutcome } from './failover.ts';
 import { Marker } from './marker.ts';
+import { checkOf, type TransactionCheck } from './write-check.ts';
 
 /** A transaction of an adapter. It can find out the true result of a COMMIT whose answer was lost. */
 export class AdapterTransaction<D extends object = Row> {
@@ -18,6 +19,7 @@ export class AdapterTransaction<D extends object = Row> {
   handle: Transaction<D>;
   readonly #settlesOn: Transactional<D> | undefined;
   #hasWritten = false;
+  #check: TransactionCheck | undefined;
   #commit: Promise<void> | undefined;
 
   /** `settlesOn` is the database that is asked about an unknown outcome; undefined = such an outcome is reported. */
@@ -27,7 +29,14 @@ export class AdapterTransaction<D extends object = Row> {
   }
 
   async execute(sql: string, args?: Args, options?: CallOptions): Promise<ResultSet<D>> {
-    return await this.#noting(changesData(sql), this.handle.execute(sql, args, options));
+    const writes = changesData(sql);
+    const result = await this.#noting(writes, this.handle.execute(sql, args, options));
+    const check = writes ? this.#settlesOn && checkOf(this.#settlesOn, sql) : undefined;
+    if (check !== undefined) {
+      this.#check ??= check.begin();
+      this.#check.wrote(sql, args, result.rowsAffected);
+    }
+    return result;
   }
 
   batch(statements: readonly BatchStatement[], options?: CallOptions): Promise<ResultSet<D>[]> {
@@ -76,11 +85,18 @@ export class AdapterTransaction<D extends object = Row> {
   async #commitWith(marker: Marker, database: Transactional<D>): Promise<void> {
     const isRecorded = await marker.recordIn(this.handle);
     try {
+      if (isRecorded) await this.#check?.beforeCommit(this.handle);
+    } catch (error) {
+      if (!this.handle.closed) await this.abandon();
+      throw error;
+    }
+    try {
       await this.handle.commit();
     } catch (error) {
       if (!isRecorded || !hasUnknownOutcome(error)) throw error;
       await marker.settle(database, error);
     }
+    this.#check?.committed();
   }
 }
 

@@ -16,7 +16,8 @@ export {
   isRepeatable,
   repeating,
 } from './failover.ts';
-export { claimWrites, fenceWrites, hasUnversionedMarkers } from './marker.ts';
+export { claimWrites, fenceWrites, hasUnversionedMarkers, MARKER_TABLE } from './marker.ts';
 export { executeScript, runScript } from './script.ts';
 export { isDatabase, ObjectsLostError } from './session-state.ts';
 export * from './values.ts';
+export { checkWrites, type TransactionCheck, type WriteCheck } from './write-check.ts';

@@ -21,6 +21,9 @@ const MARKERS_MIN = 1_000;
  * has both `changes()` and `total_changes()`, since release 86e31e1d needs exactly these columns. Only its writer reads a row.
  */
 const TABLE = '__quorate_key_marker';
+
+export { TABLE as MARKER_TABLE };
+
 /** Part of the table's stored definition, unless release 86e31e1d has created it. The columns are the same. */
 const VERSION = '/* version 2 */';
 const CREATE = `create table if not exists ${TABLE} ( ${VERSION}

@@ -63,7 +63,8 @@ export class DriverConnection {
   ): Promise<AdapterResult<Value[]>> {
     this.#opened.reportBusy?.(true);
     try {
-      return await this.#execute(text, values, how);
+      const execute = () => this.#execute(text, values, how);
+      return await (this.#opened.guard?.run(this.#connection, text, execute) ?? execute());
     } finally {
       this.#opened.reportBusy?.(this.inTransaction);
     }
@@ -117,6 +118,7 @@ export class DriverConnection {
   async *stream<R>(sql: string, values: readonly unknown[]): AsyncGenerator<R, undefined> {
     this.#opened.reportBusy?.(true);
     try {
+      await this.#opened.guard?.run(this.#connection, sql, () => Promise.resolve());
       yield* this.#connection.stream<R>(
         withoutInternalTables(sql),
         values,

@@ -1,6 +1,13 @@
 import type { QuorateNode } from '../../app/index.ts';
 import type { Database, Transactional } from '../../client/public.ts';
-import type { ConnectionSettings } from '../connection/index.ts';
+import type { AdapterConnection, ConnectionSettings } from '../connection/index.ts';
+
+export type GuardedConnection = Pick<AdapterConnection, 'inTransaction' | 'isAborted' | 'arrays'>;
+
+/** Sees each statement of a connection, and may refuse it. */
+export interface StatementGuard {
+  run<T>(connection: GuardedConnection, sql: string, execute: () => Promise<T>): Promise<T>;
+}
 
 /** The database behind a driver's file name. */
 export interface OpenedDatabase extends ConnectionSettings {
@@ -9,6 +16,7 @@ export interface OpenedDatabase extends ConnectionSettings {
   admitBackup?(file: string): Promise<void>;
   /** Is told whether a statement is running or a transaction is open. */
   readonly reportBusy?: ((isBusy: boolean) => void) | undefined;
+  readonly guard?: StatementGuard | undefined;
   /** Ends what only this connection has used. */
   close?(): Promise<void>;
 }

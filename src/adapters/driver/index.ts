@@ -1,4 +1,9 @@
 export { DriverConnection } from './driver-connection.ts';
 export { withoutFileSetting, writeCopy } from './files.ts';
-export { type OpenedDatabase, openInMemory } from './in-memory.ts';
+export {
+  type GuardedConnection,
+  type OpenedDatabase,
+  openInMemory,
+  type StatementGuard,
+} from './in-memory.ts';
 export { withoutInternalTables } from './internal-tables.ts';

@@ -1,7 +1,7 @@
 import { resolve } from 'node:path';
 import process from 'node:process';
 import { cannotOpen, isPlaceholder } from '../../common/platform/index.ts';
-import { FileSelection, type SelectedFile } from '../file-selection.ts';
+import { FileSelection, pathWithin, type SelectedFile, withoutLinks } from '../file-selection.ts';
 import type { ReplicatedFile } from '../protocol.ts';
 import { refuseLateVariables, type Settings, settingsOf } from '../settings.ts';
 import { isDeleted } from './deleted-files.ts';
@@ -15,20 +15,33 @@ export function processSettings(): Settings {
   if (settings === undefined) {
     settings = settingsOf(process.env);
     // A child process may have another working directory.
-    Object.assign(process.env, settings.variables, { QUORATE_ROOT: root() });
+    Object.assign(process.env, settings.variables);
+    root();
   }
   return settings;
 }
 
+/** Child processes inherit the default, in a variable of its own so that it does not pass for a setting. */
 function root(): string {
-  return resolve(process.env.QUORATE_ROOT?.trim() ?? '');
+  const variable = process.env.QUORATE_ROOT?.trim() ? 'QUORATE_ROOT' : 'QUORATE_DEFAULT_ROOT';
+  const path = resolve(process.env[variable]?.trim() ?? '');
+  process.env[variable] = path;
+  return path;
+}
+
+function rootEvidence({ node }: Settings): ReplicatedFile['rootIs'] {
+  // Processes whose embedded nodes are peers are instances of one application.
+  if (process.env.QUORATE_ROOT?.trim() || node?.peers !== undefined) return 'configured';
+  const [, program] = process.argv;
+  const isAbove =
+    program !== undefined && pathWithin(withoutLinks(root()), withoutLinks(program)) !== undefined;
+  return isAbove ? 'above the program' : 'working directory';
 }
 
 /** Returns undefined for a local file. QUORATE_FILES is read at the first call. Throws QuorateError OPTIONS. */
 export function selectedFile(path: string): SelectedFile | undefined {
   if (selection === undefined) {
     if (settings !== undefined) refuseLateVariables(settings, process.env);
-    process.env.QUORATE_ROOT = root();
     selection = new FileSelection(root(), process.env.QUORATE_FILES);
   }
   return selection.select(path);
@@ -40,7 +53,16 @@ export function replicatedFile(path: string, mustExist: boolean, timeoutMs = 0):
   if (file !== undefined) {
     const instance = thisInstance(processSettings());
     const wasDeleted = isDeleted(file.realPath);
-    return { ...file, settings: processSettings(), instance, mustExist, wasDeleted, timeoutMs };
+    const rootIs = rootEvidence(processSettings());
+    return {
+      ...file,
+      settings: processSettings(),
+      instance,
+      rootIs,
+      mustExist,
+      wasDeleted,
+      timeoutMs,
+    };
   }
   const why = isPlaceholder(path)
     ? 'it is the placeholder of a replicated database: add it there, or delete it to start an empty local file'

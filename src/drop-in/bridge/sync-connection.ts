@@ -10,6 +10,7 @@ import {
   replaceFile,
 } from '../../common/platform/index.ts';
 import { classify } from '../../common/sql/index.ts';
+import { historyReadBy } from '../guards/index.ts';
 import type {
   Answer,
   Calls,
@@ -153,7 +154,12 @@ export class SyncConnection {
     form: ResultForm,
   ): Pick<RunResult, 'columns' | 'rows'> {
     const { reader } = Bridge.get();
-    if (reader !== undefined && this.#name !== undefined && this.#state === 'plain') {
+    if (
+      reader !== undefined &&
+      this.#name !== undefined &&
+      this.#state === 'plain' &&
+      historyReadBy(sql) === undefined
+    ) {
       const parameters = { kind: 'positional', values, exact: true } as const;
       const rowsMax = form.rows === 'all' ? Infinity : 1;
       const query = { sql: withoutInternalTables(sql), parameters, bigints: form.bigints, rowsMax };

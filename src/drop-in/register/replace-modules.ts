@@ -6,6 +6,7 @@ import { rejectFailedCommits } from '../../adapters/index.ts';
 import { requireInstalled } from '../../host/index.ts';
 import { type DriverName, realDrivers } from '../bridge/index.ts';
 import { report } from '../standard-error.ts';
+import { noteJest, replaceForJest } from './jest-loader.ts';
 import { driverAt, type Resolved } from './resolve-hooks.ts';
 import { wrap } from './wrap.ts';
 
@@ -28,6 +29,7 @@ export function replaceModules(): void {
   realDrivers.areReplaced = true;
   replaceForRequire();
   replaceForImport();
+  replaceForJest();
   wrap<[name: string]>(process, 'getBuiltinModule', (original, name) =>
     name === 'node:sqlite' ? nodeModule.createRequire(process.execPath)(name) : original(name),
   );
@@ -66,9 +68,10 @@ function replaceForRequire(): void {
   wrap<RequireArguments, string>(nodeModule, '_resolveFilename', (original, name, ...rest) =>
     replaced(isDriver(name) && !realDrivers.isLoading ? name : original(name, ...rest), ...rest),
   );
-  wrap<RequireArguments>(nodeModule, '_load', (original, name, ...rest) =>
-    withSafeCommits(original(isDriver(name) ? replaced(name, ...rest) : name, ...rest)),
-  );
+  wrap<RequireArguments>(nodeModule, '_load', (original, name, ...rest) => {
+    noteJest(name);
+    return withSafeCommits(original(isDriver(name) ? replaced(name, ...rest) : name, ...rest));
+  });
 }
 
 function replaceForImport(): void {
@@ -98,7 +101,7 @@ function replaceForImport(): void {
   });
 }
 
-/** A bundled driver, a fork, or a test runner with a module system of its own still has to load its addon. */
+/** A bundled driver or a fork still has to load its addon. */
 function warnOfAddon(path: string): void {
   const [, inPackage = basename(path)] = /.*node_modules(.*)/.exec(path) ?? [];
   if (!/sqlite|libsql|sqlcipher/i.test(inPackage)) return;

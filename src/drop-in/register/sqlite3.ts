@@ -21,6 +21,7 @@ import {
   withLocalDatabases,
 } from '../bridge/index.ts';
 import { catchUp } from '../catch-up.ts';
+import { DatabaseGuard } from '../guards/index.ts';
 
 export const {
   OPEN_READONLY,
@@ -99,6 +100,7 @@ async function open(filename: string, mustExist: boolean): Promise<OpenedDatabas
   if (consistency === 'session') await catchUp(database);
   return {
     database,
+    guard: new DatabaseGuard(database, file),
     reportBusy: activity.reporter(),
     settleOutcomes: true,
     replaysTransactions: true,

@@ -1,6 +1,7 @@
 import { workerData } from 'node:worker_threads';
 import { PartialScriptError } from '../../client/index.ts';
 import { isError, must, QuorateError } from '../../common/base/index.ts';
+import { systemClock } from '../../common/platform/index.ts';
 import { catchUp } from '../catch-up.ts';
 import {
   type Answer,
@@ -29,8 +30,8 @@ type Handlers = {
 const { port, signals }: ThreadData = workerData;
 const connections = new Map<unknown, BridgedConnection>();
 const names = new DatabaseFiles();
-const turn = new StartupTurn();
-const standby = new Standby();
+const turn = new StartupTurn(systemClock);
+const standby = new Standby(systemClock);
 const opened = new Set<string>();
 let access: ClusterAccess | undefined;
 

@@ -21,6 +21,7 @@ import {
   type StatementDescription,
 } from '../../common/sql/index.ts';
 import { Activity } from '../activity.ts';
+import { DatabaseGuard } from '../guards/index.ts';
 import {
   type Answer,
   COPIED_PAGES,
@@ -49,6 +50,7 @@ const writers = new WeakMap<Database, BridgedConnection>();
 export class BridgedConnection {
   readonly #place: Place;
   readonly #connection: DriverConnection;
+  readonly #guard: DatabaseGuard | undefined;
   readonly #isReadOnly: boolean;
   /** Settings that the cluster accepts and ignores, and that programs read back. */
   readonly #settings: { busy_timeout: number; cache_size: number };
@@ -85,8 +87,10 @@ export class BridgedConnection {
     this.#place = place;
     this.#isReadOnly = isReadOnly;
     this.#settings = { busy_timeout: timeoutMs, cache_size: cacheSize };
+    this.#guard = 'path' in source ? new DatabaseGuard(database, source) : undefined;
     this.#connection = new DriverConnection({
       database,
+      guard: this.#guard,
       reportBusy: 'path' in source ? new Activity(source.instance.activity).reporter() : undefined,
       settleOutcomes,
       replaysTransactions: settleOutcomes,
@@ -99,7 +103,9 @@ export class BridgedConnection {
 
   get state(): Answer['state'] {
     if (this.#connection.inTransaction) return 'in transaction';
-    return this.#connection.isPlain ? 'plain' : 'customized';
+    return this.#connection.isPlain && this.#guard?.ignoresQueries !== false
+      ? 'plain'
+      : 'customized';
   }
 
   /** Runs a call, but gives up if there is no leader. One that only `cleansUp` is made during an outage too. */

@@ -1,10 +1,15 @@
+import { randomUUID } from 'node:crypto';
+import { dirname } from 'node:path';
 import {
   cannotOpen,
   contentOf,
+  identityOf,
+  isPlaceholder,
   leavePlaceholder,
   notABackupFile,
   placeholderOf,
   realPath,
+  wasOverwritten,
 } from '../../common/platform/index.ts';
 import { nameOfFile } from '../file-selection.ts';
 import type { ReplicatedFile } from '../protocol.ts';
@@ -13,20 +18,18 @@ import type { ClusterAccess } from './cluster-access.ts';
 import { FileRecords } from './file-records.ts';
 import {
   linkWithOtherName,
-  notDeleted,
   notImported,
   sameDatabase,
   strayPlaceholder,
   unclearDatabase,
 } from './file-refusals.ts';
+import { checkSecondFile } from './second-file.ts';
 
 /** Decides which database a file stands for. DESIGN.md has the rules. */
 export class DatabaseFiles {
   /** The database of each real path that this thread has opened, and the reverse. */
   readonly #names = new Map<string, string>();
   readonly #paths = new Map<string, string>();
-  /** The real paths that the program has deleted, until their database is found empty. */
-  readonly #deleted = new Set<string>();
 
   /** Returns the name of the database. Throws SQLITE_CANTOPEN if using it would hide or mix data. */
   async admit(file: ReplicatedFile, cluster: ClusterAccess): Promise<string> {
@@ -35,21 +38,28 @@ export class DatabaseFiles {
       throw linkWithOtherName(file);
     const records = new FileRecords(cluster, file);
     const content = contentOf(path);
-    if (file.wasDeleted) this.#deleted.add(path);
+    if (file.namedBy !== 'setting') await checkOriginal(file, records);
     const known = this.#names.get(path);
     // Another database's placeholder may have replaced the file since it was last opened.
     const isKnown = known !== undefined && known === (placeholderOf(path)?.database ?? known);
     const name = isKnown ? known : await databaseOf(file, content, records);
     if (content === 'data') throw notImported(file, name, await records.hasObjects(name));
-    if (this.#deleted.has(path) && (await records.hasObjects(name))) {
-      // Otherwise the program's next start would find nothing to delete, and get the old rows like a new host.
-      if (!file.mustExist) leavePlaceholder(path, name);
-      throw notDeleted(file, name);
-    }
-    this.#deleted.delete(path);
     const other = this.#paths.get(name);
     if (other !== undefined && other !== path) throw sameDatabase(file, other, name);
-    if (!file.mustExist) leavePlaceholder(path, name);
+    // A name in QUORATE_FILES says to keep the data of a file that was deleted before the program started.
+    const keepsData = file.namedBy === 'setting' && !isKnown;
+    const isDeleted =
+      content !== 'placeholder' &&
+      (file.wasDeleted || (!keepsData && (await records.hadPlaceholder(name)))) &&
+      (await records.hasObjects(name)) &&
+      // Another process may have opened the file for the first time meanwhile.
+      !isPlaceholder(path);
+    if (isDeleted && file.mustExist && content === 'missing') throw cannotOpen();
+    const earlierDeletion = keepsData ? undefined : placeholderOf(path)?.deletion;
+    if (!file.mustExist || content === 'placeholder' || isDeleted)
+      leavePlaceholder(path, name, isDeleted ? randomUUID() : earlierDeletion);
+    if ((!isKnown || content !== 'placeholder') && isPlaceholder(path))
+      await records.notePlaceholder(name);
     if (other === undefined) {
       this.#names.set(path, name);
       this.#paths.set(name, path);
@@ -75,6 +85,24 @@ export class DatabaseFiles {
     if (record === undefined ? wanted === source : !record.isOwn) return;
     if (await records.hasObjects(record?.name ?? wanted)) throw notABackupFile(file.realPath);
   }
+}
+
+/** Throws if a copy has taken the placeholder's path, as when somebody restores an archive and expects its data. */
+async function checkOriginal(file: ReplicatedFile, records: FileRecords): Promise<void> {
+  const { realPath: path } = file;
+  const placeholder = placeholderOf(path);
+  if (placeholder?.file === undefined) return;
+  const { database, directory } = placeholder;
+  if (placeholder.file !== identityOf(path)) {
+    // A deployment may copy the whole directory, which is right as long as the cluster has the data.
+    const isLost = (await records.isUnknown(database)) && !(await records.hasObjects(database));
+    if (isLost || directory === identityOf(dirname(path))) throw strayPlaceholder(file, database);
+    report('warn', notRestored(file, 'copied or moved here'));
+  } else if (wasOverwritten(path)) report('warn', notRestored(file, 'overwritten or touched'));
+}
+
+function notRestored({ path }: ReplicatedFile, how: string): string {
+  return `${path} was ${how}, but it is only a placeholder. If that was meant to restore a backup, NO DATA HAS BEEN RESTORED: use the command quorate restore`;
 }
 
 async function databaseOf(
@@ -112,6 +140,7 @@ async function databaseOf(
     return file.name;
   record ??= await records.claim(file.name);
   if (!record.isOwn) throw sameDatabase(file, record.path, record.name);
+  checkSecondFile(file, record);
   return record.name;
 }
 

@@ -3,16 +3,9 @@ import { fileURLToPath } from 'node:url';
 import { type QuorateError, shellWord } from '../../common/base/index.ts';
 import { cannotOpen } from '../../common/platform/index.ts';
 import { requireInstalled } from '../../host/index.ts';
+import { naming } from '../file-selection.ts';
 import type { ReplicatedFile } from '../protocol.ts';
 import { TLS_FILES } from '../settings.ts';
-
-/** Says how to make a file the database `name`, while all other files stay replicated. */
-function naming({ namedBy, relativePath }: ReplicatedFile, name: string): string {
-  const entry = `${name}=${relativePath}`;
-  return namedBy === 'file name'
-    ? `set QUORATE_FILES=${shellWord(`${entry},/**`)}`
-    : `add ${entry} to QUORATE_FILES`;
-}
 
 export function sameDatabase(file: ReplicatedFile, other: string, name: string): QuorateError {
   const separating =
@@ -42,9 +35,9 @@ export function unclearDatabase(file: ReplicatedFile, name: string): QuorateErro
   );
 }
 
-export function notDeleted({ path }: ReplicatedFile, name: string): QuorateError {
+export function otherDirectory(file: ReplicatedFile, other: string, name: string): QuorateError {
   return cannotOpen(
-    `${path} was deleted by this program, but it was only the placeholder of the Quorate database "${name}", which still has its data. To start empty, drop the tables instead, or use the command quorate delete. To keep a scratch file local, leave it out of QUORATE_FILES`,
+    `${file.path} and ${other} would both be the Quorate database "${name}", because their paths are equal from the working directory on. If they are different databases, ${naming(file, 'NEW-NAME')}. If they belong to instances of one application, set QUORATE_ROOT=.`,
   );
 }
 

@@ -1,13 +1,21 @@
 import process from 'node:process';
-import { isTransient, type Locks } from '../../client/index.ts';
+import { type Database, isTransient, type Locks } from '../../client/index.ts';
 import { withResolvers } from '../../common/base/index.ts';
-import { processName, sleep, systemClock } from '../../common/platform/index.ts';
+import { processName, sleep } from '../../common/platform/index.ts';
 import { report } from '../standard-error.ts';
+import type { LeaderWatch } from './leader-watch.ts';
 
 /** How often a waiting process looks who the holder is, in ms. */
 const LOOK_MS = 250;
 /** Without a pause, a waiter would check the lock after every commit of the holder. */
 const PAUSE_MS = 100;
+
+/** What turns and standby need of a `ClusterAccess`. */
+export interface Databases {
+  database(
+    name: string,
+  ): Promise<{ readonly database: Database; readonly watch: Pick<LeaderWatch, 'run'> }>;
+}
 
 export interface LockRequest {
   readonly name: string;
@@ -62,7 +70,7 @@ async function ancestorsToken(
   // A parent may have given its child an environment without the lineage.
   const parent = processName(process.ppid);
   for (let reported: string | undefined; ; ) {
-    await sleep(systemClock, LOOK_MS, signal);
+    await sleep(locks.database.context.deadlines.clock, LOOK_MS, signal);
     const held = await locks.holderOf(request.name).catch((error: unknown) => {
       if (!isTransient(error)) throw error;
     });

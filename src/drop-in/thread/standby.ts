@@ -7,11 +7,10 @@ import {
   Locks,
   type LockTiming,
 } from '../../client/index.ts';
-import { CLAIMS_DATABASE, QuorateError } from '../../common/base/index.ts';
-import { sleep, systemClock } from '../../common/platform/index.ts';
+import { CLAIMS_DATABASE, type Clock, QuorateError } from '../../common/base/index.ts';
+import { sleep } from '../../common/platform/index.ts';
 import { report } from '../standard-error.ts';
-import type { ClusterAccess } from './cluster-access.ts';
-import { type InstanceLock, takeInstanceLock } from './instance-lock.ts';
+import { type Databases, type InstanceLock, takeInstanceLock } from './instance-lock.ts';
 
 const LOCK = 'active instance';
 /** Short enough for a takeover within 5 s, even if the dead instance's node was the leader. */
@@ -27,18 +26,23 @@ const REPLACED = 'this is no longer the active instance (QUORATE_STANDBY)';
 /** The thread's part of QUORATE_STANDBY, by which the application runs on one instance at a time. */
 export class Standby {
   readonly #claimed = new WeakSet<Database>();
+  readonly #clock: Clock;
   #lock: InstanceLock | undefined;
   #isEnding = false;
 
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
   /** Throws if an embedded node cannot start. Missing peers are no error, since the instance can wait for them. */
-  async join(cluster: ClusterAccess): Promise<void> {
+  async join(cluster: Databases): Promise<void> {
     await cluster.database(CLAIMS_DATABASE).catch((error: unknown) => {
       if (!isTransient(error)) throw error;
     });
   }
 
   /** Waits for the lock, and returns its fencing token. */
-  async becomeActive(cluster: ClusterAccess, lineage: readonly string[]): Promise<number> {
+  async becomeActive(cluster: Databases, lineage: readonly string[]): Promise<number> {
     report('info', 'QUORATE_STANDBY is set: asking the cluster whether another instance is active');
     this.#lock = await takeInstanceLock(await locksOf(cluster), {
       name: LOCK,
@@ -51,12 +55,7 @@ export class Standby {
   }
 
   /** Shuts all earlier instances out of a database. `timeoutMs` limits the wait for a leader. */
-  async claim(
-    cluster: ClusterAccess,
-    name: string,
-    token: number,
-    timeoutMs: number,
-  ): Promise<void> {
+  async claim(cluster: Databases, name: string, token: number, timeoutMs: number): Promise<void> {
     const { database, watch } = await cluster.database(name);
     if (this.#claimed.has(database)) return;
     const confirm = async (): Promise<void> => {
@@ -67,11 +66,11 @@ export class Standby {
   }
 
   /** Returns when the process must exit, and kills it if it does not. */
-  async untilReplaced(cluster: ClusterAccess, token: number): Promise<void> {
-    const reason = await reasonToExit(cluster, token);
+  async untilReplaced(cluster: Databases, token: number): Promise<void> {
+    const reason = await reasonToExit(this.#clock, () => isActive(cluster, token));
     if (this.#isEnding) return;
     report('error', `exiting, because ${reason}`);
-    systemClock.after(EXIT_MS, () => {
+    this.#clock.after(EXIT_MS, () => {
       if (!this.#isEnding) process.kill(process.pid, 'SIGKILL');
     });
   }
@@ -83,25 +82,26 @@ export class Standby {
   }
 }
 
-async function reasonToExit(cluster: ClusterAccess, token: number): Promise<string> {
+/** Resolves once `confirm` says that the instance is not active, or has failed for too long. */
+export async function reasonToExit(clock: Clock, confirm: () => Promise<boolean>): Promise<string> {
   for (let failingSince: number | undefined; ; ) {
-    await sleep(systemClock, CHECK_MS);
+    await sleep(clock, CHECK_MS);
     try {
-      if (!(await isActive(cluster, token))) return REPLACED;
+      if (!(await confirm())) return REPLACED;
       failingSince = undefined;
     } catch (error) {
-      failingSince ??= systemClock.now();
-      if (systemClock.now() - failingSince >= UNCONFIRMED_MS)
+      failingSince ??= clock.now();
+      if (clock.now() - failingSince >= UNCONFIRMED_MS)
         return `the cluster has not confirmed for ${UNCONFIRMED_MS / 1000} s that this is the active instance (QUORATE_STANDBY): ${error}`;
     }
   }
 }
 
-async function isActive(cluster: ClusterAccess, token: number): Promise<boolean> {
+async function isActive(cluster: Databases, token: number): Promise<boolean> {
   return (await (await locksOf(cluster)).holderOf(LOCK))?.token === token;
 }
 
-async function locksOf(cluster: ClusterAccess): Promise<Locks> {
+async function locksOf(cluster: Databases): Promise<Locks> {
   const { database } = await cluster.database(CLAIMS_DATABASE);
   return new Locks(databaseHandleOf(database), TIMING);
 }

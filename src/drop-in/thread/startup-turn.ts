@@ -1,11 +1,10 @@
 import { type Database, databaseHandleOf } from '../../client/index.ts';
-import { CLAIMS_DATABASE, QuorateError } from '../../common/base/index.ts';
-import { sleep, systemClock } from '../../common/platform/index.ts';
+import { CLAIMS_DATABASE, type Clock, QuorateError } from '../../common/base/index.ts';
+import { sleep } from '../../common/platform/index.ts';
 import { Activity, IN_TURN, STARTED } from '../activity.ts';
 import type { Instance } from '../protocol.ts';
 import { report } from '../standard-error.ts';
-import type { ClusterAccess } from './cluster-access.ts';
-import { type InstanceLock, takeInstanceLock } from './instance-lock.ts';
+import { type Databases, type InstanceLock, takeInstanceLock } from './instance-lock.ts';
 
 /** The longest wait for a turn, and the longest turn, in ms. */
 const TURN_MS_MAX = 300_000;
@@ -19,12 +18,17 @@ const NAME_CHARACTERS = 200;
 
 /** Lets the instances of an application start one after another, so that only one of them runs its migrations. */
 export class StartupTurn {
+  readonly #clock: Clock;
   #taken: Promise<void> | undefined;
   #lock: InstanceLock | undefined;
 
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
   /** Waits for the turn among the instances whose first database is `name`. `timeoutMs` limits the wait for a leader. */
   async take(
-    cluster: ClusterAccess,
+    cluster: Databases,
     name: string,
     instance: Instance,
     timeoutMs: number,
@@ -35,7 +39,7 @@ export class StartupTurn {
   }
 
   async #take(
-    cluster: ClusterAccess,
+    cluster: Databases,
     first: Database,
     instance: Instance,
     timeoutMs: number,
@@ -63,12 +67,12 @@ export class StartupTurn {
       return;
     }
     activity.phase = IN_TURN;
-    void limitTurn(activity, first);
+    void limitTurn(this.#clock, activity, first);
     void this.#endWhenStarted(activity);
   }
 
   async #endWhenStarted(activity: Activity): Promise<void> {
-    while (activity.phase === IN_TURN) await sleep(systemClock, CHECK_MS);
+    while (activity.phase === IN_TURN) await sleep(this.#clock, CHECK_MS);
     await this.end();
   }
 
@@ -78,13 +82,13 @@ export class StartupTurn {
 }
 
 /** The signs of a migration are a change of the schema, and a statement or transaction that lasts through a sample. */
-async function limitTurn(activity: Activity, database: Database): Promise<void> {
-  const beganAt = systemClock.now();
+async function limitTurn(clock: Clock, activity: Activity, database: Database): Promise<void> {
+  const beganAt = clock.now();
   let migratedAt = beganAt;
   let lastVersion: unknown;
   for (;;) {
     const { completed } = activity;
-    await sleep(systemClock, SAMPLE_MS);
+    await sleep(clock, SAMPLE_MS);
     if (activity.phase !== IN_TURN) return;
     const version = await database
       .first('PRAGMA schema_version', [], { timeoutMs: SAMPLE_MS })
@@ -92,7 +96,7 @@ async function limitTurn(activity: Activity, database: Database): Promise<void> 
         (row) => row?.schema_version,
         () => lastVersion,
       );
-    const now = systemClock.now();
+    const now = clock.now();
     if (version !== lastVersion || (activity.isBusy && activity.completed === completed))
       migratedAt = now;
     lastVersion = version;

@@ -1,0 +1,46 @@
+import { checkWrites, type GuardedConnection, type StatementGuard } from '../../adapters/index.ts';
+import type { Database } from '../../client/index.ts';
+import { placeholderOf, sleep, systemClock } from '../../common/platform/index.ts';
+import type { ReplicatedFile } from '../protocol.ts';
+import { report } from '../standard-error.ts';
+import { type FenceHost, MigrationFence } from './migration-fence.ts';
+import { OldRows } from './old-rows.ts';
+
+const HOST: FenceHost = {
+  sleep: (ms) => sleep(systemClock, ms),
+  warn: (message) => report('warn', message),
+};
+
+/** By the name of the database. A thread's connections share them, since an ORM may read on one and write on another. */
+const fences = new Map<string, MigrationFence>();
+const oldRows = new Map<string, OldRows>();
+
+/** The checks of one connection to a replicated database. */
+export class DatabaseGuard implements StatementGuard {
+  readonly #database: Database;
+  readonly #fence: MigrationFence;
+  readonly #oldRows: OldRows | undefined;
+
+  constructor(database: Database, file: ReplicatedFile) {
+    const { name } = database;
+    this.#database = database;
+    this.#fence = fences.get(name) ?? new MigrationFence(HOST);
+    fences.set(name, this.#fence);
+    checkWrites(database, this.#fence.checkFor(database));
+    const deletion = placeholderOf(file.realPath)?.deletion;
+    if (deletion === undefined) oldRows.delete(name);
+    else if (oldRows.get(name)?.deletion !== deletion)
+      oldRows.set(name, new OldRows(file, name, deletion));
+    this.#oldRows = oldRows.get(name);
+  }
+
+  /** Whether queries may bypass `run`, except those for which `historyReadBy` has a result. */
+  get ignoresQueries(): boolean {
+    return this.#fence.hasSeenQuery && this.#oldRows?.areGone !== false;
+  }
+
+  run<T>(connection: GuardedConnection, sql: string, execute: () => Promise<T>): Promise<T> {
+    const fenced = () => this.#fence.run(this.#database, sql, connection.inTransaction, execute);
+    return this.#oldRows?.areGone === false ? this.#oldRows.run(connection, sql, fenced) : fenced();
+  }
+}

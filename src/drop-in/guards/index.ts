@@ -1,0 +1,2 @@
+export { DatabaseGuard } from './database-guard.ts';
+export { historyReadBy } from './migration-history.ts';

@@ -1,0 +1,220 @@
+import { createHash, randomUUID } from 'node:crypto';
+import { inspect } from 'node:util';
+import type { TransactionCheck, WriteCheck } from '../../adapters/index.ts';
+import type { Args, Database, Transaction } from '../../client/index.ts';
+import { QuorateError } from '../../common/base/index.ts';
+import { classify } from '../../common/sql/index.ts';
+import {
+  historyReadBy,
+  historyWrittenBy,
+  isHarmlessTwice,
+  USER_VERSION,
+} from './migration-history.ts';
+import { addRecords, foreignRecords, latestRecord } from './migration-records.ts';
+
+/** Bounds the different statements that are remembered of one migration, and the different queries of histories. */
+const STATEMENTS_MAX = 64;
+/** How long after its first write another instance gets to record that write as a migration, in ms. */
+const RECORDING_MS = 3_000;
+/** A query of a history that does not compile has told the program that there is none. */
+const COMPILING = 'EXPLAIN QUERY PLAN ';
+
+export interface FenceHost {
+  sleep(ms: number): Promise<void>;
+  warn(message: string): void;
+}
+
+/** What one transaction has written. */
+interface Writes {
+  /** The key of each statement that is not a write to a history, by its SQL. */
+  readonly statements: Map<string, string>;
+  readonly histories: Set<string>;
+  /** For the keys of both, the latest record that the program can have known of when it wrote. */
+  readonly since: Map<string, number>;
+}
+
+/** Rolls back a write that is run again after `waitMs`. */
+class Postponed extends QuorateError {
+  readonly waitMs: number;
+
+  constructor(waitMs: number) {
+    super('SQLITE_BUSY', 'another instance may be migrating', { outcome: 'rolled-back' });
+    this.waitMs = waitMs;
+  }
+}
+
+/** Keeps one thread from repeating a migration that another has applied to a database. DESIGN.md has the rules. */
+export class MigrationFence {
+  readonly #host: FenceHost;
+  readonly #author = randomUUID();
+  /** The latest record before the program's first query. */
+  #firstRead: number | undefined;
+  /** For each query of a history, the latest record before its last run. */
+  readonly #reads = new Map<string, { readonly history: string; readonly latest: number }>();
+  /** The statements that were committed since this thread last changed a history, as in `Writes`. */
+  readonly #statements = new Map<string, string>();
+  #awaitsFirstWrite = false;
+  /** The write that `run` is ready to run again. */
+  #postponable: string | undefined;
+
+  constructor(host: FenceHost) {
+    this.#host = host;
+  }
+
+  /** From then on, only the queries of histories must pass through `run`. */
+  get hasSeenQuery(): boolean {
+    return this.#firstRead !== undefined;
+  }
+
+  /** Runs a statement of the program. */
+  async run<T>(
+    database: Database,
+    sql: string,
+    inTransaction: boolean,
+    execute: () => Promise<T>,
+  ): Promise<T> {
+    const query = sql.startsWith(COMPILING) ? sql.slice(COMPILING.length) : sql;
+    const history = historyReadBy(query);
+    if (history !== undefined || (!this.hasSeenQuery && classify(query).kind === 'select'))
+      this.#noteRead(query, history, await latestRecord(database));
+    if (inTransaction || !this.#awaitsFirstWrite) return await execute();
+    this.#postponable = sql;
+    try {
+      return await execute();
+    } catch (error) {
+      if (!(error instanceof Postponed)) throw error;
+      await this.#host.sleep(error.waitMs);
+    } finally {
+      this.#postponable = undefined;
+    }
+    return await execute();
+  }
+
+  #noteRead(sql: string, history: string | undefined, latest: number): void {
+    this.#firstRead ??= latest;
+    if (this.#reads.size === 0) {
+      this.#awaitsFirstWrite = true;
+      this.#statements.clear();
+    }
+    if (history !== undefined && (this.#reads.size < STATEMENTS_MAX || this.#reads.has(sql)))
+      this.#reads.set(sql, { history, latest });
+  }
+
+  /** Returns the check for the writes through a handle of the database. */
+  checkFor(database: Database): WriteCheck {
+    return { selects: (sql) => this.#selects(sql), begin: () => this.#begin(database) };
+  }
+
+  #selects(sql: string): boolean {
+    const isNew =
+      this.#reads.size > 0 && this.#statements.size < STATEMENTS_MAX && !this.#statements.has(sql);
+    return isNew || this.#awaitsFirstWrite
+      ? !isHarmlessTwice(sql)
+      : historyWrittenBy(sql) !== undefined;
+  }
+
+  #begin(database: Database): TransactionCheck {
+    const writes: Writes = { statements: new Map(), histories: new Set(), since: new Map() };
+    return {
+      wrote: (sql, args, rowsAffected) => this.#noteWrite(writes, sql, args, rowsAffected),
+      beforeCommit: (transaction) => this.#check(writes, transaction, database),
+      committed: () => {
+        this.#awaitsFirstWrite = false;
+        for (const [sql, key] of writes.statements) this.#statements.set(sql, key);
+        if (writes.histories.size > 0) this.#statements.clear();
+      },
+    };
+  }
+
+  #noteWrite(
+    { statements, histories, since }: Writes,
+    sql: string,
+    args: Args | undefined,
+    rowsAffected: number,
+  ): void {
+    const history = historyWrittenBy(sql);
+    if (history === undefined && (statements.has(sql) || statements.size === STATEMENTS_MAX))
+      return;
+    const key = history ?? keyOf(sql, args);
+    if (history === undefined) statements.set(sql, key);
+    else if (rowsAffected > 0 || history === USER_VERSION) histories.add(history);
+    const reads = [...this.#reads.values()].filter(
+      (read) => history === undefined || read.history === history,
+    );
+    if (reads.length > 0 && !since.has(key))
+      since.set(key, Math.min(...reads.map(({ latest }) => latest)));
+  }
+
+  async #check(
+    { statements, histories, since }: Writes,
+    transaction: Transaction<object>,
+    database: Database,
+  ): Promise<void> {
+    if ((await foreignRecords(transaction, since, this.#author)).length > 0)
+      throw outdated(database.name);
+    if (histories.has(USER_VERSION) && !(await changesUserVersion(transaction, database)))
+      histories.delete(USER_VERSION);
+    const keys =
+      histories.size === 0
+        ? []
+        : [...histories, ...this.#statements.values(), ...statements.values()];
+    const [first] = statements;
+    if (this.#awaitsFirstWrite && first !== undefined) {
+      const [sql, key] = first;
+      keys.push(`first ${key}`);
+      await this.#checkFirstWrite(sql, `first ${key}`, transaction, database.name);
+    }
+    await addRecords(transaction, keys, this.#author);
+  }
+
+  /** Two workers may begin with the same write, as two migrators do. So that alone is no reason to refuse it. */
+  async #checkFirstWrite(
+    sql: string,
+    key: string,
+    transaction: Transaction<object>,
+    name: string,
+  ): Promise<void> {
+    const [same] = await foreignRecords(
+      transaction,
+      new Map([[key, this.#firstRead ?? 0]]),
+      this.#author,
+    );
+    if (same === undefined) return;
+    if (this.#reads.size === 0) {
+      this.#host.warn(
+        `another instance has made the same first write to "${classify(sql).target?.name ?? name}" since this one began to read "${name}". That is normal for workers, but IF IT IS A MIGRATION, IT HAS RUN TWICE: use QUORATE_STANDBY=1`,
+      );
+    } else if (this.#postponable === sql && same.ageMs < RECORDING_MS) {
+      throw new Postponed(RECORDING_MS - Math.max(0, same.ageMs));
+    }
+  }
+}
+
+function keyOf(sql: string, args: Args | undefined): string {
+  return createHash('sha256')
+    .update(sql)
+    .update(inspect(Object.values(args ?? [])))
+    .digest('base64');
+}
+
+/** Many programs set their version at every start. */
+async function changesUserVersion(
+  transaction: Transaction<object>,
+  database: Database,
+): Promise<boolean> {
+  const query = `PRAGMA ${USER_VERSION}`;
+  const own = await transaction.first<{ user_version: number }>(query);
+  // If the leader is lost, the transaction's next statement says so.
+  const committed = await database
+    .first(query, [], { consistency: 'linearizable' })
+    .catch(() => undefined);
+  return own?.user_version !== committed?.user_version;
+}
+
+function outdated(name: string): QuorateError {
+  return new QuorateError(
+    'LOCK_LOST',
+    `another instance has migrated "${name}" since this one read the history of migrations, so this write would repeat a migration: restart this instance. If it has already run a part of that migration outside a transaction, check the data`,
+    { outcome: 'rolled-back' },
+  );
+}

@@ -1,0 +1,129 @@
+import type { GuardedConnection } from '../../adapters/index.ts';
+import { QuorateError } from '../../common/base/index.ts';
+import { leavePlaceholder, placeholderOf } from '../../common/platform/index.ts';
+import { classify, foldCase, quoteIdentifier } from '../../common/sql/index.ts';
+import { naming } from '../file-selection.ts';
+import type { ReplicatedFile } from '../protocol.ts';
+import { namesIn, USER_VERSION } from './migration-history.ts';
+
+const TABLES = `SELECT name FROM pragma_table_list WHERE schema = 'main' AND type IN ('table', 'virtual')
+  AND name NOT GLOB '__quorate_*' AND name NOT GLOB 'sqlite_*'`;
+const INDIRECT = "SELECT tbl_name, sql FROM sqlite_schema WHERE type IN ('view', 'trigger')";
+/** Stands for the pragma among the names of tables. */
+const VERSION = `pragma_${USER_VERSION}`;
+
+/** Keeps a program from using the rows that its database had when its file was deleted. It may only remove them. */
+export class OldRows {
+  readonly deletion: string;
+  readonly #file: ReplicatedFile;
+  readonly #database: string;
+  /** The tables that have such rows; undefined before the first statement. */
+  #tables: readonly string[] | undefined;
+  /** The same within each open transaction that has removed some. */
+  readonly #uncommitted = new WeakMap<GuardedConnection, readonly string[]>();
+
+  constructor(file: ReplicatedFile, database: string, deletion: string) {
+    this.#file = file;
+    this.#database = database;
+    this.deletion = deletion;
+  }
+
+  get areGone(): boolean {
+    return this.#tables?.length === 0;
+  }
+
+  /** Runs a statement of the program, or throws SQLITE_CANTOPEN. */
+  async run<T>(connection: GuardedConnection, sql: string, execute: () => Promise<T>): Promise<T> {
+    const { kind, control } = classify(sql);
+    if (!connection.inTransaction || kind === 'rollback' || kind === 'rollback to')
+      this.#uncommitted.delete(connection);
+    if (control === undefined && !connection.isAborted) await this.#check(connection, sql);
+    const result = await execute();
+    const tables = this.#uncommitted.get(connection) ?? this.#tables;
+    if (tables === undefined) return result;
+    this.#keep(connection, await afterStatement(connection, sql, tables));
+    return result;
+  }
+
+  async #check(connection: GuardedConnection, sql: string): Promise<void> {
+    // Another process may have removed the rows.
+    const placeholder = placeholderOf(this.#file.realPath);
+    if (placeholder !== undefined && placeholder.deletion === undefined) this.#tables = [];
+    this.#tables ??= await withRows(connection);
+    const tables = this.#uncommitted.get(connection) ?? this.#tables;
+    const named = await namesUsedBy(connection, sql);
+    const used = tables.filter((table) => named.has(table));
+    const [table] = used.length === 0 ? [] : await withRows(connection, used);
+    if (table !== undefined) throw this.#refusal(table);
+    this.#keep(
+      connection,
+      tables.filter((each) => !named.has(each)),
+    );
+  }
+
+  #keep(connection: GuardedConnection, tables: readonly string[]): void {
+    if (connection.inTransaction) return void this.#uncommitted.set(connection, tables);
+    this.#tables = this.#tables?.filter((table) => tables.includes(table));
+    const { realPath } = this.#file;
+    if (this.areGone && placeholderOf(realPath)?.deletion === this.deletion)
+      leavePlaceholder(realPath, this.#database);
+  }
+
+  #refusal(table: string): QuorateError {
+    const data = table === VERSION ? `its ${USER_VERSION}` : `the rows of "${table}"`;
+    return new QuorateError(
+      'SQLITE_CANTOPEN',
+      `${this.#file.path} was deleted, but it was only the placeholder of the Quorate database "${this.#database}", which still has ${data}. To start empty, drop the tables, or use the command quorate delete. To keep the data, ${naming(this.#file, this.#database)}. To keep a scratch file local, leave it out of QUORATE_FILES`,
+    );
+  }
+}
+
+/** Returns those of the tables that still have old rows after a statement. */
+async function afterStatement(
+  connection: GuardedConnection,
+  sql: string,
+  tables: readonly string[],
+): Promise<readonly string[]> {
+  const { kind, pragma } = classify(sql);
+  if (pragma?.name === USER_VERSION) return tables.filter((table) => table !== VERSION);
+  if (kind !== 'drop' && kind !== 'delete') return tables;
+  // The statement has succeeded, so it must not fail now. A table is checked again before it causes a refusal.
+  return await withRows(connection, tables).catch(() => tables);
+}
+
+/** Returns the tables that have rows, of all or of those given. */
+async function withRows(
+  connection: GuardedConnection,
+  among?: readonly string[],
+): Promise<string[]> {
+  const { rows } = await connection.arrays(TABLES, []);
+  const found: string[] = [];
+  for (const table of [...rows.map(([name]) => foldCase(String(name))), VERSION]) {
+    if (among?.includes(table) === false) continue;
+    const source =
+      table === VERSION ? `${VERSION} WHERE ${USER_VERSION}` : `main.${quoteIdentifier(table)}`;
+    if ((await connection.arrays(`SELECT 1 FROM ${source} LIMIT 1`, [])).rows.length > 0)
+      found.push(table);
+  }
+  return found;
+}
+
+/** Returns at least the tables whose rows a statement may read or add to, also through views and triggers. */
+async function namesUsedBy(connection: GuardedConnection, sql: string): Promise<Set<string>> {
+  const statement = classify(sql);
+  const { kind, pragma, target } = statement;
+  if (kind === 'pragma')
+    return new Set(pragma?.name === USER_VERSION && pragma.value === undefined ? [VERSION] : []);
+  const names = new Set(namesIn(sql));
+  const onlyDefines = kind === 'create' && !(target?.type === 'table' && names.has('select'));
+  const onlyRemoves =
+    kind === 'drop' || (kind === 'delete' && !names.has('select') && !statement.hasReturning());
+  if (onlyDefines || onlyRemoves || kind === 'explain') return new Set();
+  const { rows } = await connection.arrays(INDIRECT, []);
+  for (const name of names) {
+    for (const [owner, definition] of rows)
+      if (foldCase(String(owner)) === name)
+        for (const each of namesIn(String(definition))) names.add(each);
+  }
+  return names;
+}

@@ -1,0 +1,215 @@
+import process from 'node:process';
+import { expect, test } from 'vitest';
+import { ProcessClock } from '../../proof/sim/twins/scheduler.ts';
+import type { World } from '../../proof/sim/world/world.ts';
+import { TestClock } from '../../test/fakes/test-clock.ts';
+import { formed, story } from '../../test/support/migrations/copies.ts';
+import { checkWrites, DriverConnection } from '../adapters/index.ts';
+import { createClient, type Database } from '../client/index.ts';
+import { type QuorateError, randomBelow } from '../common/base/index.ts';
+import { sleep } from '../common/platform/index.ts';
+import { Activity, IN_TURN, STARTED } from './activity.ts';
+import { MigrationFence } from './guards/migration-fence.ts';
+import type { Databases } from './thread/instance-lock.ts';
+import { reasonToExit, Standby } from './thread/standby.ts';
+import { StartupTurn } from './thread/startup-turn.ts';
+
+/* Turns, their fence and standby on simulated time. The oracle is what the program does when it runs alone. */
+
+const SEEDS = Array.from({ length: process.env.THOROUGH ? 16 : 4 }, (_, at) => at + 1);
+const HOSTS = ['a', 'b', 'c'];
+const MIGRATION = 'UPDATE item SET price = price * 100';
+const HISTORIES = [
+  ['PRAGMA user_version', 'PRAGMA user_version = 1'],
+  ['SELECT count(*) FROM "__orm_migrations"', 'INSERT INTO __orm_migrations VALUES (random())'],
+];
+
+function instanceOn(world: World, host: string) {
+  const { fleet, network, scheduler } = world;
+  const clock = new ProcessClock(scheduler);
+  const random = world.stream(host);
+  const client = createClient({
+    network: network.at(host),
+    clock,
+    random,
+    servers: fleet.addresses,
+  });
+  const handles = new Map<string, Database>();
+  const handleOf = (name: string): Database => {
+    const handle = handles.get(name) ?? client.database(name, { timeoutMs: Infinity });
+    handles.set(name, handle);
+    return handle;
+  };
+  const cluster: Databases = {
+    database: (name) =>
+      Promise.resolve({
+        database: handleOf(name),
+        watch: { run: (_database, _ms, call) => call() },
+      }),
+  };
+  const database = handleOf('app');
+  const activity = new Activity();
+  const warnings: string[] = [];
+  const fence = new MigrationFence({
+    sleep: (ms) => sleep(clock, ms),
+    warn: (text) => warnings.push(text),
+  });
+  checkWrites(database, fence.checkFor(database));
+  const connection = new DriverConnection({
+    database,
+    settleOutcomes: true,
+    replaysTransactions: true,
+    guard: {
+      run: ({ inTransaction }, sql, execute) => fence.run(database, sql, inTransaction, execute),
+    },
+  });
+  const instance = { lineage: [host], standbyToken: undefined, activity: activity.counters };
+  return {
+    clock,
+    cluster,
+    activity,
+    warnings,
+    below: (limit: number) => randomBelow(random, limit),
+    takeTurn: () => new StartupTurn(clock).take(cluster, 'app', instance, Infinity),
+    run: async (sql: string) => (await connection.execute(sql, [])).rows[0]?.[0],
+    /** Freezes the process, or only its network. */
+    async stall(ms: number): Promise<void> {
+      network.pause(host, scheduler.now() + ms);
+      if (randomBelow(random, 2) === 0) clock.pause(scheduler.now() + ms);
+      await world.sleep(ms);
+    },
+  };
+}
+
+async function shop(world: World): Promise<(sql: string) => Promise<unknown>> {
+  const { run } = instanceOn(world, 'owner');
+  await run('CREATE TABLE item AS SELECT 5 AS price, 0 AS sold');
+  await run('CREATE TABLE __orm_migrations (at)');
+  return run;
+}
+
+function onlyLostLock(error: QuorateError): void {
+  if (error.code !== 'LOCK_LOST') throw error;
+}
+
+test.each(SEEDS)(
+  'seed %i: a migration runs once however turns end, and no worker is refused',
+  (seed) =>
+    story(seed, async (world) => {
+      const ask = await shop(world);
+      const [read, record] = HISTORIES[seed % 2];
+      const script = seed % 4 < 2 ? ['BEGIN', MIGRATION, record, 'COMMIT'] : [MIGRATION, record];
+      const work = async (host: string): Promise<void> => {
+        const { takeTurn, run, activity, below } = instanceOn(world, host);
+        await takeTurn();
+        await run(read);
+        activity.phase = STARTED;
+        for (let sale = 0; sale < 3; sale++) {
+          await world.sleep(below(2) * below(10_000));
+          await run('UPDATE item SET sold = sold + 1');
+        }
+      };
+      const migrate = async (host: string): Promise<void> => {
+        const { takeTurn, run, activity, below, stall } = instanceOn(world, host);
+        const fault = ['starts out of turn', 'pauses', 'stalls'][below(3)];
+        if (fault !== 'starts out of turn') await takeTurn();
+        if ((await run(read)) === 0) {
+          if (fault === 'stalls') await stall(20_000);
+          activity.phase = STARTED;
+          // Those that pause wake up together, as if they had waited for the same service.
+          await world.sleep(5_000 - (world.scheduler.now() % 5_000));
+          for (const sql of script) await run(sql);
+        }
+        activity.phase = STARTED;
+      };
+      await Promise.all([
+        ...['x', 'y'].map(work),
+        ...HOSTS.map((host) => migrate(host).catch(onlyLostLock)),
+      ]);
+      expect([
+        await ask('SELECT price FROM item'),
+        await ask(read),
+        await ask('SELECT sold FROM item'),
+      ]).toEqual([500, 1, 6]);
+    }),
+);
+
+test('a history of an unknown name gives a warning, and reading a known one again lifts the fence', () =>
+  story(1, async (world) => {
+    await shop(world);
+    const [a, b] = HOSTS.map((host) => instanceOn(world, host));
+    for (const sql of [
+      'SELECT sold FROM item',
+      MIGRATION,
+      'PRAGMA user_version',
+      'PRAGMA user_version = 0',
+    ])
+      for (const { run } of [a, b]) await run(sql);
+    expect([a.warnings, b.warnings]).toEqual([[], [expect.stringContaining('HAS RUN TWICE')]]);
+    await a.run('PRAGMA user_version = 1');
+    await expect(b.run('PRAGMA user_version = 2')).rejects.toMatchObject({ code: 'LOCK_LOST' });
+    expect(await b.run('PRAGMA user_version')).toBe(1);
+    await b.run('PRAGMA user_version = 2');
+  }));
+
+test.each(SEEDS)('seed %i: no write of a replaced instance follows one of its successor', (seed) =>
+  story(seed, async (world) => {
+    const ask = await shop(world);
+    await ask('CREATE TABLE log (token)');
+    let acknowledged = 0;
+    const serve = async (host: string): Promise<void> => {
+      const { clock, cluster, run, below, stall } = instanceOn(world, host);
+      const standby = new Standby(clock);
+      const token = await standby.becomeActive(cluster, [host]);
+      try {
+        await standby.claim(cluster, 'app', token, Infinity);
+        for (let write = 0; write < 4; write++) {
+          await run(`INSERT INTO log VALUES (${token})`);
+          acknowledged++;
+          await stall(below(2) * below(6_000));
+        }
+      } finally {
+        await standby.end();
+      }
+    };
+    await Promise.all(HOSTS.map((host) => serve(host).catch(onlyLostLock)));
+    expect(
+      await ask('SELECT count(*) FROM log a, log b WHERE a.rowid < b.rowid AND a.token > b.token'),
+    ).toBe(0);
+    expect(await ask('SELECT count(*) FROM log')).toBe(acknowledged);
+    expect(await ask('SELECT count(DISTINCT token) FROM log')).toBe(HOSTS.length);
+  }),
+);
+
+test('a turn, and the wait for one, end after five minutes', async () => {
+  const world = await formed(1);
+  const tell = async (): Promise<void> => {
+    const instances = HOSTS.map((host) => instanceOn(world, host));
+    const phases = () => instances.map(({ activity }) => activity.phase);
+    // The first only works, so its turn ends after 15 s. The second stays in one transaction.
+    instances[1].activity.reporter()(true);
+    for (const { takeTurn } of instances) {
+      void takeTurn();
+      await world.sleep(1_000);
+    }
+    await world.sleep(295_000);
+    expect(phases()).toEqual([STARTED, IN_TURN, 0]);
+    await world.sleep(10_000);
+    expect(phases()).toEqual([STARTED, IN_TURN, STARTED]);
+    await world.sleep(15_000);
+    expect(phases()).toEqual([STARTED, STARTED, STARTED]);
+  };
+  await world.drive(tell(), 400_000, 'the turns');
+});
+
+test('the active instance exits after 15 s without a confirmation, counted from the last one', async () => {
+  const clock = new TestClock();
+  let isCutOff = true;
+  const reasons: string[] = [];
+  const confirm = () => (isCutOff ? Promise.reject(new Error('no leader')) : Promise.resolve(true));
+  void reasonToExit(clock, confirm).then((reason) => reasons.push(reason));
+  for (isCutOff of [true, false, true]) await clock.advance(14_000);
+  expect(reasons).toEqual([]);
+  await clock.advance(2_000);
+  expect(reasons).toEqual([expect.stringContaining('has not confirmed for 15 s')]);
+});
