@@ -63,6 +63,15 @@ export class BackupCluster {
     this.#write().catch((error: unknown) => this.#world.fail(error));
   }
 
+  /** An index makes each write move bytes within its pages. A delta that only appends may survive being applied twice. */
+  async addIndexes(): Promise<void> {
+    const sql = 'create index if not exists by_body on t (substr(body, 1, 40))';
+    for (const name of DATABASES) {
+      const creating = this.#world.persist(() => this.#client.database(name).execute(sql));
+      await this.#world.drive(creating, SETUP_MS, 'an index');
+    }
+  }
+
   /** Starts a new voter at each free address. */
   async fillUp(): Promise<void> {
     for (const address of this.#world.fleet.vacant()) await this.#add(address, 'wait');

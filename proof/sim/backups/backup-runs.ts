@@ -305,6 +305,7 @@ export async function runWithBusyBackups(options: BackupRunOptions): Promise<num
   const plan = { schedule, tools: options.tools, checkMs: 10_000, writeEveryMs: 200 };
   const cluster = new BackupCluster(worldOf(options, 1, 1), plan);
   await cluster.start();
+  await cluster.addIndexes();
   await cluster.advance(2 * schedule.everyMs);
   await cluster.expectSaved(GAP_MS, 'two backups');
   return cluster.promises.restores;
