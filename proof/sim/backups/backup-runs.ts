@@ -48,6 +48,8 @@ export interface BackupRunOptions extends Platform {
   readonly tools: BackupTools;
   /** Default: the seed decides. */
   readonly formats?: FormatPlan;
+  /** If true, nodes compact their logs as late as real ones, so that a short outage leaves no gap in the archive. */
+  readonly keepsLog?: boolean;
   readonly trace?: ((line: string) => void) | undefined;
 }
 
@@ -66,10 +68,11 @@ function worldOf(options: BackupRunOptions, seed: number, nodes: number): World 
   const calm = drawProfile(streamOf(seed, 'profile'), 'calm');
   // Runs last minutes, and most of their events are heartbeats.
   const timers = { electionTimeoutMs: 3_000, heartbeatMs: 1_000 };
+  const snapshotEntries = options.keepsLog ? Number.POSITIVE_INFINITY : calm.snapshotEntries;
   return new World(
     options,
     seed,
-    { ...calm, ...timers, nodes, addresses: nodes, formats: options.formats },
+    { ...calm, ...timers, nodes, addresses: nodes, formats: options.formats, snapshotEntries },
     options.trace,
   );
 }
@@ -85,7 +88,7 @@ export function runWithOneFault(
   fault: Fault,
   everyMs: number = DAY_MS,
 ): Promise<BackupRunReport> {
-  return new BackupRun(options, 1, { nodes: 3, everyMs }).run([fault]);
+  return new BackupRun({ ...options, keepsLog: true }, 1, { nodes: 3, everyMs }).run([fault]);
 }
 
 class BackupRun {

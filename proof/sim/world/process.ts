@@ -436,7 +436,9 @@ export class SimulatedProcess {
           checkpointBytes: this.#environment.segmentBytes,
           trailing: 32,
           // So little working space that snapshots hold writes back, and a catch-up loads its pages afterwards.
-          ...(draw % 3 === 0 ? { logBytes: 2 ** 16, trailingBytes: 2 ** 16 } : {}),
+          ...(draw % 3 === 0 && Number.isFinite(this.#environment.snapshotEntries)
+            ? { logBytes: 2 ** 16, trailingBytes: 2 ** 16 }
+            : {}),
         },
         segmentBytes: this.#environment.segmentBytes,
         // So little that lagging members get entries that were read again from the disk.
