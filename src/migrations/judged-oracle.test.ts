@@ -1,116 +1,123 @@
 import sqliteAsItIs, { type Database as Plain } from '@sqlite.org/sqlite-wasm';
 import { expect, test } from 'vitest';
-import type { World } from '../../proof/sim/world/world.ts';
-import { Copy, story, until } from '../../test/support/migrations/copies.ts';
-import { ordinaryMigration } from '../../test/support/migrations/ordinary-migrations.ts';
+import { testEngine } from '../../test/support/engine-pair.ts';
+import {
+  type OrdinaryMigration,
+  ordinaryMigration,
+} from '../../test/support/migrations/ordinary-migrations.ts';
+import { TwoReleases } from '../../test/support/migrations/two-releases.ts';
 import { QuorateError } from '../common/base/index.ts';
 import { quoteIdentifier } from '../common/sql/index.ts';
-import { defineMigrations } from './define.ts';
-import { sqlMigration } from './steps.ts';
 
 /** `JUDGED_MIGRATIONS=1000` runs the full search. */
-const MIGRATIONS = Number(process.env.JUDGED_MIGRATIONS ?? 30);
+const RELEASES = Number(process.env.JUDGED_MIGRATIONS ?? 60);
 const FIRST_SEED = Number(process.env.JUDGED_FIRST_SEED ?? 1);
-const PER_CLUSTER = 10;
-const STATEMENTS = 25;
+const STATEMENTS = 40;
 const TABLES = `select name from sqlite_schema where type = 'table' and name not glob '__quorate_*' and name not glob 'sqlite_*' order by 1`;
 
+const engine = testEngine();
 const library = await sqliteAsItIs();
 library.config.warn = () => undefined;
+const counts = { served: 0, paused: 0, statements: 0, fenced: 0 };
 
-function succeeds(plain: Plain, sql: string): boolean {
+function attempt<T>(run: () => T): T | undefined {
   try {
-    plain.exec(sql);
-    return true;
+    return run();
   } catch {
-    return false;
+    return undefined;
   }
 }
 
-/** Deploys one migration beside the older release. Returns how that went, after comparing with plain SQLite. */
-async function deploy(world: World, seed: number): Promise<'at once' | 'waits' | 'fails'> {
-  const { first, sql, addsKey, relaxes, changedDefault, reported, draw } = ordinaryMigration(seed);
-  const entries = [sqlMigration('1', first), sqlMigration('2', sql, { kind: 'auto' })];
-  const start = (count: number): Copy => {
-    const migrations = defineMigrations({ entries: entries.slice(0, count) });
-    return new Copy(world, `${seed}-${count}`, migrations, {}, 'client', `app-${seed}`);
-  };
-  const plain = new library.oo1.DB(':memory:', 'c').exec(`pragma foreign_keys = on; ${first}`);
-  const older = start(1);
-  const write = async (statement: string, isMigrated: boolean): Promise<void> => {
-    const about = `seed ${seed}: ${statement}, beside ${sql}`;
-    plain.exec('begin');
-    const isValid = succeeds(plain, statement);
-    const error =
-      isValid || !relaxes
-        ? await older.database.execute(statement).then(
-            () => undefined,
-            (thrown: unknown) => thrown,
-          )
-        : 'not sent';
-    plain.exec(isValid && error === undefined ? 'commit' : 'rollback');
-    const isOfNewKey =
-      error instanceof QuorateError && /^(UNIQUE|FOREIGN KEY) constraint/.test(error.message);
-    if (!isValid) expect(error, about).toBeDefined();
-    else if (!(isMigrated && addsKey && isOfNewKey)) expect(error, about).toBeUndefined();
-  };
-  await older.schema.ready();
-  for (const statement of reported) await write(statement, false);
-  await world.sleep(1000);
-  const newer = start(2);
-  const count = (): number[] =>
-    (['committed', 'blocked', 'failed'] as const).map((kind) => newer.count(kind));
-  await until(world, 'a verdict', () => count().some((each) => each > 0));
-  const [committed, blocked] = count();
-  if (committed > 0) {
-    for (let i = 0; i < STATEMENTS; i++) await write(draw(), true);
-    plain.exec(`pragma foreign_keys = off; ${sql}`);
-    const tables = plain.selectValues(TABLES).map(String);
-    const rowsOf = async (query: string): Promise<unknown[][]> =>
-      (await newer.database.execute(query)).rows.map((row) => Array.from(row));
-    expect((await rowsOf(TABLES)).flat()).toEqual(tables);
-    // The log has copies of the column whose default was changed.
-    for (const table of tables.filter((name) => name !== 'log' || changedDefault === undefined)) {
-      const names = plain
-        .selectValues('select name from pragma_table_xinfo(?)', [table])
-        .map(String);
-      const isDerived = (name: string): boolean =>
-        changedDefault !== undefined && (name === changedDefault || name === 'added');
-      const values = names
-        .filter((name) => !isDerived(name))
-        .map((name) => `quote(${quoteIdentifier(name)})`);
-      const query = `select ${values.join(" || ', ' || ")} from ${quoteIdentifier(table)} order by 1`;
-      expect(await rowsOf(query), `seed ${seed}: ${table} after ${sql}`).toEqual(
-        plain.selectArrays(query),
-      );
-    }
-  } else if (blocked === 0) {
-    // Only the rows may make it fail, as they do in plain SQLite.
-    const isValid =
-      succeeds(plain, `pragma foreign_keys = off; ${sql}`) &&
-      plain.selectArrays('pragma foreign_key_check').length === 0;
-    expect(isValid, `seed ${seed}: ${sql}`).toBe(false);
+/** Returns for each table a query of all its values. */
+function contentQueries(plain: Plain): string[] {
+  return plain.selectValues(TABLES).map((table) => {
+    const names = plain.selectValues('select name from pragma_table_xinfo(?)', [table]);
+    const values = names.map((name) => `quote(${quoteIdentifier(String(name))})`);
+    return `select ${values.join(" || ', ' || ")} as line from ${quoteIdentifier(String(table))} order by 1`;
+  });
+}
+
+/** Sends a statement of the older release to Quorate, and to plain SQLite with that release's own schema. */
+function compare(releases: TwoReleases, plain: Plain, statement: string): void {
+  const answer = releases.send(statement);
+  counts.statements++;
+  if (answer instanceof QuorateError) {
+    expect(answer.code, `${statement}: ${answer.message}`).toMatch(
+      /^SQLITE_CONSTRAINT|^SCHEMA_FENCED/,
+    );
+    if (answer.code === 'SCHEMA_FENCED') counts.fenced++;
+    return;
   }
-  plain.close();
-  await newer.database.close();
-  await older.database.close();
-  return committed > 0 ? 'at once' : blocked > 0 ? 'waits' : 'fails';
+  const expected = attempt(() => plain.selectObjects(statement));
+  expect(expected, `accepted what its own schema rejects: ${statement}`).toBeDefined();
+  const names = Object.keys(expected?.[0] ?? {});
+  const read = (row: Record<string, unknown>): string[] => names.map((name) => String(row[name]));
+  expect(answer.map(read), `read something else: ${statement}`).toEqual(expected?.map(read));
+}
+
+/** Deploys a release, and compares the older one with plain SQLite. Returns whether both releases can serve. */
+function deploy(
+  { first, files, isRollback, reported, draw }: OrdinaryMigration,
+  statements: number,
+): boolean {
+  const plain = new library.oo1.DB(':memory:', 'c').exec(`pragma foreign_keys = on; ${first}`);
+  const releases = new TwoReleases(engine, first);
+  const migrate = (count: number): Plain =>
+    plain.exec(`pragma foreign_keys = off; ${files.slice(0, count).join(';')}`);
+  try {
+    for (const statement of reported) compare(releases, plain, statement);
+    if (isRollback) releases.stop();
+    const { applied, hasFailed } = releases.deploy(files);
+    if (hasFailed) {
+      const violations = attempt(() =>
+        migrate(applied + 1).selectArrays('pragma foreign_key_check'),
+      );
+      expect(violations, 'failed, but works in plain SQLite').not.toEqual([]);
+    }
+    if (hasFailed || applied === 0 || (isRollback && !releases.start())) return false;
+    for (let i = 0; i < statements; i++) compare(releases, plain, draw());
+    for (const query of contentQueries(plain)) {
+      expect(releases.send(query), 'stored something else').toEqual(plain.selectObjects(query));
+    }
+    // The newer release finds what it would if its migrations had run last.
+    for (const query of contentQueries(migrate(applied))) {
+      expect(releases.newer.rows(query), 'missed a write').toEqual(plain.selectArrays(query));
+    }
+    return applied === files.length;
+  } finally {
+    plain.close();
+    releases.close();
+  }
+}
+
+function check(release: OrdinaryMigration): void {
+  const serves = deploy(release, STATEMENTS);
+  counts[serves ? 'served' : 'paused']++;
+  if (release.files.length === 1) return;
+  // Each file is committed by itself, so a statement may have to wait for a column that the next file drops again.
+  if (!serves && release.files[1].endsWith('drop column added') && !release.isRollback) return;
+  const joined = { ...release, files: [release.files.join(';\n')] };
+  expect(deploy(joined, 0), 'the verdict depends on the split into files').toBe(serves);
 }
 
 test(
-  'after a migration that applies at once, the older release writes what plain SQLite has if it runs last (MI15)',
-  async () => {
-    const outcomes = { 'at once': 0, waits: 0, fails: 0 };
-    const end = FIRST_SEED + MIGRATIONS;
-    for (let from = FIRST_SEED; from < end; from += PER_CLUSTER) {
-      await story(from, async (world) => {
-        for (let seed = from; seed < Math.min(end, from + PER_CLUSTER); seed++)
-          outcomes[await deploy(world, seed)]++;
-      });
+  'beside newer migrations, the older release does what it would on its own schema, or gets an error (MI15)',
+  () => {
+    const faults: string[] = [];
+    for (let seed = FIRST_SEED; seed < FIRST_SEED + RELEASES; seed++) {
+      const release = ordinaryMigration(seed);
+      try {
+        check(release);
+      } catch (error) {
+        faults.push(`seed ${seed}: ${error}, beside ${JSON.stringify(release.files)}`);
+      }
     }
-    if (process.env.JUDGED_MIGRATIONS !== undefined) console.log(outcomes);
-    expect(outcomes['at once']).toBeGreaterThan(MIGRATIONS / 5);
-    expect(outcomes.waits).toBeGreaterThan(MIGRATIONS / 5);
+    if (process.env.JUDGED_MIGRATIONS !== undefined) console.log(counts);
+    expect(faults.join('\n')).toBe('');
+    expect(counts.served).toBeGreaterThan(RELEASES / 5);
+    expect(counts.paused).toBeGreaterThan(RELEASES / 5);
+    expect(counts.fenced).toBeGreaterThan(0);
+    expect(counts.fenced).toBeLessThan(counts.statements / 10);
   },
-  60_000 + MIGRATIONS * 3000,
+  60_000 + RELEASES * 1000,
 );

@@ -17,13 +17,16 @@ const USER = auto(
 );
 const REBUILD = auto(
   '0002_rebuild',
-  `create table fresh (id integer primary key autoincrement, street text default 'none');
+  `create table fresh (id integer primary key autoincrement, street varchar(80));
    insert into fresh select * from user; drop table user; alter table fresh rename to user`,
 );
 const COPY = auto(
   '0002_copy',
   'create table address (street); insert into address select street from user',
 );
+const UNIQUE = auto('0002_unique', 'create unique index one on user (street)');
+const CITY = auto('0002_city', 'create table city (name text primary key)');
+const FENCED = { code: 'SCHEMA_FENCED' };
 
 async function started(world: World, id: string, migrations: Migrations): Promise<Copy> {
   const copy = new Copy(world, id, migrations);
@@ -91,8 +94,7 @@ test('a migration that fails on the rows waits, and is applied beside the older 
   await story(78, async (world) => {
     const one = await started(world, 'one', list(USER));
     await one.database.execute("insert into user (street) values ('a'), ('a')");
-    const unique = auto('0002_unique', 'create unique index one on user (street)');
-    const [two] = await blocked(world, list(USER, unique));
+    const [two] = await blocked(world, list(USER, UNIQUE));
     await world.sleep(5000);
     const { waits } = await readOverview(undeclared(world));
     expect(waits).toMatchObject([{ why: expect.stringMatching(/would fail.*UNIQUE constraint/) }]);
@@ -168,7 +170,7 @@ test('tenants follow the judgement of their template, which has no rows', async 
     );
     const two = open('two', list(USER, REBUILD));
     await two.template.schema?.ready();
-    await two.client.database('tenant-1').execute('insert into user default values');
+    await two.client.database('tenant-1').execute('insert into user (street) values (?)', ['none']);
     const three = open('three', list(USER, REBUILD, { ...COPY, name: '0003_copy' }));
     await world.sleep(3000);
     await tenant.execute("insert into user (street) values ('late')");
@@ -180,5 +182,114 @@ test('tenants follow the judgement of their template, which has no rows', async 
       { id: 3, street: 'none' },
       { id: 4, street: 'late' },
     ]);
+  });
+});
+
+test('a statement that would do something else is refused however it is sent, until an operator allows it', async () => {
+  await story(79, async (world) => {
+    const { database } = await started(world, 'one', list(USER));
+    await database.execute("insert into user values (1, 'a'), (2, 'b')");
+    await started(world, 'two', list(USER, UNIQUE));
+    const replace = "replace into user values (2, 'a')";
+    await expect(database.execute(replace)).rejects.toMatchObject(FENCED);
+    await expect(database.batch([replace], 'write')).rejects.toMatchObject(FENCED);
+    await expect(database.executeMultiple(`select 1; ${replace}`)).rejects.toMatchObject(FENCED);
+    const transaction = await database.transaction('write');
+    await expect(transaction.execute(replace)).rejects.toThrow(
+      'quorate migrate release 0002_unique',
+    );
+    await transaction.rollback();
+    expect(await database.query('select * from user')).toHaveLength(2);
+    await operate(undeclared(world), {
+      action: 'finalize',
+      value: UNIQUE.name,
+      namespace: 'app',
+      by: 'me',
+      reason: '',
+    });
+    await database.execute(replace);
+    expect(await database.query('select * from user')).toHaveLength(1);
+  });
+});
+
+test('after a rollback, a query whose name a new column has taken is refused', async () => {
+  await story(80, async (world) => {
+    const two = await started(
+      world,
+      'two',
+      list(USER, CITY, auto('0003_street', 'alter table city add street')),
+    );
+    const { database } = await started(world, 'back', list(USER, CITY));
+    const query = 'select id from user where exists (select 1 from city where name = street)';
+    // A query that has been quick moves to another thread.
+    for (let i = 0; i < 3; i++) {
+      expect(await two.database.query(query)).toEqual([]);
+      await expect(database.query(query)).rejects.toMatchObject(FENCED);
+    }
+  });
+});
+
+test('a release is judged by the schema that it knows, also if it starts only afterwards', async () => {
+  const seed = auto('0003_seed', "insert into city values ('Bern')");
+  const key = auto('0003_key', REBUILD.sql.replace('varchar(80)', 'text references city'));
+  await story(81, async (world) => {
+    const start = (database: string, ...steps: Step[]): Promise<unknown> =>
+      new Copy(
+        world,
+        `${database}-${steps.length}`,
+        list(...steps),
+        {},
+        'client',
+        database,
+      ).schema.ready();
+    await start('seeded', USER);
+    await start('seeded', USER, CITY, seed);
+    await expect(start('seeded', USER, CITY)).rejects.toThrow('it adds rows to city');
+    await start('keyed', USER, CITY);
+    await start('keyed', USER, CITY, key);
+    await expect(start('keyed', USER)).rejects.toThrow('must now refer to the new table city');
+  });
+});
+
+test('what a stated kind has changed is not held against a later migration', async () => {
+  const withDefault = (value: string): string =>
+    REBUILD.sql.replace('varchar(80)', `text default '${value}'`);
+  const stated = sqlMigration('0002_default', withDefault('a'), { kind: 'expand' });
+  const later = [USER, stated, auto('0003_age', 'create index later on user (street)')];
+  await story(82, async (world) => {
+    const one = await started(world, 'one', list(USER));
+    await started(world, 'two', list(...later));
+    await one.database.close();
+    const back = await started(world, 'back', list(USER));
+    await back.database.execute('insert into user default values');
+    const [, why] = await blocked(world, list(...later, auto('0004_default', withDefault('b'))));
+    expect(why).toContain('the new default of user.street');
+  });
+});
+
+test('a migration that has to wait is judged without reading a row', async () => {
+  await story(83, async (world) => {
+    const one = await started(world, 'one', list(USER));
+    await one.database.execute("insert into user (street) values ('no JSON')");
+    const [, why] = await blocked(
+      world,
+      list(USER, auto('0002_json', "create index j on user (street ->> 'a')")),
+    );
+    expect(why).toContain('the index j may fail');
+  });
+});
+
+test('a repeatable trigger that needs a new column neither prevents a rollback nor hides a statement', async () => {
+  const entries = [USER, UNIQUE, auto('0003_seen', 'alter table user add seen')];
+  const repeatable = [
+    'create trigger if not exists seen after insert on user begin update user set seen = 1; end',
+  ];
+  await story(84, async (world) => {
+    await started(world, 'two', defineMigrations({ entries, repeatable }));
+    const { database } = await started(world, 'back', list(USER));
+    await database.execute("insert into user (street) values ('a')");
+    await expect(database.execute("replace into user (street) values ('a')")).rejects.toMatchObject(
+      FENCED,
+    );
   });
 });

@@ -61,7 +61,7 @@ const ATHLETE = sqlMigration(
 /** A rebuild that the leader lets through beside release 1, which knows the table under its old names. */
 const CLUB = sqlMigration(
   '0004bb_club',
-  `create table athlete_new (id integer primary key, club integer not null default 1 references team(id) on delete cascade);
+  `create table athlete_new (id integer primary key, club int not null references team(id) on delete cascade);
    insert into athlete_new (id, club) select id, club from athlete;
    drop table athlete;
    alter table athlete_new rename to athlete;`,

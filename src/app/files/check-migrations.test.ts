@@ -49,9 +49,9 @@ test.each([
   'alter table user rename to person',
   'drop view adult; CREATE VIEW "adult" AS SELECT id FROM user WHERE age > 17',
   user(USER, 'select * from user'),
-  user(USER.replace('default 0', 'default 18'), 'select "id", u.street, age from user as u'),
+  user(USER, 'select "id", u.street, age from user as u'),
   user('id integer primary key, nick text, street varchar(80), age int not null default 0'),
-  `alter table post rename body to text; create table fresh (id text primary key, user integer references user (id) on delete cascade, text text);
+  `alter table post rename body to text; create table fresh (id text primary key, user integer references user (id), text text);
    insert into fresh select * from post; drop table post; alter table fresh rename to post`,
 ])('needs no pause: %s', (sql) => {
   expect(findingsAfter(sql)).toEqual([]);
@@ -211,6 +211,24 @@ test.each([
   [item(`s default 'a' ${STATES}`), itemAs(`s default 'c' ${STATES}`), 'new default of item.s'],
   [item(`s default 'a', ${STATES}`), itemAs(`s default 'c', ${STATES}`), 'new default of item.s'],
   [item('s, t, check (s < t)'), itemAs('s default 1, t, check (s < t)'), 'new default of item.s'],
+  [item(`s default 'a', ${STATES}`), itemAs(`s default 'b', ${STATES}`), 'new default of item.s'],
+  [item('s not null unique'), itemAs("s not null unique default ''"), 'new default of item.s'],
+  [item('s default 1'), itemAs('s'), 'new default of item.s, NULL'],
+  [item('s not null'), itemAs('s'), 'it allows NULL in item.s'],
+  [item('s unique'), itemAs('s'), 'it drops the unique constraint on item (s)'],
+  [item(`s ${STATES}`), itemAs("s check (s in ('a', 'b', 'c'))"), 'it drops or relaxes CHECK'],
+  [item('s references item'), itemAs('s'), 'it drops the foreign key of item.s'],
+  [
+    item('s references item'),
+    itemAs('s references item on delete cascade'),
+    'what happens to item.s',
+  ],
+  [
+    ITEM,
+    `create table tag (i references item on delete cascade);
+     create trigger t after delete on tag begin delete from item; end`,
+    'a foreign key may fire it',
+  ],
   [item('s unique'), itemAs("s unique default ''"), 'new default of item.s'],
   [item('s references item'), itemAs('s default 1 references item'), 'new default of item.s'],
   [ITEM, itemAs('s text default (now())'), 'new default of item.s'],
@@ -235,9 +253,7 @@ test.each([
 });
 
 test.each([
-  [item(`s default 'a', ${STATES}`), itemAs(`s default 'b', ${STATES}`)],
-  [item('s not null unique'), itemAs("s not null unique default ''")],
-  [`${item('search')}; create virtual table search using fts5 (s)`, itemAs('search default 1')],
+  [`${item('search')}; create virtual table search using fts5 (s)`, itemAs('search')],
   [
     `${ITEM}; ${COUNTED}`,
     `${itemAs('s text')} update sqlite_sequence set seq = 9 where name = 'item'`,
@@ -247,19 +263,19 @@ test.each([
 });
 
 test('rebuildTable is judged like a rebuild that is written by hand', () => {
-  const create = 'create table counted (id integer primary key autoincrement, n integer default 1)';
+  const create = 'create table counted (id integer primary key autoincrement, n int)';
   const step = rebuildTable('2', { table: 'counted', create, kind: 'auto' });
   expect(check(auto('1', FIRST), step)).toEqual([]);
 });
 
-test.each([
-  [user(USER.replace(' not null', '')), 'user.age may now be NULL'],
-  ['create unique index one on post (user)', 'a second row of post with the same user'],
-])('needs no pause, but a warning: %s', (sql, text) => {
-  expect(findingsAfter(sql)).toMatchObject([
-    { code: 'C1', level: 'warn', text: expect.stringContaining(text) },
-  ]);
-});
+test.each([['create unique index one on post (user)', 'a second row of post with the same user']])(
+  'needs no pause, but a warning: %s',
+  (sql, text) => {
+    expect(findingsAfter(sql)).toMatchObject([
+      { code: 'C1', level: 'warn', text: expect.stringContaining(text) },
+    ]);
+  },
+);
 
 test('each migration that would wait is reported, and one with a stated kind is not', () => {
   const stated = sqlMigration('3', 'update user set age = 2 where id = 1', { kind: 'expand' });

@@ -2,19 +2,16 @@ import { randomBelow, SeededRandom } from '../../../src/common/base/index.ts';
 import { HardNames } from '../hard-names.ts';
 
 /*
- * Generates a small schema, a migration without a stated kind, and the statements of the release before it. The
+ * Generates a small schema, a release of migrations without a stated kind, and the statements of the release before it. The
  * generator does not say whether the migration is safe: plain SQLite does, by running it after those statements.
  */
 
 export interface OrdinaryMigration {
   readonly first: string;
-  readonly sql: string;
-  /** True if the migration adds a unique or foreign key, on which a statement of the older release may fail. */
-  readonly addsKey: boolean;
-  /** True if it removes a constraint, so that a statement may succeed which has failed before. */
-  readonly relaxes: boolean;
-  /** A column whose default the migration changes on purpose, so that its values are not compared. */
-  readonly changedDefault: string | undefined;
+  /** The migrations of the newer release. None repairs what an earlier one has broken. */
+  readonly files: readonly string[];
+  /** True if the older release is stopped during the migrations, and starts again afterwards. */
+  readonly isRollback: boolean;
   /** Statements that the older release has sent before the migration. It sends others, too, afterwards. */
   readonly reported: readonly string[];
   /** Returns the next statement of the older release. */
@@ -30,6 +27,18 @@ interface Rebuild {
   /** The indexes and triggers to create again. */
   objects: string[];
 }
+
+const OWNER = 'foreign key (owner) references person (id)';
+const RULES: readonly (readonly string[])[] = [
+  [],
+  [],
+  ['check (qty <> 5)'],
+  ['check (owner in (1, 2, 3))'],
+  ['check (owner in (1, 2, 3, 4, 5))'],
+  [OWNER],
+  [`${OWNER} on delete cascade`],
+  [`${OWNER} on delete set null`],
+];
 
 export function ordinaryMigration(seed: number): OrdinaryMigration {
   const random = new SeededRandom(seed + 7_000_003);
@@ -50,6 +59,7 @@ export function ordinaryMigration(seed: number): OrdinaryMigration {
     'owner integer',
   ];
   const names = ['id', 'title', 'code', 'qty', 'owner'];
+  const rules = pick(RULES);
   const hasUnique = chance(0.4);
   const objects = [
     ...(hasUnique ? [`create unique index by_code on item (code)`] : []),
@@ -67,7 +77,7 @@ export function ordinaryMigration(seed: number): OrdinaryMigration {
     'create table person (id integer primary key)',
     'insert into person values (1), (2), (3)',
     'create table log (item, qty)',
-    `create table item (${columns.join(', ')})`,
+    `create table item (${[...columns, ...rules].join(', ')})`,
     `create table part (id integer primary key, item integer references item (id) on delete cascade)`,
     ...objects,
     ...(hasView ? [`create view stock as select id, qty from item`] : []),
@@ -75,11 +85,6 @@ export function ordinaryMigration(seed: number): OrdinaryMigration {
     ...(chance(0.6) ? [rows] : []),
   ].join(';\n');
 
-  const found = { addsKey: false, relaxes: false, changedDefault: undefined as string | undefined };
-  const addingKey = (sql: string): string => {
-    found.addsKey = true;
-    return sql;
-  };
   const rebuilds: Record<string, (it: Rebuild) => unknown> = {
     nothing: () => undefined,
     'optional column': (it) =>
@@ -92,15 +97,12 @@ export function ordinaryMigration(seed: number): OrdinaryMigration {
       it.columns.push('fresh text');
       it.copied.push(['fresh', 'title']);
     },
-    default: (it) => {
-      it.columns[3] = 'qty integer not null default 5';
-      found.changedDefault = 'qty';
-    },
+    default: (it) => it.columns.splice(3, 1, 'qty integer not null default 5'),
+    'first default': (it) => it.columns.splice(2, 1, "code text default 'c1'"),
+    'other rule': (it) => it.constraints.splice(0, 1, ...pick(RULES)),
+    'no rule': (it) => it.constraints.splice(0, 1),
     'no default': (it) => it.columns.splice(3, 1, 'qty integer not null'),
-    nullable: (it) => {
-      it.columns[3] = 'qty integer default 1';
-      found.relaxes = true;
-    },
+    nullable: (it) => it.columns.splice(3, 1, 'qty integer default 1'),
     'not null': (it) => it.columns.splice(2, 1, 'code text not null'),
     'same affinity': (it) => it.columns.splice(2, 1, 'code varchar(20)'),
     'other affinity': (it) =>
@@ -113,22 +115,26 @@ export function ordinaryMigration(seed: number): OrdinaryMigration {
     'values left out': (it) => it.copied.splice(1, 1),
     'dropped column': (it) => [it.columns.splice(1, 1), it.copied.splice(1, 1)],
     check: (it) => it.constraints.push('check (qty < 4)'),
-    unique: (it) => it.constraints.push(addingKey(`unique (title)`)),
+    unique: (it) => it.constraints.push('unique (title)'),
     'replacing unique': (it) =>
       it.constraints.push(`unique (title) on conflict ${pick(['replace', 'ignore'])}`),
     'foreign key': (it) =>
       it.constraints.push(
-        addingKey(`foreign key (owner) references person (id) ${pick(['', 'on delete cascade'])}`),
+        `foreign key (owner) references person (id) ${pick(['', 'on delete cascade'])}`,
       ),
     'no autoincrement': (it) => it.columns.splice(0, 1, `id ${key.replace(' autoincrement', '')}`),
-    'forgotten objects': (it) => {
-      it.objects = [];
-      found.relaxes ||= hasUnique;
-    },
+    autoincrement: (it) => it.columns.splice(0, 1, 'id integer primary key autoincrement'),
+    'forgotten objects': (it) => Object.assign(it, { objects: [] }),
   };
   const rebuild = (change: (it: Rebuild) => unknown): string => {
     const copied = names.map((name): [string, string] => [name, name]);
-    const it: Rebuild = { columns: [...columns], constraints: [], copied, condition: '', objects };
+    const it: Rebuild = {
+      columns: [...columns],
+      constraints: [...rules],
+      copied,
+      condition: '',
+      objects,
+    };
     change(it);
     const [into, from] = [0, 1].map((side) => it.copied.map((pair) => pair[side]).join(', '));
     const isAll = it.columns.length === names.length && into === names.join(', ') && from === into;
@@ -154,7 +160,7 @@ export function ordinaryMigration(seed: number): OrdinaryMigration {
       `alter table item drop column title; alter table item add title text`,
     'add check': () => `alter table item add check (qty < 4)`,
     'new table': () =>
-      addingKey(`${extra} ${pick(['', 'on delete cascade'])}); insert into extra values (1, null)`),
+      `${extra} ${pick(['', 'on delete cascade'])}); insert into extra values (1, null)`,
     'copy into new table': () =>
       `${extra} on delete cascade, value); insert into extra select id, id, title from item`,
     'count into new table': () =>
@@ -166,12 +172,12 @@ export function ordinaryMigration(seed: number): OrdinaryMigration {
     'copy by trigger': () =>
       `create table extra (n); create trigger fill after insert on extra begin update extra set n = (select sum(qty) from item); end; insert into extra values (0)`,
     index: () => `create index by_qty on item (${pick(['qty', 'lower(code)', `title ->> 'a'`])})`,
-    'unique index': () => addingKey(`create unique index by_title on item (title)`),
+    'unique index': () => `create unique index by_title on item (title)`,
     'drop index': () => 'drop index if exists by_owner',
-    'drop unique index': () => {
-      found.relaxes ||= hasUnique;
-      return 'drop index if exists by_code';
-    },
+    'drop unique index': () => 'drop index if exists by_code',
+    'wider unique index': () =>
+      'drop index if exists by_code; alter table item add shop; create unique index by_code on item (shop, code)',
+    'column with a known name': () => 'alter table part add column qty',
     update: () => `update item set title = 'many' where qty > 3`,
     fill: () => `alter table item add column added; update item set added = qty * 2`,
     delete: () => `delete from item where qty > 3`,
@@ -186,12 +192,28 @@ export function ordinaryMigration(seed: number): OrdinaryMigration {
   const [rebuilt, other, renamed] = [rebuilds, others, renames].map((all) =>
     pick(Object.keys(all)),
   );
-  const hasRebuild = chance(0.55);
+  const category = 'create table category (name text primary key)';
+  const added = `alter table item add added text ${pick(['', "default 'x'"])}`;
+  // The second file of each pair builds on something that the older release does not know.
+  const pairs = [
+    [category, rebuild((it) => it.constraints.push('foreign key (title) references category'))],
+    [category, "insert into category values ('a')"],
+    [category, 'insert into category select distinct title from item'],
+    [category, 'alter table category add rank integer not null'],
+    [category, 'drop table category'],
+    [added, 'create unique index by_added on item (added)'],
+    [added, "alter table item add check (added <> '')"],
+    [added, 'alter table item drop column added'],
+    [others['unique index'](), category],
+  ];
   const steps: string[] = [];
-  if (hasRebuild) steps.push(rebuild(rebuilds[rebuilt]));
-  // Some rebuilds leave nothing for another operation to use.
-  const isAlone = hasRebuild && (rebuilt === 'dropped column' || chance(0.8));
-  if (!isAlone) steps.push(others[other]());
+  if (chance(0.3)) steps.push(...pick(pairs));
+  else if (chance(0.5)) steps.push(others[other]());
+  else {
+    steps.push(rebuild(rebuilds[rebuilt]));
+    // Some rebuilds leave nothing for another operation to use.
+    if (rebuilt !== 'dropped column' && chance(0.2)) steps.push(others[other]());
+  }
   if (chance(0.2)) steps.push(renames[renamed]());
 
   const number = (): number => 1 + randomBelow(random, 6);
@@ -212,7 +234,7 @@ export function ordinaryMigration(seed: number): OrdinaryMigration {
     () => `insert into part (item) values (${number()})`,
     () => 'insert into person values (null)',
   ];
-  // A migration can only wait for these if it knows them.
+  // What these do depends on more of the schema than they name.
   const telling = [
     () => `insert into item values ${values()}`,
     () => `insert or replace ${into} ${values(`${number()}`)}`,
@@ -221,13 +243,19 @@ export function ordinaryMigration(seed: number): OrdinaryMigration {
     () =>
       `insert ${into} ${values()} on conflict (${hasUnique ? 'code' : 'id'}) do update set qty = excluded.qty`,
     () => `update item set qty = 2 where rowid = ${pick([3, 4])}`,
-  ].filter(() => chance(0.15));
-  telling.push(() => `delete from person where id = ${number()}`);
+    () =>
+      `update or ${pick(['replace', 'ignore'])} item set title = ${text()} where id = ${number()}`,
+    () => `update or ignore item set qty = ${pick(['null', '5'])} where id = ${number()}`,
+    () => `delete from person where id = ${number()}`,
+    () => 'select * from item order by id',
+    () => 'select id from item where exists (select 1 from part where qty > 1) order by id',
+  ];
+  const reported = [...plain.filter(() => chance(0.5)), ...telling.filter(() => chance(0.05))];
   return {
     first: hard.sql(first),
-    sql: hard.sql(steps.join(';\n')),
-    ...found,
-    reported: [...plain.filter(() => chance(0.5)), ...telling].map((each) => hard.sql(each())),
+    files: steps.map((each) => hard.sql(each)),
+    isRollback: chance(0.3),
+    reported: reported.map((each) => hard.sql(each())),
     draw: () => hard.sql(pick([...plain, ...telling])()),
   };
 }

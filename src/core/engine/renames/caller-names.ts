@@ -12,6 +12,7 @@ import { hasOldNames, type Naming, STORED_NAMES } from './naming.ts';
 import { OldSchema } from './old-schema.ts';
 import { hasUncommittedSchema } from './private-tables.ts';
 import { olderReading, renamed } from './readings.ts';
+import { guarded } from './statement-guard.ts';
 import { NO_DEFINITION, type Translation, Translator } from './translator.ts';
 
 /** Statements that are no definitions, but copy the schema or store names. */
@@ -42,6 +43,11 @@ export class CallerNames {
   /** Whether statements are compiled as they are written. */
   get areStored(): boolean {
     return !hasOldNames(this.#naming);
+  }
+
+  /** Whether statements need not go through `prepare`. */
+  get arePlain(): boolean {
+    return this.areStored && this.#naming.guard === undefined;
   }
 
   /** Whether the authorizer is asked about one of the caller's `nullColumns`. */
@@ -105,8 +111,18 @@ export class CallerNames {
     if (orSqlError(() => schema.load()) instanceof QuorateError) this.#failedFor = cookie;
   }
 
-  /** Compiles a statement of the caller. Throws SQLite's errors, and RENAMED if the names cannot be served exactly. */
-  prepare(compile: Compile, quotes: DoubleQuotes): Statement | undefined {
+  /**
+   * Compiles a statement of the caller, with which `text` begins. Throws SQLite's errors, those of the caller's guard,
+   * and RENAMED if the names cannot be served exactly.
+   */
+  prepare(compile: Compile, quotes: DoubleQuotes, text: () => string): Statement | undefined {
+    const { guard } = this.#naming;
+    if (guard === undefined) return this.#withNames(compile, quotes);
+    return guarded(guard, this.#connection, () => this.#withNames(compile, quotes), text);
+  }
+
+  #withNames(compile: Compile, quotes: DoubleQuotes): Statement | undefined {
+    if (this.areStored) return compile(this.#connection, quotes);
     const statement = this.#prepare(compile, quotes);
     if (statement?.sql !== EARLIER_ROW_QUERY) return statement;
     const { undone, alternatives } = this.#naming;

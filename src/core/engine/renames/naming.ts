@@ -1,4 +1,5 @@
 import type { Rename } from '../../../common/sql/index.ts';
+import type { StatementGuard } from './statement-guard.ts';
 
 /**
  * The names by which a caller knows the tables and columns of a database. Each list of renames is in the order in which
@@ -19,6 +20,8 @@ export interface Naming {
    * change find out which release is writing, although they are plain SQL.
    */
   readonly nullColumns: readonly string[];
+  /** Set if the caller's statements were written for an earlier schema, and may mean something else now. */
+  readonly guard?: StatementGuard;
 }
 
 /** The naming of a caller that knows all renames. */

@@ -299,9 +299,3 @@ export function withGenerated(table: Table | undefined, written: Iterable<string
   });
   return new Set([...given, ...generated]);
 }
-
-/** Whether a table was rebuilt, and its rows have got new rowids, because no column holds them. */
-export function isRenumbered(table: string, before: Catalog, after: Catalog): boolean {
-  const [old, now] = [before, after].map(({ userTables }) => userTables.get(table));
-  return now !== undefined && old?.row !== now.row && before.tables.get(table)?.rowid === 'hidden';
-}

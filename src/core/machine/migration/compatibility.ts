@@ -1,24 +1,33 @@
 import { failureOf, SQLITE } from '../../../common/base/index.ts';
-import type {
-  BrokenStatement,
-  ManifestEntry,
-  Program,
-  SchemaScript,
-  SentStatement,
+import {
+  type BrokenStatement,
+  breaksOlderCode,
+  type ManifestEntry,
+  type Program,
+  type SchemaScript,
+  type SentStatement,
 } from '../../../common/migration-rules/index.ts';
 import { changeOf, type Rename, wordsOf } from '../../../common/sql/index.ts';
-import { isSqlError } from '../../engine/index.ts';
 import { type Catalog, readCatalog } from './catalog.ts';
-import { lostObject } from './effects/lost-objects.ts';
-import type { Objection } from './effects/objection.ts';
-import { RowEffects } from './effects/row-effects.ts';
-import { cautions, schemaObjection } from './effects/schema-effects.ts';
-import { renamesAfter } from './renames/applied-renames.ts';
+import { lostObjects } from './judgement/lost-objects.ts';
+import type { Objection } from './judgement/objection.ts';
+import { OlderCode } from './judgement/older-code.ts';
+import { objectionsTo } from './judgement/question.ts';
+import { type Release, releasesWithout } from './judgement/releases.ts';
+import { RowEffects } from './judgement/row-effects.ts';
+import {
+  createdIn,
+  type LaterMigration,
+  laterMigrations,
+  readDefinitions,
+  type SchemaStep,
+  stepBetween,
+} from './judgement/schema-steps.ts';
+import { cautions } from './judgement/unique-keys.ts';
 import { lostRenames } from './renames/lost-renames.ts';
 import { servedRenames } from './renames/older-releases.ts';
 import { watchOwnRenames } from './renames/own-renames.ts';
 import { withOldNames } from './renames/schema-names.ts';
-import { watchStatements } from './sent-statements.ts';
 import { SchemaStore } from './store.ts';
 import type { TableTracker } from './table-tracker.ts';
 
@@ -26,7 +35,7 @@ import type { TableTracker } from './table-tracker.ts';
 export interface LockOut extends Objection {
   readonly namespace: string;
   readonly version: number;
-  /** True if the cause is the migration itself, which is then a breaking one. Otherwise it is an earlier rename. */
+  /** True if the migration is a breaking one. Otherwise the release just before it can go on. */
   readonly isBreaking: boolean;
 }
 
@@ -38,13 +47,16 @@ export interface CompatibilityContext {
   readonly entry: ManifestEntry;
   /** An older instance whose change feeds would fall silent if a table were renamed. */
   readonly earlierClient?: string | undefined;
+  /** The older releases of the database's template. They use this database too. */
+  readonly templateReleases?: readonly Release[] | undefined;
   /** Called before older code is locked out. Throwing aborts the migration. */
   readonly beforeLockOut?: ((lockOut: LockOut) => void) | undefined;
 }
 
 /**
  * Follows one migration, and decides whether older code can go on (MI13, MI15). A migration without a stated kind is
- * judged by what it does. Of one that is stated to be `expand`, only the renames are judged.
+ * judged by what it does to the schema that each release knows. Of one that is stated to be `expand`, only the renames
+ * and the known statements are judged.
  */
 export class Compatibility {
   readonly #context: CompatibilityContext;
@@ -55,6 +67,11 @@ export class Compatibility {
   readonly #rows: RowEffects | undefined;
   /** Set if older code is to keep the names that the migration changes. */
   readonly #checkRenames: ReturnType<typeof watchOwnRenames> | undefined;
+  /** If the migration has no stated kind, the schema versions that it is judged for, the newest first. */
+  readonly #versions: readonly number[] = [];
+  #locksOut: SchemaStep['locksOut'];
+  /** What the migration has done to the schema, if older code may go on. Known after `judge`. */
+  step: SchemaStep | undefined;
   /** The migration, with the kind that applies so far. */
   entry: ManifestEntry;
   /** What the migration has renamed, if older code keeps the old names. Known after `judge`. */
@@ -76,7 +93,10 @@ export class Compatibility {
     this.#tracker = tracker;
     this.entry = entry;
     if (entry.kind !== 'expand' || script === undefined) return;
-    if (entry.auto !== undefined) this.#rows = new RowEffects(store.sql, before, tracker);
+    if (entry.auto !== undefined) {
+      this.#rows = new RowEffects(store.sql, before, tracker);
+      this.#versions = judgedVersions(context);
+    }
     if ((entry.auto ?? entry.renames) !== undefined && script.names.has('rename')) {
       this.#checkRenames = watchOwnRenames(store.sql, before, script, earlierClient);
     }
@@ -84,7 +104,7 @@ export class Compatibility {
 
   /** Call this before each statement, so that a migration which must wait does not first change a large table. */
   inspect(statement: string): void {
-    if (this.entry.kind === 'expand') this.#object(this.#rows?.inspect(statement));
+    if (this.entry.kind === 'expand') this.#weigh(this.#rows?.inspect(statement) ?? []);
   }
 
   /**
@@ -111,58 +131,55 @@ export class Compatibility {
     }
   }
 
-  /** Like `watchStatements`, but compiles the statements of each release with the names that it knows. */
-  watchStatements(
-    statements: readonly SentStatement[],
-  ): (after: Catalog) => readonly BrokenStatement[] {
-    const { store } = this.#context;
-    const { sql } = store;
+  /** Call this after the migration's statements. It settles `entry`, `step`, `renames` and `cautions`. */
+  judge(after: Catalog, isColumnChange: boolean): void {
+    if (breaksOlderCode(this.entry)) return;
+    const { renames, tableNames } = this.#tracker;
+    const found = stepBetween(this.#before, after, tableNames);
     // After nothing but renames, older code has the very schema that it had, or else it is locked out.
-    if (this.#checkRenames !== undefined && this.#script?.statements.every(isRename))
-      return () => [];
-    const acceptsErrors = this.#rows !== undefined;
-    const served = servedRenames(sql);
-    // Without served renames, all releases have the same names.
-    const namesOf = ({ declaration }: SentStatement): string =>
-      served.length === 0 ? '' : declaration;
-    const watches = [...new Set(statements.map(namesOf))].map((id) => {
-      const sent = statements.filter((each) => namesOf(each) === id);
-      const undone = renamesAfter(served, knownVersions(store, id));
-      const [names, before] = undone.length === 0 ? [this.#script?.names, this.#before] : [];
-      const findBroken = withOldNames(sql, undone, () => {
-        return watchStatements(sql, sent, names, { before, acceptsErrors });
-      });
-      return (after: Catalog): readonly BrokenStatement[] => {
-        const all = [...this.renames, ...undone];
-        try {
-          return withOldNames(sql, all, () => findBroken(all.length === 0 ? after : undefined));
-        } catch (error) {
-          if (!isSqlError(error)) throw error;
-          const reason = `the old table and column names that the statement uses are no longer available: ${error.message}`;
-          return [{ ...sent[0], reason }];
-        }
-      };
-    });
-    return (after) => watches.flatMap((findBroken) => findBroken(after));
+    const onlyRenames =
+      this.#checkRenames !== undefined && this.#script?.statements.every(isRename);
+    const basis = isColumnChange ? 'column change' : this.#rows ? 'judged' : 'stated';
+    const step: SchemaStep = { ...found, basis, touched: onlyRenames ? [] : found.touched };
+    this.step = step;
+    if (this.#checkRenames !== undefined) this.renames = renames;
+    this.#weigh(this.#objections(after, step));
+    if (this.entry.kind === 'breaking') return;
+    this.step = { ...step, locksOut: this.#locksOut };
+    for (const version of this.#versions.slice(1)) {
+      const objection = this.#objectionOf(version);
+      if (objection !== undefined)
+        this.#raiseFloor(this.#context.store, version + 1, objection.why);
+    }
   }
 
-  /** Call this after the migration's statements. It settles `entry`, `renames` and `cautions`. */
-  judge(after: Catalog): void {
-    if (this.entry.kind !== 'expand') return;
-    const { renames } = this.#tracker;
-    this.#object(
-      (this.#rows && lostObject(this.#before, after, this.#tracker)) ??
-        this.#renameObjection(after, renames) ??
-        (this.#rows && this.#schemaObjection(after, renames)) ??
-        this.#rows?.objection(),
-    );
-    if (this.entry.kind !== 'expand') this.cautions = [];
-    else if (this.#checkRenames !== undefined) this.renames = renames;
+  /** Returns the statements of older releases that the migration breaks. Call this after `judge`. */
+  brokenStatements(sent: readonly SentStatement[], isWithoutRows = false): BrokenStatement[] {
+    if (this.step === undefined) return [];
+    const { store } = this.#context;
+    const tolerance = {
+      errors: this.#rows ? 'keys' : 'none',
+      rows: isWithoutRows ? undefined : store.sql,
+    } as const;
+    return [...new Set(sent.map(({ declaration }) => declaration))].flatMap((id) => {
+      const own = sent.filter(({ declaration }) => declaration === id);
+      const { code, isThis } = this.#olderCode(knownVersions(store, id));
+      const broken = code.brokenStatements(
+        store.sql.connection,
+        own.map(({ sql }) => sql),
+        isThis,
+        tolerance,
+      );
+      return own.flatMap((each) => {
+        const blame = broken.get(each.sql);
+        return blame === undefined ? [] : { ...each, reason: blame.why };
+      });
+    });
   }
 
   /** Raises the floor above earlier renames that cannot be undone any more. Call this after `judge`. */
   lockOutLostNames(): void {
-    const { store, beforeLockOut } = this.#context;
+    const { store } = this.#context;
     // A breaking migration locks out all older code of its own namespace anyway.
     const earlier = servedRenames(store.sql).filter(({ namespace }) => {
       return this.entry.kind !== 'breaking' || namespace !== store.namespace;
@@ -170,11 +187,24 @@ export class Compatibility {
     const found = lostRenames(store.sql, this.#script, this.renames, earlier);
     for (const { namespace, version } of found?.lost ?? []) {
       const own = new SchemaStore(store.sql, namespace);
-      if (own.state().floor >= version) continue;
       const why = `older instances could no longer use the table and column names from before ${own.at(version)?.name}: ${found?.why}`;
-      beforeLockOut?.({ namespace, version, why, isBreaking: false });
-      own.putState({ floor: version });
+      this.#raiseFloor(own, version, why);
     }
+  }
+
+  #raiseFloor(store: SchemaStore, version: number, why: string): void {
+    if (store.state().floor >= version) return;
+    this.#context.beforeLockOut?.({ namespace: store.namespace, version, why, isBreaking: false });
+    store.putState({ floor: version });
+  }
+
+  /** Each check relies on the earlier ones, so the caller stops at the first objection that counts. */
+  *#objections(after: Catalog, step: SchemaStep): Generator<Objection | undefined> {
+    if (this.#rows !== undefined) yield* lostObjects(this.#before, after, this.#tracker);
+    yield this.#renameObjection(after, this.renames);
+    if (this.#rows === undefined) return;
+    yield this.#schemaObjection(after, step);
+    yield* this.#rows.objections();
   }
 
   #renameObjection(after: Catalog, renames: readonly Rename[]): Objection | undefined {
@@ -186,24 +216,92 @@ export class Compatibility {
     };
   }
 
-  #schemaObjection(after: Catalog, renames: readonly Rename[]): Objection | undefined {
-    const { sql } = this.#context.store;
-    return withOldNames(sql, renames, () => {
-      const undone = renames.length === 0 ? after : readCatalog(sql, this.#script?.names);
-      const change = { sql, before: this.#before, after: undone };
+  #schemaObjection(after: Catalog, step: SchemaStep): Objection | undefined {
+    const { store } = this.#context;
+    const { sql } = store;
+    const [newest] = this.#versions;
+    // Usually the newest release knows the very schema that the migration has found, which then need not be rebuilt.
+    const isCurrent = newest === store.state().version;
+    const objections = withOldNames(sql, this.renames, () => {
+      const undone = this.renames.length === 0 ? after : readCatalog(sql, this.#script?.names);
+      const change = { sql, before: this.#before, after: undone, rebuilt: new Set(step.rebuilt) };
       this.cautions = cautions(change);
-      return schemaObjection(change);
+      return isCurrent ? objectionsTo(change) : [];
     });
+    return isCurrent ? objections.at(0) : this.#objectionOf(newest);
+  }
+
+  #objectionOf(version: number): Objection | undefined {
+    const { sql, namespace } = this.#context.store;
+    const { code, isThis } = this.#olderCode(new Map([[namespace, version]]));
+    return code.objection(sql.connection, isThis);
+  }
+
+  /** Returns code that knows these versions, as it will find the database once this migration is recorded. */
+  #olderCode(knows: ReadonlyMap<string, number>): {
+    code: OlderCode;
+    isThis(migration: LaterMigration): boolean;
+  } {
+    const { store, program } = this.#context;
+    const {
+      entry: { name },
+      renames,
+      step,
+    } = this;
+    const own = { name, version: program.ordinal(name) ?? 0, renames, step, isReleased: false };
+    const code = new OlderCode(readDefinitions(store.sql), [
+      ...laterMigrations(store.sql, knows),
+      own,
+    ]);
+    return { code, isThis: (migration) => migration === own };
+  }
+
+  /** Makes the migration a breaking one if an objection concerns a release. The others are recorded with it. */
+  #weigh(objections: Iterable<Objection | undefined>): void {
+    for (const objection of objections) {
+      if (objection === undefined) continue;
+      const since = this.#knownSince(objection);
+      if (since === 0) {
+        this.#object(objection);
+        return;
+      }
+      if (this.#locksOut === undefined || since < this.#locksOut.since)
+        this.#locksOut = { since, why: objection.why };
+    }
+  }
+
+  /** Returns the first schema version that an objection concerns; 0 if it concerns the newest older release. */
+  #knownSince({ subjects }: Objection): number {
+    if (subjects === undefined) return 0;
+    const { sql, namespace } = this.#context.store;
+    const later = laterMigrations(sql, new Map([[namespace, this.#versions[0]]]));
+    return Math.min(...subjects.map((subject) => createdIn(later, subject)));
   }
 
   /** Makes the migration a breaking one. */
-  #object(objection: Objection | undefined): void {
-    if (objection === undefined) return;
+  #object(objection: Objection): void {
     const { store, program, entry, beforeLockOut } = this.#context;
     const version = program.ordinal(entry.name) ?? 0;
     beforeLockOut?.({ ...objection, namespace: store.namespace, version, isBreaking: true });
     this.entry = { ...entry, kind: 'breaking' };
+    this.step = undefined;
+    this.renames = [];
+    this.cautions = [];
   }
+}
+
+/**
+ * Returns the schema versions of the newest older release and of all registered ones, the newest first. If the database
+ * has seen no older release that may still serve, the previous migration stands for one.
+ */
+function judgedVersions({ store, entry, templateReleases = [] }: CompatibilityContext): number[] {
+  const { version, floor } = store.state();
+  const versions = [...releasesWithout(store, entry), ...templateReleases]
+    .filter(({ knows }) => knows >= floor)
+    .sort((a, b) => b.knows - a.knows)
+    .filter(({ isRegistered }, i) => isRegistered || i === 0)
+    .map(({ knows }) => Math.min(knows, version));
+  return versions.length === 0 ? [version] : [...new Set(versions)];
 }
 
 function isRename(statement: string): boolean {

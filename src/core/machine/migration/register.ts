@@ -14,6 +14,7 @@ import {
   waitText,
   whyIncompatible,
 } from '../../../common/migration-rules/index.ts';
+import { refuseUnfitRelease } from './judgement/releases.ts';
 import { retryAfterEarlierClients } from './renames/lock-out.ts';
 import { dropGoneReleases } from './renames/older-releases.ts';
 import { type SchemaSql, text } from './sql.ts';
@@ -30,6 +31,7 @@ const UNUSED_MAX = 100;
 export function report(sql: SchemaSql, program: Program, presence: Presence): NamespaceReport {
   const store = new SchemaStore(sql, program.manifest.namespace);
   const state = store.stateFor(program);
+  refuseUnfitRelease(store, program);
   const reason = whyIncompatible(program, state, store);
   const { version, floor, generation, phase } = state;
   const next = pending(program, state).filter(({ name }) => store.named(name) === undefined);

@@ -138,7 +138,7 @@ function watchViolations(
 }
 
 /** Returns views and triggers that do not compile, with the reason. */
-function brokenObjects(
+export function brokenObjects(
   sql: SchemaSql,
   catalog: Catalog,
   allowsMissingParents: boolean,

@@ -1,10 +1,14 @@
 import { quoteIdentifier } from '../../../common/sql/index.ts';
+import type { Connection, ConnectionHooks } from '../../engine/index.ts';
+import { ForkStore } from '../../pages/index.ts';
 import { readCatalog } from './catalog.ts';
-import type { SchemaSql } from './sql.ts';
+import { SchemaSql } from './sql.ts';
 import { SchemaStore } from './store.ts';
 
-/** The tables of migrations that say which of them are applied. */
-const RECORDS = ['state', 'history'].map((name) => `__quorate_schema_${name}`);
+/** The tables of migrations that say which of them are applied, and which releases know them. */
+const RECORDS = ['state', 'history', 'manifest', 'declaration', 'member'].map(
+  (name) => `__quorate_schema_${name}`,
+);
 
 /** Gives an empty database the schema and the history of migrations of another one, but none of its rows. */
 export function copySchema(from: SchemaSql, to: SchemaSql): void {
@@ -22,4 +26,25 @@ export function copySchema(from: SchemaSql, to: SchemaSql): void {
       }
     }
   });
+}
+
+/** Returns the pages of a new, empty database in memory. `host` is any connection of the thread's engine. */
+export function scratchPages(host: Connection, pagesMax?: number): ForkStore {
+  return new ForkStore(host.source.memory, pagesMax);
+}
+
+/** Runs `work` on a connection of its own to a database from `scratchPages`. */
+export function withScratch<T>(
+  host: Connection,
+  pages: ForkStore,
+  work: (sql: SchemaSql) => T,
+  hooks: ConnectionHooks = {},
+): T {
+  const connection = host.openHelper(pages, { hooks });
+  try {
+    connection.pinPolicy = 'head';
+    return work(new SchemaSql(connection));
+  } finally {
+    connection.close();
+  }
 }

@@ -24,8 +24,9 @@ import {
   keepChangesExact,
 } from './column-change/steps.ts';
 import { Compatibility, type CompatibilityContext } from './compatibility.ts';
-import { keepCounters } from './effects/counters.ts';
+import { keepCounters } from './counters.ts';
 import { forgetJob } from './job.ts';
+import type { SchemaStep } from './judgement/schema-steps.ts';
 import { statementFailure } from './query.ts';
 import { runChecks, watchSafety } from './safety.ts';
 import type { SchemaSql } from './sql.ts';
@@ -56,6 +57,8 @@ export interface MigrationContext extends CompatibilityContext {
 
 export interface OlderStatements {
   readonly statements: readonly SentStatement[];
+  /** True if the migration runs on a copy of the schema, in which a missing row says nothing. */
+  readonly isWithoutRows?: boolean;
   /** Called with the older instances' statements that the migration would break. Throwing aborts the migration. */
   onBroken(broken: readonly BrokenStatement[]): void;
 }
@@ -147,11 +150,10 @@ export class SchemaTransaction {
   readonly #compatibility: Compatibility;
   readonly #checkSafety: ReturnType<typeof watchSafety>;
   readonly #keepCounters: ReturnType<typeof keepCounters>;
-  readonly #findBroken: ReturnType<Compatibility['watchStatements']> | undefined;
 
   /** Runs the migration's first checks (throws PRECHECK_FAILED). No `script` = it is code, and may touch any table. */
   constructor(context: MigrationContext, script: SchemaScript | undefined) {
-    const { store, request, older } = context;
+    const { store, request } = context;
     this.context = context;
     this.#script = script;
     runChecks(store.sql, request.before, 'before');
@@ -168,9 +170,6 @@ export class SchemaTransaction {
     );
     this.#keepCounters = keepCounters(store.sql, before);
     this.#compatibility = new Compatibility(context, script, before, this.#tracker);
-    if (older !== undefined && older.statements.length > 0 && script?.definesSchema !== false) {
-      this.#findBroken = this.#compatibility.watchStatements(older.statements);
-    }
   }
 
   /** Runs one statement of the migration's SQL with `execute`, and notes what it does. */
@@ -190,15 +189,15 @@ export class SchemaTransaction {
     const compatibility = this.#compatibility;
     const { tableNames } = this.#tracker;
     const after = isDefining ? readCatalog(store.sql, this.#script?.names) : this.#before;
-    compatibility.judge(after);
-    const { entry, renames, cautions } = compatibility;
+    compatibility.judge(after, request.change !== undefined);
+    const { entry, renames, cautions, step } = compatibility;
     this.context.onEffects?.(this.#tracker, cautions);
     compatibility.attempt(() => this.#checkSafety(after, tableNames));
     if (entry.kind === 'expand') this.#keepCounters(after, tableNames);
     if (isDefining) keepChangesExact(store, entry.name);
     runChecks(store.sql, request.after, 'after');
     compatibility.lockOutLostNames();
-    const broken = entry.kind === 'breaking' ? [] : (this.#findBroken?.(after) ?? []);
+    const broken = compatibility.brokenStatements(older?.statements ?? [], older?.isWithoutRows);
     if (broken.length > 0) older?.onBroken(broken);
     const recorded = {
       startedMs,
@@ -206,6 +205,7 @@ export class SchemaTransaction {
       before: this.#fingerprint,
       script: this.#script,
       renames,
+      step,
     };
     const version = record(store, program, entry, request, recorded);
     this.context.afterRecord?.();
@@ -225,6 +225,8 @@ interface Recorded {
   readonly script?: SchemaScript | undefined;
   /** What the migration has renamed, if older code keeps the old names. */
   readonly renames?: readonly Rename[];
+  /** What it has done to the schema, if older code may go on. */
+  readonly step?: SchemaStep | undefined;
 }
 
 /** Records a migration as applied and invalidates cached schema checks. Returns the schema version (MI2, MI3). */
@@ -233,7 +235,7 @@ export function record(
   program: Program,
   entry: ManifestEntry,
   claim: Pick<MigrationClaim, 'run' | 'by' | 'release'>,
-  { startedMs, finishedMs, before, script, renames = [] }: Recorded,
+  { startedMs, finishedMs, before, script, renames = [], step }: Recorded,
 ): number {
   const { sql } = store;
   const state = store.state();
@@ -273,6 +275,7 @@ export function record(
       bare: script && { [checksum]: script.bare },
       sql: text === '' || text.length > TEXT_CHARACTERS_MAX ? undefined : text,
       ...(renames.length > 0 && { renames, until: entry.renames?.until }),
+      step1: step,
     }),
   });
   const renamed = renames.length > 0 ? version : state.renamed;

@@ -35,6 +35,8 @@ import {
 import type { Connection } from '../../engine/index.ts';
 import type { RequestFailure } from '../messages.ts';
 import type { LockOut } from '../migration/compatibility.ts';
+import { judgeWithoutRows } from '../migration/judge-without-rows.ts';
+import { type Release, releasesWithout } from '../migration/judgement/releases.ts';
 import { readiness, waitError } from '../migration/readiness.ts';
 import { findEarlierClient, waitForLockOut } from '../migration/renames/lock-out.ts';
 import { repeat } from '../migration/repeat.ts';
@@ -110,7 +112,11 @@ export function migrate(work: SchemaWork, request: SchemaRequest<'migrate' | 'ch
   prepare(work.connection, script, request);
   return writeWithin(work, stallLimit(request), (sql) => {
     const context = notedContext(work, sql, request);
-    return context === undefined ? already(sql, request) : applyScript(context, script);
+    if (context === undefined) return already(sql, request);
+    if (request.op === 'migrate' && olderCode(work, context).length > 0) {
+      judgeWithoutRows(context, script, (error) => error instanceof BreaksOlderCode);
+    }
+    return applyScript(context, script);
   });
 }
 
@@ -306,7 +312,13 @@ function notedContext(
   const ids = olderCode(work, context).map(({ id }) => id);
   const { participants, database } = work;
   const statements = participants.statements.of(database.name, participants.presence(), ids);
-  return { ...context, older: { statements, onBroken } };
+  const templateReleases: Release[] = [];
+  forEachTemplate(work, (template) => {
+    templateReleases.push(
+      ...releasesWithout(new SchemaStore(template, request.namespace), context.entry),
+    );
+  });
+  return { ...context, templateReleases, older: { statements, onBroken } };
 }
 
 /** Returns the instances that do not know the migration but may keep running while it is applied. */

@@ -1,6 +1,6 @@
 import { CHANGE_PREFIX } from '../../../../common/migration-rules/index.ts';
 import { foldCase, quoteIdentifier, sameName } from '../../../../common/sql/index.ts';
-import { compile, whileCompiling } from '../older-statements/compile.ts';
+import { compile, whileCompiling } from '../judgement/compile.ts';
 import type { SchemaSql } from '../sql.ts';
 import { type ColumnUse, columnUses, isSqlError } from './column-uses.ts';
 import { changedColumns, expressionOf, type OpenChange } from './open-change.ts';

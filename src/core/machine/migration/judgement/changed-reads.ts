@@ -1,7 +1,7 @@
 import { quoteIdentifier, ROWID_NAMES } from '../../../../common/sql/index.ts';
-import { addedColumns, isRenumbered, readCatalog } from '../catalog.ts';
+import { addedColumns, readCatalog } from '../catalog.ts';
 import { inSavepoint, type SchemaSql } from '../sql.ts';
-import type { Comparison, Reasons, SchemaChange } from './comparison.ts';
+import { type Comparison, isRenumbered, type Reasons, type SchemaChange } from './comparison.ts';
 import { compile, refusalIn } from './compile.ts';
 
 /** A column name that no statement uses. */
@@ -22,12 +22,9 @@ export function changedResult({ before, after }: Comparison): string | undefined
 }
 
 /** Finds a statement that uses the rowids of a table whose rebuild has assigned new ones. */
-export function changedRowids(
-  { words }: Comparison,
-  { before, after }: SchemaChange,
-): string | undefined {
+export function changedRowids({ words }: Comparison, change: SchemaChange): string | undefined {
   if (!ROWID_NAMES.some((word) => words.has(word))) return undefined;
-  const table = [...words].find((word) => isRenumbered(word, before, after));
+  const table = [...words].find((word) => isRenumbered(word, change));
   return table && `the statement uses the rowids of ${table}, which the rebuild changes`;
 }
 

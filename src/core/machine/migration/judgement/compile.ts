@@ -1,7 +1,10 @@
-import { QuorateError } from '../../../../common/base/index.ts';
+import { QuorateError, SQLITE } from '../../../../common/base/index.ts';
 import { isInternalName } from '../../../../common/migration-rules/index.ts';
 import { foldCase } from '../../../../common/sql/index.ts';
 import { ACTION, type AuthorizerRequest, type Connection } from '../../../engine/index.ts';
+
+/** Errors that say nothing about the SQL. */
+const UNRELATED: readonly number[] = [SQLITE.INTERRUPT, SQLITE.NOMEM, SQLITE.IOERR];
 
 /**
  * What SQLite compiles a statement to, including its triggers and the actions of foreign keys. Except for `columns`,
@@ -55,7 +58,7 @@ export function compile(connection: Connection, statement: string): Compiled | s
 /** Returns the message with which SQLite has refused some SQL. Rethrows other errors, such as a timeout. */
 export function refusalIn(error: unknown): string {
   if (!(error instanceof QuorateError)) throw error;
-  if (error.retryable || error.code === 'SQLITE_INTERRUPT') throw error;
+  if (error.retryable || UNRELATED.includes((error.rawCode ?? 0) & 255)) throw error;
   return error.message;
 }
 

@@ -1,6 +1,6 @@
 import { quoteIdentifier, wordsOf } from '../../../../common/sql/index.ts';
-import type { ForeignKey } from '../catalog.ts';
-import { inSavepoint } from '../sql.ts';
+import type { Catalog, ForeignKey } from '../catalog.ts';
+import { inSavepoint, type SchemaSql } from '../sql.ts';
 import type { SchemaChange } from './comparison.ts';
 import { refusalIn } from './compile.ts';
 
@@ -60,7 +60,7 @@ function acceptsDefaultRow(
 }
 
 /** Whether the defaults of a foreign key's new columns refer to a row that does not exist. */
-export function defaultsLackParent({ sql, after }: SchemaChange, key: ForeignKey): boolean {
+export function defaultsLackParent(sql: SchemaSql, after: Catalog, key: ForeignKey): boolean {
   const columns = after.tables.get(key.child)?.columns;
   const defaults = key.from.map((column) => columns?.get(column)?.fallback);
   if (defaults.includes(undefined)) return false;

@@ -1,48 +1,23 @@
 import process from 'node:process';
 import sqliteAsItIs, { type Database } from '@sqlite.org/sqlite-wasm';
 import { expect, test } from 'vitest';
-import { rows, testEngine } from '../../../../../test/support/engine-pair.ts';
+import { brokenStatements } from '../../../../../test/support/machine/broken-statements.ts';
 import {
   type StatementPairs,
   statementPairs,
 } from '../../../../../test/support/machine/statement-pairs.ts';
 import { must } from '../../../../common/base/index.ts';
-import { schemaScript } from '../../../../common/migration-rules/index.ts';
 import { statementShape } from '../../../../common/sql/index.ts';
-import { PageStore, SlotArena } from '../../../pages/index.ts';
-import { watchStatements } from '../sent-statements.ts';
-import { SchemaSql } from '../sql.ts';
 
 const SEEDS = Number(process.env.STATEMENT_SEEDS ?? 30);
 /** Values for `?1` and `?2`: rows that exist and rows that do not, duplicates, and NULL. */
 const VALUES = [1, 2, 7].flatMap((first) => [1, 3, 8, null].map((second) => [first, second]));
-const SCHEMA =
-  'select type, name, sql from sqlite_schema union all select 1, 2, sql from sqlite_temp_schema';
-
-const engine = testEngine();
 
 /** Returns the statements for which the migration would wait. */
 function alarms({ schema, migration, statements }: StatementPairs): ReadonlySet<string> {
-  const connection = engine.open(new PageStore(new SlotArena()));
-  try {
-    connection.pinPolicy = 'head';
-    connection.execute(`${schema}; pragma foreign_keys = off; begin`);
-    const sent = statements.map((by) => {
-      return { sql: must(statementShape(by)), release: '', declaration: '', by, ageMs: 0 };
-    });
-    const findBroken = watchStatements(
-      new SchemaSql(connection),
-      sent,
-      schemaScript(migration).names,
-    );
-    connection.execute(migration);
-    const migrated = rows(connection, SCHEMA);
-    const broken = findBroken();
-    expect(rows(connection, SCHEMA), 'the experiments leave nothing behind').toEqual(migrated);
-    return new Set(broken.map(({ by }) => by));
-  } finally {
-    connection.close();
-  }
+  const shapes = statements.map((each) => must(statementShape(each)));
+  const broken = brokenStatements(schema, migration, shapes);
+  return new Set(statements.filter((_, i) => broken.has(shapes[i])));
 }
 
 interface Outcome {

@@ -1,7 +1,7 @@
-import { foldCase } from '../../../../common/sql/index.ts';
-import type { Catalog } from '../catalog.ts';
-import type { SchemaSql } from '../sql.ts';
-import type { NewNames } from '../table-tracker.ts';
+import { foldCase } from '../../../common/sql/index.ts';
+import type { Catalog } from './catalog.ts';
+import type { SchemaSql } from './sql.ts';
+import type { NewNames } from './table-tracker.ts';
 
 /**
  * Reads the AUTOINCREMENT counters before a migration. A rebuild lowers a counter to the highest id that still exists,

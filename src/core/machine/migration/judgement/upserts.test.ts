@@ -1,32 +1,15 @@
 import { expect, test } from 'vitest';
-import { testEngine } from '../../../../../test/support/engine-pair.ts';
-import { PageStore, SlotArena } from '../../../pages/index.ts';
-import { watchStatements } from '../sent-statements.ts';
-import { SchemaSql } from '../sql.ts';
+import { brokenStatements } from '../../../../../test/support/machine/broken-statements.ts';
 
 /* The target of an upsert names columns, and SQLite may pick any unique index on them. */
 
-const engine = testEngine();
 const UPSERT =
   'insert into user (email, name) values (?, ?) on conflict (email) where gone is null do update set name = 1';
 
 /** Why the upsert makes a migration without a stated kind wait; undefined = it does not. */
 function reasonOf(oldKey: string, migration: string): string | undefined {
-  const connection = engine.open(new PageStore(new SlotArena()));
-  try {
-    connection.pinPolicy = 'head';
-    connection.execute(
-      `create table user (email, name, gone); create unique index old on user ${oldKey}; begin`,
-    );
-    const sent = [{ sql: UPSERT, release: '', declaration: '', by: '', ageMs: 0 }];
-    const findBroken = watchStatements(new SchemaSql(connection), sent, undefined, {
-      acceptsErrors: true,
-    });
-    connection.execute(migration);
-    return findBroken()[0]?.reason;
-  } finally {
-    connection.close();
-  }
+  const schema = `create table user (email, name, gone); create unique index old on user ${oldKey}`;
+  return brokenStatements(schema, migration, [UPSERT], 'keys').get(UPSERT);
 }
 
 test.each([

@@ -1,13 +1,7 @@
 import { expect, test } from 'vitest';
-import { testEngine } from '../../../../test/support/engine-pair.ts';
-import { must } from '../../../common/base/index.ts';
-import { schemaScript } from '../../../common/migration-rules/index.ts';
-import { statementShape } from '../../../common/sql/index.ts';
-import { PageStore, SlotArena } from '../../pages/index.ts';
-import { watchStatements } from './sent-statements.ts';
-import { SchemaSql } from './sql.ts';
-
-const engine = testEngine();
+import { brokenStatements } from '../../../../../test/support/machine/broken-statements.ts';
+import { must } from '../../../../common/base/index.ts';
+import { statementShape } from '../../../../common/sql/index.ts';
 
 const SHOP = `
   create table customer (id integer primary key, name text, email text, city text default 'Bern');
@@ -27,21 +21,7 @@ function rebuilt(table: string, columns: string, kept: string): string {
 /** Why a statement no longer works as before; undefined = it does. */
 function judged(statement: string, migration: string): string | undefined {
   const shape = must(statementShape(statement));
-  const connection = engine.open(new PageStore(new SlotArena()));
-  try {
-    connection.pinPolicy = 'head';
-    connection.execute(SHOP);
-    connection.execute('pragma foreign_keys = off; pragma legacy_alter_table = on; begin');
-    const findBroken = watchStatements(
-      new SchemaSql(connection),
-      [{ sql: shape, release: '', declaration: '', by: '', ageMs: 0 }],
-      schemaScript(migration).names,
-    );
-    connection.execute(migration);
-    return findBroken()[0]?.reason;
-  } finally {
-    connection.close();
-  }
+  return brokenStatements(`${SHOP} pragma legacy_alter_table = on`, migration, [shape]).get(shape);
 }
 
 // Both lists are model-labelled: a language model wrote the pairs and said which of them break the statement.

@@ -6,7 +6,19 @@ export interface Objection {
   readonly fix?: string | undefined;
   /** True if the migration has failed on the current rows, so that it may be judged again once they are corrected. */
   readonly isUndecided?: boolean | undefined;
+  /** If set, only code that knows one of these is concerned. */
+  readonly subjects?: readonly Subject[];
 }
+
+/** An object of the schema, or a column of a table, under its name before the migration. */
+export interface Subject {
+  readonly type: string;
+  readonly name: string;
+  readonly column?: string;
+}
+
+export const ANYWAY = 'if the older release works with that, add -- quorate: kind=expand';
+export const NULL_BY_DEFAULT = 'to avoid the downtime, let the new column be NULL by default';
 
 /** Returns the advice to use a column change. `rest` is the line after the column's name. */
 export function changeLine(table: string, column: string, rest: string): string {

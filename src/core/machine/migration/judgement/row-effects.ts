@@ -9,10 +9,10 @@ import {
 } from '../../../../common/sql/index.ts';
 import { ACTION, type AuthorizerRequest, bytecodeOf } from '../../../engine/index.ts';
 import type { Catalog } from '../catalog.ts';
-import { refusalIn, whileCompiling } from '../older-statements/compile.ts';
 import type { SchemaSql } from '../sql.ts';
 import type { TableTracker, TrackedTable } from '../table-tracker.ts';
-import type { Objection } from './objection.ts';
+import { refusalIn, whileCompiling } from './compile.ts';
+import type { Objection, Subject } from './objection.ts';
 
 /** What a statement does with one table, by the authorizer. `columns` are those that it reads or sets. */
 interface Access {
@@ -64,26 +64,25 @@ export class RowEffects {
     this.#tracker = tracker;
   }
 
-  /** Call this before each statement. Returns an objection that no later statement can remove. */
-  inspect(statement: string): Objection | undefined {
+  /** Call this before each statement. Returns the objections that no later statement can remove. */
+  inspect(statement: string): Objection[] {
     const keyword = firstKeyword(statement);
     const isQuery = keyword === 'CREATE' && createsFromQuery(statement);
-    if (!WRITING.has(keyword) && !isQuery) return undefined;
+    if (!WRITING.has(keyword) && !isQuery) return [];
     const accesses = this.#accessesOf(statement);
     const reads = accesses.filter(({ action }) => action === ACTION.READ);
     const writes = accesses.filter(({ action }) => action !== ACTION.READ);
-    if (writes.length === 0 && !isQuery) return undefined;
-    const old = writes.find(({ table }) => table.origin !== undefined);
-    if (old !== undefined) return this.#changesRows(old);
+    if (writes.length === 0 && !isQuery) return [];
     const isInsert = writes.length === 1 && writes[0].action === ACTION.INSERT;
     const copy = isInsert ? this.#copyOf(statement, writes[0].table, reads) : undefined;
     reads.push(...this.#unreportedReads(statement, writes));
     this.#writes.push({ writes, reads, copy });
-    return undefined;
+    const old = writes.filter(({ table }) => table.origin !== undefined);
+    return old.map((each) => ({ ...this.#changesRows(each), subjects: [subjectOf(each.table)] }));
   }
 
   /** Call this after the last statement. */
-  objection(): Objection | undefined {
+  *objections(): Generator<Objection> {
     const rebuilt = [...this.#before.userTables.values()].flatMap(({ written }) => {
       const table = this.#tracker.successor(written);
       return table?.replaced === undefined ? [] : table;
@@ -102,8 +101,8 @@ export class RowEffects {
         const objection =
           whyNoPlainCopy(step, filling) ??
           (step === table ? undefined : whyConverting(step, filling[0]));
-        if (objection !== undefined) return objection;
-        copies.add(filling[0]);
+        if (objection !== undefined) yield { ...objection, subjects: [subjectOf(table)] };
+        else copies.add(filling[0]);
         involved.add(step).add(step.replaced.table);
       }
     }
@@ -111,16 +110,16 @@ export class RowEffects {
     const isOfRebuild = (tables: readonly TrackedTable[]): boolean =>
       tables.length > 0 && tables.every((table) => involved.has(table));
     if (!this.#counterWrites.every(isOfRebuild)) {
-      return {
+      yield {
         why: 'it changes AUTOINCREMENT counters, which the older release uses',
         fix: ANYWAY,
       };
     }
     const reads = this.#writes.flatMap((write) => (copies.has(write) ? [] : write.reads));
     const sources = reads.filter(({ table }) => table.origin !== undefined);
-    if (sources.length === 0) return undefined;
+    if (sources.length === 0) return;
     const why = `it copies ${namesText(this.#namesOfValues(sources))}, which the older release can still change`;
-    return { why, fix: KEEP_IN_STEP };
+    yield { why, fix: KEEP_IN_STEP, subjects: sources.map(({ table }) => subjectOf(table)) };
   }
 
   /** Compiles a statement without foreign keys, whose checks the authorizer would report as reads. */
@@ -274,6 +273,10 @@ export class RowEffects {
     });
     return [...new Set(names)];
   }
+}
+
+function subjectOf({ origin, name }: TrackedTable): Subject {
+  return { type: 'table', name: origin?.name ?? name };
 }
 
 /** `table` has replaced an older one, and `filling` are the statements that have written to it before. */

@@ -4,40 +4,47 @@ import type { Catalog, SchemaObject } from '../catalog.ts';
 import type { TableTracker } from '../table-tracker.ts';
 import { DROP_LATER, type Objection } from './objection.ts';
 
-/** Describes the first table, column, view, trigger or vector index that has not survived a migration under any name. */
-export function lostObject(
+/** Describes the tables, columns, views, triggers and vector indexes that have not survived a migration under any name. */
+export function* lostObjects(
   before: Catalog,
   after: Catalog,
   tracker: TableTracker,
-): Objection | undefined {
+): Generator<Objection> {
   for (const old of before.userTables.values()) {
     const { origin, replaced } = tracker.successor(old.written) ?? {};
     // A copy of a virtual table's columns leaves out its rowids, and whatever else its module stores.
     const isLost = origin === undefined || (old.storage === 'virtual' && replaced !== undefined);
-    if (isLost) return lostTable(old, after);
-    const kept = origin.columns;
+    if (isLost) yield { ...lostTable(old, after), subjects: [old] };
+    const kept = origin?.columns;
     if (kept === undefined) continue;
-    const lost = [...(before.tables.get(old.name)?.columns.values() ?? [])]
-      .filter(({ written }) => !kept.has(written))
-      .map(({ written }) => `${old.written}.${written}`);
+    const lost = [...(before.tables.get(old.name)?.columns.values() ?? [])].filter(
+      ({ written }) => !kept.has(written),
+    );
     if (lost.length === 0) continue;
-    const why = `it drops ${namesText(lost)}, which the older release may use`;
+    const names = lost.map(({ written }) => `${old.written}.${written}`);
+    const subjects = lost.map(({ written }) => ({
+      type: 'table',
+      name: old.name,
+      column: written,
+    }));
+    const why = `it drops ${namesText(names)}, which the older release may use`;
     const rename = 'to rename a column, write ALTER TABLE … RENAME COLUMN';
-    return { why, fix: `${DROP_LATER}; ${rename}` };
+    yield { why, fix: `${DROP_LATER}; ${rename}`, subjects };
   }
   // Statements work without an ordinary index, unless they name it or its key. The check of statements finds those.
-  const dropped = before.objects.find((each) => {
+  const dropped = before.objects.filter((each) => {
     const isNeeded =
       each.type === 'index' ? isVectorDefinition(each.definition) : each.type !== 'table';
     return isNeeded && after.find(each) === undefined;
   });
-  if (dropped === undefined) return undefined;
-  const { type, written, writtenTable } = dropped;
-  const isRebuilt = tracker.successor(writtenTable)?.replaced !== undefined;
-  return {
-    why: `it drops the ${type} ${written}, which the older release may rely on`,
-    fix: isRebuilt ? `to keep it, add -- quorate: recreate=${writtenTable}` : DROP_LATER,
-  };
+  for (const { type, name, written, writtenTable } of dropped) {
+    const isRebuilt = tracker.successor(writtenTable)?.replaced !== undefined;
+    yield {
+      why: `it drops the ${type} ${written}, which the older release may rely on`,
+      fix: isRebuilt ? `to keep it, add -- quorate: recreate=${writtenTable}` : DROP_LATER,
+      subjects: [{ type, name }],
+    };
+  }
 }
 
 function lostTable(old: SchemaObject, after: Catalog): Objection {

@@ -1,13 +1,7 @@
 import { expect, test } from 'vitest';
-import { testEngine } from '../../../../../test/support/engine-pair.ts';
-import { schemaScript } from '../../../../common/migration-rules/index.ts';
-import { PageStore, SlotArena } from '../../../pages/index.ts';
-import { watchStatements } from '../sent-statements.ts';
-import { SchemaSql } from '../sql.ts';
+import { brokenStatements } from '../../../../../test/support/machine/broken-statements.ts';
 
 /* Older code never names a new or generated column, yet the constraints on it can refuse what that code writes. */
-
-const engine = testEngine();
 
 const SCHEMA = `create table team (id integer primary key); insert into team values (1);
   create table user (id integer primary key, email text, age integer, folded as (lower(email)))`;
@@ -21,20 +15,7 @@ const rebuilt = (folded: string): string =>
 
 /** Returns the statements for which a migration waits, each with the reason. */
 function waits(migration: string, schema: string): Map<string, string> {
-  const connection = engine.open(new PageStore(new SlotArena()));
-  try {
-    connection.pinPolicy = 'head';
-    connection.execute(`${schema}; pragma foreign_keys = off; begin`);
-    const sent = [INSERT, SET_EMAIL, SET_AGE].map((sql) => {
-      return { sql, release: '', declaration: '', by: '', ageMs: 0 };
-    });
-    const { names } = schemaScript(migration);
-    const findBroken = watchStatements(new SchemaSql(connection), sent, names);
-    connection.execute(migration);
-    return new Map(findBroken().map(({ sql, reason }) => [sql, reason]));
-  } finally {
-    connection.close();
-  }
+  return brokenStatements(schema, migration, [INSERT, SET_EMAIL, SET_AGE]);
 }
 
 function expectWaits(migration: string, broken: string[], reason: string, schema = SCHEMA): void {

@@ -1,0 +1,212 @@
+import {
+  find,
+  findOutside,
+  foldCase,
+  isAt,
+  partsIn,
+  ROWID_NAMES,
+  type Word,
+  wordsOf,
+} from '../../../../common/sql/index.ts';
+import {
+  type Column,
+  indexedWords,
+  isSameDefinition,
+  type SchemaObject,
+  type Table,
+} from '../catalog.ts';
+import { spelling } from '../generated-columns.ts';
+import { type ChangedTable, changedTables, isRenumbered, type SchemaChange } from './comparison.ts';
+import { followsParent } from './foreign-keys.ts';
+import { ANYWAY, changeLine, type Objection } from './objection.ts';
+
+/** Functions, and keywords before a parenthesis, that never fail whatever their arguments are. */
+const NEVER_FAILING = new Set(
+  'and as between cast check coalesce collate glob hex iif ifnull in instr is json_valid length like lower ltrim max min not nullif or replace round rtrim substr trim typeof unicode upper where'.split(
+    ' ',
+  ),
+);
+const FAILING_OPERATORS = new Set(['escape', 'match', 'regexp']);
+
+/** Describes the differences, other than in constraints, after which older code would read or write differently. */
+export function changedDefinitions(change: SchemaChange): (Objection | undefined)[] {
+  return [
+    ...changedTables(change).flatMap((table) => [
+      changedStorage(table, change),
+      ...Array.from(table.now.columns, ([name, column]) => changedColumn(table, name, column)),
+    ]),
+    ...change.after.objects.map((object) => changedObject(object, change)),
+  ];
+}
+
+function changedStorage(
+  { object, was, old, now }: ChangedTable,
+  change: SchemaChange,
+): Objection | undefined {
+  const { name, written } = object;
+  const differs = (of: (words: readonly Word[]) => unknown): boolean =>
+    JSON.stringify(of(wordsOf(was.definition))) !== JSON.stringify(of(wordsOf(object.definition)));
+  if (String(old.primaryKey) !== String(now.primaryKey) || old.rowid !== now.rowid) {
+    return { why: `it changes the primary key of ${written}` };
+  }
+  if (old.isStrict !== now.isStrict) {
+    return { why: `it changes whether ${written} is STRICT`, fix: ANYWAY };
+  }
+  if (was.words.has('autoincrement') && !object.words.has('autoincrement')) {
+    return {
+      why: `it removes AUTOINCREMENT from ${written}, so ids would be used again`,
+      fix: ANYWAY,
+    };
+  }
+  if (!was.words.has('autoincrement') && object.words.has('autoincrement')) {
+    return {
+      why: `it adds AUTOINCREMENT to ${written}, so the older release would get other ids`,
+      fix: ANYWAY,
+    };
+  }
+  if (differs(conflictClauses)) {
+    return { why: `it changes an ON CONFLICT clause of ${written}`, fix: ANYWAY };
+  }
+  if (deferredKeys(object) < deferredKeys(was)) {
+    const why = `it no longer defers a foreign key of ${written}, so the older release's transactions may fail halfway`;
+    return { why, fix: ANYWAY };
+  }
+  const order = [...now.columns.keys()].filter((column) => old.columns.has(column));
+  if (String(order) !== String([...old.columns.keys()])) {
+    const why = `it changes the order of the columns of ${written}, so an INSERT without a column list would mix them up`;
+    return { why, fix: `keep the order, or, ${ANYWAY}` };
+  }
+  const dependent =
+    isRenumbered(name, change) &&
+    change.before.objects.find(({ storage, type, words }) => {
+      if (storage !== 'virtual' && type !== 'view' && type !== 'trigger') return false;
+      return (
+        words.has(name) && (storage === 'virtual' || ROWID_NAMES.some((word) => words.has(word)))
+      );
+    });
+  if (!dependent) return undefined;
+  return {
+    why: `it gives the rows of ${written} new rowids, which ${dependent.written} may rely on`,
+  };
+}
+
+/** Returns each column or constraint that has an ON CONFLICT clause. No pragma describes them. */
+function conflictClauses(definition: readonly Word[]): string[] {
+  const parts = partsIn(definition, find(definition, ['(']));
+  return parts
+    .filter((part) => find(part, ['on', 'conflict']) >= 0)
+    .map(spelling)
+    .sort();
+}
+
+/** Counts the foreign keys of a table that are checked at COMMIT. No pragma describes that. */
+function deferredKeys({ definition }: SchemaObject): number {
+  return wordsOf(definition).filter((_, at, words) => isAt(words, at, 'initially', 'deferred'))
+    .length;
+}
+
+function changedColumn(
+  { object, old }: ChangedTable,
+  name: string,
+  column: Column,
+): Objection | undefined {
+  const { written, formula, type } = column;
+  const label = `${object.written}.${written}`;
+  const was = old.columns.get(name);
+  if (was === undefined) {
+    const words = wordsOf(column.definition);
+    const isTyped = old.isStrict && type !== 'any';
+    const mayRefuse =
+      formula && (column.isNotNull || isTyped || mayFail(words.slice(find(words, ['as', '(']))));
+    const why = `the generated column ${label} may reject values that the older release writes`;
+    return mayRefuse ? { why, fix: ANYWAY } : undefined;
+  }
+  if (representation(was.type, old) !== representation(type, old)) {
+    const fix = changeLine(
+      object.written,
+      written,
+      `NEW_NAME ${type} set NEW_NAME = VALUE, ${written} = VALUE`,
+    );
+    return {
+      why: `it changes the type of ${label} from ${was.type || 'none'} to ${type || 'none'}`,
+      fix,
+    };
+  }
+  if (collationOf(was) !== collationOf(column)) {
+    return { why: `it changes the collation of ${label}`, fix: ANYWAY };
+  }
+  if (was.formula?.spelling === formula?.spelling) return undefined;
+  return { why: `it changes how ${label} is computed`, fix: ANYWAY };
+}
+
+/**
+ * Returns what decides how the values of a declared type are stored and read: its affinity
+ * (https://www.sqlite.org/datatype3.html), of which INTEGER and NUMERIC store alike. Clients convert times and booleans.
+ */
+function representation(type: string, { isStrict }: Table): string {
+  if (isStrict) return type === 'int' ? 'integer' : type;
+  const converted = /^(?:date|time|bool)/.exec(type)?.[0] ?? '';
+  if (type.includes('int')) return `numeric ${converted}`;
+  if (/char|clob|text/.test(type)) return 'text';
+  if (type === '' || type.includes('blob')) return 'blob';
+  return /real|floa|doub/.test(type) ? 'real' : `numeric ${converted}`;
+}
+
+function collationOf({ definition }: Column): string {
+  const words = wordsOf(definition);
+  const at = findOutside(words, ['collate'], 1);
+  return at < 0 ? 'binary' : foldCase(words[at + 1].written);
+}
+
+function changedObject(
+  object: SchemaObject,
+  { before, after }: SchemaChange,
+): Objection | undefined {
+  const { type, written, table, writtenTable, storage } = object;
+  const old = before.find(object);
+  if (storage === 'table' || storage === 'shadow') return undefined;
+  if (old !== undefined && isSameDefinition(old, object)) return undefined;
+  if (old !== undefined && type !== 'index') {
+    return {
+      why: `it changes the ${type} ${written}, which the older release may rely on`,
+      fix: ANYWAY,
+    };
+  }
+  const isOnOld = before.userTables.has(table) || before.find({ type: 'view', name: table });
+  const isFiredByKey =
+    type === 'trigger' &&
+    !isOnOld &&
+    after.foreignKeys.some((key) => key.child === table && followsParent(key));
+  if (isFiredByKey && [...object.words].some((word) => before.userTables.has(word))) {
+    const why = `the trigger ${written} uses an old table, and a foreign key may fire it when older code writes`;
+    return { why, fix: ANYWAY };
+  }
+  if (!isOnOld || type === 'table' || type === 'view') return undefined;
+  if (type === 'trigger') {
+    return {
+      why: `the new trigger fires when older code writes to ${writtenTable}`,
+      fix: `if older code keeps working with the trigger ${written}, add -- quorate: kind=expand`,
+    };
+  }
+  const words = indexedWords(object);
+  const isKnown = (other: SchemaObject): boolean =>
+    other.type === 'index' &&
+    other.table === table &&
+    spelling(indexedWords(other)) === spelling(words);
+  if (!mayFail(words) || before.objects.some(isKnown)) return undefined;
+  const why = `the expression of the index ${written} may fail for values that older code writes to ${writtenTable}`;
+  return { why, fix: ANYWAY };
+}
+
+/** Whether an expression may fail for some values, as JSON functions do. */
+function mayFail(expression: readonly Word[]): boolean {
+  return expression.some(
+    ({ kind, text }, at) =>
+      text.startsWith('->') ||
+      isAt(expression, at, '-', '>') ||
+      (kind === 'word' && FAILING_OPERATORS.has(text)) ||
+      ((kind === 'word' || kind === 'quoted') &&
+        isAt(expression, at + 1, '(') &&
+        !NEVER_FAILING.has(text)),
+  );
+}
