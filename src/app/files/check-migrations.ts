@@ -4,9 +4,8 @@ import { withEngine } from '../../host/index.ts';
 import {
   dryRunRequest,
   type LintFinding,
-  lintMigrations,
   type Migrations,
-  withReplayFindings,
+  replayFindings,
 } from '../../migrations/index.ts';
 
 /**
@@ -20,8 +19,7 @@ export function checkWithoutCluster(
   return withEngine((engine) => {
     const requests = lists.map((list) => dryRunRequest(list, 'without rows'));
     return replay(engine, systemClock, requests).flatMap((tried, i) => {
-      const linted = lintMigrations(lists[i], { only: only[i] });
-      return withReplayFindings(linted, lists[i], tried, only[i]);
+      return replayFindings(lists[i], tried, only[i]);
     });
   });
 }

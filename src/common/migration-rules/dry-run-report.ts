@@ -14,6 +14,16 @@ export interface DryRunReport {
   readonly bytesPerMs: number;
 }
 
+/** What lint needs to know of a table, and cannot read in the SQL of one migration. Names are in lower case. */
+export interface TableFacts {
+  readonly name: string;
+  readonly hasTrigger: boolean;
+  /** The other tables whose rows are deleted or updated when a row of this one is deleted. */
+  readonly dependents: readonly string[];
+  /** The indexes and triggers that are gone after the migration, although it does not name them. */
+  readonly lost: readonly string[];
+}
+
 export interface MigrationDryRun {
   readonly name: string;
   readonly kind: string;
@@ -26,6 +36,8 @@ export interface MigrationDryRun {
   readonly fix?: string | undefined;
   /** How a migration that needs no pause still affects older code. */
   readonly cautions?: readonly string[] | undefined;
+  /** The tables that the migration names, and that existed before it. Earlier versions of Quorate do not say. */
+  readonly tables?: readonly TableFacts[] | undefined;
   /** The statement that failed. */
   readonly statement?: string | undefined;
   /** Duration of the migration on the node that did the dry run. */

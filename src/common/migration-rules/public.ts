@@ -3,7 +3,8 @@
 export type {
   DryRunReport,
   MigrationDryRun,
-  RowChange as RowCountChange,
+  RowChange,
+  TableFacts as RowCountChange,
 } from './dry-run-report.ts';
 export {
   type Base,

@@ -41,12 +41,6 @@ interface CreatedObject {
 
 export type ChangeOf<K extends Change['kind']> = Extract<Change, { readonly kind: K }>;
 
-/** A table that a foreign key refers to. `acts`: deleting its rows deletes or updates the referencing rows. */
-export interface Parent {
-  table: string;
-  readonly acts: boolean;
-}
-
 const ENDS_OF_SET = 'where from returning'.split(' ');
 const OTHER: Change = { kind: 'other' };
 
@@ -116,20 +110,6 @@ function creation(words: readonly Word[]): Change {
 /** Returns the first word of each item in the parenthesized list at `at`, such as the columns of an index. */
 export function namesIn(words: readonly Word[], at: number): string[] {
   return partsIn(words, at).map(([first]) => first?.text ?? '');
-}
-
-/** Returns the tables that the definition of a table or column refers to. */
-export function parentsIn(words: readonly Word[]): Parent[] {
-  const parents: Parent[] = [];
-  for (let at = find(words, ['references']); at >= 0; ) {
-    const next = find(words, ['references'], at + 1);
-    const clause = words.slice(at, next < 0 ? words.length : next);
-    const action = find(clause, ['on', 'delete']);
-    const acts = isAt(clause, action + 2, 'cascade') || isAt(clause, action + 2, 'set');
-    parents.push({ table: nameAt(words, at + 1).name, acts: action >= 0 && acts });
-    at = next;
-  }
-  return parents;
 }
 
 /** https://www.sqlite.org/lang_altertable.html */

@@ -7,7 +7,7 @@ import {
 import { bareText } from '../../common/sql/index.ts';
 import type { Migrations } from '../define.ts';
 import { finding, type LintCode, type LintFinding } from '../lint/finding.ts';
-import { countsAsBreaking } from '../lint/lint.ts';
+import { countsAsBreaking, lintTried } from '../lint/lint.ts';
 import { placedStatements } from '../lint/statement-lines.ts';
 
 /** A migration that writes more than this many pages (16 MiB) in one transaction gets a warning. */
@@ -59,15 +59,15 @@ export function verdictFindings(migrations: Migrations, tried: MigrationDryRun):
 }
 
 /**
- * Adds to lint's findings those of a replay, which has applied the list to an empty database. `only` are the migrations
+ * Returns lint's findings and those of a replay, which has applied the list to an empty database. `only` are the migrations
  * to report; undefined = all. A failure is always reported, because nothing after it could be checked.
  */
-export function withReplayFindings(
-  linted: readonly LintFinding[],
+export function replayFindings(
   migrations: Migrations,
   tried: readonly MigrationDryRun[],
   only: ReadonlySet<string> | undefined,
 ): LintFinding[] {
+  const linted = lintTried(migrations, tried, only);
   const names = migrations.program.manifest.entries.map(({ name }) => name);
   const isExplained = (name: string): boolean =>
     linted.some(({ migration, level }) => migration === name && level === 'error');
@@ -83,7 +83,7 @@ export function withReplayFindings(
   return [...linted, ...found, ...notReplayed(migrations, tried)].sort((a, b) => at(a) - at(b));
 }
 
-function failureFinding(
+export function failureFinding(
   migrations: Migrations,
   { name, code, message, statement }: MigrationDryRun,
   level: LintFinding['level'],

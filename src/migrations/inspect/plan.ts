@@ -14,10 +14,10 @@ import type {
 } from '../../common/migration-rules/public.ts';
 import type { Migrations } from '../define.ts';
 import { finding, type LintFinding } from '../lint/finding.ts';
-import { lintMigrations } from '../lint/lint.ts';
+import { lintMigrations, lintTried } from '../lint/lint.ts';
 import { historyOf } from '../recorded.ts';
 import { optionsOf, SchemaClient, workOf } from '../schema-client.ts';
-import { dryRunFindings, verdictFindings } from './dry-run-findings.ts';
+import { dryRunFindings, failureFinding, verdictFindings } from './dry-run-findings.ts';
 import { knownEntries, missingEntries } from './goal.ts';
 import { type Precheck, runPrechecks } from './prechecks.ts';
 import { readTables, type TablesAndPresence } from './status.ts';
@@ -133,8 +133,7 @@ async function plansOf(
     const rehearsal =
       dryRun && (await dryRunOf(database, each, { ...dryRun, timeoutMs }, statements));
     const missing = missingEntries(each, answer);
-    const isJudged =
-      missing.some(({ auto }) => auto) && (sight === undefined || sight.presence.judges);
+    const isJudged = missing.length > 0 && (sight === undefined || sight.presence.judges);
     const tried = rehearsal?.migrations ?? (isJudged ? await verdictsOf(database, each, call) : []);
     const names = missing.map(({ name }) => name);
     const anywhere: CallOptions = { readFrom: 'any', ...call, timeoutMs };
@@ -154,8 +153,12 @@ async function verdictsOf(
   const report = await requestDryRun(database, request, { ...call, readFrom: 'leader' }).catch(
     ignore('REHEARSAL_BUSY', 'REHEARSAL_TOO_LARGE'),
   );
-  // A migration may fail for lack of rows, which says nothing about the real database.
-  return report?.migrations.filter(({ outcome }) => outcome === 'applied') ?? [];
+  // A migration may fail for lack of rows, which says nothing about the real database. A dangling object does.
+  return (
+    report?.migrations.filter(
+      ({ outcome, code }) => outcome === 'applied' || code === 'DANGLING_OBJECT',
+    ) ?? []
+  );
 }
 
 async function simulateRegistration(
@@ -224,12 +227,14 @@ function planOf(
     ...[...waits, ...stops].map(({ migration }) => migration),
     ...tried.filter(({ broken = [] }) => broken.length > 0).map(({ name }) => name),
   ].some((name) => isNeeded(migrations, name));
+  const failed = tried.filter(({ outcome }) => outcome === 'failed');
   const findings = [
-    ...lintMigrations(migrations, { only: new Set(missing.map(({ name }) => name)) }),
+    ...lintTried(migrations, tried, new Set(missing.map(({ name }) => name))),
     ...tried.flatMap((each) => verdictFindings(migrations, each)),
-    ...(rehearsal === undefined ? [] : dryRunFindings(rehearsal)),
+    ...(rehearsal === undefined
+      ? failed.map((each) => failureFinding(migrations, each, 'error'))
+      : dryRunFindings(rehearsal)),
   ];
-  const failed = tried.some(({ outcome }) => outcome === 'failed');
   return {
     namespace,
     verdict: !canServe && inTheWay ? 'waits' : 'fine',
@@ -242,7 +247,7 @@ function planOf(
     findings,
     checks,
     rehearsal,
-    ok: !failed && findings.every(({ level }) => level !== 'error'),
+    ok: failed.length === 0 && findings.every(({ level }) => level !== 'error'),
   };
 }
 

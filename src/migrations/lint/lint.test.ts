@@ -24,23 +24,6 @@ describe('statements that destroy data', () => {
     expect(codes(sql, 'contract')).toEqual([`${code} warn`]);
     expect(codes(sql, 'breaking')).toEqual([`${code} warn`]);
   });
-
-  it('D4: what disappears with a dropped table', () => {
-    const parent = 'create table p(id integer primary key);';
-    const child = 'create table c(p integer references p(id) on delete cascade, q references r);';
-    const of = (drop: string) => {
-      const entries = [
-        sqlMigration('0001_make', parent + child, { kind: 'expand' }),
-        sqlMigration('0002_drop', drop, { kind: 'contract' }),
-      ];
-      return lintMigrations(defineMigrations({ entries })).map(({ code, level }) => code + level);
-    };
-    expect(of('drop table p')).toEqual(['D1warn', 'V1error']);
-    expect(of('drop table p; create table p(id)').toSorted()).toEqual(['D1warn', 'D4error']);
-    expect(of('drop table c; drop table p')).toEqual(['D1warn', 'D1warn']);
-    expect(of('create table n(id); drop table p; alter table n rename to p')).toEqual(['D1warn']);
-    expect(of('drop table r')).toEqual(['D1warn', 'V1error']);
-  });
 });
 
 describe('statements that break older code', () => {
@@ -155,103 +138,6 @@ describe('harmless migrations have no findings', () => {
       codeMigration('0003_c', { revision: 1, kind: 'breaking', run: () => Promise.resolve() }),
     ];
     expect(lintMigrations(defineMigrations({ entries }))).toEqual([]);
-  });
-});
-
-it('a backfill misses rows that older code inserts, unless a trigger fills them', () => {
-  const fill = batchMigration('0002_f', {
-    table: 't',
-    key: 'id',
-    rows: 10,
-    run: 'update t set b = a where id > :after and id <= :upto and b is null',
-  });
-  const codes = (sql: string) => {
-    const entries = [sqlMigration('0001_b', sql, { kind: 'expand' }), fill];
-    return lintMigrations(defineMigrations({ entries })).map(({ code }) => code);
-  };
-  const column = 'alter table t add column b';
-  expect(codes(column)).toEqual(['D5']);
-  const trigger = 'create trigger t_b after insert on t begin update t set b = a; end';
-  expect(codes(`${column}; ${trigger}`)).toEqual([]);
-});
-
-/** Returns the findings of successive migrations, as 'code table line'. */
-function history(...texts: readonly string[]): string[] {
-  const entries = texts.map((sql, i) => sqlMigration(`${i + 1}_x`, sql, { kind: 'breaking' }));
-  const found = lintMigrations(defineMigrations({ entries }));
-  return found.map(({ code, table, line }) => `${code} ${table} ${line}`);
-}
-
-describe('the effect of earlier migrations', () => {
-  const made =
-    'create table t(a); create index i on t(a); create trigger g after insert on t begin select 1; end;';
-
-  it.each([
-    [
-      'a table that is made anew with its rows and indexes',
-      'create table n(a);\ninsert into n select a from t;\ndrop table t;\nalter table n rename to t;\ncreate index i on t(a);\ncreate trigger g after insert on t begin select 1; end',
-      [],
-    ],
-    [
-      'with its trigger forgotten',
-      'create table n(a);\ninsert into n select a from t;\ndrop table t;\nalter table n rename to t;\ncreate index i on t(a)',
-      ['D4 t 3'],
-    ],
-    [
-      'without its rows',
-      '-- why\n\ndrop table t;\ncreate table t(a);\ncreate index i on t(a);\ncreate trigger g after insert on t begin select 1; end',
-      ['D1 t 3'],
-    ],
-    [
-      'put aside, and dropped',
-      'alter table t rename to old;\ncreate table t(a);\ninsert into t select a from old;\ndrop table old;\ncreate index i on t(a);\ncreate trigger g after insert on t begin select 1; end',
-      [],
-    ],
-    [
-      'a precaution',
-      'drop table if exists old;\nalter table t rename to old;\nalter table old rename to t',
-      [],
-    ],
-    ['emptied and filled again', 'delete from t;\ninsert into t values (1)', []],
-    ['a new column is filled', 'alter table t add b;\nupdate t set b = 1', []],
-    ['an old one is overwritten', "alter table t add b;\nupdate t set b = 1, a = 'x'", ['D3 t 2']],
-  ])('%s', (_, sql, expected) => expect(history(made, sql)).toEqual(expected));
-
-  it.each([
-    ['create table n(a, b)', ['D4 t 3', 'D4 t 3']],
-    ['create table n(b)', []],
-    ['create table n(a primary key, b)', []],
-    ['create table n(a, b, primary key (a, b))', ['D4 t 3']],
-    ['create table n(a, b, unique (a))', []],
-  ])(
-    'a missing index is reported unless its column is gone, or a key replaces it: %s',
-    (make, expected) => {
-      const anew = `${make};\ninsert into n select * from t;\ndrop table t;\nalter table n rename to t`;
-      const both = ['index', 'unique index'].flatMap((index) =>
-        history(`create table t(a, b); create ${index} i on t(a desc)`, anew),
-      );
-      expect(both).toEqual(expected);
-    },
-  );
-
-  it('a reference to a table that was renamed and then dropped', () => {
-    const parents = 'create table p(id integer primary key); create table c(p references p);';
-    const anew =
-      'alter table p rename to old;\ncreate table p(id integer primary key);\ninsert into p select id from old;\ndrop table old';
-    expect(history(parents, anew)).toEqual(['V1 c 4']);
-    expect(history(parents, `pragma legacy_alter_table = on;\n${anew}`)).toEqual([]);
-  });
-
-  it('legacy_alter_table holds for the whole migration, as it does on the leader', () => {
-    const parents = 'create table p(id integer primary key); create table c(p references p);';
-    const anew =
-      'alter table p rename to old; create table p(id integer primary key); insert into p select id from old; drop table old';
-    expect(history(parents, `${anew}; pragma legacy_alter_table = on`)).toEqual([]);
-  });
-
-  it("mayLoseRows with '*' means all tables, as it does on the leader", () => {
-    const step = sqlMigration('1_x', 'delete from t', { kind: 'breaking', mayLoseRows: ['*'] });
-    expect(lintMigrations(defineMigrations({ entries: [step] }))).toEqual([]);
   });
 });
 

@@ -1,13 +1,14 @@
+import type { MigrationDryRun } from '../../common/migration-rules/index.ts';
 import type { Migrations } from '../define.ts';
 import { compareNumbers, numberOf } from '../numbers.ts';
 import type { Step } from '../steps.ts';
 import { finding, type LintFinding } from './finding.ts';
 import { Review } from './review.ts';
-import { SchemaModel } from './schema-model.ts';
 
 /**
  * Searches the text of migrations for statements that destroy data, break older code or cannot run. It runs no SQL:
- * `quorate migrate check` and `planMigrations` do, and also tell which migrations would wait for older instances.
+ * `quorate migrate check` and `planMigrations` do. They also report what depends on the schema, such as indexes that a
+ * rebuild loses, and which migrations would wait for older instances.
  * `only` restricts the findings to these migrations, such as the pending ones.
  * @example const errors = lintMigrations(migrations).filter(({ level }) => level === 'error');
  */
@@ -15,7 +16,16 @@ export function lintMigrations(
   migrations: Migrations,
   { only }: { readonly only?: ReadonlySet<string> | undefined } = {},
 ): LintFinding[] {
-  const model = new SchemaModel();
+  return lintTried(migrations, [], only);
+}
+
+/** Like `lintMigrations`, but also knows what SQLite has said about the tables of the migrations that were `tried`. */
+export function lintTried(
+  migrations: Migrations,
+  tried: readonly MigrationDryRun[],
+  only: ReadonlySet<string> | undefined,
+): LintFinding[] {
+  const tables = new Map(tried.map((each) => [each.name, each.tables]));
   const findings: LintFinding[] = [];
   const withoutStatedKind: Step[] = [];
   let highest: { readonly name: string; readonly number: readonly bigint[] } | undefined;
@@ -29,12 +39,11 @@ export function lintMigrations(
       if (!late) highest = { name, number };
     }
     if (step === undefined) continue;
-    const found = new Review(step, model).findings();
     // Users can edit neither generated SQL nor the applied files that `lenientUntil` covers.
     if (!told || step.origin?.isMade || step.origin?.isLenient) continue;
     if (step.kind === undefined) withoutStatedKind.push(step);
     if (step.step === 'sql' && isBlankText(step.sql)) findings.push(empty(name));
-    findings.push(...found);
+    findings.push(...new Review(step, tables.get(name)).findings());
   }
   return [...findings, ...withoutKind(withoutStatedKind)];
 }

@@ -18,6 +18,7 @@ import {
   isApplied,
   type ManifestEntry,
   type MigrationDryRun,
+  namesOf,
   olderParticipants,
   parseDryRun,
   pending,
@@ -43,6 +44,7 @@ import { meaningOf, schemaDifference } from './schema-difference.ts';
 import { applyBatch, applyScript, prepare } from './schema-transaction.ts';
 import { SchemaSql } from './sql.ts';
 import { SchemaStore, schemaFingerprint } from './store.ts';
+import { tableFacts } from './table-facts.ts';
 import { TableTracker } from './table-tracker.ts';
 
 /** Assumed replication speed in bytes per millisecond (20 MB/s). The report states this assumption. */
@@ -321,7 +323,10 @@ class OrderedDryRun {
     const program = this.#request.manifest;
     const author = { run: 'rehearsal', by: 'rehearsal', release: '' };
     const request = { ...step, ...author, namespace: store.namespace, manifest: program.digest };
-    const context = { store, program, entry, request, clock, startedMs: clock.wallMs() };
+    const onSchemas = (before: Catalog, after: Catalog): void => {
+      result.tables = tableFacts(before, after, new Set(namesOf(step.batch?.step ?? step.sql)));
+    };
+    const context = { store, program, entry, request, clock, onSchemas, startedMs: clock.wallMs() };
     const { batch } = step;
     this.#written = 0;
     if (batch !== undefined) {

@@ -51,6 +51,8 @@ export interface MigrationContext extends CompatibilityContext {
   readonly older?: OlderStatements | undefined;
   /** Called with what the migration's statements have done, before it is recorded. */
   readonly onEffects?: ((tracker: TableTracker, cautions: readonly string[]) => void) | undefined;
+  /** Called with the schemas before and after the migration's statements. */
+  readonly onSchemas?: ((before: Catalog, after: Catalog) => void) | undefined;
   /** Called after the migration is recorded, in its transaction. */
   readonly afterRecord?: (() => void) | undefined;
 }
@@ -191,6 +193,7 @@ export class SchemaTransaction {
     const after = isDefining ? readCatalog(store.sql, this.#script?.names) : this.#before;
     compatibility.judge(after, request.change !== undefined);
     const { entry, renames, cautions, step } = compatibility;
+    this.context.onSchemas?.(this.#before, after);
     this.context.onEffects?.(this.#tracker, cautions);
     compatibility.attempt(() => this.#checkSafety(after, tableNames));
     if (entry.kind === 'expand') this.#keepCounters(after, tableNames);

@@ -1,0 +1,47 @@
+import type { TableFacts } from '../../../common/migration-rules/index.ts';
+import { namesIn } from '../../../common/sql/index.ts';
+import { type Catalog, indexedWords, type SchemaObject } from './catalog.ts';
+
+const ACTING = ['CASCADE', 'SET NULL', 'SET DEFAULT'];
+
+/** Describes for lint the old tables among `names`, which are the words of a migration. */
+export function tableFacts(
+  before: Catalog,
+  after: Catalog,
+  names: ReadonlySet<string>,
+): TableFacts[] {
+  return [...names]
+    .filter((name) => before.userTables.has(name))
+    .map((name) => {
+      const objects = before.objects.filter(
+        ({ type, table }) => table === name && type !== 'table',
+      );
+      const keys = before.foreignKeys.filter(({ child, parent, onDelete }) => {
+        return parent === name && child !== name && ACTING.includes(onDelete);
+      });
+      return {
+        name,
+        hasTrigger: objects.some(({ type }) => type === 'trigger'),
+        dependents: [...new Set(keys.map(({ child }) => child))],
+        lost: objects.flatMap((each) =>
+          !names.has(each.name) && isMissed(each, after) ? each.name : [],
+        ),
+      };
+    });
+}
+
+/** An index is not missed if one of its columns is gone, or a key serves in its place. */
+function isMissed(object: SchemaObject, after: Catalog): boolean {
+  const table = after.tables.get(object.table);
+  if (table === undefined || after.find(object) !== undefined) return false;
+  if (object.type === 'trigger') return true;
+  const columns = namesIn(indexedWords(object), 0);
+  const serves = (key: readonly string[]): boolean =>
+    columns.every((column, i) => key[i] === column) &&
+    (!object.words.has('unique') || key.length === columns.length);
+  const keys = [
+    table.primaryKey,
+    ...table.keys.flatMap((key) => (key.isPlain ? [key.columns] : [])),
+  ];
+  return columns.every((column) => table.columns.has(column)) && !keys.some(serves);
+}
