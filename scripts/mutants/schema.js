@@ -85,8 +85,8 @@ export const schema = [
     patches: [
       [
         'core/machine/migration/compatibility.ts',
-        'return schemaObjection(change);',
-        'return [schemaObjection(change)][1];',
+        'yield this.#schemaObjection(after, step);',
+        'this.#schemaObjection(after, step);',
       ],
     ],
   },

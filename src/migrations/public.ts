@@ -8,6 +8,7 @@ export type {
   MigrationKind,
   RowCountChange,
   SentStatement,
+  TableFacts,
   TaskScope,
 } from '../common/migration-rules/public.ts';
 export { changeColumns } from './change-columns.ts';

@@ -3,8 +3,8 @@
 export type {
   DryRunReport,
   MigrationDryRun,
-  RowChange,
-  TableFacts as RowCountChange,
+  RowChange as RowCountChange,
+  TableFacts,
 } from './dry-run-report.ts';
 export {
   type Base,

@@ -1,4 +1,4 @@
-import type { MigrationDryRun } from '../../common/migration-rules/index.ts';
+import type { MigrationDryRun } from '../../common/migration-rules/public.ts';
 import type { Migrations } from '../define.ts';
 import { compareNumbers, numberOf } from '../numbers.ts';
 import type { Step } from '../steps.ts';

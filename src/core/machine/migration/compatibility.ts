@@ -154,12 +154,12 @@ export class Compatibility {
   }
 
   /** Returns the statements of older releases that the migration breaks. Call this after `judge`. */
-  brokenStatements(sent: readonly SentStatement[], isWithoutRows = false): BrokenStatement[] {
+  brokenStatements(sent: readonly SentStatement[]): BrokenStatement[] {
     if (this.step === undefined) return [];
     const { store } = this.#context;
     const tolerance = {
       errors: this.#rows ? 'keys' : 'none',
-      rows: isWithoutRows ? undefined : store.sql,
+      rows: store.sql,
     } as const;
     return [...new Set(sent.map(({ declaration }) => declaration))].flatMap((id) => {
       const own = sent.filter(({ declaration }) => declaration === id);

@@ -36,6 +36,7 @@ import {
   SlotArena,
   SpilledPages,
 } from '../../pages/index.ts';
+import type { Catalog } from './catalog.ts';
 import type { LockOut } from './compatibility.ts';
 import { type Measured, measuring, rowChanges } from './dry-run-measures.ts';
 import { repeat } from './repeat.ts';

@@ -19,7 +19,7 @@ export function judgeWithoutRows(
   script: SchemaScript,
   isVerdict: (error: unknown) => boolean,
 ): void {
-  const { store, request, older } = context;
+  const { store, request } = context;
   const { connection } = store.sql;
   const definitions = readDefinitions(store.sql);
   const exists = (name: string): boolean =>
@@ -32,7 +32,6 @@ export function judgeWithoutRows(
       ...context,
       store: new SchemaStore(sql, store.namespace),
       request: { ...request, before: [], after: [] },
-      older: older && { ...older, isWithoutRows: true },
       beforeLockOut(lockOut: LockOut) {
         if (!lockOut.isUndecided) context.beforeLockOut?.(lockOut);
       },

@@ -59,8 +59,6 @@ export interface MigrationContext extends CompatibilityContext {
 
 export interface OlderStatements {
   readonly statements: readonly SentStatement[];
-  /** True if the migration runs on a copy of the schema, in which a missing row says nothing. */
-  readonly isWithoutRows?: boolean;
   /** Called with the older instances' statements that the migration would break. Throwing aborts the migration. */
   onBroken(broken: readonly BrokenStatement[]): void;
 }
@@ -200,7 +198,7 @@ export class SchemaTransaction {
     if (isDefining) keepChangesExact(store, entry.name);
     runChecks(store.sql, request.after, 'after');
     compatibility.lockOutLostNames();
-    const broken = compatibility.brokenStatements(older?.statements ?? [], older?.isWithoutRows);
+    const broken = compatibility.brokenStatements(older?.statements ?? []);
     if (broken.length > 0) older?.onBroken(broken);
     const recorded = {
       startedMs,
