@@ -39,12 +39,20 @@ export function judgeWithoutRows(
     };
     sql.transaction(() => applyScript(copy, script), false);
   };
-  const progress = (mayNest: boolean): boolean =>
-    connection.file.hooks.progress?.(mayNest) === true;
+  const pages = scratchPages(connection);
+  let isTooLarge = false;
+  const progress = (mayNest: boolean): boolean => {
+    isTooLarge ||= pages.memory.ownPages > PAGES_MAX;
+    return isTooLarge || connection.file.hooks.progress?.(mayNest) === true;
+  };
   try {
-    withScratch(connection, scratchPages(connection, PAGES_MAX), apply, { progress });
+    withScratch(connection, pages, apply, { progress });
   } catch (error) {
-    if (!(error instanceof QuorateError) || isVerdict(error) || error.rawCode === SQLITE.INTERRUPT)
+    if (
+      !(error instanceof QuorateError) ||
+      isVerdict(error) ||
+      (error.rawCode === SQLITE.INTERRUPT && !isTooLarge)
+    )
       throw error;
   }
 }

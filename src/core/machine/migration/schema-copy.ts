@@ -29,8 +29,8 @@ export function copySchema(from: SchemaSql, to: SchemaSql): void {
 }
 
 /** Returns the pages of a new, empty database in memory. `host` is any connection of the thread's engine. */
-export function scratchPages(host: Connection, pagesMax?: number): ForkStore {
-  return new ForkStore(host.source.memory, pagesMax);
+export function scratchPages(host: Connection): ForkStore {
+  return new ForkStore(host.source.memory);
 }
 
 /** Runs `work` on a connection of its own to a database from `scratchPages`. */
