@@ -26,6 +26,7 @@ export interface SharedReplica {
   readonly sqlite: SqliteSettings;
   readonly files: DirectoryOptions;
   readonly engineBytes: number;
+  readonly connectionBytes: number;
 }
 
 /** Runs short queries under the node's read lease, on a thread that cannot wait for messages. */
@@ -36,7 +37,7 @@ export class LeasedReader {
   readonly #paths = new FastPaths();
   readonly #applied = () => logIndex(this.#freshness.read().applied);
 
-  constructor({ directoryPort, freshness, sqlite, files, engineBytes }: SharedReplica) {
+  constructor({ directoryPort, freshness, sqlite, files, ...memory }: SharedReplica) {
     const messages = new ThreadPort<never, DirectoryMessage>(directoryPort);
     const directory = new SharedDirectory(messages, new PageFileReader(files).read);
     directoryPort.unref();
@@ -47,7 +48,7 @@ export class LeasedReader {
       directory: () => directory,
       // The timer that releases a pin must not keep a finished program alive.
       clock: backgroundClock,
-      engineBytes,
+      ...memory,
     });
     this.#reader = new ShortReader(this.#forks);
   }

@@ -17,6 +17,7 @@ import type { SharedReplica } from '../in-process/leased-reader.ts';
 import { NodePages, type NodePagesOptions } from '../in-process/pages.ts';
 import { SharedFreshness } from '../in-process/shared-freshness.ts';
 import type { LogSink } from '../options.ts';
+import { SHARE } from '../threads/page-memory.ts';
 import { openPipe } from '../threads/pipe.ts';
 import type {
   ConsensusCalls,
@@ -50,6 +51,7 @@ export function handleOf(
     ...engineOptions(sqlite),
     module: () => sqlite.module,
     engineBytes: options.limits.engineBytes,
+    connectionBytes: options.memoryBytes * SHARE.connections,
     ask: server.confirm,
     network,
   };
@@ -85,6 +87,7 @@ export async function startThreaded(
       sqlite,
       files: { dir: options.dir, encryptionKey: options.encryptionKey },
       engineBytes: options.limits.engineBytes,
+      connectionBytes: options.memoryBytes * SHARE.connections,
     });
   }
   let pageFile: PageFileReader | undefined;

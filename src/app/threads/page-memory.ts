@@ -6,8 +6,13 @@ import type { StartOptions } from '../options.ts';
 /** Minimum memory for database pages. With less, even a modest database would constantly be read from the disk. */
 export const PAGE_MEMORY_MIN = 32 * 1024 * 1024;
 
-/** Limits for SQLite's page caches and for buffers awaiting garbage collection, as fractions of `memoryBytes`. */
-export const SHARE = { writerCaches: 1 / 4, readerCaches: 1 / 8, garbage: 1 / 16 } as const;
+/** Limits for SQLite's caches, each pool of connections, and buffers awaiting garbage collection, as shares of `memoryBytes`. */
+export const SHARE = {
+  writerCaches: 1 / 4,
+  readerCaches: 1 / 8,
+  connections: 1 / 4,
+  garbage: 1 / 16,
+} as const;
 
 /** The options of a node whose defaults depend on its memory, with those defaults filled in. */
 export interface Resources {

@@ -10,6 +10,7 @@ import {
 import { ForkStore, type Pin } from '../../pages/index.ts';
 import { Fences } from '../fence/schema-fence.ts';
 import type { RequestFailure } from '../messages.ts';
+import { IdleConnections } from '../statement/idle-connections.ts';
 import { START_READ } from '../statement/run.ts';
 import type { ReadableStore, ReaderDirectory } from '../store-directory.ts';
 import type { DirectRun } from './direct-run.ts';
@@ -17,8 +18,10 @@ import { RunModeCache } from './run-mode.ts';
 
 /** Page cache of one connection, in pages. */
 const CACHE_PAGES = 512;
-/** Maximum number of idle connections that are kept. */
-const IDLE_MAX = 256;
+/** Least memory for a pool's connections: enough for about 250 databases of 20 tables. */
+const CONNECTION_BYTES_MIN = 16 * 1024 * 1024;
+/** Their greatest share of `engineBytes`, so that idle connections alone do not get the instance replaced. */
+const ENGINE_SHARE_MAX = 0.6;
 
 /** An SQLITE_LIMIT_* and its value. */
 export type EngineLimit = readonly [id: number, value: number];
@@ -32,6 +35,8 @@ export interface ReadEnvironment
   readonly module: () => WebAssembly.Module;
   /** If SQLite uses more memory than this, in bytes, its instance is replaced between reads (S8). */
   readonly engineBytes: number;
+  /** Idle connections are closed while all connections together use more memory than this, in bytes. */
+  readonly connectionBytes?: number;
   readonly clock: Clock;
 }
 
@@ -65,9 +70,9 @@ export interface ForkConnection {
 export class ForkConnectionPool {
   readonly options: ForksOptions;
   readonly #fences = new Fences();
+  readonly #connectionBytes: number;
   #engine: Engine | undefined;
-  /** Idle connections, the most recently used last. */
-  #idle: ForkConnection[] = [];
+  readonly #idle = new IdleConnections<ForkConnection>();
   readonly #busy = new Set<ForkConnection>();
   /** True once a damaged page was read. Later transactions then run on the SQL thread, which stops the node. */
   isDamaged = false;
@@ -76,6 +81,8 @@ export class ForkConnectionPool {
 
   constructor(options: ForksOptions) {
     this.options = options;
+    const wanted = Math.max(options.connectionBytes ?? 0, CONNECTION_BYTES_MIN);
+    this.#connectionBytes = Math.min(wanted, options.engineBytes * ENGINE_SHARE_MAX);
   }
 
   get busy(): number {
@@ -151,14 +158,9 @@ export class ForkConnectionPool {
   ): ForkConnection {
     if (this.#isInterrupted) this.abandon();
     // Reuse a connection only within one leadership period: two leaders' schemas may have the same cookie (M3).
-    const at = this.#idle.findLastIndex(
-      (pooled) =>
-        pooled.source === source &&
-        pooled.epoch === epoch &&
-        !pooled.connection.closed &&
-        pooled.connection.names.suits(naming),
-    );
-    const pooled = at < 0 ? this.#open(database, source, epoch) : this.#idle.splice(at, 1)[0];
+    const suits = ({ connection, epoch: own }: ForkConnection): boolean =>
+      own === epoch && !connection.closed && connection.names.suits(naming);
+    const pooled = this.#idle.take(source, suits) ?? this.#open(database, source, epoch);
     if (naming.schemaKey === '') pooled.connection.names.use(STORED_NAMES);
     this.#busy.add(pooled);
     return pooled;
@@ -199,9 +201,9 @@ export class ForkConnectionPool {
     this.#busy.delete(pooled);
     unpin(pooled);
     if (!isUsable) return;
-    if (connection.isReusable) this.#idle.push(pooled);
+    if (connection.isReusable) this.#idle.add(pooled.source, pooled);
     else connection.close();
-    if (this.#idle.length > IDLE_MAX) this.#idle.shift()?.connection.close();
+    this.#idle.closeWhile(() => pooled.engine.usedBytes > this.#connectionBytes);
     const isLarge = (this.#engine?.memory.buffer.byteLength ?? 0) > this.options.engineBytes;
     if (isLarge && this.#busy.size === 0) this.#closeEngine();
   }
@@ -213,12 +215,12 @@ export class ForkConnectionPool {
     this.#busy.clear();
     this.#engine?.abandon();
     this.#engine = undefined;
-    this.#idle = [];
+    this.#idle.clear();
     this.#isInterrupted = false;
   }
 
   #closeEngine(): void {
-    this.#idle = [];
+    this.#idle.clear();
     this.#engine?.closeAll();
     this.#engine = undefined;
   }
