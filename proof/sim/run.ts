@@ -66,12 +66,14 @@ interface RunningClient {
   readonly client: Client;
   readonly done: Promise<void>;
   readonly connection: ClusterClient;
+  readonly handles: readonly Database[];
 }
 
+/** Ends the operations. The connections stay open for listeners, which are checked once the cluster is healthy. */
 async function endClients(clients: readonly RunningClient[]): Promise<void> {
   for (const { client } of clients) client.stop();
   await Promise.all(clients.map(({ done }) => done));
-  await Promise.all(clients.map(({ connection }) => connection.close()));
+  await Promise.all(clients.flatMap(({ handles }) => handles.map((handle) => handle.close())));
 }
 
 /**
@@ -171,7 +173,8 @@ class Run {
     const proof = (): Promise<void> =>
       world.drive(this.#prove(database), LIVENESS_MS * 4, 'the cluster to serve and agree');
     await (beyondAtlas === undefined ? proof() : beyondAtlas.unlessDead(proof));
-    await world.drive(admin.close(), LIVENESS_MS, 'the client to close');
+    const closed = [admin.close(), ...clients.map(({ connection }) => connection.close())];
+    await world.drive(Promise.all(closed), LIVENESS_MS, 'the clients to close');
     const moves = this.#secondCluster?.changes ?? 0;
     const trials = profile.trial === undefined ? 0 : 1;
     return this.#report(faults.count + churn.changes + oldDisks.count + moves + trials);
@@ -222,10 +225,12 @@ class Run {
         this.#world.stream(`place of ${host}`).uint32() % 2 === 0
           ? this.#world.client(host)
           : this.#world.program(host, () => this.#areFaultsOver);
+      const database = this.#database(connection, number);
+      const pipelined = connection.database(DATABASE, { pipelined: true });
       const client = new Client({
-        database: this.#database(connection, number),
+        database,
         mix: this.#options.workload ?? this.#world.mix,
-        pipelined: connection.database(DATABASE, { pipelined: true }),
+        pipelined,
         random: this.#world.stream(`client ${number}`),
         clock: this.#world.scheduler,
         number,
@@ -236,7 +241,7 @@ class Run {
       const done = client.run().catch((error: unknown) => {
         this.#world.fail(error);
       });
-      return { client, done, connection };
+      return { client, done, connection, handles: [database, pipelined] };
     });
   }
 

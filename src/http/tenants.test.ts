@@ -82,6 +82,22 @@ test('greedy tokens leave streams for others, and lose theirs when they are revo
   for (const stream of again) await stream.text();
 });
 
+test("a tenant's listener hears nothing of other databases", async () => {
+  const [own, other] = [await newTenant(), await newTenant()];
+  const url = `${port.url}/${other.name}/quorate/changes`;
+  expect((await fetch(url, { headers: bearer(own.token) })).status).toBe(403);
+  const { body } = await own.listen();
+  await other.run('create table secret (a)');
+  await own.run('insert into t values (1)');
+  let text = '';
+  for await (const part of body ?? []) {
+    text += Buffer.from(part).toString();
+    if (text.includes('"t"')) break;
+  }
+  expect(text.match(/^data: .*/gm)).toEqual([expect.stringContaining('"t"')]);
+  expect(text).not.toContain('secret');
+});
+
 test('a token has a share of the connections', async () => {
   const [greedy, other] = [await newTenant(), await newTenant()];
   const open = [];

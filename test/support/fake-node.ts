@@ -242,6 +242,9 @@ export class FakeNode implements NodeServices {
   async cancel(): Promise<boolean> {
     return false;
   }
+  watch(): () => void {
+    return () => undefined;
+  }
   async scrub(): Promise<string> {
     return '';
   }

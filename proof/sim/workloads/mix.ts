@@ -19,6 +19,7 @@ import { Elements } from './elements.ts';
 import { Foreign } from './foreign.ts';
 import { Gauges } from './gauges.ts';
 import { Ledger } from './ledger.ts';
+import { Listeners } from './listeners.ts';
 import { Lists } from './lists.ts';
 import { Pipelines } from './pipelines.ts';
 import { Registers } from './registers.ts';
@@ -69,6 +70,7 @@ export class Mix {
       [new Aborts(), [0, 0, 0.2]],
       // It would cancel the statements of the others, which do not expect that: `--only cancellations`.
       [new Cancellations(), [0]],
+      [new Listeners(), [0, 0.1]],
     ];
     this.#drift = drift;
     this.workloads = weighted.map(([workload]) => workload);

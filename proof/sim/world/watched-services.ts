@@ -30,6 +30,7 @@ export function watchedServices(node: NodeServices, arrives: Arrival): NodeServi
     isLeader: () => node.isLeader(),
     openSession: (options) => watchedSession(node.openSession(options), arrives),
     execute: (request, sink) => node.execute(request, watchedSink(request, sink, arrives)),
+    watch: (after, sink) => node.watch(after, sink),
     readIndex: (timeoutMs) => node.readIndex(timeoutMs),
     confirmVoter: (question) => node.confirmVoter(question),
     add: (id, address) => node.add(id, address),

@@ -1,27 +1,34 @@
-import { type Deadlines, logIndex } from '../../common/base/index.ts';
+import {
+  ChangedDatabases,
+  type DatabaseChanges,
+  type Deadlines,
+  withResolvers,
+} from '../../common/base/index.ts';
 import { Call, pause } from '../call.ts';
 import { closedError } from '../call-errors.ts';
-import type { Dispatcher } from '../links/dispatcher.ts';
-import type { RunRequest } from '../links/link.ts';
-import { INTEGER_READERS } from '../rows/results.ts';
-import { withoutParameters } from '../rows/values.ts';
+import type { Dispatcher, Task } from '../links/dispatcher.ts';
+import type { Endpoint } from '../links/link.ts';
+import { pollOlderNode } from './poll-up-to-86e31e1d.ts';
 
-/** Minimum pause in ms between two polls for new log entries. Also paces polls of older nodes, which answer at once. */
+/** Pause in ms between an answer and the next request, so that the writes of a busy cluster are reported together. */
 const PACE_MS = 50;
 const CALL_MS = 30_000;
-const LIMIT_MS = 60_000;
+const ANY_REPLICA: Task = { write: false, readFrom: undefined };
 
 /**
- * Wakes a client's lock waiters and change listeners when a node has applied a new log entry. All waiters share one
- * long-polling request, since a connection allows only 256 requests at a time.
+ * Wakes a client's lock waiters and change listeners when their database has changed. All of them share one request,
+ * which a node answers with the names of the changed databases.
  */
 export class LogWatcher {
   readonly #deadlines: Deadlines;
   readonly #dispatcher: Pick<Dispatcher, 'run'>;
-  /** Highest log index that any node has reported so far. */
-  #newest = 0;
-  #polledAt = Number.NEGATIVE_INFINITY;
-  #polling: Promise<void> | undefined;
+  /** The functions that wake the waiters, by database. */
+  readonly #waiters = new Map<string, Set<() => void>>();
+  /** What the nodes have reported, up to the log index `#index`. It serves those who were not waiting at the time. */
+  #changed = new ChangedDatabases();
+  #index = 0;
+  #isWatching = false;
+  #isClosed = false;
   #call: Call | undefined;
 
   constructor(deadlines: Deadlines, dispatcher: Pick<Dispatcher, 'run'>) {
@@ -30,55 +37,68 @@ export class LogWatcher {
   }
 
   /**
-   * Waits up to `limitMs` for a log entry newer than `index` (0 at first); may return early. Returns the newest known
-   * log index. The caller must then read a state at least that new, and pass this index to the next call.
+   * Waits until `database` may have changed after the log index `index` (0 at first), or for `limitMs`. Returns a log
+   * index. The caller must then read a state at least that new, and pass that state's index to the next call (TOLD).
    */
-  async after(index: number, database: string, call: Call, limitMs = LIMIT_MS): Promise<number> {
-    if (index >= this.#newest) {
-      this.#polling ??= this.#poll(database);
-      await call.sleep(limitMs, this.#polling);
+  async after(index: number, database: string, call: Call, limitMs?: number): Promise<number> {
+    if (this.#isClosed) throw closedError('client');
+    if (this.#changed.lastChange(database) <= index) {
+      const { promise, resolve } = withResolvers<void>();
+      const waiters = this.#waiters.get(database) ?? new Set();
+      this.#waiters.set(database, waiters.add(resolve));
+      if (!this.#isWatching) void this.#watch();
+      try {
+        await (limitMs === undefined ? call.race(promise) : call.sleep(limitMs, promise));
+      } finally {
+        waiters.delete(resolve);
+        if (waiters.size === 0) this.#waiters.delete(database);
+      }
     }
-    return this.#newest;
+    return Math.max(index, this.#changed.lastChange(database));
   }
 
-  async #poll(database: string): Promise<void> {
-    const { clock } = this.#deadlines;
-    const run = pollRequest(this.#newest, database);
+  async #watch(): Promise<void> {
+    this.#isWatching = true;
+    while (this.#waiters.size > 0 && !this.#isClosed) {
+      this.#wake(await this.#ask());
+      if (!this.#isClosed) await pause(this.#deadlines.clock, PACE_MS);
+    }
+    this.#isWatching = false;
+  }
+
+  async #ask(): Promise<DatabaseChanges> {
+    const index = this.#index;
+    const [database] = this.#waiters.keys();
     const call = new Call(this.#deadlines, CALL_MS);
     this.#call = call;
+    const attempt = (node: Endpoint): Promise<DatabaseChanges> =>
+      node.watch?.(index, call) ?? pollOlderNode(node, index, database, call);
     try {
-      const { index } = await this.#dispatcher.run(run, call, (link) => link.run(run, call));
-      this.#newest = Math.max(this.#newest, index);
+      return await this.#dispatcher.run(ANY_REPLICA, call, attempt);
     } catch {
-      // Ignore a failed poll. The lock waiters and listeners wake anyway, and their own queries report a lasting error.
+      // All waiters wake, and their own queries report a lasting error.
+      return { index, isKnown: false, databases: [] };
+    } finally {
+      call.finish();
     }
-    call.finish();
-    const restMs = this.#polledAt + PACE_MS - clock.now();
-    if (restMs > 0) await pause(clock, restMs);
-    this.#polledAt = clock.now();
-    this.#polling = undefined;
+  }
+
+  #wake({ index, isKnown, databases }: DatabaseChanges): void {
+    // The log may be shorter after a recovery of the cluster. Listeners that are ahead of it then get SESSION_AHEAD.
+    const isShorter = index < this.#index;
+    if (isShorter) this.#changed = new ChangedDatabases();
+    const wakesAll = isShorter || !isKnown;
+    this.#index = index;
+    if (wakesAll) this.#changed.recordUnknown(index);
+    else this.#changed.record(databases, index);
+    for (const database of wakesAll ? this.#waiters.keys() : databases) {
+      for (const wake of this.#waiters.get(database) ?? []) wake();
+    }
   }
 
   close(): void {
+    this.#isClosed = true;
     this.#call?.end(closedError('client'));
+    this.#wake({ index: this.#index, isKnown: false, databases: [] });
   }
-}
-
-/** Builds a long-polling query that returns once an entry after `index` is applied. Older nodes answer at once. */
-function pollRequest(index: number, database: string): RunRequest {
-  return {
-    kind: 'statement',
-    statements: [withoutParameters('select 1')],
-    write: false,
-    consistency: 'local',
-    minimumIndex: logIndex(index + 1),
-    maxStalenessMs: undefined,
-    maxStalenessEntries: undefined,
-    declaration: '',
-    inTransaction: false,
-    database,
-    readFrom: undefined,
-    integers: INTEGER_READERS.auto,
-    form: 'indexed',
-  };
 }

@@ -9,10 +9,11 @@ import {
 import { invalidArgument } from '../call-errors.ts';
 import type { RowChange, RowChangesOptions, Session } from '../types/index.ts';
 import { FeedNames, type WatchedDatabase } from './feed-names.ts';
+import type { FeedReads } from './feed-reads.ts';
 import { createTables } from './internal-tables.ts';
 import type { CoordinationDatabase } from './lease.ts';
 import { PLAIN, positionAt, type RowLogPosition, RowReader } from './row-reader.ts';
-import { cancellable, type TableChanges } from './table-changes.ts';
+import { cancellable } from './table-changes.ts';
 import { checkTableNames, withoutSchema } from './table-names.ts';
 
 const FIND_TABLE = `
@@ -66,7 +67,7 @@ async function startLogging(
 /** Yields changed rows, which the leader logs in the transactions that change them (`core/engine/row-log/row-log.ts`). */
 export function followRows(
   database: CoordinationDatabase,
-  changes: TableChanges,
+  reads: FeedReads,
   options: RowChangesOptions,
 ): AsyncIterableIterator<RowChange> {
   const { rows, after } = options;
@@ -82,18 +83,18 @@ export function followRows(
   }
   const given = rows.map(withoutSchema);
   // Start logging now, so that changes made before the caller first reads the iterator are reported too.
-  const started = changes.retryRead(options.signal, () => startLogging(database, given));
+  const started = reads.retry(options.signal, () => startLogging(database, given));
   started.catch(() => undefined);
 
   async function* follow(signal: AbortSignal): AsyncGenerator<RowChange, void, undefined> {
     let position = await started;
     // Get the current commit index, so that later reads use only replicas that have the entry at the position.
-    const { index } = await changes.retryRead(signal, () =>
+    const start = await reads.retry(signal, () =>
       database.execute('select 1', [], { consistency: 'linearizable', signal }),
     );
-    let session = changes.sessionAt(index);
+    let seen: number = start.index;
     const readNames = (): Promise<FeedNames> =>
-      changes.retryRead(signal, () => FeedNames.read(database, session, { signal }));
+      reads.retry(signal, () => FeedNames.read(database, reads.sessionAt(seen), { signal }));
     let names = await readNames();
     const tables = given.map((table) => names.stored(table));
     const shapes = new Set<string>();
@@ -109,18 +110,22 @@ export function followRows(
         yield { index, table: names.nameOf(table, given), ...rows };
       }
     }
+    const session = reads.sessionAt(seen);
     if (after === 0)
       yield* translated(existingRows(session, names, tables, position.anchor, signal));
     else if (after !== undefined) {
-      position = await changes.retryRead(signal, () => positionAt(session, tables, after));
+      position = await reads.retry(signal, () => positionAt(session, tables, after));
     }
-    const reader = new RowReader(tables, position, (warning) => database.context.warn?.(warning));
+    const reader = new RowReader(reads, tables, position, (warning) =>
+      database.context.warn?.(warning),
+    );
     for (;;) {
-      const page = await changes.retryRead(signal, () => reader.next(session, signal));
+      const page = await reader.next(seen, signal);
+      seen = page.index;
       yield* translated(page.changes);
       // Wait for any write, not only for one that changes the pages of these tables: a row that is inserted and deleted
       // again, or updated to the same values, has entries too.
-      if (!page.isFull) session = changes.sessionAt(await changes.newerThan(page.index, signal));
+      if (!page.isFull) seen = await reads.changeAfter(seen, signal);
     }
   }
 

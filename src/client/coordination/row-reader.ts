@@ -1,7 +1,8 @@
 import { fromHexadecimal, QuorateError, type Value } from '../../common/base/index.ts';
 import { LOGGED, ROW_LOG, sameName, TOMBSTONES_VALID } from '../../common/sql/index.ts';
 import { rowsAs } from '../rows/results.ts';
-import type { Database, PlainRow, RowChange, Session } from '../types/index.ts';
+import type { Database, PlainRow, RowChange } from '../types/index.ts';
+import type { FeedReads } from './feed-reads.ts';
 import { isMissingInternalTable } from './internal-tables.ts';
 
 /* Reads the row log, whose entries `common/sql/row-log.ts` describes. */
@@ -108,6 +109,7 @@ export async function positionAt(
 
 /** Reads the changes of some tables for one listener. It follows a table that is renamed, and keeps its former name. */
 export class RowReader {
+  readonly #reads: FeedReads;
   /** The present names of the listener's tables. */
   #tables: readonly string[];
   /** The names by which the listener knows its renamed tables, by their present names. */
@@ -118,23 +120,25 @@ export class RowReader {
   readonly #warn: (warning: QuorateError) => void;
 
   constructor(
+    reads: FeedReads,
     tables: readonly string[],
     position: RowLogPosition,
     warn: (warning: QuorateError) => void,
   ) {
+    this.#reads = reads;
     this.#tables = tables;
     this.#position = position;
     this.#warn = warn;
   }
 
-  /** Reads the next changes, and moves past them. It can be repeated if it fails. Throws CHANGES_LOST, NO_SUCH_TABLE. */
-  async next(session: Session, signal: AbortSignal): Promise<Page> {
+  /** Reads the next changes at the log index `least` or later, and moves past them. Throws CHANGES_LOST, NO_SUCH_TABLE. */
+  async next(least: number, signal: AbortSignal): Promise<Page> {
     const { cursor, anchor } = this.#position;
-    const { rows, index } = await this.#query(session, signal);
+    const { rows, index } = await this.#query(least, signal);
     const [{ isKnown, newest, vanished, reused }] = rows;
     if (vanished !== null) {
-      await this.#followRename(vanished, session, signal);
-      return this.next(session, signal);
+      await this.#followRename(vanished, index, signal);
+      return this.next(index, signal);
     }
     if (reused !== null) throw lost(replaced(reused));
     if (isKnown !== 1) {
@@ -144,7 +148,7 @@ export class RowReader {
         );
       }
       this.#position = { cursor: anchor, anchor };
-      return this.next(session, signal);
+      return this.next(index, signal);
     }
     const entries = rows.filter((row): row is LogState & Entry => row.number !== null);
     const last = entries.at(-1)?.number ?? anchor;
@@ -153,14 +157,14 @@ export class RowReader {
     return { index, changes: this.#changesOf(entries), isFull };
   }
 
-  async #query(session: Session, signal: AbortSignal): Promise<{ rows: PageRow[]; index: number }> {
+  async #query(least: number, signal: AbortSignal): Promise<{ rows: PageRow[]; index: number }> {
     const values = {
       tables: JSON.stringify(this.#tables),
       former: JSON.stringify([...this.#formerNames.values()]),
       after: this.#position.cursor,
     };
     try {
-      const { rows, index } = await session.execute(PAGE, values, { integers: 'auto', signal });
+      const { rows, index } = await this.#reads.shared({ sql: PAGE, values, index: least }, signal);
       return { rows: rowsAs<PageRow>(rows), index };
     } catch (error) {
       throw isMissingInternalTable(error)
@@ -170,9 +174,10 @@ export class RowReader {
   }
 
   /** Switches to the new name of a table that has vanished. Its entries in the log have got that name too. */
-  async #followRename(table: string, session: Session, signal: AbortSignal): Promise<void> {
+  async #followRename(table: string, index: number, signal: AbortSignal): Promise<void> {
     const values = { table, after: this.#position.cursor };
-    const [marker] = await session.query<RenameMarker>(RENAME, values, { ...PLAIN, signal });
+    const { rows } = await this.#reads.shared({ sql: RENAME, values, index }, signal);
+    const [marker] = rowsAs<RenameMarker>(rows);
     if (marker === undefined || this.#followed.has(marker.number)) {
       throw new QuorateError(
         'NO_SUCH_TABLE',

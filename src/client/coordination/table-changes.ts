@@ -1,5 +1,4 @@
-import { onAbort, QuorateError } from '../../common/base/index.ts';
-import type { Call } from '../call.ts';
+import { logIndex, onAbort, QuorateError } from '../../common/base/index.ts';
 import { hasCode, invalidArgument } from '../call-errors.ts';
 import { rowsAs } from '../rows/results.ts';
 import type {
@@ -12,7 +11,7 @@ import type {
   Session,
 } from '../types/index.ts';
 import { FeedNames } from './feed-names.ts';
-import { isTransient } from './internal-tables.ts';
+import type { FeedReads } from './feed-reads.ts';
 import type { CoordinationDatabase } from './lease.ts';
 import {
   type AffectedBy,
@@ -23,15 +22,12 @@ import {
   withoutSchema,
 } from './table-names.ts';
 
-/** Pause in ms before retrying after a node did not answer or was behind. */
-const RETRY_MS = 100;
 /**
  * Query for the tables changed since a log index. Nodes define the SQL function `quorate_changes` in
  * `machine/reader/changed-tables.ts`. Its second argument lists the name and root page of each table and index.
  */
 const CHANGED_TABLES = `
-  select quorate_changes(?, (select json_group_array(json_array(tbl_name, rootpage)) from sqlite_schema where rootpage > 0)) as answer`;
-const NO_CHANGE_YET = Number.MAX_SAFE_INTEGER;
+  select quorate_changes(:after, (select json_group_array(json_array(tbl_name, rootpage)) from sqlite_schema where rootpage > 0)) as answer`;
 const CHANGES_OPTIONS = ['tables', 'rows', 'after', 'signal'];
 
 type LiveOptions = CallOptions & Pick<ChangesOptions, 'tables'>;
@@ -54,16 +50,14 @@ export function checkChangesOptions(
   }
 }
 
-/** Reports table changes to the listeners of one database handle. They share one request that waits for changes. */
+/** Reports table changes to the listeners of one database handle. */
 export class TableChanges {
   readonly #database: CoordinationDatabase;
-  /** `#newest` is the log index of the database's latest known change. `#seen` is the index up to which we checked. */
-  #newest = 0;
-  #seen = 0;
-  #polling: Promise<void> | undefined;
+  readonly #reads: FeedReads;
 
-  constructor(database: CoordinationDatabase) {
+  constructor(database: CoordinationDatabase, reads: FeedReads) {
     this.#database = database;
+    this.#reads = reads;
   }
 
   /**
@@ -99,21 +93,17 @@ export class TableChanges {
     wanted: readonly string[] | undefined,
     signal: AbortSignal,
   ): AsyncGenerator<Change, void, undefined> {
-    const session = this.sessionAt(typeof began === 'number' ? began : 0);
     let after = await began;
     let affectedBy: AffectedBy | undefined;
-    for (;;) {
-      const change = await this.#changesAfter(session, after, signal);
+    for (let index = after; ; index = await this.#reads.changeAfter(index, signal)) {
+      const change = await this.#changesAfter(after, index, signal);
+      index = Math.max(index, change.index);
       if (affectedBy === undefined || change.tables.includes(SCHEMA)) {
-        affectedBy = await this.#namesOf(wanted, session, signal);
+        affectedBy = await this.#namesOf(wanted, this.#reads.sessionAt(index), signal);
       }
       const tables = affectedBy(change.tables);
-      const isNewer = change.index > after;
-      if (isNewer) after = change.index;
+      after = Math.max(after, change.index);
       if (tables.length > 0) yield { index: change.index, tables };
-      // No new change: this replica may lag behind the one that announced a change. Pause to avoid a busy loop.
-      if (!isNewer) await this.#pause(signal);
-      await this.newerThan(after, signal);
     }
   }
 
@@ -128,7 +118,7 @@ export class TableChanges {
   ): Promise<AffectedBy> {
     const read = async (consistency: Consistency): Promise<ReturnType<typeof tableNames>> => {
       const call = { signal, consistency };
-      const names = await this.retryRead(signal, () =>
+      const names = await this.#reads.retry(signal, () =>
         FeedNames.read(this.#database, session, call),
       );
       if (wanted === undefined) {
@@ -138,7 +128,7 @@ export class TableChanges {
         };
       }
       const given = wanted.map(withoutSchema);
-      const rows = await this.retryRead(signal, () => session.query(SCHEMA_ROWS, [], call));
+      const rows = await this.#reads.retry(signal, () => session.query(SCHEMA_ROWS, [], call));
       const { unknown, affectedBy } = tableNames(
         given.map((each) => names.stored(each)),
         rows,
@@ -158,37 +148,17 @@ export class TableChanges {
     return affectedBy;
   }
 
-  /** Waits for a write to any table after the log index `after`, and returns the index of the newest known one. */
-  async newerThan(after: number, signal: AbortSignal): Promise<number> {
-    while (this.#newest <= after) {
-      this.#polling ??= this.#poll();
-      const polling = this.#polling;
-      // Avoid an unhandled rejection: all listeners may be gone by the time the request fails.
-      polling.catch(() => undefined);
-      await this.#within(signal, (call) => call.race(polling));
-    }
-    return this.#newest;
-  }
-
-  async #poll(): Promise<void> {
-    const { context, name } = this.#database;
-    try {
-      const news = (call: Call): Promise<number> =>
-        context.logWatcher.after(this.#seen, name, call);
-      this.#seen = await this.#within(undefined, news);
-      this.#newest = (await this.#changesAfter(this.sessionAt(this.#seen), NO_CHANGE_YET)).index;
-    } finally {
-      this.#polling = undefined;
-    }
-  }
-
-  async #changesAfter(session: Session, after: number, signal?: AbortSignal): Promise<Change> {
+  /** Returns the tables that have changed after the log index `after`, in a state at least as new as `index`. */
+  async #changesAfter(after: number, index: number, signal: AbortSignal): Promise<Change> {
+    const query = { sql: CHANGED_TABLES, values: { after }, index };
     for (;;) {
-      const row = await this.retryRead(signal, () =>
-        session.first<{ answer: string | null }>(CHANGED_TABLES, [after], { signal }),
-      );
+      const [{ answer }] = (await this.#reads.shared(query, signal)).rows;
       // `quorate_changes` returns NULL if the node applied another change during the query. Ask again then.
-      if (typeof row?.answer === 'string') return JSON.parse(row.answer) as Change;
+      if (typeof answer !== 'string') continue;
+      const change = JSON.parse(answer) as Change;
+      // A database that does not exist has the index 0, and no record of the tables that it had.
+      const mayBeDeleted = change.index === 0 && after > 0 && index > after;
+      return mayBeDeleted ? { index: logIndex(index), tables: [SCHEMA] } : change;
     }
   }
 
@@ -222,41 +192,11 @@ export class TableChanges {
       shown = text;
       const change = await news.next();
       if (change.done) return;
-      const session = this.sessionAt(change.value.index);
-      result = await this.retryRead(signal, () => session.execute(sql, args, later));
+      // The last result may be newer than the change, and no replica may show an older one.
+      const session = this.#reads.sessionAt(Math.max(change.value.index, result.index));
+      result = await this.#reads.retry(signal, () => session.execute(sql, args, later));
     }
   }
-
-  sessionAt(index: number): Session {
-    return this.#database.session(`1.${index.toString(36)}`);
-  }
-
-  /** Repeats a read until a node answers. */
-  async retryRead<T>(signal: AbortSignal | undefined, read: () => Promise<T>): Promise<T> {
-    for (;;) {
-      try {
-        return await read();
-      } catch (error) {
-        if (!(error instanceof QuorateError) || !isTransient(error)) throw asNotSupported(error);
-      }
-      await this.#pause(signal);
-    }
-  }
-
-  #pause(signal: AbortSignal | undefined): Promise<void> {
-    return this.#within(signal, (call) => call.sleep(RETRY_MS));
-  }
-
-  #within<T>(signal: AbortSignal | undefined, wait: (call: Call) => Promise<T>): Promise<T> {
-    return this.#database.within({ signal, timeoutMs: Number.POSITIVE_INFINITY }, wait);
-  }
-}
-
-function asNotSupported(error: unknown): unknown {
-  if (!(error instanceof QuorateError) || !error.message.includes('quorate_changes')) return error;
-  const text =
-    'the node does not support change notifications, because it runs an older release of Quorate or C dqlite: upgrade it';
-  return new QuorateError('NOT_SUPPORTED', text, { cause: error });
 }
 
 /**

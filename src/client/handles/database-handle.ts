@@ -5,6 +5,7 @@ import type { Call } from '../call.ts';
 import { closedError, hasCode, invalidArgument, notExecuted } from '../call-errors.ts';
 import type { ClientContext, DeclaredCode, FileLocation, Template } from '../client-context.ts';
 import { graceOf, waitWhile } from '../closing.ts';
+import { FeedReads } from '../coordination/feed-reads.ts';
 import { ScheduledJob } from '../coordination/job.ts';
 import { Locks } from '../coordination/lock.ts';
 import { followRows } from '../coordination/row-changes.ts';
@@ -66,7 +67,8 @@ export class DatabaseHandle extends TransactionalHandle implements Database {
    */
   readonly active = new Set<TransactionalHandle>();
   readonly locks = new Locks(this);
-  readonly #changes = new TableChanges(this);
+  readonly #feedReads = new FeedReads(this);
+  readonly #changes = new TableChanges(this, this.#feedReads);
   readonly #onClose: () => void;
   /** Set once the grace period of `close` is over. */
   #cancelled: Promise<void> | undefined;
@@ -157,7 +159,7 @@ export class DatabaseHandle extends TransactionalHandle implements Database {
     options: ChangesOptions | RowChangesOptions = {},
   ): AsyncIterableIterator<Change> | AsyncIterableIterator<RowChange> {
     checkChangesOptions(options, this);
-    if ('rows' in options) return followRows(this, this.#changes, options);
+    if ('rows' in options) return followRows(this, this.#feedReads, options);
     return this.#changes.follow(options);
   }
 

@@ -1,4 +1,4 @@
-import type { LogIndex, Member, NodeId, Value } from '../../common/base/index.ts';
+import type { DatabaseChanges, LogIndex, Member, NodeId, Value } from '../../common/base/index.ts';
 import type {
   ExtensionWork,
   Grant,
@@ -111,6 +111,8 @@ export interface Endpoint {
   run(run: RunRequest, call: Call): Promise<RunResponse>;
   openStream(options: StreamOptions): LinkStream;
   describe(database: string, sql: string, call: Call): Promise<StatementInfo>;
+  /** Waits for log entries after an index, and returns what they have changed; undefined = this node cannot tell. */
+  watch?(after: number, call: Call): Promise<DatabaseChanges> | undefined;
 }
 
 /** A connection to one node, using either dqlite's original ("plain") protocol or Quorate's extension of it. */

@@ -98,7 +98,7 @@ describe('messages that are packed into flat arrays', () => {
     }
     for (const message of [
       { kind: 'seal', ...entry, transactions: 6, command },
-      { kind: 'applied', index, isMemoryFull: true },
+      { kind: 'applied', index, isMemoryFull: true, changed: ['app'] },
     ] as const) {
       expect(unpackAnswer(structuredClone(must(packAnswer(message))))).toEqual(message);
     }

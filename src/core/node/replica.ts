@@ -1,4 +1,4 @@
-import { type Entry, type LogIndex, logIndex } from '../../common/base/index.ts';
+import { ChangedDatabases, type Entry, type LogIndex, logIndex } from '../../common/base/index.ts';
 import type { Work } from '../../common/metrics/index.ts';
 import type { SnapshotInfo } from '../raft/index.ts';
 import { type ApplyingNode, ApplyQueue } from './apply-queue.ts';
@@ -117,6 +117,8 @@ export class Replica {
   readonly outcomes = new OutcomeTracker();
   readonly applyQueue: ApplyQueue;
   readonly applied: IndexWaiters;
+  /** Must be updated before `applied` advances, which answers the clients that wait for changes (TOLD). */
+  readonly changedDatabases = new ChangedDatabases();
   /** Estimate of the data's age from all the leader's messages, including heartbeats, which may have been delayed. */
   readonly #freshness = new Freshness();
   /** Proven age of the data, from the leader's read-index replies or this node's own confirmations of leadership. */
@@ -132,6 +134,7 @@ export class Replica {
     const index = state?.index ?? logIndex(0);
     this.applyQueue = new ApplyQueue(node, index);
     this.applied = new IndexWaiters(index, () => this.applyQueue.flush());
+    this.changedDatabases.recordUnknown(index);
     this.#node = node;
   }
 
@@ -174,6 +177,7 @@ export class Replica {
   installed(info: SnapshotInfo, isRepair: boolean): void {
     if (!isRepair) this.outcomes.snapshot(info.index, info.term);
     this.applyQueue.resume(info.index);
+    this.changedDatabases.recordUnknown(info.index);
     this.advance(info.index);
   }
 

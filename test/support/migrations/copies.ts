@@ -1,5 +1,5 @@
 import { loadSqlite, sha256, turn } from '../../../proof/sim/platform.ts';
-import { drawProfile } from '../../../proof/sim/profile/profile.ts';
+import { drawProfile, type Profile } from '../../../proof/sim/profile/profile.ts';
 import { CALM_NETWORK } from '../../../proof/sim/twins/network.ts';
 import { NO_SLOW_STATEMENTS } from '../../../proof/sim/twins/statement-times.ts';
 import { streamOf, World } from '../../../proof/sim/world/world.ts';
@@ -75,13 +75,13 @@ export function undeclared(world: World, database = 'app'): Database {
 }
 
 /** A cluster of three nodes on a calm network, without slow statements. */
-export async function formed(seed: number): Promise<World> {
+export async function formed(seed: number, settings: Partial<Profile> = {}): Promise<World> {
   platform ??= { module: loadSqlite(), hash: sha256, turn };
   const drawn = drawProfile(streamOf(seed, 'profile'));
   const network = { ...CALM_NETWORK, latencyMs: 0.5, jitterMs: 1 };
   const quiet = { churnEveryMs: 0, clockSkew: 0, damageShare: 0 };
   const prompt = { slowStatements: NO_SLOW_STATEMENTS, patience: 1 };
-  const profile = { ...drawn, ...quiet, ...prompt, nodes: 3, addresses: 3, network };
+  const profile = { ...drawn, ...quiet, ...prompt, nodes: 3, addresses: 3, network, ...settings };
   const world = new World(platform, seed, profile);
   await world.form();
   return world;
@@ -96,7 +96,11 @@ export async function until(world: World, what: string, reached: () => boolean):
 }
 
 /** Runs a story in a cluster of its own, in simulated time. */
-export async function story(seed: number, tell: (world: World) => Promise<void>): Promise<void> {
-  const world = await formed(seed);
+export async function story(
+  seed: number,
+  tell: (world: World) => Promise<void>,
+  settings?: Partial<Profile>,
+): Promise<void> {
+  const world = await formed(seed, settings);
   await world.drive(tell(world), LIMIT_MS, 'the story');
 }

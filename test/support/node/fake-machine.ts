@@ -226,7 +226,7 @@ export class FakeMachine {
     assert(index > this.store.index, 'applied indexes go back');
     for (const [key, value] of changes) this.store.published.set(key, value);
     this.store.index = index;
-    this.#port.post({ kind: 'applied', index, isMemoryFull: false });
+    this.#port.post({ kind: 'applied', index, isMemoryFull: false, changed: [] });
   }
 
   #submit(submit: Submit): void {

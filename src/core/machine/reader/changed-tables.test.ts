@@ -67,8 +67,11 @@ test('reports all tables as changed to a client whose position is older than the
   const before = db.after;
   db.write('insert into a values (1)');
   expect(db.look(before)).toBe('a');
-  db.clock.advance(60_000);
-  db.write('insert into a values (2)');
+  // Tracking outlasts any time without changes, but not a change about which nobody asks.
+  db.clock.advance(600_000);
+  expect(db.write('insert into a values (2)')).toBe('a');
+  db.pair.write('insert into a values (3)');
+  db.clock.advance(30_000);
   expect(db.look(before)).toBe('a,b,sqlite_schema');
   db.changed.close();
   expect(db.pair.end()).toBe(0);

@@ -1,11 +1,14 @@
 import { type Clock, QuorateError, SQLITE, type Timer } from '../../../common/base/index.ts';
 import { isInternalName } from '../../../common/migration-rules/index.ts';
 import { difference, type Pin } from '../../pages/index.ts';
+import { attempt } from '../statement/failure.ts';
 import type { ReadableStore } from '../store-directory.ts';
 import { PageTrees } from './page-trees.ts';
 
-/** Tracking of a database's changed tables stops after this many ms without a query, as it keeps old pages alive. */
-const IDLE_MS = 30_000;
+/** Interval in ms at which the pins of all tracked databases are renewed. */
+const SWEEP_MS = 5_000;
+/** Tracking stops if nobody has asked about a change for this many sweeps, as it keeps old pages alive. */
+const UNASKED_SWEEPS = 6;
 /** Table name under which schema changes are reported. They are detected by SQLite's schema cookie. */
 const SCHEMA = 'sqlite_schema';
 
@@ -17,6 +20,7 @@ const SCHEMA = 'sqlite_schema';
 export class ChangedTables {
   readonly #clock: Clock;
   readonly #watched = new Map<ReadableStore, Watched>();
+  #timer: Timer | undefined;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -54,21 +58,29 @@ export class ChangedTables {
   #keep(store: ReadableStore, watched: Watched, pin: Pin, after: number): string {
     if (watched.pin !== pin) store.release(watched.pin);
     watched.pin = pin;
-    watched.timer?.cancel();
-    watched.timer = this.#clock.after(IDLE_MS, () => this.#forget(store));
+    watched.unaskedSweeps = 0;
+    this.#timer ??= this.#clock.after(SWEEP_MS, this.#sweep);
     this.#watched.set(store, watched);
     return JSON.stringify({ index: pin.version.index, tables: watched.since(after) });
   }
 
+  /** Listeners ask only after a change, so a database without changes stays tracked for any length of time. */
+  readonly #sweep = (): void => {
+    for (const [store, watched] of this.#watched) {
+      if (!watched.renewPin() && ++watched.unaskedSweeps >= UNASKED_SWEEPS) this.#forget(store);
+    }
+    this.#timer = this.#watched.size > 0 ? this.#clock.after(SWEEP_MS, this.#sweep) : undefined;
+  };
+
   #forget(store: ReadableStore): void {
     const watched = this.#watched.get(store);
     if (watched === undefined) return;
-    watched.timer?.cancel();
     store.release(watched.pin);
     this.#watched.delete(store);
   }
 
   close(): void {
+    this.#timer?.cancel();
     for (const store of [...this.#watched.keys()]) this.#forget(store);
   }
 }
@@ -77,7 +89,7 @@ export class ChangedTables {
 class Watched {
   /** The database version at the last query for changes, kept to be compared with the next one. */
   pin: Pin;
-  timer: Timer | undefined;
+  unaskedSweeps = 0;
   readonly #store: ReadableStore;
   /** Log index at which tracking of this database began. Earlier changes are unknown. */
   readonly #began: number;
@@ -97,6 +109,19 @@ class Watched {
     this.#roots = rootsIn(tables);
     this.#tables = tables;
     this.#trees.update(undefined, pin.version, [], new Set([...this.#roots.values()].flat()));
+  }
+
+  /**
+   * Pins the same content anew, since an old pin holds the memory of pages that a checkpoint has moved to the page file.
+   * Returns false if the database has changed, or is gone.
+   */
+  renewPin(): boolean {
+    const pin = attempt(() => this.#store.pinPublished());
+    if (pin === undefined) return false;
+    const isSame = pin.version.change === this.pin.version.change;
+    this.#store.release(isSame ? this.pin : pin);
+    if (isSame) this.pin = pin;
+    return isSame;
   }
 
   /** Returns the tables that changed after log index `after`, or all tables if tracking began later than that. */

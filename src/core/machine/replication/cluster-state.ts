@@ -31,6 +31,8 @@ export class ClusterState {
   #announcedFull = false;
   /** Databases that were created (true) or deleted (false) since the rest of the node was last notified. */
   #databaseChanges = new Map<string, boolean>();
+  /** Databases that log entries have written or deleted since then. A name may repeat. */
+  #changed: string[] = [];
   /** ID of the request to finish open work before a leadership transfer; undefined once it is answered. */
   #drain: number | undefined;
   #drainTimer: Timer | undefined;
@@ -94,6 +96,7 @@ export class ClusterState {
       return;
     }
     database.inFlight.shift();
+    this.#changed.push(name);
     if (state.unfinished === database) state.unfinished = undefined;
     if (live.seal === undefined) this.#deleted(database);
     else if (database.store.publish(live.seal, index)) this.#databaseChanges.set(name, true);
@@ -198,6 +201,7 @@ export class ClusterState {
       state.unfinished = database;
       return;
     }
+    this.#changed.push(command.database);
     const before = store.published.pages;
     const { pages, deleted } = sizeAfterUpdate(command, before);
     if (deleted) {
@@ -310,7 +314,8 @@ export class ClusterState {
     if (isKnown || applied === 0) return;
     this.#announcedIndex = applied;
     this.#announcedFull = isMemoryFull;
-    port.post({ kind: 'applied', index: applied, isMemoryFull });
+    port.post({ kind: 'applied', index: applied, isMemoryFull, changed: this.#changed });
+    this.#changed = [];
   }
 }
 

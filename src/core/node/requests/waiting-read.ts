@@ -14,7 +14,7 @@ const VERIFY_INDEX_MS = 5;
 const BEHIND_MS = 1_000;
 
 /** A long poll for a new log entry is answered after this many ms anyway, so its client can detect an isolated node. */
-const LONG_POLL_MS = 5_000;
+export const LONG_POLL_MS = 5_000;
 
 /** A read that is waiting for its consistency condition, and has not been given to a thread yet. */
 export interface WaitingRead {
@@ -136,7 +136,10 @@ function verifyIndexLater(
   };
 }
 
-/** Long poll: runs the read once this replica has applied `minimumIndex`, which may not exist yet, or on timeout. */
+/**
+ * Runs the read once this replica has applied `minimumIndex`, which may not exist yet, or on timeout. Clients up to
+ * 86e31e1d wait for changes in this way.
+ */
 function awaitNextEntry(context: RequestContext, read: WaitingRead): void {
   const { applied } = context.node.replica;
   const run = (): void => {

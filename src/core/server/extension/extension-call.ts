@@ -9,7 +9,13 @@ import {
   ROWS_END,
   type SentEnd,
 } from '../../../common/wire/index.ts';
-import type { AnswerSink, Caller, RequestResult, RunningRequest } from '../../node/index.ts';
+import type {
+  AnswerSink,
+  Caller,
+  NodeServices,
+  RequestResult,
+  RunningRequest,
+} from '../../node/index.ts';
 import { OUTPUT_HIGH_BYTES, type SessionOutput } from '../session-context.ts';
 
 /** Maximum number of row batches requested from the node at once, even if the client accepts more. Bounds buffering. */
@@ -68,6 +74,16 @@ export class ExtensionCall implements AnswerSink {
     return this.#session.client ?? this.#session.output.caller;
   }
 
+  /** Runs a Watch request. If it is cancelled, it is answered with what has changed so far. */
+  watch(services: NodeServices, after: number): void {
+    const interrupt = services.watch(after, {
+      changed: (changes) => this.#finish({ type: 'watch', request: this.request, ...changes }),
+      failed: (reason) =>
+        this.end({ kind: 'failed', failure: reason, results: [], inTransaction: false }),
+    });
+    this.running = { interrupt, credit: () => undefined };
+  }
+
   waited(ms: number, holder: string): void {
     if (ms < 1 || this.#session.client === undefined) return;
     const waited = { type: 'waited', request: this.request, ms: Math.round(ms), holder } as const;
@@ -110,10 +126,8 @@ export class ExtensionCall implements AnswerSink {
   }
 
   end(result: RequestResult): void {
-    assert(!this.#done, 'a request ended twice');
-    this.#done = true;
     const { request } = this;
-    const { nodeId, output } = this.#session;
+    const { nodeId } = this.#session;
     let response: ExtensionResponse | SentEnd;
     if (result.kind === 'done') {
       const { index, results, inTransaction, grant } = result;
@@ -122,7 +136,13 @@ export class ExtensionCall implements AnswerSink {
     } else if (result.kind === 'described') {
       response = { ...result, type: 'description', request };
     } else response = { ...result, ...this.#explained(result.failure), type: 'failure', request };
-    output.send([encodeExtensionResponse(response)]);
+    this.#finish(response);
+  }
+
+  #finish(response: ExtensionResponse | SentEnd): void {
+    assert(!this.#done, 'a request ended twice');
+    this.#done = true;
+    this.#session.output.send([encodeExtensionResponse(response)]);
     this.#session.ended(this);
   }
 

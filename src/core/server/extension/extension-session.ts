@@ -20,6 +20,7 @@ import {
   type ExtensionResponse,
   encodeExtensionResponse,
   GOODBYE_REQUEST,
+  REPORTS_CHANGES,
   type ReceivedRequest,
   type ReceivedRun,
   SHOWS_ACTIVITY,
@@ -118,7 +119,7 @@ export class ExtensionSession {
     );
   }
 
-  /** Handles one extension request (message types 32 to 49). Throws DecodeError if it is malformed or not allowed. */
+  /** Handles one extension request (message types 32 to 50). Throws DecodeError if it is malformed or not allowed. */
   accept(type: number, body: Uint8Array): void {
     if (type !== EXTENSION_REQUEST.hello && this.#unsubscribe === undefined) {
       throw new DecodeError(`the client sent a message of type ${type} before its Hello message`);
@@ -207,7 +208,7 @@ export class ExtensionSession {
       messageBytes: asksMessageBytes ? limits.clientMessageBytes : undefined,
       features:
         asksMessageBytes && asksFeatures
-          ? TAKES_CONTEXT | WATCHES_MEMBERS | SHOWS_ACTIVITY
+          ? TAKES_CONTEXT | WATCHES_MEMBERS | SHOWS_ACTIVITY | REPORTS_CHANGES
           : undefined,
     });
     this.#leader = '';
@@ -283,6 +284,9 @@ export class ExtensionSession {
         return;
       case 'close-stream':
         this.#closeStream(request);
+        return;
+      case 'watch':
+        this.#enter(id, 0, 0).watch(services, request.after);
         return;
       case 'confirm':
         this.#send(confirmed(id, services.confirmVoter(request)));
@@ -427,7 +431,7 @@ function mayWrite(work: ReceivedRun['work']): boolean {
 
 /** Whether a request needs database access, and so counts against the client limits. Status requests, say, do not. */
 function usesDatabase({ type }: ReceivedRequest): boolean {
-  return type === 'run' || type === 'describe' || type === 'open-stream';
+  return type === 'run' || type === 'describe' || type === 'open-stream' || type === 'watch';
 }
 
 /** Returns the failure response for a request that was not executed at all. */
