@@ -51,7 +51,7 @@ async function runDump(input: CommandInput): Promise<number> {
 }
 
 function remarks(
-  { index, committed, lastIndex, damage, bypassed, missing, lost, problem }: DumpResult,
+  { index, committed, lastIndex, damage, bypassed, missing, doubt, lost, problem }: DumpResult,
   file: string,
 ): string[] {
   const lines: string[] = [];
@@ -62,6 +62,7 @@ function remarks(
   if (bypassed !== undefined)
     lines.push(`a file is damaged, but the dump did not need the damaged part: ${bypassed}`);
   if (missing !== undefined) lines.push(`lost: ${missingText(missing)}`);
+  if (doubt !== undefined) lines.push(doubt);
   if (lost !== undefined) {
     lines.push(
       `the dump may lack recent writes, because part of the log may have been lost (${lost})`,

@@ -73,6 +73,7 @@ function describe({ survivors, chosen, member, outside }: RecoveryPlan): string 
   ];
   if (chosen.missing !== undefined)
     lines.push(`   Lost from this directory: ${missingText(chosen.missing)}.`);
+  if (chosen.doubt !== undefined) lines.push(`   Warning: ${chosen.doubt}.`);
   if (outside.length > 0) {
     const addresses = outside.map(({ address }) => address).join(', ');
     lines.push(

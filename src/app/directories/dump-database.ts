@@ -49,6 +49,8 @@ export interface DumpResult {
   readonly bypassed: string | undefined;
   /** The entries that the dump lacks because of `damage` or `lost`. */
   readonly missing: MissingEntries | undefined;
+  /** Why the file may not hold a state that ever existed; undefined = it does. */
+  readonly doubt: string | undefined;
   /** Reason why newer entries may be missing although the log is readable to its end; undefined = none. */
   readonly lost: string | undefined;
   /** First problem that `integrity_check` finds in the file; undefined = none. */
@@ -124,6 +126,7 @@ function extentOf(
     damage: isHarmless ? undefined : damage?.message,
     bypassed: isHarmless ? damage?.message : undefined,
     missing,
+    doubt: content.doubt,
     lost: loaded?.quarantineReason ?? torn,
   };
 }

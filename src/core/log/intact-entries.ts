@@ -74,6 +74,8 @@ export class IntactLog {
     let lowest = (closed.at(-1)?.last ?? snapshots.at(-1)?.index ?? 0) + 1;
     /** Whether the next entry must have the index `lowest`, because nothing uncounted precedes it. */
     let isCounted = true;
+    /** Whether uncounted bytes follow unconfirmed entries, so that no later landmark can confirm those. */
+    let isDetached = false;
     for (const segment of open) {
       const bytes = await readWhole(this.#disk, segment);
       let readTo = SEGMENT_HEADER_BYTES;
@@ -87,9 +89,10 @@ export class IntactLog {
         if (counted !== undefined && first !== counted) unconfirmed = [];
         if (first === undefined) continue;
         lowest = first + entries.length;
+        isDetached = unconfirmed.length > 0 && (isDetached || counted === undefined);
         unconfirmed.push(...intactParts(first, entries));
         const isConfirmed = this.#landmarks.some((each) => isAt(each, entries[each.index - first]));
-        if (isConfirmed && first === counted) yield* unconfirmed.splice(0);
+        if (isConfirmed && !isDetached) yield* unconfirmed.splice(0);
       }
       if (isZero(bytes.subarray(readTo))) continue;
       isCounted = false;

@@ -1,4 +1,5 @@
 import process from 'node:process';
+import { isDeepStrictEqual } from 'node:util';
 import { describe, expect, test } from 'vitest';
 import { damage, intactReach } from '../../../test/support/offline/damage.ts';
 import { digests, MEMBER, randomHistory } from '../../../test/support/offline/history.ts';
@@ -18,7 +19,7 @@ import {
   SeededRandom,
 } from '../../common/base/index.ts';
 import { encodeDelta, stampCommitTime } from '../../common/wire/index.ts';
-import { DirectoryView, findLog, ignoreDamage, openLog } from '../log/index.ts';
+import { DirectoryView, findLog, ignoreDamage, openLog, sortListing } from '../log/index.ts';
 import { databaseImages } from './database-images.ts';
 import { readDirectory } from './read-directory.ts';
 import { rebuildCluster } from './rebuild-cluster.ts';
@@ -89,6 +90,7 @@ describe.each([
         data: stateAt(end),
         damage: undefined,
         missing: undefined,
+        doubt: undefined,
       });
       for (const [name, { length }] of files) {
         for (let round = 0; round < (length > 5000 ? 4 : 2); round++) {
@@ -136,14 +138,40 @@ describe.each([
           expect(error, what).toMatchObject({ code: 'ENOKEY' });
         });
         if (result === undefined) continue;
-        const { data, lastIndex, missing } = result;
+        const { data, lastIndex, doubt } = result;
         // Once its landmarks are damaged too, nothing shows that the file before an open segment is gone.
-        if (missing?.orBefore !== undefined && LOST_SEGMENT.test(what)) continue;
-        expect(data, what).toEqual(stateAt(lastIndex));
+        if (isDeepStrictEqual(data, stateAt(lastIndex))) continue;
+        expect(what).toMatch(LOST_SEGMENT);
+        expect(doubt, what).toContain('inconsistent');
       }
     },
   );
 });
+
+test.each([1, 2] as const)(
+  'without the segment before an open one, the data is exact or reported as unconfirmed: format %i',
+  async (format) => {
+    const witnesses = ['quorate-commit', 'quorate-floor', 'quorate-checkpoint'];
+    let inexact = 0;
+    for (let seed = 1; seed <= 8; seed++) {
+      const { original, stateAt, files } = await directory(seed, format, false);
+      const { closed, open } = sortListing(await original.list());
+      const before = [...closed, ...open].at(-2);
+      if (open.length === 0 || before === undefined) continue;
+      for (let bits = 0; bits < 2 ** witnesses.length; bits++) {
+        const gone = [before.name, ...witnesses.filter((_, i) => (bits >> i) & 1)];
+        const left = new Map([...files].filter(([name]) => !gone.includes(name)));
+        const disk = diskWith(left).mount();
+        const { data, lastIndex } = await dump(disk);
+        if (isDeepStrictEqual(data, stateAt(lastIndex))) continue;
+        inexact++;
+        const { notes, problems } = await inspectDirectory(disk, OWNER);
+        expect([...notes, ...problems].join(), `seed ${seed}: ${gone}`).toContain('inconsistent');
+      }
+    }
+    expect(inexact).toBeGreaterThan(0);
+  },
+);
 
 test('an interrupted recovery of a damaged directory loses nothing more, and can be repeated', async () => {
   const { files } = await directory(1, 2, false);

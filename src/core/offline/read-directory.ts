@@ -24,8 +24,6 @@ export interface MissingEntries {
   readonly last: number | undefined;
   /** Whether the log ends in unreadable bytes, which may have held later entries. */
   readonly mayBeMore: boolean;
-  /** Set if the files cannot show whether the log lost its end, or a whole segment file before this entry. */
-  readonly orBefore: number | undefined;
 }
 
 /** The newest state of the databases that the intact parts of a directory yield. */
@@ -36,6 +34,8 @@ export interface DirectoryContent extends ReplayedState {
   /** The first damage that was found. It has cost no data unless entries are `missing`. */
   readonly damage: QuorateError | undefined;
   readonly missing: MissingEntries | undefined;
+  /** Why the databases may not be a state that ever existed; undefined = the index of each applied entry is confirmed. */
+  readonly doubt: string | undefined;
   /** The last usable entry. It is after `lastIndex` only with `committedOnly`. */
   readonly usableIndex: number;
   /** Highest log index that is known to be committed. */
@@ -77,6 +77,7 @@ export async function readDirectory(
     loaded,
     damage,
     missing: isComplete ? undefined : missingAfter(usableIndex, sources),
+    doubt: doubtAbout(state, sources),
     usableIndex,
     committed: lastCommitted(sources, state.base, usableIndex, options.id),
     members: configurationsOf(sources, state.base, usableIndex).at(-1)?.members ?? [],
@@ -90,12 +91,23 @@ export async function hasLog(disk: Disk): Promise<boolean> {
 }
 
 /** Names the entries for a message, as in "the dump lacks log entries 5 to 7". */
-export function missingText({ first, last, mayBeMore, orBefore }: MissingEntries): string {
+export function missingText({ first, last, mayBeMore }: MissingEntries): string {
   if (last === undefined) return `any log entries from ${first} on`;
   const known = first === last ? `log entry ${first}` : `log entries ${first} to ${last}`;
-  const all = mayBeMore ? `${known} and any later ones` : known;
-  if (orBefore === undefined) return all;
-  return `${all} (unless a segment file after entry ${orBefore - 1} was deleted or emptied: the data is then inconsistent)`;
+  return mayBeMore ? `${known} and any later ones` : known;
+}
+
+/** This does not depend on signs of damage, since a file that is gone may have left none. */
+function doubtAbout(
+  { base, lastIndex }: ReplayedState,
+  { unconfirmedFrom }: Sources,
+): string | undefined {
+  if (unconfirmedFrom === undefined || lastIndex < Math.max(unconfirmedFrom, base.index + 1))
+    return undefined;
+  return (
+    `no other file confirms that the open segments continue the log at entry ${unconfirmedFrom}. ` +
+    'If a segment file was deleted, emptied or not copied, the data may be inconsistent even if it passes integrity_check: prefer a backup in that case'
+  );
 }
 
 function returnDamage(error: unknown): QuorateError {
@@ -157,11 +169,10 @@ function gapAfter({ path }: Disk, index: number): QuorateError {
 }
 
 function missingAfter(index: number, sources: Sources): MissingEntries | undefined {
-  const { highestIndex, hasUnreadableEnd: mayBeMore, unconfirmedFrom = index + 1 } = sources;
+  const { highestIndex, hasUnreadableEnd: mayBeMore } = sources;
   const last = highestIndex > index ? highestIndex : undefined;
   if (last === undefined && !mayBeMore) return undefined;
-  const orBefore = last !== undefined && unconfirmedFrom <= index ? unconfirmedFrom : undefined;
-  return { first: index + 1, last, mayBeMore, orBefore };
+  return { first: index + 1, last, mayBeMore };
 }
 
 /** Returns the configurations from that of the base state up to entry `end`. */

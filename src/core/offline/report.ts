@@ -42,6 +42,8 @@ export interface DirectoryReport {
   readonly isDamaged: boolean;
   /** The entries that a dump or a recovery would lack; undefined = none are known to be missing. */
   readonly missing: MissingEntries | undefined;
+  /** Why a dump or a recovery may be inconsistent. It is also among the `notes`. */
+  readonly doubt: string | undefined;
   readonly owner: DirectoryOwner | undefined;
   /** Name of the cluster, 32 hexadecimal digits; '' = unknown. */
   readonly cluster: string;
@@ -84,7 +86,7 @@ export async function inspectDirectory(
 ): Promise<DirectoryReport> {
   const content = await readDirectory(disk, { id: owner?.id, scratch, sizesOnly: true });
   const listing = sortListing(await disk.list());
-  const { loaded, damage, missing, members, lastIndex, sources } = content;
+  const { loaded, damage, missing, doubt, members, lastIndex, sources } = content;
   const isDamaged = loaded === undefined || lastIndex < loaded.lastIndex;
   const verified = damage === undefined ? loaded : undefined;
   const snapshots = await examineSnapshots(disk, listing, verified?.snapshot?.file.name);
@@ -103,6 +105,7 @@ export async function inspectDirectory(
   }
   if (damage !== undefined || missing !== undefined) problems.push(outcomeOf(content));
   const notes = [...(loaded?.notes ?? [])];
+  if (doubt !== undefined) notes.push(doubt);
   if (sources.checkpoint !== undefined && !(await isIntact(sources.checkpoint)))
     notes.push(PAGES_DAMAGED);
   return {
@@ -110,6 +113,7 @@ export async function inspectDirectory(
     ok: problems.length === 0,
     isDamaged,
     missing,
+    doubt,
     owner,
     cluster: await loadClusterName(disk),
     term: loaded?.term ?? 0,
