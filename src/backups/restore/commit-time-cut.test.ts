@@ -77,10 +77,19 @@ test.each(PER_FILE)('a time that a clock has shown twice means the first (%i)', 
     n,
   );
   expect(await stopAt(105)).toEqual([1, expect.stringMatching(/set back.*--at-index 5$/)]);
-  expect(await stopAt(125)).toEqual([6, expect.stringMatching(/restored too.*--at-index 3$/)]);
+  await expect(stopAt(125)).rejects.toThrow(/set back.*--at-index 3.*--at-index 6$/);
   expect(await stopAt(135)).toEqual([7]);
   expect(await stopAt({ index: 5 })).toEqual([5]);
 });
+
+test.each(PER_FILE)(
+  'a step that the leader has noticed leaves no time in doubt (%i)',
+  async (n) => {
+    const stopAt = archive([...inTime(110, 120), ...stuckAt(127, 57, 104, 116), ...inTime(130)], n);
+    expect(await stopAt(125)).toEqual([2, expect.stringMatching(/set back.*--at-index 5$/)]);
+    expect(await stopAt(128)).toEqual([5]);
+  },
+);
 
 test.each(PER_FILE)('times after a clock was far ahead are refused (%i)', async (n) => {
   for (const archived of [30, YEAR]) {

@@ -49,6 +49,9 @@ export async function cutByCommitTime(
   let isExact = false;
   /** The first write that has the newest commit time. */
   let newest: Write | undefined;
+  /** The first write with that same commit time that was archived after a clock was set back. */
+  let repeated: number | undefined;
+  let limit = Number.POSITIVE_INFINITY;
   let note: string | undefined;
   const start = await startOfSearch(backup, at);
   for await (const write of writesIn(runsNeeded(backup, start, at))) {
@@ -60,22 +63,28 @@ export async function cutByCommitTime(
       if (commitMs !== newest?.commitMs) newest = write;
       const isStandingStill = earliestTime(run) > Math.max(at, newest.run.time);
       if (isStandingStill) throw await wrongClock(backup, at, start, commitMs);
-      if (newest === write) note = undefined;
-      else if (run.time < newest.run.time - CLOCK_SKEW_MS) note ??= setBackNote(commitMs, index);
+      if (newest === write) repeated = undefined;
+      else if (run.time < newest.run.time - CLOCK_SKEW_MS) repeated ??= index;
       const time = Math.max(included.time, Math.min(commitMs, at));
       included = { last: Math.max(included.last, index), time };
       isExact = true;
     } else if (index > manifest.index || isWriteTo(run.entries[index - run.first], isWanted)) {
-      note = (await confirmExcluded(backup, at, included, { index, commitMs, run })) ?? note;
-      return { included, limit: index - 1, isExact, note };
+      note = await confirmExcluded(backup, at, included, { index, commitMs, run });
+      limit = index - 1;
+      break;
     }
   }
-  return { included, limit: Number.POSITIVE_INFINITY, isExact, note };
+  if (repeated !== undefined && included.last > named)
+    throw setBack(at, repeated - 1, included.last);
+  return { included, limit, isExact, note };
 }
 
-/** No clock calls the writes from `index` on later than the target, but it is unknown how far the clock had come. */
-function setBackNote(commitMs: number, index: number): string {
-  return `a clock was set back at some time after ${isoOf(commitMs)}, and the writes that followed are restored too. To leave them out, use --at-index ${index - 1}`;
+/** No clock calls the writes after `before` later than the target, but it is unknown how far the clock had come. */
+function setBack(at: number, before: number, last: number): QuorateError {
+  return new QuorateError(
+    'BACKUP_NOT_FOUND',
+    `a clock was set back, and it is unknown whether that was before or after ${isoOf(at)}. To restore without the writes that followed, use --at-index ${before}. To restore with them, use --at-index ${last}`,
+  );
 }
 
 /** Messages recommend the times of backups and log files. Such a time includes that file, even if clocks differ. */

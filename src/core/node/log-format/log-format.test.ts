@@ -139,3 +139,19 @@ test('commit times never decrease: after a step of the clock, an election, a sna
   expect(commitTimeOf(await cluster.written())).toBeGreaterThanOrEqual(aheadMs);
   expect(cluster.process(4n).warnings.join()).toContain('clock is behind');
 });
+
+test.each([1_500, HOUR_MS])(
+  'a write after the clock went back by %i ms is later than any time that it has shown (M32)',
+  async (stepMs) => {
+    await cluster.form();
+    await cluster.run(1_000);
+    const leader = cluster.process(1n);
+    const shownMs = leader.clock.wallMs();
+    leader.wallOffsetMs = -stepMs;
+    await cluster.run(5);
+    const commitMs = commitTimeOf(await cluster.written());
+    expect(commitMs).toBeGreaterThan(shownMs);
+    // From here on, the time stands still, so that the clock can catch up.
+    expect(commitTimeOf(await cluster.written())).toBe(commitMs);
+  },
+);

@@ -36,6 +36,9 @@ export class LogFormat {
   commitMs: number;
   /** Whether all members allow format 2. Reliable only on a leader. Only this class changes it. */
   writesFormat2 = false;
+  /** The wall clock and the monotonic clock when this node last gave an entry its time. */
+  #lastWallMs = 0;
+  #lastStampedAt = 0;
   #stored: FormatRecord;
   /** Settles when the last write of the file has ended. Writes are chained, so that none overtakes another. */
   written: Promise<void> = Promise.resolve();
@@ -81,7 +84,14 @@ export class LogFormat {
       if (!isDelta(command)) return true;
       if (!this.#mayFinishDelta()) return false;
     }
-    const nowMs = Math.floor(this.#node.options.clock.wallMs());
+    const { clock } = this.#node.options;
+    const nowMs = Math.floor(clock.wallMs());
+    const now = clock.now();
+    // The clock was set back. A restore to any time that it has shown since the last write must not include this one.
+    if (nowMs < this.#lastWallMs)
+      this.sawTime(this.#lastWallMs + Math.ceil(now - this.#lastStampedAt));
+    this.#lastWallMs = nowMs;
+    this.#lastStampedAt = now;
     if (nowMs < this.commitMs - CLOCK_BEHIND_MS) this.#node.notice.log(CLOCK_BEHIND);
     this.sawTime(nowMs);
     stampCommitTime(command, this.commitMs);
