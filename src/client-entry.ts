@@ -38,6 +38,7 @@ export type {
   ActivityEntry,
   BootstrapReport,
   LatencyHistogram,
+  LogDowngradeState,
   NodeProfile,
   ProfileReport,
   SpaceReport,

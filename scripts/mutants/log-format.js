@@ -39,7 +39,7 @@ export const logFormat = [
   {
     name: 'late-entries-stay-after-a-downgrade',
     rule: 'M32',
-    patches: [['core/node/node-parts.ts', 'this.#downgrade?.committed(index, entry);', '']],
+    patches: [['core/node/node-parts.ts', 'this.downgrade?.committed(index, entry);', '']],
     directed: [formatTest, 'format 1 removes the other entries'],
   },
   {

@@ -5,6 +5,7 @@ import { backupWarnings, lacksNewestKey } from './backup-findings.ts';
 import { withBlockedWrites } from './blocked-writes.ts';
 import { withBrokenLinks } from './broken-links.ts';
 import { encryptionWarnings } from './encryption.ts';
+import { type DowngradeProgress, downgradeProgress } from './log-downgrade.ts';
 import { missingEvidenceWarnings } from './member-facts.ts';
 import { pendingRoleProblem, wantedRolesOf } from './pending-role.ts';
 import { replacementFlags } from './replacement.ts';
@@ -35,6 +36,7 @@ export interface ClusterHealth extends Availability {
   readonly members: readonly MemberHealth[];
   /** The newest scheduled backup, and how far later writes are saved; undefined if none is reported. */
   readonly backup: Pick<BackupReport, 'last' | 'loggedTo' | 'lagMs'> | undefined;
+  readonly logDowngrade?: DowngradeProgress | undefined;
   /** Findings that the operator should know, and that concern no single member's health. */
   readonly warnings: readonly string[];
 }
@@ -79,7 +81,8 @@ export function assessCluster({ members, answers }: ClusterReplies): ClusterHeal
     ...encryptionWarnings(known),
     ...backupWarnings(states, context.lastBackup),
   ];
-  return { ...verdict, ok, members: all, backup, warnings };
+  const logDowngrade = downgradeProgress(known, states);
+  return { ...verdict, ok, members: all, backup, logDowngrade, warnings };
 }
 
 /** Assesses several clusters. The usual advice is left out, since it would sacrifice the data of all but one. */

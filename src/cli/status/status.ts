@@ -108,7 +108,7 @@ function plain({ members, ...health }: Status): object {
   return { ...health, members: members.map((each) => ({ ...each, id: each.id?.toString() })) };
 }
 
-function textOf({ ok, summary, members, backup, locks, warnings }: Status): string {
+function textOf({ ok, summary, members, backup, logDowngrade, locks, warnings }: Status): string {
   const rows = members.map((member) => Object.values(COLUMNS).map((cell) => cell(member)));
   const table = formatTable(Object.keys(COLUMNS), rows, { mode: 'column' });
   const work = members.flatMap((each) =>
@@ -120,7 +120,26 @@ function textOf({ ok, summary, members, backup, locks, warnings }: Status): stri
   const backups = backup === undefined ? [] : ['', backupLine(backup, members), ...lagLine(backup)];
   const held = locks.length > 0 ? ['', ...locks.map(lockLine)] : [];
   const findings = [...problems, ...warnings.flatMap((warning) => ['', `Warning: ${warning}`])];
-  return [heading, '', table.trimEnd(), ...backups, ...held, ...inProgress, ...findings].join('\n');
+  return [
+    heading,
+    '',
+    table.trimEnd(),
+    ...backups,
+    ...downgradeLines(logDowngrade),
+    ...held,
+    ...inProgress,
+    ...findings,
+  ].join('\n');
+}
+
+function downgradeLines(progress: Status['logDowngrade']): readonly string[] {
+  if (progress === undefined) return [];
+  if (progress.done) return ['', 'Raft log: format 1 on all members'];
+  return [
+    '',
+    'Raft log: not ready for a downgrade',
+    ...progress.waitingFor.map((each) => `  ${each}`),
+  ];
 }
 
 function sizeCell(bytes: number | undefined): string {

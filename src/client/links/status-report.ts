@@ -102,6 +102,7 @@ const STATUS = objectOf({
     }),
   ),
   health: optional(HEALTH_EVIDENCE),
+  logDowngrade: optional(oneOf('off', 'pending', 'done')),
   unreachableVoters: optional(listOf(id)),
   blockers: optional(ACTIVITY),
   counters: recordOf(count),

@@ -11,6 +11,7 @@ import type {
 import type {
   ActivityEntry,
   BootstrapReport,
+  LogDowngradeState,
   ProfileReport,
   SpaceReport,
   WorkProgress,
@@ -52,6 +53,8 @@ export interface NodeStatusReport {
   readonly diskFull: boolean;
   /** Missing if the disk cannot be measured, and in earlier releases. */
   readonly space?: SpaceReport | undefined;
+  /** Missing in earlier releases, which know only format 1. */
+  readonly logDowngrade?: LogDowngradeState | undefined;
   /** Recent evidence that the node makes progress. Nodes of earlier releases do not report it. */
   readonly health?: HealthEvidence | undefined;
   /** On a follower: the voters that answer the leader but not this node, which would hinder an election. */

@@ -89,6 +89,9 @@ export interface SpaceReport {
   readonly refusesWrites: boolean;
 }
 
+/** Whether a node has converted its Raft log to format 1; 'off' = it runs without `raftLogFormat: 1`. */
+export type LogDowngradeState = 'off' | 'pending' | 'done';
+
 /** What a node with the option `peers` tells the others while they bootstrap their cluster. */
 export interface BootstrapReport {
   readonly peers: readonly string[];

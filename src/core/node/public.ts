@@ -12,6 +12,7 @@ import type {
 import type {
   ActivityEntry,
   BootstrapReport,
+  LogDowngradeState,
   ProfileReport,
   SpaceReport,
   WorkProgress,
@@ -61,6 +62,8 @@ export interface NodeStatus extends ProgramReport {
   readonly diskFull: boolean;
   /** Missing if the disk cannot be measured, and in earlier releases. */
   readonly space?: SpaceReport | undefined;
+  /** Missing in earlier releases, which know only format 1. */
+  readonly logDowngrade?: LogDowngradeState | undefined;
   /** Recent evidence that this node makes progress, from which its health is judged. */
   readonly health: HealthEvidence;
   /** On a follower: the voters that answer the leader but not this node, which would hinder an election. */

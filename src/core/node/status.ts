@@ -34,6 +34,7 @@ export function nodeStatus(
     quarantined: raft.quarantined,
     diskFull: parts.consensus.isDiskFull,
     space: parts.space.report(),
+    logDowngrade: parts.downgrade?.state ?? 'off',
     health: parts.health.own(),
     unreachableVoters: parts.voterReach.unreachable(),
     blockers: parts.router.context.activity.blockers(),

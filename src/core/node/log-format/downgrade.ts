@@ -1,4 +1,5 @@
 import type { Entry, LogIndex } from '../../../common/base/index.ts';
+import type { LogDowngradeState } from '../../../common/metrics/index.ts';
 import { isFormat2, isPartOfTransaction } from '../../../common/wire/index.ts';
 import type { NodeContext } from '../context.ts';
 import type { Replica } from '../replica.ts';
@@ -40,15 +41,21 @@ export class LogDowngrade {
     this.#isDone = false;
   }
 
-  /** Call this regularly while the node has a leader. */
-  check(): void {
+  get state(): LogDowngradeState {
+    return this.#isDone ? 'done' : 'pending';
+  }
+
+  /** Call this regularly while the node has a leader, or knows that it is a spare. */
+  check(isSpare = false): void {
     if (this.#isDone || this.#isRunning) return;
     const { replica, raft, log } = this.#node;
     const { applied, lag, ageMs } = replica.staleness();
-    if (!Number.isFinite(ageMs)) return;
-    this.#switchedAt ??= Math.max(raft.log.lastIndex, applied + lag);
+    const known = Math.max(raft.log.lastIndex, applied + lag);
+    if (Number.isFinite(ageMs)) this.#switchedAt ??= known;
+    else if (!isSpare) return;
     // The leader may have truncated the end of the log meanwhile.
-    const end = Math.min(this.#switchedAt, Math.max(raft.log.lastIndex, applied + lag));
+    const end = Math.min(this.#switchedAt ?? known, known);
+    // No snapshot can replace entries that may be uncommitted. A spare that has some waits for another role.
     if (Math.min(applied, log.lastIndex) < end) return;
     this.#isRunning = true;
     this.#compact(Math.min(this.#last, end))

@@ -88,6 +88,31 @@ test('format 1 removes the other entries from a directory, also those that arriv
   await cluster.agree();
 });
 
+test.each([true, false])(
+  'a spare converts its log if it knows all of it to be committed: %s',
+  async (isKnown) => {
+    await cluster.form();
+    await cluster.write();
+    if (isKnown) await cluster.run(3_000);
+    await cluster.crash(3n);
+    await cluster.until(cluster.node(1n).assign(3n, 'spare'));
+    expect(cluster.node(1n).status().logDowngrade).toBe('off');
+    cluster.process(3n).raftLogFormat = 1;
+    await cluster.start(3n, 'resume');
+    const spare = cluster.node(3n);
+    for (let i = 0; i < 4; i++) {
+      spare.spareReachedLeader();
+      await cluster.run(1_000);
+    }
+    expect((await cluster.commands(3n)).some(isFormat2)).toBe(!isKnown);
+    expect(spare.status().logDowngrade).toBe(isKnown ? 'done' : 'pending');
+    await cluster.until(cluster.node(1n).assign(3n, 'stand-by'));
+    await cluster.when(() => spare.status().logDowngrade === 'done');
+    expect((await cluster.commands(3n)).some(isFormat2)).toBe(false);
+    await cluster.agree();
+  },
+);
+
 test('a C node that joins gets a snapshot, and format 2 resumes when it has left (M32)', async () => {
   await cluster.form();
   await cluster.write();

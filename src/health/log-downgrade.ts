@@ -1,0 +1,31 @@
+import type { NodeStatusReport } from '../client/index.ts';
+import type { MemberHealth } from './availability.ts';
+
+/** How far the members have converted their Raft logs to format 1. */
+export interface DowngradeProgress {
+  readonly done: boolean;
+  /** One sentence for each member that is not known to have finished. */
+  readonly waitingFor: readonly string[];
+}
+
+/** Returns undefined unless a member runs with `raftLogFormat: 1`. */
+export function downgradeProgress(
+  members: readonly MemberHealth[],
+  states: readonly NodeStatusReport[],
+): DowngradeProgress | undefined {
+  const stateOf = ({ id }: MemberHealth) => states.find((each) => each.id === id)?.logDowngrade;
+  if (members.every((member) => (stateOf(member) ?? 'off') === 'off')) return undefined;
+  const waitingFor = members.flatMap((member) => obstacleOf(member, stateOf(member)) ?? []);
+  return { done: waitingFor.length === 0, waitingFor };
+}
+
+function obstacleOf(
+  { address, role, answers }: MemberHealth,
+  state: NodeStatusReport['logDowngrade'],
+): string | undefined {
+  if (!answers) return `${address} does not answer`;
+  if (state === 'off') return `${address} runs without --raft-log-format 1`;
+  if (state !== 'pending') return undefined;
+  if (role !== 'spare') return `${address} is converting its log`;
+  return `${address} is a spare, and may need the leader's log to finish. If this lasts, run: quorate cluster assign ${address} stand-by`;
+}
