@@ -27,7 +27,7 @@ const CONFIGURATION = {
  */
 export function copyProject(root, folder) {
   mkdirSync(folder, { recursive: true });
-  for (const name of ['src', 'proof', 'test', 'testdata']) {
+  for (const name of ['src', 'proof', 'test', 'testdata', 'docs']) {
     cpSync(join(root, name), join(folder, name), { recursive: true });
   }
   // Without vitest's configuration, which excludes the long tests.
