@@ -2,7 +2,7 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, type TestContext, test } from 'vitest';
 import {
   connect,
   type Database,
@@ -161,14 +161,20 @@ test('a migration that would exceed the quota fails whole', async () => {
   await other.close();
 });
 
-test('a disk that is too full refuses every kind of write like a quota (N10)', async (context) => {
+const DISK_FULL = { ...FULL, message: expect.stringContaining('disks are too full') };
+
+async function startOnSmallDisk(context: TestContext) {
   const dir = mkdtempSync(join(root, 'small-'));
   const { status } = spawnSync('mount', ['-t', 'tmpfs', '-o', 'size=48m', 'tmpfs', dir]);
   context.skip(status !== 0, 'mounting a small disk needs root');
   context.onTestFinished(() => void execFileSync('umount', ['-l', dir]));
   const node = await startNode({ dir, address: `127.0.0.1:${await freePort()}` });
   context.onTestFinished(() => node.close());
-  const full = { ...FULL, message: expect.stringContaining('disks are too full') };
+  return node;
+}
+
+test('a disk that is too full refuses every kind of write like a quota (N10)', async (context) => {
+  const node = await startOnSmallDisk(context);
   const cases = [
     ...Object.values(WRITES).map((write) => ({ write, pipelined: false })),
     { write: WRITES.transaction, pipelined: true },
@@ -181,14 +187,42 @@ test('a disk that is too full refuses every kind of write like a quota (N10)', a
       for (; written < 1_000; written++) await write(db);
     };
     const writers = Array.from({ length: pipelined ? 8 : 1 }, fill);
-    await Promise.all(writers.map((writer) => expect(writer).rejects.toMatchObject(full)));
+    await Promise.all(writers.map((writer) => expect(writer).rejects.toMatchObject(DISK_FULL)));
     expect(await rowsOf(db)).toBe(2 * written);
     const { space } = await node.status();
     expect(space?.refusesWrites).toBe(true);
     expect((4096 * (await pagesOf(db))) / Number(space?.limitBytes)).toBeLessThan(1.1);
-    await expect(db.copyTo('copy')).rejects.toMatchObject(full);
+    await expect(db.copyTo('copy')).rejects.toMatchObject(DISK_FULL);
     await db.execute('drop table t');
     await db.execute('vacuum');
     await db.close();
   }
+});
+
+test('on a full disk, a DELETE works in a batch and with a key, and backups can record their claims (N10)', async (context) => {
+  const node = await startOnSmallDisk(context);
+  const db = node.database('small');
+  const insert = 'insert into t values (randomblob(3000))';
+  await db.batch([
+    'create table t (x)',
+    'create table item as select 1 as id union select 2 union select 3',
+    `create trigger audit after delete on item begin ${insert}; end`,
+  ]);
+  const fill = async (rows: number): Promise<never> => {
+    for (;;) await db.batch(Array.from({ length: rows }, () => insert));
+  };
+  for (const rows of [50, 1]) await expect(fill(rows)).rejects.toMatchObject(DISK_FULL);
+  const writes = [
+    () => db.batch(['delete from item where id = 1']),
+    () => db.execute('delete from item where id = 2', [], { key: 'first key' }),
+    () => db.execute('delete from item where id = 3'),
+    () => node.database('_quorate-backups').execute('create table claim (x)'),
+  ];
+  for (const write of writes) await expect(write(), `${write}`).resolves.toBeDefined();
+  await expect(db.batch(['insert into t values (randomblob(200000))'])).rejects.toMatchObject(
+    DISK_FULL,
+  );
+  // SQLite does not write the pages that become empty.
+  await db.execute('delete from t where rowid > 1');
+  expect(await rowsOf(db)).toBe(1);
 });

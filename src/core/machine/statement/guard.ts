@@ -216,11 +216,12 @@ export class SqlGuard<S extends SqlSession = SqlSession> {
     assert(cursor !== undefined, 'the request has no statement to run');
     connection.counters = session.counters;
     const rowsBefore = request.rows.length;
-    const { isDml, kind, target } = classify(statement.sql);
+    const classification = classify(statement.sql);
+    const { isDml, kind, target } = classification;
     const dml = isDml && !statement.readonly;
     request.isSureToFinish = MAINTENANCE.has(kind) || target?.type === 'index';
-    session.hasDeleted =
-      kind === 'delete' || kind === 'drop' || (session.hasDeleted && !connection.autocommit);
+    if (connection.autocommit) session.mayUseReserve = false;
+    session.noteStatement(classification);
     let failedAtWork = false;
     try {
       cursor.bind(statement);

@@ -1,4 +1,6 @@
 import type { Limits } from '../../../common/base/index.ts';
+import { isInternalName } from '../../../common/migration-rules/index.ts';
+import type { Classification } from '../../../common/sql/index.ts';
 import { freshCounters } from '../../engine/index.ts';
 import type { Observed, SessionState, Submit } from '../messages.ts';
 import type { Expiry } from './expiry.ts';
@@ -9,8 +11,8 @@ export abstract class SqlSession {
   readonly counters = freshCounters();
   /** True if an explicit transaction is open. */
   inTransaction = false;
-  /** True if the running statement or its transaction has a DELETE or DROP, for which a full disk keeps a reserve. */
-  hasDeleted = false;
+  /** True if the running statement or its transaction may use the space that a full disk keeps for deletions (N10). */
+  mayUseReserve = false;
   /** The database version that the open transaction reads; undefined until its first statement that reads data. */
   base: Observed | undefined;
   /** Time on the clock at which the open transaction must end. */
@@ -26,6 +28,14 @@ export abstract class SqlSession {
   }
 
   abstract get state(): SessionState;
+
+  /** Call this before a statement runs. A deletion with an idempotency key or a lock may first need an internal table. */
+  noteStatement({ kind, target }: Classification): void {
+    this.mayUseReserve ||=
+      kind === 'delete' ||
+      kind === 'drop' ||
+      (kind === 'create' && isInternalName(target?.name ?? ''));
+  }
 
   /** Takes the limits of a transaction from the request that begins it. */
   setLimits({ transactionIdleMs, transactionTotalMs }: Submit, limits: Limits): void {

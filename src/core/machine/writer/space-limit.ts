@@ -1,4 +1,4 @@
-import { PAGE_SIZE_BYTES, sizeText } from '../../../common/base/index.ts';
+import { isInternalDatabase, PAGE_SIZE_BYTES, sizeText } from '../../../common/base/index.ts';
 import type { SizeChange } from '../../engine/index.ts';
 import type { PageUsage } from '../../pages/index.ts';
 import type { DataLimit } from '../messages.ts';
@@ -10,7 +10,8 @@ const FULL = "the cluster's disks are too full";
 
 /** The request whose SQL is running. */
 interface Writer {
-  readonly session: { readonly hasDeleted: boolean };
+  readonly session: { readonly mayUseReserve: boolean };
+  readonly submit: { readonly database: string };
 }
 
 /** Refuses transactions that would take the disk space which the next snapshot needs (N10). */
@@ -47,8 +48,11 @@ export class SpaceLimit {
     const limit = (writer && this.#earlier.get(writer)) ?? this.#limit;
     const left = limit.dataPages - this.#usage.dataPages;
     // A deletion may need a few new pages, for a full-text index or change data capture. So may an update, since
-    // SQLite writes a long value before it frees the old one.
-    const mayUseReserve = writer?.session.hasDeleted === true || added + reused <= 0;
+    // SQLite writes a long value before it frees the old one. Backups and tokens must not stop either.
+    const mayUseReserve =
+      added + reused <= 0 ||
+      (writer !== undefined &&
+        (writer.session.mayUseReserve || isInternalDatabase(writer.submit.database)));
     const isFull = mayUseReserve
       ? added > Math.max(0, left + limit.workingPages / 16)
       : added > Math.max(0, left) || (reused > 0 && isOverdrawn(limit, this.#usage));
