@@ -1,5 +1,5 @@
 // Prints CPU time as a multiple of native SQLite's, and pipelined transactions for each log entry:
-// npm run bench:overhead -- [--rows PREFIX,…] [--size small|large] [--release COMMIT] [--profile DIR] [--dir DIR].
+// npm run bench:overhead -- [--rows PREFIX,…] [--size small|large] [--release COMMIT] [--dir DIR].
 // See "Overhead over native SQLite" in bench/DESIGN.md.
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -26,7 +26,6 @@ const { values } = parseArgs({
     rows: { type: 'string', default: '' },
     size: { type: 'string' },
     release: { type: 'string' },
-    profile: { type: 'string' },
     dir: { type: 'string', default: '/var/tmp' },
   },
 });
@@ -50,18 +49,11 @@ function chosenAmong(rows: object): string[] {
 /** Returns a figure for each row, up to the first that fails. */
 function measure<Figure>(task: Task): (Figure | undefined)[] {
   const directory = mkdtempSync(join(values.dir, 'quorate-overhead-'));
-  const isProfiled =
-    values.profile !== undefined && task.build === OWN_BUILD && task.cost?.api !== 'native';
-  const flags = isProfiled ? ['--cpu-prof', `--cpu-prof-dir=${values.profile}`] : [];
-  const { stdout } = spawnSync(
-    process.execPath,
-    [...flags, CONTESTANT, JSON.stringify(task), directory],
-    {
-      encoding: 'utf8',
-      stdio: ['ignore', 'pipe', 'inherit'],
-      timeout: CONTESTANT_LIMIT_MS,
-    },
-  );
+  const { stdout } = spawnSync(process.execPath, [CONTESTANT, JSON.stringify(task), directory], {
+    encoding: 'utf8',
+    stdio: ['ignore', 'pipe', 'inherit'],
+    timeout: CONTESTANT_LIMIT_MS,
+  });
   rmSync(directory, { recursive: true, force: true, maxRetries: 5 });
   return stdout
     .split('\n')
