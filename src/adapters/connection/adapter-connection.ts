@@ -34,6 +34,7 @@ import {
   emptyResult,
   type Parameters,
   plainRow,
+  rowArrays,
 } from './values.ts';
 
 /**
@@ -173,7 +174,7 @@ export class AdapterConnection {
     const { columns, rows, rowsAffected, lastInsertRowid } = result;
     return {
       columns,
-      rows: rows.map((row) => [...row]),
+      rows: rowArrays(rows, columns),
       rowsAffected,
       lastInsertRowid,
       counters: countersOf(result),

@@ -59,3 +59,12 @@ function plainValue(value: Value): Value {
   if (!isBytes(value)) return value;
   return Buffer.from(value.buffer, value.byteOffset, value.byteLength);
 }
+
+/** Returns the values of each row, in the order of the columns. */
+export function rowArrays(rows: readonly Row[], columns: readonly string[]): Value[][] {
+  // `Object.values` is much faster than a row's iterator. But it omits repeated names, and puts numeric ones first.
+  const names = Object.keys(rows[0] ?? {});
+  const isInOrder =
+    names.length === columns.length && names.every((name, at) => name === columns[at]);
+  return rows.map((row) => (isInOrder ? Object.values(row) : [...row]));
+}

@@ -4,6 +4,7 @@ import {
   isInt64,
   QuorateError,
   SQLITE,
+  shortAscii,
   type TimeZone,
   timeZoneNamed,
   type Value,
@@ -21,8 +22,6 @@ import type { Traits } from './traits.ts';
 
 /** Maximum number of UTF-8 bytes for one UTF-16 code unit. */
 const BYTES_PER_UNIT = 3;
-/** Below this length, decoding an ASCII text in a JavaScript loop is faster than `Buffer.toString`. */
-const SHORT_TEXT_BYTES = 24;
 /** Up to this length, copying an ASCII text in a JavaScript loop is faster than `Buffer.write`. */
 const ASCII_LOOP_BYTES = 256;
 
@@ -486,14 +485,8 @@ export class Statement {
   text(column: number): string {
     const at = this.#exports.sqlite3_column_text(this.#at, this.#source(column));
     const length = this.#exports.sqlite3_column_bytes(this.#at, this.#source(column));
-    if (length < SHORT_TEXT_BYTES) {
-      const { bytes } = this.#library;
-      let text = '';
-      let i = at;
-      for (; i < at + length && bytes[i] < 128; i++) text += String.fromCharCode(bytes[i]);
-      if (i === at + length) return text;
-    }
-    return this.#library.buffer.toString('utf8', at, at + length);
+    const { bytes, buffer } = this.#library;
+    return shortAscii(bytes, at, length) ?? buffer.toString('utf8', at, at + length);
   }
 
   /** Returns a value according to its type. Blobs are copied. */

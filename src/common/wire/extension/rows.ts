@@ -6,6 +6,7 @@ import {
   DecodeError,
   fromUtf8,
   pad8,
+  shortAscii,
   utf8,
   type Value,
 } from '../../base/index.ts';
@@ -17,6 +18,8 @@ export const ROWS_END = 0xff;
 export const ROWS_MORE = 0xee;
 /** Result rows are sent in batches of about this size, which is large enough to keep the overhead per batch small. */
 export const ROWS_BATCH_BYTES = 32 * 1024;
+/** Space for the row that takes a batch past that size. Without it, every buffer would be doubled for its last row. */
+const LAST_ROW_BYTES = 2 * 1024;
 
 /** Base class that encodes result rows value by value. Each row starts with its values' types, four bits each. */
 export abstract class RowsWriter {
@@ -80,7 +83,7 @@ export class ExtensionRowsWriter extends RowsWriter {
   }
 
   beginNext(): void {
-    this.writer = new ByteWriter(ROWS_BATCH_BYTES).safe(0);
+    this.writer = new ByteWriter(ROWS_BATCH_BYTES + LAST_ROW_BYTES).safe(0);
   }
 
   text(bytes: Uint8Array): void {
@@ -145,6 +148,8 @@ export class ExtensionRowsReader {
       throw new DecodeError('only the first batch of result rows may have column names');
     const rows: Value[][] = [];
     const columns = this.columns.length;
+    // Each row starts as a copy of this one. An array that grows would reserve space for 17 values.
+    const nulls = this.columns.map((): Value => null);
     const integer = this.#integer;
     const end = bytes.length;
     const view = new DataView(bytes.buffer, bytes.byteOffset, end);
@@ -162,26 +167,23 @@ export class ExtensionRowsReader {
       if (columns === 0) throw new DecodeError('a result row has no columns');
       const types = at;
       at += typesBytes(columns);
-      const values: Value[] = [];
+      const values = nulls.slice();
       for (let i = 0; i < columns; i++) {
         const pair = bytes[types + (i >> 1)];
         const type = (i & 1) === 0 ? pair & 15 : pair >> 4;
-        if (type === COLUMN_TYPE.null) {
-          values.push(null);
-          continue;
-        }
+        if (type === COLUMN_TYPE.null) continue;
         if (at + 8 > end) throw new DecodeError(TOO_SHORT);
         const low = view.getUint32(at, true);
         const high = view.getInt32(at + 4, true);
         at += 8;
         // Pass the integer as two halves, to avoid creating a bigint for each value.
-        if (type === COLUMN_TYPE.integer) values.push(integer(high, low));
-        else if (type === COLUMN_TYPE.float) values.push(view.getFloat64(at - 8, true));
+        if (type === COLUMN_TYPE.integer) values[i] = integer(high, low);
+        else if (type === COLUMN_TYPE.float) values[i] = view.getFloat64(at - 8, true);
         else {
           const next = at + pad8(low);
           if (high !== 0 || next > end) throw new DecodeError(TOO_SHORT);
-          if (type === COLUMN_TYPE.text) values.push(textOf(bytes, at, at + low));
-          else if (type === COLUMN_TYPE.blob) values.push(bytes.slice(at, at + low));
+          if (type === COLUMN_TYPE.text) values[i] = textOf(bytes, at, low);
+          else if (type === COLUMN_TYPE.blob) values[i] = bytes.slice(at, at + low);
           else throw new DecodeError(`unknown value type ${type} in a result row`);
           at = next;
         }
@@ -192,17 +194,9 @@ export class ExtensionRowsReader {
 }
 
 const TOO_SHORT = 'a batch of result rows is truncated';
-const SHORT_TEXT_BYTES = 32;
 
-function textOf(bytes: Uint8Array, start: number, end: number): string {
-  // For short ASCII texts, which most values are, building the string in a loop is faster than TextDecoder.
-  if (end - start <= SHORT_TEXT_BYTES) {
-    let text = '';
-    let at = start;
-    for (; at < end && bytes[at] < 128; at++) text += String.fromCharCode(bytes[at]);
-    if (at === end) return text;
-  }
-  return fromUtf8(bytes.subarray(start, end));
+function textOf(bytes: Uint8Array, start: number, length: number): string {
+  return shortAscii(bytes, start, length) ?? fromUtf8(bytes.subarray(start, start + length));
 }
 
 /** Returns the size of a row's header, which has four bits of type per column and is padded to whole words. */
