@@ -7,15 +7,25 @@ import { parameterIndex, tooManyParameters } from '../../core/machine/index.ts';
  * Runs a statement with the query's parameters, and returns its rows as JavaScript values. Throws QuorateError:
  * PARAMETERS, and SQLite's codes.
  */
-export function takeValues(statement: Statement, query: LocalQuery): LocalResult {
+export function takeValues(
+  statement: Statement,
+  query: LocalQuery,
+  onRow?: (row: readonly Value[]) => void,
+): LocalResult {
   bind(statement, query.parameters);
   const rows: Value[][] = [];
   const { rowsMax, bigints } = query;
   let more = rowsMax > 0 && statement.step();
   // The columns are read after the first step, which compiles the statement again if the schema has changed.
   const { names, types } = statement.columns;
+  const valueAt = (_name: string, column: number): Value =>
+    bigints && statement.type(column) === COLUMN_TYPE.integer
+      ? statement.bigint(column)
+      : statement.value(column);
   while (more) {
-    rows.push(readRow(statement, names.length, bigints));
+    const row = names.map(valueAt);
+    rows.push(row);
+    onRow?.(row);
     more = rows.length < rowsMax && statement.step();
   }
   return { columns: names, columnTypes: types, rows };
@@ -35,13 +45,4 @@ function bind(statement: Statement, parameters: LocalQuery['parameters']): void 
     if (exact && typeof value === 'number') statement.bindDouble(i + 1, value);
     else statement.bind(i + 1, value);
   });
-}
-
-function readRow(statement: Statement, columns: number, bigints: boolean): Value[] {
-  const row: Value[] = [];
-  for (let column = 0; column < columns; column++) {
-    const exact = bigints && statement.type(column) === COLUMN_TYPE.integer;
-    row.push(exact ? statement.bigint(column) : statement.value(column));
-  }
-  return row;
 }

@@ -1,0 +1,104 @@
+// Results of generated values, read on the application's thread and on a reader, beside plain SQLite.
+import sqlite3 from '@sqlite.org/sqlite-wasm';
+import fc from 'fast-check';
+import { afterAll, beforeEach, expect, test } from 'vitest';
+import { rowArrays } from '../../src/adapters/connection/values.ts';
+import { fromUtf8, utf8 } from '../../src/common/base/index.ts';
+import { Stack } from './stack.ts';
+
+const plain = new (await sqlite3()).oo1.DB(':memory:', 'c');
+const stack = await Stack.start(1, false);
+const db = stack.clients[0].database('app');
+
+const NUMBERS = `create table n (i integer primary key);
+  with recursive c(i) as (select 1 union all select i + 1 from c limit 6000) insert into n select i from c`;
+plain.exec(NUMBERS);
+await stack.run(db.executeMultiple(NUMBERS));
+
+beforeEach(() => stack.force(['application-read']));
+afterAll(() => stack.close());
+
+const blobOf = (bytes: Uint8Array): string => `x'${Buffer.from(bytes).toString('hex')}'`;
+const LENGTHS = { maxLength: 56, size: 'max' } as const;
+const ascii = fc.uint8Array({ max: 127, ...LENGTHS });
+const textBytes = fc.oneof(
+  ascii,
+  ascii.map((bytes) => Uint8Array.of(...bytes, 128)),
+  fc.string({ unit: 'binary' }).map(utf8),
+  fc.uint8Array(),
+);
+const literal = fc.oneof(
+  fc.constantFrom('null', '-0.0', '9e999', '9007199254740991', '-9007199254740992'),
+  fc.bigInt(-(2n ** 63n), 2n ** 63n - 1n).map(String),
+  fc.double({ noNaN: true, noDefaultInfinity: true }).map((value) => value.toExponential()),
+  fc.uint8Array().map(blobOf),
+  { arbitrary: textBytes.map((bytes) => `cast(${blobOf(bytes)} as text)`), weight: 4 },
+);
+const name = fc.constantFrom(...'abcdefgh', '0', '7', 'length', '__proto__');
+
+/** Plain SQLite's binding ends a text at a NUL, so texts are fetched as bytes. */
+function plainValues(): unknown[] {
+  const sql = "select typeof(x), iif(typeof(x) = 'text', cast(x as blob), x) from v order by id";
+  return plain
+    .selectArrays(sql)
+    .map(([type, value]) =>
+      type === 'text' && value instanceof Uint8Array ? fromUtf8(value) : value,
+    );
+}
+
+test('every path returns the values of plain SQLite, in the order of the columns', async () => {
+  const property = fc.asyncProperty(
+    fc.array(literal, { minLength: 40, maxLength: 40 }),
+    fc.array(name, { minLength: 1, maxLength: 4 }),
+    fc.constantFrom(0, 40, 600, 1_500),
+    async (literals, names, count) => {
+      const columns = names.map(
+        (_, at) => `(select x from v where id = (i + ${at}) % 40) as c${at}`,
+      );
+      const script = `drop table if exists v; drop table if exists t; create table v (id integer primary key, x);
+        insert into v values ${literals.map((each, id) => `(${id}, ${each})`)};
+        create table t as select ${columns} from n limit ${count}`;
+      plain.exec(script);
+      await stack.run(db.executeMultiple(script));
+      const values = plainValues();
+      const expected = Array.from({ length: count }, (_, row) =>
+        names.map((_, at) => values[(row + 1 + at) % 40]),
+      );
+      const sql = `select ${names.map((each, at) => `c${at} as "${each}"`)} from t`;
+      for (const paths of [['application-read'], []] as const) {
+        stack.force(paths);
+        const result = await stack.run(db.execute(sql));
+        expect(rowArrays(result.rows, result.columns)).toEqual(expected);
+      }
+    },
+  );
+  await fc.assert(property, { numRuns: 20 });
+});
+
+/** Runs queries at once, and returns how many of them have left the application's thread. */
+async function countHandedOver(...queries: readonly string[]): Promise<number> {
+  const handedOver = new Set<string>();
+  stack.onStep = (thread, sql) => {
+    if (thread !== 'application' && queries.includes(sql)) handedOver.add(sql);
+  };
+  const results = await stack.run(Promise.all(queries.map((sql) => db.query(sql))));
+  stack.onStep = undefined;
+  expect(results).toEqual(queries.map((sql) => plain.selectObjects(sql)));
+  return handedOver.size;
+}
+
+test("one large result in each turn of the event loop is read on the application's thread", async () => {
+  const queries = [1_000, 1_001, 1_002].map((count) => `select i from n limit ${count}`);
+  for (const sql of queries) expect(await countHandedOver(sql)).toBe(0);
+  expect(await countHandedOver(...queries, 'select i from n limit 3')).toBe(2);
+});
+
+test.for([
+  ['too many rows', 'select i from n'],
+  ['too many bytes', `select '${'x'.repeat(1_000)}' as text from n limit 1000`],
+  ['work without rows', 'select sum(i) from n where i <= 1000'],
+  ['much work for each row', 'select i from n where i % 10 = 0 limit 200'],
+])("a query with %s leaves the application's thread", async ([, sql]) => {
+  expect(await countHandedOver('select i from n limit 1500')).toBe(0);
+  expect(await countHandedOver(sql)).toBe(1);
+});
