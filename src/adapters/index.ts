@@ -5,6 +5,7 @@ export {
   claimWrites,
   type ExecuteOptions,
   fenceWrites,
+  hasUnversionedMarkers,
   MARKER_TABLE,
   mayWrite,
   ObjectsLostError,

@@ -32,8 +32,10 @@ export interface Instance {
 export interface ReplicatedFile extends SelectedFile {
   readonly settings: Settings;
   readonly instance: Instance;
-  /** The evidence that `relativePath` starts at the application's directory. A mere working directory is none. */
-  readonly rootIs: 'configured' | 'above the program' | 'working directory';
+  /** Whether `relativePath` starts at QUORATE_ROOT, and not merely at the working directory. */
+  readonly isRootSet: boolean;
+  /** The path of the process's main script. */
+  readonly program: string | undefined;
   readonly mustExist: boolean;
   /** Whether the program has deleted the placeholder, and so expects an empty database. */
   readonly wasDeleted: boolean;

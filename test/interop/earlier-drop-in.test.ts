@@ -1,4 +1,4 @@
-import { rmSync } from 'node:fs';
+import { mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -81,4 +81,15 @@ test('counters and columns are known, although the leader neither takes nor desc
     console.log(JSON.stringify([...ids, ...db.prepare('SELECT id AS a FROM t WHERE id = ?').columns()]));`);
   const column = { name: 'a', column: 'id', table: 't', database: 'main', type: 'INTEGER' };
   expect(printed).toEqual([17, 27, 37, 47, column]);
+});
+
+test('instances with a directory each still share a database of the earlier release', async () => {
+  const visit = (directory: string): string => {
+    mkdirSync(join(project.root, directory));
+    return `const db = require('better-sqlite3')('${directory}/pods.db').exec('CREATE TABLE IF NOT EXISTS t (x)');
+      console.log(db.prepare('INSERT INTO t VALUES (1)').run().lastInsertRowid);`;
+  };
+  expect(await run(visit('pod-1'), EARLIER_REGISTER)).toBe(1);
+  expect(await run(visit('pod-2'))).toBe(2);
+  expect(await run(visit('pod-3'))).toBe(3);
 });

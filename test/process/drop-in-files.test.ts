@@ -3,7 +3,6 @@ import {
   existsSync,
   mkdirSync,
   readdirSync,
-  renameSync,
   rmSync,
   symlinkSync,
   writeFileSync,
@@ -199,13 +198,10 @@ test('a program that begins by deleting its file is refused at each start, until
   expect(await run(program)).toEqual([1, 2]);
 });
 
-test('a file that another process has deleted does not show its old rows, unless it is named', async () => {
-  const files = ['gone.db', 'gone/below.db'];
-  await visit(files);
-  for (const path of ['gone.db', 'gone']) rmSync(join(project.root, path), { recursive: true });
-  const refused = saying('was deleted, but');
-  expect(await visit(files)).toEqual([refused, refused]);
-  expect(await visit(files, { QUORATE_FILES: 'gone.db=gone.db,/**' })).toEqual([2, refused]);
+test('naming a file that the program has deleted brings its rows back', async () => {
+  const program = "visit('gone.db'); fs.rmSync('gone.db'); print(visit('gone.db'))";
+  expect(await run(program)).toEqual([saying('was deleted, but')]);
+  expect(await visit(['gone.db'], { QUORATE_FILES: 'gone.db=gone.db' })).toEqual([2]);
 });
 
 test('a program may delete its file and then remove the old rows itself', async () => {
@@ -233,36 +229,15 @@ test('a program may delete its file and then remove the old rows itself', async 
   ).toEqual([2, 2]);
 });
 
-test('one path in two working directories is refused, until the root is set', async () => {
-  const visitIn = (directory: string, env = {}) =>
-    run(
-      `fs.mkdirSync('${directory}', { recursive: true }); process.chdir('${directory}');
-      process.env.QUORATE_SERVERS = '${node.address}'; print(visit('notes.db'));`,
-      { QUORATE_SERVERS: '', ...env },
-    );
-  expect(await visitIn('one')).toEqual([1]);
-  expect(await visitIn('two')).toEqual([saying('set QUORATE_ROOT')]);
-  expect(await visitIn('two', { QUORATE_ROOT: '.' })).toEqual([2]);
-});
-
-test('a copy that is put back does not pass for a restore', async () => {
-  const files = ['replaced.db', 'overwritten.db', 'archived.db'];
-  await visit(files);
-  const [replaced, overwritten, archived] = files.map((file) => join(project.root, file));
-  for (const path of [replaced, overwritten]) copyFileSync(path, `${path}.bak`);
-  renameSync(`${replaced}.bak`, replaced);
-  copyFileSync(archived, write('unpacked/archived.db', ''));
-  const stray = saying('is a copied or renamed placeholder');
-  const newCluster = {
-    QUORATE_SERVERS: '',
-    QUORATE_DIR: 'new',
-    QUORATE_ADDRESS: await freeAddress(),
-  };
-  expect(await visit(['unpacked/archived.db'], newCluster)).toEqual([stray]);
-  copyFileSync(`${overwritten}.bak`, overwritten);
-  const code = `${PRELUDE} print(visit('replaced.db'), visit('overwritten.db'))`;
+test('a copy that is written over the placeholder does not pass for a restore', async () => {
+  // A write right after its creation would pass for Quorate's own.
+  await run("print(visit('overwritten.db')); setTimeout(() => {}, 50);");
+  const path = join(project.root, 'overwritten.db');
+  copyFileSync(path, `${path}.bak`);
+  copyFileSync(`${path}.bak`, path);
+  const code = `${PRELUDE} print(visit('overwritten.db'))`;
   expect(await project.start(code, { QUORATE_SERVERS: node.address }).finish()).toMatchObject({
-    stdout: stray,
+    stdout: '[2]\n',
     stderr: saying('overwritten.db was overwritten or touched'),
   });
 });

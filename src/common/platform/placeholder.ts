@@ -7,7 +7,6 @@ import {
   utimesSync,
   writeFileSync,
 } from 'node:fs';
-import { dirname } from 'node:path';
 import process from 'node:process';
 
 export const PLACEHOLDER_START = 'Quorate placeholder\n';
@@ -26,9 +25,8 @@ interface Placeholder {
   readonly version: 1;
   readonly database: string;
   readonly path: string;
-  /** What `identityOf` returned for the file and its directory. They tell a copy that has the original's path. */
+  /** What `identityOf` returned for the file. It tells a copy that has the original's path. */
   readonly file?: string | undefined;
-  readonly directory?: string | undefined;
   /** A random id, while the database has rows from before the file was deleted. */
   readonly deletion?: string | undefined;
 }
@@ -42,8 +40,8 @@ export function leavePlaceholder(path: string, database: string, deletion?: stri
   try {
     if (!isPlaceholder(path) && statSync(path, { throwIfNoEntry: false })?.size) return;
     writeFileSync(path, '', { flag: 'a' });
-    const [file, directory] = [path, dirname(path)].map(identityOf);
-    const placeholder: Placeholder = { version: 1, database, path, file, directory, deletion };
+    const file = identityOf(path);
+    const placeholder: Placeholder = { version: 1, database, path, file, deletion };
     let text = `${PLACEHOLDER_START}${EXPLANATION}${JSON.stringify(placeholder)}\n`;
     if (Buffer.byteLength(text) % PAGE_BYTES_MIN === 0) text += '\n';
     if (shortText(path) !== text) {
@@ -64,7 +62,7 @@ export function wasOverwritten(path: string): boolean {
   return Math.abs(mtimeMs - birthtimeMs) > WRITING_MS;
 }
 
-/** Tells a file or directory from any other that has had its path. Undefined without a time of creation. */
+/** Tells a file from any other that has had its path. Undefined without a time of creation. */
 export function identityOf(path: string): string | undefined {
   const found = statSync(path, { bigint: true, throwIfNoEntry: false });
   if (!found?.birthtimeNs || !knowsCreationTimes()) return undefined;

@@ -1,7 +1,7 @@
 import { resolve } from 'node:path';
 import process from 'node:process';
 import { cannotOpen, isPlaceholder } from '../../common/platform/index.ts';
-import { FileSelection, pathWithin, type SelectedFile, withoutLinks } from '../file-selection.ts';
+import { FileSelection, type SelectedFile } from '../file-selection.ts';
 import type { ReplicatedFile } from '../protocol.ts';
 import { refuseLateVariables, type Settings, settingsOf } from '../settings.ts';
 import { isDeleted } from './deleted-files.ts';
@@ -23,19 +23,14 @@ export function processSettings(): Settings {
 
 /** Child processes inherit the default, in a variable of its own so that it does not pass for a setting. */
 function root(): string {
-  const variable = process.env.QUORATE_ROOT?.trim() ? 'QUORATE_ROOT' : 'QUORATE_DEFAULT_ROOT';
+  const variable = isRootSet() ? 'QUORATE_ROOT' : 'QUORATE_DEFAULT_ROOT';
   const path = resolve(process.env[variable]?.trim() ?? '');
   process.env[variable] = path;
   return path;
 }
 
-function rootEvidence({ node }: Settings): ReplicatedFile['rootIs'] {
-  // Processes whose embedded nodes are peers are instances of one application.
-  if (process.env.QUORATE_ROOT?.trim() || node?.peers !== undefined) return 'configured';
-  const [, program] = process.argv;
-  const isAbove =
-    program !== undefined && pathWithin(withoutLinks(root()), withoutLinks(program)) !== undefined;
-  return isAbove ? 'above the program' : 'working directory';
+function isRootSet(): boolean {
+  return Boolean(process.env.QUORATE_ROOT?.trim());
 }
 
 /** Returns undefined for a local file. QUORATE_FILES is read at the first call. Throws QuorateError OPTIONS. */
@@ -53,12 +48,13 @@ export function replicatedFile(path: string, mustExist: boolean, timeoutMs = 0):
   if (file !== undefined) {
     const instance = thisInstance(processSettings());
     const wasDeleted = isDeleted(file.realPath);
-    const rootIs = rootEvidence(processSettings());
     return {
       ...file,
       settings: processSettings(),
       instance,
-      rootIs,
+      isRootSet: isRootSet(),
+      // pm2 loads the application from a script of its own.
+      program: process.env.pm_exec_path ?? process.argv[1],
       mustExist,
       wasDeleted,
       timeoutMs,

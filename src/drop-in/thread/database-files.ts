@@ -1,5 +1,4 @@
 import { randomUUID } from 'node:crypto';
-import { dirname } from 'node:path';
 import {
   cannotOpen,
   contentOf,
@@ -11,11 +10,11 @@ import {
   realPath,
   wasOverwritten,
 } from '../../common/platform/index.ts';
-import { nameOfFile } from '../file-selection.ts';
+import { nameOfFile, naming } from '../file-selection.ts';
 import type { ReplicatedFile } from '../protocol.ts';
 import { report } from '../standard-error.ts';
 import type { ClusterAccess } from './cluster-access.ts';
-import { FileRecords } from './file-records.ts';
+import { type FileRecord, FileRecords } from './file-records.ts';
 import {
   linkWithOtherName,
   notImported,
@@ -23,7 +22,6 @@ import {
   strayPlaceholder,
   unclearDatabase,
 } from './file-refusals.ts';
-import { checkSecondFile } from './second-file.ts';
 
 /** Decides which database a file stands for. DESIGN.md has the rules. */
 export class DatabaseFiles {
@@ -38,7 +36,6 @@ export class DatabaseFiles {
       throw linkWithOtherName(file);
     const records = new FileRecords(cluster, file);
     const content = contentOf(path);
-    if (file.namedBy !== 'setting') await checkOriginal(file, records);
     const known = this.#names.get(path);
     // Another database's placeholder may have replaced the file since it was last opened.
     const isKnown = known !== undefined && known === (placeholderOf(path)?.database ?? known);
@@ -48,23 +45,25 @@ export class DatabaseFiles {
     if (other !== undefined && other !== path) throw sameDatabase(file, other, name);
     // A name in QUORATE_FILES says to keep the data of a file that was deleted before the program started.
     const keepsData = file.namedBy === 'setting' && !isKnown;
-    const isDeleted =
+    const findsData =
       content !== 'placeholder' &&
-      (file.wasDeleted || (!keepsData && (await records.hadPlaceholder(name)))) &&
+      (file.wasDeleted || (!keepsData && !isKnown)) &&
       (await records.hasObjects(name)) &&
       // Another process may have opened the file for the first time meanwhile.
       !isPlaceholder(path);
+    const isDeleted = findsData && file.wasDeleted;
+    if (file.namedBy !== 'setting') warnIfCopied(file);
     if (isDeleted && file.mustExist && content === 'missing') throw cannotOpen();
     const earlierDeletion = keepsData ? undefined : placeholderOf(path)?.deletion;
     if (!file.mustExist || content === 'placeholder' || isDeleted)
       leavePlaceholder(path, name, isDeleted ? randomUUID() : earlierDeletion);
-    if ((!isKnown || content !== 'placeholder') && isPlaceholder(path))
-      await records.notePlaceholder(name);
+    if (!isKnown) await records.notePackagePath(name);
     if (other === undefined) {
       this.#names.set(path, name);
       this.#paths.set(name, path);
       const servers = file.settings.servers.join(',');
-      report('info', `${file.path} is the database "${name}" of the cluster at ${servers}`);
+      const note = findsData ? '. The file is new, but that database already has tables' : '';
+      report('info', `${file.path} is the database "${name}" of the cluster at ${servers}${note}`);
     }
     return name;
   }
@@ -87,18 +86,14 @@ export class DatabaseFiles {
   }
 }
 
-/** Throws if a copy has taken the placeholder's path, as when somebody restores an archive and expects its data. */
-async function checkOriginal(file: ReplicatedFile, records: FileRecords): Promise<void> {
-  const { realPath: path } = file;
-  const placeholder = placeholderOf(path);
-  if (placeholder?.file === undefined) return;
-  const { database, directory } = placeholder;
-  if (placeholder.file !== identityOf(path)) {
-    // A deployment may copy the whole directory, which is right as long as the cluster has the data.
-    const isLost = (await records.isUnknown(database)) && !(await records.hasObjects(database));
-    if (isLost || directory === identityOf(dirname(path))) throw strayPlaceholder(file, database);
+/** Somebody may have unpacked an archive and expect its data. But deployments copy placeholders too. */
+function warnIfCopied(file: ReplicatedFile): void {
+  const original = placeholderOf(file.realPath)?.file;
+  if (original === undefined) return;
+  if (original !== identityOf(file.realPath))
     report('warn', notRestored(file, 'copied or moved here'));
-  } else if (wasOverwritten(path)) report('warn', notRestored(file, 'overwritten or touched'));
+  else if (wasOverwritten(file.realPath))
+    report('warn', notRestored(file, 'overwritten or touched'));
 }
 
 function notRestored({ path }: ReplicatedFile, how: string): string {
@@ -128,10 +123,7 @@ async function databaseOf(
     return await confirmed(file, placeholder?.database ?? nameOfFile(file.realPath), records);
 
   let record = await records.find(file.name);
-  if (
-    placeholder !== undefined &&
-    (record?.isOwn === 0 || placeholder.database !== (record?.name ?? file.name))
-  )
+  if (placeholder !== undefined && placeholder.database !== (record?.name ?? file.name))
     throw strayPlaceholder(file, placeholder.database);
   if (record === undefined) await checkNoEarlierDatabase(file, records);
   await checkExists(record?.name ?? file.name);
@@ -139,9 +131,29 @@ async function databaseOf(
   if (record === undefined && content === 'data' && (await records.hasObjects(file.name)))
     return file.name;
   record ??= await records.claim(file.name);
-  if (!record.isOwn) throw sameDatabase(file, record.path, record.name);
-  checkSecondFile(file, record);
+  // In the earlier release only a file's name counted, so its instances may keep the file anywhere.
+  const mayShare =
+    record.isOwn ||
+    (file.namedBy === 'file name' && (await records.isOfEarlierRelease(record.name)));
+  if (!mayShare) {
+    throw placeholder === undefined
+      ? sameDatabase(file, record.path, record.name)
+      : strayPlaceholder(file, record.name);
+  }
+  if (!record.isOwn || isSecondOnHost(file, record)) {
+    report(
+      'warn',
+      `${file.path} and ${record.realPath} are both the database "${record.name}". That is right for instances or releases of one application. Otherwise ${naming(file, 'NEW-NAME')}`,
+    );
+  }
   return record.name;
+}
+
+/** Whether the database has a placeholder in another directory, and no setting says that this is intended. */
+function isSecondOnHost(file: ReplicatedFile, { name, realPath: other }: FileRecord): boolean {
+  // Processes whose embedded nodes are peers are instances of one application.
+  if (file.isRootSet || file.settings.node?.peers !== undefined) return false;
+  return other !== file.realPath && placeholderOf(other)?.database === name;
 }
 
 /** Returns the database that a file's own placeholder names, unless the other instances use another for that path. */

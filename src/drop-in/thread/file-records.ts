@@ -1,23 +1,20 @@
-import { statSync } from 'node:fs';
-import { hostname } from 'node:os';
-import { basename, dirname } from 'node:path';
+import { hasUnversionedMarkers } from '../../adapters/index.ts';
 import { type Database, isTransient } from '../../client/index.ts';
 import { FILES_DATABASE, must, QuorateError } from '../../common/base/index.ts';
-import { identityOf } from '../../common/platform/index.ts';
 import type { ReplicatedFile } from '../protocol.ts';
 import type { ClusterAccess } from './cluster-access.ts';
+import { packagePathOf } from './package-path.ts';
 
 /** The number in the name is the version of the format. */
 const TABLE = `CREATE TABLE IF NOT EXISTS file_v1 (
   name TEXT PRIMARY KEY, relative_path TEXT NOT NULL UNIQUE, real_path TEXT NOT NULL UNIQUE) WITHOUT ROWID`;
 const HAS_TABLE = 'SELECT 1 FROM sqlite_schema WHERE name = ?';
-/** The directories in which a database has had its placeholder. Each deployment may add one, so only the latest stay. */
-const DIRECTORIES =
-  'CREATE TABLE IF NOT EXISTS directory_v1 (name TEXT NOT NULL, identity TEXT NOT NULL, UNIQUE (name, identity))';
-const HAS_DIRECTORY = 'SELECT 1 FROM directory_v1 WHERE name = ? AND identity = ?';
-const ADD_DIRECTORY = 'INSERT OR IGNORE INTO directory_v1 VALUES (?, ?)';
-const FORGET_DIRECTORIES = `DELETE FROM directory_v1 WHERE rowid IN (
-  SELECT rowid FROM directory_v1 WHERE name = ? ORDER BY rowid DESC LIMIT -1 OFFSET 64)`;
+/** The database for each result of `packagePathOf`. */
+const PACKAGE_PATHS =
+  'CREATE TABLE IF NOT EXISTS package_path_v1 (package_path TEXT PRIMARY KEY, name TEXT NOT NULL) WITHOUT ROWID';
+const SET_PACKAGE_PATH = 'INSERT OR REPLACE INTO package_path_v1 VALUES (?, ?)';
+const FIND_IN_PACKAGE = `SELECT name, relative_path AS path, real_path AS realPath, 1 AS isOwn
+  FROM package_path_v1 JOIN file_v1 USING (name) WHERE package_path = ?`;
 /** The real path counts first, since a script may run with another root. */
 const FIND = `SELECT name, relative_path AS path, real_path AS realPath,
   relative_path = ?2 OR real_path = ?3 AS isOwn FROM file_v1
@@ -75,44 +72,20 @@ export class FileRecords {
     });
   }
 
-  /** Whether the database has had a placeholder in this very installation of the application. */
-  hadPlaceholder(name: string): Promise<boolean> {
-    return this.#ask(FILES_DATABASE, (records) => this.#hasDirectory(records, name, Infinity));
-  }
-
-  /** Records that the file is a placeholder now, unless the cluster does not answer. */
-  async notePlaceholder(name: string): Promise<void> {
-    const identity = this.#directory();
-    if (identity === undefined) return;
+  /** Lets the application's next release find the database from another directory, unless the cluster does not answer. */
+  async notePackagePath(name: string): Promise<void> {
+    const path = packagePathOf(this.#file);
+    if (path === undefined) return;
     await this.#ifAvailable(async (records) => {
-      if (await this.#hasDirectory(records, name, OPTIONAL_MS)) return;
-      await records.batch(
-        [DIRECTORIES, [ADD_DIRECTORY, [name, identity]], [FORGET_DIRECTORIES, [name]]],
-        'write',
-        { timeoutMs: OPTIONAL_MS },
-      );
+      if ((await this.#findInPackage(records, OPTIONAL_MS))?.name === name) return;
+      const options = { timeoutMs: OPTIONAL_MS };
+      await records.batch([PACKAGE_PATHS, [SET_PACKAGE_PATH, [path, name]]], 'write', options);
     });
   }
 
-  /** Whether the cluster is known to have no record of the file or the database. */
-  async isUnknown(name: string): Promise<boolean> {
-    const isMissing = async (records: Database) =>
-      (await this.#find(records, name, OPTIONAL_MS)) === undefined;
-    return (await this.#ifAvailable(isMissing)) === true;
-  }
-
-  /** Hosts that were cloned from one image have the same directories. */
-  #directory(): string | undefined {
-    const identity = identityOf(outermostDirectory(this.#file));
-    return identity && `${hostname()} ${identity}`;
-  }
-
-  async #hasDirectory(records: Database, name: string, timeoutMs: number): Promise<boolean> {
-    const options = { ...LATEST, timeoutMs };
-    if ((await records.first(HAS_TABLE, ['directory_v1'], options)) === undefined) return false;
-    return (
-      (await records.first(HAS_DIRECTORY, [name, this.#directory() ?? null], options)) !== undefined
-    );
+  /** Whether release 86e31e1d was the first to write to the database. */
+  isOfEarlierRelease(name: string): Promise<boolean> {
+    return this.#ask(name, hasUnversionedMarkers);
   }
 
   /** A program must be able to start during an outage, or to free space when the disks are full. */
@@ -138,7 +111,17 @@ export class FileRecords {
   async #find(records: Database, name: string, timeoutMs: number): Promise<FileRecord | undefined> {
     const options = { ...LATEST, timeoutMs };
     if ((await records.first(HAS_TABLE, ['file_v1'], options)) === undefined) return undefined;
-    return await records.first<FileRecord>(FIND, this.#valuesOf(name), options);
+    const found = await records.first<FileRecord>(FIND, this.#valuesOf(name), options);
+    return found?.isOwn ? found : ((await this.#findInPackage(records, timeoutMs)) ?? found);
+  }
+
+  async #findInPackage(records: Database, timeoutMs: number): Promise<FileRecord | undefined> {
+    const options = { ...LATEST, timeoutMs };
+    const path = packagePathOf(this.#file);
+    if (path === undefined) return undefined;
+    if ((await records.first(HAS_TABLE, ['package_path_v1'], options)) === undefined)
+      return undefined;
+    return await records.first<FileRecord>(FIND_IN_PACKAGE, [path], options);
   }
 
   async #write(
@@ -168,23 +151,4 @@ export class FileRecords {
       }
     }
   }
-}
-
-/**
- * Returns the application's root, which outlasts `rm -r data`, if the file is below it on the same file system. A volume
- * may be replaced by an empty one while the root stays, and that is no deletion.
- */
-function outermostDirectory({ realPath, relativePath }: ReplicatedFile): string {
-  let directory = dirname(realPath);
-  for (const part of relativePath.split('/').slice(0, -1).reverse()) {
-    const parent = dirname(directory);
-    if (
-      relativePath.startsWith('../') ||
-      part !== basename(directory) ||
-      statSync(parent).dev !== statSync(directory).dev
-    )
-      break;
-    directory = parent;
-  }
-  return directory;
 }

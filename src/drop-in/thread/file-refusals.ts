@@ -35,12 +35,6 @@ export function unclearDatabase(file: ReplicatedFile, name: string): QuorateErro
   );
 }
 
-export function otherDirectory(file: ReplicatedFile, other: string, name: string): QuorateError {
-  return cannotOpen(
-    `${file.path} and ${other} would both be the Quorate database "${name}", because their paths are equal from the working directory on. If they are different databases, ${naming(file, 'NEW-NAME')}. If they belong to instances of one application, set QUORATE_ROOT=.`,
-  );
-}
-
 export function notImported(file: ReplicatedFile, name: string, hasObjects: boolean): QuorateError {
   const choice = hasObjects
     ? `and so does the Quorate database "${name}". To keep the cluster's data, move the file away. To REPLACE it by the file's data`
