@@ -19,9 +19,15 @@ import { StartupTurn } from './thread/startup-turn.ts';
 const SEEDS = Array.from({ length: process.env.THOROUGH ? 16 : 4 }, (_, at) => at + 1);
 const HOSTS = ['a', 'b', 'c'];
 const MIGRATION = 'UPDATE item SET price = price * 100';
+const SALE = 'UPDATE item SET sold = sold + 1';
 const HISTORIES = [
   ['PRAGMA user_version', 'PRAGMA user_version = 1'],
   ['SELECT count(*) FROM "__orm_migrations"', 'INSERT INTO __orm_migrations VALUES (random())'],
+];
+/** Histories that no name gives away. */
+const UNNAMED_HISTORIES = [
+  ["SELECT value FROM meta WHERE key = 'level';", "UPDATE meta SET value = 1 WHERE key = 'level'"],
+  ['SELECT name, id FROM applied -- all', "INSERT INTO applied (name) VALUES ('cents')"],
 ];
 
 function instanceOn(world: World, host: string) {
@@ -50,17 +56,21 @@ function instanceOn(world: World, host: string) {
   const database = handleOf('app');
   const activity = new Activity();
   const warnings: string[] = [];
-  const fence = new MigrationFence({
-    sleep: (ms) => sleep(clock, ms),
-    warn: (text) => warnings.push(text),
-  });
+  const fence = new MigrationFence(
+    {
+      sleep: (ms) => sleep(clock, ms),
+      warn: (text) => warnings.push(text),
+    },
+    activity,
+  );
   checkWrites(database, fence.checkFor(database));
   const connection = new DriverConnection({
     database,
     settleOutcomes: true,
     replaysTransactions: true,
     guard: {
-      run: ({ inTransaction }, sql, execute) => fence.run(database, sql, inTransaction, execute),
+      run: ({ inTransaction }, sql, values, execute) =>
+        fence.run(database, sql, values, inTransaction, execute),
     },
   });
   const instance = { lineage: [host], standbyToken: undefined, activity: activity.counters };
@@ -71,7 +81,8 @@ function instanceOn(world: World, host: string) {
     warnings,
     below: (limit: number) => randomBelow(random, limit),
     takeTurn: () => new StartupTurn(clock).take(cluster, 'app', instance, Infinity),
-    run: async (sql: string) => (await connection.execute(sql, [])).rows[0]?.[0],
+    run: async (sql: string, ...values: unknown[]) =>
+      (await connection.execute(sql, values)).rows[0]?.[0],
     /** Freezes the process, or only its network. */
     async stall(ms: number): Promise<void> {
       network.pause(host, scheduler.now() + ms);
@@ -85,6 +96,8 @@ async function shop(world: World): Promise<(sql: string) => Promise<unknown>> {
   const { run } = instanceOn(world, 'owner');
   await run('CREATE TABLE item AS SELECT 5 AS price, 0 AS sold');
   await run('CREATE TABLE __orm_migrations (at)');
+  await run("CREATE TABLE meta AS SELECT 'level' AS key, 0 AS value");
+  await run('CREATE TABLE applied (id INTEGER PRIMARY KEY, name, at)');
   return run;
 }
 
@@ -92,13 +105,15 @@ function onlyLostLock(error: QuorateError): void {
   if (error.code !== 'LOCK_LOST') throw error;
 }
 
-test.each(SEEDS)(
-  'seed %i: a migration runs once however turns end, and no worker is refused',
-  (seed) =>
+test.each([
+  ...SEEDS.map((seed) => [seed, HISTORIES[seed % 2], seed % 4 < 2] as const),
+  ...SEEDS.map((seed) => [seed, UNNAMED_HISTORIES[seed % 2], true] as const),
+])(
+  'seed %i, %j: a migration runs once however turns end, and no worker is refused',
+  (seed, [read, record], isAtomic) =>
     story(seed, async (world) => {
       const ask = await shop(world);
-      const [read, record] = HISTORIES[seed % 2];
-      const script = seed % 4 < 2 ? ['BEGIN', MIGRATION, record, 'COMMIT'] : [MIGRATION, record];
+      const script = isAtomic ? ['BEGIN', MIGRATION, record, 'COMMIT'] : [MIGRATION, record];
       const work = async (host: string): Promise<void> => {
         const { takeTurn, run, activity, below } = instanceOn(world, host);
         await takeTurn();
@@ -106,14 +121,14 @@ test.each(SEEDS)(
         activity.phase = STARTED;
         for (let sale = 0; sale < 3; sale++) {
           await world.sleep(below(2) * below(10_000));
-          await run('UPDATE item SET sold = sold + 1');
+          await run(SALE);
         }
       };
       const migrate = async (host: string): Promise<void> => {
         const { takeTurn, run, activity, below, stall } = instanceOn(world, host);
         const fault = ['starts out of turn', 'pauses', 'stalls'][below(3)];
         if (fault !== 'starts out of turn') await takeTurn();
-        if ((await run(read)) === 0) {
+        if (!(await run(read))) {
           if (fault === 'stalls') await stall(20_000);
           activity.phase = STARTED;
           // Those that pause wake up together, as if they had waited for the same service.
@@ -130,7 +145,7 @@ test.each(SEEDS)(
         await ask('SELECT price FROM item'),
         await ask(read),
         await ask('SELECT sold FROM item'),
-      ]).toEqual([500, 1, 6]);
+      ]).toEqual([500, read.includes('applied') ? 'cents' : 1, 6]);
     }),
 );
 
@@ -150,6 +165,64 @@ test('a history of an unknown name gives a warning, and reading a known one agai
     await expect(b.run('PRAGMA user_version = 2')).rejects.toMatchObject({ code: 'LOCK_LOST' });
     expect(await b.run('PRAGMA user_version')).toBe(1);
     await b.run('PRAGMA user_version = 2');
+  }));
+
+test('a later migration is fenced too, although its entry has the time', () =>
+  story(1, async (world) => {
+    const ask = await shop(world);
+    const [a, b] = HOSTS.map((host) => instanceOn(world, host));
+    const migrate = async ({ run }: typeof a, name: string, at: number): Promise<void> => {
+      for (const sql of ['BEGIN', MIGRATION]) await run(sql);
+      await run('INSERT INTO applied (name, at) VALUES (?, ?)', name, new Date(at).toISOString());
+      await run('COMMIT');
+    };
+    await a.run('SELECT * FROM applied WHERE name > ?', '');
+    await migrate(a, 'first', 1);
+    await b.run('SELECT * FROM applied WHERE name > ?', '');
+    await migrate(b, 'second', 2);
+    await expect(migrate(a, 'second', 3)).rejects.toMatchObject({ code: 'LOCK_LOST' });
+    expect(await ask('SELECT price FROM item')).toBe(50_000);
+  }));
+
+test.each([
+  ['SELECT count(*) FROM applied', "INSERT INTO applied (name) VALUES ('sale')"],
+  ['SELECT id FROM applied', "INSERT INTO applied (name) VALUES ('sale')"],
+  ['SELECT * FROM meta', 'UPDATE meta SET value = value + 1'],
+  ['SELECT key FROM meta', 'UPDATE meta SET value = 1'],
+  ['SELECT * FROM account_migrations', 'INSERT INTO account_migrations VALUES (random() % 1e9)'],
+])('workers that run %s and then %s are not refused', (read, write) =>
+  story(1, async (world) => {
+    const ask = await shop(world);
+    await ask('CREATE TABLE account_migrations (account)');
+    const workers = HOSTS.map((host) => instanceOn(world, host));
+    for (const { activity } of workers) activity.phase = STARTED;
+    for (const script of [[read], ['BEGIN', SALE, write, 'COMMIT']])
+      for (const { run } of workers) for (const sql of script) await run(sql);
+    expect(await ask('SELECT sold FROM item')).toBe(HOSTS.length);
+  }),
+);
+
+test('two servers may log the same request', () =>
+  story(1, async (world) => {
+    const ask = await shop(world);
+    const servers = HOSTS.slice(1).map((host) => instanceOn(world, host));
+    const [, [read, write]] = UNNAMED_HISTORIES;
+    for (const { run } of servers) await run(read);
+    for (const { run, activity } of servers) {
+      activity.noteServing();
+      for (const sql of ['BEGIN', SALE, write, 'COMMIT']) await run(sql);
+    }
+    expect(await ask('SELECT sold FROM item')).toBe(2);
+  }));
+
+test('a write that each instance makes before it stores its version can be repeated later', () =>
+  story(1, async (world) => {
+    const ask = await shop(world);
+    const [a, b] = HOSTS.map((host) => instanceOn(world, host));
+    const [, [read, record]] = HISTORIES;
+    for (const { run } of [a, b]) for (const sql of [read, SALE, record]) await run(sql);
+    await a.run(SALE);
+    expect(await ask('SELECT sold FROM item')).toBe(3);
   }));
 
 test.each(SEEDS)('seed %i: no write of a replaced instance follows one of its successor', (seed) =>

@@ -1,6 +1,7 @@
 import { checkWrites, type GuardedConnection, type StatementGuard } from '../../adapters/index.ts';
 import type { Database } from '../../client/index.ts';
 import { placeholderOf, sleep, systemClock } from '../../common/platform/index.ts';
+import { Activity } from '../activity.ts';
 import type { ReplicatedFile } from '../protocol.ts';
 import { report } from '../standard-error.ts';
 import { type FenceHost, MigrationFence } from './migration-fence.ts';
@@ -24,7 +25,8 @@ export class DatabaseGuard implements StatementGuard {
   constructor(database: Database, file: ReplicatedFile) {
     const { name } = database;
     this.#database = database;
-    this.#fence = fences.get(name) ?? new MigrationFence(HOST);
+    this.#fence =
+      fences.get(name) ?? new MigrationFence(HOST, new Activity(file.instance.activity));
     fences.set(name, this.#fence);
     checkWrites(database, this.#fence.checkFor(database));
     const deletion = placeholderOf(file.realPath)?.deletion;
@@ -36,11 +38,17 @@ export class DatabaseGuard implements StatementGuard {
 
   /** Whether queries may bypass `run`, except those for which `historyReadBy` has a result. */
   get ignoresQueries(): boolean {
-    return this.#fence.hasSeenQuery && this.#oldRows?.areGone !== false;
+    return !this.#fence.watchesQueries && this.#oldRows?.areGone !== false;
   }
 
-  run<T>(connection: GuardedConnection, sql: string, execute: () => Promise<T>): Promise<T> {
-    const fenced = () => this.#fence.run(this.#database, sql, connection.inTransaction, execute);
+  run<T>(
+    connection: GuardedConnection,
+    sql: string,
+    values: readonly unknown[],
+    execute: () => Promise<T>,
+  ): Promise<T> {
+    const fenced = () =>
+      this.#fence.run(this.#database, sql, values, connection.inTransaction, execute);
     return this.#oldRows?.areGone === false ? this.#oldRows.run(connection, sql, fenced) : fenced();
   }
 }

@@ -1,16 +1,18 @@
-import { createHash, randomUUID } from 'node:crypto';
-import { inspect } from 'node:util';
+import { randomUUID } from 'node:crypto';
 import type { TransactionCheck, WriteCheck } from '../../adapters/index.ts';
 import type { Args, Database, Transaction } from '../../client/index.ts';
 import { QuorateError } from '../../common/base/index.ts';
 import { classify } from '../../common/sql/index.ts';
+import { type Activity, STARTED } from '../activity.ts';
 import {
   historyReadBy,
   historyWrittenBy,
   isHarmlessTwice,
+  mayBeOrdinaryTable,
   USER_VERSION,
 } from './migration-history.ts';
-import { addRecords, foreignRecords, latestRecord } from './migration-records.ts';
+import { addRecords, foreignRecords, keyOf, latestRecord } from './migration-records.ts';
+import { UnnamedHistories, type Write } from './unnamed-histories.ts';
 
 /** Bounds the different statements that are remembered of one migration, and the different queries of histories. */
 const STATEMENTS_MAX = 64;
@@ -46,6 +48,8 @@ class Postponed extends QuorateError {
 /** Keeps one thread from repeating a migration that another has applied to a database. DESIGN.md has the rules. */
 export class MigrationFence {
   readonly #host: FenceHost;
+  readonly #activity: Activity;
+  readonly #unnamed: UnnamedHistories;
   readonly #author = randomUUID();
   /** The latest record before the program's first query. */
   #firstRead: number | undefined;
@@ -53,30 +57,40 @@ export class MigrationFence {
   readonly #reads = new Map<string, { readonly history: string; readonly latest: number }>();
   /** The statements that were committed since this thread last changed a history, as in `Writes`. */
   readonly #statements = new Map<string, string>();
+  /** The keys of the first statements that this thread has committed. Running one again is its routine. */
+  readonly #routine = new Set<string>();
   #awaitsFirstWrite = false;
   /** The write that `run` is ready to run again. */
   #postponable: string | undefined;
 
-  constructor(host: FenceHost) {
+  constructor(host: FenceHost, activity: Activity) {
+    this.#activity = activity;
+    this.#unnamed = new UnnamedHistories(activity);
     this.#host = host;
   }
 
-  /** From then on, only the queries of histories must pass through `run`. */
-  get hasSeenQuery(): boolean {
-    return this.#firstRead !== undefined;
+  /** Once this is false, only the queries of histories must pass through `run`. */
+  get watchesQueries(): boolean {
+    return this.#firstRead === undefined || this.#unnamed.isWatching;
   }
 
   /** Runs a statement of the program. */
   async run<T>(
     database: Database,
     sql: string,
+    values: readonly unknown[],
     inTransaction: boolean,
     execute: () => Promise<T>,
   ): Promise<T> {
     const query = sql.startsWith(COMPILING) ? sql.slice(COMPILING.length) : sql;
-    const history = historyReadBy(query);
-    if (history !== undefined || (!this.hasSeenQuery && classify(query).kind === 'select'))
+    const history = this.#asHistory(historyReadBy(query));
+    if (
+      history !== undefined ||
+      (this.#firstRead === undefined && classify(query).kind === 'select')
+    )
       this.#noteRead(query, history, await latestRecord(database));
+    if (history === undefined && this.#unnamed.isWatching && classify(sql).kind === 'select')
+      await this.#unnamed.beforeQuery(database, sql, values, inTransaction);
     if (inTransaction || !this.#awaitsFirstWrite) return await execute();
     this.#postponable = sql;
     try {
@@ -88,6 +102,13 @@ export class MigrationFence {
       this.#postponable = undefined;
     }
     return await execute();
+  }
+
+  /** A table with an ambiguous name is a history only if the program has read it while starting. */
+  #asHistory(name: string | undefined): string | undefined {
+    if (name === undefined || !mayBeOrdinaryTable(name) || this.#activity.phase !== STARTED)
+      return name;
+    return [...this.#reads.values()].some(({ history }) => history === name) ? name : undefined;
   }
 
   #noteRead(sql: string, history: string | undefined, latest: number): void {
@@ -102,7 +123,11 @@ export class MigrationFence {
 
   /** Returns the check for the writes through a handle of the database. */
   checkFor(database: Database): WriteCheck {
-    return { selects: (sql) => this.#selects(sql), begin: () => this.#begin(database) };
+    return {
+      selects: (sql, inTransaction) =>
+        this.#selects(sql) || (inTransaction && this.#unnamed.isWatching && !isHarmlessTwice(sql)),
+      begin: () => this.#begin(database),
+    };
   }
 
   #selects(sql: string): boolean {
@@ -110,17 +135,30 @@ export class MigrationFence {
       this.#reads.size > 0 && this.#statements.size < STATEMENTS_MAX && !this.#statements.has(sql);
     return isNew || this.#awaitsFirstWrite
       ? !isHarmlessTwice(sql)
-      : historyWrittenBy(sql) !== undefined;
+      : this.#asHistory(historyWrittenBy(sql)) !== undefined;
   }
 
   #begin(database: Database): TransactionCheck {
     const writes: Writes = { statements: new Map(), histories: new Set(), since: new Map() };
+    const firstRuns = new Map<string, Write>();
     return {
-      wrote: (sql, args, rowsAffected) => this.#noteWrite(writes, sql, args, rowsAffected),
-      beforeCommit: (transaction) => this.#check(writes, transaction, database),
+      wrote: (sql, args, rowsAffected) => {
+        if (this.#selects(sql)) this.#noteWrite(writes, sql, args, rowsAffected);
+        // A program that updates on a condition learns by itself that another was first.
+        const hasMissed = rowsAffected === 0 && classify(sql).kind === 'update';
+        if (!hasMissed && firstRuns.size < STATEMENTS_MAX && !firstRuns.has(sql))
+          firstRuns.set(sql, { sql, args });
+      },
+      beforeCommit: async (transaction) => {
+        await this.#checkUnnamed([...firstRuns.values()], transaction, database);
+        await this.#check(writes, transaction, database);
+      },
       committed: () => {
         this.#awaitsFirstWrite = false;
-        for (const [sql, key] of writes.statements) this.#statements.set(sql, key);
+        for (const [sql, key] of writes.statements) {
+          this.#statements.set(sql, key);
+          if (this.#routine.size < STATEMENTS_MAX) this.#routine.add(key);
+        }
         if (writes.histories.size > 0) this.#statements.clear();
       },
     };
@@ -132,7 +170,7 @@ export class MigrationFence {
     args: Args | undefined,
     rowsAffected: number,
   ): void {
-    const history = historyWrittenBy(sql);
+    const history = this.#asHistory(historyWrittenBy(sql));
     if (history === undefined && (statements.has(sql) || statements.size === STATEMENTS_MAX))
       return;
     const key = history ?? keyOf(sql, args);
@@ -141,8 +179,26 @@ export class MigrationFence {
     const reads = [...this.#reads.values()].filter(
       (read) => history === undefined || read.history === history,
     );
-    if (reads.length > 0 && !since.has(key))
+    if (reads.length > 0 && !since.has(key) && !this.#routine.has(key))
       since.set(key, Math.min(...reads.map(({ latest }) => latest)));
+  }
+
+  async #checkUnnamed(
+    writes: readonly Write[],
+    transaction: Transaction<object>,
+    database: Database,
+  ): Promise<void> {
+    for (const { key, since, isNew } of await this.#unnamed.entriesOf(
+      writes,
+      transaction,
+      database,
+    )) {
+      if (isNew) await addRecords(transaction, [key], this.#author);
+      else if (
+        (await foreignRecords(transaction, new Map([[key, since]]), this.#author)).length > 0
+      )
+        throw outdated(database.name);
+    }
   }
 
   async #check(
@@ -150,7 +206,7 @@ export class MigrationFence {
     transaction: Transaction<object>,
     database: Database,
   ): Promise<void> {
-    if ((await foreignRecords(transaction, since, this.#author)).length > 0)
+    if (since.size > 0 && (await foreignRecords(transaction, since, this.#author)).length > 0)
       throw outdated(database.name);
     if (histories.has(USER_VERSION) && !(await changesUserVersion(transaction, database)))
       histories.delete(USER_VERSION);
@@ -188,13 +244,6 @@ export class MigrationFence {
       throw new Postponed(RECORDING_MS - Math.max(0, same.ageMs));
     }
   }
-}
-
-function keyOf(sql: string, args: Args | undefined): string {
-  return createHash('sha256')
-    .update(sql)
-    .update(inspect(Object.values(args ?? [])))
-    .digest('base64');
 }
 
 /** Many programs set their version at every start. */

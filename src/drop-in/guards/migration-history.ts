@@ -1,9 +1,11 @@
-/* Where migrators keep their history. To SQLite that is data like any other, so only the conventional names tell. */
+/* The conventional names under which migrators keep their history. To SQLite that is data like any other. */
 import { classify, foldCase, piecesOf } from '../../common/sql/index.ts';
 
 export const USER_VERSION = 'user_version';
 const HISTORY =
   /(migrations?(_?(history|log))?|(schema|db|database)_?(versions?|history|changelog)|sequelizemeta)$/;
+/** Names with any other prefix, such as `account_migrations`, may be those of ordinary tables. */
+const ONLY_HISTORY = /^(_|migration|schema|db|database|sequelize|knex|kysely|typeorm|mikro_orm)/;
 const LOCK = /(migrations?|changelog)_?lock$/;
 /** Spares all other statements the tokenizer. */
 const MAY_NAME_HISTORY = /migration|version|history|changelog|sequelizemeta/i;
@@ -26,13 +28,14 @@ function findHistory(sql: string): string | undefined {
   const { isRead, pragma } = classify(sql);
   if (pragma?.name === USER_VERSION && pragma.value === undefined) return USER_VERSION;
   if (!isRead) return undefined;
-  const tables = tablesAfterFrom(namesIn(sql));
+  const tables = tablesReadBy(sql);
   return tables.includes('pragma_user_version')
     ? USER_VERSION
     : tables.find((table) => HISTORY.test(table));
 }
 
-function tablesAfterFrom(names: readonly string[]): string[] {
+export function tablesReadBy(sql: string): string[] {
+  const names = namesIn(sql);
   return names.flatMap((name, at) =>
     name === 'from' || name === 'join' ? (names[at + (names[at + 2] === '.' ? 3 : 1)] ?? []) : [],
   );
@@ -44,6 +47,10 @@ export function historyWrittenBy(sql: string): string | undefined {
   if (pragma?.name === USER_VERSION) return USER_VERSION;
   const table = foldCase(target?.name ?? '');
   return isDml && HISTORY.test(table) ? table : undefined;
+}
+
+export function mayBeOrdinaryTable(history: string): boolean {
+  return history !== USER_VERSION && !ONLY_HISTORY.test(history);
 }
 
 /** A second CREATE fails or does nothing, and every run of a migrator takes its lock. */

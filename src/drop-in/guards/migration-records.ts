@@ -2,8 +2,11 @@
  * What the instances of an application know of each other's migrations. A record is a row of the marker's table, and
  * expires like a marker. `changes` has its author, and `number` its place in the order of all records.
  */
+import { createHash } from 'node:crypto';
+import { inspect } from 'node:util';
 import { AdapterDatabase, MARKER_TABLE } from '../../adapters/index.ts';
 import {
+  type Args,
   isMissingInternalTable,
   type Transaction,
   type Transactional,
@@ -23,6 +26,13 @@ const FIND = `select wanted.key, ${NOW_MS} - at_ms as ageMs from json_each(?1) a
 export interface MigrationRecord {
   readonly key: string;
   readonly ageMs: number;
+}
+
+export function keyOf(sql: string, args: Args | undefined): string {
+  return createHash('sha256')
+    .update(sql)
+    .update(inspect(Object.values(args ?? [])))
+    .digest('base64');
 }
 
 /** Returns the number of the latest record. A query that follows sees at least what that record stands for. */
