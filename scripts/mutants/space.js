@@ -43,7 +43,7 @@ export const space = [
   {
     name: 'directory-budget-ignored',
     rule: 'N9',
-    patches: [['core/node/snapshots/policy.ts', 'spare < share ||', '']],
+    patches: [['core/node/snapshots/policy.ts', '&& spare < share;', '&& false;']],
     directed: ['core/node/directory-size.long.test.ts', 'within the formula'],
   },
   {

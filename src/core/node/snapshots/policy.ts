@@ -132,7 +132,7 @@ export function isCheckpointDue(facts: StorageFacts, isTakingSnapshot: boolean):
  */
 export function isSnapshotDue(facts: StorageFacts, isSending = false): boolean {
   const { thresholds, snapshotDataBytes } = facts;
-  const { entries, logBytes } = facts.sinceSnapshot;
+  const { entries, logBytes, changedBytes } = facts.sinceSnapshot;
   if (entries >= thresholds.entries) return true;
   const share = shareBytes(facts);
   const onDisk = diskSpareBytes(facts);
@@ -141,7 +141,9 @@ export function isSnapshotDue(facts: StorageFacts, isSending = false): boolean {
   if (spare < 0 && outdatedBytes(facts) > Math.max(2 * share, logBytes)) return false;
   const weight = Math.max(logBytes, entries * ENTRY_BYTES_MIN);
   if (weight >= Math.max(thresholds.logBytes, snapshotDataBytes)) return true;
-  return logBytes >= share / 2 && (spare < share || mayRaiseLimit(facts));
+  // Data that compresses well has short deltas, so the log does not show how much of it has been added.
+  if (changedBytes >= share / 2 && mayRaiseLimit(facts)) return true;
+  return logBytes >= share / 2 && spare < share;
 }
 
 /** Whether the data nears its limit, and only a snapshot can show how well its new part compresses. */
