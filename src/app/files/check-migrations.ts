@@ -1,12 +1,8 @@
 import { systemClock } from '../../common/platform/index.ts';
 import { replay } from '../../core/machine/index.ts';
 import { withEngine } from '../../host/index.ts';
-import {
-  dryRunRequest,
-  type LintFinding,
-  type Migrations,
-  replayFindings,
-} from '../../migrations/index.ts';
+import { dryRunRequest, lintReplayed, replayFindings } from '../../migrations/index.ts';
+import type { LintFinding, Migrations } from '../../migrations/public.ts';
 
 /**
  * Checks lists of migrations without a cluster: lints their SQL, and applies them to an empty database in memory, with
@@ -22,4 +18,19 @@ export function checkWithoutCluster(
       return replayFindings(lists[i], tried, only[i]);
     });
   });
+}
+
+/**
+ * Finds statements that destroy data, break older code or cannot run. To learn the schema, it applies the migrations to an
+ * empty database in memory. `quorate migrate check` and `planMigrations` also report SQL errors, and which migrations
+ * would wait for older instances. `only` restricts the findings to these migrations, such as the pending ones.
+ * @example const errors = lintMigrations(migrations).filter(({ level }) => level === 'error');
+ */
+export function lintMigrations(
+  migrations: Migrations,
+  { only }: { readonly only?: ReadonlySet<string> | undefined } = {},
+): LintFinding[] {
+  const request = dryRunRequest(migrations, 'without rows');
+  const [tried] = withEngine((engine) => replay(engine, systemClock, [request]));
+  return lintReplayed(migrations, tried, only);
 }

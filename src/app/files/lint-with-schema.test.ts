@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { lintMigrations } from '../../index.ts';
 import {
   batchMigration,
   defineMigrations,
@@ -8,7 +9,12 @@ import {
 } from '../../migrations/index.ts';
 import { checkWithoutCluster } from './check-migrations.ts';
 
-const check = (migrations: Migrations): LintFinding[] => checkWithoutCluster([migrations]);
+/** Returns the findings of `check`, and expects the same ones from `lintMigrations`. */
+function check(migrations: Migrations): LintFinding[] {
+  const findings = checkWithoutCluster([migrations]);
+  expect(lintMigrations(migrations)).toEqual(findings);
+  return findings;
+}
 
 it('D4: what disappears with a dropped table', () => {
   const parent = 'create table p(id integer primary key); create table r(id integer primary key);';

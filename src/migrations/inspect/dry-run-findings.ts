@@ -83,6 +83,18 @@ export function replayFindings(
   return [...linted, ...found, ...notReplayed(migrations, tried)].sort((a, b) => at(a) - at(b));
 }
 
+/** Returns only lint's findings, including those for which it needs a replay to know the schema (D4, D5, V1). */
+export function lintReplayed(
+  migrations: Migrations,
+  tried: readonly MigrationDryRun[],
+  only: ReadonlySet<string> | undefined,
+): LintFinding[] {
+  const dangling = tried
+    .filter(({ name, code }) => code === 'DANGLING_OBJECT' && only?.has(name) !== false)
+    .map((each) => failureFinding(migrations, each, 'error'));
+  return [...lintTried(migrations, tried, only), ...dangling];
+}
+
 export function failureFinding(
   migrations: Migrations,
   { name, code, message, statement }: MigrationDryRun,
