@@ -66,7 +66,7 @@ export const NO_ATTEMPTS: Attempts = { attempts: 0, error: '', replaced: false }
 export interface Trial {
   /** 'unknown': the dry run could not be made. */
   readonly outcome: 'passed' | 'failed' | 'unknown';
-  /** Why the dry run failed or could not be made; '' if it passed. */
+  /** Why the dry run failed or could not be made. If it passed, the migrations that it cannot cover; '' = none. */
   readonly text: string;
   /** End of the dry run, in ms since 1970, and its duration. */
   readonly at: number;

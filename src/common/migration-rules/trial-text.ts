@@ -6,8 +6,9 @@ export function unfinishedTrial(name: string, cause: string): string {
 }
 
 /** Describes the downtime expected while a migration runs. Rounded coarsely, since the estimate varies each time. */
-export function outageText({ outcome, outageMs }: Partial<Trial> = {}): string {
+export function outageText({ outcome, text, outageMs }: Partial<Trial> = {}): string {
   if (outcome !== 'passed' || outageMs === undefined) return '';
+  if (text) return ` (the downtime is unknown: ${text})`;
   const seconds = Math.ceil(outageMs / 1000);
   const time = seconds > 90 ? `${Math.ceil(seconds / 60)} min` : `${seconds} s`;
   return ` (expect about ${time} of downtime after the last older instance stops, replication included; no migration exceeds its stallMs)`;

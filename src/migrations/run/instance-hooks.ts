@@ -1,5 +1,5 @@
 import type { SchemaHook, SchemaHooks, SchemaOptions } from '../../client/index.ts';
-import { QuorateError } from '../../common/base/index.ts';
+import { QuorateError, type Readiness } from '../../common/base/index.ts';
 import type { Migrations } from '../define.ts';
 import { refuseToResumeEditedBackfill } from '../leader-of-release-1.ts';
 import type { Step } from '../steps.ts';
@@ -13,6 +13,7 @@ type HookName = 'beforeAll' | 'afterAll' | 'before' | 'onReady';
 
 /** The databases that follow a template. `look` starts the work that is due for them. */
 interface Followers {
+  readonly readiness: Readiness;
   look(): Promise<void>;
 }
 
@@ -36,7 +37,10 @@ export class InstanceHooks {
     this.#hooks = hooks;
     this.#jobs = new BackgroundJobs(instance);
     this.#work = new RecordedWork(instance, this.#jobs);
-    this.#policies = new Policies(instance, policy, dryRuns);
+    this.#policies = new Policies(instance, policy, async () => {
+      const areTenantsReady = template === undefined || template.readiness.state === 'serving';
+      return areTenantsReady && (await dryRuns.hasPassed());
+    });
   }
 
   /** Starts a migration's `before` hooks, and returns true once they have succeeded. Throws if a policy delays it. */

@@ -4,7 +4,6 @@ import { type ControlAction, permissionKey } from '../../common/migration-rules/
 import type { Migrations } from '../define.ts';
 import { readOverview } from '../inspect/status.ts';
 import type { Step } from '../steps.ts';
-import type { ReadinessCheck } from './readiness-check.ts';
 import type { Instance, Reconciliation } from './reconciliation.ts';
 
 /**
@@ -14,13 +13,14 @@ import type { Instance, Reconciliation } from './reconciliation.ts';
 export class Policies {
   readonly #instance: Instance;
   readonly #policy: SchemaPolicy;
-  readonly #dryRuns: ReadinessCheck;
+  /** Whether this instance could serve all its databases if the older ones stopped now. */
+  readonly #canTakeOver: () => Promise<boolean>;
   /** For each participant whose older code blocks a migration: when that began, and the events emitted so far. */
   readonly #blockers = new Map<string, Blocker>();
   #isSet = false;
 
-  constructor(instance: Instance, policy: SchemaPolicy, dryRuns: ReadinessCheck) {
-    this.#dryRuns = dryRuns;
+  constructor(instance: Instance, policy: SchemaPolicy, canTakeOver: () => Promise<boolean>) {
+    this.#canTakeOver = canTakeOver;
     this.#instance = instance;
     this.#policy = policy;
   }
@@ -107,7 +107,7 @@ export class Policies {
           if (then === 'fail-start' && !serving) refusal = error;
           if (then !== 'exclude') continue;
           // If one migration locked the older release out and the next one failed, nothing would serve.
-          if (event.kind === 'lagging' && !(await this.#dryRuns.hasPassed())) continue;
+          if (event.kind === 'lagging' && !(await this.#canTakeOver())) continue;
           await this.#control(namespace, 'exclude', id);
           onEvent({ kind: 'excluded', namespace, participant: id });
           break;

@@ -1,7 +1,8 @@
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import type { World } from '../../../proof/sim/world/world.ts';
 import { Copy, story, until } from '../../../test/support/migrations/copies.ts';
-import { must } from '../../common/base/index.ts';
+import { schemaAccess } from '../../client/index.ts';
+import { must, QuorateError } from '../../common/base/index.ts';
 import { codeMigration, defineMigrations, operate, sqlMigration } from '../index.ts';
 
 const USER = sqlMigration('0001_user', 'create table user (email text, old text)');
@@ -63,14 +64,31 @@ test('the policy excludes older instances only after the dry run has passed', ()
     await expect(database.execute(DUPLICATES)).rejects.toMatchObject({ code: 'SCHEMA_FENCED' });
   }));
 
+test('a function does not stop a rollout, but is reported as untested', () =>
+  story(55, async (world) => {
+    const { database } = await oldInstance(world);
+    await database.execute(DUPLICATES);
+    const code = codeMigration('0003_code', { revision: 1, run: () => Promise.resolve() });
+    const entries = [USER, sqlMigration('0002_email', UNIQUE), code];
+    const next = new Copy(world, 'new', defineMigrations({ entries }));
+    await untilReason(world, next, 'UNIQUE constraint failed');
+    await database.execute('delete from user');
+    await untilReason(world, next, '0003_code is a function');
+    expect(next.schema.readiness.state).toBe('waiting');
+    expect(next.schema.readiness.reason).not.toContain('expect about');
+  }));
+
 test('a dry run that cannot finish has not passed, unless an operator skips it', () =>
   story(53, async (world) => {
     const { database } = await oldInstance(world);
-    const code = codeMigration('0002_code', { revision: 1, run: () => Promise.resolve() });
-    const next = new Copy(world, 'new', defineMigrations({ entries: [USER, code] }));
-    await untilReason(world, next, 'quorate migrate skip-dry-run 0002_code');
+    const dryRun = vi
+      .spyOn(Object.getPrototypeOf(schemaAccess(database)), 'dryRun')
+      .mockRejectedValue(new QuorateError('TIMEOUT', 'the dry run has timed out'));
+    onTestFinished(() => dryRun.mockRestore());
+    const next = new Copy(world, 'new', R2);
+    await untilReason(world, next, 'quorate migrate skip-dry-run 0002_drop');
     expect(next.schema.readiness.state).toBe('not-ready');
-    const decision = { namespace: 'app', value: code.name, by: 'operator', reason: '' };
+    const decision = { namespace: 'app', value: DROP.name, by: 'operator', reason: '' };
     await operate(database, { action: 'skip-dry-run', ...decision });
     await until(world, 'readiness', () => next.schema.readiness.state === 'waiting');
   }));
@@ -86,4 +104,40 @@ test('with tenants, a release is ready only once its dry run has passed on all o
     expect(next.schema.readiness.state).toBe('not-ready');
     await database.execute('delete from user');
     await until(world, 'readiness', () => next.schema.readiness.state === 'waiting');
+  }));
+
+test('the policy excludes nobody for a contract while a tenant lacks an earlier migration', () =>
+  story(56, async (world) => {
+    const old = await oldInstance(world);
+    const { database } = await oldInstance(world, 'tenant-1');
+    await database.execute(DUPLICATES);
+    const entries = [
+      USER,
+      sqlMigration('0002_email', UNIQUE, { kind: 'auto' }),
+      sqlMigration('0003_drop', DROP.sql, { kind: 'contract' }),
+    ];
+    const then = 'exclude';
+    const next = new Copy(world, 'new', defineMigrations({ entries }), {
+      databases: 'tenant-*',
+      policy: { lagging: { waitMs: 1, then } },
+    });
+    await world.sleep(10_000);
+    expect(next.count('excluded')).toBe(0);
+    await old.database.query('select old from user');
+    await database.execute('delete from user');
+    await until(world, 'the exclusion', () => next.count('excluded') > 0);
+  }));
+
+test('with tenants, the policy finishes a breaking rollout', () =>
+  story(57, async (world) => {
+    await oldInstance(world);
+    const tenant = await oldInstance(world, 'tenant-1');
+    await tenant.database.close();
+    const then = 'exclude';
+    const next = new Copy(world, 'new', R3, {
+      databases: 'tenant-*',
+      policy: { lagging: { waitMs: 1, then } },
+    });
+    await until(world, 'the rollout', () => next.schema.readiness.state === 'serving');
+    expect(next.count('excluded')).toBe(1);
   }));

@@ -33,7 +33,7 @@ export async function runTrial(
   } as const;
   const tryOn = async (target: Database, list: Migrations): Promise<TrialResult> => {
     const report = await dryRunOf(target, list, call);
-    return { ...trialResultOf(report), outageMs: estimateOutageMs(report, list) };
+    return { ...trialResultOf(report, list), outageMs: estimateOutageMs(report, list) };
   };
   let result = await patiently(instance, () => tryOn(observer, migrations));
   if (pattern === undefined || result.outcome === 'failed') return result;
@@ -55,7 +55,8 @@ export async function runTrial(
       return await tryOn(tenant, lists[0]);
     }).finally(() => tenant.close());
     longestMs = Math.max(longestMs, outageMs);
-    if (outcome !== 'passed') result = { outcome, text: `database ${name}: ${text}` };
+    const isWorse = outcome !== 'passed' || (text !== '' && result.text === '');
+    if (isWorse) result = { outcome, text: `database ${name}: ${text}` };
     if (outcome === 'failed') return result;
   }
   return { ...result, outageMs: (result.outageMs ?? 0) + longestMs };
@@ -97,7 +98,7 @@ function estimateOutageMs({ migrations }: DryRunReport, declared: Migrations): n
 /**
  * Reduces a dry run to passed, failed or unknown. Ignores `contract` (clean-up) migrations, which no instance needs.
  */
-function trialResultOf({ migrations }: DryRunReport): TrialResult {
+function trialResultOf({ migrations }: DryRunReport, declared: Migrations): TrialResult {
   const needed = migrations.filter(({ kind }) => kind !== 'contract');
   for (const { name, outcome, message, stallMs, stallLimitMs } of needed) {
     if (outcome === 'failed') {
@@ -110,5 +111,10 @@ function trialResultOf({ migrations }: DryRunReport): TrialResult {
   }
   const skipped = needed.find(({ outcome }) => outcome === 'skipped');
   if (skipped === undefined) return { outcome: 'passed', text: '' };
+  // A function may act outside the database, so no dry run ever calls it. Waiting for one would stop every such rollout.
+  if (declared.step(skipped.name)?.step === 'code') {
+    const text = `${skipped.name} is a function, so the dry run has tested neither it nor later migrations`;
+    return { outcome: 'passed', text };
+  }
   return { outcome: 'unknown', text: `${skipped.name}: ${skipped.message}` };
 }
