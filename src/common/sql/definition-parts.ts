@@ -29,6 +29,13 @@ export function createsFromQuery(sql: string): boolean {
   return kind === 'create' && target?.type === 'table' && findOutside(wordsOf(sql), ['as']) >= 0;
 }
 
+/** Returns the query of a CREATE TABLE … AS SELECT; undefined for any other statement. */
+export function copiedQuery(sql: string): string | undefined {
+  if (firstKeyword(sql) !== 'CREATE' || !createsFromQuery(sql)) return undefined;
+  const words = wordsOf(sql);
+  return sql.slice(words[findOutside(words, ['as'])].end);
+}
+
 function triggerParts(sql: string, words: readonly Word[]): string[] {
   const on = find(words, ['on']);
   const name = isAt(words, on + 2, '.') ? on + 3 : on + 1;

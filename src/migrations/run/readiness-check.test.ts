@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { Copy, story, until } from '../../../test/support/migrations/copies.ts';
+import { Copy, story, undeclared, until } from '../../../test/support/migrations/copies.ts';
 import { batchMigration, defineMigrations, sqlMigration } from '../index.ts';
 
 const USER = sqlMigration('0001_user', 'create table user (id integer primary key, email text)', {
@@ -63,7 +63,8 @@ test('a new instance is not ready to replace older ones while its migration fail
   story(43, async (world) => {
     const old = new Copy(world, 'old', R1);
     await old.schema.ready();
-    await old.database.execute("insert into user (email) values ('a'), ('a')");
+    // If the older release had sent this, the migration would wait for it, and only its dry run would fail.
+    await undeclared(world).execute("insert into user (email) values ('a'), ('a')");
     const early = sqlMigration(EMAIL.name, 'create unique index user_email on user (email)', {
       kind: 'expand',
     });

@@ -1,5 +1,5 @@
 import { must, QuorateError, utf8 } from '../../../common/base/index.ts';
-import { createsFromQuery, findOutside, firstKeyword, wordsOf } from '../../../common/sql/index.ts';
+import { copiedQuery, createsFromQuery, firstKeyword } from '../../../common/sql/index.ts';
 import { ACTION, type AuthorizerRequest } from '../authorizer.ts';
 import { changesSchema } from '../bytecode.ts';
 import type { DoubleQuotes } from '../exact-names.ts';
@@ -214,9 +214,8 @@ export class CallerNames {
 
   /** CREATE TABLE … AS runs with the stored names, so its query must not mean something else with the old ones. */
   #checkCopiedQuery(definition: string, quotes: DoubleQuotes): void {
-    if (!createsFromQuery(definition)) return;
-    const words = wordsOf(definition);
-    const query = definition.slice(words[findOutside(words, ['as'])].end);
+    const query = copiedQuery(definition);
+    if (query === undefined) return;
     const compile: Compile = (on, how) => on.prepareAsIs(query, how);
     // With IF NOT EXISTS, SQLite may not have looked at the query.
     const asStored = orSqlError(() => compile(this.#connection, quotes));

@@ -1,7 +1,8 @@
 import { assert, QuorateError } from '../../../common/base/index.ts';
 import { RecentStatements } from '../../../common/migration-rules/index.ts';
-import { statementShape } from '../../../common/sql/index.ts';
+import { copiedQuery, statementShape } from '../../../common/sql/index.ts';
 import { Connection, type StatementGuard } from '../../engine/index.ts';
+import type { SchemaObject } from '../migration/catalog.ts';
 import { OlderCode, touchesOldTables } from '../migration/judgement/older-code.ts';
 import {
   type Definitions,
@@ -9,6 +10,7 @@ import {
   laterMigrations,
   readDefinitions,
 } from '../migration/judgement/schema-steps.ts';
+import { temporaryObjects } from '../migration/judgement/temporary-objects.ts';
 import type { SchemaSql } from '../migration/sql.ts';
 
 /** Judging a statement takes at worst a time proportional to the objects of the schema times the migrations. */
@@ -43,6 +45,12 @@ function isSuspect(migration: LaterMigration): boolean {
   );
 }
 
+/** What a statement means also depends on the temporary objects of its connection. */
+function keyOf(sql: string, temporary: readonly SchemaObject[]): string {
+  if (temporary.length === 0) return sql;
+  return JSON.stringify([sql, ...temporary.map(({ definition }) => definition)]);
+}
+
 /** Refuses each statement of an older release that would do something else than on that release's own schema (MI15). */
 class StatementFence implements StatementGuard {
   readonly isQuick: boolean;
@@ -57,23 +65,27 @@ class StatementFence implements StatementGuard {
   }
 
   check(connection: object, sql: string): void {
-    const refusal = this.#bySql.get(sql) ?? this.#refusalOfNew(connection, sql);
+    assert(connection instanceof Connection, 'only the engine asks a guard');
+    const temporary = connection.hasSessionState ? temporaryObjects(connection) : [];
+    const refusal =
+      this.#bySql.get(keyOf(sql, temporary)) ?? this.#refusalOfNew(connection, sql, temporary);
     if (refusal !== '') throw new QuorateError('SCHEMA_FENCED', refusal);
   }
 
-  #refusalOfNew(connection: object, sql: string): string {
-    const shape = statementShape(sql);
+  #refusalOfNew(connection: Connection, sql: string, temporary: readonly SchemaObject[]): string {
+    const statement = copiedQuery(sql) ?? sql;
+    const shape = statementShape(statement);
     if (shape === undefined) return '';
-    const refusal = this.#byShape.get(shape) ?? this.#judge(connection, sql);
-    this.#byShape.set(shape, refusal);
-    this.#bySql.set(sql, refusal);
+    const key = keyOf(shape, temporary);
+    const refusal = this.#byShape.get(key) ?? this.#judge(connection, statement, temporary);
+    this.#byShape.set(key, refusal);
+    this.#bySql.set(keyOf(sql, temporary), refusal);
     return refusal;
   }
 
-  #judge(connection: object, sql: string): string {
-    assert(connection instanceof Connection, 'only the engine asks a guard');
+  #judge(connection: Connection, sql: string, temporary: readonly SchemaObject[]): string {
     const blame = this.#code
-      .brokenStatements(connection, [sql], isSuspect, { errors: 'all' })
+      .brokenStatements(connection, [sql], isSuspect, { errors: 'all' }, temporary)
       .get(sql);
     if (blame === undefined) return '';
     const { migration, why } = blame;

@@ -114,7 +114,8 @@ export function readCatalog(sql: SchemaSql, names?: ReadonlySet<string>): Catalo
   };
 }
 
-function objectOf(
+/** Describes a row of `sqlite_schema`. `listedAs` is its type in `pragma table_list`. */
+export function objectOf(
   [type, written, writtenTable, definition, row]: readonly string[],
   listedAs: string | undefined,
 ): SchemaObject {

@@ -49,6 +49,8 @@ export interface CompatibilityContext {
   readonly earlierClient?: string | undefined;
   /** The older releases of the database's template. They use this database too. */
   readonly templateReleases?: readonly Release[] | undefined;
+  /** True on a copy of the schema, where a missing row says nothing about the database. */
+  readonly lacksRows?: boolean | undefined;
   /** Called before older code is locked out. Throwing aborts the migration. */
   readonly beforeLockOut?: ((lockOut: LockOut) => void) | undefined;
 }
@@ -156,10 +158,10 @@ export class Compatibility {
   /** Returns the statements of older releases that the migration breaks. Call this after `judge`. */
   brokenStatements(sent: readonly SentStatement[]): BrokenStatement[] {
     if (this.step === undefined) return [];
-    const { store } = this.#context;
+    const { store, lacksRows } = this.#context;
     const tolerance = {
       errors: this.#rows ? 'keys' : 'none',
-      rows: store.sql,
+      rows: lacksRows ? undefined : store.sql,
     } as const;
     return [...new Set(sent.map(({ declaration }) => declaration))].flatMap((id) => {
       const own = sent.filter(({ declaration }) => declaration === id);

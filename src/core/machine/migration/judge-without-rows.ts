@@ -36,6 +36,7 @@ export function judgeWithoutRows(
         if (!lockOut.isUndecided) context.beforeLockOut?.(lockOut);
       },
       afterRecord: undefined,
+      lacksRows: true,
     };
     sql.transaction(() => applyScript(copy, script), false);
   };

@@ -113,7 +113,7 @@ export function migrate(work: SchemaWork, request: SchemaRequest<'migrate' | 'ch
   return writeWithin(work, stallLimit(request), (sql) => {
     const context = notedContext(work, sql, request);
     if (context === undefined) return already(sql, request);
-    if (request.auto !== undefined && olderCode(work, context).length > 0) {
+    if (request.op === 'migrate' && olderCode(work, context).length > 0) {
       judgeWithoutRows(context, script, (error) => error instanceof BreaksOlderCode);
     }
     return applyScript(context, script);

@@ -3,6 +3,7 @@ import { addedColumns, readCatalog } from '../catalog.ts';
 import { inSavepoint, type SchemaSql } from '../sql.ts';
 import { type Comparison, isRenumbered, type Reasons, type SchemaChange } from './comparison.ts';
 import { compile, refusalIn } from './compile.ts';
+import { temporaryObjects } from './temporary-objects.ts';
 
 /** A column name that no statement uses. */
 const UNUSED_NAME = 'quorate unused name';
@@ -78,9 +79,9 @@ function dependOnName(
       rename(column, UNUSED_NAME);
       // SQLite rewrites each view and trigger that refers to the column. One that the migration left alone cannot mean it.
       const renamed = readCatalog(sql, new Set());
-      const capturing = kept.flatMap((each) => {
-        return renamed.find(each)?.definition.includes(UNUSED_NAME) ? each.name : [];
-      });
+      const capturing = [...kept.map(renamed.find), ...temporaryObjects(sql.connection)].flatMap(
+        (each) => (each?.definition.includes(UNUSED_NAME) ? each.name : []),
+      );
       const programs = suspects.map((each) => programOf(sql, each));
       rename(UNUSED_NAME, column);
       return suspects.filter((each, i) => {

@@ -71,6 +71,8 @@ export interface Comparison {
    * select the statements that are worth an experiment, and decide nothing.
    */
   readonly words: ReadonlySet<string>;
+  /** The statement, and the definitions of these views and triggers. */
+  readonly texts: readonly string[];
 }
 
 /** Why statements no longer work as before, by statement. Each reason is a clause: 'it no longer returns city'. */

@@ -13,6 +13,8 @@ const UNRELATED: readonly number[] = [SQLITE.INTERRUPT, SQLITE.NOMEM, SQLITE.IOE
 export interface Compiled {
   /** Names of the result columns. */
   readonly columns: readonly string[];
+  /** The columns that it reads, as 'table.column'. An `INSERT … SELECT *` may copy rows without reading columns. */
+  readonly reads: ReadonlySet<string>;
   readonly inserts: ReadonlySet<string>;
   readonly deletes: ReadonlySet<string>;
   /** The columns that an UPDATE sets, by table. */
@@ -25,6 +27,7 @@ export interface Compiled {
 
 /** Compiles a statement without running it. Returns SQLite's message if it does not compile. */
 export function compile(connection: Connection, statement: string): Compiled | string {
+  const reads = new Set<string>();
   const inserts = new Set<string>();
   const indirectInserts = new Set<string>();
   const deletes = new Set<string>();
@@ -35,7 +38,8 @@ export function compile(connection: Connection, statement: string): Compiled | s
     if (source !== undefined && isInternalName(source)) return;
     if (source !== undefined) sources.add(foldCase(source));
     const table = foldCase(first);
-    if (action === ACTION.DELETE) deletes.add(table);
+    if (action === ACTION.READ) reads.add(`${table}.${foldCase(second)}`);
+    else if (action === ACTION.DELETE) deletes.add(table);
     else if (action === ACTION.UPDATE) {
       updates.set(table, (updates.get(table) ?? new Set<string>()).add(foldCase(second)));
     } else if (action === ACTION.INSERT) {
@@ -47,7 +51,7 @@ export function compile(connection: Connection, statement: string): Compiled | s
     const compiled = connection.prepare(statement);
     const columns = compiled?.columns.names ?? [];
     compiled?.release();
-    return { columns, inserts, indirectInserts, deletes, updates, sources };
+    return { columns, reads, inserts, indirectInserts, deletes, updates, sources };
   } catch (error) {
     return refusalIn(error);
   } finally {

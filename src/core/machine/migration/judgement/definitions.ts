@@ -3,6 +3,7 @@ import {
   findOutside,
   foldCase,
   isAt,
+  namesIn,
   partsIn,
   ROWID_NAMES,
   type Word,
@@ -67,7 +68,15 @@ function changedStorage(
   if (differs(conflictClauses)) {
     return { why: `it changes an ON CONFLICT clause of ${written}`, fix: ANYWAY };
   }
-  if (deferredKeys(object) < deferredKeys(was)) {
+  const [wasDeferred, deferred] = [was, object].map(deferredKeys);
+  const immediate = change.before.foreignKeys
+    .flatMap(({ child, from }) => (child === name ? String(from) : []))
+    .filter((key) => !wasDeferred.includes(key));
+  if (immediate.some((key) => deferred.includes(key))) {
+    const why = `it defers a foreign key of ${written}, so a statement of the older release that violates it would succeed`;
+    return { why, fix: ANYWAY };
+  }
+  if (wasDeferred.some((key) => !deferred.includes(key))) {
     const why = `it no longer defers a foreign key of ${written}, so the older release's transactions may fail halfway`;
     return { why, fix: ANYWAY };
   }
@@ -99,10 +108,15 @@ function conflictClauses(definition: readonly Word[]): string[] {
     .sort();
 }
 
-/** Counts the foreign keys of a table that are checked at COMMIT. No pragma describes that. */
-function deferredKeys({ definition }: SchemaObject): number {
-  return wordsOf(definition).filter((_, at, words) => isAt(words, at, 'initially', 'deferred'))
-    .length;
+/** Returns the columns of each foreign key of a table that is checked at COMMIT. No pragma describes that. */
+function deferredKeys({ definition }: SchemaObject): string[] {
+  const words = wordsOf(definition);
+  return partsIn(words, find(words, ['('])).flatMap((part) => {
+    const at = find(part, ['deferrable', 'initially', 'deferred']);
+    if (at < 0 || isAt(part, at - 1, 'not')) return [];
+    const list = find(part, ['foreign', 'key']);
+    return list < 0 ? foldCase(part[0].written) : String(namesIn(part, list + 2));
+  });
 }
 
 function changedColumn(

@@ -2,12 +2,14 @@ import { QuorateError } from '../../../../common/base/index.ts';
 import { namesOf } from '../../../../common/migration-rules/index.ts';
 import { foldCase, type Rename } from '../../../../common/sql/index.ts';
 import { type Connection, orSqlError } from '../../../engine/index.ts';
+import type { SchemaObject } from '../catalog.ts';
 import type { SchemaSql } from '../sql.ts';
 import type { SchemaChange, Tolerance } from './comparison.ts';
 import { EmptyDatabase } from './empty-database.ts';
 import type { Objection } from './objection.ts';
 import { affectedBy, changedStatements, objectionsTo } from './question.ts';
 import type { Definitions, LaterMigration } from './schema-steps.ts';
+import { createTemporary } from './temporary-objects.ts';
 
 /** An objection, and the name of the migration that has caused it. */
 export interface Blame extends Objection {
@@ -54,12 +56,13 @@ export class OlderCode {
     return [...this.#blame(ask, this.#positions(suspects)).values()].at(0);
   }
 
-  /** Returns the statements that no longer do what they did on the code's own schema. */
+  /** Returns the statements that no longer do what they did on the code's own schema. They may use `temporary` objects. */
   brokenStatements(
     host: Connection,
     statements: readonly string[],
     suspects: Suspects,
     tolerance: Tolerance,
+    temporary: readonly SchemaObject[] = [],
   ): Map<string, Blame> {
     const positions = this.#positions(suspects);
     if (positions.length === 0) return new Map();
@@ -68,15 +71,16 @@ export class OlderCode {
     if (own instanceof QuorateError) return new Map();
     // Compiling all statements would keep writers waiting.
     const affected = affectedBy(
-      own.catalog,
+      { ...own.catalog, objects: [...own.catalog.objects, ...temporary] },
       this.#later.flatMap((_, at) => this.#tables(at, 'touched')),
     );
     const asked = statements.filter((each) => namesOf(each).some((word) => affected.has(word)));
     if (asked.length === 0) return new Map();
     const ask: Ask = (from, to, side) => {
-      const found = this.#compare(host, from, to, side, (change, before) =>
-        changedStatements(before, change, asked, tolerance),
-      );
+      const found = this.#compare(host, from, to, side, (change, before) => {
+        for (const { connection } of [before, change.sql]) createTemporary(connection, temporary);
+        return changedStatements(before, change, asked, tolerance);
+      });
       return found instanceof QuorateError
         ? new Map(asked.map((each) => [each, namesLost(found)]))
         : new Map(Array.from(found, ([statement, why]) => [statement, { why }]));

@@ -1,6 +1,6 @@
 import { namesOf } from '../../../../common/migration-rules/index.ts';
 import { foldCase } from '../../../../common/sql/index.ts';
-import type { Catalog } from '../catalog.ts';
+import type { Catalog, SchemaObject } from '../catalog.ts';
 import type { SchemaSql } from '../sql.ts';
 import { capturedNames, changedResult, changedRowids } from './changed-reads.ts';
 import { checkRules } from './checks.ts';
@@ -17,8 +17,10 @@ import { type Compiled, compile, whileCompiling } from './compile.ts';
 import { changedDefinitions } from './definitions.ts';
 import { foreignKeyRules } from './foreign-keys.ts';
 import type { Objection } from './objection.ts';
+import { temporaryObjects } from './temporary-objects.ts';
 import { uniqueKeyRules } from './unique-keys.ts';
 import { changedViewsAndTriggers } from './views-and-triggers.ts';
+import { changedWildcard } from './wildcards.ts';
 import { writesByStatement } from './writes.ts';
 
 /* Does code that was written for one schema still do the same on another? */
@@ -46,7 +48,17 @@ export function changedStatements(
       if (typeof result !== 'string') compiled.set(statement, result);
     }
   });
-  return whileCompiling(change.sql.connection, () => compare(change, compiled, tolerance));
+  const { connection } = change.sql;
+  return whileCompiling(connection, () => {
+    // A temporary table that was created from `select *` has the new columns, and so may fit only the later schema.
+    const temporary = new Set(temporaryObjects(connection).map(({ name }) => name));
+    for (const statement of statements.filter((each) => !compiled.has(each))) {
+      if (!namesOf(statement).some((name) => temporary.has(name))) continue;
+      const result = compile(connection, statement);
+      if (typeof result !== 'string') compiled.set(statement, result);
+    }
+    return compare(change, compiled, tolerance);
+  });
 }
 
 /** Lists the constraints that differ. Both answers come from this list. */
@@ -75,19 +87,18 @@ function compare(
 ): Reasons {
   const reasons: Reasons = new Map();
   const comparisons: Comparison[] = [];
+  const known = [...change.before.objects, ...temporaryObjects(change.sql.connection)];
   for (const [statement, before] of compiled) {
     const after = compile(change.sql.connection, statement);
     if (typeof after === 'string') {
       reasons.set(statement, `the statement fails: ${after}`);
       continue;
     }
-    const comparison = {
-      statement,
-      before,
-      after,
-      words: wordsOf(statement, before, change.before),
-    };
-    const reason = changedResult(comparison) ?? changedRowids(comparison, change);
+    const comparison = { statement, before, after, ...involvedIn(statement, before, known) };
+    const reason =
+      changedResult(comparison) ??
+      changedRowids(comparison, change) ??
+      changedWildcard(comparison, change);
     if (reason === undefined) comparisons.push(comparison);
     else reasons.set(statement, reason);
   }
@@ -104,11 +115,15 @@ function compare(
   return new Map([...reasons, ...capturedNames(change, comparisons)]);
 }
 
-/** Returns the names and keywords of a statement, of its result, and of the views and triggers that it uses. */
-function wordsOf(statement: string, { columns, sources }: Compiled, catalog: Catalog): Set<string> {
+/** Returns the SQL of a statement and of the views and triggers that it uses, with their words and those of its result. */
+function involvedIn(
+  statement: string,
+  { columns, sources }: Compiled,
+  objects: readonly SchemaObject[],
+): Pick<Comparison, 'words' | 'texts'> {
   const results = columns.map((name) => foldCase(name));
   const words = new Set([...namesOf(statement), ...results, ...sources]);
-  const used = catalog.objects.filter(({ type, name }) => {
+  const used = objects.filter(({ type, name }) => {
     return type === 'view' || (type === 'trigger' && sources.has(name));
   });
   for (let size = 0; size < words.size; ) {
@@ -117,7 +132,8 @@ function wordsOf(statement: string, { columns, sources }: Compiled, catalog: Cat
       for (const word of each.words) words.add(word);
     }
   }
-  return words;
+  const definitions = used.flatMap(({ name, definition }) => (words.has(name) ? definition : []));
+  return { words, texts: [statement, ...definitions] };
 }
 
 /** Returns the tables and views through which a statement can reach one of the `changed` ones. */
