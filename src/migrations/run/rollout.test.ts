@@ -111,6 +111,7 @@ test('the policy excludes nobody for a contract while a tenant lacks an earlier 
     const old = await oldInstance(world);
     const { database } = await oldInstance(world, 'tenant-1');
     await database.execute(DUPLICATES);
+    await database.close();
     const entries = [
       USER,
       sqlMigration('0002_email', UNIQUE, { kind: 'auto' }),
@@ -124,7 +125,11 @@ test('the policy excludes nobody for a contract while a tenant lacks an earlier 
     await world.sleep(10_000);
     expect(next.count('excluded')).toBe(0);
     await old.database.query('select old from user');
-    await database.execute('delete from user');
+    const tenant = schemaAccess(old.database).observer('tenant-1');
+    await tenant.execute('delete from user');
+    const decision = { namespace: 'app', value: '0002_email', by: 'operator', reason: '' };
+    await operate(tenant, { action: 'repair', ...decision });
+    await tenant.close();
     await until(world, 'the exclusion', () => next.count('excluded') > 0);
   }));
 
