@@ -43,6 +43,7 @@ import { INTEGER_READERS } from '../rows/results.ts';
 import { EarlierTransactions } from './earlier-transactions.ts';
 import { firstBigint, type LocalResult, localQuery } from './local-reader.ts';
 import type { InProcessNode, LocalStatementResult, LocalTransaction } from './node.ts';
+import { OutgoingPages } from './outgoing-pages.ts';
 import { BEGIN, type OpenTransaction, type ProgressReports } from './progress-reports.ts';
 
 /** A granted write lock, with the log index and the application's schema version at which it was granted. */
@@ -113,12 +114,7 @@ export class BorrowingStream implements LinkStream {
    * later requests must run on this thread or at the leader.
    */
   #boundary: Promise<void> | undefined;
-  /** Pipelined transactions whose changes are in the private pages too. However this one ends, they are committed. */
-  #earlier: EarlierTransactions | undefined;
-  /** Their commit, while it is under way. The stream stays open for it. */
-  #sharedCommit: Promise<unknown> | undefined;
-  /** Set while they are committed ahead of this transaction, which runs nothing meanwhile. Stays if that fails. */
-  #holding: Promise<void> | undefined;
+  readonly #outgoing = new OutgoingPages();
   /** True while the result of a statement waits for a turn of the event loop. */
   isYielding = false;
 
@@ -172,7 +168,7 @@ export class BorrowingStream implements LinkStream {
     begins: boolean,
     end: 'commit' | 'rollback' | undefined,
   ): Promise<RunResponse> {
-    if (this.#holding !== undefined) await call.race(this.#holding);
+    while (this.#outgoing.barrier !== undefined) await call.race(this.#outgoing.barrier);
     const transaction = this.#transaction;
     if (transaction === undefined) {
       if (begins) {
@@ -198,7 +194,7 @@ export class BorrowingStream implements LinkStream {
     collected?: CollectedChanges,
   ): RunResponse | Promise<RunResponse> {
     const { action, state } = nextStep(this.#state, event);
-    if (action === 'move' && this.#earlier !== undefined) {
+    if (action === 'move' && this.#outgoing.earlier !== undefined) {
       this.commitEarlier();
       return this.#serve(run, call, false, endOf(run));
     }
@@ -395,14 +391,14 @@ export class BorrowingStream implements LinkStream {
    */
   endPrivately(run: RunRequest, call: Call): Promise<RunResponse> | undefined {
     const transaction = this.#transaction;
-    const isBlocked = this.#holding !== undefined || call.ended !== undefined;
+    const isBlocked = this.#outgoing.barrier !== undefined || call.ended !== undefined;
     if (transaction === undefined || isBlocked) return undefined;
     const collected = this.#inFork(() => transaction.leave());
     if (collected === undefined || endEvent('commit', collected) !== 'commit') return undefined;
-    const earlier = this.#earlier ?? new EarlierTransactions(collected.changes, run, call);
+    const earlier = this.#outgoing.earlier ?? new EarlierTransactions(collected.changes, run, call);
     if (!earlier.mayGrow(collected.changes)) return undefined;
     earlier.changes = collected.changes;
-    this.#earlier = earlier;
+    this.#outgoing.gather(earlier);
     transaction.beginNext();
     must(this.#progress).unreported = BEGIN;
     this.#proof = undefined;
@@ -417,17 +413,17 @@ export class BorrowingStream implements LinkStream {
 
   /** Commits the earlier transactions without the open one, which keeps the write lock. */
   commitEarlier(): void {
-    const committing = this.#sendEarlier('commit and hold');
-    if (committing === undefined) return;
-    this.#holding = committing
+    const { earlier } = this.#outgoing;
+    if (earlier === undefined) return;
+    const renewed = earlier
+      .commit((own) => this.#send(earlier.changes, 'commit and hold', earlier.run, own))
       .then(({ grant, index }) => {
         this.#loan = { ...must(this.#loan), grant: must(grant), index };
         must(this.#transaction, 'the transaction has ended').renew(this.#loan.grant);
         this.#proof = { term: this.#loan.grant.term, index };
-        this.#holding = undefined;
       })
       .catch(() => this.#failWithEarlier());
-    this.#holding.catch(NOTHING);
+    void this.#outgoing.send('hold', renewed);
   }
 
   #failWithEarlier(): never {
@@ -435,32 +431,19 @@ export class BorrowingStream implements LinkStream {
   }
 
   /** Sends the pages as they were before the open transaction. Returns undefined if there are no earlier ones. */
-  #sendEarlier(end: ChangesEnd): Promise<RunResponse> | undefined {
-    const earlier = this.#earlier;
-    return (
-      earlier &&
-      this.#commitShared(earlier, (own) => this.#send(earlier.changes, end, earlier.run, own))
-    );
-  }
-
-  #commitShared(
-    earlier: EarlierTransactions,
-    send: (own: Call) => Promise<RunResponse>,
-  ): Promise<RunResponse> {
-    this.#earlier = undefined;
-    const sent = earlier.commit(send).finally(() => {
-      this.#sharedCommit = undefined;
-    });
-    this.#sharedCommit = sent.catch(NOTHING);
-    return sent;
+  #sendEarlier(): Promise<RunResponse> | undefined {
+    const { earlier } = this.#outgoing;
+    const sent = earlier?.commit((own) => this.#send(earlier.changes, 'commit', earlier.run, own));
+    return sent && this.#outgoing.send('commit', sent);
   }
 
   // — the end of the transaction on this thread —
 
   #proposeAll(changes: TransactionChanges, run: RunRequest, call: Call): Promise<RunResponse> {
-    const earlier = this.#earlier;
+    const { earlier } = this.#outgoing;
     if (earlier === undefined) return this.#propose(changes, run, call);
-    this.#commitShared(earlier, (own) => this.#propose(changes, run, own)).catch(NOTHING);
+    const sent = earlier.commit((own) => this.#propose(changes, run, own));
+    void this.#outgoing.send('commit', sent);
     return earlier.outcome(call);
   }
 
@@ -494,7 +477,7 @@ export class BorrowingStream implements LinkStream {
     // A connection that outlives the transaction ends it at the leader, which then proves its leadership by itself.
     if (!this.#isStateless) return this.#move(run, call, collected);
     // The commit of earlier transactions confirms what this one has read, as a proof does.
-    const earlier = this.#sendEarlier('commit');
+    const earlier = this.#sendEarlier();
     try {
       if (earlier !== undefined) await call.race(earlier.catch(() => this.#failWithEarlier()));
       else if (this.#hasRun && !this.#isCovered()) await this.#prove(run, call);
@@ -554,9 +537,10 @@ export class BorrowingStream implements LinkStream {
   close(): void {
     const transaction = this.#detach();
     transaction?.end(false);
-    this.#sendEarlier('commit')?.catch(NOTHING);
-    if (this.#sharedCommit !== undefined) {
-      void this.#sharedCommit.then(() => this.close());
+    void this.#sendEarlier();
+    const { underWay } = this.#outgoing;
+    if (underWay !== undefined) {
+      void underWay.catch(NOTHING).then(() => this.close());
       return;
     }
     // The leader would take the next transaction for the reported one, and could cancel it in that one's place.
