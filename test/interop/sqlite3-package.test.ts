@@ -73,6 +73,10 @@ describe.skipIf(missing !== undefined)(`beside the package (${missing ?? 'built'
     expect(failed).toBeLessThan(steps / 2);
   });
 
+  test("with the manual's recipe, no concurrent transaction of Sequelize fails", async () => {
+    expect(await run('concurrent.mjs')).toEqual({ code: 0, output: '' });
+  });
+
   test('the differences are those that the manual lists', async () => {
     expect(await run('differences.mjs')).toEqual({ code: 0, output: '' });
   });
