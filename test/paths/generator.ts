@@ -125,6 +125,10 @@ export class Generator {
           'update item set n = n * factor where id = new.item',
         ),
       ),
+      ...this.#maybe(
+        this.hasSearch ? 0.5 : 0,
+        trigger('indexed', 'after insert on item', 'insert into note values (new.body)'),
+      ),
       ...this.#maybe(0.25, trigger('guarded', 'before update on item when new.n % 7 = 0', raise)),
     ];
   }

@@ -32,6 +32,8 @@ export class Oracle {
   readonly #dump: readonly string[];
   /** total_changes() when the current session began. */
   #totalBefore = 0;
+  /** changes() after the last write. FTS5 overwrites SQLite's value whenever a savepoint makes it write its buffer. */
+  #changes = 0;
 
   constructor(schema: readonly string[], dump: readonly string[]) {
     this.#dump = dump;
@@ -41,6 +43,7 @@ export class Oracle {
     // Each transaction of the test is a session of its own, whose counters begin at zero.
     const total = (): number => this.#database.changes(true) - this.#totalBefore;
     this.#database.createFunction('total_changes', total, { arity: 0 });
+    this.#database.createFunction('changes', () => this.#changes, { arity: 0 });
   }
 
   get inTransaction(): boolean {
@@ -49,7 +52,7 @@ export class Oracle {
 
   /** Sets the counters to those of a new connection. */
   beginSession(): void {
-    this.#database.exec('delete from audit where 0');
+    this.control('delete from audit where 0');
     capi.sqlite3_set_last_insert_rowid(this.#database, 0n);
     this.#totalBefore = this.#database.changes(true);
   }
@@ -87,6 +90,8 @@ export class Oracle {
     } catch (error) {
       if (!(error instanceof library.SQLite3Error)) throw error;
       return { code: error.resultCode, message: error.message };
+    } finally {
+      if (isWrite(call)) this.#changes = this.#database.changes();
     }
   }
 

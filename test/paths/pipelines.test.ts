@@ -255,7 +255,7 @@ describe.each([
 
   const SOLITARY: Record<string, (tx: Transaction) => Promise<unknown>> = {
     'are slow': () => stack.sleep(5),
-    'use a savepoint': (tx) => tx.savepoint(async () => undefined),
+    'need the SQL thread': (tx) => tx.execute('pragma user_version'),
     'roll back': (tx) => tx.rollback(),
   };
   for (const [name, finish] of Object.entries(SOLITARY)) {

@@ -157,7 +157,7 @@ export class Stack {
     this.#connections[at].destroy(new Error('reset'));
   }
 
-  /** Lets the leader grant the write lock as older releases do, which know no pipelined transactions. */
+  /** Lets the leader grant the write lock as older releases do, which know neither pipelined transactions nor moves in parts. */
   withoutHolding(): void {
     const [leader] = this.#nodes;
     const openSession = leader.openSession.bind(leader);
@@ -170,7 +170,7 @@ export class Stack {
           end: (result) =>
             sink.end(
               result.kind === 'done' && result.grant
-                ? { ...result, grant: { ...result.grant, mayHold: false } }
+                ? { ...result, grant: { ...result.grant, mayHold: false, mayStage: false } }
                 : result,
             ),
         });

@@ -6,6 +6,7 @@ import { attempt, type Comparison, type Outcome } from './comparison.ts';
 import type { Program } from './generator.ts';
 import { asMigration } from './migration-way.ts';
 import { isWrite } from './oracle.ts';
+import { withSavepoints } from './savepoint-programs.ts';
 import type { Thread } from './stack.ts';
 
 export interface Way {
@@ -56,13 +57,13 @@ async function behindAnother(comparison: Comparison, at: number): Promise<Open> 
 
 /** The application catches each error and goes on, as long as it has a transaction. */
 function inTransaction(begin: (comparison: Comparison) => Promise<Open>): Way['run'] {
-  return async (comparison, { before, target, after }) => {
+  return async (comparison, program) => {
     const { oracle, generator } = comparison;
     comparison.note('begin');
     const open = await begin(comparison);
     oracle.beginSession();
     oracle.control('begin');
-    for (const call of [...before, target, ...after]) {
+    for (const call of withSavepoints(program, generator)) {
       const outcome = await comparison.execute(open.executor, call);
       if (comparison.isOutOfMemory(outcome)) {
         // The statement has had no effect, or the whole transaction has had none.

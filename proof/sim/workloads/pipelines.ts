@@ -18,9 +18,19 @@ const HABITS = [
   'is large',
   'sleeps',
   'aborts its commit',
+  'grows',
 ] as const;
 type Habit = (typeof HABITS)[number] | 'plain';
 const HABIT_SHARE = 0.3;
+/** The share of transactions that add their row inside a savepoint, after an attempt that they roll back (M34). */
+const SAVEPOINT_SHARE = 0.3;
+/** More than a small entry holds, so that the transaction is sent in parts. */
+const GROWN_BYTES = 40_000;
+/** Every third row is also in a full-text index. */
+const TABLES = `
+  CREATE TABLE IF NOT EXISTS piped (id INTEGER PRIMARY KEY, filler BLOB);
+  CREATE VIRTUAL TABLE IF NOT EXISTS piped_word USING fts5 (body);`;
+const isIndexed = (id: number): boolean => id % 3 === 0;
 
 /**
  * Starts several pipelined transactions at once (M30). Each adds a row of its own, and does the work of another
@@ -28,7 +38,7 @@ const HABIT_SHARE = 0.3;
  */
 export class Pipelines implements Workload {
   readonly name = 'pipelines';
-  readonly tables = 'CREATE TABLE IF NOT EXISTS piped (id INTEGER PRIMARY KEY, filler BLOB);';
+  readonly tables = TABLES;
   readonly #others: readonly TransactionalWorkload[];
   readonly #told = new Map<number, Outcome>();
   #lastId = 0;
@@ -71,8 +81,21 @@ export class Pipelines implements Workload {
         signal: abort.signal,
       });
       try {
-        await this.#addRow(transaction, id, habit, actor);
-        await part.run(transaction);
+        await checkCounters(transaction, id);
+        const add = (row: number): Promise<void> => this.#addRow(transaction, row, habit, actor);
+        if (random.float() < SAVEPOINT_SHARE) {
+          await transaction.execute('SAVEPOINT whole');
+          await part.run(transaction);
+          await transaction.execute('SAVEPOINT attempt');
+          this.#told.set(-id, 'failed');
+          await add(-id);
+          await transaction.execute('ROLLBACK TO attempt');
+          await add(id);
+          if (random.float() < 0.5) await transaction.execute('RELEASE whole');
+        } else {
+          await add(id);
+          await part.run(transaction);
+        }
         if (habit === 'rolls back') await transaction.rollback();
         else if (habit !== 'is closed') {
           committing = true;
@@ -93,14 +116,17 @@ export class Pipelines implements Workload {
   }
 
   async #addRow(transaction: Transaction, id: number, habit: Habit, actor: Actor): Promise<void> {
-    if ((await transaction.first(COUNTERS))?.sum !== 0) {
-      throw new Violation(
-        'M11',
-        `pipelines: transaction ${id} begins with the counters of another`,
-      );
+    if (isIndexed(id)) {
+      await transaction.execute("INSERT INTO piped_word (rowid, body) VALUES (?, 'piped')", [id]);
     }
     const filler = habit === 'is large' ? new Uint8Array(LARGE_BYTES) : null;
     await transaction.execute('INSERT INTO piped VALUES (?, substr(?, 1, 100))', [id, filler]);
+    if (habit === 'grows') {
+      await transaction.execute('UPDATE piped SET filler = zeroblob(?) WHERE id = ?', [
+        GROWN_BYTES,
+        id,
+      ]);
+    }
     if (habit === 'sleeps') await actor.pause();
     if (habit !== 'fails a statement') return;
     const failure = await transaction
@@ -113,15 +139,21 @@ export class Pipelines implements Workload {
   }
 
   async check(database: Database): Promise<void> {
-    const rows = await database.query<{ id: number }>('SELECT id FROM piped');
-    refuse(
-      this.name,
-      checkOutcomes(
-        this.#told,
-        rows.map(({ id }) => id),
-      ),
+    const results = await database.batch(
+      ['SELECT id FROM piped ORDER BY 1', "SELECT rowid FROM piped_word('piped') ORDER BY 1"],
+      'read',
     );
+    const [ids, found] = results.map(({ rows }) => rows.map((row) => Number(row[0])));
+    refuse(this.name, checkOutcomes(this.#told, ids));
+    const expected = ids.filter(isIndexed);
+    if (found.join() === expected.join()) return;
+    throw new Violation('TX', `pipelines: the full-text index has ${found}, not ${expected}`);
   }
+}
+
+async function checkCounters(transaction: Transaction, id: number): Promise<void> {
+  if ((await transaction.first(COUNTERS))?.sum === 0) return;
+  throw new Violation('M11', `pipelines: transaction ${id} begins with the counters of another`);
 }
 
 function outcomeOfAbort(error: unknown): Outcome {

@@ -18,10 +18,12 @@ import {
   type Proof,
   plainEnd,
 } from '../../common/paths/index.ts';
+import { classify } from '../../common/sql/index.ts';
 import {
   type ChangesEnd,
   type Grant,
   NO_RESULT,
+  type StagedPart,
   type TransactionChanges,
 } from '../../common/wire/index.ts';
 import type { Call } from '../call.ts';
@@ -76,6 +78,8 @@ export interface Borrower {
  * can be late by the time between two, and the transaction may then be idle for that much longer.
  */
 const KEEP_ALIVES_PER_LIMIT = 20;
+/** The parts of a transaction may take this much longer to send than the request that moves it may wait, in ms. */
+const MOVE_MS = 30_000;
 const NOT_LEADING = 'the transaction was rolled back: the node is no longer the leader';
 const EARLIER_FAILED =
   'the transaction was rolled back, because an earlier pipelined transaction, whose changes it could read, failed to commit';
@@ -314,7 +318,10 @@ export class BorrowingStream implements LinkStream {
     must(this.#progress).unreported = statements[0].sql;
     if (!this.#isLeaderLocal) this.#reportActivity(run, call);
     this.#hasRun = true;
-    const mustProve = needsProof(answer.result) && !this.isPipelined && !this.#isCovered();
+    // A statement that controls a savepoint changes no row, but that says nothing about the data.
+    const showsData =
+      needsProof(answer.result) && classify(statements[0].sql).control === undefined;
+    const mustProve = showsData && !this.isPipelined && !this.#isCovered();
     const wait = mustProve ? this.#prove(run, call) : this.#borrower.giveWay(call);
     if (wait === undefined) return this.#deliver(answer, run);
     this.isYielding = true;
@@ -497,7 +504,11 @@ export class BorrowingStream implements LinkStream {
     collected: CollectedChanges | undefined,
   ): Promise<RunResponse> {
     const transaction = must(this.#transaction);
-    const changes = (collected ?? this.#inFork(() => transaction.leave()))?.changes;
+    const { changes, parts } = collected ?? this.#inFork(() => transaction.leave()) ?? {};
+    if (changes !== undefined && parts !== undefined) {
+      void this.#outgoing.send('hold', this.#moveInParts(changes, parts, run, call));
+      return this.#serve(run, call, false, undefined);
+    }
     this.#detach()?.end(false);
     if (changes === undefined) return this.#stream.run(run, call);
     const moved = this.#send(changes, 'go on', run, call);
@@ -505,6 +516,32 @@ export class BorrowingStream implements LinkStream {
     done.catch(NOTHING);
     await moved;
     return done;
+  }
+
+  /**
+   * Sends one part at a time, so that the event loop runs in between. The parts have a call of their own, because a query
+   * that is cancelled meanwhile must leave its transaction whole.
+   */
+  async #moveInParts(
+    changes: TransactionChanges,
+    parts: Iterable<StagedPart>,
+    run: RunRequest,
+    call: Call,
+  ): Promise<void> {
+    const transaction = must(this.#detach());
+    const own = call.detached(MOVE_MS);
+    try {
+      for (const part of parts) await this.#send({ ...changes, ...part }, 'stage', run, own);
+      await this.#send(changes, 'go on', run, own);
+    } catch (error) {
+      // Even if `run` is a COMMIT, it has not been sent.
+      throw this.#abort(
+        error instanceof NotAnswered ? new NotAnswered(error.message, false) : error,
+      );
+    } finally {
+      own.finish();
+      transaction.end(false);
+    }
   }
 
   /** Sends changes in place of the statements of `run`. Drops the row with which an older leader answers 'go on'. */

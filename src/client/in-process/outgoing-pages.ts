@@ -7,7 +7,7 @@ type State =
   | 'none'
   /** Earlier transactions have ended in the private pages. However the open one ends, they will be committed. */
   | 'gathering'
-  /** Pages are being sent ahead of the open transaction, whose requests wait meanwhile. */
+  /** The requests of the open transaction wait, while the earlier ones are committed or its own parts are sent. */
   | 'holding'
   /** The earlier transactions are being committed, and the open one has ended or is part of that commit. */
   | 'committing'
@@ -17,7 +17,7 @@ type State =
 type Event = 'gather' | 'hold' | 'commit' | 'accepted' | 'lost';
 
 const TRANSITIONS: Readonly<Record<State, Partial<Record<Event, State>>>> = {
-  none: { gather: 'gathering' },
+  none: { gather: 'gathering', hold: 'holding' },
   gathering: { gather: 'gathering', hold: 'holding', commit: 'committing' },
   holding: { accepted: 'none', lost: 'failed' },
   committing: { accepted: 'none', lost: 'none' },

@@ -1,6 +1,6 @@
 import { must } from '../base/index.ts';
 import { classify } from '../sql/index.ts';
-import type { StatementResult, TransactionChanges } from '../wire/index.ts';
+import type { StagedPart, StatementResult, TransactionChanges } from '../wire/index.ts';
 
 /*
  * The protocol of a transaction that runs outside the SQL thread, with a write lock that it borrows from there. The
@@ -118,6 +118,11 @@ export interface CollectedChanges {
   readonly changes: TransactionChanges;
   /** True if the changes fit into one log entry, and keep the database within its size limit. */
   readonly isSmall: boolean;
+  /**
+   * What the leader needs before `changes` if the transaction moves: its open savepoints, and its pages if they are too
+   * many for `changes`. Each part is encoded when it is taken, so the transaction must not run or end until then.
+   */
+  readonly parts?: Iterable<StagedPart> | undefined;
 }
 
 /** Whether the text is nothing but a COMMIT or a ROLLBACK, so that a thread may carry it out in place of SQLite. */
@@ -137,6 +142,7 @@ export function endEvent(
 ): BorrowEvent {
   if (end === 'rollback') return 'discard';
   if (collected === undefined) return 'declined';
+  if (collected.parts !== undefined && !collected.isSmall) return 'declined';
   if (collected.changes.command === undefined) return 'discard';
   return collected.isSmall ? 'commit' : 'declined';
 }

@@ -46,7 +46,7 @@ describe('fast paths', () => {
     ['delete from t', 'follower', []],
     ['delete from t', 'borrowed', TRANSACTIONS],
     ['create table t (a)', 'borrowed', []],
-    ['savepoint a', 'borrowed', []],
+    ['savepoint a', 'borrowed', ['application-transaction']],
     ['/* now */ BEGIN IMMEDIATE TRANSACTION;', 'leader', TRANSACTIONS],
     ['begin exclusive', 'leader', TRANSACTIONS],
     ['begin', 'leader', ['consensus-transaction']],

@@ -104,12 +104,21 @@ function takes(path: FastPath, statement: Classification, situation: Situation):
       return situation !== 'borrowed' && kind === 'select' && !statement.readsCounters();
     case 'application-transaction':
     case 'consensus-transaction':
-      if (situation === 'borrowed') return isDml || kind === 'select';
+      if (situation === 'borrowed') {
+        if (isDml || kind === 'select') return true;
+        return path === 'application-transaction' && savepointOf(statement) !== undefined;
+      }
       if (situation !== 'leader' || kind !== 'begin') return false;
       if (control?.isAlone !== true || control.name !== undefined) return false;
       // Only the leader can let a transaction read first and ask for the write lock later.
       return path === 'consensus-transaction' || takesWriteLock(statement);
   }
+}
+
+/** Returns the name in a text that is nothing but a SAVEPOINT, RELEASE or ROLLBACK TO. */
+export function savepointOf({ kind, control }: Classification): string | undefined {
+  const hasName = kind === 'savepoint' || kind === 'release' || kind === 'rollback to';
+  return hasName && control?.isAlone === true ? control.name : undefined;
 }
 
 /** Whether a statement is BEGIN IMMEDIATE or BEGIN EXCLUSIVE. */

@@ -9,7 +9,7 @@ export * from './dqlite/request.ts';
 export * from './dqlite/response.ts';
 export * from './dqlite/row-set.ts';
 export * from './dqlite/tuple.ts';
-export type { ChangesEnd, CommitEnd, TransactionChanges } from './extension/changes.ts';
+export type { ChangesEnd, CommitEnd, StagedPart, TransactionChanges } from './extension/changes.ts';
 export type { ConfirmRequest, ConfirmResponse } from './extension/confirm.ts';
 export type { ConnectionCounters } from './extension/counters.ts';
 export * from './extension/grant.ts';

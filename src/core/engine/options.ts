@@ -54,6 +54,8 @@ export interface ConnectionOptions {
    * For connections with lowered limits, whose errors an integrity check would report as damage (M22). Default false.
    */
   readonly refusesPragmas?: boolean;
+  /** Exempts the one pragma that FTS5 needs from `refusesPragmas`. Default false. */
+  readonly allowsFullText?: boolean;
   /** Leaves the probes of `insert-probe.ts` alone, so that bytecode does not depend on how names are spelled. */
   readonly ignoresProbes?: boolean;
   /** SQLite's page cache, in pages; default 2000. */

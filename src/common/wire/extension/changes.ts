@@ -12,22 +12,29 @@ export interface TransactionChanges {
   readonly command: Uint8Array | undefined;
   /** Values of last_insert_rowid(), changes() and total_changes() after the transaction. */
   readonly counters: ConnectionCounters;
+  /** For 'stage': the commands since the previous savepoint are all the changes that precede the one of this name. */
+  readonly savepoint?: string | undefined;
 }
+
+/** A part of a transaction that moves to the leader. */
+export type StagedPart = Pick<TransactionChanges, 'command' | 'savepoint'>;
 
 /**
  * What the leader does with a transaction that a client ran: 'commit' it, 'commit and keep' the write lock lent, or 'go
  * on' running it itself. 'commit and hold' keeps the lock even if others wait, for a transaction that has begun on these
- * pages. 'ask' is a keep-alive that also checks that leadership was not interrupted (same epoch).
+ * pages. 'ask' is a keep-alive that also checks that leadership was not interrupted (same epoch). 'stage' sends a
+ * part ahead of 'go on'.
  */
-const ENDS = ['commit', 'commit and keep', 'commit and hold', 'go on', 'ask'] as const;
+const ENDS = ['commit', 'commit and keep', 'commit and hold', 'go on', 'ask', 'stage'] as const;
 export type ChangesEnd = (typeof ENDS)[number];
-export type CommitEnd = Exclude<ChangesEnd, 'go on' | 'ask'>;
+export type CommitEnd = Exclude<ChangesEnd, 'go on' | 'ask' | 'stage'>;
 
 /** Packs a client-run transaction's changes into a statement's parameters, so that a Run request can carry them. */
 export function changesStatement(changes: TransactionChanges, end: ChangesEnd): StatementText {
   const { turn, epoch, sequence, command, counters } = changes;
   const counted = [counters.lastInsertRowid, counters.changes, counters.totalChanges];
-  const values: readonly Value[] = [turn, epoch, sequence, command ?? null, ...counted];
+  const values: Value[] = [turn, epoch, sequence, command ?? null, ...counted];
+  if (changes.savepoint !== undefined) values.push(changes.savepoint);
   return { sql: end, parameters: { kind: 'positional', values } };
 }
 
@@ -38,7 +45,10 @@ export function readChanges({ sql, parameters }: StatementText): {
 } {
   const { kind, values } = parameters;
   const end = ENDS.find((each) => each === sql);
-  if (end === undefined || kind !== 'positional' || values.length !== 7) throw malformed();
+  if (end === undefined || kind !== 'positional') throw malformed();
+  const savepoint = values[7];
+  const named = end === 'stage' && typeof savepoint === 'string' ? { savepoint } : undefined;
+  if (values.length !== (named === undefined ? 7 : 8)) throw malformed();
   const integer = (at: number): bigint => {
     const value = values[at];
     if (typeof value !== 'bigint') throw malformed();
@@ -48,7 +58,7 @@ export function readChanges({ sql, parameters }: StatementText): {
   const command = values[3] ?? undefined;
   if (command !== undefined && !isBytes(command)) throw malformed();
   const counters = { lastInsertRowid: integer(4), changes: integer(5), totalChanges: integer(6) };
-  return { end, changes: { turn, epoch, sequence, command, counters } };
+  return { end, changes: { turn, epoch, sequence, command, counters, ...named } };
 }
 
 function malformed(): DecodeError {

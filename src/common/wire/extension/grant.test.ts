@@ -5,6 +5,7 @@ import { ExtensionRowsReader } from './rows.ts';
 
 const GRANT: Grant = {
   mayHold: true,
+  mayStage: true,
   takesDelta: true,
   turn: 7,
   epoch: 2,

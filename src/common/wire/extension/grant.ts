@@ -21,6 +21,8 @@ export interface LentVersion {
   readonly entryPages: number;
   /** Whether the changes may be sent as a delta against this version. */
   readonly takesDelta: boolean;
+  /** Whether the transaction may move in parts, and with open savepoints ('stage'). Only clients are offered that. */
+  readonly mayStage?: boolean;
   /** How long the transaction may be silent while another writer waits, in ms; 0 = an older leader does not say. */
   readonly idleMs: number;
   readonly counters: TransactionChanges['counters'];
@@ -67,6 +69,7 @@ export function decodeGrant(text: string): Grant {
     counters: { lastInsertRowid, changes, totalChanges },
     term: term(Math.max(0, integerOf(fields.term))),
     voters: bigintsOf(fields.voters),
+    mayStage: fields.mayStage === true,
     mayHold: fields.mayHold === true,
   };
 }

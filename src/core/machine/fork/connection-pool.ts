@@ -46,7 +46,7 @@ export interface ForksOptions extends ReadEnvironment {
   /** True if this thread must not wait for the disk. A statement that needs a page from disk is then aborted. */
   readonly mustNotWaitForDisk: boolean;
   /** Restrictions that connections enforce when they compile a statement. */
-  readonly restrictions?: Pick<ConnectionOptions, 'functions' | 'readOnly'>;
+  readonly restrictions?: Pick<ConnectionOptions, 'functions' | 'readOnly' | 'allowsFullText'>;
   /** Values for sqlite3_limit that are lower than those which connections get by default. */
   readonly engineLimits?: readonly EngineLimit[];
 }

@@ -4,9 +4,9 @@ import { operationsOf } from '../statement/bytecode.ts';
 /**
  * How a query, INSERT, UPDATE or DELETE may run outside the SQL thread. `query`: with a time limit. `short`: a write without loops, which
  * needs no time limit. `long`: a write that may be interrupted or end the transaction, so that earlier writes must be
- * saved first. `elsewhere`: not at all.
+ * saved first. `virtual`: a long write to a virtual table, which may put off much of its work. `elsewhere`: not at all.
  */
-export type RunMode = 'short' | 'query' | 'long' | 'elsewhere';
+export type RunMode = 'short' | 'query' | 'long' | 'virtual' | 'elsewhere';
 
 const CACHED_MAX = 1000;
 
@@ -17,12 +17,9 @@ const LOOPS: ReadonlySet<string> = new Set(
     'IntegrityCk DecrJumpZero IfPos Yield InitCoroutine Gosub'
   ).split(' '),
 );
-/**
- * Opcodes with a lasting effect on the connection or its schema, and writes to virtual tables. Those do much of their
- * work at COMMIT, where no limit applies.
- */
+/** Opcodes with a lasting effect on the connection or its schema. */
 const ELSEWHERE: ReadonlySet<string> = new Set(
-  'AutoCommit Savepoint Vacuum ParseSchema CreateBtree SetCookie LoadAnalysis VUpdate'.split(' '),
+  'AutoCommit Savepoint Vacuum ParseSchema CreateBtree SetCookie LoadAnalysis'.split(' '),
 );
 
 /** Caches how to run each SQL text that a connection has seen. Valid while the schema stays the same. */
@@ -60,7 +57,8 @@ function runModeOf(
     // Deferred foreign keys need the SQL thread: a temporary violation would fail this thread's private COMMITs.
     const isDeferred = name === 'FkCounter' && operand !== 0;
     if (isDeferred || ELSEWHERE.has(name)) return 'elsewhere';
-    if (LOOPS.has(name) || conflict === 'rollback') mode = 'long';
+    if (name === 'VUpdate') mode = 'virtual';
+    else if (mode === 'short' && (LOOPS.has(name) || conflict === 'rollback')) mode = 'long';
   }
   return mode;
 }

@@ -17,32 +17,44 @@ import {
 
 /**
  * Whether the page changes that a client sent were made under the write lock lent to its session, and form a complete
- * next version of the database. They are checked here because the SQL thread trusts its input (M17). Changes that
- * `commit` directly must also respect the size limit; for the others, the SQL thread checks it at their COMMIT.
+ * next version of the database. They are checked here because the SQL thread trusts its input (M17). They must
+ * also respect the size limit, since they are committed directly.
  */
 export function areValidChanges(
   database: string,
   lent: LentVersion | undefined,
-  { turn, epoch, sequence, command }: TransactionChanges,
-  commits: boolean,
+  changes: TransactionChanges,
 ): boolean {
-  if (lent === undefined || turn !== lent.turn || epoch !== lent.epoch) return false;
-  if (sequence !== lent.sequence) return false;
-  const pagesMax = commits ? lent.databasePages : LIMITS.databasePages;
-  return command === undefined || isNextVersion(database, lent, command, pagesMax);
+  const commands = changes.command === undefined ? [] : [changes.command];
+  return isOfLoan(lent, changes) && isNextVersion(database, lent, commands, lent.databasePages);
 }
 
-function isNextVersion(
+export function isOfLoan(
+  lent: LentVersion | undefined,
+  { turn, epoch, sequence }: TransactionChanges,
+): lent is LentVersion {
+  return turn === lent?.turn && epoch === lent.epoch && sequence === lent.sequence;
+}
+
+/** Whether the commands together turn the lent version into a complete one. Page numbers must ascend through them all. */
+export function isNextVersion(
   database: string,
   lent: LentVersion,
-  bytes: Uint8Array,
-  pagesMax: number,
+  commands: readonly Uint8Array[],
+  pagesMax: number = LIMITS.databasePages,
 ): boolean {
+  if (commands.length === 0) return true;
   try {
-    const command = outlineOf(bytes);
-    if (command?.database !== database || command.before > 0 || !command.isLast) return false;
-    if (isFormat2(bytes) && !(command.isDelta && lent.takesDelta)) return false;
-    const { pageNumbers, header } = command;
+    const pageNumbers: number[] = [];
+    let header: Uint8Array | undefined;
+    for (const bytes of commands) {
+      const command = outlineOf(bytes);
+      if (command?.database !== database || command.before > 0 || !command.isLast) return false;
+      const takesDelta = lent.takesDelta && commands.length === 1;
+      if (isFormat2(bytes) && !(command.isDelta && takesDelta)) return false;
+      for (const number of command.pageNumbers) pageNumbers.push(number);
+      header ??= command.header;
+    }
     const pages = header === undefined ? lent.pages : headerPages(header);
     if (pages === 0 || pages > pagesMax || pageNumbers.length === 0) return false;
     if (pageNumbers.some((number, i) => number <= (pageNumbers[i - 1] ?? 0) || number > pages)) {

@@ -2,7 +2,12 @@ import { assert } from '../../../common/base/index.ts';
 import { classify } from '../../../common/sql/index.ts';
 import type { Connection, Naming } from '../../engine/index.ts';
 import type { PageStore, Pin } from '../../pages/index.ts';
-import type { MovedTransaction, RequestFailure, SessionState } from '../messages.ts';
+import type {
+  MovedSavepoint,
+  MovedTransaction,
+  RequestFailure,
+  SessionState,
+} from '../messages.ts';
 import type { SchemaTransaction } from '../migration/schema-transaction.ts';
 import type { SqlJob } from '../statement/sql-job.ts';
 import { SqlSession } from '../statement/sql-session.ts';
@@ -39,6 +44,8 @@ export class WriterSession extends SqlSession {
   database: MachineDatabase | undefined;
   /** The open transaction began on another thread and has no connection here yet (`Submit.begun`). */
   begun: MovedTransaction | undefined;
+  /** The open savepoints that the transaction has brought from another thread, the outermost first. */
+  movedSavepoints: readonly MovedSavepoint[] = [];
   /** Set while the session has borrowed the write lock, to run its transaction on another thread. */
   lent: WriteLockLoan | undefined;
   aborted: Aborted | undefined;
@@ -122,6 +129,7 @@ export class WriterSession extends SqlSession {
     super.endTransaction();
     this.dropRestore();
     this.begun = undefined;
+    this.movedSavepoints = [];
     this.deletes = false;
     this.resetForeignKeyTracking();
     this.migration = undefined;
