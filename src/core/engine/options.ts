@@ -77,6 +77,8 @@ export interface SizeChange {
  * not throw.
  */
 export interface ConnectionHooks {
+  /** Number of SQLite's operations between two calls of `progress`, in place of the usual one. */
+  readonly progressOperations?: number | undefined;
   /**
    * Called at the last point at which a commit can be refused (FCNTL_SYNC), and also during large rollbacks. Return 0
    * to proceed, or a SQLite I/O error code with which the statement then fails (for example 10250, IOERR_NOT_LEADER).

@@ -35,7 +35,8 @@ export class DirectRun {
   /** Statements already verified to be queries. The connection keeps them compiled, so the check runs once. */
   readonly #accepted = new WeakSet<Statement>();
 
-  constructor(limit: RunLimit) {
+  /** `progressOperations` says how often a limit of time is checked. */
+  constructor(limit: RunLimit, progressOperations?: number) {
     const exhaust = (): boolean => this.#spent(true);
     if ('budget' in limit) {
       const { budget } = limit;
@@ -51,7 +52,7 @@ export class DirectRun {
       const isLate = (): boolean => statementMs !== 0 && this.#isLate(nowMs());
       // One SQLite operation may read many pages, so page reads check the time too. Only every 16th does, for speed.
       const pageRead = (): boolean => ++this.#pages % 16 === 0 && isLate();
-      this.hooks = { progress: isLate, pageRead, exhaust };
+      this.hooks = { progress: isLate, progressOperations, pageRead, exhaust };
     }
   }
 
