@@ -65,7 +65,7 @@ export const logFormat = [
   {
     name: 'delta-of-a-pipeline-against-an-old-version',
     rule: 'M33',
-    patches: [['core/machine/fork/fork.ts', 'takesDelta && !this.#isBehind', 'takesDelta']],
+    patches: [['core/machine/fork/fork.ts', '{ ...lent, takesDelta: false }', 'lent']],
     directed: [clientTest, 'pipelined transactions send a delta only if they have its base'],
   },
   {

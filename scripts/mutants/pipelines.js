@@ -63,9 +63,7 @@ export const pipelines = [
   {
     name: 'pipeline-loses-the-lock-of-a-slow-transaction',
     rule: 'M30',
-    patches: [
-      [borrowing, "this.#sendEarlier('commit and hold')", "this.#sendEarlier('commit and keep')"],
-    ],
+    patches: [[borrowing, "'commit and hold'", "'commit and keep'"]],
     directed: [tests, 'changes no other'],
   },
   {
@@ -73,6 +71,12 @@ export const pipelines = [
     rule: 'M30',
     patches: [[pipelined, 'stream.commitEarlier();', '']],
     directed: [tests, 'a slow one does not hold up'],
+  },
+  {
+    name: 'savepoint-moves-with-later-pages',
+    rule: 'M34',
+    profiles,
+    patches: [['core/pages/fork-savepoints.ts', 'undo(slots, savepoint);', '']],
   },
   {
     name: 'pipeline-never-ends',

@@ -232,7 +232,7 @@ export const reads = [
   {
     name: 'proof-outlives-its-transaction-with-a-kept-lock',
     rule: 'M29',
-    patches: [[pending, 'if (this.session !== undefined) this.session.proof = undefined;', '']],
+    patches: [[pending, 'if (session !== undefined) session.proof = undefined;', '']],
     directed: [slowThread, 'does not inherit a proof'],
   },
 ];
