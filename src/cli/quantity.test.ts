@@ -19,7 +19,8 @@ const quantities = options.flatMap(({ declared, ...option }) =>
 const COUNTS =
   `id keep to voters standbys failure-domain readers snapshot-threshold snapshot-trailing
   snapshot-log-entries write-queue connections connections-per-address statements-per-connection
-  streams-per-connection requests-in-flight-per-connection schema-clients seal-window at-index`.split(/\s+/);
+  streams-per-connection requests-in-flight-per-connection schema-clients seal-window
+  at-index`.split(/\s+/);
 
 test('no option takes a duration or size without being declared as one', () => {
   const forgotten = options.filter(({ name, placeholder, declared }) => {
