@@ -10,8 +10,8 @@ test.each([9310000, 9310001])(
     const report = await runSeed({
       ...platform,
       seed,
-      hours: 0.003,
-      profile: { only: 'cancellations' },
+      hours: 0.008,
+      profile: { only: 'cancellations', clients: 3, thinkMs: 20 },
     });
     expect(report.acknowledged).toBeGreaterThan(0);
   },

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
 import { connect } from '../../dist/index.js';
 import { PROGRAM, Program, startInProcess, stopAll } from '../process/program.ts';
+import { votersAmong } from './members.ts';
 import { installPackages } from './packages.ts';
 import { interoperabilityRequired } from './peers.ts';
 import { eventually, freePort } from './processes.ts';
@@ -41,6 +42,8 @@ describe.skipIf(missing !== undefined)(`installed (${missing ?? 'yes'})`, () => 
     };
     const nodes = [0, 1, 2].map((i) => start(i));
     await Promise.all(nodes.map((node) => node.says('serves')));
+    // A node serves as soon as it has joined, but the cluster survives a kill only once all three vote.
+    await votersAmong(addresses.join(), 3);
     const db = connect({ servers: addresses, database: 'app', rows: 'plain' });
     await db.execute('CREATE TABLE t (id INTEGER PRIMARY KEY, v)');
     // So much that the disk has to wait.

@@ -43,7 +43,8 @@ test('old and new rows are reported in order on any node, and can continue after
     const [reader] = world.fleet.addresses.filter((each) => each !== world.fleet.leader?.address);
     const follower = world.client('reader').database('app', { readFrom: reader });
     const taking = take(follower, { rows: ['ITEM'] }, 2);
-    await world.sleep(1000);
+    // The listener must have begun before the writes, also if the seed has drawn slow disks.
+    await world.sleep(5000);
     await database.batch([
       "insert into item values (1, x'01')",
       'insert into log values (1)',
