@@ -4,7 +4,7 @@ import { DriverConnection } from '../../../dist/adapters/driver/index.js';
 import { connect, type Database, QuorateError, type QuorateNode } from '../../../dist/index.js';
 import { startTestNode } from '../../../test/support/adapters/test-node.ts';
 
-/* Single steps of the state machine. proof/sim/adapters and test/process/adapters-bank.test.ts meet real faults. */
+/* Single steps of the state machine. proof/sim/adapters and test/process/client/adapters-bank.test.ts meet real faults. */
 
 const INSERT = "insert into item (name) values ('lamp')";
 let node: QuorateNode;

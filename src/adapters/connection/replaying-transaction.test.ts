@@ -4,7 +4,7 @@ import { databaseHandleOf } from '../../../dist/client/index.js';
 import { QuorateError, type QuorateNode } from '../../../dist/index.js';
 import { startTestNode } from '../../../test/support/adapters/test-node.ts';
 
-/* When a replay must succeed or fail. proof/sim/adapters and test/process/drop-in-failover.test.ts meet real faults. */
+/* When a replay must succeed or fail. proof/sim/adapters and test/process/drop-in/failover.test.ts meet real faults. */
 
 const LOST = { code: 'CONNECTION_LOST', outcome: 'rolled-back' };
 let node: QuorateNode;

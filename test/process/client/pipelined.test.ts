@@ -1,0 +1,120 @@
+// Pipelined transactions in three real processes, whose leader is killed, frozen and replaced (M30).
+//
+//   PIPELINED_MINUTES=10 npm run test:interop -- pipelined    goes on for that long
+import { type ChildProcess, fork } from 'node:child_process';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, expect, test, vi } from 'vitest';
+import { connect } from '../../../dist/index.js';
+import { freePort } from '../../interop/processes.ts';
+
+interface Report {
+  readonly token: string;
+  /** 'undone' = the application has rolled back, and was not told that what it read may be wrong. */
+  readonly outcome: 'committed' | 'undone' | 'rolled-back' | 'unknown';
+  readonly code?: string;
+  /** The counter as the transaction has read it, and the token of the row with that number. */
+  readonly n: number;
+  readonly before?: string;
+}
+
+const WAIT = { timeout: 120_000, interval: 50 };
+const MINUTES = Number(process.env.PIPELINED_MINUTES ?? 0);
+const root = mkdtempSync(join(tmpdir(), 'quorate-pipelined-'));
+const instances: ChildProcess[] = [];
+const reports: Report[] = [];
+let starts = 0;
+
+afterAll(() => {
+  for (const instance of instances) instance.kill('SIGKILL');
+  rmSync(root, { recursive: true, force: true, maxRetries: 5 });
+});
+
+function hears(instance: ChildProcess, text: string): Promise<void> {
+  return new Promise((resolve, reject) => {
+    instance.on('message', (message) => message === text && resolve());
+    instance.on('exit', (code) => reject(new Error(`an instance has ended with ${code}`)));
+  });
+}
+
+function start(at: number, peers: readonly string[]): Promise<void> {
+  const options = { name: ++starts, dir: join(root, String(at)), address: peers[at], peers };
+  const instance = fork(
+    new URL('pipelined-instance.mjs', import.meta.url),
+    [JSON.stringify(options)],
+    { execArgv: [] },
+  );
+  instance.on(
+    'message',
+    (message) => typeof message === 'object' && reports.push(message as Report),
+  );
+  instances[at] = instance;
+  return hears(instance, 'ready');
+}
+
+async function moreCommits(): Promise<void> {
+  const from = reports.length;
+  await vi.waitUntil(
+    () => reports.slice(from).filter(({ outcome }) => outcome === 'committed').length >= 150,
+    WAIT,
+  );
+}
+
+test('exactly the acknowledged transactions are stored, and what each was told it read is true', {
+  timeout: 600_000 + MINUTES * 60_000,
+}, async () => {
+  const peers: string[] = [];
+  for (let i = 0; i < 3; i++) peers.push(`127.0.0.1:${await freePort()}`);
+  await Promise.all(peers.map((_, at) => start(at, peers)));
+  await using db = await connect({ servers: peers, database: 'app', timeoutMs: WAIT.timeout });
+  await vi.waitUntil(
+    async () => (await db.cluster.members()).every(({ role }) => role === 'voter'),
+    WAIT,
+  );
+  await db.executeMultiple(
+    'CREATE TABLE counter AS SELECT 0 AS n; CREATE TABLE item (n INTEGER PRIMARY KEY, token UNIQUE)',
+  );
+  for (const instance of instances) instance.send('go');
+  const end = Date.now() + MINUTES * 60_000;
+  let faults = 0;
+  for (; faults < 3 || Date.now() < end; faults++) {
+    await moreCommits();
+    const at = peers.indexOf((await db.cluster.leader())?.address ?? peers[0]);
+    if (faults % 3 === 0) {
+      instances[at].kill('SIGKILL');
+      await moreCommits();
+      await start(at, peers);
+      instances[at].send('go');
+    } else if (faults % 3 === 1) {
+      instances[at].kill('SIGSTOP');
+      await moreCommits();
+      instances[at].kill('SIGCONT');
+    } else await db.cluster.transfer().catch(() => undefined);
+  }
+  await moreCommits();
+  await Promise.all(
+    instances.map((instance) => instance.send('stop') && hears(instance, 'stopped')),
+  );
+
+  const rows = await db.query<{ n: number; token: string }>('SELECT n, token FROM item ORDER BY n');
+  expect(rows.map(({ n }) => n)).toEqual(rows.map((_, i) => i + 1));
+  expect((await db.first('SELECT n FROM counter'))?.n).toBe(rows.length);
+  const stored = new Map(rows.map(({ n, token }) => [token, n]));
+  const isWrong = ({ token, outcome, n, before }: Report): boolean => {
+    if (outcome === 'unknown') return false;
+    if (outcome === 'rolled-back') return stored.has(token);
+    return (
+      stored.get(token) !== (outcome === 'committed' ? n + 1 : undefined) ||
+      before !== rows[n - 1]?.token
+    );
+  };
+  expect(reports.filter(isWrong)).toEqual([]);
+  expect(await db.first('PRAGMA integrity_check')).toMatchObject({ integrity_check: 'ok' });
+  const codes = [...new Set(reports.flatMap(({ code }) => code ?? []))];
+  expect(codes.filter((code) => /^(SQLITE|INTERNAL|PROTOCOL)/.test(code))).toEqual([]);
+  if (MINUTES > 0)
+    console.log(
+      `${faults} faults, ${rows.length} commits of ${reports.length} reported; ${codes.join(', ')}`,
+    );
+});

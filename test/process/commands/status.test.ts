@@ -1,0 +1,64 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { hostname, tmpdir } from 'node:os';
+import { join } from 'node:path';
+import process from 'node:process';
+import { afterAll, afterEach, expect, test } from 'vitest';
+import { connect } from '../../../dist/index.js';
+import { eventually, freePort } from '../../interop/processes.ts';
+import { quorate, quorateInProcess, startInProcess, startProgram, stopAll } from '../program.ts';
+
+/* `quorate status` as whoever is woken at night meets it, and a script that looks at its exit code. */
+
+const root = mkdtempSync(join(tmpdir(), 'quorate-status-'));
+
+afterEach(stopAll);
+
+afterAll(() => rmSync(root, { recursive: true, force: true }));
+
+test('exits with 0 while all is well, and names a member that is gone', async () => {
+  const first = await startInProcess(join(root, '1'));
+  // Nothing is stored yet, so nothing is missing in memory.
+  const alone = async () => (await quorateInProcess(['status', '-s', first.address])).stdout;
+  await expect.poll(alone).toMatch(/ 0 B +100 %/);
+  const second = await startProgram(join(root, '2'), ['--join', first.address]);
+  const status = (...options: string[]) => quorate(['status', '-s', first.address, ...options]);
+  const well = await eventually('two members that are well', async () => {
+    const answer = await status('--json');
+    return answer.code === 0 && JSON.parse(answer.stdout).members.length === 2 ? answer : undefined;
+  });
+  expect(JSON.parse(well.stdout).members).toEqual(
+    expect.arrayContaining([
+      expect.objectContaining({ address: first.address, leader: true, answers: true }),
+      expect.objectContaining({ address: second.address, leader: false, answers: true }),
+    ]),
+  );
+  await second.program.stop('SIGKILL');
+  const { code, stdout } = await status();
+  expect(code).toBe(1);
+  expect(stdout).toMatch(/^NOT OK: /);
+  expect(stdout).toContain(`${second.address} does not answer (ECONNREFUSED): restart the node`);
+});
+
+test('says that nobody answers', async () => {
+  const { code, stdout } = await quorate(['status', '-s', `127.0.0.1:${await freePort()}`]);
+  expect(code).toBe(1);
+  expect(stdout).toMatch(/^NOT OK: no cluster was found: no reachable node is a member of one/);
+});
+
+test('names who holds a lock, and how many wait for it', async () => {
+  const { address } = await startInProcess(join(root, 'locks'));
+  const database = connect({ servers: [address], database: 'app' });
+  const status = async (): Promise<string> =>
+    (await quorateInProcess(['status', '-s', address])).stdout;
+  await database.lock('stock report', {}, async () => {
+    expect(await status()).toContain(
+      `lock "stock report" in app: held by process ${process.pid} on ${hostname()} for less than a minute`,
+    );
+    const next = database.lock('stock report', { timeoutMs: 60_000 }, async () => 'next');
+    await eventually('one who waits', async () =>
+      (await status()).includes('; 1 waiting') ? true : undefined,
+    );
+    next.catch(() => undefined);
+  });
+  await database.close();
+});

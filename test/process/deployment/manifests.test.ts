@@ -1,0 +1,191 @@
+import { execFileSync } from 'node:child_process';
+import { X509Certificate } from 'node:crypto';
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { request } from 'node:https';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import process from 'node:process';
+import { afterAll, afterEach, expect, it, onTestFinished } from 'vitest';
+import { parse, parseAllDocuments } from 'yaml';
+import { freePort } from '../../interop/processes.ts';
+import { S3Server } from '../../support/s3-server.ts';
+import { PROGRAM, Program, quorateInProcess } from '../program.ts';
+
+/* The commands of the manifests in examples/, as plain processes without a shell: names, paths and ports are replaced, nothing else. */
+
+const root = mkdtempSync(join(tmpdir(), 'quorate-manifests-'));
+const example = (path: string) =>
+  readFileSync(new URL(`../../../examples/${path}`, import.meta.url), 'utf8');
+
+afterEach(() => Program.killAll());
+afterAll(() => rmSync(root, { recursive: true, force: true }));
+
+/** Runs the `mkdir`, `cp` and `openssl` lines of a README in a new directory, and returns it. */
+function secretsOf(readme: string): string {
+  const lines = example(readme).replaceAll('\\\n', '').split('\n');
+  const cwd = mkdtempSync(join(root, 'secrets-'));
+  const script = lines.filter((line) => /^(mkdir|cp|openssl) /.test(line)).join('\n');
+  execFileSync('sh', ['-ec', script], { cwd, stdio: 'ignore' });
+  return cwd;
+}
+
+interface RunningCluster {
+  /** The nodes' HTTP addresses. */
+  readonly ports: readonly string[];
+  readonly programs: readonly Program[];
+  status(): Promise<string>;
+}
+
+/** Starts a node for each host name. Resolves once all are encrypted voters and have a backup. */
+async function startCluster(
+  commands: ReadonlyMap<string, readonly string[]>,
+  paths: Readonly<Record<string, string>>,
+  { env = {}, tls = [] as readonly string[] } = {},
+): Promise<RunningCluster> {
+  const addresses: Record<string, string> = {};
+  for (const host of commands.keys()) addresses[`${host}:9001`] = `127.0.0.1:${await freePort()}`;
+  const ports: string[] = [];
+  const programs: Program[] = [];
+  for (const [host, args] of commands) {
+    const http = `127.0.0.1:${await freePort()}`;
+    const own = {
+      ...addresses,
+      ...paths,
+      '0.0.0.0:8080': http,
+      '0.0.0.0:9001': addresses[`${host}:9001`],
+    };
+    const data = mkdtempSync(join(root, 'data-'));
+    // The root of an ext4 volume is not empty.
+    mkdirSync(join(data, 'lost+found'));
+    const local = args.map((arg) =>
+      Object.entries(own).reduce(
+        (text, [from, to]) => text.replaceAll(from, to),
+        arg.replace(/(?<=^|=)\/data$/, data),
+      ),
+    );
+    programs.push(new Program([process.execPath, PROGRAM, ...local], { env }));
+    ports.push(http);
+  }
+  const servers = Object.values(addresses).join();
+  const status = async () => (await quorateInProcess(['status', '-s', servers, ...tls])).stdout;
+  const patient = { timeout: 90_000, interval: 500 };
+  await expect.poll(status, patient).toMatch(/^OK: .*3 of 3 voters(.* key \w{16}){3}/s);
+  // A cluster without databases makes no backup.
+  await quorateInProcess(['shell', '-s', servers, ...tls, 'app', 'create table t (x)']);
+  await expect.poll(status, patient).toContain('newest backup: ');
+  return { ports, programs, status };
+}
+
+async function bucket(): Promise<Record<string, string>> {
+  const s3 = await S3Server.start();
+  onTestFinished(() => s3.close());
+  return { ...s3.env, BACKUP_TO: 's3://bucket/quorate' };
+}
+
+const tlsIn = (secrets: string) => [
+  '-c',
+  `${secrets}/cluster.crt`,
+  '-k',
+  `${secrets}/cluster.key`,
+  '--ca',
+  `${secrets}/ca.crt`,
+];
+
+it('the nodes of the compose file form a cluster, and are ready', async () => {
+  const { services } = parse(example('compose/compose.yaml'), { merge: true }) as {
+    services: Record<string, { command: string; image?: string }>;
+  };
+  // Parallel builds of one tag fail.
+  expect(Object.values(services).flatMap(({ image }) => image ?? [])).toEqual([]);
+  const commands = Object.entries(services).map(
+    ([name, { command }]) => [name, command.split(' ')] as const,
+  );
+  const secrets = secretsOf('compose/README.md');
+  const paths = { '/run/secrets': `${secrets}/secrets`, '/backups': secrets };
+  for (const http of (await startCluster(new Map(commands), paths)).ports) {
+    const ready = async () => (await fetch(`http://${http}/readyz`)).status;
+    await expect.poll(ready, { timeout: 20_000 }).toBe(200);
+  }
+});
+
+it('the pods of Kubernetes form a cluster with certificates, answer the probes, and rotate the certificate', async () => {
+  const secrets = secretsOf('kubernetes/README.md');
+  const documents = parseAllDocuments(example('kubernetes/quorate.yaml'));
+  expect(documents.flatMap(({ errors }) => errors)).toEqual([]);
+  const objects = documents.map((document) => document.toJS());
+  const certificate = new X509Certificate(readFileSync(join(secrets, 'cluster.crt')));
+  for (const { kind, metadata } of objects) {
+    if (kind === 'Service') expect(certificate.checkHost(metadata.name)).toBe(metadata.name);
+  }
+  const { spec } = objects.find(({ kind }) => kind === 'StatefulSet');
+  const [container] = spec.template.spec.containers;
+  expect(container.command).toBeUndefined();
+  expect(container.args).toContain('--bind=0.0.0.0:9001');
+  expect(spec.updateStrategy.type).toBe('OnDelete');
+  const env = await bucket();
+  const commands = Array.from({ length: spec.replicas }, (_, index) => {
+    const variables: typeof env = { ...env, [container.env[0].name]: `quorate-${index}` };
+    const args = (container.args as string[]).map((arg) =>
+      arg.replace(/\$\((\w+)\)/, (_text, name) => variables[name]),
+    );
+    return [`quorate-${index}.quorate`, args] as const;
+  });
+  const options = { env, tls: tlsIn(secrets) };
+  const { ports, programs, status } = await startCluster(
+    new Map(commands),
+    { '/secret/': `${secrets}/` },
+    options,
+  );
+  for (const { httpGet } of [container.livenessProbe, container.readinessProbe]) {
+    expect(httpGet.scheme).toBe('HTTPS');
+    for (const http of ports) {
+      await expect
+        .poll(() => answer(`https://${http}${httpGet.path}`), { timeout: 20_000 })
+        .toBe(200);
+    }
+  }
+  // The new certificate has the same subject as the old one.
+  const next = secretsOf('kubernetes/README.md');
+  const read = (folder: string, name: string) => readFileSync(join(folder, name), 'utf8');
+  const steps = [
+    { 'ca.crt': read(secrets, 'ca.crt') + read(next, 'ca.crt') },
+    { 'cluster.crt': read(next, 'cluster.crt'), 'cluster.key': read(next, 'cluster.key') },
+    { 'ca.crt': read(next, 'ca.crt') },
+  ];
+  const reloads = () => programs.map(({ stderr }) => stderr.split('were reloaded').length - 1);
+  for (const [i, files] of steps.entries()) {
+    for (const [name, text] of Object.entries(files)) writeFileSync(join(secrets, name), text);
+    await expect.poll(() => Math.min(...reloads()), { timeout: 60_000 }).toBeGreaterThan(i);
+    await expect.poll(status, { timeout: 60_000 }).toMatch(/^OK: .*3 of 3 voters/);
+  }
+});
+
+it('the systemd unit forms a cluster on three hosts', async () => {
+  const secrets = secretsOf('kubernetes/README.md');
+  const unit = example('systemd/quorate.service').replaceAll('\\\n', '');
+  const [, line] = /^ExecStart=\S+ (.*)$/m.exec(unit) ?? [];
+  expect(line).toContain('--bind 0.0.0.0:9001');
+  const env = await bucket();
+  const variables = {
+    ...env,
+    STATE_DIRECTORY: '/data',
+    CREDENTIALS_DIRECTORY: secrets,
+  } as typeof env;
+  const command = line.replace(/\$\{(\w+)\}/g, (_text, name) => variables[name]);
+  const commands = ['n1', 'n2', 'n3'].map(
+    (host) => [host, command.replace('%H', host).split(/ +/)] as const,
+  );
+  await startCluster(new Map(commands), { '/etc/quorate': secrets }, { env, tls: tlsIn(secrets) });
+});
+
+/** As the kubelet asks: without a certificate, and without looking at that of the server. */
+function answer(url: string): Promise<number | undefined> {
+  return new Promise((resolve, reject) => {
+    request(url, { rejectUnauthorized: false }, (response) => {
+      response.resume();
+      resolve(response.statusCode);
+    })
+      .on('error', reject)
+      .end();
+  });
+}

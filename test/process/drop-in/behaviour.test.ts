@@ -1,0 +1,192 @@
+import { rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { type QuorateNode, startNode } from '../../../dist/index.js';
+import { freePort } from '../../interop/processes.ts';
+import { DropInProject } from '../drop-in-project.ts';
+import { Program } from '../program.ts';
+
+/* Where the drivers of quorate/register must behave as the real ones, and not as Quorate's other clients. */
+
+const project = new DropInProject().link();
+const PRELUDE = `
+  import Database from 'better-sqlite3';
+  import * as sqlite from 'node:sqlite';
+  import sqlite3 from 'sqlite3';
+  import { promisify } from 'node:util';
+  const print = (...values) => console.log(JSON.stringify(values));
+  const codeOf = (run) => { try { run(); } catch ({ code }) { return code; } };
+  const queriesOn = (file) => { const db = new sqlite3.Database(file); return promisify(db.all.bind(db)); };`;
+let node: QuorateNode;
+
+beforeAll(async () => {
+  const address = `127.0.0.1:${await freePort()}`;
+  node = await startNode({ dir: join(project.root, 'node'), address });
+  await node.ready();
+});
+
+afterAll(async () => {
+  await Program.killAll();
+  await node.close();
+  rmSync(project.root, { recursive: true });
+});
+
+async function run(code: string): Promise<unknown[]> {
+  const finished = await project.start(PRELUDE + code, { QUORATE_SERVERS: node.address }).finish();
+  expect(finished).toMatchObject({ code: 0 });
+  return JSON.parse(finished.stdout);
+}
+
+test('sqlite3 has foreign keys off and binds a large number as a float, also after another driver', async () => {
+  const printed = await run(`
+    new Database('defaults.db').exec(\`CREATE TABLE user (id TEXT PRIMARY KEY);
+      CREATE TABLE message (user REFERENCES user ON DELETE CASCADE);
+      INSERT INTO user VALUES ('5000000000.0'); INSERT INTO message SELECT id FROM user\`);
+    const all = queriesOn('defaults.db');
+    const replace = async () => {
+      await all('REPLACE INTO user VALUES (?)', 5e9);
+      return all('SELECT id, foreign_keys, (SELECT count(*) FROM message) AS messages FROM user, pragma_foreign_keys');
+    };
+    print(...await replace(), ...await all('PRAGMA foreign_keys = ON').then(replace));`);
+  expect(printed).toEqual([
+    { id: '5000000000.0', foreign_keys: 0, messages: 1 },
+    { id: '5000000000.0', foreign_keys: 1, messages: 0 },
+  ]);
+});
+
+test('sqlite3 commits the rows before a conflict of OR FAIL, apart from the calls around it', async () => {
+  const printed = await run(`
+    const all = queriesOn('partial.db');
+    await all('CREATE TABLE t (x UNIQUE)');
+    const writes = ['INSERT OR FAIL INTO t VALUES (1), (1), (2)', 'BEGIN', 'INSERT INTO t VALUES (3)', 'ROLLBACK'];
+    print(...await Promise.all(writes.map((sql) => all(sql).catch(({ code }) => code))));`);
+  expect(printed).toEqual(['SQLITE_CONSTRAINT', [], [], []]);
+  expect(await node.database('partial.db').query('SELECT x FROM t')).toEqual([{ x: 1 }]);
+});
+
+test('DROP TABLE cascades, although a copy before it looks like the rebuild of an ORM', async () => {
+  const printed = await run(`
+    const db = new Database('archived.db');
+    db.exec(\`CREATE TABLE team (id PRIMARY KEY); CREATE TABLE team_backup (id);
+      CREATE TABLE member (team REFERENCES team ON DELETE CASCADE);
+      INSERT INTO team VALUES (1); INSERT INTO member VALUES (1)\`);
+    db.exec('INSERT INTO "team_backup" SELECT * FROM "team"').exec('DROP TABLE "team"');
+    print(...db.prepare('SELECT * FROM member').all());`);
+  expect(printed).toEqual([]);
+});
+
+test('a function can be registered, but neither used nor put in place of a built-in one', async () => {
+  const printed = await run(`
+    print(...[new Database('functions.db'), new sqlite.Database('functions.db')].map((db) => {
+      db.function('regexp', (a, b) => 1);
+      db.function('Twice', { deterministic: true }, (x) => 2 * x);
+      db.aggregate('product', { start: 1, step: (a, b) => a * b });
+      db.exec('CREATE TABLE IF NOT EXISTS t (x DEFAULT (twice(1)))');
+      const uses = ["SELECT 'a' REGEXP 'b'", 'SELECT "TWICE"(1)', 'SELECT product(x) FROM t', 'INSERT INTO t DEFAULT VALUES'];
+      const codes = [
+        ...uses.map((sql) => codeOf(() => db.prepare(sql).run())),
+        codeOf(() => db.exec('INSERT INTO t VALUES (1); CREATE INDEX i ON t (twice(x))')),
+        ...['LOWER', 'like', 'soundex'].map((name) => codeOf(() => db.function(name, (x) => x))),
+      ];
+      return [...new Set(codes), codeOf(() => db.prepare('SELECT other()').get())];
+    }));`);
+  expect(printed).toEqual([
+    ['NOT_SUPPORTED', 'SQLITE_ERROR'],
+    ['NOT_SUPPORTED', 'ERR_SQLITE_ERROR'],
+  ]);
+});
+
+test("queries of the schema find only the application's tables", async () => {
+  const queries = [
+    'SELECT * FROM sqlite_master',
+    '/* tables */ select m.name from "main"."sqlite_schema" m order by m.rowid;',
+    'SELECT main.sqlite_master.name FROM main.sqlite_master',
+    "SELECT m.name FROM 'sqlite_master' AS m JOIN pragma_table_info(m.name)",
+    'WITH RECURSIVE a AS (SELECT name FROM `SQLITE_MASTER`) SELECT * FROM a',
+    'SELECT name FROM sqlite_master UNION SELECT name FROM temp.sqlite_master',
+    'SELECT name FROM pragma_table_list',
+    "SELECT name FROM pragma_table_list('t')",
+    'PRAGMA table_list',
+    'PRAGMA main.table_list',
+  ];
+  const printed = await run(`
+    const db = new Database('listed.db').exec('CREATE TABLE t (x)');
+    const all = queriesOn('listed.db');
+    const names = (rows) => rows.map(({ name }) => name).filter((name) => !name.startsWith('sqlite_'));
+    print(...await Promise.all(${JSON.stringify(queries)}.map(async (sql) => names([...db.prepare(sql).all(), ...await all(sql)]))));`);
+  expect(printed).toEqual(queries.map(() => ['t', 't']));
+  const stored = await node.database('listed.db').query('SELECT name FROM sqlite_schema');
+  expect(stored).toContainEqual({ name: '__quorate_key_marker' });
+});
+
+test("views, triggers and total_changes() have the connection's counters, and no other's", async () => {
+  const printed = await run(`
+    const db = new Database('counters.db').exec(\`CREATE TABLE t (id INTEGER PRIMARY KEY); CREATE TABLE log (before);
+      CREATE VIEW counters AS SELECT last_insert_rowid(), changes(), total_changes();
+      CREATE TRIGGER logs BEFORE INSERT ON t BEGIN INSERT INTO log VALUES (last_insert_rowid()); END\`);
+    const after = (sql, on = db) => (codeOf(() => on.exec(sql)), on.prepare('SELECT * FROM counters').raw().get());
+    print(after('INSERT INTO t VALUES (7), (8)'), after('', new Database('counters.db')), after('INSERT INTO t VALUES (0)'),
+      after('BEGIN; INSERT OR FAIL INTO log (rowid) VALUES (20), (21), (1)'), after('ROLLBACK'),
+      after('INSERT INTO log (rowid) VALUES (1)'), db.prepare('SELECT * FROM log').pluck().all());`);
+  expect(printed).toEqual([
+    [8, 2, 4],
+    [0, 0, 0],
+    [0, 1, 6],
+    [21, 2, 8],
+    [21, 2, 8],
+    [21, 0, 8],
+    [0, 7, 8],
+  ]);
+  const native = await node.database('counters.db').first('SELECT * FROM counters');
+  expect(Object.values(native ?? {})).toEqual([0, 0, 0]);
+});
+
+test('the leader describes a write without running it, also on a table of the open transaction', async () => {
+  const describe =
+    'EXPLAIN QUERY PLAN /*quorate:description*/INSERT INTO t VALUES (?) RETURNING "x"';
+  const column = { name: 'x', column: 'x', table: 't', database: 'main', type: 'TEXT' };
+  const expected = [
+    {
+      quorate_description: JSON.stringify({ readonly: false, parameters: [''], columns: [column] }),
+    },
+  ];
+  const database = node.database('described');
+  await database.transaction(async (tx) => {
+    await tx.execute('CREATE TABLE t (x TEXT)');
+    expect(await tx.query(describe)).toEqual(expected);
+  });
+  expect(await database.query(describe)).toEqual(expected);
+  expect(await database.query('SELECT * FROM t')).toEqual([]);
+});
+
+test('a DROP TABLE keeps child rows only if the program has asked for foreign keys to be off', async () => {
+  const printed = await run(`
+    const db = new Database('rebuilt.db');
+    db.exec('CREATE TABLE team (id PRIMARY KEY); CREATE TABLE member (team REFERENCES team ON DELETE CASCADE)');
+    db.exec('INSERT INTO team VALUES (1); INSERT INTO member VALUES (1)');
+    const dropping = (before) => {
+      try {
+        return db.exec(before + '; DROP TABLE team').prepare('SELECT count(*) FROM member').pluck().get();
+      } catch ({ cause }) {
+        return cause.code;
+      } finally {
+        db.exec('ROLLBACK');
+      }
+    };
+    const off = 'PRAGMA foreign_keys = OFF;';
+    print(...['BEGIN;' + off, 'BEGIN', 'BEGIN; DELETE FROM team;' + off, off + 'BEGIN;' + off].map(dropping));`);
+  expect(printed).toEqual([1, 0, 0, 1]);
+});
+
+test('data_version changes with each write of another connection, and stays without one', async () => {
+  const printed = await run(`
+    const [reader, writer] = [new Database('versions.db'), new Database('versions.db')];
+    writer.exec('CREATE TABLE t (x)');
+    const version = () => reader.pragma('data_version', { simple: true });
+    print(...[1, 2, 3, 4].map(() => {
+      writer.exec('PRAGMA foreign_keys = OFF; INSERT INTO t VALUES (1); PRAGMA foreign_keys = ON');
+      return [...new Set([version(), reader.transaction(version)(), version()])];
+    }));`);
+  expect(printed.flat()).toHaveLength(4);
+  expect(new Set(printed.flat()).size).toBe(4);
+});

@@ -1,0 +1,101 @@
+import { cpSync, mkdirSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import process from 'node:process';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import type { QuorateNode } from '../../../dist/index.js';
+import { DropInProject } from '../drop-in-project.ts';
+import { Program, startInProcess, stopAll } from '../program.ts';
+
+/* An application finds its data after each ordinary kind of deployment, without any setting. */
+
+const project = new DropInProject().link();
+const at = (path: string): string => join(project.root, path);
+let node: QuorateNode;
+
+beforeAll(async () => {
+  node = await startInProcess(at('node'));
+});
+
+afterAll(async () => {
+  await stopAll();
+  rmSync(project.root, { recursive: true });
+});
+
+/** Installs a program that adds a row and prints the number of rows. `file` is the expression for its file. */
+function install(directory: string, file: string, name = 'shop'): void {
+  mkdirSync(at(directory), { recursive: true });
+  writeFileSync(at(`${directory}/package.json`), JSON.stringify({ name }));
+  writeFileSync(
+    at(`${directory}/index.js`),
+    `const db = require('better-sqlite3')(${file}).exec('CREATE TABLE IF NOT EXISTS t (x)');
+    console.log(db.prepare('INSERT INTO t VALUES (1)').run().lastInsertRowid);`,
+  );
+}
+
+async function run(directory: string, cwd = directory, variables = {}) {
+  mkdirSync(at(cwd), { recursive: true });
+  const command = [process.execPath, '--require', 'quorate/register', at(`${directory}/index.js`)];
+  const env = { QUORATE_SERVERS: node.address, ...variables };
+  const { stdout, stderr } = await new Program(command, { cwd: at(cwd), env }).finish();
+  return { rows: Number(stdout), stderr };
+}
+
+function finding(rows: number, logged = ''): unknown {
+  return { rows, stderr: expect.stringContaining(logged) };
+}
+
+test('a deployment may delete the placeholder, put a copy back, or replace the directory', async () => {
+  install('clean', "'clean.db'");
+  await run('clean');
+  rmSync(at('clean/clean.db'));
+  expect(await run('clean')).toEqual(finding(2, 'already has tables'));
+  cpSync(at('clean/clean.db'), at('saved'));
+  renameSync(at('saved'), at('clean/clean.db'));
+  expect(await run('clean')).toEqual(finding(3, 'NO DATA HAS BEEN RESTORED'));
+  rmSync(at('clean'), { recursive: true });
+  install('clean', "'clean.db'");
+  expect(await run('clean')).toEqual(finding(4));
+});
+
+test('an image may contain the placeholder of another cluster', async () => {
+  const other = await startInProcess(at('other-node'));
+  install('build', "'image.db'");
+  await run('build', 'build', { QUORATE_SERVERS: other.address });
+  cpSync(at('build'), at('image'), { recursive: true });
+  expect(await run('image')).toEqual(finding(1, 'NO DATA HAS BEEN RESTORED'));
+});
+
+test('one script may run in several working directories', async () => {
+  install('script', "'notes.db'");
+  await run('script', 'one');
+  expect(await run('script', 'two')).toEqual(finding(2, 'are both the database'));
+});
+
+test.each([
+  ['inside', 'inside/current', {}],
+  ['outside', '.', {}],
+  ['selected', '.', { QUORATE_FILES: '/**' }],
+])('releases behind a link share their database: %s', async (site, cwd, variables) => {
+  const current = `${site}/current`;
+  for (const release of [1, 2, 3]) {
+    const directory = `${site}/releases/${release}`;
+    // The last release begins as a copy of the one before, when the first is gone.
+    if (release === 3) {
+      rmSync(at(`${site}/releases/1`), { recursive: true });
+      cpSync(at(`${site}/releases/2`), at(directory), { recursive: true });
+    }
+    install(directory, `__dirname + '/${site}.db'`);
+    rmSync(at(current), { force: true, recursive: true });
+    symlinkSync(at(directory), at(current), 'junction');
+    expect(await run(current, cwd, variables)).toEqual(finding(release));
+  }
+});
+
+test('the files of two applications, or of two tenants with a package.json, stay apart', async () => {
+  for (const name of ['web', 'mail']) install(name, "__dirname + '/own.db'", name);
+  await run('web', '.');
+  expect(await run('mail', '.')).toEqual(finding(0, 'would both be'));
+  for (const directory of ['host', 'host/ada', 'host/bob']) install(directory, 'process.env.FILE');
+  await run('host', 'host', { FILE: 'ada/store.db' });
+  expect(await run('host', 'host', { FILE: 'bob/store.db' })).toEqual(finding(0, 'would both be'));
+});

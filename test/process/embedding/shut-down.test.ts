@@ -1,0 +1,29 @@
+import { spawnSync } from 'node:child_process';
+import process from 'node:process';
+import { expect, test } from 'vitest';
+
+/** Runs a process with a stand-in node and server, which print their calls. A timer would keep it alive for ever. */
+function run(trigger: string) {
+  const program = `
+    import { shutDownOnSignal } from '${new URL('../../../dist/app/node-handle/shut-down.js', import.meta.url)}';
+    let stopped;
+    const node = {
+      on: (_event, listener) => (stopped = listener),
+      close: async ({ handover }) => console.log('node', handover),
+    };
+    const server = { close: (done) => setImmediate(() => done(console.log('server'))) };
+    shutDownOnSignal(node, server);
+    setInterval(() => undefined, 1000);
+    ${trigger};`;
+  const args = ['--input-type=module', '--eval', program];
+  const { status, stdout } = spawnSync(process.execPath, args, { encoding: 'utf8' });
+  return { status, calls: stdout.trim().split('\n') };
+}
+
+test.each(['SIGTERM', 'SIGINT'])('%s closes the server, then the node, and exits', (signal) => {
+  expect(run(`process.emit('${signal}')`)).toEqual({ status: 0, calls: ['server', 'node true'] });
+});
+
+test('a node that stops by itself ends the process with code 1', () => {
+  expect(run('stopped()')).toEqual({ status: 1, calls: ['server', 'node false'] });
+});

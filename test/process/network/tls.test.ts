@@ -1,0 +1,124 @@
+import { chmodSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { connect, type LogRecord, type QuorateNode, startNode } from '../../../dist/index.js';
+import { freePort } from '../../interop/processes.ts';
+import { quorate, startProgram } from '../program.ts';
+
+const root = mkdtempSync(join(tmpdir(), 'quorate-tls-'));
+const path = (name: string): string =>
+  fileURLToPath(new URL(`../../../testdata/tls/${name}`, import.meta.url));
+// As bytes, which have to cross to the thread that listens.
+const tls = { cert: readFileSync(path('shared.crt')), key: readFileSync(path('shared.key')) };
+const logged: LogRecord[] = [];
+const nodes: QuorateNode[] = [];
+let servers: readonly string[];
+
+beforeAll(async () => {
+  for (const name of ['1', '2', '3']) {
+    const port = await freePort();
+    const address = `127.0.0.1:${port}`;
+    const join_ = nodes.map((node) => node.address);
+    const place = { dir: join(root, name), address, bind: `0.0.0.0:${port}`, tls };
+    const log = (record: LogRecord): void => void logged.push(record);
+    nodes.push(await startNode({ ...place, log, ...(join_.length === 0 ? {} : { join: join_ }) }));
+  }
+  await Promise.all(nodes.map((node) => node.ready()));
+  servers = nodes.map((node) => node.address);
+});
+
+afterAll(async () => {
+  await Promise.all(nodes.map((node) => node.close({ handover: false })));
+  rmSync(root, { recursive: true });
+});
+
+test('every node and every client with the certificate writes and reads, off loopback without `insecure`', async () => {
+  const db = nodes[2]?.database('app');
+  await db?.execute('CREATE TABLE t (id INTEGER PRIMARY KEY, v BLOB)');
+  // More than one record of TLS, and than one turn of a socket.
+  await db?.execute('INSERT INTO t (v) VALUES (zeroblob(3000000))');
+  const client = connect({ servers, database: 'app', tls });
+  expect(await client.query('SELECT length(v) AS bytes FROM t')).toEqual([{ bytes: 3_000_000 }]);
+  const [row] = await client.query<{ v: Uint8Array }>('SELECT v FROM t');
+  expect(row?.v.every((byte) => byte === 0) && row.v.length).toBe(3_000_000);
+  await client.close();
+  const options = ['-s', servers.join(','), '-c', path('shared.crt'), '-k', path('shared.key')];
+  const file = join(root, 'app.sqlite');
+  expect(await quorate(['backup', ...options, 'app', file])).toMatchObject({ code: 0 });
+  expect(await quorate(['shell', ...options, 'app', 'SELECT count(*) AS n FROM t'])).toMatchObject({
+    code: 0,
+    stdout: expect.stringContaining('1'),
+  });
+});
+
+test('a client without the certificate is refused, and the log says who tried', async () => {
+  const other = {
+    cert: readFileSync(path('stranger.crt')),
+    key: readFileSync(path('stranger.key')),
+  };
+  for (const [wrong, message] of [
+    [
+      undefined,
+      /requires TLS with a certificate that its cluster trusts: pass the option tls, or --cert and --key/,
+    ],
+    [other, /^cannot establish a TLS connection to .*: self-signed certificate/],
+    [
+      { ...other, ca: tls.cert },
+      /does not accept the certificate of this client or node \(tls.cert, --cert\)/,
+    ],
+  ] as const) {
+    const client = connect({ servers, database: 'app', tls: wrong, timeoutMs: 600_000 });
+    const thrown = { code: 'TLS_REFUSED', message: expect.stringMatching(message) };
+    await expect(client.query('SELECT 1')).rejects.toMatchObject(thrown);
+    await expect(client.execute('DELETE FROM t')).rejects.toMatchObject({
+      ...thrown,
+      outcome: 'rolled-back',
+    });
+    await expect(client.cluster.status(servers[0] ?? '')).rejects.toMatchObject(thrown);
+    await client.close();
+  }
+  expect(logged.map(({ message }) => message)).toContainEqual(
+    expect.stringMatching(/^refused a connection from 127\.0\.0\.1:\d+: /),
+  );
+});
+
+test('a client with a certificate gets a clear error from a node without one', async () => {
+  const address = `127.0.0.1:${await freePort()}`;
+  const node = await startNode({ dir: join(root, 'plain'), address });
+  const client = connect({ servers: [address], database: 'app', tls, timeoutMs: 600_000 });
+  await expect(client.query('SELECT 1')).rejects.toMatchObject({
+    code: 'TLS_REFUSED',
+    message: `${address} does not use TLS: that node was started without a certificate`,
+  });
+  await client.close();
+  await node.close({ handover: false });
+});
+
+test('nodes warn of a key file that every user can read, and other commands do not', async () => {
+  const key = join(root, 'own.key');
+  writeFileSync(key, tls.key, { mode: 0o600 });
+  const files = ['-c', path('shared.crt'), '-k', key];
+  const warning = 'quorate: every user on this host can read';
+  const first = await startProgram(join(root, 'key'), files);
+  expect(first.program.stderr).not.toContain(warning);
+  await first.program.stop();
+  chmodSync(key, 0o644);
+  const second = await startProgram(join(root, 'key'), files, first.address);
+  expect(second.program.stderr).toContain(warning);
+  const list = await quorate(['cluster', 'list', '-s', first.address, ...files]);
+  expect(list).toMatchObject({ code: 0, stderr: '' });
+  await second.program.stop();
+});
+
+test('certificates that cannot be used are refused before anything is opened', async () => {
+  const dir = join(root, 'none');
+  const address = `127.0.0.1:${await freePort()}`;
+  const bad = { cert: tls.cert, key: 'no key' };
+  const thrown = { code: 'BAD_CERTIFICATE' };
+  await expect(startNode({ dir, address, tls: bad })).rejects.toMatchObject(thrown);
+  expect(() => connect({ servers, database: 'app', tls: bad })).toThrow(
+    expect.objectContaining(thrown),
+  );
+});
