@@ -1,4 +1,4 @@
-import { restoreOnDemand } from '../backups/index.ts';
+import { lazyRestore } from '../backups/index.ts';
 import { type Client, createClient, type Participant, type Template } from '../client/index.ts';
 import type {
   CloseOptions,
@@ -113,7 +113,7 @@ function useClient({ servers, tls, keepsAlive = true }: ClientSettings): SharedC
     network: keepsAlive ? openNetwork(tls) : openBackgroundNetwork(tls),
     keepsAlive,
     backupDestination,
-    restore: restoreOnDemand,
+    restore: lazyRestore,
     who: processName(),
   });
   const created = { target, client, templates, users: 0 };

@@ -1,6 +1,6 @@
 import { resolve } from 'node:path';
 import type { BackupTask } from '../backups/index.ts';
-import { restoreOnDemand } from '../backups/index.ts';
+import { lazyRestore } from '../backups/index.ts';
 import { type Client, createClient, graceOf, type RowForm } from '../client/index.ts';
 import type { Cluster, Database, DatabaseOptions } from '../client/public.ts';
 import { type Logger, type Network, QuorateError, type Readiness } from '../common/base/index.ts';
@@ -189,7 +189,7 @@ class RunningNode implements QuorateNode {
       ...reaching,
       localPages: handle.pages,
       backupDestination,
-      restore: restoreOnDemand,
+      restore: lazyRestore,
       warn: SCHEMA_PLATFORM.warn,
       openSchema: (database, schema) => {
         const identity = { id: String(handle.id), kind: 'node' } as const;

@@ -1,8 +1,8 @@
 import { durationText, numberText, timeText } from './format.ts';
-import { inOrder } from './in-order.ts';
 import { InProgress } from './in-progress.tsx';
 import type { ActivityReport } from './public.ts';
 import { type Column, Table } from './table.tsx';
+import { unkeyedList } from './unkeyed-list.ts';
 import { useCall, useTicks } from './use-call.ts';
 import { sqlLink, type ViewProps } from './view.ts';
 
@@ -52,7 +52,7 @@ export function ActivityView({ cluster: { address, canWrite } }: ViewProps) {
 function Events({ events }: Pick<ActivityReport, 'events'>) {
   return (
     <ol class="events">
-      {inOrder(events.toReversed(), ({ level, message, time, fields }) => (
+      {unkeyedList(events.toReversed(), ({ level, message, time, fields }) => (
         <li class={level}>
           <time dateTime={new Date(time).toISOString()}>{timeText(time)}</time>
           <span>

@@ -1,7 +1,7 @@
 import { Chart, COLORS, type Line } from './chart.tsx';
 import { numberText, textOf } from './format.ts';
-import { inOrder } from './in-order.ts';
 import type { Cell, StatementReport } from './public.ts';
+import { unkeyedList } from './unkeyed-list.ts';
 
 const BARS_MAX = 60;
 
@@ -51,7 +51,7 @@ export function ResultChart({ statement }: { readonly statement: StatementReport
   const most = Math.max(...values.map(Math.abs), 1e-300);
   return (
     <div class="bars">
-      {inOrder(values, (value, index) => (
+      {unkeyedList(values, (value, index) => (
         <div>
           <span>{column === 0 ? index + 1 : textOf(rows[index]?.[0])}</span>
           <i>

@@ -1,10 +1,10 @@
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { CallError, call } from './call.ts';
 import type { SqlEditor } from './editor.ts';
-import { inOrder } from './in-order.ts';
 import { Plan } from './plan.tsx';
 import type { SqlQuestion, SqlReport, TablesReport } from './public.ts';
 import { StatementResult } from './statement-result.tsx';
+import { unkeyedList } from './unkeyed-list.ts';
 import { useCall, useTicks } from './use-call.ts';
 import { chosenDatabase, isFollowed, rememberDatabase, type ViewProps, valueIn } from './view.ts';
 
@@ -160,7 +160,7 @@ function Results({ result: { report, isPlan } }: { readonly result: RunResult })
   const Result = isPlan ? Plan : StatementResult;
   return (
     <div aria-live="polite">
-      {inOrder(report.statements, (statement) => (
+      {unkeyedList(report.statements, (statement) => (
         <Result statement={statement} />
       ))}
       {report.error !== undefined && (

@@ -1,8 +1,8 @@
 import { useState } from 'preact/hooks';
 import { bytesText, countText, durationText, numberText, textOf } from './format.ts';
-import { inOrder } from './in-order.ts';
 import type { Cell, StatementReport } from './public.ts';
 import { canChart, ResultChart } from './result-chart.tsx';
+import { unkeyedList } from './unkeyed-list.ts';
 
 export function StatementResult({ statement }: { readonly statement: StatementReport }) {
   const [wantsChart, setWantsChart] = useState(false);
@@ -40,15 +40,15 @@ function ResultTable({ statement: { columns, rows } }: { readonly statement: Sta
         <table>
           <thead>
             <tr>
-              {inOrder(columns, (name) => (
+              {unkeyedList(columns, (name) => (
                 <th>{name}</th>
               ))}
             </tr>
           </thead>
           <tbody>
-            {inOrder(rows, (row) => (
+            {unkeyedList(rows, (row) => (
               <tr>
-                {inOrder(row, (cell) => (
+                {unkeyedList(row, (cell) => (
                   <CellView cell={cell} open={setOpened} />
                 ))}
               </tr>

@@ -6,7 +6,7 @@ import { defineMigrations, type Migrations } from './define.ts';
 import { lintMigrations } from './lint/lint.ts';
 import { type Step, sqlMigration } from './steps.ts';
 
-interface Story {
+interface ColumnChangeCase {
   readonly table: string;
   readonly change: string;
   /** Statements of the old release before the new one starts. */
@@ -20,7 +20,7 @@ interface Story {
   readonly becomes: string;
 }
 
-const STORIES: Readonly<Record<string, Story>> = {
+const CASES: Readonly<Record<string, ColumnChangeCase>> = {
   'another name': {
     table:
       "create table user (id integer primary key, full_name text collate nocase not null default 'nobody'); create index user_name_index on user (full_name)",
@@ -96,13 +96,13 @@ const STORIES: Readonly<Record<string, Story>> = {
 function releases({
   table,
   change,
-}: Pick<Story, 'table' | 'change'>): readonly [Migrations, Migrations] {
+}: Pick<ColumnChangeCase, 'table' | 'change'>): readonly [Migrations, Migrations] {
   const first = sqlMigration('0001_user', table, { kind: 'expand' });
   const steps = changeColumns('0002_change', change);
   return [defineMigrations({ entries: [first] }), defineMigrations({ entries: [first, ...steps] })];
 }
 
-test.each(Object.entries(STORIES))(
+test.each(Object.entries(CASES))(
   '%s: both releases write and read until the old one ends',
   async (_, told) => {
     await story(41, async (world) => {
@@ -174,7 +174,7 @@ test('a column is not changed again before a rename in three steps is complete',
 });
 
 test('the generated SQL stays the same, because databases have recorded its checksums', () => {
-  const digests = Object.values(STORIES).map(({ table, change }) => {
+  const digests = Object.values(CASES).map(({ table, change }) => {
     const first = sqlMigration('0001_user', table, { kind: 'expand' });
     const entries = [first, ...threeSteps('0002_change', change)];
     return defineMigrations({ entries }).program.digest.slice(0, 8);
@@ -217,7 +217,7 @@ test('a rename that states another type than the column has is refused before an
 });
 
 test('lint finds nothing in the generated migrations', () => {
-  for (const told of Object.values(STORIES)) {
+  for (const told of Object.values(CASES)) {
     expect(lintMigrations(releases(told)[1])).toEqual([]);
   }
 });

@@ -24,5 +24,5 @@ export * from './statements.ts';
 export * from './template.ts';
 export * from './timestamp.ts';
 export * from './tokenizer.ts';
-export * from './vector-function.ts';
+export * from './vector-definitions.ts';
 export * from './words.ts';

@@ -73,7 +73,7 @@ describe('the progress of a backfill belongs to its SQL', () => {
     return new Backfill('0002', { table: 't', key: 'id', rows: 2, run });
   };
 
-  class Story {
+  class BackfillRollout {
     readonly cluster = new SchemaCluster();
     release = new Release(TABLE);
 
@@ -104,41 +104,41 @@ describe('the progress of a backfill belongs to its SQL', () => {
 
   it('a failing step says for which keys, and is given up after three attempts', () => {
     const wrong = fill('cents = price * 100');
-    const story = new Story(wrong);
-    for (let i = 0; i < 3; i++) expect(story.run(wrong)).toBe('MIGRATION_FAILED');
-    const { code, answer } = story.cluster.batch(story.release, wrong);
+    const rollout = new BackfillRollout(wrong);
+    for (let i = 0; i < 3; i++) expect(rollout.run(wrong)).toBe('MIGRATION_FAILED');
+    const { code, answer } = rollout.cluster.batch(rollout.release, wrong);
     expect(code).toBe('MIGRATION_STUCK');
     expect(answer.message).toMatch(
       /0002: the backfill statement failed for keys after 4 up to 5: CHECK/,
     );
-    expect(story.cents).toBe('100,200,300,400');
+    expect(rollout.cents).toBe('100,200,300,400');
   });
 
   it('a corrected step begins at the first key', () => {
     const wrong = fill('cents = price * 100');
-    const story = new Story(wrong);
-    story.run(wrong);
+    const rollout = new BackfillRollout(wrong);
+    rollout.run(wrong);
     const right = fill('cents = price');
-    story.deploy(right);
-    expect(story.run(right)).toBe('done');
-    expect(story.cents).toBe('1,2,3,4,500');
+    rollout.deploy(right);
+    expect(rollout.run(right)).toBe('done');
+    expect(rollout.cents).toBe('1,2,3,4,500');
   });
 
   it('an instance with the earlier SQL cannot take the backfill over again', () => {
     const wrong = fill('cents = price * 100');
-    const story = new Story(wrong);
-    const before = story.release;
-    story.cluster.batch(before, wrong);
+    const rollout = new BackfillRollout(wrong);
+    const before = rollout.release;
+    rollout.cluster.batch(before, wrong);
     const right = fill('cents = price');
-    story.deploy(right);
-    story.cluster.batch(story.release, right);
-    const late = story.cluster.batch(before, wrong);
+    rollout.deploy(right);
+    rollout.cluster.batch(rollout.release, right);
+    const late = rollout.cluster.batch(before, wrong);
     expect(late.code).toBe('MIGRATION_STUCK');
     expect(late.answer.message).toContain(
       'a newer build contains an edited version of this migration',
     );
-    expect(story.run(right)).toBe('done');
-    expect(story.cents).toBe('1,2,3,4,500');
+    expect(rollout.run(right)).toBe('done');
+    expect(rollout.cents).toBe('1,2,3,4,500');
   });
 
   it.each([
@@ -152,25 +152,25 @@ describe('the progress of a backfill belongs to its SQL', () => {
     ],
   ])('a corrected step that %s needs a repair before it runs', (_, corrected) => {
     const wrong = fill('cents = price * 100');
-    const story = new Story(wrong);
-    story.run(wrong);
-    story.deploy(corrected);
-    expect(story.run(corrected)).toBe('MIGRATION_STUCK');
-    expect(story.cents).toBe('100,200,300,400');
-    story.cluster.world.run(mend);
-    story.cluster.control('repair', '0002');
-    expect(story.run(corrected)).toBe('done');
+    const rollout = new BackfillRollout(wrong);
+    rollout.run(wrong);
+    rollout.deploy(corrected);
+    expect(rollout.run(corrected)).toBe('MIGRATION_STUCK');
+    expect(rollout.cents).toBe('100,200,300,400');
+    rollout.cluster.world.run(mend);
+    rollout.cluster.control('repair', '0002');
+    expect(rollout.run(corrected)).toBe('done');
   });
 
   it('after a repair the same SQL goes on where it was: nothing is done twice', () => {
     const add = fill('price = price + 1, cents = price * 10');
-    const story = new Story(add);
-    for (let i = 0; i < 3; i++) expect(story.run(add)).toBe('MIGRATION_FAILED');
-    story.cluster.world.run(mend);
-    expect(story.run(add)).toBe('MIGRATION_STUCK');
-    expect(story.cluster.control('repair', '0002').code).toBe('done');
-    expect(story.run(add)).toBe('done');
-    expect(story.cluster.look('select group_concat(price) from t')).toBe('2,3,4,5,6');
+    const rollout = new BackfillRollout(add);
+    for (let i = 0; i < 3; i++) expect(rollout.run(add)).toBe('MIGRATION_FAILED');
+    rollout.cluster.world.run(mend);
+    expect(rollout.run(add)).toBe('MIGRATION_STUCK');
+    expect(rollout.cluster.control('repair', '0002').code).toBe('done');
+    expect(rollout.run(add)).toBe('done');
+    expect(rollout.cluster.look('select group_concat(price) from t')).toBe('2,3,4,5,6');
   });
 });
 

@@ -30,7 +30,7 @@ const BASE: Step = {
 };
 
 /** A database with the first migration applied and `steps` pending, and a reader beside it. */
-class Stage {
+class PendingMigrations {
   readonly cluster = new SchemaCluster();
   readonly release: Release;
   readonly reader: ReaderWorld;
@@ -117,10 +117,10 @@ const DROP: Step = { name: '0003', kind: 'breaking', sql: 'delete from post; dro
 
 describe('a dry run', () => {
   it('tells what each pending migration would do, and writes nothing', () => {
-    const stage = new Stage(ADD, DROP);
-    stage.more = { '0003': { mayLoseRows: ['post'] } };
-    const before = stage.hash();
-    const report = stage.dryRun();
+    const fixture = new PendingMigrations(ADD, DROP);
+    fixture.more = { '0003': { mayLoseRows: ['post'] } };
+    const before = fixture.hash();
+    const report = fixture.dryRun();
     expect(report.version).toBe(1);
     expect(report.migrations.map(({ name, outcome }) => [name, outcome])).toEqual([
       ['0002', 'applied'],
@@ -135,9 +135,9 @@ describe('a dry run', () => {
       [{ table: 'post', before: 2, after: null }],
     ]);
     expect(report.late).toBeUndefined();
-    expect(stage.hash()).toBe(before);
-    expect(stage.cluster.look('select count(*) from post')).toBe(2);
-    expect(stage.cluster.world.seals).toEqual([]);
+    expect(fixture.hash()).toBe(before);
+    expect(fixture.cluster.look('select count(*) from post')).toBe(2);
+    expect(fixture.cluster.world.seals).toEqual([]);
   });
 
   it.each<[sql: string, changes: string[], rows?: MigrationDryRun['rows']]>([
@@ -186,17 +186,17 @@ describe('a dry run', () => {
       ['column post.user changed: no type → text'],
     ],
   ])('tells renames from drops: %s', (sql, changes, rows = []) => {
-    const stage = new Stage({ name: '0002', kind: 'breaking', sql });
-    stage.more = { '0002': { mayLoseRows: ['*'] } };
-    expect(stage.one()).toMatchObject({ outcome: 'applied', changes, rows });
+    const fixture = new PendingMigrations({ name: '0002', kind: 'breaking', sql });
+    fixture.more = { '0002': { mayLoseRows: ['*'] } };
+    expect(fixture.one()).toMatchObject({ outcome: 'applied', changes, rows });
   });
 
   it('reports the rename of a full-text index without dropping its internal tables', () => {
-    const stage = new Stage(
+    const fixture = new PendingMigrations(
       { name: '0002', kind: 'expand', sql: 'create virtual table a using fts5(body)' },
       { name: '0003', kind: 'breaking', sql: 'alter table a rename to b' },
     );
-    const { changes, rows } = stage.one('0003');
+    const { changes, rows } = fixture.one('0003');
     expect(changes).toContain('table a renamed to b');
     expect([changes.filter((line) => !line.includes(' renamed to ')), rows]).toEqual([[], []]);
   });
@@ -208,13 +208,13 @@ describe('a dry run', () => {
       sql: `create table big(x); create index big_x on big(x);
         insert into big with recursive c(n) as (select 1 union all select n + 1 from c where n < 3000) select printf('%0900d', n) from c;`,
     };
-    const stage = new Stage(fill);
-    const told = stage.one();
+    const fixture = new PendingMigrations(fill);
+    const told = fixture.one();
     expect(told.outcome).toBe('applied');
     expect(told.entryBytes).toBe(told.entryPages * 4096);
     expect(told.stallMs).toBeGreaterThanOrEqual(Math.ceil(told.entryBytes / 20_000));
-    const { world } = stage.cluster;
-    const { answer } = stage.cluster.migrate(stage.release, '0002');
+    const { world } = fixture.cluster;
+    const { answer } = fixture.cluster.migrate(fixture.release, '0002');
     expect([answer.pages, told.entryPages]).toEqual([told.pages, told.pages]);
     const { sequence } = must(world.seals.at(-1));
     const entries = world.seals.filter((seal) => seal.sequence === sequence);
@@ -222,18 +222,18 @@ describe('a dry run', () => {
     expect(bytes).toBeGreaterThan(told.entryBytes);
     expect(bytes).toBeLessThan(told.entryBytes * 1.02 + 4096);
     const history = 'select fp_after from __quorate_schema_history order by seq desc limit 1';
-    expect(stage.cluster.look(history)).toBe(told.fingerprint);
+    expect(fixture.cluster.look(history)).toBe(told.fingerprint);
   });
 
   it('reports why a migration fails, and skips the later ones', () => {
     const lost: Step = { name: '0002', kind: 'expand', sql: 'delete from user where id = 3' };
-    const stage = new Stage(lost, ADD_LATER);
-    const before = stage.hash();
-    const [first, second] = stage.dryRun().migrations;
+    const fixture = new PendingMigrations(lost, ADD_LATER);
+    const before = fixture.hash();
+    const [first, second] = fixture.dryRun().migrations;
     expect([first.outcome, first.code]).toEqual(['failed', 'ROWCOUNT_TRIPWIRE']);
     expect(first.rows).toEqual([]);
     expect([second.name, second.outcome]).toEqual(['0003', 'skipped']);
-    expect(stage.hash()).toBe(before);
+    expect(fixture.hash()).toBe(before);
   });
 
   it.each([
@@ -247,10 +247,10 @@ describe('a dry run', () => {
       { mayLoseRows: ['user'] },
     ],
   ] as const)('fails with %s as the real run does', (code, sql, more) => {
-    const stage = new Stage({ name: '0002', kind: 'breaking', sql });
-    stage.more = { '0002': more };
-    expect(stage.one().code).toBe(code);
-    expect(stage.cluster.migrate(stage.release, '0002', more).code).toBe(code);
+    const fixture = new PendingMigrations({ name: '0002', kind: 'breaking', sql });
+    fixture.more = { '0002': more };
+    expect(fixture.one().code).toBe(code);
+    expect(fixture.cluster.migrate(fixture.release, '0002', more).code).toBe(code);
   });
 
   it('runs backfills to their end, in batches', () => {
@@ -261,58 +261,58 @@ describe('a dry run', () => {
       run: "update user set name = name || '!' where id > :after and id <= :upto",
       verify: "select count(*) from user where name not like '%!'",
     });
-    const stage = new Stage(fill);
-    const told = stage.one();
+    const fixture = new PendingMigrations(fill);
+    const told = fixture.one();
     expect([told.outcome, told.batches, told.changedRows]).toEqual(['applied', 2, 3]);
-    expect(stage.cluster.look("select count(*) from user where name like '%!'")).toBe(0);
+    expect(fixture.cluster.look("select count(*) from user where name like '%!'")).toBe(0);
   });
 
   it('skips a migration in code, and all later ones', () => {
-    const stage = new Stage(ADD, ADD_LATER);
-    const steps = stage.release.steps.filter(({ name }) => name !== '0002');
+    const fixture = new PendingMigrations(ADD, ADD_LATER);
+    const steps = fixture.release.steps.filter(({ name }) => name !== '0002');
     const json = JSON.stringify({
-      manifest: stage.manifest,
+      manifest: fixture.manifest,
       steps: steps.map(({ name, sql }) => ({ name, sql })),
     });
-    const { report } = stage.finish(stage.reader.submit({ action: 'dry-run', json }));
+    const { report } = fixture.finish(fixture.reader.submit({ action: 'dry-run', json }));
     expect(report.migrations.map(({ outcome }) => outcome)).toEqual(['skipped', 'skipped']);
   });
 
   it('lets others read in between, ends when it is interrupted, and lets go of its version', () => {
-    const stage = new Stage(ADD, DROP);
-    const store = must(stage.cluster.world.machine.directory.find('main.db'));
+    const fixture = new PendingMigrations(ADD, DROP);
+    const store = must(fixture.cluster.world.machine.directory.find('main.db'));
     const versions = store.statistics().liveVersions;
-    const request = stage.submit();
-    expect(stage.reader.answers.get(request)).toBeUndefined();
-    expect(stage.reader.rows('select count(*) from user')).toEqual([[3]]);
-    expect(stage.finish(stage.submit()).code).toBe('REHEARSAL_BUSY');
-    stage.reader.send({ kind: 'interrupt', request });
-    expect(stage.finish(request).code).toBe('SQLITE_INTERRUPT');
-    stage.cluster.world.run("insert into user(name) values ('d')");
-    stage.cluster.world.settle();
-    stage.cluster.world.settle();
+    const request = fixture.submit();
+    expect(fixture.reader.answers.get(request)).toBeUndefined();
+    expect(fixture.reader.rows('select count(*) from user')).toEqual([[3]]);
+    expect(fixture.finish(fixture.submit()).code).toBe('REHEARSAL_BUSY');
+    fixture.reader.send({ kind: 'interrupt', request });
+    expect(fixture.finish(request).code).toBe('SQLITE_INTERRUPT');
+    fixture.cluster.world.run("insert into user(name) values ('d')");
+    fixture.cluster.world.settle();
+    fixture.cluster.world.settle();
     expect(store.statistics().liveVersions).toBe(versions);
-    expect(stage.dryRun().migrations).toHaveLength(2);
+    expect(fixture.dryRun().migrations).toHaveLength(2);
   });
 
   it('ends when it has written as much as it may, and others read and write on', () => {
     const rows = Math.ceil(LIMITS.rehearsalBytes / 50_000_000);
     const sql = `create table big(x);
       with recursive c(n) as (select 1 union all select n + 1 from c where n < ${rows}) insert into big select zeroblob(50000000) from c`;
-    const stage = new Stage({ name: '0002', kind: 'expand', sql });
-    expect(stage.finish(stage.submit()).code).toBe('REHEARSAL_TOO_LARGE');
-    stage.cluster.world.run("insert into user(name) values ('d')");
-    stage.cluster.world.settle();
-    expect(stage.reader.rows('select count(*) from user')).toEqual([[4]]);
+    const fixture = new PendingMigrations({ name: '0002', kind: 'expand', sql });
+    expect(fixture.finish(fixture.submit()).code).toBe('REHEARSAL_TOO_LARGE');
+    fixture.cluster.world.run("insert into user(name) values ('d')");
+    fixture.cluster.world.settle();
+    expect(fixture.reader.rows('select count(*) from user')).toEqual([[4]]);
   });
 
   it('stays on its version while others write', () => {
-    const stage = new Stage(ADD);
-    const request = stage.submit();
-    stage.cluster.world.run('delete from post; ');
-    stage.cluster.world.settle();
-    stage.cluster.world.settle();
-    expect(stage.finish(request).report.migrations[0].rows).toEqual([]);
+    const fixture = new PendingMigrations(ADD);
+    const request = fixture.submit();
+    fixture.cluster.world.run('delete from post; ');
+    fixture.cluster.world.settle();
+    fixture.cluster.world.settle();
+    expect(fixture.finish(request).report.migrations[0].rows).toEqual([]);
   });
 });
 
@@ -335,17 +335,17 @@ describe('a contract migration that may run early or late', () => {
       kind: 'expand',
       sql: 'create table old(id); insert into old select id from post',
     };
-    const stage = new Stage(contract, later);
-    stage.more = { '0002': { mayLoseRows: ['post'] } };
-    expect(stage.dryRun().late).toEqual([
+    const fixture = new PendingMigrations(contract, later);
+    fixture.more = { '0002': { mayLoseRows: ['post'] } };
+    expect(fixture.dryRun().late).toEqual([
       'only if the contract migration runs first: old: 1 rows',
       'only if the contract migration runs last: old: 2 rows',
     ]);
-    expect(stage.float('0002', ['0003']).dryRun().late).toBeUndefined();
+    expect(fixture.float('0002', ['0003']).dryRun().late).toBeUndefined();
   });
 
   it('does not keep others waiting when it fails, and fails the same early and late', () => {
-    const told = new Stage(contract, ADD_LATER).dryRun();
+    const told = new PendingMigrations(contract, ADD_LATER).dryRun();
     expect(told.migrations.map(({ name, outcome, code }) => [name, outcome, code])).toEqual([
       ['0002', 'failed', 'ROWCOUNT_TRIPWIRE'],
       ['0003', 'applied', ''],
@@ -354,20 +354,20 @@ describe('a contract migration that may run early or late', () => {
   });
 
   it('shows no difference because of concurrent writes', () => {
-    const stage = new Stage(contract, ADD_LATER);
-    stage.more = { '0002': { mayLoseRows: ['post'] } };
-    const request = stage.submit();
+    const fixture = new PendingMigrations(contract, ADD_LATER);
+    fixture.more = { '0002': { mayLoseRows: ['post'] } };
+    const request = fixture.submit();
     for (let i = 0; i < 20; i++) {
-      stage.cluster.world.run('insert into post(user) values (3)');
-      stage.cluster.world.settle();
-      stage.reader.collect();
+      fixture.cluster.world.run('insert into post(user) values (3)');
+      fixture.cluster.world.settle();
+      fixture.reader.collect();
     }
-    expect(stage.finish(request).report.late).toEqual([]);
+    expect(fixture.finish(request).report.late).toEqual([]);
   });
 
   it('shows no difference when the order does not matter', () => {
-    const stage = new Stage(contract, ADD_LATER);
-    stage.more = { '0002': { mayLoseRows: ['post'] } };
-    expect(stage.dryRun().late).toEqual([]);
+    const fixture = new PendingMigrations(contract, ADD_LATER);
+    fixture.more = { '0002': { mayLoseRows: ['post'] } };
+    expect(fixture.dryRun().late).toEqual([]);
   });
 });

@@ -6,7 +6,7 @@ import {
   silentNodes,
   splitByLength,
 } from '../../../common/migration-rules/index.ts';
-import { baseline, control } from '../migration/control.ts';
+import { baseline, control } from '../migration/operator-commands.ts';
 import { leave, programUpTo, pruneRegistrations, register, report } from '../migration/register.ts';
 import { inheritOlderReleases } from '../migration/renames/older-releases.ts';
 import { repeat } from '../migration/repeat.ts';

@@ -23,7 +23,7 @@ const WRITE = 'insert into t values(1)';
 const NO_FORKS = { read: () => undefined, write: () => undefined };
 
 /** A request router; the test plays its threads. */
-class Hall {
+class RouterFixture {
   readonly clock = new ManualClock();
   readonly seals = new SealTracker(new OutcomeTracker());
   readonly gate = new Gate(this.seals, 1 << 20, () => undefined);
@@ -146,14 +146,14 @@ const WROTE = {
 const NOT_LEADER = { code: 'NOT_LEADER', message: 'not leader', rawCode: 10250, retryable: true };
 
 test('a script whose first statement is committed is not reported as rolled back if leadership ends during the second', () => {
-  const hall = new Hall();
+  const fixture = new RouterFixture();
   const sql = 'insert into t values(1); insert into t values(2)';
-  const outcome = hall.run({
+  const outcome = fixture.run({
     work: { action: 'script', sql, parameters: { kind: 'positional', values: [] }, rows: 'drop' },
   });
-  hall.answer({ observed: WROTE, end: { kind: 'failed', failure: NOT_LEADER, results: [ONE] } });
+  fixture.answer({ observed: WROTE, end: { kind: 'failed', failure: NOT_LEADER, results: [ONE] } });
   expect(outcome.result).toBeUndefined();
-  hall.publish();
+  fixture.publish();
   expect(outcome.result).toMatchObject({
     kind: 'failed',
     results: [ONE],
@@ -167,14 +167,14 @@ test('a script whose first statement is committed is not reported as rolled back
 });
 
 test('a script that wrote nothing before leadership ended may be retried', () => {
-  const hall = new Hall();
+  const fixture = new RouterFixture();
   const sql = 'select 1; insert into t values(2)';
-  const outcome = hall.run({
+  const outcome = fixture.run({
     work: { action: 'script', sql, parameters: { kind: 'positional', values: [] }, rows: 'drop' },
   });
   const observed = { ...WROTE, sequence: 0, wrote: false };
-  hall.answer({ observed, end: { kind: 'failed', failure: NOT_LEADER, results: [ONE] } });
-  hall.gate.committed({ term: 1 as Term, index: logIndex(2) });
+  fixture.answer({ observed, end: { kind: 'failed', failure: NOT_LEADER, results: [ONE] } });
+  fixture.gate.committed({ term: 1 as Term, index: logIndex(2) });
   expect(outcome.result).toMatchObject({
     kind: 'failed',
     failure: { code: 'NOT_LEADER', outcome: 'rolled-back', retryable: true },
@@ -182,14 +182,14 @@ test('a script that wrote nothing before leadership ended may be retried', () =>
 });
 
 test('a write of a forgotten epoch has an unknown outcome: it may have been committed (M1)', () => {
-  const hall = new Hall();
-  const outcome = hall.run({});
-  hall.publish();
+  const fixture = new RouterFixture();
+  const outcome = fixture.run({});
+  fixture.publish();
   for (let epoch = 2; epoch <= 7; epoch++) {
-    hall.seals.end();
-    hall.seals.begin(epoch, logIndex(2));
+    fixture.seals.end();
+    fixture.seals.begin(epoch, logIndex(2));
   }
-  hall.answer({ observed: WROTE, end: { kind: 'done', results: [ONE] } });
+  fixture.answer({ observed: WROTE, end: { kind: 'done', results: [ONE] } });
   expect(outcome.result).toMatchObject({
     kind: 'failed',
     failure: {
@@ -202,16 +202,16 @@ test('a write of a forgotten epoch has an unknown outcome: it may have been comm
 });
 
 test("the load of a thread falls once when a failed request's session closes, and not again when the thread answers", () => {
-  const hall = new Hall();
+  const fixture = new RouterFixture();
   const limits = { transactionIdleMs: 0, transactionTotalMs: 0 };
-  const session = hall.router.openSession({ readOnly: false, ...limits, lost: () => undefined });
+  const session = fixture.router.openSession({ readOnly: false, ...limits, lost: () => undefined });
   session.submit(request(WRITE, {}), { rows: () => undefined, end: () => undefined });
-  const { machine } = hall.router.context;
+  const { machine } = fixture.router.context;
   expect(machine.load).toBe(1);
-  hall.stop();
+  fixture.stop();
   session.close();
   expect(machine.load).toBe(0);
-  hall.answer({ observed: WROTE, end: { kind: 'done', results: [ONE] } });
+  fixture.answer({ observed: WROTE, end: { kind: 'done', results: [ONE] } });
   expect(machine.load).toBe(0);
 });
 
@@ -225,25 +225,28 @@ describe('the answer of a statement in a transaction does not leave in time', ()
     isBegun = true,
     transaction: SqlAnswer['state']['transaction'] = 'write',
   ) {
-    const hall = new Hall();
+    const fixture = new RouterFixture();
     let isLost = false;
     const lost = (): void => {
       isLost = true;
     };
     const limits = { transactionIdleMs: 0, transactionTotalMs: 0 };
-    const session = hall.router.openSession({ readOnly: false, ...limits, lost });
+    const session = fixture.router.openSession({ readOnly: false, ...limits, lost });
     const ends: RequestResult[] = [];
     const sink = { rows: () => undefined, end: (end: RequestResult) => void ends.push(end) };
     session.submit(request(WRITE, {}), sink);
     const index = logIndex(0);
     const before = isBegun ? state : { ...state, transaction: 'none' as const };
-    hall.gate.committed({ term: 1 as Term, index: logIndex(2) });
-    hall.answer({ observed: { kind: 'published', index }, end: { kind: 'done', results } }, before);
+    fixture.gate.committed({ term: 1 as Term, index: logIndex(2) });
+    fixture.answer(
+      { observed: { kind: 'published', index }, end: { kind: 'done', results } },
+      before,
+    );
     session.submit(request(WRITE, { timeoutMs: 100 }), sink);
-    hall.answer({ observed, end: { kind: 'done', results } }, { ...state, transaction });
+    fixture.answer({ observed, end: { kind: 'done', results } }, { ...state, transaction });
     expect(ends).toHaveLength(1);
-    hall.clock.advance(200);
-    return { end: ends[1], isLost, closed: hall.posted.at(-1)?.kind === 'close-session' };
+    fixture.clock.advance(200);
+    return { end: ends[1], isLost, closed: fixture.posted.at(-1)?.kind === 'close-session' };
   }
 
   test('its changes are rolled back with the transaction, since the client is told that it failed', () => {
@@ -280,22 +283,22 @@ describe('a thread was told to interrupt', () => {
   const observed = { ...WROTE, sequence: 0, wrote: false };
 
   test('for the deadline: TIMEOUT, whichever clock was first', () => {
-    const hall = new Hall();
-    const outcome = hall.run({ timeoutMs: 100 });
-    hall.clock.advance(200);
+    const fixture = new RouterFixture();
+    const outcome = fixture.run({ timeoutMs: 100 });
+    fixture.clock.advance(200);
     // Nothing is left to wait for when the answer comes.
-    hall.gate.committed({ term: 1 as Term, index: logIndex(2) });
-    hall.answer({ observed, end: { kind: 'failed', failure, results: [] } });
+    fixture.gate.committed({ term: 1 as Term, index: logIndex(2) });
+    fixture.answer({ observed, end: { kind: 'failed', failure, results: [] } });
     expect(outcome.result).toMatchObject({
       failure: { code: 'TIMEOUT', outcome: 'rolled-back', retryable: true },
     });
   });
 
   test('by the client: SQLITE_INTERRUPT', () => {
-    const hall = new Hall();
-    const outcome = hall.run({ timeoutMs: 100 });
-    hall.answer({ observed, end: { kind: 'failed', failure, results: [] } });
-    hall.gate.committed({ term: 1 as Term, index: logIndex(2) });
+    const fixture = new RouterFixture();
+    const outcome = fixture.run({ timeoutMs: 100 });
+    fixture.answer({ observed, end: { kind: 'failed', failure, results: [] } });
+    fixture.gate.committed({ term: 1 as Term, index: logIndex(2) });
     expect(outcome.result).toMatchObject({ failure: { code: 'SQLITE_INTERRUPT' } });
   });
 });
@@ -310,19 +313,19 @@ describe('a failed write reports its outcome', () => {
     { code: 'LEADERSHIP_TRANSFER', message: 'handed over', rawCode: 10506, retryable: true },
     { code: 'SQLITE_CONSTRAINT', message: 'not null', rawCode: 1299, retryable: false },
   ])('$code: rolled back', (failure) => {
-    const hall = new Hall();
-    const outcome = hall.run({});
-    hall.answer({ observed, end: { kind: 'failed', failure, results: [] } });
-    hall.gate.committed({ term: 1 as Term, index: logIndex(2) });
+    const fixture = new RouterFixture();
+    const outcome = fixture.run({});
+    fixture.answer({ observed, end: { kind: 'failed', failure, results: [] } });
+    fixture.gate.committed({ term: 1 as Term, index: logIndex(2) });
     expect(outcome.result).toMatchObject({
       failure: { code: failure.code, outcome: 'rolled-back' },
     });
   });
 
   test('a script that fails midway reports the outcome of the failed statement, and how many took effect', () => {
-    const hall = new Hall();
+    const fixture = new RouterFixture();
     const sql = 'insert into t values(1); insert into u values(2)';
-    const outcome = hall.run({
+    const outcome = fixture.run({
       work: { action: 'script', sql, parameters: { kind: 'positional', values: [] }, rows: 'drop' },
     });
     const failure = {
@@ -332,8 +335,8 @@ describe('a failed write reports its outcome', () => {
       statementIndex: 1,
       retryable: false,
     };
-    hall.answer({ observed: WROTE, end: { kind: 'failed', failure, results: [ONE] } });
-    hall.publish();
+    fixture.answer({ observed: WROTE, end: { kind: 'failed', failure, results: [ONE] } });
+    fixture.publish();
     expect(outcome.result).toMatchObject({
       results: [ONE],
       failure: {
@@ -346,8 +349,8 @@ describe('a failed write reports its outcome', () => {
   });
 
   test('no outcome is reported if the transaction continues, or had ended before the statement', () => {
-    const hall = new Hall();
-    const session = hall.router.openSession({
+    const fixture = new RouterFixture();
+    const session = fixture.router.openSession({
       readOnly: false,
       transactionIdleMs: 0,
       transactionTotalMs: 0,
@@ -361,9 +364,9 @@ describe('a failed write reports its outcome', () => {
     const failing = (code: string, state: SqlAnswer['state']): void => {
       session.submit(request('insert into t values(1)', {}), sink);
       const failure = { ...BUSY, code };
-      hall.answer({ observed, end: { kind: 'failed', failure, results: [] } }, state);
+      fixture.answer({ observed, end: { kind: 'failed', failure, results: [] } }, state);
     };
-    hall.gate.committed({ term: 1 as Term, index: logIndex(2) });
+    fixture.gate.committed({ term: 1 as Term, index: logIndex(2) });
     failing('SQLITE_CONSTRAINT', { transaction: 'write', aborted: false, ownConnection: true });
     failing('TX_ABORTED', { transaction: 'none', aborted: true, ownConnection: true });
     expect(results.map((result) => result.kind === 'failed' && result.failure.outcome)).toEqual([
@@ -373,11 +376,11 @@ describe('a failed write reports its outcome', () => {
   });
 
   test('a request that times out or is interrupted before a thread gets it has no effect', () => {
-    const hall = new Hall();
-    const outcome = hall.run({});
-    hall.stop();
+    const fixture = new RouterFixture();
+    const outcome = fixture.run({});
+    fixture.stop();
     expect(outcome.result).toMatchObject({ failure: { outcome: 'unknown' } });
-    const after = hall.run({});
+    const after = fixture.run({});
     expect(after.result).toMatchObject({
       failure: { code: 'NODE_STOPPED', outcome: 'rolled-back' },
     });
@@ -390,27 +393,27 @@ describe('a short read', () => {
   const read = request('select 1', { consistency: 'local' });
 
   test('is answered at once, or by a reader thread if this thread declines it', () => {
-    const hall = new Hall(true);
-    expect(hall.run(read).result).toMatchObject({ kind: 'done', index: 1 });
-    hall.declines = true;
-    const outcome = hall.run(read);
-    expect(hall.posted.map(({ kind }) => kind)).toEqual(['submit']);
-    hall.answer({ observed: seen, end: done });
+    const fixture = new RouterFixture(true);
+    expect(fixture.run(read).result).toMatchObject({ kind: 'done', index: 1 });
+    fixture.declines = true;
+    const outcome = fixture.run(read);
+    expect(fixture.posted.map(({ kind }) => kind)).toEqual(['submit']);
+    fixture.answer({ observed: seen, end: done });
     expect(outcome.result?.kind).toBe('done');
-    expect(hall.tries).toBe(2);
+    expect(fixture.tries).toBe(2);
     // The same text now goes to the SQL thread at once, another one does not.
-    hall.run(read);
-    expect([hall.tries, hall.posted.length]).toEqual([2, 2]);
-    hall.run(request('select 2', { consistency: 'local' }));
-    expect(hall.tries).toBe(3);
+    fixture.run(read);
+    expect([fixture.tries, fixture.posted.length]).toEqual([2, 2]);
+    fixture.run(request('select 2', { consistency: 'local' }));
+    expect(fixture.tries).toBe(3);
     // A query that took too long once is tried again later.
-    for (let i = 0; i < 64; i++) hall.run(read);
-    expect(hall.tries).toBe(4);
+    for (let i = 0; i < 64; i++) fixture.run(read);
+    expect(fixture.tries).toBe(4);
   });
 
   test('many that wait in a session end one after another, however many they are', () => {
-    const hall = new Hall(true);
-    const session = hall.router.openSession({
+    const fixture = new RouterFixture(true);
+    const session = fixture.router.openSession({
       readOnly: false,
       transactionIdleMs: 0,
       transactionTotalMs: 0,
@@ -422,24 +425,24 @@ describe('a short read', () => {
     session.submit(write, sink(0));
     for (let i = 1; i <= 60; i++) session.submit(read, sink(i));
     expect(ended).toEqual([]);
-    hall.answer({ observed: seen, end: done });
+    fixture.answer({ observed: seen, end: done });
     // Single reads are gathered now and then.
-    hall.clock.advance(0);
+    fixture.clock.advance(0);
     expect(ended).toEqual(Array.from({ length: 61 }, (_, i) => i));
   });
 
   test('is never a batch or a script', () => {
-    const hall = new Hall(true);
-    hall.run({ ...read, work: { action: 'batch', mode: 'read', statements: packed([]) } });
-    expect(hall.tries).toBe(0);
-    expect(hall.posted).toHaveLength(1);
+    const fixture = new RouterFixture(true);
+    fixture.run({ ...read, work: { action: 'batch', mode: 'read', statements: packed([]) } });
+    expect(fixture.tries).toBe(0);
+    expect(fixture.posted).toHaveLength(1);
   });
 });
 
 test('a transaction on the consensus thread moves to the SQL thread when it must, unless the disk is full', () => {
-  const hall = new Hall(true);
+  const fixture = new RouterFixture(true);
   const options = { readOnly: false, transactionIdleMs: 50, transactionTotalMs: 0 };
-  const session = hall.router.openSession({ ...options, lost: () => undefined });
+  const session = fixture.router.openSession({ ...options, lost: () => undefined });
   const ends: string[] = [];
   const submit = (sql: string): void => {
     const end = (result: RequestResult): void => {
@@ -448,19 +451,19 @@ test('a transaction on the consensus thread moves to the SQL thread when it must
     session.submit(request(sql, { format: 'dqlite' }), { rows: () => undefined, end });
   };
   submit('begin');
-  hall.consensus.isDiskFull = true;
+  fixture.consensus.isDiskFull = true;
   submit('select 1');
-  expect(hall.posted).toEqual([]);
+  expect(fixture.posted).toEqual([]);
   expect(ends).toEqual(['done', 'DISK_FULL']);
-  hall.consensus.isDiskFull = false;
+  fixture.consensus.isDiskFull = false;
   submit('select 1');
-  expect(hall.posted).toMatchObject([{ kind: 'submit', begun: 0, transactionIdleMs: 50 }]);
+  expect(fixture.posted).toMatchObject([{ kind: 'submit', begun: 0, transactionIdleMs: 50 }]);
 });
 
 test('a transaction that gets the write lock of a database which this thread cannot read gives it back', () => {
-  const hall = new Hall(true);
+  const fixture = new RouterFixture(true);
   const options = { readOnly: false, transactionIdleMs: 0, transactionTotalMs: 0 };
-  const session = hall.router.openSession({ ...options, lost: () => undefined });
+  const session = fixture.router.openSession({ ...options, lost: () => undefined });
   const ends: RequestResult[] = [];
   session.submit(request('begin immediate', {}), {
     rows: () => undefined,
@@ -471,15 +474,15 @@ test('a transaction that gets the write lock of a database which this thread can
     end: { kind: 'done', results: [] },
     lent: { epoch: 1 },
   };
-  hall.answer(granted as unknown as SqlAnswer);
+  fixture.answer(granted as unknown as SqlAnswer);
   expect(ends).toMatchObject([{ failure: { code: 'TX_ABORTED', retryable: true } }]);
-  expect(hall.posted.at(-1)).toMatchObject({ kind: 'close-session' });
+  expect(fixture.posted.at(-1)).toMatchObject({ kind: 'close-session' });
 });
 
 test('a transaction on the consensus thread ends with the epoch', () => {
-  const hall = new Hall(true);
+  const fixture = new RouterFixture(true);
   const options = { readOnly: false, transactionIdleMs: 0, transactionTotalMs: 0 };
-  const session = hall.router.openSession({ ...options, lost: () => undefined });
+  const session = fixture.router.openSession({ ...options, lost: () => undefined });
   const ends: string[] = [];
   const submit = (sql: string): void => {
     const end = (result: RequestResult): void => {
@@ -488,33 +491,33 @@ test('a transaction on the consensus thread ends with the epoch', () => {
     session.submit(request(sql, { format: 'dqlite' }), { rows: () => undefined, end });
   };
   submit('begin');
-  hall.router.epochEnded();
+  fixture.router.epochEnded();
   submit(WRITE);
   expect(ends).toEqual(['done', 'TX_ABORTED']);
-  expect(hall.posted).toEqual([]);
+  expect(fixture.posted).toEqual([]);
 });
 
 test('after a loss of leadership a session refuses everything, also if the SQL thread had answered before', () => {
-  const hall = new Hall();
+  const fixture = new RouterFixture();
   let losses = 0;
   const lost = (): void => void losses++;
   const limits = { transactionIdleMs: 0, transactionTotalMs: 0 };
-  const session = hall.router.openSession({ readOnly: false, ...limits, lost });
+  const session = fixture.router.openSession({ readOnly: false, ...limits, lost });
   const ends: RequestResult[] = [];
   const submit = (): void => {
     const end = (result: RequestResult): void => void ends.push(result);
     session.submit(request(WRITE, {}), { rows: () => undefined, end });
   };
-  hall.gate.committed({ term: 1 as Term, index: logIndex(2) });
+  fixture.gate.committed({ term: 1 as Term, index: logIndex(2) });
   submit();
   submit();
-  hall.router.epochEnded();
+  fixture.router.epochEnded();
   expect([ends.length, losses]).toEqual([0, 0]);
   const failed = { kind: 'failed', failure: NOT_LEADER, results: [] } as const;
   const inside = { transaction: 'write', aborted: false, ownConnection: true } as const;
-  hall.answer({ observed: { kind: 'published', index: logIndex(0) }, end: failed }, inside);
+  fixture.answer({ observed: { kind: 'published', index: logIndex(0) }, end: failed }, inside);
   submit();
-  hall.router.epochEnded();
+  fixture.router.epochEnded();
   const hasOutcome = { retryable: true, outcome: 'rolled-back' };
   expect(ends.slice(1)).toMatchObject([
     { inTransaction: false, failure: { code: 'NOT_LEADER', ...hasOutcome } },

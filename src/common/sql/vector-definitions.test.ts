@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { vectorFunction } from './vector-function.ts';
+import { vectorFunction } from './vector-definitions.ts';
 
 test.each([
   ['CREATE INDEX i ON t(libsql_vector_idx(v))', 'libsql_vector_idx'],
