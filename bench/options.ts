@@ -66,7 +66,7 @@ what is no rate, then how each contestant was set up.
   --quick           does it all work? 1 round of 0.4 s, too short for figures, of the rows
                     ${inLines(QUICK)}
   --publish PART    hosts, loopback or silent: measures these rows of the manual beside PostgreSQL and C dqlite, in 9 rounds of 0.4 s,
-                    and writes the figures into README.md, docs/performance.md and bench/results
+                    and writes the figures into README.md, docs/reference/performance.md and bench/results
   --dir DIRECTORY   where data is put; on a real disk (default bench/data)
   --out DIRECTORY   where table.md, table.json, table.svg and latencies.svg are put (default bench/results/latest)
 

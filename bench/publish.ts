@@ -42,7 +42,9 @@ export const PUBLICATIONS: ReadonlyMap<string, Publication> = new Map<string, Pu
       output: 'bench/results/hosts',
       documents: {
         'README.md': { headline },
-        'docs/performance.md': { hosts: (run) => `${hostsTable(run)}\n\n${setup(run, 'hosts')}` },
+        'docs/reference/performance.md': {
+          hosts: (run) => `${hostsTable(run)}\n\n${setup(run, 'hosts')}`,
+        },
       },
     },
   ],
@@ -53,7 +55,7 @@ export const PUBLICATIONS: ReadonlyMap<string, Publication> = new Map<string, Pu
       output: 'bench/results/loopback',
       documents: {
         'README.md': { failover },
-        'docs/performance.md': {
+        'docs/reference/performance.md': {
           setup: (run) => setup(run, 'loopback'),
           calls: callsTable,
           rates: ratesTable,
@@ -69,7 +71,7 @@ export const PUBLICATIONS: ReadonlyMap<string, Publication> = new Map<string, Pu
       output: 'bench/results/silent',
       documents: {
         'README.md': { silent: silentLeader },
-        'docs/performance.md': { silent: silentTable },
+        'docs/reference/performance.md': { silent: silentTable },
       },
     },
   ],

@@ -5,7 +5,7 @@ import process from 'node:process';
 import { blocks, samples } from './documented-samples.js';
 import { Background, install, run as runProgram } from './run-program.js';
 
-/** Addresses in docs/first-hour.md. */
+/** Addresses in docs/start/first-hour.md. */
 const ADDRESSES = ['127.0.0.1:9001', '127.0.0.1:9002', '127.0.0.1:9003'];
 /**
  * `prisma generate` checks that this file exists, without running it, and would otherwise fetch it from a server of
@@ -54,11 +54,11 @@ export function runSamples(project, compiler, options) {
   console.log(`they ran with ${packages.join(' ')}`);
 }
 
-/** Follows docs/first-hour.md: three instances of a service, whose leader is killed while guests book, and comes back. */
+/** Follows docs/start/first-hour.md: three instances of a service, whose leader is killed while guests book, and comes back. */
 export async function runFirstHour(project) {
   const directory = join(project, 'first-hour');
   mkdirSync(directory);
-  for (const code of blocks('docs/first-hour.md', 'js')) {
+  for (const code of blocks('docs/start/first-hour.md', 'js')) {
     const [, file] = /^\/\/ (\S+\.mjs):/.exec(code) ?? [];
     if (file !== undefined) writeFileSync(join(directory, file), code);
   }
@@ -82,7 +82,7 @@ export async function runFirstHour(project) {
     await back.says('serves');
     const answer = await (await fetch(`http://127.0.0.1:${8001 + leader}`)).text();
     if (answer !== '500 seats are booked\n') throw new Error(`the restarted instance: ${answer}`);
-    console.log('docs/first-hour.md: its leader was killed, and 500 seats are booked');
+    console.log('docs/start/first-hour.md: its leader was killed, and 500 seats are booked');
   } finally {
     for (const program of programs) program.kill();
   }

@@ -216,7 +216,7 @@ const SURROUNDINGS = {
   'orms-prisma-2': {
     packages: ['prisma', '@prisma/client'],
     files: {
-      'prisma/schema.prisma': blocks('docs/orms.md', 'prisma')[0],
+      'prisma/schema.prisma': blocks('docs/integrations/orms.md', 'prisma')[0],
       // `migrate diff` would write this file, with a program that Prisma fetches from its server.
       'prisma/migrations/20261220090000_first/migration.sql':
         'CREATE TABLE "User" ("id" INTEGER NOT NULL PRIMARY KEY AUTOINCREMENT, "email" TEXT NOT NULL UNIQUE);',
@@ -292,7 +292,9 @@ function codeOf(path) {
 
 /** Returns the JavaScript and TypeScript code of all pages by name. */
 function programs() {
-  const pages = readdirSync(join(root, 'docs')).filter((name) => name.endsWith('.md'));
+  const pages = readdirSync(join(root, 'docs'), { recursive: true }).filter(
+    (name) => name.endsWith('.md') && !name.startsWith('spec'),
+  );
   const found = new Map();
   for (const path of ['README.md', ...pages.map((name) => `docs/${name}`)]) {
     for (const { page, place, language, code } of codeOf(path)) {

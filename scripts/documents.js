@@ -1,17 +1,17 @@
-// Checks documents: links inside the repository lead to existing files and headings, the site lists every page, every
+// Checks documents: links inside the repository lead to existing files and headings, the index lists every page, every
 // limit that users meet is documented, the manual names commits only where it compares releases, and no text names a
 // path of the machine on which it was written.
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join, posix } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
-import { PAGES } from '../site/.vitepress/pages.js';
+import { INDEX, SECTIONS } from '../site/.vitepress/pages.js';
 import { slug } from './slug.js';
 
 const root = join(dirname(fileURLToPath(import.meta.url)), '..');
 const SKIPPED = new Set(['node_modules', 'dist', 'build', 'coverage', '.git', '.tmp', 'api']);
 /** Pages that may name commits, which are the releases themselves. */
-const WITH_COMMITS = new Set(['docs/compatibility.md']);
+const WITH_COMMITS = new Set(['docs/reference/compatibility.md']);
 /** Seven or eight hex digits with both a letter and a digit, as a word of their own. */
 const COMMIT = /(?<![\w-])(?=\d*[a-f])(?=[a-f]*\d)[\da-f]{7,8}(?![\w-])/;
 const errors = [];
@@ -20,9 +20,14 @@ const errors = [];
 function documents(folder) {
   return readdirSync(join(root, folder), { withFileTypes: true }).flatMap((entry) => {
     const name = posix.join(folder, entry.name);
-    if (entry.isDirectory()) return SKIPPED.has(entry.name) ? [] : documents(name);
+    if (entry.isDirectory())
+      return SKIPPED.has(entry.name) && !isManual(name) ? [] : documents(name);
     return name.endsWith('.md') ? [name] : [];
   });
+}
+
+function isManual(name) {
+  return name.startsWith('docs/') && !name.startsWith('docs/spec/');
 }
 
 /** Returns the anchors of a document, which are its headings. A repeated heading gets a number. */
@@ -48,29 +53,22 @@ for (const name of documents('.')) {
   }
   const path = text.match(/(?:^|[\s`(])\/(?:work|root|home)\/\S*/);
   if (path) errors.push(`${name}: names ${path[0].trim()}`);
-  const commit = dirname(name) === 'docs' && !WITH_COMMITS.has(name) && text.match(COMMIT);
-  if (commit) errors.push(`${name}: move what it says of ${commit[0]} to docs/compatibility.md`);
+  const commit = isManual(name) && !WITH_COMMITS.has(name) && text.match(COMMIT);
+  if (commit)
+    errors.push(`${name}: move what it says of ${commit[0]} to docs/reference/compatibility.md`);
 }
 
-const listed = Object.values(PAGES).flatMap((pages) => Object.values(pages));
-for (const page of documents('docs')) {
-  const isListed = listed.includes(page) || dirname(page) === 'docs/spec';
-  if (!isListed) errors.push(`${page}: name it in site/.vitepress/pages.js`);
-}
-for (const [title, page] of Object.values(PAGES).flatMap((pages) => Object.entries(pages))) {
-  // The API reference is generated, and the README is titled with the name of the product.
-  if (page.startsWith('site/') || page === 'README.md') continue;
-  if (!existsSync(join(root, page))) errors.push(`site/.vitepress/pages.js: no ${page}`);
-  else if (readFileSync(join(root, page), 'utf8').match(/^# (.*)/)?.[1] !== title)
-    errors.push(`site/.vitepress/pages.js: "${title}" is not the title of ${page}`);
+const listed = SECTIONS.flatMap(({ pages }) => pages.map(({ path }) => path));
+for (const page of documents('docs').filter(isManual)) {
+  if (page !== INDEX && !listed.includes(page)) errors.push(`${page}: list it in ${INDEX}`);
 }
 
 const [limits] = readFileSync(join(root, 'src', 'common', 'base', 'limits.ts'), 'utf8').split(
   '// Inside a node',
 );
-const table = readFileSync(join(root, 'docs', 'limits.md'), 'utf8');
+const table = readFileSync(join(root, 'docs/reference/limits.md'), 'utf8');
 for (const [, name] of limits.matchAll(/^ {2}(\w+):/gm)) {
-  if (!table.includes(`\`${name}\``)) errors.push(`docs/limits.md: no ${name}`);
+  if (!table.includes(`\`${name}\``)) errors.push(`docs/reference/limits.md: no ${name}`);
 }
 
 for (const error of errors) console.error(error);

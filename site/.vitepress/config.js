@@ -5,7 +5,7 @@ import { fileURLToPath } from 'node:url';
 import { renderMermaidSVG } from 'beautiful-mermaid';
 import { defineConfig } from 'vitepress';
 import { slug } from '../../scripts/slug.js';
-import { PAGES } from './pages.js';
+import { SECTIONS } from './pages.js';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 
@@ -83,9 +83,9 @@ export default defineConfig({
   themeConfig: {
     search: { provider: 'local' },
     outline: [2, 3],
-    sidebar: Object.entries(PAGES).map(([text, pages]) => ({
-      text,
-      items: Object.entries(pages).map(([name, page]) => ({ text: name, link: address(page) })),
+    sidebar: SECTIONS.map(({ title, pages }) => ({
+      text: title,
+      items: pages.map((page) => ({ text: page.title, link: address(page.path) })),
     })),
   },
   buildEnd({ outDir }) {

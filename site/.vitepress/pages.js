@@ -1,56 +1,20 @@
-/** The site's sidebar: for each group, the title and path of its pages. */
-export const PAGES = {
-  'Getting started': {
-    Overview: 'README.md',
-    'The manual': 'docs/README.md',
-    Install: 'docs/install.md',
-    'The first hour': 'docs/first-hour.md',
-    Concepts: 'docs/concepts.md',
-    'Guarantees: durability, isolation and consistency': 'docs/guarantees.md',
-    Examples: 'examples/README.md',
-    Comparison: 'docs/comparison.md',
-  },
-  'Building an application': {
-    'API overview': 'docs/api.md',
-    'API reference': 'site/api/README.md',
-    'SQL and connections': 'docs/sql.md',
-    'Multi-tenant applications: a database for each customer': 'docs/many-databases.md',
-    'Coordination: idempotency keys, locks, jobs and change feeds': 'docs/coordination.md',
-    'Frameworks, bundlers and package managers': 'docs/frameworks.md',
-    'ORMs, query builders and drivers': 'docs/orms.md',
-    'Replace better-sqlite3 or node:sqlite': 'docs/drop-in.md',
-    'HTTP API and libSQL clients': 'docs/http.md',
-    'Testing an application': 'docs/testing-applications.md',
-    'Error codes': 'docs/errors.md',
-  },
-  'Changing the schema': {
-    'Schema migrations without downtime': 'docs/migrations.md',
-    "Change a column's type, split or merge columns": 'docs/migrations-column-changes.md',
-    'Migration files, and importing from other tools': 'docs/migrations-from-other-tools.md',
-    'Migrations: reference': 'docs/migrations-reference.md',
-  },
-  'Operating a cluster': {
-    'Deploying a service to production': 'docs/production.md',
-    'Operating a cluster': 'docs/operating.md',
-    'When something is wrong': 'docs/repair.md',
-    Backups: 'docs/backups.md',
-    'Together with C dqlite': 'docs/dqlite.md',
-    Monitoring: 'docs/monitoring.md',
-    'Blocked writes': 'docs/blocked-writes.md',
-    'The dashboard': 'docs/dashboard.md',
-    'The shell': 'docs/shell.md',
-    'Compatibility between releases': 'docs/compatibility.md',
-    Limits: 'docs/limits.md',
-    'Performance: latency and throughput': 'docs/performance.md',
-    Security: 'docs/security.md',
-    Changelog: 'CHANGELOG.md',
-  },
-  Internals: {
-    Architecture: 'docs/architecture.md',
-    'The core: promises and rules': 'src/core/DESIGN.md',
-    'Byte formats': 'docs/spec/README.md',
-    'Protocol extensions': 'docs/spec/protocol-extension.md',
-    'Working on Quorate': 'CONTRIBUTING.md',
-    'Testing Quorate': 'proof/README.md',
-  },
-};
+// The site's sidebar, which follows the index of the manual.
+import { readFileSync } from 'node:fs';
+import { posix } from 'node:path';
+
+export const INDEX = 'docs/README.md';
+/** A link to a page at the start of a table's row. */
+const LISTED_PAGE = /^\| \[([^\]]+)\]\(([^)#]+\.md)\)/gm;
+
+const [, ...sections] = readFileSync(new URL(`../../${INDEX}`, import.meta.url), 'utf8').split(
+  /^#{2,3} /m,
+);
+
+/** Each section of the index, with the titles of its pages and their paths in the repository. */
+export const SECTIONS = sections.map((text) => ({
+  title: text.slice(0, text.indexOf('\n')),
+  pages: [...text.matchAll(LISTED_PAGE)].map(([, title, link]) => ({
+    title,
+    path: posix.join('docs', link),
+  })),
+}));

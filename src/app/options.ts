@@ -90,7 +90,7 @@ export interface NodeOptions {
   /**
    * Format of the Raft log. 2 stores only the changed bytes of each page, and is used once all members allow it. 1 keeps
    * the cluster on whole pages, and compacts this node's log so that older releases and C dqlite can open its directory
-   * (docs/compatibility.md). Default 2, or 1 in a cluster that came from C dqlite.
+   * (docs/reference/compatibility.md). Default 2, or 1 in a cluster that came from C dqlite.
    */
   readonly raftLogFormat?: 1 | 2 | undefined;
   /**
@@ -100,7 +100,7 @@ export interface NodeOptions {
   readonly threads?: boolean | undefined;
   /**
    * Encrypts all of the node's files at rest. Pass the contents of a key file: 32 random bytes in hexadecimal digits or
-   * base64 (docs/security.md). While you rotate the key, list the older keys on the following lines. Default: no
+   * base64 (docs/operate/security.md). While you rotate the key, list the older keys on the following lines. Default: no
    * encryption.
    */
   readonly encryptionKey?: string | undefined;
@@ -121,12 +121,12 @@ export interface NodeOptions {
    * Default: a quarter of the memory available to this process.
    */
   readonly memoryBytes?: number | undefined;
-  /** Changes the limits that docs/limits.md marks as options. Any other limit is ignored, with a warning in the log. */
+  /** Changes the limits that docs/reference/limits.md marks as options. Any other limit is ignored, with a warning in the log. */
   readonly limits?: Partial<Limits> | undefined;
   /** Row format for all databases of this node, unless a database or call chooses another. Default 'indexed'. */
   readonly rows?: RowForm | undefined;
   /**
-   * Opens an HTTP port for libSQL clients, health checks, metrics and the dashboard (docs/http.md). It is served on the
+   * Opens an HTTP port for libSQL clients, health checks, metrics and the dashboard (docs/build/http.md). It is served on the
    * caller's thread. Default: none.
    */
   readonly http?: HttpOptions | undefined;
@@ -237,7 +237,7 @@ export interface QuorateNode<D extends object = Row> extends AsyncDisposable {
   readiness(): Promise<Readiness>;
   /** Returns the node's role, its view of the cluster, and its position in the Raft log. */
   status(): Promise<NodeStatus>;
-  /** Returns the node's measurements (docs/monitoring.md) within a second, even if the node is busy or stuck. */
+  /** Returns the node's measurements (docs/operate/monitoring.md) within a second, even if the node is busy or stuck. */
   measurements(): Promise<NodeMeasurements>;
   /**
    * Rotates certificates or HTTP tokens without a restart. Open connections stay, except those whose certificate or

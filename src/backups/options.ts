@@ -2,7 +2,7 @@ import type { S3Options } from '../client/public.ts';
 
 export type { S3Options };
 
-/** Scheduled backups, which the nodes make automatically (docs/backups.md). */
+/** Scheduled backups, which the nodes make automatically (docs/operate/backups.md). */
 export interface BackupSchedule {
   /**
    * One backup is made in each period of this length, as soon as it begins. Periods are counted from 1970 in UTC: with

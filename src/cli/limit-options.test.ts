@@ -6,8 +6,8 @@ import { commandHelp } from './help.ts';
 import { LIMIT_OPTIONS, limitsOf } from './limit-options.ts';
 import { startCommand } from './start.ts';
 
-test('each limit that docs/limits.md marks as an option is an option of quorate start', () => {
-  const page = readFileSync(new URL('../../docs/limits.md', import.meta.url), 'utf8');
+test('each limit that docs/reference/limits.md marks as an option is an option of quorate start', () => {
+  const page = readFileSync(new URL('../../docs/reference/limits.md', import.meta.url), 'utf8');
   const rows = page.split('\n').filter((line) => line.includes('*option*'));
   const names = rows.flatMap((row) => [...(row.split('|')[1] ?? '').matchAll(/`(\w+)`/g)]);
   expect(names.length).toBeGreaterThan(10);

@@ -8,7 +8,7 @@ import {
 import type { CommandInput, Options } from './command.ts';
 import { formatQuantity, KINDS, type Quantity } from './quantity.ts';
 
-/** Help text for each adjustable limit, as in docs/limits.md. */
+/** Help text for each adjustable limit, as in docs/reference/limits.md. */
 const HELP = {
   databasePages: 'maximum size of each database; lower it to set a quota',
   databaseNameBytes: "maximum length of a new database's name",

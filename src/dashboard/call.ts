@@ -5,7 +5,7 @@ const TIMEOUT_MS = 12_000;
 
 /** An API call failed: the node returned an error or did not answer. */
 export class CallError extends Error {
-  /** An error code from docs/errors.md; undefined if the node did not answer. */
+  /** An error code from docs/reference/errors.md; undefined if the node did not answer. */
   readonly code: string | undefined;
 
   constructor(message: string, code?: string) {

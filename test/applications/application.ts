@@ -9,7 +9,7 @@ import { runCommand } from '../interop/processes.ts';
 const CHECKOUT = fileURLToPath(new URL('../..', import.meta.url));
 /** Installations take gigabytes, so they stay outside the checkout, and are kept for the next run. */
 const INSTALLED = process.env.QUORATE_APPLICATIONS ?? join(tmpdir(), 'quorate-applications');
-const MANUAL = readFileSync(join(CHECKOUT, 'docs/orms.md'), 'utf8');
+const MANUAL = readFileSync(join(CHECKOUT, 'docs/integrations/orms.md'), 'utf8');
 
 /** The command that starts Node for an application. */
 export const NODE = [
@@ -32,7 +32,7 @@ export interface Shared {
 }
 
 export interface Application {
-  /** The heading of its recipe in docs/orms.md, whose table has the version. */
+  /** The heading of its recipe in docs/integrations/orms.md, whose table has the version. */
   readonly name: string;
   readonly package: string;
   /** What else to install, with versions. */
@@ -62,7 +62,7 @@ export async function install(
   const version = new RegExp(`^\\| ${name} \\|.*\\| (\\S+) \\|$`, 'm').exec(MANUAL)?.[1];
   const recipe = new RegExp(`^## ${name}$.*?^\`\`\`js\\n(.*?)^\`\`\``, 'ms').exec(MANUAL)?.[1];
   if (version === undefined || (recipeFile !== undefined && recipe === undefined))
-    throw new Error(`docs/orms.md does not list ${name}`);
+    throw new Error(`docs/integrations/orms.md does not list ${name}`);
   const directory = join(INSTALLED, name.toLowerCase());
   const manifest = join(directory, 'node_modules', packageName, 'package.json');
   if (!existsSync(manifest) || JSON.parse(readFileSync(manifest, 'utf8')).version !== version) {

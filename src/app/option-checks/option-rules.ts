@@ -57,7 +57,7 @@ const COMMON = {
   snapshot: ['{ threshold, trailing }', isObject],
   dqliteReads: oneWord('linearizable', 'lease'),
   rows: oneWord('indexed', 'plain'),
-  limits: ['an object whose keys are limits listed in docs/limits.md', isObject],
+  limits: ['an object whose keys are limits listed in docs/reference/limits.md', isObject],
   signal: ['an AbortSignal', (value) => typeof Object(value).throwIfAborted === 'function'],
   log: A_FUNCTION,
 } satisfies Record<string, OptionRule>;

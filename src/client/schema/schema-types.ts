@@ -7,7 +7,7 @@ export interface DeclaredMigrations {
   readonly namespace: string;
 }
 
-/** Options for taking part in the migrations of a database (docs/migrations.md). */
+/** Options for taking part in the migrations of a database (docs/migrations/migrations.md). */
 export interface SchemaOptions {
   /** The application's migrations: one list, or several named lists (namespaces) that are independent. */
   readonly migrations: DeclaredMigrations | readonly DeclaredMigrations[];
@@ -21,7 +21,7 @@ export interface SchemaOptions {
   /**
    * Makes this database the template of all databases that match a pattern, such as `'customer-*'`. They get each
    * migration after the template, and this instance's requests to them are protected as if they had the option `schema`
-   * (docs/many-databases.md).
+   * (docs/build/many-databases.md).
    */
   readonly databases?: string | undefined;
   readonly onEvent?: ((event: SchemaEvent) => void) | undefined;

@@ -674,12 +674,12 @@ export interface Cluster {
 /** Defaults for all calls of a database. */
 export interface DatabaseOptions
   extends Pick<CallOptions, 'consistency' | 'integers' | 'rows' | 'timeoutMs' | 'readFrom'> {
-  /** The application's migrations, and how this instance takes part in applying them (docs/migrations.md). */
+  /** The application's migrations, and how this instance takes part in applying them (docs/migrations/migrations.md). */
   readonly schema?: SchemaOptions | undefined;
   /**
    * Lets concurrent write transactions of this process commit together, which is several times faster. A transaction
    * may then read rows whose commit is still under way, so rely on what it has read only once it has committed or
-   * rolled back without an error (docs/guarantees.md). Has no effect with `connect()` or most adapters. Default: false.
+   * rolled back without an error (docs/start/guarantees.md). Has no effect with `connect()` or most adapters. Default: false.
    */
   readonly pipelined?: boolean | undefined;
 }

@@ -1,4 +1,4 @@
-// The error codes as a type. scripts/errors.js keeps this file, the source and docs/errors.md in step.
+// The error codes as a type. scripts/errors.js keeps this file, the source and docs/reference/errors.md in step.
 
 /**
  * Type of `QuorateError.code`. Editors complete the known codes. Any other string is allowed too, because a node of a
@@ -7,7 +7,7 @@
 export type ErrorCode = KnownErrorCode | (string & {});
 
 /**
- * The error codes of this release, which docs/errors.md explains. These pairs are synonyms, so handle both codes:
+ * The error codes of this release, which docs/reference/errors.md explains. These pairs are synonyms, so handle both codes:
  * - MEMBER_NOT_FOUND and NODE_NOT_FOUND
  * - DUPLICATE_ID and ID_IN_USE
  * - PARAMETERS and BAD_PARAMETERS

@@ -24,7 +24,7 @@ const BRAND: unique symbol = Symbol.for('quorate.error');
 
 /**
  * The error class for every failure that Quorate reports. Check `code`, which is stable and documented in
- * docs/errors.md, rather than the message, which may change.
+ * docs/reference/errors.md, rather than the message, which may change.
  * @example
  * try {
  *   await db.execute('insert into user (email) values (?)', [email]);

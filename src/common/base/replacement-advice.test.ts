@@ -14,7 +14,11 @@ function textsBelow(directory: string, ending: RegExp): readonly string[] {
 
 test('no text tells anybody to destroy a data directory without saying in the same sentence when that is safe', () => {
   expect('stop it, empty its directory and start').toMatch(DESTROYS);
-  const files = ['README.md', ...textsBelow('src', /\.ts$/), ...textsBelow('docs', /^[^/]*\.md$/)];
+  const files = [
+    'README.md',
+    ...textsBelow('src', /\.ts$/),
+    ...textsBelow('docs', /^(?!spec).*\.md$/),
+  ];
   const found = files.flatMap((file) => {
     const text = readFileSync(file, 'utf8').replaceAll(/'\s*\+\s*['`]|`\s*\+\s*['`]/g, '');
     const sentences = text.split(/[.:;]\s|\n\n/).filter((sentence) => sentence.match(DESTROYS));

@@ -7,7 +7,7 @@ import { exposition } from './exposition.ts';
 import { nodeMetrics } from './families.ts';
 import type { NodeMeasurements } from './public.ts';
 
-/* The monitoring files of docs/monitoring.md use only metrics that exist. */
+/* The monitoring files of docs/operate/monitoring.md use only metrics that exist. */
 
 const file = (name: string): string =>
   readFileSync(new URL(`../../../docs/${name}`, import.meta.url), 'utf8');
@@ -72,5 +72,5 @@ test('every metric is explained where it is served', () => {
 
 test('the manual names metrics that exist', () => {
   const names = Object.keys(nodeMetrics(measured()));
-  for (const name of namesIn(file('monitoring.md'))) expect(names).toContain(name);
+  for (const name of namesIn(file('operate/monitoring.md'))) expect(names).toContain(name);
 });

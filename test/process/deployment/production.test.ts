@@ -10,11 +10,11 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { freePort } from '../../interop/processes.ts';
 import { Program, quorate } from '../program.ts';
 
-/* Follows docs/production.md with three processes. Only host names, ports and paths are replaced. */
+/* Follows docs/operate/production.md with three processes. Only host names, ports and paths are replaced. */
 
 const pathOf = (path: string) => fileURLToPath(new URL(`../../../${path}`, import.meta.url));
 const EXAMPLE = pathOf('examples/production');
-const PAGE = fs.readFileSync(pathOf('docs/production.md'), 'utf8');
+const PAGE = fs.readFileSync(pathOf('docs/operate/production.md'), 'utf8');
 const COMMANDS = PAGE.replaceAll('\\\n', '').split('\n');
 const CLUSTER = /^CLUSTER='(.*)'$/m.exec(PAGE)?.[1] ?? '';
 const UNIT = fs.readFileSync(join(EXAMPLE, 'notes.service'), 'utf8');
