@@ -26,7 +26,8 @@ export class ConnectedInstances {
   /** Reports that the connection has closed. If that fails, the instances count until their lease ends. */
   close(): void {
     const { services } = this.#context;
-    for (const [id, database] of services.isLeader() ? this.#databases : []) {
+    for (const [id, database] of this.#databases) {
+      if (!services.isLeader()) break;
       const work = { action: 'schema', json: JSON.stringify({ op: 'disconnected', id }) } as const;
       services.execute(
         requestWithoutLimits(database, work, 'extension', 'linearizable'),
