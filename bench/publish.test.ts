@@ -1,6 +1,13 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { callsTable, concurrentTable, PUBLICATIONS, publish, withBlock } from './publish.ts';
+import {
+  callsTable,
+  concurrentTable,
+  headline,
+  PUBLICATIONS,
+  publish,
+  withBlock,
+} from './publish.ts';
 import type { Collected } from './save.ts';
 import { CALL_ROWS, CONCURRENT_ROWS, PIPELINED } from './table/postgres-rows.ts';
 
@@ -39,6 +46,23 @@ test('concurrent transactions are shown with and without the option', () => {
   expect(concurrentTable(runOf([[135, 0, 821, 1_348]], [], CONCURRENT_ROWS))).toContain(
     '| 16 transactions on three instances | 821 | 135 (0.16×) | 1,350 (1.6×) |',
   );
+});
+
+test('the headline ends with the row in which Quorate is furthest behind', () => {
+  const rates = [
+    [200, 0, 1_000, 700],
+    [100, 0, 1_000, 1_500],
+    [150, 0, 1_000, 1_400],
+  ];
+  expect(
+    headline(runOf(rates, [], CONCURRENT_ROWS))
+      .trim()
+      .split('\n')
+      .slice(2),
+  ).toEqual([
+    '| 16 transactions at once, with `pipelined` | 1,000 | 700 (0.70×) |',
+    '| 64 transactions on three instances (our worst row) | 1,000 | 100 (0.10×) |',
+  ]);
 });
 
 test.each([...PUBLICATIONS])('a run of %s without PostgreSQL is not published', (_, part) => {

@@ -43,6 +43,7 @@ export const PUBLICATIONS: ReadonlyMap<string, Publication> = new Map<string, Pu
       documents: {
         'README.md': { headline },
         'docs/reference/performance.md': {
+          'hosts-rates': (run) => `${callsTable(run, HOSTS_CALL_ROWS)}\n\n${concurrentTable(run)}`,
           hosts: (run) => `${hostsTable(run)}\n\n${setup(run, 'hosts')}`,
         },
       },
@@ -166,8 +167,30 @@ export function concurrentTable(run: Collected): string {
   return markdown(['at once, per second', POSTGRES, 'Quorate', 'Quorate with `pipelined`'], lines);
 }
 
-function headline(run: Collected): string {
-  return `${callsTable(run, HOSTS_CALL_ROWS)}\n\n${concurrentTable(run)}`;
+/** The README's rows: the id, the contestant, and a title. The worst row of the run follows them. */
+const HEADLINE: readonly (readonly [string, string, string])[] = [
+  ['hosts-select', onFollower(QUORATE), 'SELECT by key, one after another'],
+  ['hosts-select-lease', onFollower(QUORATE), 'the same with `lease`'],
+  ['hosts-orm', onFollower(QUORATE), 'ORM transactions, one after another'],
+  ['hosts-insert-64', QUORATE, '64 single INSERTs at once'],
+  ['hosts-transfer-16', PIPELINED, '16 transactions at once, with `pipelined`'],
+];
+
+/** Returns the rates of a few typical rows, and of the row in which Quorate is furthest behind PostgreSQL. */
+export function headline({ outcomes }: Collected): string {
+  const line = (outcome: Outcome, name: string, title: string): string[] => [
+    title,
+    ...[POSTGRES, name].map((each) => compared(outcome, each, rounded)),
+  ];
+  const typical = HEADLINE.flatMap(([id, name, title]) =>
+    outcomes.filter(({ row }) => row.id === id).map((outcome) => line(outcome, name, title)),
+  );
+  const ratio = (outcome: Outcome): number => rateIn(outcome, QUORATE) / rateIn(outcome, POSTGRES);
+  const worst = outcomes.reduce((a, b) => (ratio(b) < ratio(a) ? b : a));
+  return markdown(
+    ['per second', POSTGRES, 'Quorate'],
+    [...typical, line(worst, QUORATE, `${worst.row.title} (our worst row)`)],
+  );
 }
 
 function seconds(ms: number): string {
@@ -198,7 +221,7 @@ function silentTable(run: Collected): string {
 }
 
 function measuredOn(part: string): string {
-  return `Measured on ${machineName()} ([full output](../bench/results/${part}/table.md))`;
+  return `Measured on ${machineName()} ([full output](../../bench/results/${part}/table.md))`;
 }
 
 /** Returns the median and the 99th percentile of a contestant's latencies. */

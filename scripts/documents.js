@@ -11,7 +11,7 @@ import { slug } from './slug.js';
 const root = join(dirname(fileURLToPath(import.meta.url)), '..');
 const SKIPPED = new Set(['node_modules', 'dist', 'build', 'coverage', '.git', '.tmp', 'api']);
 /** Pages that may name commits, which are the releases themselves. */
-const WITH_COMMITS = new Set(['docs/reference/compatibility.md']);
+const WITH_COMMITS = new Set(['docs/reference/earlier-builds.md']);
 /** Seven or eight hex digits with both a letter and a digit, as a word of their own. */
 const COMMIT = /(?<![\w-])(?=\d*[a-f])(?=[a-f]*\d)[\da-f]{7,8}(?![\w-])/;
 const errors = [];
@@ -55,7 +55,7 @@ for (const name of documents('.')) {
   if (path) errors.push(`${name}: names ${path[0].trim()}`);
   const commit = isManual(name) && !WITH_COMMITS.has(name) && text.match(COMMIT);
   if (commit)
-    errors.push(`${name}: move what it says of ${commit[0]} to docs/reference/compatibility.md`);
+    errors.push(`${name}: move what it says of ${commit[0]} to docs/reference/earlier-builds.md`);
 }
 
 const listed = SECTIONS.flatMap(({ pages }) => pages.map(({ path }) => path));
