@@ -16,6 +16,8 @@ export interface MemberHealth {
   /** Log entries that the leader has and this node lacks; undefined if unknown. */
   readonly lag: number | undefined;
   readonly databases: number | undefined;
+  /** The release of Quorate that the member runs, if it reports one. */
+  readonly version: string | undefined;
   readonly logBytes: number | undefined;
   readonly freeBytes: number | undefined;
   /** Total size of the member's databases, and how much of that is in memory. */

@@ -170,6 +170,7 @@ function reportedBy(answer: MemberReply) {
   return {
     answers: state !== undefined || answer.kind === 'c',
     databases: state?.databases.length,
+    version: state?.profile?.version,
     logBytes: state?.logBytes,
     freeBytes: state?.profile?.freeBytes,
     dataBytes: state?.profile?.dataBytes,

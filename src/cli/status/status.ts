@@ -35,6 +35,7 @@ const COLUMNS: Readonly<Record<string, (member: MemberHealth) => string>> = {
   data: ({ dataBytes }) => sizeCell(dataBytes),
   'in memory': shareText,
   encryption: ({ encryptionKeyId: id }) => (id === '' ? 'none' : id && `key ${id}`) ?? '',
+  version: ({ version }) => version ?? '',
 };
 /** `quorate status` lists the application's locks (`Database.lock`) for at most this many databases. */
 const DATABASES_MAX = 100;

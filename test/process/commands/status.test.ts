@@ -19,7 +19,7 @@ test('exits with 0 while all is well, and names a member that is gone', async ()
   const first = await startInProcess(join(root, '1'));
   // Nothing is stored yet, so nothing is missing in memory.
   const alone = async () => (await quorateInProcess(['status', '-s', first.address])).stdout;
-  await expect.poll(alone).toMatch(/ 0 B +100 %/);
+  await expect.poll(alone).toMatch(/ 0 B +100 % +none +\d+\.\d+\.\d+$/m);
   const second = await startProgram(join(root, '2'), ['--join', first.address]);
   const status = (...options: string[]) => quorate(['status', '-s', first.address, ...options]);
   const well = await eventually('two members that are well', async () => {
