@@ -1,7 +1,7 @@
 import { readFileSync, statSync } from 'node:fs';
 import process from 'node:process';
 import { type ConnectOptions, connect } from '../app/index.ts';
-import { messageOf, printable, settingsText } from '../common/base/index.ts';
+import { messageOf, printable, settingsText, shellCommand } from '../common/base/index.ts';
 import type { ClusterDatabase } from '../migrations/index.ts';
 import { addressList, type CommandInput, UsageError } from './command.ts';
 
@@ -104,7 +104,7 @@ export function warnIfKeyIsWorldReadable(
   const file = printable(key);
   const access = option === 'key' ? 'read and change all data in the cluster' : 'decrypt your data';
   console.error(
-    `quorate: every user on this host can read the key file ${file}, and can use it to ${access}. To restrict access, run: chmod o-r ${file}`,
+    `quorate: every user on this host can read the key file ${file}, and can use it to ${access}. To restrict access, run: ${shellCommand`chmod o-r ${file}`}`,
   );
 }
 

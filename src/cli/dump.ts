@@ -1,5 +1,5 @@
 import { type DumpResult, dumpDatabase, missingText } from '../app/index.ts';
-import { printableLines } from '../common/base/index.ts';
+import { printableLines, shellCommand } from '../common/base/index.ts';
 import { type Command, type CommandInput, UsageError } from './command.ts';
 import { KEY_FILE_OPTION, keyFileOf } from './connection-options.ts';
 import { copyPages, pagesText } from './page-progress.ts';
@@ -81,7 +81,7 @@ function remarks(
   else {
     lines.push(
       `integrity_check: ${problem}`,
-      `${file} has the same damage as the database in the data directory. To salvage the readable data, run: sqlite3 ${file} .recover`,
+      `${file} has the same damage as the database in the data directory. To salvage the readable data, run: ${shellCommand`sqlite3 ${file} .recover`}`,
     );
   }
   return lines;

@@ -9,7 +9,7 @@ import { wrapUsage } from './wrap.ts';
 /** Commands are imported on first use, so that a long-running `quorate start` does not keep the others in memory. */
 export const COMMANDS: ReadonlyMap<string, () => Promise<Command>> = new Map([
   ['start', async () => (await import('./start.ts')).startCommand],
-  ['shell', async () => (await import('./shell/shell.ts')).shellCommand],
+  ['shell', async () => (await import('./shell/shell.ts')).sqlShellCommand],
   ['status', async () => (await import('./status/status.ts')).statusCommand],
   ['activity', async () => (await import('./activity.ts')).activityCommand],
   ['cancel', async () => (await import('./activity.ts')).cancelCommand],

@@ -1,5 +1,5 @@
 import { missingText, planRecovery, type RecoveryPlan, recoverCluster } from '../app/index.ts';
-import { namesText, printableLines } from '../common/base/index.ts';
+import { namesText, printableLines, shellCommand } from '../common/base/index.ts';
 import { type Command, type CommandInput, UsageError } from './command.ts';
 import { KEY_FILE_OPTION, keyFileOf } from './connection-options.ts';
 import { copyPages } from './page-progress.ts';
@@ -91,7 +91,7 @@ function describe({ survivors, chosen, member, outside }: RecoveryPlan): string 
   for (const problem of chosen.problems) lines.push('', `Note: ${problem}`);
   if (!chosen.ok) {
     lines.push(
-      `Before you recover, check that the databases in this directory are intact: quorate dump ${chosen.directory} DATABASE FILE --until-damage`,
+      `Before you recover, check that the databases in this directory are intact: ${shellCommand`quorate dump ${chosen.directory} DATABASE FILE --until-damage`}`,
     );
   }
   return lines.join('\n');
@@ -105,12 +105,12 @@ function nextSteps({ chosen, member, outside }: RecoveryPlan): string {
   ];
   if (outside.length > 0) {
     lines.push(
-      `2. On the other hosts, rename the old data directories (mv data data.old), and start the nodes with --join ${member.address}.`,
+      `2. On the other hosts, rename the old data directories (mv data data.old), and start the nodes with ${shellCommand`--join ${member.address}`}.`,
       '   They copy all data from that node. Never start a node with an old data directory again.',
     );
   }
   lines.push(
-    `To see what ${chosen.directory} contains now, run: quorate inspect ${chosen.directory}`,
+    `To see what ${chosen.directory} contains now, run: ${shellCommand`quorate inspect ${chosen.directory}`}`,
   );
   return lines.join('\n');
 }

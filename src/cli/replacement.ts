@@ -1,7 +1,7 @@
 import process from 'node:process';
 import { type ClusterBackups, clusterBackups } from '../backups/index.ts';
 import type { Cluster } from '../client/index.ts';
-import { ignore, shellWord } from '../common/base/index.ts';
+import { ignore, shellCommand } from '../common/base/index.ts';
 import type { CommandInput } from './command.ts';
 import type { RestoreProgress } from './restore-progress.ts';
 
@@ -79,8 +79,7 @@ export async function confirmReplacement(
 }
 
 function commandLine(input: CommandInput, name: string, args: readonly string[]): string {
-  const words = ['quorate', name, ...optionsGiven(input, CONNECTION), ...args];
-  return words.map(shellWord).join(' ');
+  return shellCommand`quorate ${name} ${optionsGiven(input, CONNECTION)} ${args}`;
 }
 
 function optionsGiven(input: CommandInput, options: readonly string[]): string[] {

@@ -7,7 +7,7 @@ import {
   type RestoreTarget,
   restoreBackup,
 } from '../backups/index.ts';
-import { namesText, printable, sizeText } from '../common/base/index.ts';
+import { namesText, printable, shellCommand, sizeText } from '../common/base/index.ts';
 import { S3_OPTIONS, s3Of } from './backup-options.ts';
 import {
   type Command,
@@ -213,7 +213,7 @@ function describeNewCluster(
     ...(databases.length > LISTED_MAX
       ? [`${databases.length} databases: ${pagesText(pages)}`]
       : databases.map((each) => `${printable(each.name)}: ${pagesText(each.pages)}`)),
-    `now start the node with its usual options, including these: quorate start --dir ${dir} --address ${address}`,
+    `now start the node with its usual options, including these: ${shellCommand`quorate start --dir ${dir} --address ${address}`}`,
   ].join('\n');
 }
 

@@ -11,7 +11,7 @@ import {
   recordText,
   startWatchingNode,
 } from '../app/index.ts';
-import { LIMITS, printable } from '../common/base/index.ts';
+import { LIMITS, printable, shellCommand } from '../common/base/index.ts';
 import { BACKUP_OPTIONS, backupOf } from './backup-options.ts';
 import {
   addressList,
@@ -187,9 +187,13 @@ async function runStart(input: CommandInput): Promise<number> {
 /** Tells a user who gave no --dir where the data is and how to connect. Uses stderr, since scripts parse stdout. */
 function printUsageHints(node: QuorateNode, { dir, http }: NodeOptions): void {
   console.error(printable(`quorate: the data directory is ${resolve(dir)}`));
-  console.error(`quorate: to run SQL, use: npx quorate shell -s ${node.address} app`);
+  console.error(
+    `quorate: to run SQL, use: ${shellCommand`npx quorate shell -s ${node.address} app`}`,
+  );
   if (http !== undefined && http.dashboard !== 'off') {
-    console.error(`quorate: to open the dashboard, use: npx quorate dashboard ${http.address}`);
+    console.error(
+      `quorate: to open the dashboard, use: ${shellCommand`npx quorate dashboard ${http.address}`}`,
+    );
   }
 }
 

@@ -5,7 +5,7 @@ import {
   isNewNameAllowed,
   LIMITS,
   QuorateError,
-  shellWord,
+  shellCommand,
 } from '../common/base/index.ts';
 import { absolutePath, realPath } from '../common/platform/index.ts';
 
@@ -65,7 +65,7 @@ export class FileSelection {
 export function naming({ namedBy, relativePath }: SelectedFile, name: string): string {
   const entry = `${name}=${relativePath}`;
   return namedBy === 'file name'
-    ? `set QUORATE_FILES=${shellWord(`${entry},/**`)}`
+    ? `set ${shellCommand`QUORATE_FILES=${`${entry},/**`}`}`
     : `add ${entry} to QUORATE_FILES`;
 }
 

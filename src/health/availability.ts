@@ -1,4 +1,4 @@
-import type { NodeId, Role } from '../common/base/index.ts';
+import { type NodeId, type Role, shellCommand } from '../common/base/index.ts';
 import type { WorkProgress } from '../common/metrics/index.ts';
 import { memberFacts } from './member-facts.ts';
 import { canQuery } from './node-readiness.ts';
@@ -103,7 +103,7 @@ export function availabilityOf(
     const summary =
       'reads and writes work; there is only one voter, so no other node can take over if it fails';
     const [only, another] = members;
-    const remedy = `. To add replicas, start nodes with empty data directories: quorate start … --join ${only?.address}`;
+    const remedy = `. To add replicas, start nodes with empty data directories: ${shellCommand`quorate start … --join ${only?.address ?? 'ADDRESS'}`}`;
     return { ...works, summary: another === undefined ? summary + remedy : summary };
   }
   const healthy = `${storing} of ${voters.length} voters are healthy`;

@@ -1,4 +1,5 @@
 import type { NodeStatusReport } from '../client/index.ts';
+import { shellCommand } from '../common/base/index.ts';
 import type { MemberHealth } from './availability.ts';
 
 /** How far the members have converted their Raft logs to format 1. */
@@ -27,5 +28,5 @@ function obstacleOf(
   if (state === 'off') return `${address} runs without --raft-log-format 1`;
   if (state !== 'pending') return undefined;
   if (role !== 'spare') return `${address} is converting its log`;
-  return `${address} is a spare, and may need the leader's log to finish. If this lasts, run: quorate cluster assign ${address} stand-by`;
+  return `${address} is a spare, and may need the leader's log to finish. If this lasts, run: ${shellCommand`quorate cluster assign ${address} stand-by`}`;
 }

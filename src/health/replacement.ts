@@ -1,4 +1,5 @@
 import type { NodeStatusReport } from '../client/index.ts';
+import { shellCommand } from '../common/base/index.ts';
 
 /** A flag with at most one plain value. Operators paste the command into a shell, so anything else is left out. */
 const PLAIN_FLAG = /^--[a-z0-9-]+( [\w:]+)?$/;
@@ -26,8 +27,7 @@ export function replacementCommand(
     ? ['--peers', [address, ...others].toSorted().join()]
     : ['--join', others.join()];
   return [
-    `quorate start --dir NEW-DIRECTORY --address ${address}`,
-    ...(others.length === 0 ? [] : cluster),
+    shellCommand`quorate start --dir NEW-DIRECTORY --address ${address} ${others.length === 0 ? [] : cluster}`,
     ...flags.filter((flag) => flag !== '--peers'),
   ].join(' ');
 }

@@ -1,5 +1,5 @@
 import type { NodeStatusReport } from '../client/index.ts';
-import { conditionOf, conditionText, type Member } from '../common/base/index.ts';
+import { conditionOf, conditionText, type Member, shellCommand } from '../common/base/index.ts';
 import { memberFacts } from './member-facts.ts';
 import type { WantedRoles } from './pending-role.ts';
 import { replacementCommand } from './replacement.ts';
@@ -22,7 +22,7 @@ export interface HealthContext {
 
 /** Returns the advice for rejoining as a new member. The node's data stays in the old directory. */
 export function rejoinAdvice(others: readonly string[]): string {
-  return `rename its data directory, and start it with --join ${others.join(',')} or with its usual --peers`;
+  return `rename its data directory, and start it with ${shellCommand`--join ${others.join(',')}`} or with its usual --peers`;
 }
 
 /** Returns why a member is not storing the leader's log entries, and the remedy; undefined if nothing prevents it. */

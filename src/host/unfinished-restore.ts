@@ -1,4 +1,4 @@
-import { type Disk, QuorateError } from '../common/base/index.ts';
+import { type Disk, QuorateError, shellCommand } from '../common/base/index.ts';
 import { hasLog, removeLog } from '../core/offline/index.ts';
 import { type Identity, INFO, readIdentity, removeText, writeIdentity } from './identity.ts';
 
@@ -21,7 +21,7 @@ export async function restoreInto<T>(
   if ((await readIdentity(disk)) !== undefined || (!wasUnfinished && (await hasLog(disk)))) {
     throw new QuorateError(
       'ALREADY_BOOTSTRAPPED',
-      `${disk.path} already holds the data of a node (see quorate inspect ${disk.path}). Restore into a new directory, and keep this one until you have checked the result`,
+      `${disk.path} already holds the data of a node (see ${shellCommand`quorate inspect ${disk.path}`}). Restore into a new directory, and keep this one until you have checked the result`,
     );
   }
   try {

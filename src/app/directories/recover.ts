@@ -1,6 +1,6 @@
 import { readFile, stat } from 'node:fs/promises';
 import { resolve } from 'node:path';
-import { type Member, QuorateError, settingsText } from '../../common/base/index.ts';
+import { type Member, QuorateError, settingsText, shellCommand } from '../../common/base/index.ts';
 import { checkAborted, openDisk, openNetwork } from '../../common/platform/index.ts';
 import {
   missingText,
@@ -144,7 +144,7 @@ async function checkNoMemberListens(
   const listening = others.find((_, i) => reasons[i] === undefined)?.address;
   if (listening !== undefined) {
     throw refused(
-      `a process is listening at ${listening}, the address of another member, so the cluster may still be running: check with "quorate status -s ${listening}" first. To recover anyway, ` +
+      `a process is listening at ${listening}, the address of another member, so the cluster may still be running: check with "${shellCommand`quorate status -s ${listening}`}" first. To recover anyway, ` +
         'stop that node and pass its data directory too, unless it is a new node that is only waiting to join. If the process is not a node, add --offline',
     );
   }

@@ -1,5 +1,5 @@
 import { type Cluster, createClient } from '../../client/index.ts';
-import { QuorateError } from '../../common/base/index.ts';
+import { QuorateError, shellCommand } from '../../common/base/index.ts';
 import { systemClock } from '../../common/platform/index.ts';
 import type { DirectoryFacts, NodePlatform } from '../../core/node/index.ts';
 import { askNode } from '../../health/index.ts';
@@ -95,11 +95,11 @@ export function checkNotJoining(
   const howToKeep =
     member === undefined
       ? 'list all nodes, this one included, in --peers (peers) instead of --join'
-      : `stop the nodes of the other cluster, rename their data directories, and start them with --join ${address}`;
+      : `stop the nodes of the other cluster, rename their data directories, and start them with ${shellCommand`--join ${address}`}`;
   throw new QuorateError(
     'ALREADY_BOOTSTRAPPED',
     `${directory} holds a cluster of its own, whose only member is this node, and ${why}. Nothing was changed. To keep using the data in ${directory}: ${howToKeep}. ` +
-      `To join the other nodes instead: rename ${directory} (mv ${directory} ${directory}.old) and start this node again; do not delete the directory, because no other node has its data`,
+      `To join the other nodes instead: rename ${directory} (${shellCommand`mv ${directory} ${directory}.old`}) and start this node again; do not delete the directory, because no other node has its data`,
   );
 }
 

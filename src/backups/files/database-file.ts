@@ -5,7 +5,7 @@ import {
   messageOf,
   PAGE_SIZE_BYTES,
   QuorateError,
-  shellQuoted,
+  shellCommand,
 } from '../../common/base/index.ts';
 import { isPlaceholderContent, keyIdIn } from '../../common/platform/index.ts';
 import type { InitialDatabase } from '../../core/node/index.ts';
@@ -145,7 +145,7 @@ async function refuseJournals(path: string, realPath: string): Promise<void> {
   for (const journal of [`${realPath}-wal`, `${realPath}-journal`]) {
     const found = await stat(journal).catch(() => undefined);
     if (found === undefined || found.size === 0) continue;
-    const why = `part of its data is still in ${journal}: stop the applications that use the database, then run sqlite3 ${shellQuoted(path)} 'pragma journal_mode=delete'`;
+    const why = `part of its data is still in ${journal}: stop the applications that use the database, then run ${shellCommand`sqlite3 ${path} 'pragma journal_mode=delete'`}`;
     throw notUsable(path, why);
   }
 }
@@ -159,7 +159,7 @@ function prepare(path: string, pageOne: Uint8Array, sizeBytes: number): void {
   const view = new DataView(pageOne.buffer, pageOne.byteOffset, pageOne.length);
   const pageBytes = view.getUint16(16);
   if (pageBytes !== PAGE_SIZE_BYTES) {
-    const change = `sqlite3 ${shellQuoted(path)} "pragma page_size=${PAGE_SIZE_BYTES}; vacuum into 'copy.sqlite'"`;
+    const change = shellCommand`sqlite3 ${path} "pragma page_size=${PAGE_SIZE_BYTES}; vacuum into 'copy.sqlite'"`;
     const size = pageBytes === 1 ? 65_536 : pageBytes;
     throw notUsable(
       path,
@@ -168,8 +168,8 @@ function prepare(path: string, pageOne: Uint8Array, sizeBytes: number): void {
   }
   const encoding = headerTextEncoding(pageOne);
   if (encoding > UTF8) {
-    const file = shellQuoted(path);
-    const change = `(sqlite3 ${file} .dump; sqlite3 ${file} "${COPY_USER_PRAGMAS}") | sqlite3 copy.sqlite`;
+    const sqlite = shellCommand`sqlite3 ${path}`;
+    const change = `(${sqlite} .dump; ${sqlite} "${COPY_USER_PRAGMAS}") | sqlite3 copy.sqlite`;
     throw notUsable(
       path,
       `its text encoding is UTF-16, but Quorate needs UTF-8. Use a converted copy, which you can make with ${change}`,
@@ -204,12 +204,11 @@ function otherKind(path: string, head: Uint8Array, sizeBytes: number): string {
   if (isPlaceholderContent(Buffer.from(head)))
     return 'it is only the placeholder of a database whose data is in a cluster';
   const kind = fileKind(head);
-  const file = shellQuoted(path);
   if (typeof kind === 'object') {
-    return `it is compressed with ${kind.name}: unpack it first, with ${kind.command} ${file} > copy.sqlite`;
+    return `it is compressed with ${kind.name}: unpack it first, with ${shellCommand`${kind.command.split(' ')} ${path} > copy.sqlite`}`;
   }
   if (kind === 'text') {
-    return `it is a text file, not a SQLite database; if it is an SQL dump, convert it with sqlite3 copy.sqlite < ${file}`;
+    return `it is a text file, not a SQLite database; if it is an SQL dump, convert it with ${shellCommand`sqlite3 copy.sqlite < ${path}`}`;
   }
   return sizeBytes % ENCRYPTED_PAGE_BYTES === 0
     ? 'it is either not a SQLite database or an encrypted one; if it was encrypted with SQLCipher, make a decrypted copy with sqlcipher_export()'

@@ -1,4 +1,4 @@
-import { ignore, must, QuorateError } from '../../common/base/index.ts';
+import { ignore, must, QuorateError, shellCommand } from '../../common/base/index.ts';
 import {
   type ChosenBackup,
   chooseBackup,
@@ -37,7 +37,7 @@ export class DamagedFiles extends QuorateError {
     const [why] = lost.values();
     const others =
       manifest.databases.length > lost.size
-        ? `. To restore the other databases, leave out what is damaged: ${names.map((name) => `--except ${name}`).join(' ')}`
+        ? `. To restore the other databases, leave out what is damaged: ${names.map((name) => shellCommand`--except ${name}`).join(' ')}`
         : '';
     const before = previous === undefined ? '' : `. The previous backup is ${previous}`;
     super('BACKUP_DAMAGED', `${folder.name} ${why}${others}${before}`);
@@ -105,7 +105,7 @@ export async function findRestorePoint(
   if (at === undefined && source.isOne) {
     const end = backup.chain.at(-1);
     if (end === undefined || end.last <= manifest.index) return alone;
-    const note = `the archived log of this backup, which reaches ${isoOf(end.time)}, was not applied. To include it, restore with --at ${isoOf(Math.max(end.time, manifest.time))} ${pathOf(name)}`;
+    const note = `the archived log of this backup, which reaches ${isoOf(end.time)}, was not applied. To include it, restore with ${shellCommand`--at ${isoOf(Math.max(end.time, manifest.time))} ${pathOf(name)}`}`;
     return { ...alone, notes: [...notes, note] };
   }
   const gap = await gapIn(backup);
@@ -143,7 +143,7 @@ async function gapOf(
   const until = next === undefined ? '' : `, and the next backup is from ${isoOf(next.time)}`;
   const more =
     known < end
-      ? `. Some later writes were archived without their times. To restore with those too, use --at ${isoOf(end)} ${path}`
+      ? `. Some later writes were archived without their times. To restore with those too, use ${shellCommand`--at ${isoOf(end)} ${path}`}`
       : '';
   return new QuorateError(
     'BACKUP_NOT_FOUND',

@@ -1,6 +1,6 @@
 import { withDatabaseNamed } from '../../client/index.ts';
 import type { Database } from '../../client/public.ts';
-import { namesText, QuorateError } from '../../common/base/index.ts';
+import { namesText, QuorateError, shellCommand } from '../../common/base/index.ts';
 import { classify, find, foldCase, sameName, wordsOf } from '../../common/sql/index.ts';
 import { type DatabaseFile, openDatabaseFile } from '../files/database-file.ts';
 import {
@@ -120,7 +120,7 @@ function staleIndexes(
       .filter(({ name }) => isRestored(name) !== isRestored(index.name))
       .map(({ name }) => {
         const missing = isRestored(name) ? index.name : name;
-        return `${index.name} indexes the table ${name}, and will not match its rows, because ${missing} is not restored. Restore both (--table ${missing}), or rebuild ${index.name} afterwards`;
+        return `${index.name} indexes the table ${name}, and will not match its rows, because ${missing} is not restored. Restore both (${shellCommand`--table ${missing}`}), or rebuild ${index.name} afterwards`;
       });
   });
 }

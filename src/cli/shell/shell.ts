@@ -1,6 +1,6 @@
 import process from 'node:process';
 import { connect } from '../../app/index.ts';
-import { QuorateError } from '../../common/base/index.ts';
+import { QuorateError, shellCommand } from '../../common/base/index.ts';
 import { classify, type StatementKind } from '../../common/sql/index.ts';
 import { type Command, type CommandInput, UsageError } from '../command.ts';
 import { CONNECTION_OPTIONS, connectionOrLocal, DEFAULT_ADDRESS } from '../connection-options.ts';
@@ -40,7 +40,7 @@ function looksLikeSql(name: string): boolean {
   return /\S\s/.test(name) && USUAL_STATEMENTS.has(classify(name).kind);
 }
 
-export const shellCommand: Command = {
+export const sqlShellCommand: Command = {
   name: 'shell',
   summary: 'run SQL on a cluster, interactively or from a script',
   usage: 'quorate shell [-s HOST:PORT,… DATABASE [SQL]]',
@@ -82,7 +82,7 @@ async function runShell(input: CommandInput): Promise<number> {
   if (isUnnamed) throw new UsageError('specify the database to connect to');
   if (rest.length === 0 && looksLikeSql(name)) {
     throw new UsageError(
-      `specify the database before the SQL, for example: quorate shell app "${name}"`,
+      `specify the database before the SQL, for example: ${shellCommand`quorate shell app ${name}`}`,
     );
   }
   const timeout = input.quantity('timeout') ?? 30_000;

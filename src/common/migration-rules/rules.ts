@@ -1,3 +1,4 @@
+import { shellCommand } from '../base/index.ts';
 import { inLine, type ManifestEntry, type Program } from './manifest.ts';
 import type { AppliedMigration, SchemaState } from './schema-state.ts';
 
@@ -136,7 +137,7 @@ function edited(name: string, applied: AppliedMigration | undefined): Incompatib
     `${name} was changed after it was applied${applied === undefined ? '' : ` ${origin(applied)}`}. ` +
     'Restore the original migration, and put the change into a new one. ' +
     'In development, you can instead apply it again (quorate migrate redo). ' +
-    `If the edited migration has the same effect and all builds contain it, accept it with quorate migrate rerecord ${name} -m PATH`;
+    `If the edited migration has the same effect and all builds contain it, accept it with ${shellCommand`quorate migrate rerecord ${name} -m PATH`}`;
   return { code: 'SCHEMA_DIVERGED', message };
 }
 

@@ -1,8 +1,9 @@
+import { shellCommand } from '../base/index.ts';
 import type { Trial } from './situation.ts';
 
 /** Returns the message for a dry run that has neither passed nor failed. */
 export function unfinishedTrial(name: string, cause: string): string {
-  return `the dry run could not finish, so the migration may fail (${cause}). To go ahead anyway, run quorate migrate skip-dry-run ${name}`;
+  return `the dry run could not finish, so the migration may fail (${cause}). To go ahead anyway, run ${shellCommand`quorate migrate skip-dry-run ${name}`}`;
 }
 
 /** Describes the downtime expected while a migration runs. Rounded coarsely, since the estimate varies each time. */

@@ -1,4 +1,4 @@
-import { LIMITS } from '../base/index.ts';
+import { LIMITS, shellCommand } from '../base/index.ts';
 import { type ManifestEntry, WHOLE_CLUSTER } from './manifest.ts';
 import { breaksOlderCode, knowsMigration, neededNext } from './rules.ts';
 import type { Participant } from './schema-state.ts';
@@ -420,7 +420,7 @@ export function waitText({ migration, participants, why, commands }: Wait): stri
   const who = participants.map(({ id, address = id, release, knows }) => {
     return `${address} (${release === '' ? `knows migrations up to version ${knows}` : `release ${release}`})`;
   });
-  const lines = commands.map((words) => `quorate migrate ${words.join(' ')}`);
+  const lines = commands.map((words) => shellCommand`quorate migrate ${words}`);
   const names = who.length === 0 ? '' : ` for ${who.join(', ')}`;
   return `${migration} is waiting${names}: ${why}${lines.length === 0 ? '' : `. Suggested command: ${lines.join(', ')}`}`;
 }

@@ -1,6 +1,6 @@
 /* The reasons why a file cannot be opened, each with its remedy. */
 import { fileURLToPath } from 'node:url';
-import { type QuorateError, shellWord } from '../../common/base/index.ts';
+import { type QuorateError, shellCommand } from '../../common/base/index.ts';
 import { cannotOpen } from '../../common/platform/index.ts';
 import { requireInstalled } from '../../host/index.ts';
 import { naming } from '../file-selection.ts';
@@ -60,9 +60,11 @@ function importCommand({ path, settings }: ReplicatedFile, name: string): string
     `--only=${name}`,
     path,
   ];
-  const command = [inPackage('../../bin/quorate.js'), ...restore].map(shellWord).join(' ');
-  if (node === undefined) return `node ${command}`;
+  const command = [inPackage('../../bin/quorate.js'), ...restore];
+  if (node === undefined) return shellCommand`node ${command}`;
   // An embedded node ends with the program that was refused, so the command has to run that node itself.
-  const environment = Object.entries(variables).map(([key, value]) => `${key}=${shellWord(value)}`);
-  return `${environment.join(' ')} node --require ${shellWord(inPackage('quorate-register.cjs'))} ${command}`;
+  const environment = Object.entries(variables).map(
+    ([key, value]) => shellCommand`${key}=${value}`,
+  );
+  return `${environment.join(' ')} ${shellCommand`node --require ${inPackage('quorate-register.cjs')} ${command}`}`;
 }

@@ -1,5 +1,5 @@
 import type { ParticipantStatus } from '../../client/public.ts';
-import { shellWord } from '../../common/base/index.ts';
+import { shellCommand } from '../../common/base/index.ts';
 
 /** Connection options to add to the `quorate migrate` commands that messages suggest, so that they run as shown. */
 export interface CommandTarget {
@@ -15,28 +15,33 @@ export interface CommandTarget {
 export function migrateLine(
   words: readonly string[],
   namespace: string,
+  target: CommandTarget,
+): string {
+  return completed(shellCommand`quorate migrate ${words}`, namespace, target);
+}
+
+function completed(
+  command: string,
+  namespace: string,
   { servers, database, tls, source = 'PATH' }: CommandTarget,
 ): string {
-  const needsSource = words[0] === 'rerecord' && !words[1]?.includes('=');
-  const line = ['quorate', 'migrate', ...words];
-  if (needsSource) line.push('-m', source);
-  line.push('-s', servers, '-d', database, ...tls);
-  if (namespace !== 'app') line.push('-n', namespace);
-  return line.map(shellWord).join(' ');
+  const needsSource = command.startsWith('quorate migrate rerecord') && !command.includes('=');
+  const options = needsSource ? ['-m', source] : [];
+  options.push('-s', servers, '-d', database, ...tls);
+  if (namespace !== 'app') options.push('-n', namespace);
+  return `${command} ${shellCommand`${options}`}`;
 }
 
 /**
  * Matches a `quorate migrate …` command suggested in a server message, so that connection options can be added. The
- * match includes the placeholder `-m PATH`, which `migrateLine` fills in.
+ * match includes the placeholder `-m PATH`, which `completed` fills in. The argument may be quoted.
  */
 const COMMAND =
-  /quorate migrate ((?:exclude|include|repair|rerecord|override|skip-dry-run|finalize|release) \S+?|[a-z-]+)(?: -m PATH)?(?=[,;:)\s]|\.\s|\.?$)/g;
+  /(quorate migrate (?:(?:exclude|include|repair|rerecord|override|skip-dry-run|finalize|release) (?:(?:'[^']*'|\\')+|\S+?)|[a-z-]+))(?: -m PATH)?(?=[,;:)\s]|\.\s|\.?$)/g;
 
 /** Adds the connection options to each command in a message from the server. */
 export function withTargetOptions(text: string, namespace: string, target: CommandTarget): string {
-  return text.replaceAll(COMMAND, (_, words: string) =>
-    migrateLine(words.split(' '), namespace, target),
-  );
+  return text.replaceAll(COMMAND, (_, command: string) => completed(command, namespace, target));
 }
 
 /** Names a running instance: by its address if that is known, otherwise by its kind and id. */

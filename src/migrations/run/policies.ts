@@ -1,5 +1,5 @@
 import type { SchemaEvent, SchemaPolicy } from '../../client/index.ts';
-import { QuorateError } from '../../common/base/index.ts';
+import { QuorateError, shellCommand } from '../../common/base/index.ts';
 import { type ControlAction, permissionKey } from '../../common/migration-rules/index.ts';
 import type { Migrations } from '../define.ts';
 import { readOverview } from '../inspect/status.ts';
@@ -69,7 +69,7 @@ export class Policies {
       [namespace, permissionKey('finalized', name), name],
     );
     if (finalized !== undefined) return;
-    const why = `${name} is delayed by its soakMs until ${new Date(until).toISOString()}: to apply it now, run quorate migrate release ${name}`;
+    const why = `${name} is delayed by its soakMs until ${new Date(until).toISOString()}: to apply it now, run ${shellCommand`quorate migrate release ${name}`}`;
     throw new QuorateError('MIGRATION_HELD', why);
   }
 

@@ -76,6 +76,7 @@ test.each([
     'bring it: quorate migrate rerecord 1.2_x=0af',
     'bring it: quorate migrate rerecord 1.2_x=0af AT',
   ],
+  ["(quorate migrate repair '2 Ada'\\''s, b')", "(quorate migrate repair '2 Ada'\\''s, b' AT)"],
   ['(quorate migrate wait)', '(quorate migrate wait AT)'],
 ])("commands in the server's messages get the user's connection options: %s", (text, expected) => {
   expect(withTargetOptions(text, 'app', TARGET)).toBe(

@@ -5,7 +5,7 @@ import {
   encodingFromBom,
   guessEncoding,
   QuorateError,
-  shellQuoted,
+  shellCommand,
 } from '../../../common/base/index.ts';
 import { UsageError } from '../../command.ts';
 
@@ -95,7 +95,7 @@ function notUtf8(bytes: Uint8Array, name: string, first: number, column: number)
 function refuseOtherFiles(head: Uint8Array, name: string): void {
   const kind = fileKind(head);
   if (typeof kind === 'object') {
-    const command = `${kind.command} ${shellQuoted(name)} | quorate shell …`;
+    const command = shellCommand`${kind.command.split(' ')} ${name} | quorate shell …`;
     const message = `${name} is compressed with ${kind.name}. To load it, run: ${command}`;
     throw new QuorateError('TEXT_UNREADABLE', message);
   }

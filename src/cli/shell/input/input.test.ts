@@ -54,7 +54,7 @@ test.each<[string, Uint8Array, RegExp]>([
   [
     'gzip',
     gzipSync('select 1;'),
-    /^a\.sql is compressed with gzip\. To load it, run: gunzip -c 'a\.sql' \| quorate shell/,
+    /^a\.sql is compressed with gzip\. To load it, run: gunzip -c a\.sql \| quorate shell/,
   ],
   [
     'a database',

@@ -1,4 +1,4 @@
-import { QuorateError } from '../../../common/base/index.ts';
+import { QuorateError, shellCommand } from '../../../common/base/index.ts';
 import {
   classify,
   type FoundStatement,
@@ -129,7 +129,7 @@ export class ScriptLoader {
       await this.#runner(statement);
       if (applied !== undefined) {
         console.error(
-          `The migration history in the dump was not loaded. Before your application applies migrations to this database, run: quorate migrate baseline --at ${applied}`,
+          `The migration history in the dump was not loaded. Before your application applies migrations to this database, run: ${shellCommand`quorate migrate baseline --at ${applied}`}`,
         );
       }
     } catch (failure) {

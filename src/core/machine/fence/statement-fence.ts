@@ -1,4 +1,4 @@
-import { assert, QuorateError } from '../../../common/base/index.ts';
+import { assert, QuorateError, shellCommand } from '../../../common/base/index.ts';
 import { RecentStatements } from '../../../common/migration-rules/index.ts';
 import { copiedQuery, statementShape } from '../../../common/sql/index.ts';
 import { Connection, type StatementGuard } from '../../engine/index.ts';
@@ -89,6 +89,6 @@ class StatementFence implements StatementGuard {
       .get(sql);
     if (blame === undefined) return '';
     const { migration, why } = blame;
-    return `this release does not know the migration ${migration}, after which ${why}: deploy a release that has the migration, or accept its effects with quorate migrate release ${migration}`;
+    return `this release does not know the migration ${migration}, after which ${why}: deploy a release that has the migration, or accept its effects with ${shellCommand`quorate migrate release ${migration}`}`;
   }
 }

@@ -1,4 +1,4 @@
-import { QuorateError, type Value } from '../../../common/base/index.ts';
+import { QuorateError, shellCommand, type Value } from '../../../common/base/index.ts';
 import {
   type BatchSpecification,
   type ManifestEntry,
@@ -160,7 +160,7 @@ function resume(
       : `its new SQL reads ${read.join(', ')}, which the backfill writes`;
   const message =
     `${name} was edited after the backfill had already changed rows of ${table}, and ${why}: fix those rows, ` +
-    `then restart the backfill from the first key: quorate migrate repair ${name}`;
+    `then restart the backfill from the first key: ${shellCommand`quorate migrate repair ${name}`}`;
   throw new QuorateError('MIGRATION_STUCK', message);
 }
 

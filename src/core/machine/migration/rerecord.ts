@@ -1,4 +1,4 @@
-import { QuorateError } from '../../../common/base/index.ts';
+import { QuorateError, shellCommand } from '../../../common/base/index.ts';
 import {
   chainOf,
   counts,
@@ -39,7 +39,7 @@ export function rerecord(store: SchemaStore, value: string, presence: Presence):
   );
   if (running.length > 0) {
     const names = running.map(({ id, release }) => (release === '' ? id : `${id} (${release})`));
-    const commands = running.map(({ id }) => `quorate migrate exclude ${id}`);
+    const commands = running.map(({ id }) => shellCommand`quorate migrate exclude ${id}`);
     const why =
       `${running.length} running instances have the original version of ${name} and would be locked out immediately: ` +
       `${names.join(', ')}. To keep them running, restore the original migration in the new build. ` +

@@ -1,4 +1,4 @@
-import { type NodeId, sameAddress } from '../../../common/base/index.ts';
+import { type NodeId, sameAddress, shellCommand } from '../../../common/base/index.ts';
 import type { BootstrapReport } from '../../../common/metrics/index.ts';
 
 /** What a node on the peer list has answered. */
@@ -68,7 +68,7 @@ export function nextStep(answers: ReadonlyMap<string, PeerAnswer>): BootstrapSte
     }
     if (!isSameList(bootstrap.peers, peers)) {
       return wait(
-        `${asked} does not have the same --peers list. Start all nodes with --peers ${peers.join()}`,
+        `${asked} does not have the same --peers list. Start all nodes with ${shellCommand`--peers ${peers.join()}`}`,
       );
     }
   }
