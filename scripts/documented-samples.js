@@ -161,7 +161,7 @@ const SURROUNDINGS = {
       await node.ready();`,
     after: 'db.close(); await node.close();',
   },
-  'migrations-from-other-tools-folders-with-modules': {
+  'import-migrations-folders-with-modules': {
     files: {
       'migrations/0001_user.mjs': `export const up = (db) =>
         db.schema.createTable('user').addColumn('id', 'integer', (it) => it.primaryKey()).execute();`,
@@ -172,21 +172,21 @@ const SURROUNDINGS = {
       await db.schema.ready();
       await db.query('SELECT id FROM user');`,
   },
-  'migrations-write-check-and-deploy-a-migration': {
+  'write-and-deploy': {
     files: { 'migrations/0001_user.sql': 'create table user (id integer primary key);' },
     after: "await db.query('SELECT id FROM user'); await node.close();",
   },
-  'migrations-reference-seed-data-and-test-databases': {
+  'development-seed-data-and-test-databases': {
     before: `${MIGRATIONS}import { startNode } from 'quorate';
       const node = await startNode({ temporary: true });
       const number = 1;`,
     after: "await db.query('SELECT id FROM orders');",
   },
-  'migrations-reference-squash-old-migrations': { before: MIGRATIONS },
-  'migrations-reference-migrations-in-code-2': {
+  squash: { before: MIGRATIONS },
+  'migrations-in-code-rebuild-a-table': {
     before: "import { rebuildTable } from 'quorate';",
   },
-  'migrations-reference-hooks-and-tasks': {
+  'migrations-in-code-hooks-and-tasks': {
     before: `import { defineMigrations, nodeTask, sqlMigration, startNode } from 'quorate';
       const node = await startNode({ temporary: true });
       const done: string[] = [];

@@ -111,7 +111,7 @@ export interface ClientContext extends Omit<ClientOptions, 'inProcess'> {
   readonly dispatcher: Pick<Dispatcher, 'run'>;
   readonly inProcess: InProcessReads | undefined;
   readonly transactions: InProcessTransactions | undefined;
-  /** For each database name, the schema version that the application's code was written for (docs/migrations/migrations.md). */
+  /** For each database name, the schema version that the application's code was written for (docs/migrations/write-and-deploy.md). */
   readonly declared: Map<string, DeclaredCode>;
   readonly templates: Set<Template>;
   /** Returns the client's handle for requests to the cluster as a whole. */

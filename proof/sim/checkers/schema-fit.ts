@@ -6,7 +6,7 @@ export type Applied = ReadonlyMap<number, { readonly name: string; readonly chec
 
 /**
  * Returns why code that knows these migrations may not use the database; undefined = it may. It follows the written
- * rules (docs/reference/migrations-reference.md), and does not call the functions under test.
+ * rules (docs/reference/migration-rules.md), and does not call the functions under test.
  */
 export function misfit(
   entries: readonly ManifestEntry[],

@@ -17,7 +17,7 @@ const opened = new WeakMap<AnyDatabase, Schema>();
 /**
  * Applies each missing migration of a drizzle-kit folder once, even if several instances of the application start
  * together. Resolves when this instance may use the database. Until the database is closed, this instance coordinates
- * migrations with the others (docs/migrations/migrations.md). Migrations that Drizzle itself has applied are skipped. Throws
+ * migrations with the others (docs/migrations/write-and-deploy.md). Migrations that Drizzle itself has applied are skipped. Throws
  * QuorateError.
  * @example await migrate(db, { migrationsFolder: 'drizzle' });
  */

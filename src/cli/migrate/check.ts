@@ -46,7 +46,7 @@ export const checkCommand: Command = {
       'With a database, also reports whether this build of the application could use the database, which migrations it would apply, and which running instances would block them.',
     'With --dry-run, one node applies the pending migrations to a private copy of its data, ' +
       'and reports what changes, what fails, and how long writers would be blocked.',
-    'The database is not modified. docs/reference/migrations-reference.md explains the findings.',
+    'The database is not modified. docs/migrations/check-migrations.md explains the findings.',
     'With a pattern, checks every matching database and groups those with the same result. The worst result determines the exit code.',
     'Exit codes: 0 if the build is ready to deploy, 3 if a migration would have to wait for an instance that is running, ' +
       '4 if the build would be refused, a migration would fail or a finding is an error.',

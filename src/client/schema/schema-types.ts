@@ -7,7 +7,7 @@ export interface DeclaredMigrations {
   readonly namespace: string;
 }
 
-/** Options for taking part in the migrations of a database (docs/migrations/migrations.md). */
+/** Options for taking part in the migrations of a database (docs/migrations/write-and-deploy.md). */
 export interface SchemaOptions {
   /** The application's migrations: one list, or several named lists (namespaces) that are independent. */
   readonly migrations: DeclaredMigrations | readonly DeclaredMigrations[];

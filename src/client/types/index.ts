@@ -674,7 +674,7 @@ export interface Cluster {
 /** Defaults for all calls of a database. */
 export interface DatabaseOptions
   extends Pick<CallOptions, 'consistency' | 'integers' | 'rows' | 'timeoutMs' | 'readFrom'> {
-  /** The application's migrations, and how this instance takes part in applying them (docs/migrations/migrations.md). */
+  /** The application's migrations, and how this instance takes part in applying them (docs/migrations/write-and-deploy.md). */
   readonly schema?: SchemaOptions | undefined;
   /**
    * Lets concurrent write transactions of this process commit together, which is several times faster. A transaction

@@ -2,7 +2,7 @@ import { sha256 } from '@noble/hashes/sha2.js';
 import { hexadecimal, QuorateError, utf8 } from '../base/index.ts';
 
 /**
- * How a migration affects running older code, which does not know the migration (docs/reference/migrations-reference.md):
+ * How a migration affects running older code, which does not know the migration (docs/reference/migration-rules.md):
  * - `expand`: older code keeps working;
  * - `data`: a backfill in batches, which older code does not notice;
  * - `contract`: removes what only older code needs, and may be applied later than its place in the list (see `after`);

@@ -23,7 +23,7 @@ export interface History {
 }
 
 /**
- * Returns why an instance may not use the database; undefined = it may (docs/reference/migrations-reference.md). Three conditions
+ * Returns why an instance may not use the database; undefined = it may (docs/reference/migration-rules.md). Three conditions
  * must hold: the instance's list of migrations matches the applied ones, the instance knows every applied migration
  * that breaks older code, and all migrations that the instance needs are applied (MI1).
  */

@@ -14,7 +14,7 @@ export const TABLES_FORMAT = 1;
 
 /**
  * The tables that track migrations, created when the first instance registers. Their columns never change
- * (docs/reference/migrations-reference.md). The `fence` table holds one random token, which changes whenever any of them does.
+ * (docs/reference/migration-rules.md). The `fence` table holds one random token, which changes whenever any of them does.
  */
 export const CREATE_TABLES: readonly string[] = [
   `create table __quorate_schema_fence (id integer primary key check (id = 1), token blob not null)`,

@@ -30,7 +30,7 @@ export function flywayFiles(directory: string, paths: readonly string[]): Migrat
       repeatable.push({ name: again, file, kindInName: kind, isRepeatable: true });
     } else if (name === undefined || digits === undefined) {
       const why = CALLBACK.test(base)
-        ? 'Flyway callbacks are not supported; turn this one into a hook (docs/reference/migrations-reference.md), ' +
+        ? 'Flyway callbacks are not supported; turn this one into a hook (docs/reference/migrations-in-code.md), ' +
           'and move the file out of the migrations directory'
         : "this is not a Flyway file name; name the file like 'V1__name.sql', or move it out of the migrations directory";
       throw folderError(`${directory}/${file}`, why);

@@ -1,4 +1,4 @@
-/** Kinds of problems in a migration; docs/reference/migrations-reference.md says what the letters mean. */
+/** Kinds of problems in a migration; docs/migrations/check-migrations.md says what the letters mean. */
 export type LintCode =
   | `D${1 | 2 | 3 | 4 | 5}`
   | `C${1 | 2 | 3}`

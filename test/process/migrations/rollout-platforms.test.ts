@@ -11,7 +11,7 @@ import { type Release, Service } from './rollout/service.ts';
 /*
  * Rolls out a harmless, a failing and a breaking release under load, and prints the requests that each has affected. A
  * platform with two probes goes on after `/readyz`, and routes by `/serving`. One with a single probe does both by
- * `/serving`, and the application has the policy that docs/migrations/migrations.md gives for it.
+ * `/serving`, and the application has the policy that docs/migrations/rollouts.md gives for it.
  */
 
 const PLATFORMS = [
