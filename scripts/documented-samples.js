@@ -2,6 +2,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { GENERATED_PART } from './reference/markdown.js';
 import { slug } from './slug.js';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
@@ -283,7 +284,9 @@ function codeOf(path) {
   const page = basename(path, '.md');
   let place = page;
   const found = [];
-  for (const [, level, heading, language, code] of read(path).matchAll(HEADING_OR_CODE)) {
+  // The generated reference has signatures and fragments from doc comments, which are not programs.
+  const text = read(path).replaceAll(GENERATED_PART, '');
+  for (const [, level, heading, language, code] of text.matchAll(HEADING_OR_CODE)) {
     if (level === undefined) found.push({ page, place, language, code });
     else place = level === '#' ? page : `${page}-${slug(heading)}`;
   }

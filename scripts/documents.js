@@ -1,5 +1,5 @@
-// Checks documents: links inside the repository lead to existing files and headings, the index lists every page, every
-// limit that users meet is documented, the manual names commits only where it compares releases, and no text names a
+// Checks documents: links inside the repository lead to existing files and headings, as do the pages that code and alert
+// rules name; the index lists every page; the manual names commits only where it compares releases; and no text names a
 // path of the machine on which it was written.
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join, posix } from 'node:path';
@@ -9,20 +9,27 @@ import { INDEX, SECTIONS } from '../site/.vitepress/pages.js';
 import { slug } from './slug.js';
 
 const root = join(dirname(fileURLToPath(import.meta.url)), '..');
-const SKIPPED = new Set(['node_modules', 'dist', 'build', 'coverage', '.git', '.tmp', 'api']);
+const SKIPPED = new Set(['node_modules', 'dist', 'build', 'coverage', '.git', '.tmp']);
 /** Pages that may name commits, which are the releases themselves. */
 const WITH_COMMITS = new Set(['docs/reference/earlier-builds.md']);
 /** Seven or eight hex digits with both a letter and a digit, as a word of their own. */
 const COMMIT = /(?<![\w-])(?=\d*[a-f])(?=[a-f]*\d)[\da-f]{7,8}(?![\w-])/;
+const DOCUMENT = /\.md$/;
+/** Folders whose messages, comments and configuration files name pages of the manual. */
+const NAMING_PAGES = ['bench', 'bin', 'docs', 'examples', 'proof', 'scripts', 'src', 'test'];
+const TEXT_FILE = /(?:\.(?:[cm]?[jt]sx?|json|ya?ml|md|sh|sql|service|env)|Dockerfile)$/;
+/** Matches a path from the root, or the annotation `see` of an alert rule, which begins inside docs. */
+const NAMED_PAGE = /(?:\bdocs\/(?<!:\/\/\S*)|\bsee: ')([\w/-]+\.md)(?:#([\w-]+))?/g;
+const anchorsByDocument = new Map();
 const errors = [];
 
-/** Returns the documents in a folder, relative to the root and with slashes on every system. */
-function documents(folder) {
+/** Returns the matching files in a folder, relative to the root and with slashes on every system. */
+function files(folder, pattern) {
   return readdirSync(join(root, folder), { withFileTypes: true }).flatMap((entry) => {
     const name = posix.join(folder, entry.name);
     if (entry.isDirectory())
-      return SKIPPED.has(entry.name) && !isManual(name) ? [] : documents(name);
-    return name.endsWith('.md') ? [name] : [];
+      return SKIPPED.has(entry.name) && !isManual(name) ? [] : files(name, pattern);
+    return pattern.test(name) ? [name] : [];
   });
 }
 
@@ -42,14 +49,20 @@ function anchors(name) {
   });
 }
 
-for (const name of documents('.')) {
+function checkTarget(name, target, anchor) {
+  if (!existsSync(join(root, target))) errors.push(`${name}: no ${target}`);
+  else if (anchor !== undefined && DOCUMENT.test(target)) {
+    if (!anchorsByDocument.has(target)) anchorsByDocument.set(target, anchors(target));
+    if (!anchorsByDocument.get(target).includes(anchor))
+      errors.push(`${name}: ${target} has no heading #${anchor}`);
+  }
+}
+
+for (const name of files('.', DOCUMENT)) {
   const text = readFileSync(join(root, name), 'utf8');
   for (const [, link, anchor] of text.matchAll(/\]\(([^)#\s]*)(?:#([^)]*))?\)/g)) {
     if (/^[a-z]+:/.test(link)) continue;
-    const target = link === '' ? name : join(dirname(name), link);
-    if (!existsSync(join(root, target))) errors.push(`${name}: no ${link}`);
-    else if (anchor !== undefined && target.endsWith('.md') && !anchors(target).includes(anchor))
-      errors.push(`${name}: ${link} has no heading #${anchor}`);
+    checkTarget(name, link === '' ? name : posix.join(posix.dirname(name), link), anchor);
   }
   const path = text.match(/(?:^|[\s`(])\/(?:work|root|home)\/\S*/);
   if (path) errors.push(`${name}: names ${path[0].trim()}`);
@@ -59,16 +72,14 @@ for (const name of documents('.')) {
 }
 
 const listed = SECTIONS.flatMap(({ pages }) => pages.map(({ path }) => path));
-for (const page of documents('docs').filter(isManual)) {
+for (const page of files('docs', DOCUMENT).filter(isManual)) {
   if (page !== INDEX && !listed.includes(page)) errors.push(`${page}: list it in ${INDEX}`);
 }
 
-const [limits] = readFileSync(join(root, 'src', 'common', 'base', 'limits.ts'), 'utf8').split(
-  '// Inside a node',
-);
-const table = readFileSync(join(root, 'docs/reference/limits.md'), 'utf8');
-for (const [, name] of limits.matchAll(/^ {2}(\w+):/gm)) {
-  if (!table.includes(`\`${name}\``)) errors.push(`docs/reference/limits.md: no ${name}`);
+for (const name of NAMING_PAGES.flatMap((folder) => files(folder, TEXT_FILE))) {
+  const text = readFileSync(join(root, name), 'utf8');
+  for (const [, page, anchor] of text.matchAll(NAMED_PAGE))
+    checkTarget(name, `docs/${page}`, anchor);
 }
 
 for (const error of errors) console.error(error);

@@ -1,5 +1,4 @@
-// Checks that docs/reference/errors.md and the type `KnownErrorCode` list every code that the sources report to users, and no
-// other, and that both mark the same codes as synonyms.
+// Checks that the type `KnownErrorCode` lists every code that the sources report to users, and no other.
 import { readdirSync, readFileSync } from 'node:fs';
 import { join, sep } from 'node:path';
 import process from 'node:process';
@@ -40,49 +39,21 @@ for (const file of sourceFiles('.')) {
   }
 }
 
-const document = readFileSync(join(root, 'docs/reference/errors.md'), 'utf8');
-const rows = document.split('\n').filter((line) => line.startsWith('| `'));
-const documented = rows.flatMap((line) =>
-  [...(line.split('|')[1] ?? '').matchAll(/`([A-Z][A-Z0-9_]{2,})`/g)].map(([, code]) => code),
-);
+const type = readFileSync(join(root, TYPE_FILE), 'utf8');
+const typed = [...type.matchAll(/^ {2}\| '(\w+)'/gm)].map(([, code]) => code);
 const errors = [];
 for (const [code, file] of given) {
-  // Names of SQLite's result codes are explained together.
-  if (!code.startsWith('SQLITE_') && !documented.includes(code))
-    errors.push(`${file}: ${code} is not in docs/reference/errors.md`);
+  if (!typed.includes(code)) errors.push(`${file}: add ${code} to ${TYPE_FILE}`);
 }
-for (const code of documented) {
+for (const [at, code] of typed.entries()) {
   // Codes of SQLite are made from the names in result-codes.ts.
   const isOfSqlite = code.startsWith('SQLITE_') && text.includes(`${code.slice(7)}: `);
   if (!isOfSqlite && !text.includes(`'${code}'`))
-    errors.push(`docs/reference/errors.md: no source gives ${code}`);
+    errors.push(`${TYPE_FILE}: no source gives ${code}`);
+  if (typed.indexOf(code) !== at) errors.push(`${TYPE_FILE}: ${code} is there twice`);
 }
-for (const code of documented.filter((each, at) => documented.indexOf(each) !== at))
-  errors.push(`docs/reference/errors.md: ${code} is there twice`);
-
-const type = readFileSync(join(root, TYPE_FILE), 'utf8');
-const typed = [...type.matchAll(/^ {2}\| '(\w+)'/gm)].map(([, code]) => code);
-// SQLite's primary codes are listed in the type only. The test beside the type compares them with result-codes.ts.
-const isOwn = (code) => !code.startsWith('SQLITE_');
-for (const code of new Set([...documented.filter(isOwn), ...given.keys()])) {
-  if (!typed.includes(code)) errors.push(`${TYPE_FILE}: add ${code} to KnownErrorCode`);
-}
-for (const code of typed.filter(isOwn)) {
-  if (!documented.includes(code))
-    errors.push(`${TYPE_FILE}: ${code} is not in docs/reference/errors.md`);
-}
-const synonyms = (source, pattern) =>
-  [...source.matchAll(pattern)].map(([, code, usual]) => `${code} = ${usual}`).join(', ');
-const inType = synonyms(type, /'(\w+)' \/\/ Synonym of (\w+)/g);
-const inDocument = synonyms(document, /^\| `(\w+)` \| Synonym of `(\w+)`/gm);
-if (inType !== inDocument)
-  errors.push(
-    `synonyms differ: ${TYPE_FILE} has ${inType}; docs/reference/errors.md has ${inDocument}`,
-  );
 if (given.size < 50) errors.push(`only ${given.size} codes found in src: the patterns are stale`);
 
 for (const error of errors) console.error(error);
-console.log(
-  errors.length === 0 ? `errors: ok, ${documented.length} codes` : `errors: ${errors.length}`,
-);
+console.log(errors.length === 0 ? `errors: ok, ${typed.length} codes` : `errors: ${errors.length}`);
 process.exit(errors.length === 0 ? 0 : 1);

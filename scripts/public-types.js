@@ -8,10 +8,6 @@ import { fileURLToPath } from 'node:url';
 import { unexportedTypes } from './exported-types.js';
 
 const RECORD = 'test/public-api.md';
-/** Types of the members of `Migrations` that only Quorate calls. Exporting them would make them permanent. */
-const INTERNAL = ['Program', 'PlacedTask', 'RecordedMigration', 'Variant'];
-/** Interfaces that are exported through a type alias, because a constant has the same name. The check cannot see that. */
-const ALIASED = ['DatabaseSync', 'StatementSync'];
 /**
  * Matches a comment with its line break if it has a line of its own, and a text, which may contain something like a
  * comment.
@@ -45,11 +41,9 @@ else if (found !== readFileSync(join(root, RECORD), 'utf8')) {
   process.exitCode = 1;
 }
 
-const manifest = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
-const entries = Object.values(manifest.exports).flatMap(
-  (entry) => entry.require?.types.replace('./dist/types/', '') ?? [],
-);
-for (const type of unexportedTypes(entries, withoutComments, [...INTERNAL, ...ALIASED])) {
-  console.error(`${type} occurs in a public signature, but no entry point exports it.`);
+for (const { file, name } of unexportedTypes()) {
+  console.error(
+    `${file.path}: ${name} occurs in a public signature, but no entry point exports it.`,
+  );
   process.exitCode = 1;
 }

@@ -1,4 +1,4 @@
-// The documentation site: the documents of the repository where they are, and the API reference that typedoc writes.
+// The documentation site: the documents of the repository where they are.
 import { cpSync, existsSync, statSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -55,7 +55,7 @@ const findVueForPages = {
 };
 
 function address(page) {
-  return `/${page.replace(/^site\//, '').replace(/(README)?\.md$/, '')}`;
+  return `/${page.replace(/(README)?\.md$/, '')}`;
 }
 
 export default defineConfig({
@@ -65,8 +65,6 @@ export default defineConfig({
   srcExclude: ['test/**', 'build/**', 'coverage/**', '.tmp/**'],
   rewrites: {
     'README.md': 'index.md',
-    'site/api/README.md': 'api/index.md',
-    'site/api/:page(.*)': 'api/:page',
     ':folder(.*)/README.md': ':folder/index.md',
   },
   outDir: 'dist',

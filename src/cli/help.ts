@@ -55,7 +55,8 @@ function helpGroup(groups: readonly OptionGroup[]): OptionGroup {
   return { heading: 'help', options: { ...HELP_OPTION, '--help-all': helpAll } };
 }
 
-function optionRows(options: Options): Row[] {
+/** Returns the options that the help lists, each with its explanation. */
+export function optionRows(options: Options): Row[] {
   return Object.entries(options)
     .filter(([, help]) => help !== '')
     .map(([option, help]) => [
@@ -65,7 +66,7 @@ function optionRows(options: Options): Row[] {
 }
 
 /** Explains the placeholders DURATION and SIZE, if an option has one. */
-function unitNotes(options: readonly (string | Quantity)[]): string[] {
+export function unitNotes(options: readonly (string | Quantity)[]): string[] {
   const used = options.flatMap((option) => (typeof option === 'string' ? [] : KINDS[option.kind]));
   return Object.values(KINDS)
     .filter((kind) => used.includes(kind))

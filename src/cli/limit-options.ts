@@ -75,12 +75,18 @@ function unitOf(name: string): LimitUnit | undefined {
 /** The flags of `quorate start` for the `limits` option, such as `--transaction-bytes` for `transactionBytes`. */
 export const LIMIT_OPTIONS: Options = Object.fromEntries(NAMES.map(declareLimit));
 
+/** Returns the default of a limit as it is written on the command line. */
+export function limitDefault(name: keyof Limits): string {
+  const unit = unitOf(name);
+  if (unit === undefined) return String(LIMITS[name]);
+  return formatQuantity(unit.kind, LIMITS[name] * unit.factor);
+}
+
 function declareLimit(name: AdjustableLimit): [option: string, help: string | Quantity] {
   const unit = unitOf(name);
-  if (unit === undefined)
-    return [`${limitFlag(name)} N`, `${HELP[name]}; default: ${LIMITS[name]}`];
+  const help = `${HELP[name]}; default: ${limitDefault(name)}`;
+  if (unit === undefined) return [`${limitFlag(name)} N`, help];
   const { kind, bareUnit, factor } = unit;
-  const help = `${HELP[name]}; default: ${formatQuantity(kind, LIMITS[name] * factor)}`;
   return [`${limitFlag(name)} ${KINDS[kind].placeholder}`, { kind, help, bareUnit, min: factor }];
 }
 

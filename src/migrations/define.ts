@@ -92,12 +92,15 @@ interface Variant {
 /** The migrations of one namespace, as one release of the application knows them. */
 export class Migrations {
   readonly namespace: string;
+  /** @internal */
   readonly program: Program;
   readonly #options: MigrationsOptions;
   readonly #variant: Variant;
   readonly #steps: ReadonlyMap<string, Step>;
+  /** @internal */
   readonly tasks: readonly PlacedTask[];
 
+  /** @internal */
   constructor(options: MigrationsOptions, variant: Variant = {}) {
     const { namespace = 'app', servesFrom } = options;
     const base = options.base && { ...options.base, ...variant.formerBase };
@@ -174,21 +177,29 @@ export class Migrations {
     return { ...endOf(this.#variant), release, ...(formerly.length > 0 && { formerly }) };
   }
 
-  /** The SQL that is rerun after schema changes (triggers, views), joined into one script; '' if there is none. */
+  /**
+   * The SQL that is rerun after schema changes (triggers, views), joined into one script; '' if there is none.
+   * @internal
+   */
   get repeatable(): string {
     return (this.#options.repeatable ?? []).join('\n;\n');
   }
 
+  /** @internal */
   get length(): number {
     return this.program.manifest.entries.length;
   }
 
+  /** @internal */
   step(name: string): Step | undefined {
     const { only } = this.#variant;
     return only === undefined || only.has(name) ? this.#steps.get(name) : undefined;
   }
 
-  /** Returns a copy of this list that may apply only the named migrations, but still reports all to the leader. */
+  /**
+   * Returns a copy of this list that may apply only the named migrations, but still reports all to the leader.
+   * @internal
+   */
   applyingOnly(names: ReadonlySet<string>): Migrations {
     return new Migrations(this.#options, { ...this.#variant, only: names });
   }
@@ -197,6 +208,7 @@ export class Migrations {
    * Returns this list with the kinds and checksums that the database has recorded in `history` (in order of
    * application). An applied migration therefore still matches after a later build has changed its kind, comments or
    * white space, and the old and the new build can serve side by side.
+   * @internal
    */
   asRecorded(history: readonly RecordedMigration[]): Migrations {
     return this.#withMovedFiles(history).#withFormerRenames(history).#withRecorded(history);
