@@ -124,3 +124,27 @@ test('keys come first, half a key is refused, and so is an agent across the netw
   vi.stubEnv('AWS_SECRET_ACCESS_KEY', 'secret');
   expect(sourceOf().kind).toBe('keys');
 });
+
+test("the token of a service account goes to the endpoint that Amazon's clients would choose", () => {
+  // Only settings are read here. Nothing is sent.
+  const hosts = () => {
+    const { bucketUrl, credentials } = s3Settings('s3://bucket', { region: 'eu-west-1' });
+    return [bucketUrl.host, 'url' in credentials && credentials.url.host];
+  };
+  const ofAmazon = ['s3.eu-west-1.amazonaws.com', 'sts.eu-west-1.amazonaws.com'];
+  vi.stubEnv('AWS_WEB_IDENTITY_TOKEN_FILE', tokenFile);
+  vi.stubEnv('AWS_ROLE_ARN', 'role');
+  expect(hosts()).toEqual(ofAmazon);
+  vi.stubEnv('AWS_ENDPOINT_URL', 'https://all.invalid');
+  expect(hosts()).toEqual(['all.invalid', 'all.invalid']);
+  vi.stubEnv('AWS_ENDPOINT_URL_S3', 'https://s3.invalid');
+  expect(hosts()).toEqual(['s3.invalid', 'all.invalid']);
+  for (const unusable of ['http://all.invalid', 'https://{bucket}.all.invalid']) {
+    vi.stubEnv('AWS_ENDPOINT_URL', unusable);
+    expect(hosts).toThrow('AWS_ENDPOINT_URL_STS');
+  }
+  vi.stubEnv('AWS_ENDPOINT_URL_STS', 'https://sts.invalid');
+  expect(hosts()).toEqual(['s3.invalid', 'sts.invalid']);
+  vi.stubEnv('AWS_IGNORE_CONFIGURED_ENDPOINT_URLS', 'true');
+  expect(hosts()).toEqual(ofAmazon);
+});

@@ -67,11 +67,7 @@ export function s3Settings(url: string, options: S3Options = {}): S3Settings {
   }
   const region =
     options.region ?? given(env.AWS_REGION) ?? given(env.AWS_DEFAULT_REGION) ?? 'us-east-1';
-  const endpoint =
-    options.endpoint ??
-    given(env.AWS_ENDPOINT_URL_S3) ??
-    given(env.AWS_ENDPOINT_URL) ??
-    `https://s3.${region}.${domainOf(region)}`;
+  const endpoint = options.endpoint ?? endpointOf('s3', region);
   return {
     bucketUrl: bucketUrlOf(endpoint, bucket),
     bucket,
@@ -79,6 +75,15 @@ export function s3Settings(url: string, options: S3Options = {}): S3Settings {
     region,
     credentials: credentialsOf(url, region, options),
   };
+}
+
+/** Follows https://docs.aws.amazon.com/sdkref/latest/guide/feature-ss-endpoints.html, but reads no files. */
+function endpointOf(service: 's3' | 'sts', region: string): string {
+  const { env } = process;
+  const ofAmazon = `https://${service}.${region}.${domainOf(region)}`;
+  if (/^true$/i.test(env.AWS_IGNORE_CONFIGURED_ENDPOINT_URLS ?? '')) return ofAmazon;
+  const ofService = given(env[`AWS_ENDPOINT_URL_${service.toUpperCase()}`]);
+  return ofService ?? given(env.AWS_ENDPOINT_URL) ?? ofAmazon;
 }
 
 function bucketUrlOf(endpoint: string, bucket: string): URL {
@@ -118,8 +123,11 @@ function webIdentity(region: string): CredentialSource | undefined {
   const { env } = process;
   const [tokenFile, role] = [env.AWS_WEB_IDENTITY_TOKEN_FILE, env.AWS_ROLE_ARN].map(given);
   if (tokenFile === undefined || role === undefined) return undefined;
-  const endpoint = given(env.AWS_ENDPOINT_URL_STS) ?? `https://sts.${region}.${domainOf(region)}`;
-  const url = serviceUrl(endpoint, 'AWS_ENDPOINT_URL_STS');
+  const endpoint = endpointOf('sts', region);
+  const setting = 'the endpoint of STS (AWS_ENDPOINT_URL_STS, or else AWS_ENDPOINT_URL)';
+  if (endpoint.includes(BUCKET_IN_HOST))
+    throw wrong(`${setting} must not contain ${BUCKET_IN_HOST}`);
+  const url = serviceUrl(endpoint, setting);
   const session = given(env.AWS_ROLE_SESSION_NAME) ?? 'quorate';
   return { kind: 'web-identity', url, role, session, tokenFile };
 }
