@@ -110,9 +110,12 @@ test.each(PER_FILE)('a leader whose clock is behind adds no later writes (%i)', 
 test.each(PER_FILE)('only writes of format 1 go by the time of archiving (%i)', async (n) => {
   const late = [30, 40, undefined, 60, 70].map((time): Write => [time, 100, 20]);
   const stopAt = archive([[undefined, 10], [undefined, 20], ...late], n);
-  for (const [i, at] of [15, 25, 35].entries()) expect(await stopAt(at)).toEqual([i + 1]);
+  const imprecise = expect.stringMatching(/log format 1.* last 3 s/);
+  expect(await stopAt(15)).toEqual([1, imprecise]);
+  expect(await stopAt(25)).toEqual([2, imprecise]);
+  expect(await stopAt(35)).toEqual([3]);
   await expect(stopAt(50)).rejects.toThrow(/not recorded.*--at \S+00:40.000Z/);
-  expect(await stopAt(40)).toEqual([4]);
+  expect(await stopAt(40)).toEqual([4, imprecise]);
   expect(await stopAt(65)).toEqual([6]);
 });
 

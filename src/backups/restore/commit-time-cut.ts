@@ -26,6 +26,8 @@ export interface CommitTimeCut {
   readonly limit: number;
   /** False if writes without a commit time may lie between the two. */
   readonly isExact: boolean;
+  /** True if such writes were found there. */
+  readonly hasUndated: boolean;
   readonly note?: string | undefined;
 }
 
@@ -47,6 +49,7 @@ export async function cutByCommitTime(
   const named = indexNamedBy(backup, at);
   let included: LogPoint = { last: manifest.index, time: manifest.time };
   let isExact = false;
+  let lastUndated = 0;
   /** The first write that has the newest commit time. */
   let newest: Write | undefined;
   /** The first write with that same commit time that was archived after a clock was set back. */
@@ -58,6 +61,7 @@ export async function cutByCommitTime(
     const { index, commitMs, run } = write;
     if (commitMs === undefined) {
       isExact = false;
+      lastUndated = index;
       if (earliestTime(run) > at + CLOCK_SKEW_MS) break;
     } else if (commitMs <= at || index <= named) {
       if (commitMs !== newest?.commitMs) newest = write;
@@ -76,7 +80,7 @@ export async function cutByCommitTime(
   }
   if (repeated !== undefined && included.last > named)
     throw setBack(at, repeated - 1, included.last);
-  return { included, limit, isExact, note };
+  return { included, limit, isExact, hasUndated: lastUndated > included.last, note };
 }
 
 /** No clock calls the writes after `before` later than the target, but it is unknown how far the clock had come. */

@@ -2,11 +2,11 @@ import { must, QuorateError } from '../../common/base/index.ts';
 import type { RestoreTarget } from '../storage/catalogue.ts';
 import { cutByCommitTime } from './commit-time-cut.ts';
 import { type LoggedBackup, type LogPoint, runsAfter, timeOfEntry } from './read-log.ts';
-import { undatedLogPoint } from './undated-log-point.ts';
+import { UNDATED_NOTE, undatedLogPoint } from './undated-log-point.ts';
 
 /** Where a restore stops, and what the user should know about that choice. */
 export interface LogStop extends LogPoint {
-  readonly note?: string | undefined;
+  readonly notes?: readonly string[];
 }
 
 /**
@@ -25,9 +25,13 @@ export async function logPointAt(
   const end = chain.at(-1);
   if (end === undefined || end.last < manifest.index) return undefined;
   if (at === undefined) return end;
-  const { included, limit, isExact, note } = await cutByCommitTime(backup, at, isWanted);
+  const { included, limit, isExact, hasUndated, note } = await cutByCommitTime(
+    backup,
+    at,
+    isWanted,
+  );
   const stop = isExact ? included : await undatedLogPoint(backup, at, isWanted, included, limit);
-  return { ...stop, note };
+  return { ...stop, notes: [note ?? [], hasUndated ? UNDATED_NOTE : []].flat() };
 }
 
 async function pointOfEntry(backup: LoggedBackup, index: number): Promise<LogPoint> {

@@ -73,8 +73,7 @@ export async function findRestorePoint(
   const gapIn = (logged: LoggedBackup): Promise<QuorateError | undefined> =>
     gapOf(logged, chosen, at, { path: pathOf(logged.folder.name), isNamed: source.isOne });
   const { folder, manifest } = backup;
-  const notesWith = ({ note }: LogStop): string[] =>
-    note === undefined ? notes : [...notes, note];
+  const notesWith = (stop: LogStop): string[] => [...notes, ...(stop.notes ?? [])];
 
   /**
    * Tries to reach the requested time by replaying the Raft log on the previous backup instead of the chosen one. This

@@ -14,6 +14,8 @@ import {
 // Only for log format 1, whose entries have no commit time: archives of releases up to 86e31e1d, and clusters that are
 // on that format. Such entries are dated by the member that archived them.
 
+export const UNDATED_NOTE: string = `this part of the archived log is in log format 1, which has no commit times. The restored state is consistent, but it may lack the writes of the last ${LATE_RUN_MS / 1_000} s before the requested time, by the clock of the member that archived them`;
+
 /**
  * Returns where a restore to the time `at` stops, between `included` and the index `limit`. Throws BACKUP_DAMAGED, and
  * BACKUP_NOT_FOUND if it is unknown which writes to the databases that `isWanted` selects were made before `at`.

@@ -53,7 +53,9 @@ async function restoredAt(place: string, at: number, names: readonly string[]): 
     new Date(at).toISOString(),
     place,
   ]);
-  expect(restored).toMatchObject({ code: 0, stderr: '' });
+  // A new leader writes format 1 if a member died before it had identified itself.
+  const stderr = expect.stringMatching(/^(quorate: .* is in log format 1, .*\n)?$/);
+  expect(restored).toMatchObject({ code: 0, stderr });
   const picture: Picture = {};
   for (const name of names) {
     const path = file(`restored-${at}-${name}.sqlite`);
