@@ -41,7 +41,7 @@ import type {
   StartOptions,
   TemporaryNodeOptions,
 } from './options.ts';
-import type { StartBackups } from './scheduled-backups.ts';
+import type { PreparedBackups, StartBackups } from './scheduled-backups.ts';
 import { listeningAddress } from './start/own-address.ts';
 import { useDirectory } from './start/used-directories.ts';
 import { resourcesOf } from './threads/page-memory.ts';
@@ -91,18 +91,18 @@ export async function startWatchingNode(
   try {
     http = await HttpPort.open(options, tls, logger, () => measurements.read());
     await encryptDirectory({ ...options, dir }, logger);
-    let startBackups: StartBackups | undefined;
+    let backups: PreparedBackups | undefined;
     if (backup !== undefined) {
       // The import is dynamic, so that programs without scheduled backups never load the backup code.
       const { prepareBackups } = await import('./scheduled-backups.ts');
-      startBackups = await prepareBackups(backup, nodeServer, logger);
+      backups = await prepareBackups(backup, nodeServer, logger);
     }
     // The code of consensus and server is loaded on this thread only if the node runs here (`threads: false`).
     const start =
       options.threads === false
         ? (await import('./node-server/inline-node-server.ts')).startInline
         : startThreaded;
-    const handle = await start(nodeServer, sink, listener, network, share);
+    const handle = await start(nodeServer, sink, listener, network, backups?.veto, share);
     if (signal?.aborted === true) {
       await handle.close();
       throw signal.reason;
@@ -124,7 +124,7 @@ export async function startWatchingNode(
       leaveDirectory,
       http,
       measurements,
-      startBackups,
+      startBackups: backups?.start,
       credentials,
       log: logger,
     };

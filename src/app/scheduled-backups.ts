@@ -1,5 +1,6 @@
 import {
   BackupTask,
+  backupTakenBy,
   hostPlatform,
   openStorage,
   S3_URL,
@@ -7,23 +8,72 @@ import {
   temporaryRoot,
 } from '../backups/index.ts';
 import type { Client } from '../client/index.ts';
-import type { Logger } from '../common/base/index.ts';
+import { type Logger, messageOf, shellCommand } from '../common/base/index.ts';
+import { timeLimit, unlessAborted } from '../common/platform/index.ts';
 import type { RunningServer } from './node-server/node-server.ts';
 import { refuseCleartext } from './option-checks/check-options.ts';
 import type { BackupSchedule, StartOptions } from './options.ts';
+import type { BootstrapVeto } from './start/peers.ts';
 
 /** Starts a node's scheduled backups. They get their own `client`, so as not to use up the application's limits. */
 export type StartBackups = (client: Client, node: RunningServer) => BackupTask;
 
+export interface PreparedBackups {
+  readonly start: StartBackups;
+  /** Objects to an empty cluster if the destination shows that these nodes had data. */
+  readonly veto: BootstrapVeto;
+}
+
+/** How long a bootstrap waits for the backup destination: half of the time that `node.ready` allows by default. */
+const SEARCH_MS = 30_000;
+
 /** Prepares the scheduled backups before the node starts. Throws OPTIONS and INSECURE. */
 export async function prepareBackups(
   schedule: BackupSchedule,
-  { dir: dataDirectory, insecure }: StartOptions,
+  options: StartOptions,
   log: Logger,
-): Promise<StartBackups> {
+): Promise<PreparedBackups> {
+  const { dir: dataDirectory, insecure, address, join = [] } = options;
   const { to, s3 } = schedule;
   if (S3_URL.test(to)) refuseCleartext(s3Settings(to, s3).bucketUrl, insecure);
   const storage = await openStorage(schedule, temporaryRoot(dataDirectory));
   const platform = hostPlatform(dataDirectory, storage);
-  return (client, node) => new BackupTask({ schedule, storage, platform, client, node, log });
+  return {
+    start: (client, node) => new BackupTask({ schedule, storage, platform, client, node, log }),
+    veto: async () => {
+      const signal = timeLimit(SEARCH_MS);
+      try {
+        const backup = await unlessAborted(
+          backupTakenBy(storage, [address, ...join], signal),
+          signal,
+        );
+        return backup && lostDataMessage(backup, { ...schedule, to: storage.url }, options);
+      } catch (error) {
+        // A failing destination never keeps a cluster from serving, and a new cluster deletes no other cluster's backups.
+        log(
+          'warn',
+          `creating a new cluster, although it is unknown whether ${storage.url} has backups of an earlier one: ${messageOf(error)}`,
+        );
+        return undefined;
+      }
+    },
+  };
+}
+
+function lostDataMessage(backup: string, schedule: BackupSchedule, options: StartOptions): string {
+  const { to, s3 } = schedule;
+  const flags = Object.entries({
+    '--dir': options.dir,
+    '--address': options.address,
+    '--key-file': options.encryptionKey && 'KEY-FILE',
+    '--backup-key-file': schedule.encryptionKey && 'BACKUP-KEY-FILE',
+    '--s3-endpoint': s3?.endpoint,
+    '--s3-region': s3?.region,
+  }).flatMap(([flag, value]) => (value === undefined ? [] : [flag, value]));
+  return (
+    `not creating an empty cluster: ${options.dir} has no data, but ${to} has backups that this node or its peers have taken, such as ${backup}. ` +
+    'If the data directory still exists, correct its path or mount its disk. ' +
+    'To start anew without that data, move those backups away, or choose another destination (--backup-to, backup.to or QUORATE_BACKUP_TO). ' +
+    `To restore the data, run this on ONE host, and then start all nodes again: ${shellCommand`quorate restore ${flags} ${to}`}`
+  );
 }

@@ -9,6 +9,7 @@ export {
   writeIdentity,
 } from './identity.ts';
 export { IGNORE_FILE } from './ignore-file.ts';
+export { clearFlag, forgetWaiting, readFlags, setFlag } from './join-flags.ts';
 export { diskFailure, LockedDisk, openDirectory } from './locked-disk.ts';
 export { checkReachable } from './reachable-address.ts';
 export { restoreOwnership } from './restore-ownership.ts';

@@ -1,6 +1,7 @@
 import { type Disk, QuorateError, shellCommand } from '../common/base/index.ts';
 import { hasLog, removeLog } from '../core/offline/index.ts';
 import { type Identity, INFO, readIdentity, removeText, writeIdentity } from './identity.ts';
+import { forgetWaiting, readFlags } from './join-flags.ts';
 
 /**
  * Name of the identity file while a restore runs. Renaming it to `info.yaml` is the restore's last step. No node starts
@@ -10,7 +11,7 @@ const UNFINISHED = 'quorate-restoring';
 
 /**
  * Runs a function that fills an empty, locked directory. After a kill the directory is empty, unfinished or complete;
- * after an error it is as before. Throws ALREADY_BOOTSTRAPPED if it has a node or a log.
+ * after an error it is as empty as before. Throws ALREADY_BOOTSTRAPPED if it has a member or a log.
  */
 export async function restoreInto<T>(
   disk: Disk,
@@ -18,7 +19,10 @@ export async function restoreInto<T>(
   fill: () => Promise<T>,
 ): Promise<T> {
   const wasUnfinished = await isUnfinished(disk);
-  if ((await readIdentity(disk)) !== undefined || (!wasUnfinished && (await hasLog(disk)))) {
+  // A node that has only waited for its peers, as after the loss of all disks, has no data, and no cluster knows its id.
+  const { joining, addSent } = await readFlags(disk);
+  const mayBeMember = (await readIdentity(disk)) !== undefined && (!joining || addSent);
+  if (mayBeMember || (!wasUnfinished && (await hasLog(disk)))) {
     throw new QuorateError(
       'ALREADY_BOOTSTRAPPED',
       `${disk.path} already holds the data of a node (see ${shellCommand`quorate inspect ${disk.path}`}). Restore into a new directory, and keep this one until you have checked the result`,
@@ -27,6 +31,7 @@ export async function restoreInto<T>(
   try {
     // Remove the log of an interrupted restore first, because it may have filled the disk.
     await removeLog(disk);
+    await forgetWaiting(disk);
     await writeIdentity(disk, identity, UNFINISHED);
     const result = await fill();
     await disk.rename(UNFINISHED, INFO);

@@ -9,8 +9,7 @@ import {
   refused,
   type Survivor,
 } from '../../core/offline/index.ts';
-import { LockedDisk, restoreOwnership, writeIdentity } from '../../host/index.ts';
-import { clearFlag } from '../start/flags.ts';
+import { clearFlag, LockedDisk, restoreOwnership, writeIdentity } from '../../host/index.ts';
 import { writeMembers } from '../start/membership-file.ts';
 import { whyUnreachable } from '../start/unreachable-servers.ts';
 import { type InspectedDirectory, inspectDirectory } from './inspect.ts';

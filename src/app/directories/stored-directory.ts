@@ -3,8 +3,7 @@ import { dirname, resolve } from 'node:path';
 import { codeOf, DiskError, QuorateError } from '../../common/base/index.ts';
 import { type DirectoryOptions, openDisk } from '../../common/platform/index.ts';
 import { type DirectoryOwner, DirectoryView, loadAnyStarts } from '../../core/offline/index.ts';
-import { type Identity, readIdentity, refuseUnfinished } from '../../host/index.ts';
-import { readFlags } from '../start/flags.ts';
+import { type Identity, readFlags, readIdentity, refuseUnfinished } from '../../host/index.ts';
 import { wasDqliteSpare } from '../start/membership-file.ts';
 
 /** Called with the progress of reading a directory. The callback may throw to stop the reading. */

@@ -15,8 +15,8 @@ import {
   type RoleTargets,
 } from '../../core/node/index.ts';
 import { askAll, askMembers, type ClusterReplies } from '../../health/index.ts';
+import { clearFlag } from '../../host/index.ts';
 import type { NodeOptions } from '../options.ts';
-import { clearFlag } from '../start/flags.ts';
 import type { MemberContext } from '../start/join.ts';
 import { writeMembers } from '../start/membership-file.ts';
 import { askStarting } from '../start/starting-answer.ts';

@@ -1,4 +1,5 @@
-import { type MessagePort, parentPort, workerData } from 'node:worker_threads';
+import { once } from 'node:events';
+import { MessageChannel, type MessagePort, parentPort, workerData } from 'node:worker_threads';
 import { isError, type LogIndex, must, withResolvers } from '../../common/base/index.ts';
 import { setTimeout } from '../../common/platform/index.ts';
 import type { NodeEvent, ReadQuestion } from '../../core/node/index.ts';
@@ -18,6 +19,8 @@ export interface ConsensusThreadData {
   readonly hostDirectories: readonly MessagePort[];
   /** Shared memory in which this thread reports how up to date the replica is (see `SharedFreshness`). */
   readonly freshness: SharedArrayBuffer;
+  /** Whether the program's thread has a `BootstrapVeto`. */
+  readonly hasVeto: boolean;
 }
 
 /** Calls from the program's thread to this one. They wait until the node has started, and fail if it cannot. */
@@ -41,6 +44,7 @@ export interface ToNodeServer {
 export type FromNodeServer =
   | { readonly kind: 'event'; readonly event: NodeEvent }
   | { readonly kind: 'log'; readonly record: LogRecord }
+  | { readonly kind: 'veto'; readonly reply: MessagePort }
   | { readonly kind: 'answer'; readonly request: number; readonly answer: unknown }
   | { readonly kind: 'failure'; readonly request: number; readonly error: PlainError };
 
@@ -54,10 +58,19 @@ export interface PlainError {
 const STOP_MS = 2_000;
 
 const host = must(parentPort, 'not a worker thread');
-const post = (message: FromNodeServer, transfer: ArrayBuffer[] = []): void =>
+const post = (message: FromNodeServer, transfer: (ArrayBuffer | MessagePort)[] = []): void =>
   host.postMessage(message, transfer);
 const fail = (error: Error): void =>
   post({ kind: 'event', event: { kind: 'stopped', reason: error.message } });
+
+/** Calls the `BootstrapVeto` of the program's thread, which has the code for backups. */
+async function askVeto(): Promise<string | undefined> {
+  const { port1, port2: reply } = new MessageChannel();
+  post({ kind: 'veto', reply }, [reply]);
+  const [why] = await once(port1, 'message');
+  port1.close();
+  return why;
+}
 
 async function start(data: ConsensusThreadData): Promise<ConsensusCalls> {
   const { options, hostDirectories, freshness } = data;
@@ -69,6 +82,7 @@ async function start(data: ConsensusThreadData): Promise<ConsensusCalls> {
     new SharedFreshness(freshness),
     recordingLogger((record) => post({ kind: 'log', record })),
     (event) => post({ kind: 'event', event }),
+    data.hasVeto ? askVeto : undefined,
   );
   // Stop if a SQL thread dies. Otherwise a leader would keep sending heartbeats but answer no queries.
   death.promise.catch((error: Error) => {

@@ -14,6 +14,7 @@ import { engineOptions, sqliteSettings } from '../../host/index.ts';
 import { SharedFreshness } from '../in-process/shared-freshness.ts';
 import { recordingLogger } from '../logging.ts';
 import type { LogSink } from '../options.ts';
+import type { BootstrapVeto } from '../start/peers.ts';
 import { SHARE } from '../threads/page-memory.ts';
 import { localPipe } from '../threads/pipe.ts';
 import type { SqlSide } from '../threads/sql-threads.ts';
@@ -32,6 +33,7 @@ export async function startInline(
   log: LogSink,
   listener: (event: NodeEvent) => void,
   network: Network,
+  veto?: BootstrapVeto,
 ): Promise<NodeServerHandle> {
   const { temporary, memoryBytes, limits } = options;
   // In-memory test nodes allow long statements: all members share this thread, so none can start an election.
@@ -74,6 +76,7 @@ export async function startInline(
     freshness,
     recordingLogger(log),
     listener,
+    veto,
   );
   const dial = (): Connection => {
     const [own, other] = localPipe();

@@ -17,6 +17,7 @@ import type { SharedReplica } from '../in-process/leased-reader.ts';
 import { NodePages, type NodePagesOptions } from '../in-process/pages.ts';
 import { SharedFreshness } from '../in-process/shared-freshness.ts';
 import type { LogSink } from '../options.ts';
+import type { BootstrapVeto } from '../start/peers.ts';
 import { SHARE } from '../threads/page-memory.ts';
 import { openPipe } from '../threads/pipe.ts';
 import type {
@@ -71,14 +72,20 @@ export async function startThreaded(
   log: LogSink,
   listener: (event: NodeEvent) => void,
   network: Network,
+  veto?: BootstrapVeto,
   share?: (replica: SharedReplica) => void,
 ): Promise<NodeServerHandle> {
   const { port1: hostDirectory, port2: directoryPort } = new MessageChannel();
   const freshness = new SharedFreshness();
   const shared = share && new MessageChannel();
   const hostDirectories = shared ? [hostDirectory, shared.port1] : [hostDirectory];
-  const data = { options, hostDirectories, freshness: freshness.buffer };
-  const thread = new ConsensusThread(data, log, listener);
+  const data = {
+    options,
+    hostDirectories,
+    freshness: freshness.buffer,
+    hasVeto: veto !== undefined,
+  };
+  const thread = new ConsensusThread(data, log, listener, veto);
   const { sqlite, ...identity } = await thread.start();
   if (shared !== undefined) {
     share?.({
@@ -140,7 +147,12 @@ class ConsensusThread {
   readonly #calls = new IdTable<Resolvers<unknown>>();
   #ending = false;
 
-  constructor(data: ConsensusThreadData, log: LogSink, listener: (event: NodeEvent) => void) {
+  constructor(
+    data: ConsensusThreadData,
+    log: LogSink,
+    listener: (event: NodeEvent) => void,
+    veto: BootstrapVeto | undefined,
+  ) {
     this.#listener = listener;
     this.#worker = startThread('consensus-thread.js', {
       workerData: data,
@@ -149,6 +161,7 @@ class ConsensusThread {
     this.#worker.on('message', (message: FromNodeServer) => {
       if (message.kind === 'event') listener(message.event);
       else if (message.kind === 'log') log(message.record);
+      else if (message.kind === 'veto') void veto?.().then((why) => message.reply.postMessage(why));
       else if (message.kind === 'answer')
         this.#calls.take(message.request)?.resolve(message.answer);
       else this.#calls.take(message.request)?.reject(errorOf(message.error));

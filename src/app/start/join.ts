@@ -10,7 +10,7 @@ import { sleep } from '../../common/platform/index.ts';
 import type { Node, NodePlatform, PeerBootstrap } from '../../core/node/index.ts';
 import { askAll, newestMembers, statusReportsOf } from '../../health/index.ts';
 import type { Identity } from '../../host/index.ts';
-import { clearFlag, readFlags, setFlag } from './flags.ts';
+import { clearFlag, readFlags, setFlag } from '../../host/index.ts';
 import { FormerMember, JoinRefused } from './former-member.ts';
 import { whyUnreachable } from './unreachable-servers.ts';
 
@@ -22,6 +22,8 @@ export interface MemberContext extends NodePlatform {
 
 const RETRY_MS = 250;
 const ATTEMPT_MS = 5_000;
+/** A node that objects to a bootstrap delays its exit, since its peers only come to the same verdict while it answers. */
+const LINGER_MS = 2_000;
 
 const CANNOT_JOIN = 'cannot join the cluster yet, and will keep trying: ';
 const LOST =
@@ -56,10 +58,18 @@ export function joinCluster(
   const notice = new Notice(clock, log);
   const { promise: outcome, resolve: end } = withResolvers<JoinRefused | undefined>();
   let isStopped = false;
+  const refuse = (error: JoinRefused): void => {
+    log('error', error.message, { code: error.code, id });
+    end(error);
+  };
   const run = async (): Promise<void> => {
     while (!isStopped) {
       await bootstrap?.untilCluster();
       if (isStopped) return;
+      if (bootstrap?.objection !== undefined) {
+        await sleep(clock, LINGER_MS);
+        return refuse(new JoinRefused('ALREADY_BOOTSTRAPPED', bootstrap.objection));
+      }
       const reasons = await Promise.all(servers.map((address) => whyUnreachable(network, address)));
       const silent = reasons.flatMap((why, i) =>
         why === undefined ? [] : `${servers[i]} (${why})`,
@@ -74,10 +84,7 @@ export function joinCluster(
         return end(undefined);
       } catch (error) {
         if (isStopped) return;
-        if (error instanceof JoinRefused) {
-          log('error', error.message, { code: error.code, id });
-          return end(error);
-        }
+        if (error instanceof JoinRefused) return refuse(error);
         const reason = isAlone ? undefined : await explain(client.cluster, servers, error);
         if (isStopped) return;
         // If the cluster has vanished, the peers bootstrap again, and log what they are waiting for.

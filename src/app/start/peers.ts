@@ -8,11 +8,13 @@ import {
   peerAnswerOf,
 } from '../../core/node/index.ts';
 import { askNode } from '../../health/index.ts';
-import { diskFailure } from '../../host/index.ts';
+import { diskFailure, setFlag } from '../../host/index.ts';
 import type { StartOptions } from '../options.ts';
-import { setFlag } from './flags.ts';
 
 const ASK_MS = 2_000;
+
+/** Resolves to the reason why no empty cluster may be created; undefined = it may. Never rejects. */
+export type BootstrapVeto = () => Promise<string | undefined>;
 
 /** Whether the node is on its own peer list. Any other node can only join. */
 export function isPeer({ peers = [], address }: StartOptions): boolean {
@@ -23,6 +25,7 @@ export function isPeer({ peers = [], address }: StartOptions): boolean {
 export function bootstrapWithPeers(
   context: NodePlatform & { readonly node: Node; readonly log: Logger },
   peers: readonly string[],
+  veto: BootstrapVeto | undefined,
 ): PeerBootstrap {
   const { disk, network, random, clock } = context;
   const client = createClient({ network, random, clock, servers: peers });
@@ -32,7 +35,7 @@ export function bootstrapWithPeers(
       throw diskFailure(error, 'bootstrap');
     });
   const ask = (address: string): Promise<PeerAnswer> => askPeer(client.cluster, address);
-  const bootstrap = new PeerBootstrap({ ...context, peers, ask, beforeCreating });
+  const bootstrap = new PeerBootstrap({ ...context, peers, ask, veto, beforeCreating });
   void bootstrap.ended.finally(() => client.close());
   return bootstrap;
 }

@@ -1,7 +1,6 @@
 import type { Disk } from '../../common/base/index.ts';
 import type { DirectoryFacts } from '../../core/node/index.ts';
-import { writeIdentity } from '../../host/index.ts';
-import { setFlag } from './flags.ts';
+import { setFlag, writeIdentity } from '../../host/index.ts';
 import { writeAddresses } from './membership-file.ts';
 import type { StartPlan } from './start-plan.ts';
 

@@ -1,8 +1,7 @@
 import { type Disk, QuorateError, sameAddress, shellCommand } from '../../common/base/index.ts';
 import type { DirectoryFacts } from '../../core/node/index.ts';
-import { type Identity, readIdentity, refuseUnfinished } from '../../host/index.ts';
+import { type Identity, readFlags, readIdentity, refuseUnfinished } from '../../host/index.ts';
 import type { StartOptions } from '../options.ts';
-import { readFlags } from './flags.ts';
 import { wasDqliteSpare } from './membership-file.ts';
 
 /** How a node starts: it resumes, founds or joins a cluster, waits to be added, or has lost its log ('quarantine'). */

@@ -17,6 +17,9 @@ const GIGABYTE = 1024 ** 3;
 const FREE_BYTES = 10 * GIGABYTE;
 const FREE_FRACTION = 0.1;
 
+/** FILE_FAILED because the first backup has not created the directory yet. */
+export class UnusedDirectory extends QuorateError {}
+
 /** Backups in a directory that several nodes may share. */
 export class DirectoryStorage implements BackupStorage {
   readonly url: string;
@@ -207,7 +210,8 @@ export class DirectoryStorage implements BackupStorage {
       const isUnused =
         doing === 'read' && codeOf(error) === 'ENOENT' && (await this.#hasOnlyParent());
       const why = isUnused ? NOT_CREATED : (REMEDIES[codeOf(error)] ?? String(error));
-      throw new QuorateError(code, `${this.url} cannot be ${doing}: ${why}`, { cause: error });
+      const Failure = isUnused ? UnusedDirectory : QuorateError;
+      throw new Failure(code, `${this.url} cannot be ${doing}: ${why}`, { cause: error });
     }
   }
 }

@@ -1,8 +1,8 @@
-import { readFlags } from '../../../src/app/start/flags.ts';
 import { readAddresses } from '../../../src/app/start/membership-file.ts';
 import { QuorateError, utf8 } from '../../../src/common/base/index.ts';
 import { MemoryDisk } from '../../../src/common/platform/memory-disk.ts';
 import { readIdentity, writeIdentity } from '../../../src/host/identity.ts';
+import { readFlags } from '../../../src/host/index.ts';
 import type { Target } from '../target.ts';
 import { demand, same } from './check.ts';
 

@@ -40,6 +40,8 @@ export interface PeerBootstrapOptions {
   readonly peers: readonly string[];
   /** Asks another node for its state. Never rejects. */
   ask(address: string): Promise<PeerAnswer>;
+  /** Asked once, before this node agrees to an empty cluster. Resolves to the reason against one, if any. Never rejects. */
+  readonly veto?: (() => Promise<string | undefined>) | undefined;
   /** Called before this node creates an empty cluster. May throw a QuorateError, which is logged and retried. */
   beforeCreating(): Promise<void>;
 }
@@ -60,8 +62,11 @@ export class PeerBootstrap {
   readonly #options: PeerBootstrapOptions;
   readonly #notice: Notice;
   readonly #ending = withResolvers<undefined>();
-  /** Resolves when no more peers are asked: this node has started the cluster, or `stop` was called. */
+  /** Resolves when no more peers are asked: this node has started the cluster or objects to it, or `stop` was called. */
   readonly ended: Promise<undefined> = this.#ending.promise;
+  /** The reason that `veto` has given. The node then accepts no founder, so its peers cannot create a cluster either. */
+  objection: string | undefined;
+  #hasAskedVeto = false;
   #hasEnded = false;
   #running: Promise<void> | undefined;
   #founder: NodeId | undefined;
@@ -78,8 +83,9 @@ export class PeerBootstrap {
   }
 
   /**
-   * Resolves when a cluster exists that this node can join, or after `stop`. Call it before each attempt to join: a
-   * cluster vanishes if its founder is killed before the first entry is on disk, and the peers then have to start over.
+   * Resolves when a cluster exists that this node can join, after an `objection`, or after `stop`. Call it before each
+   * attempt to join: a cluster vanishes if its founder is killed before the first entry is on disk, and the peers then
+   * have to start over.
    */
   untilCluster(): Promise<void> {
     this.#running ??= this.#run().finally(() => {
@@ -125,7 +131,7 @@ export class PeerBootstrap {
   }
 
   async #round(): Promise<Outcome> {
-    const { node, disk, clock } = this.#options;
+    const { node, disk, clock, veto } = this.#options;
     const { hold } = node;
     const { id, address } = node.status();
     if (hold === undefined) {
@@ -138,6 +144,12 @@ export class PeerBootstrap {
     if (step.kind === 'resume') {
       node.bootstrap();
       return 'resumed';
+    }
+    if (step.kind === 'accept' && hold === undefined && veto !== undefined && !this.#hasAskedVeto) {
+      this.#hasAskedVeto = true;
+      this.objection = await raceAgainst(veto(), this.ended);
+      if (this.objection !== undefined) this.#end();
+      return 'again';
     }
     const emptyBefore = this.#emptyBefore;
     this.#emptyBefore = step.kind === 'accept' ? step.ids : undefined;

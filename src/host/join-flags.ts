@@ -1,5 +1,5 @@
-import type { Disk } from '../../common/base/index.ts';
-import { INFO, readText, removeText, replaceText } from '../../host/index.ts';
+import type { Disk } from '../common/base/index.ts';
+import { INFO, readText, removeText, replaceText } from './identity.ts';
 
 /** Small files that record how far a new node has got with joining (docs/spec/disk-format.md §12.1). */
 const FLAGS = {
@@ -31,8 +31,8 @@ export function clearFlag(disk: Disk, flag: 'joining' | 'fresh'): Promise<void> 
 }
 
 /**
- * Deletes the identity and join flags of a node that never managed to join a cluster and will now found one. If it
- * crashes while founding, its directory then looks empty, not like that of a member that has lost its log.
+ * Deletes the identity and join flags of a node that never managed to join a cluster and will now found one, or be
+ * restored. After a crash, its directory then looks empty, not like that of a member that has lost its log.
  */
 export async function forgetWaiting(disk: Disk): Promise<void> {
   await removeText(disk, INFO);
