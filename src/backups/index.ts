@@ -9,6 +9,7 @@ export { restoreBackup } from './restore/restore-backup.ts';
 export { restoreDatabases } from './restore/restore-databases.ts';
 export { restoreFromSource } from './restore/restore-running.ts';
 export { isFileSource, type RestoreSource, withRestoreSource } from './restore/restore-source.ts';
+export { validTokenNotes } from './restore/restored-tokens.ts';
 export { previewTables } from './restore/table-preview.ts';
 export type { BackupPlatform } from './schedule/backup-platform.ts';
 export { BackupTask } from './schedule/backup-task.ts';

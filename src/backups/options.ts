@@ -50,4 +50,6 @@ export interface RestoreOptions {
 /** Result of `restoreCluster`: the restored databases, with their sizes in pages of 4096 bytes. */
 export interface RestoreResult {
   readonly databases: readonly { readonly name: string; readonly pages: number }[];
+  /** Names of the restored access tokens, if there are any. They are valid, even if they were revoked after the backup. */
+  readonly tokens?: readonly string[];
 }

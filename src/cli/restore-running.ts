@@ -168,7 +168,7 @@ function replacedText(replaced: ReadonlyMap<string, readonly string[]>): string 
 /** Restores the databases one after another. One that fails does not stop the others. Resolves to the exit code. */
 async function restoreAll(
   { input, client, source, progress, restored }: RestoreRun,
-  { notes, undoOf }: RestorePlan,
+  plan: RestorePlan,
   options: DatabaseRestoreOptions,
 ): Promise<number> {
   const { backup, loggedTo, lost = [] } = source;
@@ -182,9 +182,10 @@ async function restoreAll(
     try {
       const own = { ...options, progress: progress.pagesOf(label) };
       const result = await restoreFromSource(client, source, name, own);
-      const undo = undoOf(result);
+      const undo = plan.undoOf(result);
       restored.push({ ...result, undo });
       if (!isJson) progress.print(describeResult(result));
+      for (const note of result.notes) progress.warn(note);
       if (!isJson && undo !== undefined) progress.warn(`to undo: ${undo}`);
       for (const { table, rows } of result.dangling) {
         progress.warn(
@@ -199,6 +200,7 @@ async function restoreAll(
     }
   }
   if (isJson) {
+    const notes = [plan, ...restored].flatMap((each) => each.notes);
     const databases = restored.map(({ backup: _b, loggedTo: _l, notes: _n, ...own }) => own);
     progress.print(
       JSON.stringify({ backup, loggedTo, notes, databases, failed: Object.fromEntries(failed) }),

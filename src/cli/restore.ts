@@ -6,6 +6,7 @@ import {
   openSource,
   type RestoreTarget,
   restoreBackup,
+  validTokenNotes,
 } from '../backups/index.ts';
 import { namesText, printable, shellCommand, sizeText } from '../common/base/index.ts';
 import { S3_OPTIONS, s3Of } from './backup-options.ts';
@@ -206,13 +207,14 @@ function runningRestoreOf(input: CommandInput): RunningRestore {
 
 function describeNewCluster(
   { dir, address }: { readonly dir: string; readonly address: string },
-  { databases }: Awaited<ReturnType<typeof restoreCluster>>,
+  { databases, tokens = [] }: Awaited<ReturnType<typeof restoreCluster>>,
 ): string {
   const pages = databases.reduce((sum, each) => sum + each.pages, 0);
   return [
     ...(databases.length > LISTED_MAX
       ? [`${databases.length} databases: ${pagesText(pages)}`]
       : databases.map((each) => `${printable(each.name)}: ${pagesText(each.pages)}`)),
+    ...validTokenNotes(tokens).map(printable),
     `now start the node with its usual options, including these: ${shellCommand`quorate start --dir ${dir} --address ${address}`}`,
   ].join('\n');
 }

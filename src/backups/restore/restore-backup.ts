@@ -130,7 +130,7 @@ export async function withBackupDatabases<T extends object>(
   source: ChosenSource,
   wanted: WantedDatabases,
   use: (found: BackupDatabases) => Promise<T>,
-): Promise<T & Omit<RestoredBackup, 'databases'>> {
+): Promise<T & Omit<RestoredBackup, keyof RestoreResult>> {
   const { point, ...found } = await buildDatabases(source, wanted).catch((error: unknown) => {
     throw fileFailure(error, wanted.temporary);
   });

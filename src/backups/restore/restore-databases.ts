@@ -1,4 +1,4 @@
-import { logIndex, QuorateError } from '../../common/base/index.ts';
+import { logIndex, QuorateError, TOKENS_DATABASE } from '../../common/base/index.ts';
 import { checkAborted } from '../../common/platform/index.ts';
 import { bootstrapWithDatabases } from '../../core/node/index.ts';
 import { type DatabaseFile, openDatabaseFile } from '../files/database-file.ts';
@@ -6,6 +6,7 @@ import { LibsqlIndexes } from '../files/libsql-indexes.ts';
 import { refuseUnusableObjects } from '../files/unusable-objects.ts';
 import type { RestoreOptions, RestoreResult } from '../options.ts';
 import type { NewDirectory } from './new-directory.ts';
+import { tokensIn } from './restored-tokens.ts';
 
 /**
  * Fills a directory with databases of an earlier cluster. They keep their names, even those that are no longer allowed
@@ -32,12 +33,16 @@ export async function restoreDatabases(
     if (options.allowUnusable !== true) checkSchemas(files, onUnusable);
     const libsqlIndexes = new LibsqlIndexes();
     const databases = files.map((file) => libsqlIndexes.converted(file));
+    const tokens = files.filter(({ name }) => name === TOKENS_DATABASE).flatMap(tokensIn);
     totalPages = files.reduce((sum, { pages }) => sum + pages, 0);
     checkAborted(signal, 'the restore');
     // Start the new log at a high index: a client session may wait for an index that it saw in the old cluster.
     const index = logIndex(Date.now());
     await bootstrapWithDatabases(disk, { ...identity, index, databases });
-    return { databases: databases.map(({ name, pages }) => ({ name, pages })) };
+    return {
+      databases: databases.map(({ name, pages }) => ({ name, pages })),
+      ...(tokens.length > 0 && { tokens }),
+    };
   } finally {
     for (const file of files) await file.close();
   }

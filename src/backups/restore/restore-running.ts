@@ -4,15 +4,17 @@ import type {
   DatabaseRestoreOptions,
   DatabaseRestoreResult,
 } from '../../client/public.ts';
-import { CLAIMS_DATABASE, QuorateError } from '../../common/base/index.ts';
+import { CLAIMS_DATABASE, QuorateError, TOKENS_DATABASE } from '../../common/base/index.ts';
 import { RESTORE_STEP_PAGES } from '../../common/wire/index.ts';
 import { checkFiles } from '../files/check-files.ts';
 import { openDatabaseFile } from '../files/database-file.ts';
 import { LibsqlIndexes } from '../files/libsql-indexes.ts';
 import { refuseUnusableObjects } from '../files/unusable-objects.ts';
 import { clusterBackups } from './backup-reports.ts';
+import { outdatedIndexWarnings } from './older-leader.ts';
 import { damageRefusal } from './restore-backup.ts';
 import { isFileSource, type RestoreSource, withRestoreSource } from './restore-source.ts';
+import { restoredTokenNotes } from './restored-tokens.ts';
 import { previewTables } from './table-preview.ts';
 
 /** Implements `Database.restore`. */
@@ -32,11 +34,17 @@ export async function restoreRunning(
     const preview =
       tables && (await previewTables(database, as, source.databases[name], tables, signal));
     const restored = await restoreFromSource(database, source, name, options);
-    return { ...restored, notes: [...restored.notes, ...(preview?.warnings ?? [])] };
+    return {
+      ...restored,
+      notes: [...source.notes, ...(preview?.warnings ?? []), ...restored.notes],
+    };
   });
 }
 
-/** Restores the database `name` of a source into the cluster to which `client` is connected. */
+/**
+ * Restores the database `name` of a source into the cluster to which `client` is connected. The notes of the result do
+ * not repeat those of the source.
+ */
 export async function restoreFromSource(
   client: Database,
   source: RestoreSource,
@@ -44,7 +52,7 @@ export async function restoreFromSource(
   options: DatabaseRestoreOptions,
 ): Promise<DatabaseRestoreResult> {
   const { as, tables = [], allowUnusable = false, signal, progress } = options;
-  const { backup, loggedTo, notes } = source;
+  const { backup, loggedTo } = source;
   // No backup holds these records. With those of another cluster, this one would delete that cluster's old backups.
   if (as === undefined && name === CLAIMS_DATABASE) checkNewName(name);
   const file = await openDatabaseFile(
@@ -65,7 +73,8 @@ export async function restoreFromSource(
     const isSuspect = isChecked && backup === undefined && content === file;
     const approval = isSuspect ? refuseDamage(file.path, check.signal) : undefined;
     approval?.catch(() => undefined);
-    const restored = await sendRestore(databaseHandleOf(client), {
+    const handle = databaseHandleOf(client);
+    const { rebuilt, ...restored } = await sendRestore(handle, {
       database: as ?? name,
       source: content,
       approval,
@@ -74,6 +83,14 @@ export async function restoreFromSource(
       signal,
       progress,
     });
+    const { database } = restored;
+    const notes = (rebuilt ?? []).map(
+      (index) => `rebuilt the full-text index ${index} in ${database}`,
+    );
+    if (tables.length > 0 && rebuilt === undefined)
+      notes.push(...(await outdatedIndexWarnings(client, database, tables, signal)));
+    if (database === TOKENS_DATABASE)
+      notes.push(...(await restoredTokenNotes(handle.context.cluster(), file, signal)));
     return { ...restored, backup, loggedTo, notes };
   } finally {
     check.abort();

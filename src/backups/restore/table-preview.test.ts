@@ -21,11 +21,8 @@ function schemaOf(sql: string): SchemaObject[] {
 const TABLES = `create table Doc (id integer primary key, body); create index by_body on doc (body);
   create table audit (what); create view broken as select gone from audit;`;
 const AUDIT = 'create trigger noted after insert on doc begin insert into audit values (1); end;';
-const EXTERNAL = "create virtual table search using fts5(body, content = 'DOC');";
 const FILLED = `create virtual table search using fts5(body);
   create trigger fill after insert on doc begin insert into "search" values (new.body); end;`;
-const THROUGH_VIEW = `create view v as select id, body from doc;
-  create virtual table search using fts5(body, content=v, content_rowid=id);`;
 
 /** What happens, the schema of the backup, the changes since, the tables to restore, and the warnings. */
 const CASES: [string, string, string, string[], RegExp[]][] = [
@@ -63,12 +60,17 @@ const CASES: [string, string, string, string[], RegExp[]][] = [
     ['doc'],
     [/trigger noted \(no such table: main.audit\)/],
   ],
-  ...[EXTERNAL, FILLED, THROUGH_VIEW].flatMap((index): typeof CASES => [
-    ['its full-text index is left out', index, '', ['doc'], [/search indexes .*--table search/]],
-    ['the content is left out', index, '', ['search'], [/search indexes .*--table Doc/]],
-    ['both are restored', index, '', ['doc', 'search'], []],
-    ['neither is restored', index, '', ['audit'], []],
-  ]),
+  ['its full-text index is left out', FILLED, '', ['doc'], [/search indexes .*--table search/]],
+  ['the content is left out', FILLED, '', ['search'], [/search indexes .*--table Doc/]],
+  ['both are restored', FILLED, '', ['doc', 'search'], []],
+  ['neither is restored', FILLED, '', ['audit'], []],
+  [
+    'the leader rebuilds the index',
+    FILLED.replace('(body)', '(body, content=doc)'),
+    '',
+    ['doc'],
+    [],
+  ],
   [
     'a full-text index is new',
     '',

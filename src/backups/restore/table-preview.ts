@@ -1,7 +1,13 @@
 import { withDatabaseNamed } from '../../client/index.ts';
 import type { Database } from '../../client/public.ts';
 import { namesText, QuorateError, shellCommand } from '../../common/base/index.ts';
-import { classify, find, foldCase, sameName, wordsOf } from '../../common/sql/index.ts';
+import {
+  classify,
+  foldCase,
+  fts5ContentOption,
+  sameName,
+  wordsOf,
+} from '../../common/sql/index.ts';
 import { type DatabaseFile, openDatabaseFile } from '../files/database-file.ts';
 import {
   SCHEMA_QUERY,
@@ -32,10 +38,7 @@ export async function previewTables(
 ): Promise<TablePreview> {
   let file: DatabaseFile | undefined;
   try {
-    const { rows } = await withDatabaseNamed(client, target, (database) =>
-      database.execute(SCHEMA_QUERY, [], { consistency: 'linearizable', signal }),
-    );
-    const live = userObjects(rows.map((row) => [0, 1, 2, 3].map((at) => String(row[at]))));
+    const live = await liveSchema(client, target, signal);
     file = await openDatabaseFile(target, path, () => undefined);
     const warnings = schemaWarnings(live, schemaOfFile(file), tables);
     return {
@@ -51,6 +54,18 @@ export async function previewTables(
   } finally {
     await file?.close();
   }
+}
+
+/** Returns the tables, indexes, views and triggers of the database `target`. */
+export async function liveSchema(
+  client: Database,
+  target: string,
+  signal: AbortSignal | undefined,
+): Promise<SchemaObject[]> {
+  const { rows } = await withDatabaseNamed(client, target, (database) =>
+    database.execute(SCHEMA_QUERY, [], { consistency: 'linearizable', signal }),
+  );
+  return userObjects(rows.map((row) => [0, 1, 2, 3].map((at) => String(row[at]))));
 }
 
 function tablesNamed(objects: readonly SchemaObject[], wanted: readonly string[]): string[] {
@@ -105,42 +120,36 @@ function lossOf(
   return `the ${type} ${name} on ${table} ${fate}. It is now defined as: ${sql.replace(/\s+/g, ' ')}`;
 }
 
-/** Finds the full-text and other virtual tables that index a table, where only one of the two is restored. */
+/**
+ * Finds the virtual tables that a table's triggers fill, where only one of the two is restored. Unless such an index has
+ * external content, the leader cannot rebuild it: its rows are data, which the application may have written too.
+ */
 function staleIndexes(
   result: readonly SchemaObject[],
   all: readonly SchemaObject[],
   isRestored: (table: string) => boolean,
 ): string[] {
   const tables = result.filter(({ type }) => type === 'table');
-  const virtual = tables.filter(({ sql }) => classify(sql).target?.type === 'virtual table');
+  const virtual = tables.filter(
+    ({ sql }) => classify(sql).target?.type === 'virtual table' && !fts5ContentOption(sql),
+  );
   return virtual.flatMap((index) => {
-    const sources = namesIndexedBy(index, all);
+    const sources = tablesThatFill(index, all);
     const content = tables.filter((each) => each !== index && sources.has(foldCase(each.name)));
     return content
       .filter(({ name }) => isRestored(name) !== isRestored(index.name))
       .map(({ name }) => {
         const missing = isRestored(name) ? index.name : name;
-        return `${index.name} indexes the table ${name}, and will not match its rows, because ${missing} is not restored. Restore both (${shellCommand`--table ${missing}`}), or rebuild ${index.name} afterwards`;
+        return `${index.name} indexes the table ${name}, and will not match its rows, because ${missing} is not restored. Restore both (${shellCommand`--table ${missing}`}), or fill ${index.name} again afterwards`;
       });
   });
 }
 
-/**
- * Returns the names of a virtual table's external content, and of the tables whose triggers mention it. SQLite has no
- * pragma for either, and a name too many only costs a warning.
- */
-function namesIndexedBy({ name, sql }: SchemaObject, all: readonly SchemaObject[]): Set<string> {
-  const namesIn = (text: string): string[] => wordsOf(text).map(({ written }) => foldCase(written));
-  const words = wordsOf(sql);
-  const option = find(words, ['content', '=']);
-  const content = option < 0 ? '' : foldCase(words[option + 2]?.written ?? '');
-  const view = all.find((each) => each.type === 'view' && foldCase(each.name) === content);
+/** Returns the names of the tables whose triggers mention a virtual table. A name too many only costs a warning. */
+function tablesThatFill({ name }: SchemaObject, all: readonly SchemaObject[]): Set<string> {
   const writers = all.filter(
-    (each) => each.type === 'trigger' && namesIn(each.sql).includes(foldCase(name)),
+    ({ type, sql }) =>
+      type === 'trigger' && wordsOf(sql).some(({ written }) => sameName(written, name)),
   );
-  return new Set([
-    content,
-    ...namesIn(view?.sql ?? ''),
-    ...writers.map(({ table }) => foldCase(table)),
-  ]);
+  return new Set(writers.map(({ table }) => foldCase(table)));
 }

@@ -50,7 +50,11 @@ interface RestoreCaller {
   finish(call: Call): void;
 }
 
-export type RestoreOutcome = Omit<DatabaseRestoreResult, 'backup' | 'loggedTo' | 'notes'>;
+export interface RestoreOutcome
+  extends Omit<DatabaseRestoreResult, 'backup' | 'loggedTo' | 'notes'> {
+  /** With `tables`: the full-text indexes that were rebuilt. A leader before 0.2.0 rebuilds none, and omits this. */
+  readonly rebuilt?: readonly string[];
+}
 
 /**
  * Stages a source at the leader, and commits it as one transaction. If the leader fails before the commit, the restore

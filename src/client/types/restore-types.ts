@@ -43,7 +43,7 @@ export interface DatabaseRestoreOptions extends CopyOptions {
   readonly as?: string | undefined;
   /** Whether the target may exist already. Default: true, but false with `as`. */
   readonly replace?: boolean | undefined;
-  /** Restores only these tables, with their indexes, triggers and AUTOINCREMENT counters. */
+  /** Restores only these tables, with their indexes, triggers and AUTOINCREMENT counters. Rebuilds FTS5 indexes on them. */
   readonly tables?: readonly string[] | undefined;
   /** Contents of the key file that encrypts the backups. */
   readonly backupKey?: string | undefined;

@@ -5,6 +5,7 @@ export * from './classify.ts';
 export * from './definition-parts.ts';
 export * from './description.ts';
 export * from './dropped-table.ts';
+export * from './full-text.ts';
 export * from './insert-probe.ts';
 export { insertTarget } from './insert-target.ts';
 export * from './insert-values.ts';

@@ -206,3 +206,39 @@ test.runIf(canMount)('a full temporary directory gives a message, and is left em
   }
   expect(readdirSync(root)).not.toContain('unfinished');
 });
+
+test('a running cluster keeps its revocations, and a new one lists the tokens that it restores', async () => {
+  const { tokens } = plain.cluster;
+  const names = async () => (await tokens.list()).map(({ name }) => name);
+  const file = join(root, 'tokens.sqlite');
+  const source = `_quorate-tokens=${file}`;
+  for (const name of ['kept', 'leaked', 'rotated']) await tokens.add(name, { databases: 'app' });
+  await plain.database('_quorate-tokens').backup(file);
+  for (const name of ['leaked', 'rotated']) await tokens.remove(name);
+  for (const part of [[], ['--table', 'token']]) {
+    await tokens.add('rotated', { databases: 'app' });
+    const answer = await restore(plain, ...part, source);
+    expect(await names()).toEqual(['kept']);
+    expect(answer).toEqual(saying(0, /are valid: kept\..*NOT restored.*: leaked, rotated\./s));
+  }
+  await tokens.remove('kept');
+  await plain.database('_quorate-tokens').restore(file);
+  expect(await names()).toEqual([]);
+
+  const listed = saying(0, /are valid: kept, leaked, rotated\./);
+  await answerOf(['delete', '-s', plain.address, '_quorate-tokens', '--yes']);
+  expect(await restore(plain, source)).toEqual(listed);
+  const newCluster = ['--dir', join(root, 'with-tokens'), '--address', plain.address];
+  expect(await answerOf(['restore', ...newCluster, source])).toEqual(listed);
+});
+
+test('the full-text index of a restored table finds its rows', async () => {
+  const db = plain.database('searched');
+  const file = join(root, 'searched.sqlite');
+  await db.executeMultiple("create table t (v); insert into t values ('red fox')");
+  await db.backup(file);
+  await db.executeMultiple('delete from t; create virtual table f using fts5 (v, content = t)');
+  const answer = await restore(plain, '--table', 't', `searched=${file}`);
+  expect(await db.query("select v from f('fox')")).toEqual([{ v: 'red fox' }]);
+  expect(answer).toEqual(saying(0, /rebuilt the full-text index f in searched/));
+});

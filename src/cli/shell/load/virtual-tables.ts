@@ -4,6 +4,7 @@ import {
   classify,
   foldCase,
   formatLiteral,
+  fts5ContentOption,
   type InsertValues,
   insertValues,
   isAt,
@@ -127,9 +128,9 @@ function emptied(table: string): string {
 
 /** Returns where an FTS5 table stores its content: in itself, in an external table, or nowhere (contentless). */
 export function fts5Content(create: string): 'own' | 'other' | 'none' {
-  const content = /[(,]\s*content\s*=\s*(''|""|[^\s,)])/i.exec(create)?.[1];
+  const content = fts5ContentOption(create);
   if (content === undefined) return 'own';
-  return /^['"]{2}$/.test(content) ? 'none' : 'other';
+  return content === '' ? 'none' : 'other';
 }
 
 /** Restores an FTS5 table from its shadow tables: https://www.sqlite.org/fts5.html#fts5_data_structures */

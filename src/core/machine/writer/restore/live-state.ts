@@ -44,12 +44,17 @@ const NOTHING: LiveState = {
 
 /** Reads the state of locks and jobs. A damaged database has none, since it must be possible to restore over it. */
 export function readLiveState(open: () => Connection): LiveState {
+  return readLive(open, liveStateOf) ?? NOTHING;
+}
+
+/** Reads from the database that a restore replaces. Returns undefined if SQLite cannot. */
+export function readLive<T>(open: () => Connection, read: (live: SchemaSql) => T): T | undefined {
   let live: SchemaSql | undefined;
   try {
     live = new SchemaSql(open());
-    return liveStateOf(live);
+    return read(live);
   } catch (error) {
-    if (isUnreadable(error)) return NOTHING;
+    if (isUnreadable(error)) return undefined;
     throw error;
   } finally {
     live?.connection.close();

@@ -5,6 +5,7 @@ import {
   PAGE_SIZE_BYTES,
   QuorateError,
   SQLITE,
+  TOKENS_DATABASE,
 } from '../../../../common/base/index.ts';
 import type { RestoreGoal, RestoreStep } from '../../../../common/wire/index.ts';
 import type { ForkStore, PageStore } from '../../../pages/index.ts';
@@ -17,6 +18,7 @@ import type { MachineParts } from '../parts.ts';
 import type { WriterJob, WriterSession } from '../writer-session.ts';
 import { definitionsOf, isUnreadable, keepLiveState, readLiveState } from './live-state.ts';
 import { restoreTables } from './restore-tables.ts';
+import { dropRevokedTokens } from './revoked-tokens.ts';
 import { outOfOrder, Staging } from './staging.ts';
 
 /** A restore whose client sends nothing for this long is dropped, since it holds memory and temporary files. */
@@ -160,6 +162,8 @@ function commit(work: RestoreWork, staging: Staging): object {
   const source = openSource(state, fork);
   try {
     const { tables } = staging.goal;
+    if (database.name === TOKENS_DATABASE)
+      state.guard.run(job, () => dropRevokedTokens(source, () => database.openPrivate()));
     if (tables.length > 0) return replaceTables(work, source, tables);
     state.guard.run(job, () => prepareReplacement(work, source));
   } catch (error) {

@@ -1,6 +1,6 @@
 import { QuorateError, SQLITE } from '../../../../common/base/index.ts';
 import { CHANGE_PREFIX, isInternalName } from '../../../../common/migration-rules/index.ts';
-import { quoteIdentifier } from '../../../../common/sql/index.ts';
+import { outdatedFullTextIndexes, quoteIdentifier } from '../../../../common/sql/index.ts';
 import { type LostRenames, lostRenames } from '../../migration/renames/lost-renames.ts';
 import { olderReleases, servedRenames } from '../../migration/renames/older-releases.ts';
 import type { SchemaSql } from '../../migration/sql.ts';
@@ -17,6 +17,8 @@ export interface RestoredTables {
   readonly tables: readonly TableRows[];
   /** Rows of the restored tables, and of tables that refer to them, whose foreign keys now find no parent. */
   readonly dangling: readonly TableRows[];
+  /** The full-text indexes that were rebuilt. */
+  readonly rebuilt: readonly string[];
 }
 
 interface SourceTable {
@@ -27,7 +29,8 @@ interface SourceTable {
 
 /**
  * Replaces tables of `target` with those of `source`, inside the caller's transaction, which must have foreign keys
- * off. No trigger fires, and no other table changes. Throws NO_SUCH_TABLE, SCHEMA_UNUSABLE and SQLite's errors.
+ * off. No trigger fires, and no other table changes, apart from their full-text indexes.
+ * Throws NO_SUCH_TABLE, SCHEMA_UNUSABLE and SQLite's errors.
  */
 export function restoreTables(
   source: SchemaSql,
@@ -65,7 +68,29 @@ export function restoreTables(
     }
   }
   refuseLostNames(target, lostBefore);
-  return { tables, dangling: danglingRows(target, [...found.keys()]) };
+  const rebuilt = rebuildFullText(target, [...found.keys()]);
+  return { tables, dangling: danglingRows(target, [...found.keys()]), rebuilt };
+}
+
+/** Makes the full-text indexes with external content match it again, and returns the names of those that needed it. */
+function rebuildFullText(target: SchemaSql, restored: readonly string[]): string[] {
+  const schema = target
+    .texts("select type, name, sql from sqlite_schema where type in ('table', 'view')")
+    .map(([type, name, sql]) => ({ type, name, sql }));
+  const outdated = outdatedFullTextIndexes(schema, restored);
+  for (const name of outdated) {
+    const index = quoteIdentifier(name);
+    try {
+      target.rows(`insert into ${index} (${index}) values ('rebuild')`);
+    } catch (error) {
+      if (!(error instanceof QuorateError) || error.rawCode !== SQLITE.ERROR) throw error;
+      throw new QuorateError(
+        'SCHEMA_UNUSABLE',
+        `the full-text index ${name} cannot be rebuilt after this restore (${error.message}): restore it together with all the tables that it indexes, or drop it first, or restore into a new database with the "as" option (--as)`,
+      );
+    }
+  }
+  return outdated;
 }
 
 function findTable(source: SchemaSql, wanted: string): SourceTable {

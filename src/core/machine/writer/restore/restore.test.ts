@@ -371,6 +371,58 @@ describe('single tables', () => {
     expect(leader.restore(image, only('f_data')).message).toContain('virtual table f');
   });
 
+  it.each([
+    ['doc', ['doc']],
+    [`'DOC'`, ['a search']],
+    ['[outer]', ['doc']],
+    ['"outer"', ['shown']],
+    ['"outer"', ['doc', 'a search']],
+  ])('keep the full-text index of %s equal to a scan, if %j are restored', (source, tables) => {
+    const random = new SeededRandom(source.length + tables.length);
+    const leader = new Leader();
+    const command = 'insert into "a search" ("a search", rank) values';
+    leader.writeAll([
+      'create table doc (id integer primary key, content)',
+      'create table shown (id integer primary key)',
+      'create view joined as select id, content from doc join shown using (id)',
+      'create view "outer" as select * from joined',
+      `create virtual table "a search" using FTS5 (content, content_rowid = id, content = ${source})`,
+    ]);
+    const images = [0, 1, 2].map(() => {
+      for (let i = 0; i < 8; i++) {
+        const [id, other, word] = [12, 12, 2].map((bound) => randomBelow(random, bound));
+        leader.write(`replace into doc values (${id}, 'word${word}')`);
+        leader.write(`replace into shown values (${other})`);
+      }
+      leader.write(`${command} ('rebuild', null)`);
+      return leader.image();
+    });
+    for (const image of images) {
+      const { rebuilt } = leader.restore(image, only(...tables));
+      expect(leader.read(`select rowid from "a search"('word0') order by 1`)).toEqual(
+        leader.read(`select id from ${source} where content = 'word0' order by 1`),
+      );
+      leader.write(`${command} ('integrity-check', 1)`);
+      expect(rebuilt).toEqual(['a search']);
+    }
+  });
+
+  it('are refused if their full-text index cannot be rebuilt, unless it is restored too', () => {
+    const leader = withRows(0);
+    leader.writeAll(['create virtual table f using fts5 (v, content = t)', 'create table u (x)']);
+    const image = leader.image();
+    leader.writeAll([
+      'alter table t add title',
+      'drop table f',
+      'create virtual table f using fts5 (v, title, content = t)',
+    ]);
+    const before = leader.image();
+    expect(leader.restore(image, only('t')).message).toContain('index f cannot be rebuilt');
+    expect(leader.image()).toEqual(before);
+    expect(leader.restore(image, only('u')).rebuilt).toEqual([]);
+    expect(leader.restore(image, only('t', 'f')).rebuilt).toEqual([]);
+  });
+
   it('do not replace a view that has taken their name', () => {
     const leader = withRows(5);
     const image = leader.image();
