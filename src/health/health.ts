@@ -5,8 +5,8 @@ import { backupWarnings, lacksNewestKey } from './backup-findings.ts';
 import { withBlockedWrites } from './blocked-writes.ts';
 import { withBrokenLinks } from './broken-links.ts';
 import { encryptionWarnings } from './encryption.ts';
+import { missingEvidenceWarnings } from './evidence-up-to-86e31e1d.ts';
 import { type DowngradeProgress, downgradeProgress } from './log-downgrade.ts';
-import { missingEvidenceWarnings } from './member-facts.ts';
 import { pendingRoleProblem, wantedRolesOf } from './pending-role.ts';
 import { replacementFlags } from './replacement.ts';
 import {

@@ -1,5 +1,6 @@
 import type { NodeStatusReport } from '../client/index.ts';
 import { shellCommand } from '../common/base/index.ts';
+import { inferredFlags } from './flags-up-to-1076d65c.ts';
 
 /** A flag with at most one plain value. Operators paste the command into a shell, so anything else is left out. */
 const PLAIN_FLAG = /^--[a-z0-9-]+( [\w:]+)?$/;
@@ -32,13 +33,6 @@ export function replacementCommand(
   ].join(' ');
 }
 
-/** Nodes of earlier releases report no flags, so theirs are inferred from the rest of their status. */
-function flagsOf({ profile, backup }: NodeStatusReport): readonly string[] {
-  return (
-    profile?.startFlags ?? [
-      ...(profile?.certificateEndsAt ? ['--cert FILE', '--key FILE'] : []),
-      ...(backup ? ['--backup-every TIME', '--backup-to DESTINATION'] : []),
-      ...(profile?.dashboard ? ['--http HOST:PORT'] : []),
-    ]
-  );
+function flagsOf(state: NodeStatusReport): readonly string[] {
+  return state.profile?.startFlags ?? inferredFlags(state);
 }

@@ -4,6 +4,8 @@ import { TABLES_EXIST } from '../common/migration-rules/index.ts';
 import type { Migrations } from './define.ts';
 import { SchemaClient } from './schema-client.ts';
 
+/* Only for leaders of release 1, which is afbc95b. */
+
 const BEGUN =
   'select 1 from __quorate_schema_job where ns = ?1 and name = ?2 and after_key is not null';
 /** Query: has this backfill (batched update) begun, while some instance declares it with a checksum other than ?3? */

@@ -1,17 +1,11 @@
-import {
-  fromHexadecimal,
-  hexadecimal,
-  isBytes,
-  QuorateError,
-  type Value,
-} from '../../common/base/index.ts';
+import { QuorateError, type Value } from '../../common/base/index.ts';
 import { digestOf } from '../../common/migration-rules/index.ts';
 import { classify, NOW_MS } from '../../common/sql/index.ts';
 import { NO_RESULT, type StatementResult } from '../../common/wire/index.ts';
 import type { Call } from '../call.ts';
-import { errorOfAllAttempts, invalidArgument, notExecuted, withOutcome } from '../call-errors.ts';
+import { errorOfAllAttempts, invalidArgument, notExecuted } from '../call-errors.ts';
 import type { StatementText } from '../links/link.ts';
-import { integerRange, rowFactory, StatementResultSet } from '../rows/results.ts';
+import { rowFactory, StatementResultSet } from '../rows/results.ts';
 import type {
   Args,
   CallOptions,
@@ -22,6 +16,8 @@ import type {
   Transactional,
 } from '../types/index.ts';
 import { FENCE, isTransient, withTables } from './internal-tables.ts';
+import { packAsOlderRelease } from './key-hash-of-7972d717.ts';
+import { type Packed, packValue, unpackValue } from './packed-value.ts';
 
 /** The newest `KEYS_MIN` idempotency keys are always kept, regardless of their age. At most `KEYS_MAX` are kept. */
 const KEYS_MIN = 10_000;
@@ -62,15 +58,6 @@ interface StoredResult extends Omit<StatementResult, 'lastInsertRowid'> {
 
 /** An empty result, which stands in for that of the statement that checks whether a lock is still held (`FENCE`). */
 const FENCE_RESULT: StoredResult = { ...NO_RESULT, rows: [], lastInsertRowid: '0' };
-
-/** An SQL value in JSON. JSON has no 64-bit integers, blobs or infinite numbers, so these are wrapped in objects. */
-type Packed =
-  | string
-  | number
-  | null
-  | { readonly integer: string }
-  | { readonly float: string }
-  | { readonly blob: string };
 
 /** The results of a write that has an idempotency key, and the node that executed the write. */
 interface WriteResults {
@@ -199,18 +186,6 @@ function packEqual(value: Value): Packed {
   return packValue(typeof value === 'bigint' && Number.isSafeInteger(number) ? number : value);
 }
 
-/** Serialises a statement for hashing as earlier builds of 0.1.0 did, so that their stored hashes still match. */
-function packAsOlderRelease({ sql, parameters: { kind, values } }: StatementText): unknown {
-  if (kind === 'positional') return [sql, values.map(packValue)];
-  return [sql, values.map(([name, value]) => [name, packValue(value)])];
-}
-
-function packValue(value: Value): Packed {
-  if (typeof value === 'bigint') return { integer: value.toString() };
-  if (isBytes(value)) return { blob: hexadecimal(value) };
-  return typeof value === 'number' && !Number.isFinite(value) ? { float: `${value}` } : value;
-}
-
 function pack(result: ResultSet): StoredResult {
   const { columns, columnTypes, rowsAffected, lastInsertRowid = 0n } = result;
   const rows = result.rows.map((row) => [...row].map(packValue));
@@ -228,16 +203,4 @@ export function unpack(
   const rows = kept.rows.map((values) => row(values.map((value) => unpackValue(value, integers))));
   const result = { ...kept, lastInsertRowid: BigInt(kept.lastInsertRowid) };
   return new StatementResultSet(result, rows, form, end);
-}
-
-function unpackValue(value: Packed, integers: Integers): Value {
-  if (typeof value !== 'object' || value === null) return value;
-  if ('float' in value) return Number(value.float);
-  if ('blob' in value) return fromHexadecimal(value.blob);
-  const integer = BigInt(value.integer);
-  if (integers === 'bigint') return integer;
-  const number = Number(integer);
-  if (Number.isSafeInteger(number)) return number;
-  if (integers === 'auto') return integer;
-  throw withOutcome(integerRange(integer), 'committed');
 }

@@ -1,5 +1,6 @@
 import { QuorateError } from '../../common/base/index.ts';
 import type { BatchStatement, Database } from '../types/index.ts';
+import { explainOlderLeader } from './leader-up-to-3a6550a.ts';
 
 /** A statement that fails unless a lock is held with a given token. Parameters: the lock's name, and the token. */
 export const FENCE = 'insert into __quorate_fence values (?, ?)';
@@ -35,14 +36,6 @@ export async function createTables(
 /** Returns whether the error says that an internal table (`__quorate_*`) does not exist. */
 export function isMissingInternalTable(error: unknown): boolean {
   return error instanceof QuorateError && MISSING.test(error.message);
-}
-
-/** Turns RESERVED_TABLE into NOT_SUPPORTED: a leader of an earlier release refuses writes to `__quorate_*` tables. */
-export function explainOlderLeader(error: unknown): unknown {
-  if (!(error instanceof QuorateError) || error.code !== 'RESERVED_TABLE') return error;
-  const text =
-    'the leader runs an older release of Quorate that does not support locks, scheduled jobs or idempotency keys: upgrade it first';
-  return new QuorateError('NOT_SUPPORTED', text, { outcome: 'rolled-back', cause: error });
 }
 
 /** Whether the error is temporary, so that a retry may succeed: no leader, a lost answer, a timeout or a full queue. */

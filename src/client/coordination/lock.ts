@@ -10,7 +10,8 @@ import type {
   Transaction,
   TransactionOptions,
 } from '../types/index.ts';
-import { explainOlderLeader, FENCE } from './internal-tables.ts';
+import { FENCE } from './internal-tables.ts';
+import { explainOlderLeader } from './leader-up-to-3a6550a.ts';
 import { Leases, LOST, type TakeOptions } from './lease.ts';
 
 /** How long closing a database waits for callbacks that hold locks, in ms. */

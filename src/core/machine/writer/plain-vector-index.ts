@@ -1,6 +1,7 @@
 /*
- * Nodes without the ability VECTOR_DEFINITIONS read the definition of a vector index with these patterns. If one
- * definition does not match, such a node fails every write to any table with a vector index while it leads.
+ * Nodes of release 1076d65c lack the ability VECTOR_DEFINITIONS, and read the definition of a vector index with these
+ * patterns. If one definition does not match, such a node fails every write to any table with a vector index while it
+ * leads.
  */
 
 const NAME = '(?:"(?:[^"]|"")*"|`(?:[^`]|``)*`|\\[[^\\]]*\\]|[\\w$\\u0080-\\uffff]+)';

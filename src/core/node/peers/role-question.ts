@@ -1,8 +1,8 @@
 import { type Member, type Role, sameAddress } from '../../../common/base/index.ts';
-import { decodeClientResponse, encodeClientRequest } from '../../../common/wire/index.ts';
 import type { Peer } from '../../raft/index.ts';
 import type { DiallingNode } from './dialler.ts';
-import { askNode, type ProbeTarget, probeTarget } from './probe.ts';
+import { askMembers } from './members-up-to-afbc95b.ts';
+import { probeTarget } from './probe.ts';
 
 /**
  * Asks the node `whom` for this node's role in its cluster. 'none' = this node is no member there, a different node
@@ -23,21 +23,6 @@ export async function askRole(node: DiallingNode, whom: Peer): Promise<Role | 'n
   if (answer.id !== whom.id || cluster.differs(who.cluster)) return 'none';
   if (who.configurationIndex < raft.configurations.committedIndex) return 'none';
   return roleAmong(who.configuration.members, options);
-}
-
-/** Returns the members that the node lists; empty = it lists none, or did not answer. Never rejects. */
-async function askMembers(target: ProbeTarget): Promise<readonly Member[]> {
-  try {
-    const request = encodeClientRequest({ type: 'cluster', format: 1n });
-    const { answer, connection } = await askNode(target, [request], ({ type, body }) => {
-      const response = decodeClientResponse(type, body);
-      return response.type === 'servers' ? response.servers : [];
-    });
-    connection.destroy();
-    return (answer ?? []).map((member) => ({ ...member, role: member.role ?? 'spare' }));
-  } catch {
-    return [];
-  }
 }
 
 /** Finds this node's role in a peer's member list; undefined = empty list, as no leader has reached that peer yet. */

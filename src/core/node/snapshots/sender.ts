@@ -3,6 +3,7 @@ import { encodeRaftMessage, LARGE_DATABASES, READS_FORMAT_2 } from '../../../com
 import { noticeMessage } from '../peers/notices.ts';
 import type { SendingNode } from '../peers/transport.ts';
 import { pause } from './cut-task.ts';
+import { refuseLarge } from './size-up-to-3a6550a.ts';
 
 const OUTDATED = 'a newer snapshot has replaced it, and will be sent instead';
 
@@ -80,18 +81,6 @@ export async function sendSnapshot(
     work.end();
     await content.close();
   }
-}
-
-/** Throws if a database is too large for an older member, which would receive it whole and refuse it, repeatedly. */
-async function refuseLarge({ calls }: SendingNode): Promise<void> {
-  const { databases } = await calls.statistics();
-  const large = databases.find(({ pages }) => pages > LIMITS.smallDatabasePages);
-  if (large === undefined) return;
-  throw new QuorateError(
-    'DATABASE_TOO_LARGE',
-    `the database ${large.name} is larger than 4 GiB, ` +
-      'which a member that runs an older release or C dqlite cannot store; upgrade that member to this release',
-  );
 }
 
 /** Explains a closed connection: C nodes after 1.18.6 refuse an oversized snapshot by just disconnecting. */

@@ -1,0 +1,20 @@
+import type { Member } from '../../../common/base/index.ts';
+import { decodeClientResponse, encodeClientRequest } from '../../../common/wire/index.ts';
+import { askNode, type ProbeTarget } from './probe.ts';
+
+/* Only for nodes that do not answer identity requests: C dqlite, and release afbc95b. */
+
+/** Returns the members that the node lists; empty = it lists none, or did not answer. Never rejects. */
+export async function askMembers(target: ProbeTarget): Promise<readonly Member[]> {
+  try {
+    const request = encodeClientRequest({ type: 'cluster', format: 1n });
+    const { answer, connection } = await askNode(target, [request], ({ type, body }) => {
+      const response = decodeClientResponse(type, body);
+      return response.type === 'servers' ? response.servers : [];
+    });
+    connection.destroy();
+    return (answer ?? []).map((member) => ({ ...member, role: member.role ?? 'spare' }));
+  } catch {
+    return [];
+  }
+}

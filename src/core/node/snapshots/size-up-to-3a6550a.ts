@@ -1,0 +1,16 @@
+import { LIMITS, QuorateError } from '../../../common/base/index.ts';
+import type { SendingNode } from '../peers/transport.ts';
+
+/* Only for members without the ability LARGE_DATABASES: C dqlite, and releases up to 3a6550a. */
+
+/** Throws if a database is too large for an older member, which would receive it whole and refuse it, repeatedly. */
+export async function refuseLarge({ calls }: SendingNode): Promise<void> {
+  const { databases } = await calls.statistics();
+  const large = databases.find(({ pages }) => pages > LIMITS.smallDatabasePages);
+  if (large === undefined) return;
+  throw new QuorateError(
+    'DATABASE_TOO_LARGE',
+    `the database ${large.name} is larger than 4 GiB, ` +
+      'which a member that runs an older release or C dqlite cannot store; upgrade that member to this release',
+  );
+}

@@ -1,0 +1,10 @@
+import type { NodeStatusReport } from '../client/index.ts';
+
+/** Releases up to 1076d65c report no flags, so theirs are inferred from the rest of their status. */
+export function inferredFlags({ profile, backup }: NodeStatusReport): readonly string[] {
+  return [
+    ...(profile?.certificateEndsAt ? ['--cert FILE', '--key FILE'] : []),
+    ...(backup ? ['--backup-every TIME', '--backup-to DESTINATION'] : []),
+    ...(profile?.dashboard ? ['--http HOST:PORT'] : []),
+  ];
+}
