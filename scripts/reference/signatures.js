@@ -10,7 +10,7 @@ export function typeText(file, node) {
     .slice(node.start, node.end)
     .replaceAll(/\/\*[\s\S]*?\*\/|(?<=\s)\/\/.*|\breadonly (?=\w+\??:)/g, '')
     .replaceAll(/\s+/g, ' ')
-    .replaceAll(/(?<=[(<[]) (?:\| )?|,? (?=[)>\]])|;(?= \})|(?<=^|: )\| /g, '')
+    .replaceAll(/(?<=[(<[]) (?:\| )?|,? (?=[)>\]])|;(?= \})|(?<=^|[:,] )\| /g, '')
     .replaceAll(/(?<=\?: [^;{}]*) \| undefined(?=;| \})/g, '');
 }
 

@@ -8,6 +8,7 @@ const PARALLEL = 8;
 /** Anything less would skip every database. A fraction is rounded down, and a string such as '4' works too. */
 const PARALLEL_RULE: OptionRule = ['a number, 1 or more', (value) => Number(value) >= 1];
 
+/** Options of `forEachDatabase`. */
 export interface EachDatabaseOptions extends Omit<ConnectOptions, 'database'> {
   /** A pattern in which `*` stands for any characters, such as `'customer-*'`. Default `'*'`: all databases. */
   readonly databases?: string | undefined;
@@ -19,6 +20,7 @@ export interface EachDatabaseOptions extends Omit<ConnectOptions, 'database'> {
   readonly progress?: ((progress: EachDatabaseProgress) => void) | undefined;
 }
 
+/** How far `forEachDatabase` has come, in numbers of databases. */
 export interface EachDatabaseProgress {
   readonly finished: number;
   readonly failed: number;

@@ -69,9 +69,12 @@ export interface NodeOptions {
     | 'manual'
     | { readonly voters?: number | undefined; readonly standbys?: number | undefined }
     | undefined;
-  /** Nodes with the same number may fail together, such as those in one rack. Voters are spread across domains. */
+  /**
+   * Nodes with the same number may fail together, such as those in one rack. Voters are spread across domains.
+   * Default 0.
+   */
   readonly failureDomain?: number | undefined;
-  /** Nodes with a lower weight become voters first. */
+  /** Nodes with a lower weight become voters first. Default 0. */
   readonly weight?: number | undefined;
   /** Time without a message from the leader after which a node starts an election. Default 800 ms. */
   readonly electionTimeoutMs?: number | undefined;
@@ -192,10 +195,15 @@ export type { LogRecord };
 
 /** The events of `QuorateNode.on`, each with the argument that its listener receives. */
 export interface NodeEvents {
+  /** The node has become the leader, a candidate or a follower. */
   role: { role: NodeStatus['role']; term: Term };
+  /** The leader has changed; undefined means that this node knows of none. */
   leader: { id: NodeId; address: string } | undefined;
+  /** The members or their roles have changed. */
   members: readonly Member[];
+  /** The node has taken a snapshot, or has received one from the leader (`installed`). */
   snapshot: { index: LogIndex; bytes: number; ms: number; installed: boolean };
+  /** The state of the node's disk has changed. */
   disk: { state: 'ok' | 'full' | 'damaged'; detail: string };
   /** The node stopped by itself, because its disk failed or an invariant broke. `close` does not cause this event. */
   stopped: { reason: string };
@@ -203,7 +211,9 @@ export interface NodeEvents {
 
 /** A running node. */
 export interface QuorateNode<D extends object = Row> extends AsyncDisposable {
+  /** The node's ID in the cluster. */
   readonly id: bigint;
+  /** HOST:PORT at which other nodes and clients reach this node. */
   readonly address: string;
   /** Membership, leadership and access tokens of the whole cluster. */
   readonly cluster: Cluster;

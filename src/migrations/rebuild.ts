@@ -14,6 +14,7 @@ import type { SqlStep, StepOptions } from './steps.ts';
 
 /** How to rebuild a table. */
 export interface RebuildOptions extends StepOptions {
+  /** Name of the table to rebuild. */
   readonly table: string;
   /** The complete `create table` of the new shape, with the table's own name. */
   readonly create: string;

@@ -21,6 +21,7 @@ import { toStatement, type ValueRules } from './statements.ts';
 
 export interface Config {
   readonly database: AnyDatabase;
+  /** Type of integers in results: 'number', 'bigint' or 'string'. Default 'number'. */
   readonly intMode?: IntMode | undefined;
   /**
    * Whether a write whose answer is lost in a failover finds out what became of it, instead of failing with an unknown

@@ -24,8 +24,11 @@ export interface SchemaOptions {
    * (docs/build/many-databases.md).
    */
   readonly databases?: string | undefined;
+  /** Called for each migration event of this instance, for example to log it. */
   readonly onEvent?: ((event: SchemaEvent) => void) | undefined;
+  /** Functions that run as the migrations proceed. */
   readonly hooks?: SchemaHooks | undefined;
+  /** Decides automatically what would otherwise wait for an operator. */
   readonly policy?: SchemaPolicy | undefined;
 }
 
@@ -72,6 +75,7 @@ export interface SchemaPolicy {
 /** Options of `Schema.hold`, `exclude` and similar calls. `namespace` is needed only if the application has several. */
 export interface SchemaDecision {
   readonly namespace?: string | undefined;
+  /** Why the decision was made, for the audit log. */
   readonly reason?: string | undefined;
 }
 

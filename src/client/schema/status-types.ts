@@ -42,9 +42,12 @@ export interface AppliedStatus {
 /** Complete migration status of one namespace (an independent set of migrations in the database). */
 export interface NamespaceStatus {
   readonly namespace: string;
+  /** Schema version: the number of applied migrations, not counting those of kind `contract`. */
   readonly version: number;
+  /** Schema version of the newest applied migration that locks out older code. */
   readonly floor: number;
   readonly phase: string;
+  /** The instances of the application that have registered their migrations. */
   readonly participants: readonly ParticipantStatus[];
   readonly pending: readonly PendingStatus[];
   /** Applied migrations, the newest first. */

@@ -225,6 +225,7 @@ export interface Executor<D extends object = Row> {
 
 /** What the server reports about a statement without running it. */
 export interface StatementInfo {
+  /** Whether the statement leaves the database unchanged. */
   readonly readonly: boolean;
   readonly parameters: readonly string[];
   readonly columns: readonly string[];
@@ -508,6 +509,7 @@ export interface ChangesOptions extends Pick<CallOptions, 'signal'> {
 export interface Change {
   /** All changes up to this log index have been reported. */
   readonly index: LogIndex;
+  /** Names of the tables that have changed. */
   readonly tables: readonly string[];
 }
 
@@ -619,6 +621,7 @@ export type AnyDatabase = Database<PlainRow>;
 
 /** Runs SQL for one user, whose reads see their own writes and never go back in time. `token` resumes the session. */
 export interface Session<D extends object = Row> extends Transactional<D> {
+  /** Store this value, and pass it to `db.session` to continue the session, even in another process. */
   readonly token: string;
 }
 

@@ -11,7 +11,9 @@ export interface S3Options {
   readonly region?: string | undefined;
   /** Default: AWS_ACCESS_KEY_ID, with AWS_SECRET_ACCESS_KEY and AWS_SESSION_TOKEN; or the role of a pod or ECS task. */
   readonly accessKeyId?: string | undefined;
+  /** The secret that belongs to `accessKeyId`. */
   readonly secretAccessKey?: string | undefined;
+  /** The token that comes with temporary credentials. */
   readonly sessionToken?: string | undefined;
 }
 
@@ -47,6 +49,7 @@ export interface DatabaseRestoreOptions extends CopyOptions {
   readonly tables?: readonly string[] | undefined;
   /** Contents of the key file that encrypts the backups. */
   readonly backupKey?: string | undefined;
+  /** Endpoint, region and credentials for a source in S3. Default: the usual AWS environment variables. */
   readonly s3?: S3Options | undefined;
   /** Accepts tables, indexes, views and triggers that cannot work in this build of SQLite. */
   readonly allowUnusable?: boolean | undefined;

@@ -71,6 +71,7 @@ export interface ExecutedBy {
 
 /** The result of a statement. */
 export interface ResultSet<R = Row> {
+  /** Names of the columns. */
   readonly columns: string[];
   /** Declared types of the columns; '' for expressions. */
   readonly columnTypes: string[];

@@ -1,6 +1,8 @@
 /** Abort signal and timeout for one call of a `Tokens` method. */
 export interface TokenCallOptions {
+  /** Aborts the call. */
   readonly signal?: AbortSignal | undefined;
+  /** Timeout for the call, in milliseconds. */
   readonly timeoutMs?: number | undefined;
 }
 

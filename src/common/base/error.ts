@@ -5,7 +5,9 @@ export type Outcome = 'committed' | 'rolled-back' | 'unknown';
 
 /** Optional properties of a new `QuorateError`. */
 export interface QuorateErrorOptions {
+  /** Whether the call can safely be repeated. Default false. */
   readonly retryable?: boolean | undefined;
+  /** What happened to a write. */
   readonly outcome?: Outcome | undefined;
   /** Address of the leader, when known. */
   readonly leader?: string | undefined;
@@ -17,6 +19,7 @@ export interface QuorateErrorOptions {
   readonly offset?: number | undefined;
   /** Index of the failing statement in a batch or a script. */
   readonly statementIndex?: number | undefined;
+  /** The error that led to this one. */
   readonly cause?: unknown;
 }
 

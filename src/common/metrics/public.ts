@@ -12,7 +12,9 @@ import type {
 export interface NodeMeasurements {
   /** Time of the measurements, in ms since 1970. */
   readonly at: number;
+  /** Time at which the node started, in ms since 1970. */
   readonly startedAt: number;
+  /** The version of Quorate. */
   readonly version: string;
   readonly address: string;
   /** 'starting': the node is loading its data. 'busy': it did not answer in time, so these are earlier values. */
@@ -113,6 +115,7 @@ export interface WorkProgress {
   readonly remainingMs?: number | undefined;
 }
 
+/** A node's view of the cluster, and its position in the Raft log. */
 export interface RaftMeasurements {
   readonly id: string;
   readonly role: 'leader' | 'candidate' | 'follower';
@@ -126,6 +129,7 @@ export interface RaftMeasurements {
   readonly condition?: MemberCondition | undefined;
   /** The evidence from which `condition` follows. */
   readonly health?: HealthEvidence | undefined;
+  /** Index of the last log entry. The next fields give the last entry that is on disk, committed, and applied. */
   readonly lastIndex: number;
   readonly stored: number;
   readonly commit: number;
@@ -141,6 +145,7 @@ export interface RaftMeasurements {
   readonly members: readonly MemberMeasurements[];
 }
 
+/** A member of the cluster, as this node sees it. */
 export interface MemberMeasurements {
   readonly id: string;
   readonly address: string;
@@ -153,6 +158,7 @@ export interface MemberMeasurements {
   readonly condition?: MemberCondition | undefined;
 }
 
+/** A node's Raft log and disk. The counters begin at 0 when the node starts. */
 export interface LogMeasurements {
   /** Bytes of log and snapshots on the disk. */
   readonly bytes: number;
@@ -183,6 +189,7 @@ export interface RequestMeasurements {
   readonly waitingWriters: number;
 }
 
+/** Durations, counted in buckets. */
 export interface LatencyHistogram {
   readonly count: number;
   readonly totalMs: number;
@@ -192,6 +199,7 @@ export interface LatencyHistogram {
   readonly counts: readonly number[];
 }
 
+/** A node's use of memory. */
 export interface MemoryMeasurements {
   /** Memory of the whole process. */
   readonly residentBytes: number;
@@ -206,6 +214,7 @@ export interface MemoryMeasurements {
   readonly sqliteBytes: number;
 }
 
+/** The size and activity of one database. */
 export interface DatabaseMeasurements {
   readonly name: string;
   readonly bytes: number;

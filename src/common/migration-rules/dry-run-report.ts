@@ -1,5 +1,6 @@
 import type { BrokenStatement } from './sent-statement.ts';
 
+/** What a dry run of the pending migrations has found. */
 export interface DryRunReport {
   /** Log index at which the database was copied for the dry run. */
   readonly index: number;
@@ -24,6 +25,7 @@ export interface TableFacts {
   readonly lost: readonly string[];
 }
 
+/** What one migration did in a dry run. */
 export interface MigrationDryRun {
   readonly name: string;
   readonly kind: string;

@@ -8,6 +8,7 @@ import { SchemaClient } from '../schema-client.ts';
 import { type ForeignHistory, type HistoryTool, readHistory } from './foreign-history.ts';
 import { matchHistory } from './match-history.ts';
 
+/** Options of `adoptHistory`. */
 export interface AdoptOptions {
   /** The migration tool whose history table is read. Default 'auto': the only tool whose table exists. */
   readonly from?: HistoryTool | 'auto' | undefined;
@@ -17,6 +18,7 @@ export interface AdoptOptions {
   readonly at?: string | undefined;
   /** Who decided to adopt the other tool's history. Stored in the audit log, together with `reason`. */
   readonly by?: string | undefined;
+  /** Why the history is adopted, for the audit log. */
   readonly reason?: string | undefined;
   /** If true, only reports which migrations would be marked as applied, and writes nothing. */
   readonly dryRun?: boolean | undefined;

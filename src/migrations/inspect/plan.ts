@@ -50,9 +50,11 @@ export interface PreflightReport {
   readonly checks: readonly Precheck[];
 }
 
+/** Options of `planMigrations`. */
 export interface PlanOptions extends CallOptions {
   /** Also tries all pending migrations on a copy of the live data. Default false. */
   readonly dryRun?: boolean | undefined;
+  /** Ignored, because the leader knows the cluster's members. */
   readonly members?: ReadonlySet<string> | undefined;
 }
 
