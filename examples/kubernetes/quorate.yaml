@@ -10,6 +10,7 @@ spec:
   selector: { app: quorate }
   ports:
     - { name: node, port: 9001 }
+    - { name: https, port: 8080 }
 ---
 apiVersion: v1
 kind: Service
@@ -62,6 +63,9 @@ spec:
             - name: POD
               valueFrom:
                 fieldRef: { fieldPath: metadata.name }
+            - name: NAMESPACE
+              valueFrom:
+                fieldRef: { fieldPath: metadata.namespace }
           envFrom:
             - secretRef: { name: quorate-backup }
           args:
@@ -76,6 +80,8 @@ spec:
             - --ca=/secret/ca.crt
             - --key-file=/secret/data.key
             - --http=0.0.0.0:8080
+            # The Service picks a pod for each connection, but a transaction must continue on the pod where it began.
+            - --http-url=https://$(POD).quorate.$(NAMESPACE).svc:8080
             - --http-token-file=/secret/tokens
             - --backup-every=1h
             - --backup-to=$(BACKUP_TO)

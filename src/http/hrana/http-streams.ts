@@ -96,7 +96,7 @@ export class HttpStreams {
     const { stream, unpark } = this.#parked.get(baton) ?? {};
     if (stream?.database !== database || stream.sql.readOnly !== rights.readOnly) {
       const message =
-        'the baton (stream id) in this request is unknown: it was already used, or another node issued it. Behind a load balancer, start each node with the URL at which clients can reach it directly (--http-url)';
+        'the baton (stream id) in this request is unknown: it was already used, or another node issued it. Behind a load balancer, start each node with the URL at which clients can reach it directly (--http-url), or connect with ws:// or wss://';
       throw new HttpError(400, 'BATON', message);
     }
     unpark?.();

@@ -5,6 +5,7 @@ import { request } from 'node:https';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
+import { json } from 'node:stream/consumers';
 import { afterAll, afterEach, expect, it, onTestFinished } from 'vitest';
 import { parse, parseAllDocuments } from 'yaml';
 import { freePort } from '../../interop/processes.ts';
@@ -20,11 +21,11 @@ const example = (path: string) =>
 afterEach(() => Program.killAll());
 afterAll(() => rmSync(root, { recursive: true, force: true }));
 
-/** Runs the `mkdir`, `cp` and `openssl` lines of a README in a new directory, and returns it. */
+/** Runs the assignments and the `mkdir`, `cp` and `openssl` lines of a README in a new directory, and returns it. */
 function secretsOf(readme: string): string {
   const lines = example(readme).replaceAll('\\\n', '').split('\n');
   const cwd = mkdtempSync(join(root, 'secrets-'));
-  const script = lines.filter((line) => /^(mkdir|cp|openssl) /.test(line)).join('\n');
+  const script = lines.filter((line) => /^(mkdir |cp |openssl |[A-Z]+=)/.test(line)).join('\n');
   execFileSync('sh', ['-ec', script], { cwd, stdio: 'ignore' });
   return cwd;
 }
@@ -124,9 +125,15 @@ it('the pods of Kubernetes form a cluster with certificates, answer the probes, 
   expect(spec.updateStrategy.type).toBe('OnDelete');
   const env = await bucket();
   const commands = Array.from({ length: spec.replicas }, (_, index) => {
-    const variables: typeof env = { ...env, [container.env[0].name]: `quorate-${index}` };
+    const fields: typeof env = {
+      'metadata.name': `quorate-${index}`,
+      'metadata.namespace': 'default',
+    };
+    const variables = { ...env };
+    for (const { name, valueFrom } of container.env)
+      variables[name] = fields[valueFrom.fieldRef.fieldPath];
     const args = (container.args as string[]).map((arg) =>
-      arg.replace(/\$\((\w+)\)/, (_text, name) => variables[name]),
+      arg.replace(/\$\((\w+)\)/g, (_text, name) => variables[name]),
     );
     return [`quorate-${index}.quorate`, args] as const;
   });
@@ -143,6 +150,16 @@ it('the pods of Kubernetes form a cluster with certificates, answer the probes, 
         .poll(() => answer(`https://${http}${httpGet.path}`), { timeout: 20_000 })
         .toBe(200);
     }
+  }
+  // Each pod answers under the Service's name, and sends the rest of a stream to its own.
+  for (const [index, http] of ports.entries()) {
+    const pod = `quorate-${index}.${spec.serviceName}.default.svc`;
+    const { baton, base_url } = await pipeline(http, 'quorate-http.default.svc', secrets, {
+      requests: [],
+    });
+    expect(base_url).toBe(`https://${pod}:8080/`);
+    const rest = await pipeline(http, pod, secrets, { baton, requests: [{ type: 'close' }] });
+    expect(rest).toMatchObject({ results: [{ type: 'ok' }] });
   }
   // The new certificate has the same subject as the old one.
   const next = secretsOf('kubernetes/README.md');
@@ -177,6 +194,38 @@ it('the systemd unit forms a cluster on three hosts', async () => {
   );
   await startCluster(new Map(commands), { '/etc/quorate': secrets }, { env, tls: tlsIn(secrets) });
 });
+
+it('the certificate of the manual has the names under which HTTP clients reach the hosts', () => {
+  const secrets = secretsOf('../docs/operate/tls.md');
+  const certificate = new X509Certificate(readFileSync(join(secrets, 'cluster.crt')));
+  for (const host of ['n1', 'n2', 'n3', 'localhost'])
+    expect(certificate.checkHost(host)).toBe(host);
+  expect(certificate.checkIP('127.0.0.1')).toBe('127.0.0.1');
+});
+
+/** Sends a request as a libSQL client does: with a token, and checking that the certificate has `servername`. */
+function pipeline(
+  address: string,
+  servername: string,
+  secrets: string,
+  body: object,
+): Promise<Record<string, unknown>> {
+  const [ca, token] = ['ca.crt', 'tokens'].map((name) => readFileSync(join(secrets, name), 'utf8'));
+  const options = {
+    method: 'POST',
+    ca,
+    servername,
+    agent: false,
+    headers: { authorization: `Bearer ${token.trim()}` },
+  };
+  return new Promise((resolve, reject) => {
+    request(`https://${address}/v2/pipeline`, options, (response) =>
+      resolve(json(response) as Promise<Record<string, unknown>>),
+    )
+      .on('error', reject)
+      .end(JSON.stringify(body));
+  });
+}
 
 /** As the kubelet asks: without a certificate, and without looking at that of the server. */
 function answer(url: string): Promise<number | undefined> {
