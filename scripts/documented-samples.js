@@ -12,7 +12,7 @@ const PACKAGE =
   /from '(?!node:)(@[\w-]+\/[\w.-]+|[\w-][\w.-]*)(?:\/[^']*)?'|^import '([^.'][^']*)'/gm;
 
 /** Samples that other tests run: `runFirstHour`, and statement-channel.test.ts and production.test.ts in test/process. */
-const TESTED_ELSEWHERE = ['first-hour', 'monitoring', 'production'];
+const TESTED_ELSEWHERE = ['first-hour', 'tracing', 'production'];
 
 /** Packages of the samples, in the versions that the pages name. */
 const VERSIONS = {

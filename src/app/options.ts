@@ -103,7 +103,7 @@ export interface NodeOptions {
   readonly threads?: boolean | undefined;
   /**
    * Encrypts all of the node's files at rest. Pass the contents of a key file: 32 random bytes in hexadecimal digits or
-   * base64 (docs/operate/security.md). While you rotate the key, list the older keys on the following lines. Default: no
+   * base64 (docs/operate/encryption.md). While you rotate the key, list the older keys on the following lines. Default: no
    * encryption.
    */
   readonly encryptionKey?: string | undefined;
@@ -247,7 +247,7 @@ export interface QuorateNode<D extends object = Row> extends AsyncDisposable {
   readiness(): Promise<Readiness>;
   /** Returns the node's role, its view of the cluster, and its position in the Raft log. */
   status(): Promise<NodeStatus>;
-  /** Returns the node's measurements (docs/operate/monitoring.md) within a second, even if the node is busy or stuck. */
+  /** Returns the node's measurements (docs/operate/tracing.md) within a second, even if the node is busy or stuck. */
   measurements(): Promise<NodeMeasurements>;
   /**
    * Rotates certificates or HTTP tokens without a restart. Open connections stay, except those whose certificate or

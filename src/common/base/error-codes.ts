@@ -43,7 +43,7 @@ export type KnownErrorCode =
   // The leader's disk or the backup destination is full. Free some disk space, then **retry**.
   | 'DISK_FULL'
   // The disk reported an I/O error, so the node stops. The outcome of a write may be `'unknown'`.
-  // [Replace the member](docs/operate/repair.md#a-disk-was-lost).
+  // [Replace the member](docs/operate/disk-lost.md).
   | 'DISK_FAILED'
   // The node is shutting down or has stopped. Use another node. The outcome of a membership change is `'unknown'`.
   | 'NODE_STOPPED'
@@ -212,7 +212,7 @@ export type KnownErrorCode =
   | 'SQLITE_CORRUPT'
   | 'SQLITE_NOTFOUND'
   // A [limit](docs/reference/limits.md) was exceeded. `SQLITE_FULL` can also mean that
-  // [the disks are too full](docs/operate/repair.md#a-full-disk) for more data, or that the node's disk has no space
+  // [the disks are too full](docs/operate/disk-full.md) for more data, or that the node's disk has no space
   // for a temporary file, which VACUUM, large sorts and large transactions need. The message gives the cause.
   | 'SQLITE_FULL'
   | 'SQLITE_CANTOPEN'
@@ -364,7 +364,7 @@ export type KnownErrorCode =
   // retryable: open a new connection and [set it up again](docs/build/sql.md#dedicated-connections).
   | 'CONNECTION_LOST'
   // Only one side uses TLS, or one side does not trust the other's certificate. See
-  // [certificates](docs/operate/operating.md#tls-certificates).
+  // [certificates](docs/operate/tls.md).
   | 'TLS_REFUSED'
   // A [limit](docs/reference/limits.md#connections) was exceeded. The node's log shows which clients hold the
   // connections. With HTTP status 429, a token has used up [its share](docs/build/http.md#tokens-for-single-databases).
@@ -485,7 +485,7 @@ export type KnownErrorCode =
   // The node would listen on a non-loopback address without TLS, or its HTTP port would do so without authentication.
   // Use `--cert` and `--key` (or `--http-token-file` for HTTP), or `--insecure` on a network that you trust.
   | 'INSECURE'
-  // The [certificate and key](docs/operate/operating.md#tls-certificates) cannot be read, do not match, or need `--ca`.
+  // The [certificate and key](docs/operate/tls.md) cannot be read, do not match, or need `--ca`.
   // During a rotation, the new certificate may also be expired or not yet valid.
   | 'BAD_CERTIFICATE'
   // Another process is using the port, or the address does not belong to this host. Stop that process, or use `--bind`.
@@ -500,7 +500,7 @@ export type KnownErrorCode =
   // The path is not a directory, is not readable and writable, or was left behind by a restore that was killed.
   | 'DIRECTORY_UNUSABLE'
   // The data directory belongs to a node with another ID or address. Start with the original ID and address, or
-  // [change the node's address](docs/operate/operating.md#changing-the-address-of-a-node).
+  // [change the node's address](docs/operate/change-address.md).
   | 'DIRECTORY_OF_ANOTHER_NODE'
   // Synonym of `DUPLICATE_ID`, reported by a node that tries to join with the ID of an existing member. Start it with a
   // new directory and without `--id`. The old member is then removed.
@@ -509,11 +509,11 @@ export type KnownErrorCode =
   // overwrite a node's data. Never delete the directory because of this error. The message says how to continue.
   | 'ALREADY_BOOTSTRAPPED'
   // `quorate recover` would lose data that another directory has, or would create a second cluster. See
-  // [recovering from the loss of a majority](docs/operate/repair.md#a-majority-is-permanently-lost).
+  // [recovering from the loss of a majority](docs/operate/lost-majority.md).
   | 'RECOVERY_REFUSED'
   // `info.yaml` is unreadable. Write a new one with the node's ID and Address from the member list.
   | 'IDENTITY_DAMAGED'
-  // A file is corrupt. [Replace the member](docs/operate/repair.md#a-disk-was-lost). For a single-node cluster, restore
+  // A file is corrupt. [Replace the member](docs/operate/disk-lost.md). For a single-node cluster, restore
   // the newest backup.
   | 'LOG_DAMAGED'
   // @see LOG_DAMAGED

@@ -166,7 +166,7 @@ function missingKey(path: string, needed: string | undefined, keys: readonly Fil
   return new DiskError(
     'ENOKEY',
     `${path} is ${encrypted}, but ${given === '' ? 'no key was given' : `the given key is ${given}`}: pass the right key (--key-file, or encryptionKey). If the key is lost, nobody ` +
-      'can read this directory, but a cluster member can rejoin with a new directory and copy all data from the other members',
+      'can read this directory, but a cluster member can rejoin with a new directory and copy all data from the other members (docs/operate/lost-key.md)',
   );
 }
 

@@ -5,7 +5,7 @@ import { LIMITS, type NodeId } from '../../common/base/index.ts';
 
 /** Thresholds, and so the manual's constant, are this many times smaller than by default. */
 const SCALE = 64;
-const MANUAL = readFileSync(new URL('../../../docs/operate/operating.md', import.meta.url), 'utf8');
+const MANUAL = readFileSync(new URL('../../../docs/operate/capacity.md', import.meta.url), 'utf8');
 const CONSTANT_MB = Number(
   /three times the size of the databases, plus (\d+) MB/.exec(MANUAL)?.[1],
 );

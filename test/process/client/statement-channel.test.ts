@@ -14,7 +14,7 @@ import {
 } from '../../../dist/index.js';
 import { freePort } from '../../interop/processes.ts';
 
-/* What `quorate:statement` tells, and the recipes of docs/operate/monitoring.md. */
+/* What `quorate:statement` tells, and the recipes of docs/operate/tracing.md. */
 
 let node: QuorateNode;
 let db: Database;
@@ -102,7 +102,7 @@ it.each(['pino', '@opentelemetry/api'] as const)(
   async (name) => {
     const port = await freePort();
     const root = fileURLToPath(new URL('../../..', import.meta.url));
-    const blocks = readFileSync(join(root, 'docs/operate/monitoring.md'), 'utf8').matchAll(
+    const blocks = readFileSync(join(root, 'docs/operate/tracing.md'), 'utf8').matchAll(
       /```js\n([\s\S]*?)```/g,
     );
     const recipe = [...blocks].map(([, code]) => code).find((code) => code.includes(`'${name}'`));

@@ -10,11 +10,13 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { freePort } from '../../interop/processes.ts';
 import { Program, quorate } from '../program.ts';
 
-/* Follows docs/operate/production.md with three processes. Only host names, ports and paths are replaced. */
+/* Follows docs/operate/production*.md with three processes. Only host names, ports and paths are replaced. */
 
 const pathOf = (path: string) => fileURLToPath(new URL(`../../../${path}`, import.meta.url));
 const EXAMPLE = pathOf('examples/production');
-const PAGE = fs.readFileSync(pathOf('docs/operate/production.md'), 'utf8');
+const PAGE = ['production', 'production-hosts', 'production-release', 'production-restore']
+  .map((name) => fs.readFileSync(pathOf(`docs/operate/${name}.md`), 'utf8'))
+  .join('');
 const COMMANDS = PAGE.replaceAll('\\\n', '').split('\n');
 const CLUSTER = /^CLUSTER='(.*)'$/m.exec(PAGE)?.[1] ?? '';
 const UNIT = fs.readFileSync(join(EXAMPLE, 'notes.service'), 'utf8');
@@ -58,7 +60,7 @@ class Host {
   }
 
   check(path: string): Promise<number | undefined> {
-    const options = { ca: fs.readFileSync(join(secrets, 'cluster.crt')), servername: 'quorate' };
+    const options = { ca: fs.readFileSync(join(secrets, 'cluster.crt')), servername: this.name };
     return new Promise((resolve) => {
       get(`https://127.0.0.1:${this.ports[8080]}${path}`, options, (response) =>
         resolve(response.resume().statusCode),
