@@ -36,6 +36,7 @@ const OPTIONS: OptionRules<TransactionOptions & DatabaseOptions & BackupOptions>
   timeoutMs: MILLISECONDS,
   consistency: oneWord('linearizable', 'lease', 'session', 'local'),
   integers: oneWord('auto', 'number', 'bigint'),
+  dates: oneWord('iso', 'sqlite'),
   rows: oneWord('indexed', 'plain'),
   maxStaleness: ['{ ms } or { entries }', isStaleness],
   mode: MODE,

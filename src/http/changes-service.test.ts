@@ -83,6 +83,23 @@ test('changed rows are reported with their old and new values', async () => {
   await again.return(undefined);
 });
 
+test('a change names the values that are too large for it', async () => {
+  await port.run('create table page (id integer primary key, body)');
+  const heard = events('/quorate/changes?rows=page');
+  await heard.next();
+  const after = async (sql: string): Promise<unknown[]> => {
+    await port.run(sql);
+    const change = JSON.parse((await heard.next()).value?.data);
+    return [change.old, change.new, change.omitted];
+  };
+  const small = { id: 2, body: 'a' };
+  expect(await after('insert into page values (1, zeroblob(1000001))')).toEqual([null, { id: 1 }, ['body']]);
+  expect(await after('update page set id = 2')).toEqual([{ id: 1 }, { id: 2 }, ['body']]);
+  expect(await after("update page set body = 'a'")).toEqual([{ id: 2 }, small, ['body']]);
+  expect(await after('delete from page')).toEqual([small, null, undefined]);
+  await heard.return(undefined);
+});
+
 test('a listener is told why no more changes follow', async () => {
   await port.run('create table log (v)');
   await (await fetch(`${port.url}/quorate/changes?rows=log`)).body?.cancel();

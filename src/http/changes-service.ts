@@ -135,8 +135,9 @@ function eventOf(change: Change | RowChange): string {
   return `id: ${change.index}\ndata: ${data}\n\n`;
 }
 
-function rowChangeJson({ index, table, old, new: fresh }: RowChange): string {
-  return `{"index":${index},"table":${JSON.stringify(table)},"old":${rowJson(old)},"new":${rowJson(fresh)}}`;
+function rowChangeJson({ index, table, old, new: fresh, omitted }: RowChange): string {
+  const missing = omitted === undefined ? '' : `,"omitted":${JSON.stringify(omitted)}`;
+  return `{"index":${index},"table":${JSON.stringify(table)},"old":${rowJson(old)},"new":${rowJson(fresh)}${missing}}`;
 }
 
 function rowJson(row: PlainRow | null): string {

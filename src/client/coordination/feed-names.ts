@@ -1,7 +1,8 @@
 import { type Rename, sameName } from '../../common/sql/index.ts';
-import type { CallOptions, Database, PlainRow } from '../types/index.ts';
+import type { CallOptions, Database } from '../types/index.ts';
 import { isMissingInternalTable } from './internal-tables.ts';
 import type { CoordinationDatabase } from './lease.ts';
+import type { LoggedRow } from './row-reader.ts';
 
 /**
  * The migrations whose old names are still served, the oldest first (`core/machine/migration/renames`). `known` is the
@@ -97,7 +98,7 @@ export class FeedNames {
   }
 
   /** Returns a row of a stored table with the listener's names. The row may have been logged under earlier ones. */
-  row(stored: string, row: PlainRow | null): PlainRow | null {
+  row(stored: string, row: LoggedRow | null): LoggedRow | null {
     const renamed = this.#table(stored)?.columns ?? [];
     if (row === null || renamed.length === 0) return row;
     // A row with two names of one column was logged while one of them belonged to another column.

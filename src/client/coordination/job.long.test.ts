@@ -142,3 +142,29 @@ test('a signal that outlives a job does not keep the job in memory', () =>
     await database.once('tick', { every: '1d', signal }, async () => undefined).close();
     expect(getEventListeners(signal, 'abort')).toEqual([]);
   }));
+
+test('with runImmediately: false, a new job waits for its time, and a time that is missed later is made up for', () =>
+  story(79, async (world) => {
+    const times: number[] = [];
+    const options = { every: '20s', runImmediately: false } as const;
+    const register = (who: string): Job =>
+      world
+        .client(who)
+        .database('app')
+        .once('report', options, async (_, time) => void times.push(time.getTime()));
+    const reader = world.client('reader').database('app');
+    const now = Number((await reader.first('select unixepoch() * 1000 as ms'))?.ms);
+    const passed = now - (now % 20_000) + 20_000;
+    await world.sleep(passed + 1_000 - now);
+    const jobs = ['a', 'b'].map(register);
+    await world.sleep(10_000);
+    expect(times).toEqual([]);
+    await world.sleep(15_000);
+    expect(times).toEqual([passed + 20_000]);
+    for (const job of jobs) await job.close();
+    await world.sleep(20_000);
+    const restarted = register('c');
+    await world.sleep(5_000);
+    expect(times).toEqual([passed + 20_000, passed + 40_000]);
+    await restarted.close();
+  }));

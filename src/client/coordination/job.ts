@@ -1,4 +1,4 @@
-import { messageOf, onAbort, QuorateError } from '../../common/base/index.ts';
+import { BOOLEAN, checkOption, messageOf, onAbort, QuorateError } from '../../common/base/index.ts';
 import { NOW_MS } from '../../common/sql/index.ts';
 import { Call } from '../call.ts';
 import { hasCode, invalidArgument } from '../call-errors.ts';
@@ -38,6 +38,10 @@ const BEGUN = `
 /** Records that a job's run has started. The unique key prevents a second run for the same scheduled time (ONCE). */
 const BEGIN = `
   insert or ignore into __quorate_job (name, time, token) select ?1, ?2, ?3 where not ${IS_PAST}`;
+/** Marks the time before a new job was registered as done. No lock has the token 0, so no instance runs the job for it. */
+const SKIP_FIRST = `
+  insert into __quorate_job (name, time, token) select ?1, ?2, 0
+  where not exists (select 1 from __quorate_job where name = ?1)`;
 const NEWEST = 'select time, token from __quorate_job where name = ? order by number desc limit 1';
 const OLD = `
   from __quorate_job where name = ?1
@@ -72,6 +76,7 @@ export class ScheduledJob implements Job {
     this.#database = database;
     this.#name = name;
     this.#schedule = scheduleOf(options);
+    checkOption('runImmediately', options.runImmediately ?? true, BOOLEAN);
     this.#options = options;
     this.#run = run;
     const unlisten = onAbort(options.signal, () => this.#controller.abort());
@@ -136,11 +141,12 @@ export class ScheduledJob implements Job {
   /** Records a job's start and runs it, unless it has already run for this due time. True if the job threw. */
   async #begin(lock: Lock): Promise<boolean> {
     const { last } = await this.#times();
-    const statements: readonly BatchStatement[] = [
+    const statements: BatchStatement[] = [
       [BEGIN, [this.#name, last, lock.token]],
       ...prune(this.#schedule.everyMs).map((sql): BatchStatement => [sql, [this.#name]]),
       [NEWEST, [this.#name]],
     ];
+    if (this.#options.runImmediately === false) statements.unshift([SKIP_FIRST, [this.#name, last]]);
     let results = await lock.batch(statements).catch(ignoreTransient);
     // Retrying an unknown outcome is safe: the newest row has our lock token only if we recorded this run.
     while (results === undefined) results = await lock.batch(statements).catch(ignoreTransient);

@@ -12,7 +12,7 @@ import { FeedNames, type WatchedDatabase } from './feed-names.ts';
 import type { FeedReads } from './feed-reads.ts';
 import { createTables } from './internal-tables.ts';
 import type { CoordinationDatabase } from './lease.ts';
-import { PLAIN, positionAt, type RowLogPosition, RowReader } from './row-reader.ts';
+import { type LoggedChange, PLAIN, positionAt, type RowLogPosition, RowReader, reportedChange } from './row-reader.ts';
 import { cancellable } from './table-changes.ts';
 import { checkTableNames, withoutSchema } from './table-names.ts';
 
@@ -99,7 +99,7 @@ export function followRows(
     const tables = given.map((table) => names.stored(table));
     const shapes = new Set<string>();
     async function* translated(
-      stored: Iterable<RowChange> | AsyncIterable<RowChange>,
+      stored: Iterable<LoggedChange> | AsyncIterable<LoggedChange>,
     ): AsyncGenerator<RowChange, void, undefined> {
       for await (const { index, table, old, new: fresh } of stored) {
         // A row with other columns than those before may be the first after a rename.
@@ -107,7 +107,7 @@ export function followRows(
         if (!shapes.has(shape)) names = await readNames();
         shapes.add(shape);
         const rows = { old: names.row(table, old), new: names.row(table, fresh) };
-        yield { index, table: names.nameOf(table, given), ...rows };
+        yield reportedChange({ index, table: names.nameOf(table, given), ...rows });
       }
     }
     const session = reads.sessionAt(seen);

@@ -1,7 +1,7 @@
 import { fromHexadecimal, QuorateError, type Value } from '../../common/base/index.ts';
 import { LOGGED, ROW_LOG, sameName, TOMBSTONES_VALID } from '../../common/sql/index.ts';
 import { rowsAs } from '../rows/results.ts';
-import type { Database, PlainRow, RowChange } from '../types/index.ts';
+import type { Database, RowChange } from '../types/index.ts';
 import type { FeedReads } from './feed-reads.ts';
 import { isMissingInternalTable } from './internal-tables.ts';
 
@@ -87,11 +87,20 @@ interface RenameMarker {
   readonly renamedTo: string;
 }
 
+/** A row with all of its columns. A value that the leader has left out of the log is undefined. */
+export type LoggedRow = Readonly<Record<string, Value | undefined>>;
+
+/** A change as the log has it, with the stored names. */
+export interface LoggedChange extends Pick<RowChange, 'index' | 'table'> {
+  readonly old: LoggedRow | null;
+  readonly new: LoggedRow | null;
+}
+
 export interface Page {
   /** Log index of the database version that was read. */
   readonly index: number;
   /** Throws CHANGES_LOST after the last change of a table that was dropped or replaced. */
-  readonly changes: Iterable<RowChange>;
+  readonly changes: Iterable<LoggedChange>;
   /** True if more changes may follow at once. */
   readonly isFull: boolean;
 }
@@ -195,7 +204,7 @@ export class RowReader {
     this.#warn(new QuorateError('NO_SUCH_TABLE', text));
   }
 
-  *#changesOf(entries: readonly Entry[]): Generator<RowChange, void, undefined> {
+  *#changesOf(entries: readonly Entry[]): Generator<LoggedChange, void, undefined> {
     for (const { number, name, columns, old, new: fresh } of entries) {
       if (!name.startsWith(LOGGED)) {
         const names = JSON.parse(columns) as string[];
@@ -204,6 +213,21 @@ export class RowReader {
       } else if (old !== null) throw lost(replaced(name.slice(LOGGED.length)));
     }
   }
+}
+
+/** Returns a change for the application: its rows lack the values that were not logged, and `omitted` names them. */
+export function reportedChange({ index, table, old, new: fresh }: LoggedChange): RowChange {
+  const omitted = new Set<string>();
+  const known = (row: LoggedRow): Record<string, Value> => {
+    const entries: [string, Value][] = [];
+    for (const [column, value] of Object.entries(row)) {
+      if (value === undefined) omitted.add(column);
+      else entries.push([column, value]);
+    }
+    return Object.fromEntries(entries);
+  };
+  const change = { index, table, old: old && known(old), new: fresh && known(fresh) };
+  return omitted.size === 0 ? change : { ...change, omitted: [...omitted] };
 }
 
 function replaced(table: string): string {
@@ -218,14 +242,14 @@ function lost(reason: string): QuorateError {
 }
 
 /** Decodes a row (`core/engine/row-log/row-encoding.ts`). The triggers of earlier releases split wide rows into several lines. */
-function rowOf(names: readonly string[], text: string | null): PlainRow | null {
+function rowOf(names: readonly string[], text: string | null): LoggedRow | null {
   if (text === null) return null;
   const values = text.split('\n').flatMap((part) => JSON.parse(part) as string[]);
-  const known = names.flatMap((name, i) => (values[i] === '?' ? [] : [[name, decoded(values[i])]]));
-  return Object.fromEntries(known) as PlainRow;
+  return Object.fromEntries(names.map((name, i) => [name, decoded(values[i])]));
 }
 
-function decoded(text: string): Value {
+function decoded(text: string): Value | undefined {
+  if (text === '?') return undefined;
   if (text.startsWith('t')) return text.slice(1);
   if (text === 'NULL') return null;
   if (text.startsWith('X')) return fromHexadecimal(text.slice(2, -1));

@@ -280,6 +280,7 @@ export abstract class TransactionalHandle extends ExecutorBase implements Transa
           signal: options.signal,
           consistency: options.consistency ?? defaults.consistency,
           integers: options.integers ?? defaults.integers,
+          dates: options.dates ?? defaults.dates,
           rows: options.rows ?? defaults.rows,
         },
         limit,

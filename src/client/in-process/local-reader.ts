@@ -73,7 +73,7 @@ const FACTORIES: Readonly<Record<RowForm, WeakMap<readonly string[], RowFactory>
   plain: new WeakMap(),
 };
 
-type Defaults = Pick<LocalOptions, 'integers' | 'rows'>;
+type Defaults = Pick<LocalOptions, 'integers' | 'dates' | 'rows'>;
 
 interface Watch {
   /** Validates the options of a local read, and throws if one is invalid. */
@@ -129,7 +129,7 @@ export class DatabaseReader implements LocalReader {
     args?: Args,
     options: LocalOptions = NO_OPTIONS,
   ): R[] {
-    return rowsAs<R>(this.#query(toStatement(statement, args), options, Number.POSITIVE_INFINITY));
+    return rowsAs<R>(this.#query(statement, args, options, Number.POSITIVE_INFINITY));
   }
 
   get<R extends object = Row>(
@@ -137,11 +137,12 @@ export class DatabaseReader implements LocalReader {
     args?: Args,
     options: LocalOptions = NO_OPTIONS,
   ): R | undefined {
-    return rowsAs<R>(this.#query(toStatement(statement, args), options, 1))[0];
+    return rowsAs<R>(this.#query(statement, args, options, 1))[0];
   }
 
-  #query({ sql, parameters }: StatementText, options: LocalOptions, rowsMax: number): Row[] {
+  #query(statement: Statement, args: Args | undefined, options: LocalOptions, rowsMax: number): Row[] {
     if (options !== NO_OPTIONS) this.#watch.check(options);
+    const { sql, parameters } = toStatement(statement, args, options.dates ?? this.#defaults.dates);
     this.#watch.note?.(sql);
     const integers = options.integers ?? this.#defaults.integers ?? 'auto';
     const view = this.#open('statement');

@@ -7,12 +7,12 @@ import {
   requireStack,
   type Value,
 } from '../../common/base/index.ts';
-import { firstKeyword, firstPlaceholder, placeholdersOf } from '../../common/sql/index.ts';
+import { firstKeyword, firstPlaceholder, placeholdersOf, timestamp } from '../../common/sql/index.ts';
 import type { ExtensionParameters } from '../../common/wire/index.ts';
 import { atStatement, invalidArgument } from '../call-errors.ts';
 import type { StatementText } from '../links/link.ts';
 import { contextOf } from '../links/statement-context.ts';
-import type { Args, BatchStatement } from '../types/index.ts';
+import type { Args, BatchStatement, DateFormat } from '../types/index.ts';
 import { isRow } from './results.ts';
 
 /** SQLITE_RANGE, the numeric code that both client and server give to the error PARAMETERS (a missing value). */
@@ -24,7 +24,7 @@ const NO_PARAMETERS: ExtensionParameters = { kind: 'positional', values: [] };
  * INTEGER_RANGE for a bigint beyond 64 bits, and INVALID_ARGUMENT for values that SQL does not have: undefined, NaN, an
  * invalid Date, functions, objects.
  */
-export function toValue(value: unknown, parameter: number | string): Value {
+export function toValue(value: unknown, parameter: number | string, dates?: DateFormat): Value {
   switch (typeof value) {
     case 'string':
       return value;
@@ -51,7 +51,7 @@ export function toValue(value: unknown, parameter: number | string): Value {
       if (isDate(value)) {
         if (Number.isNaN(value.getTime()))
           throw refused(parameter, 'is an invalid Date; pass a valid Date or null');
-        return value.toISOString();
+        return dates === 'sqlite' ? exactTimestamp(value) : value.toISOString();
       }
       break;
   }
@@ -59,6 +59,12 @@ export function toValue(value: unknown, parameter: number | string): Value {
     parameter,
     `is of type ${describeType(value)}; pass null or a string, number, bigint, boolean, Date or Uint8Array`,
   );
+}
+
+/** A whole second has no fraction, so that it equals the same CURRENT_TIMESTAMP. All times still sort in order. */
+function exactTimestamp(date: Date): string {
+  const ms = date.getUTCMilliseconds();
+  return ms === 0 ? timestamp(date) : `${timestamp(date)}.${String(ms).padStart(3, '0')}`;
 }
 
 function refused(parameter: number | string, why: string): QuorateError {
@@ -81,13 +87,13 @@ export class ExactValues extends Array<Value> {}
  * Converts parameters for the protocol. Throws the errors of `toValue`, and INVALID_ARGUMENT for anything but an array
  * or a plain object: a Map, for example, has no enumerable properties, so NULL would silently be bound.
  */
-export function toParameters(args: Args | undefined): ExtensionParameters {
+export function toParameters(args: Args | undefined, dates?: DateFormat): ExtensionParameters {
   if (args === undefined) return NO_PARAMETERS;
   const context = contextOf(args);
   if (Array.isArray(args)) {
     // Use a loop, because `map` would skip the holes of a sparse array instead of refusing them as undefined.
     const values = new Array<Value>(args.length);
-    for (let i = 0; i < args.length; i++) values[i] = toValue(args[i], i);
+    for (let i = 0; i < args.length; i++) values[i] = toValue(args[i], i, dates);
     const exact = args instanceof ExactValues;
     if (context !== undefined) return { kind: 'positional', values, exact, context };
     if (exact) return { kind: 'positional', values, exact };
@@ -100,7 +106,7 @@ export function toParameters(args: Args | undefined): ExtensionParameters {
   }
   const values = Object.entries(args).map(([name, value]): [string, Value] => [
     name,
-    toValue(value, name),
+    toValue(value, name, dates),
   ]);
   return context ? { kind: 'named', values, context } : { kind: 'named', values };
 }
@@ -119,7 +125,7 @@ function isPlainObject(value: unknown): boolean {
  * Converts any form of statement for the protocol. Throws the errors of `toValue`, and PARAMETERS for a placeholder
  * without a value. The client must check that, because SQLite, dqlite's protocol and older servers would bind NULL.
  */
-export function toStatement(statement: BatchStatement, args?: Args): StatementText {
+export function toStatement(statement: BatchStatement, args?: Args, dates?: DateFormat): StatementText {
   // Check for stack space first, since compiling a regular expression on a full stack crashes the process.
   requireStack();
   let text: unknown = statement;
@@ -140,7 +146,7 @@ export function toStatement(statement: BatchStatement, args?: Args): StatementTe
     values = statement.args;
   }
   if (typeof text !== 'string') throw notSql(text);
-  const parameters = toParameters(values);
+  const parameters = toParameters(values, dates);
   const placeholders = placeholdersOf(text);
   const isShort = parameters.kind === 'named' || parameters.values.length < placeholders.count;
   if (isShort) refuseMissing(text, parameters, placeholders.names);
@@ -148,11 +154,11 @@ export function toStatement(statement: BatchStatement, args?: Args): StatementTe
 }
 
 /** Converts all statements of a batch. Throws the errors of `toStatement`, with the number of the statement. */
-export function toStatements(statements: readonly BatchStatement[]): StatementText[] {
+export function toStatements(statements: readonly BatchStatement[], dates?: DateFormat): StatementText[] {
   if (!Array.isArray(statements)) throw invalidArgument('batch takes an array of statements');
   return statements.map((statement, index) => {
     try {
-      return toStatement(statement);
+      return toStatement(statement, undefined, dates);
     } catch (error) {
       throw error instanceof QuorateError ? atStatement(error, index) : error;
     }

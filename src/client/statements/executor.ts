@@ -16,6 +16,7 @@ import type {
   Args,
   BatchStatement,
   CallOptions,
+  DateFormat,
   Executor,
   Prepared,
   ResultSet,
@@ -45,6 +46,10 @@ export abstract class ExecutorBase implements Executor {
     texts: readonly StatementText[],
     options: CallOptions,
   ): Promise<ResultSet[]>;
+
+  protected datesOf(options: CallOptions | undefined): DateFormat | undefined {
+    return options?.dates ?? this.defaults.dates;
+  }
 
   async within<T>(options: CallOptions, run: (call: Call) => Promise<T>): Promise<T> {
     const call = this.begin(options);
@@ -115,7 +120,8 @@ export abstract class ExecutorBase implements Executor {
 
   execute(statement: Statement, args?: Args, options?: CallOptions): Promise<ResultSet> {
     return this.trackAwait(statement, async () => {
-      return (await this.collect('statement', [toStatement(statement, args)], options))[0];
+      const texts = [toStatement(statement, args, this.datesOf(options))];
+      return (await this.collect('statement', texts, options))[0];
     });
   }
 
@@ -125,7 +131,7 @@ export abstract class ExecutorBase implements Executor {
     options?: CallOptions,
   ): Promise<R[]> {
     return this.trackAwait(statement, async () => {
-      const texts = [toStatement(statement, args)];
+      const texts = [toStatement(statement, args, this.datesOf(options))];
       return rowsAs<R>((await this.collect('statement', texts, options))[0].rows);
     });
   }
@@ -136,7 +142,7 @@ export abstract class ExecutorBase implements Executor {
     options?: CallOptions,
   ): Promise<R | undefined> {
     return this.trackAwait(statement, async () => {
-      const texts = [toStatement(statement, args)];
+      const texts = [toStatement(statement, args, this.datesOf(options))];
       return rowsAs<R>((await this.collect('statement', texts, options))[0].rows)[0];
     });
   }
@@ -147,7 +153,7 @@ export abstract class ExecutorBase implements Executor {
     options?: CallOptions,
   ): Promise<ResultSet[]> {
     if (mode !== undefined) checkOption('batch(statements, mode, options): mode', mode, MODE);
-    const texts = toStatements(statements);
+    const texts = toStatements(statements, this.datesOf(options));
     if (texts.length === 0) return [];
     const reading = texts.every(({ sql }) => classify(sql).isRead);
     return this.collect('batch', texts, options, mode ?? (reading ? 'read' : 'write'));
@@ -182,7 +188,7 @@ export abstract class ExecutorBase implements Executor {
     args?: Args,
     options: CallOptions = NO_OPTIONS,
   ): AsyncIterableIterator<R> {
-    return new RowStream<R>(this, toStatement(statement, args), options);
+    return new RowStream<R>(this, toStatement(statement, args, this.datesOf(options)), options);
   }
 
   prepare<R extends object = Row>(sql: string): Prepared<R> {

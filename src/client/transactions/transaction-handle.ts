@@ -16,6 +16,7 @@ import type {
   Args,
   BatchStatement,
   CallOptions,
+  DateFormat,
   ResultSet,
   Row,
   Statement,
@@ -56,6 +57,10 @@ export class TransactionHandle extends ExecutorBase implements Transaction {
 
   get defaults(): CallOptions {
     return this.#server.settings.owner.defaults;
+  }
+
+  protected override datesOf(options: CallOptions | undefined): DateFormat | undefined {
+    return options?.dates ?? this.#server.settings.defaults.dates;
   }
 
   begin(options: CallOptions, timeoutMs?: number): Call {
@@ -206,7 +211,7 @@ export class TransactionHandle extends ExecutorBase implements Transaction {
     statements: readonly BatchStatement[],
     options: CallOptions = NO_OPTIONS,
   ): Promise<ResultSet[]> {
-    const texts = toStatements(statements);
+    const texts = toStatements(statements, this.datesOf(options));
     return this.#savepoint('batch()', options, async (inner, batchCall) => {
       const results: ResultSet[] = [];
       const parts = new BatchParts(texts);

@@ -12,6 +12,7 @@ import type {
   Args,
   BatchStatement,
   InValue,
+  DateFormat,
   PlainRow,
   PlainRows,
   ResultSet,
@@ -59,6 +60,8 @@ export interface CallOptions {
   readonly consistency?: Consistency | undefined;
   /** Type of integers in results. Default 'auto'. */
   readonly integers?: Integers | undefined;
+  /** Format in which a `Date` parameter is bound: 'sqlite' can be compared with CURRENT_TIMESTAMP. Default 'iso'. */
+  readonly dates?: DateFormat | undefined;
   /** Row format. Default 'indexed'. */
   readonly rows?: RowForm | undefined;
   /** How far the replica may lag behind the leader. Applies only with consistency 'local'. */
@@ -341,7 +344,7 @@ export interface DatabaseConnection<D extends object = Row> extends Transactiona
 }
 
 /** Options of a synchronous read from the replica in this process (`Database.local`). */
-export type LocalOptions = Pick<CallOptions, 'maxStaleness' | 'integers' | 'rows'>;
+export type LocalOptions = Pick<CallOptions, 'maxStaleness' | 'integers' | 'dates' | 'rows'>;
 
 /** How current the data of a replica is. */
 export interface LocalState {
@@ -478,6 +481,11 @@ export interface JobOptions extends Pick<CallOptions, 'signal'> {
   readonly at?: string | undefined;
   /** Time zone of `at`, such as 'Europe/Vienna'. Default 'UTC'. */
   readonly timeZone?: string | undefined;
+  /**
+   * Whether a job that has never been registered in this database runs at once. With false, it waits for its next
+   * scheduled time. Later, a time that passes while no instance is running is made up for in either case. Default true.
+   */
+  readonly runImmediately?: boolean | undefined;
   /** Called when the job's function fails. The job is not retried before its next time. Default: a process warning. */
   readonly onError?: ((error: unknown) => void) | undefined;
 }
@@ -574,7 +582,7 @@ export interface Database<D extends object = Row> extends Transactional<D> {
    * Registers a scheduled job, like cron for the whole cluster. Each run happens in only one of the instances that have
    * registered the same name, and no run starts twice. If an instance dies during a run, another instance takes over
    * from the next run.
-   * @example db.once('newsletter', { every: '1h' }, async (lock, time) => { await send(time, lock.signal); });
+   * @example db.once('report', { every: '1d', at: '03:00', runImmediately: false }, (lock) => send(lock.signal));
    */
   once(name: string, options: JobOptions, run: (lock: Lock<D>, time: Date) => Promise<void>): Job;
   /**
@@ -676,7 +684,7 @@ export interface Cluster {
 
 /** Defaults for all calls of a database. */
 export interface DatabaseOptions
-  extends Pick<CallOptions, 'consistency' | 'integers' | 'rows' | 'timeoutMs' | 'readFrom'> {
+  extends Pick<CallOptions, 'consistency' | 'integers' | 'dates' | 'rows' | 'timeoutMs' | 'readFrom'> {
   /** The application's migrations, and how this instance takes part in applying them (docs/migrations/write-and-deploy.md). */
   readonly schema?: SchemaOptions | undefined;
   /**

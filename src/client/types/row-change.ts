@@ -10,7 +10,7 @@ export interface RowChangesOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
-/** One changed row. Values larger than 1 MB are left out of `old` and `new`. */
+/** One changed row. */
 export interface RowChange {
   /** Pass this as `after` to continue after this change. 0 while existing rows are being reported. */
   readonly index: number;
@@ -19,4 +19,9 @@ export interface RowChange {
   readonly old: Readonly<Record<string, Value>> | null;
   /** Null for a deleted row. */
   readonly new: Readonly<Record<string, Value>> | null;
+  /**
+   * The columns that are missing from `old` or `new`: values larger than 1 MB, and generated values that SQLite could not
+   * compute. Read the row from its table if you need them. Undefined if nothing is missing.
+   */
+  readonly omitted?: readonly string[] | undefined;
 }

@@ -3,10 +3,16 @@ import type { LogIndex, NodeId, Value } from '../../common/base/public.ts';
 
 /**
  * A value that can be bound to a parameter. Booleans become 1 and 0, buffers become blobs, and a `Float32Array` becomes
- * a vector blob. A `Date` becomes a string like `2026-12-20T09:00:00.000Z`. To compare a date with results of
- * datetime(), use `timestamp(date)` or `datetime(?)`.
+ * a vector blob. A `Date` becomes a string in the format that the option `dates` chooses.
  */
 export type InValue = Value | boolean | Date | ArrayBuffer | Float32Array;
+
+/**
+ * How a `Date` parameter is bound, always in UTC. Strings of different formats do not compare by time.
+ * - 'iso': `2026-12-20T09:00:00.000Z`
+ * - 'sqlite': `2026-12-20 09:00:00`, like CURRENT_TIMESTAMP and datetime(). Milliseconds follow unless they are 0
+ */
+export type DateFormat = 'iso' | 'sqlite';
 
 /**
  * Positional parameters, or named ones with or without the prefix of the placeholder. Each placeholder needs a value,

@@ -7,8 +7,8 @@ const SECONDS_LENGTH = 19;
 export const NOW_MS = "cast((julianday('now') - 2440587.5) * 86400000 as integer)";
 
 /**
- * Returns a time in the format of CURRENT_TIMESTAMP and datetime(): `2026-12-20 09:00:00`, in UTC and whole seconds. A
- * `Date` that is passed as a parameter is stored as `2026-12-20T09:00:00.000Z`, which sorts after every such string of
+ * Returns a time in the format of CURRENT_TIMESTAMP and datetime(): `2026-12-20 09:00:00`, in UTC and whole seconds. By
+ * default, a `Date` parameter is stored as `2026-12-20T09:00:00.000Z`, which sorts after every such string of
  * the same day. Throws QuorateError `INVALID_ARGUMENT` for an invalid date, and for years that SQLite does not know
  * (outside of 0 to 9999).
  * @example db.query('select * from log where at >= ?', [timestamp(new Date(Date.now() - 3_600_000))]);
@@ -18,7 +18,7 @@ export function timestamp(date: Date): string {
   if (!(year >= 0 && year <= 9999)) {
     throw new QuorateError(
       'INVALID_ARGUMENT',
-      'timestamp() needs a valid Date with a year from 0 to 9999',
+      'a timestamp needs a valid Date with a year from 0 to 9999',
     );
   }
   return date.toISOString().slice(0, SECONDS_LENGTH).replace('T', ' ');
