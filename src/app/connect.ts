@@ -1,5 +1,11 @@
 import { lazyRestore } from '../backups/index.ts';
-import { type Client, createClient, type Participant, type Template } from '../client/index.ts';
+import {
+  type Client,
+  createClient,
+  Deadlocks,
+  type Participant,
+  type Template,
+} from '../client/index.ts';
 import type {
   CloseOptions,
   Cluster,
@@ -94,6 +100,7 @@ interface SharedClient {
   readonly client: Client;
   /** Shared by all clients of the target, so that each `connect` finds the template of its database. */
   readonly templates: Set<Template>;
+  readonly deadlocks: Deadlocks;
   users: number;
 }
 
@@ -106,9 +113,11 @@ function useClient({ servers, tls, keepsAlive = true }: ClientSettings): SharedC
   const [used] = known.sort((one, other) => one.users - other.users);
   if (known.length >= CLIENTS_MAX) return used;
   const templates = used?.templates ?? new Set();
+  const deadlocks = used?.deadlocks ?? new Deadlocks();
   const client = createClient({
     ...SCHEMA_PLATFORM,
     templates,
+    deadlocks,
     servers,
     network: keepsAlive ? openNetwork(tls) : openBackgroundNetwork(tls),
     keepsAlive,
@@ -116,7 +125,7 @@ function useClient({ servers, tls, keepsAlive = true }: ClientSettings): SharedC
     restore: lazyRestore,
     who: processName(),
   });
-  const created = { target, client, templates, users: 0 };
+  const created = { target, client, templates, deadlocks, users: 0 };
   sharedClients.add(created);
   return created;
 }

@@ -8,6 +8,7 @@ import type {
   Random,
 } from '../common/base/index.ts';
 import type { LogWatcher } from './coordination/log-watcher.ts';
+import type { Deadlocks } from './deadlocks.ts';
 import type { InProcessTransactions } from './in-process/in-process-transactions.ts';
 import type { LocalPages } from './in-process/local-reader.ts';
 import type { InProcessNode } from './in-process/node.ts';
@@ -62,6 +63,8 @@ export interface ClientOptions {
   readonly openSchema?: ((database: Database, options: SchemaOptions) => Schema) | undefined;
   /** The open templates. Clients of one cluster in one process may share the set. Default: one of its own. */
   readonly templates?: Set<Template> | undefined;
+  /** Clients of one cluster in one process may share this too, since they wait for the same write locks. */
+  readonly deadlocks?: Deadlocks | undefined;
   /** Resolves the path given to `Database.backup`. Returns a function that opens the target directory. */
   readonly backupDestination?: ((path: string) => () => Promise<FileLocation>) | undefined;
   /** Reads a source and sends it, for `Database.restore`. */
@@ -106,6 +109,7 @@ export interface Template {
 /** State shared by a client's databases and cluster handle, such as the connections and the known leader. */
 export interface ClientContext extends Omit<ClientOptions, 'inProcess'> {
   readonly deadlines: Deadlines;
+  readonly deadlocks: Deadlocks;
   readonly pool: LinkPool;
   readonly tracker: LeaderTracker;
   readonly dispatcher: Pick<Dispatcher, 'run'>;

@@ -93,7 +93,11 @@ test('a change names the values that are too large for it', async () => {
     return [change.old, change.new, change.omitted];
   };
   const small = { id: 2, body: 'a' };
-  expect(await after('insert into page values (1, zeroblob(1000001))')).toEqual([null, { id: 1 }, ['body']]);
+  expect(await after('insert into page values (1, zeroblob(1000001))')).toEqual([
+    null,
+    { id: 1 },
+    ['body'],
+  ]);
   expect(await after('update page set id = 2')).toEqual([{ id: 1 }, { id: 2 }, ['body']]);
   expect(await after("update page set body = 'a'")).toEqual([{ id: 2 }, small, ['body']]);
   expect(await after('delete from page')).toEqual([small, null, undefined]);

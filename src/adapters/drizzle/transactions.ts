@@ -25,7 +25,7 @@ export function adaptTransactions({ session }: DrizzleInternals): void {
   session.transaction = async (run, config) => {
     for (let retriesLeft = config?.retries ?? 0; ; retriesLeft--) {
       try {
-        return await transaction((tx) => run(adapted(tx)), config);
+        return await transaction((tx) => tx.session.tx.runCallback(() => run(adapted(tx))), config);
       } catch (error) {
         if (!(retriesLeft > 0 && mayRunAgain(error))) throw error;
       }

@@ -6,6 +6,7 @@ import type { Value } from '../../common/base/public.ts';
 import { asNumber } from '../connection/index.ts';
 import { rejectFailedCommits } from './failed-commits.ts';
 import { KnexConnection } from './knex-connection.ts';
+import { watchCallback } from './transaction-callbacks.ts';
 
 export interface QuorateClientConfig {
   /** The database to use: from `node.database(name)` or `connect(…)`, or a `Session`. `destroy()` leaves it open. */
@@ -80,6 +81,7 @@ export function quorateClient(settings: QuorateClientConfig): typeof Knex.Client
       // The requested isolation level is ignored: transactions are always serialisable, which satisfies every level.
       const begin = made.readOnly ? 'BEGIN TRANSACTION READONLY;' : 'BEGIN;';
       made.begin = (connection) => made.query(connection, begin, undefined, undefined);
+      watchCallback(made);
       return made;
     }
 

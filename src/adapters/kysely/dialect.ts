@@ -17,6 +17,7 @@ import type { AdapterTarget } from '../connection/index.ts';
 import { QuorateDriver } from './driver.ts';
 import { KyselyConnection } from './kysely-connection.ts';
 import { type MigrationLock, takeMigrationLock } from './migration-lock.ts';
+import { watchTransactionCallbacks } from './transaction-callbacks.ts';
 
 export interface QuorateDialectConfig {
   /**
@@ -54,6 +55,7 @@ export class QuorateDialect implements Dialect {
   }
 
   createDriver(): Driver {
+    watchTransactionCallbacks();
     const settings = { ...this.#config, reportsFailedRollback: true };
     return new QuorateDriver(() => new KyselyConnection(settings));
   }

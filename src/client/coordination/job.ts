@@ -146,7 +146,8 @@ export class ScheduledJob implements Job {
       ...prune(this.#schedule.everyMs).map((sql): BatchStatement => [sql, [this.#name]]),
       [NEWEST, [this.#name]],
     ];
-    if (this.#options.runImmediately === false) statements.unshift([SKIP_FIRST, [this.#name, last]]);
+    if (this.#options.runImmediately === false)
+      statements.unshift([SKIP_FIRST, [this.#name, last]]);
     let results = await lock.batch(statements).catch(ignoreTransient);
     // Retrying an unknown outcome is safe: the newest row has our lock token only if we recorded this run.
     while (results === undefined) results = await lock.batch(statements).catch(ignoreTransient);

@@ -12,7 +12,14 @@ import { FeedNames, type WatchedDatabase } from './feed-names.ts';
 import type { FeedReads } from './feed-reads.ts';
 import { createTables } from './internal-tables.ts';
 import type { CoordinationDatabase } from './lease.ts';
-import { type LoggedChange, PLAIN, positionAt, type RowLogPosition, RowReader, reportedChange } from './row-reader.ts';
+import {
+  type LoggedChange,
+  PLAIN,
+  positionAt,
+  type RowLogPosition,
+  RowReader,
+  reportedChange,
+} from './row-reader.ts';
 import { cancellable } from './table-changes.ts';
 import { checkTableNames, withoutSchema } from './table-names.ts';
 

@@ -63,6 +63,17 @@ export async function keepConnection(
   return databaseHandleOf(database).connectionOn(stream, idleMs ?? 0);
 }
 
+/** Runs the callback that an application has given an ORM for this transaction, so that its deadlocks are found. */
+export function runCallback<T>(
+  transaction: Transaction<object>,
+  run: () => T | PromiseLike<T>,
+): Promise<T> {
+  // An application may give an adapter its own wrapper of a database.
+  return transaction instanceof TransactionHandle
+    ? transaction.runCallback(run)
+    : Promise.resolve(run());
+}
+
 /** Calls `use` with a database of the same cluster as `handle`, over the same connections. */
 export async function withDatabaseNamed<T>(
   handle: Database,

@@ -155,7 +155,7 @@ export abstract class TransactionalHandle extends ExecutorBase implements Transa
   }
 
   protected async perform(run: RunRequest, call: Call): Promise<RunResponse> {
-    const { inProcess, dispatcher } = this.context;
+    const { inProcess, dispatcher, deadlocks } = this.context;
     const { position } = this;
     const isLinearizableRead = !run.write && run.consistency === 'linearizable';
     const before = isLinearizableRead ? position.resultsWithoutIndex : 0;
@@ -166,7 +166,11 @@ export abstract class TransactionalHandle extends ExecutorBase implements Transa
     }
     try {
       let end = isLocal ? await inProcess.read(run, call) : undefined;
-      end ??= await dispatcher.run(run, call, (place) => place.run(run, call));
+      end ??= await deadlocks.watch(
+        run,
+        call,
+        dispatcher.run(run, call, (place) => place.run(run, call)),
+      );
       position.saw(end.index, before);
       return end;
     } catch (error) {
@@ -298,7 +302,8 @@ export abstract class TransactionalHandle extends ExecutorBase implements Transa
       const opened = { database: this.name, readOnly, idleMs: options.idleMs ?? 0, pipelined };
       const run = this.runOf(begin, options);
       const open = (): Promise<LinkStream> => beginStream(this.context, opened, run, call);
-      const stream = await (STATEMENTS.hasSubscribers ? beginAndPublish(run, call, open) : open());
+      const begun = STATEMENTS.hasSubscribers ? beginAndPublish(run, call, open) : open();
+      const stream = await this.context.deadlocks.watch(run, call, begun);
       const transaction = new ServerTransaction(settings, stream);
       if (transaction.isOpen) this.#transactions.add(transaction);
       return transaction;
@@ -321,7 +326,7 @@ export abstract class TransactionalHandle extends ExecutorBase implements Transa
         const server = await this.#beginTransaction(options, limit);
         const transaction = new TransactionHandle(server);
         try {
-          const result = await run(transaction);
+          const result = await transaction.runCallback(() => run(transaction));
           await transaction.complete();
           return result;
         } catch (thrown) {

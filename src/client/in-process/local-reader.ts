@@ -140,7 +140,12 @@ export class DatabaseReader implements LocalReader {
     return rowsAs<R>(this.#query(statement, args, options, 1))[0];
   }
 
-  #query(statement: Statement, args: Args | undefined, options: LocalOptions, rowsMax: number): Row[] {
+  #query(
+    statement: Statement,
+    args: Args | undefined,
+    options: LocalOptions,
+    rowsMax: number,
+  ): Row[] {
     if (options !== NO_OPTIONS) this.#watch.check(options);
     const { sql, parameters } = toStatement(statement, args, options.dates ?? this.#defaults.dates);
     this.#watch.note?.(sql);

@@ -27,7 +27,7 @@ export class Goodbye extends Error {
 
 /** Extra wait after a request's deadline for the server's answer, which tells whether a write was committed. */
 const ANSWER_GRACE_MS = 250;
-/** Time in ms that `close` waits for the server's answer to a write that it has cancelled. */
+/** Time in ms that the client waits for the server's answer to a write that it has cancelled. */
 export const CANCEL_ANSWER_MS = 2_000;
 const NOTHING = (): void => undefined;
 
@@ -150,7 +150,8 @@ export class Exchange implements Pending, Waiter, EndListener {
   /** Returns how long to wait for the answer to a cancelled request. Only that answer tells the outcome of a write. */
   #answerWaitMs({ code }: QuorateError): number {
     if (code === 'TIMEOUT') return ANSWER_GRACE_MS;
-    return code === 'CLOSED' && this.#run?.write === true ? CANCEL_ANSWER_MS : 0;
+    const isCancelledByClient = code === 'CLOSED' || code === 'TX_DEADLOCK';
+    return isCancelledByClient && this.#run?.write === true ? CANCEL_ANSWER_MS : 0;
   }
 
   /** Clock.now() in ms since which the server has been waiting for the caller to consume rows; undefined = no wait. */

@@ -83,6 +83,13 @@ export function mayTakeWriteLock({
   });
 }
 
+/** Whether a request cannot succeed without the database's write lock. Returns false in case of doubt. */
+export function needsWriteLock({ kind, statements }: RequestStatements): boolean {
+  return statements
+    .flatMap(({ sql }) => (kind === 'script' ? splitStatements(sql) : [sql]))
+    .some((sql) => changesData(sql) || classify(sql).control?.mode === 'immediate');
+}
+
 /** Pragmas that change how later statements on the same connection behave, with their defaults in C dqlite. */
 const SETTINGS: ReadonlyMap<string, boolean> = new Map([
   ['foreign_keys', true],

@@ -48,15 +48,9 @@ test('a column has the property of its name, whatever the name is, and none is m
 test('parameters become SQL values', () => {
   const buffer = new Uint8Array([1, 2]).buffer;
   const date = new Date(Date.UTC(2026, 0, 2, 3, 4, 5, 6));
-  expect([true, false, date, buffer, null, 'x', 2n ** 63n - 1n].map(toValue)).toEqual([
-    1,
-    0,
-    '2026-01-02T03:04:05.006Z',
-    new Uint8Array([1, 2]),
-    null,
-    'x',
-    2n ** 63n - 1n,
-  ]);
+  expect(
+    [true, false, date, buffer, null, 'x', 2n ** 63n - 1n].map((value, at) => toValue(value, at)),
+  ).toEqual([1, 0, '2026-01-02T03:04:05.006Z', new Uint8Array([1, 2]), null, 'x', 2n ** 63n - 1n]);
   expect(toParameters({ a: 1, ':b': true })).toEqual({
     kind: 'named',
     values: [

@@ -7,7 +7,12 @@ import {
   requireStack,
   type Value,
 } from '../../common/base/index.ts';
-import { firstKeyword, firstPlaceholder, placeholdersOf, timestamp } from '../../common/sql/index.ts';
+import {
+  firstKeyword,
+  firstPlaceholder,
+  placeholdersOf,
+  timestamp,
+} from '../../common/sql/index.ts';
 import type { ExtensionParameters } from '../../common/wire/index.ts';
 import { atStatement, invalidArgument } from '../call-errors.ts';
 import type { StatementText } from '../links/link.ts';
@@ -125,7 +130,11 @@ function isPlainObject(value: unknown): boolean {
  * Converts any form of statement for the protocol. Throws the errors of `toValue`, and PARAMETERS for a placeholder
  * without a value. The client must check that, because SQLite, dqlite's protocol and older servers would bind NULL.
  */
-export function toStatement(statement: BatchStatement, args?: Args, dates?: DateFormat): StatementText {
+export function toStatement(
+  statement: BatchStatement,
+  args?: Args,
+  dates?: DateFormat,
+): StatementText {
   // Check for stack space first, since compiling a regular expression on a full stack crashes the process.
   requireStack();
   let text: unknown = statement;
@@ -154,7 +163,10 @@ export function toStatement(statement: BatchStatement, args?: Args, dates?: Date
 }
 
 /** Converts all statements of a batch. Throws the errors of `toStatement`, with the number of the statement. */
-export function toStatements(statements: readonly BatchStatement[], dates?: DateFormat): StatementText[] {
+export function toStatements(
+  statements: readonly BatchStatement[],
+  dates?: DateFormat,
+): StatementText[] {
   if (!Array.isArray(statements)) throw invalidArgument('batch takes an array of statements');
   return statements.map((statement, index) => {
     try {

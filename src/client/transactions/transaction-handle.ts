@@ -156,6 +156,11 @@ export class TransactionHandle extends ExecutorBase implements Transaction {
     server.checkReadsConfirmed();
   }
 
+  /** Runs the application's function for this transaction. Throws TX_DEADLOCK if it awaits a write outside of it. */
+  runCallback<T>(run: () => T | PromiseLike<T>): Promise<T> {
+    return this.#server.settings.owner.context.deadlocks.runCallback(this.#server, run);
+  }
+
   /** Commits after the application's function has returned, unless the function has ended the transaction itself. */
   async complete(): Promise<void> {
     const server = this.#server;

@@ -11,8 +11,8 @@ import type { RowChange, RowChangesOptions } from './row-change.ts';
 import type {
   Args,
   BatchStatement,
-  InValue,
   DateFormat,
+  InValue,
   PlainRow,
   PlainRows,
   ResultSet,
@@ -286,7 +286,7 @@ export interface Transactional<D extends object = Row> extends Executor<D>, Asyn
   /**
    * Runs a function in a transaction, and returns the function's result. The transaction commits when the function
    * returns. If the function throws, the transaction is rolled back and the error is rethrown. Inside the function, run
-   * every statement on `tx`, not on `db`, and await it.
+   * every statement on `tx`, not on `db`, and await it. If it awaits a write on `db`, both fail with TX_DEADLOCK.
    *
    * If the leader changes before the commit, the transaction is rolled back and the call fails with a retryable error.
    * With the option `retries`, the function runs again instead. If the leader is lost during the commit, the error's
@@ -684,7 +684,10 @@ export interface Cluster {
 
 /** Defaults for all calls of a database. */
 export interface DatabaseOptions
-  extends Pick<CallOptions, 'consistency' | 'integers' | 'dates' | 'rows' | 'timeoutMs' | 'readFrom'> {
+  extends Pick<
+    CallOptions,
+    'consistency' | 'integers' | 'dates' | 'rows' | 'timeoutMs' | 'readFrom'
+  > {
   /** The application's migrations, and how this instance takes part in applying them (docs/migrations/write-and-deploy.md). */
   readonly schema?: SchemaOptions | undefined;
   /**

@@ -1,0 +1,24 @@
+import { expect, test } from 'vitest';
+import { FakeCluster } from '../../test/fakes/fake-cluster.ts';
+import { obey } from '../../test/fakes/obedient-server.ts';
+
+test('a callback may await a write that was sent before its transaction had the write lock', async () => {
+  const cluster = new FakeCluster();
+  const { clock, a: leader } = cluster;
+  const db = cluster.client.database('d');
+  obey(leader);
+  const answer = leader.onRequest;
+  const transfer = db.transaction(
+    async (tx) => {
+      leader.onRequest = (...request) => void clock.after(300, () => answer(...request));
+      const earlier = db.execute('insert into log values (1)');
+      await new Promise<void>((resolve) => clock.after(50, resolve));
+      leader.onRequest = answer;
+      await tx.execute('insert into log values (2)');
+      await earlier;
+      return 'committed';
+    },
+    { mode: 'deferred' },
+  );
+  expect(await clock.until(transfer)).toBe('committed');
+});
