@@ -89,6 +89,20 @@ it('a transaction is refused if the log could not hold it beside a snapshot', as
   expect(await fill()).toBeGreaterThan(45);
 });
 
+it('a scattered DELETE that is refused works in the steps that its error suggests', async () => {
+  await start(8);
+  await write('create index t_x on t (x)');
+  const insert = `insert into t values ${Array(20).fill('(randomblob(900))')}`;
+  const inserts = await fill(insert);
+  const refusal = failureOf(await cluster.execute(1n, 'delete from t where rowid % 2 = 0'));
+  const [, step = '', limit] = /"(DELETE .* LIMIT (\d+)\))"/.exec(refusal?.message ?? '') ?? [];
+  for (let left = 10 * inserts; left > 0; left -= Number(limit))
+    await write(step.replace('…', 'rowid % 2 = 0'));
+  const { rows } = await cluster.execute(1n, "select '<' || count(*) || '>' from t");
+  expect(rows).toContain(`<${10 * inserts}>`);
+  expect(cluster.process(1n).events.filter(({ kind }) => kind === 'disk')).toEqual([]);
+});
+
 it('a DELETE works even if it needs new pages', async () => {
   await start(8);
   await write('create table small as select 1 as x');

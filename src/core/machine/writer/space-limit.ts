@@ -6,6 +6,8 @@ import type { DataLimit } from '../messages.ts';
 export const NO_DATA_LIMIT: DataLimit = { dataPages: Number.POSITIVE_INFINITY, workingPages: 0 };
 /** With less space than this, all transactions run on the SQL thread, which alone knows the exact rules. */
 const LENT_PAGES_MIN = 256;
+/** Estimate of the pages that deleting one row changes, in its table and a few indexes. */
+const PAGES_PER_ROW = 8;
 const FULL = "the cluster's disks are too full";
 
 /** The request whose SQL is running. */
@@ -63,7 +65,13 @@ export class SpaceLimit {
     // Each page of data counts three times. The log has to hold the transaction until a snapshot has replaced it.
     const writable = Math.max(3 * left - added + limit.workingPages / 2, limit.workingPages / 4);
     if (written <= writable) return undefined;
-    return `${FULL} for a transaction that changes ${textOf(written)}: there is space for ${textOf(writable)}. Change or delete rows in smaller steps, or enlarge the disks`;
+    const rows = Math.ceil(writable / PAGES_PER_ROW);
+    return (
+      `${FULL} for a transaction that changes ${textOf(written)}: there is space for ${textOf(writable)}. ` +
+      'Enlarge the disks, or change or delete rows in smaller steps, each in its own transaction. For example, repeat ' +
+      `"DELETE FROM t WHERE rowid IN (SELECT rowid FROM t WHERE … LIMIT ${rows})" until it deletes nothing, ` +
+      'and halve the LIMIT if that is refused too'
+    );
   }
 }
 
