@@ -1,6 +1,8 @@
 import { expect, test } from 'vitest';
-import { EnginePair, one } from '../../../test/support/engine-pair.ts';
+import { EnginePair, one, testEngine } from '../../../test/support/engine-pair.ts';
 import { TemporaryDisk } from '../../../test/support/temporary-disk.ts';
+import { PageStore, SlotArena } from '../pages/index.ts';
+import type { Connection } from './connection.ts';
 
 const MIB = 2 ** 20;
 const SORTED_JOIN = 'select * from t, t as u order by t.b || u.b';
@@ -63,4 +65,75 @@ test('a statement that needs too much memory fails, and repeating it takes no mo
     expect(pair.engine.memory.buffer.byteLength).toBeLessThan(28 * MIB);
     expect(one(connection, `select length(${values[0]})`)).toBe(2 * MIB);
   }
+});
+
+/** Leaves a query unfinished on new connections until one is refused. Returns those that were not, and the error. */
+function crowd(open: () => Connection, sql: string) {
+  const holders: Connection[] = [];
+  while (holders.length < 40) {
+    const connection = open();
+    try {
+      const statement = connection.prepare(sql);
+      statement?.step();
+      statement?.pause();
+      holders.push(connection);
+    } catch (error) {
+      connection.close();
+      return { holders, error };
+    }
+  }
+  return { holders, error: undefined };
+}
+
+const sorted = (mebibytes: number) =>
+  `with recursive n(x) as (select 1 union all select x + 1 from n where x < ${mebibytes * 256})
+    select x, randomblob(4000) as b from n order by b`;
+const wide = (mebibytes: number) => `select 1, randomblob(${mebibytes * MIB})`;
+
+test.each([
+  ['temporaryBytes', 'SQLITE_FULL', sorted],
+  ['statementMemoryBytes', 'SQLITE_NOMEM', wide],
+])('many connections share %s, and leave some to others (E12)', (limit, code, query) => {
+  const engine = testEngine({ limits: { [limit]: 16 * MIB }, cacheBytes: MIB });
+  const [greedy, other] = [0, 1].map(() => new PageStore(new SlotArena()));
+  const open = (store = new PageStore(new SlotArena())) => engine.open(store, { cachePages: 16 });
+  for (let round = 0; round < 2; round++) {
+    const { holders, error } = crowd(() => open(greedy), query(5));
+    expect(holders).toHaveLength(4);
+    expect(error).toEqual(exceeds(code, limit));
+    expect(String(error)).toContain('fewer large statements');
+    expect(one(open(greedy), query(2))).toBeTypeOf('number');
+    expect(one(open(other), query(5))).toBeTypeOf('number');
+    expect(crowd(open, query(6)).holders).toHaveLength(1);
+    engine.closeAll();
+  }
+});
+
+test('temporary tables share the quota of their database, whichever connection has them (E12)', () => {
+  const counting = { countsTemporaryTables: true };
+  const pair = new EnginePair({}, counting);
+  pair.engine.databasePages = 200;
+  const second = pair.open(counting, 'head');
+  const table = (name: string, pages: number) =>
+    `create table ${name} as select zeroblob(${pages * 4092})`;
+  const full = exceeds('SQLITE_FULL', 'its temporary tables');
+  pair.write(`${table('a', 50)}; ${table('temp.b', 100)}`);
+  second.execute("attach '' as other");
+  for (const name of ['c', 'temp.c', 'other.c'])
+    expect(() => pair.write(table(name, 100), second), name).toThrow(full);
+  pair.write('vacuum; drop table b');
+  for (const [begin, end] of [
+    ['begin', 'rollback'],
+    ['select 1', 'detach other'],
+  ]) {
+    second.execute(`${begin}; ${table('other.c', 100)}`);
+    expect(() => pair.write(table('c', 100))).toThrow(full);
+    second.execute(end);
+    expect(pair.engine.pagesAllowed(pair.store)).toBe(200);
+  }
+  second.execute(table('temp.c', 100));
+  second.close();
+  pair.write(table('c', 145));
+  pair.write(table('temp.small', 10), pair.open(counting, 'head'));
+  expect(pair.problem()).toBe('');
 });

@@ -58,6 +58,8 @@ export interface ConnectionOptions {
   readonly allowsFullText?: boolean;
   /** Leaves the probes of `insert-probe.ts` alone, so that bytecode does not depend on how names are spelled. */
   readonly ignoresProbes?: boolean;
+  /** Counts the connection's temporary tables against the size limit of its database. Default false. */
+  readonly countsTemporaryTables?: boolean;
   /** SQLite's page cache, in pages; default 2000. */
   readonly cachePages?: number;
   readonly hooks?: ConnectionHooks;

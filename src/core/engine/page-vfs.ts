@@ -12,7 +12,7 @@ import { type FileHandle, type FileRefusal, LOCK } from './execution.ts';
 import { OpenFiles } from './open-files.ts';
 import type { EngineOptions } from './options.ts';
 import { registerVfs, VFS_NAME } from './register-vfs.ts';
-import { commitRefusal, growthRefusal } from './size-limits.ts';
+import { commitRefusal, growthRefusal, Quota } from './size-limits.ts';
 import type { Pointer } from './sqlite-exports.ts';
 import type { SqliteLibrary } from './sqlite-library.ts';
 import { TemporaryFiles } from './temporary-files.ts';
@@ -76,8 +76,7 @@ export class PageVfs {
   readonly #library: SqliteLibrary;
   /** Number of pages that a transaction may change (M13). */
   transactionPages = LIMITS.transactionBytes / PAGE_SIZE_BYTES;
-  /** Size in pages beyond which a database may not grow. Must not exceed what any member of the cluster can store. */
-  databasePages: number = LIMITS.databasePages;
+  readonly quota = new Quota();
   readonly #files: OpenFiles<FileHandle>;
   #methods: Pointer = 0;
   readonly #temporary: TemporaryFiles;
@@ -189,7 +188,7 @@ export class PageVfs {
     if (!file.pin?.writes) return SQLITE.IOERR_WRITE;
     const pageNumber = Math.floor(offset / PAGE_SIZE_BYTES) + 1;
     if (count !== PAGE_SIZE_BYTES || offset % PAGE_SIZE_BYTES !== 0) return SQLITE.IOERR_WRITE;
-    const refusal = growthRefusal(file, pageNumber, this.databasePages);
+    const refusal = growthRefusal(file, pageNumber, this.quota);
     if (refusal !== undefined) return this.#refuse(file, SQLITE.FULL, refusal);
     const store = must(file.store);
     const set = store.writeSet;
@@ -284,7 +283,7 @@ export class PageVfs {
     if (Math.max(set.numbers.length, growth) > this.transactionPages) {
       return this.#refuse(file, SQLITE.FULL, TOO_LARGE);
     }
-    const refusal = commitRefusal(file, this.databasePages);
+    const refusal = commitRefusal(file, this.quota);
     if (refusal !== undefined) return this.#refuse(file, SQLITE.FULL, refusal);
     // Check the written pages for corruption, but not the size: SQLite truncates a shrinking database only later.
     const problem = writeProblem(store, false);

@@ -38,6 +38,15 @@ export interface SqliteExports {
   sqlite3_limit(db: Pointer, id: number, value: number): number;
   sqlite3_get_autocommit(db: Pointer): number;
   sqlite3_txn_state(db: Pointer, schema: Pointer): number;
+  sqlite3_db_name(db: Pointer, number: number): Pointer;
+  sqlite3_db_readonly(db: Pointer, schema: Pointer): number;
+  sqlite3_db_status(
+    db: Pointer,
+    counter: number,
+    current: Pointer,
+    highest: Pointer,
+    reset: number,
+  ): number;
   sqlite3_changes(db: Pointer): number;
   sqlite3_changes64(db: Pointer): bigint;
   sqlite3_total_changes(db: Pointer): number;

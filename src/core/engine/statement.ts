@@ -332,6 +332,15 @@ export class Statement {
     throw error;
   }
 
+  /** Call this before a query waits for its client. Throws SQLITE_NOMEM if it may not keep its memory meanwhile (E12). */
+  pause(): void {
+    if (this.#running) this.#execution.pause(this.#pointer());
+  }
+
+  resume(): void {
+    if (this.#running) this.#execution.allowance?.resume(this.#library.usedBytes);
+  }
+
   #stepIn(zone: TimeZone): number {
     return this.#library.inTimeZone(zone, () => this.#execution.step(this.#at));
   }

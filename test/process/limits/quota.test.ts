@@ -107,6 +107,23 @@ describe.each(Object.entries(CLIENTS))('through %s', (client, open) => {
     },
   );
 
+  test('temporary tables take from the quota until they are dropped', async () => {
+    const db = open(`tenant-${++databases}`);
+    await db.execute('create table t (x)');
+    await WRITES.transaction(db);
+    const connection = await db.connection();
+    await connection.execute('create temp table t (x)');
+    const fill = async () => {
+      for (let i = 0; i < 2 * QUOTA; i++) await connection.execute(INSERT);
+    };
+    await expect(fill()).rejects.toMatchObject(FULL);
+    for (const write of Object.values(WRITES)) await expect(write(db)).rejects.toMatchObject(FULL);
+    await connection.execute('drop table temp.t');
+    for (const write of Object.values(WRITES)) await write(db);
+    await connection.close();
+    await db.close();
+  });
+
   test('a database above the quota can be read, changed and shrunk, but does not grow', async () => {
     const db = open(`over-${client}`);
     for (const write of Object.values(WRITES)) await expect(write(db)).rejects.toMatchObject(FULL);

@@ -13,11 +13,11 @@ const MANY =
   "with recursive c(n) as (select 1 union all select n + 1 from c where n < 2000) select n, printf('%050d', n) from c";
 
 /** A reader whose connections are all held by queries that nobody reads. */
-function exhausted() {
+function exhausted(sql = MANY, limits = {}) {
   const world = new World();
   world.lead();
-  const reader = new ReaderWorld(world.machine.directory, world.clock);
-  const queries = Array.from({ length: CONNECTIONS }, () => reader.statement(MANY));
+  const reader = new ReaderWorld(world.machine.directory, world.clock, 0, limits);
+  const queries = Array.from({ length: CONNECTIONS }, () => reader.statement(sql));
   const pass = (ms: number) => {
     world.clock.advance(ms);
     reader.collect();
@@ -60,4 +60,16 @@ test('while nobody waits for a connection a query may be read as slowly as one l
   pass(100 * LIMITS.transactionIdleMs);
   for (const request of queries) reader.send({ kind: 'credit', request, batches: 1000 });
   expect(new Set(queries.map((query) => codeOf(query)))).toEqual(new Set(['done']));
+});
+
+test('queries that nobody reads share the limit on memory, until they end (E12)', () => {
+  const holding = `${MANY}, (select randomblob(300000) as b limit 1) where length(b) > n`;
+  const { reader, queries, codeOf } = exhausted(holding, { statementMemoryBytes: 4_000_000 });
+  const paused = queries.filter((query) => codeOf(query) === undefined);
+  expect(new Set(queries.map(codeOf))).toEqual(new Set([undefined, 'SQLITE_NOMEM']));
+  expect(paused.length).toBeLessThan(20);
+  expect(codeOf(reader.statement('select 1'))).toBe('done');
+  for (const request of paused) reader.send({ kind: 'credit', request, batches: 1_000 });
+  expect(new Set(paused.map(codeOf))).toEqual(new Set(['done']));
+  expect(paused.map(() => codeOf(reader.statement(holding)))).not.toContain('SQLITE_NOMEM');
 });

@@ -284,8 +284,12 @@ export abstract class RequestLoop<S extends SqlSession & { current: SqlJob<S> | 
 
   /** Sends the rows of a query. Returns true at their end, and false if the client must read some first. */
   sendRows(job: SqlJob<S>, stream: StatementRun): boolean {
+    stream.statement.resume();
     while (!stream.done) {
-      if (job.credits <= 0) return false;
+      if (job.credits <= 0) {
+        stream.statement.pause();
+        return false;
+      }
       const batch = this.guard.run(job, () => stream.advance());
       if (batch === undefined) continue;
       job.credits--;

@@ -1,4 +1,4 @@
-import { assert, QuorateError } from '../../../common/base/index.ts';
+import { assert, LIMITS, type Limits, QuorateError } from '../../../common/base/index.ts';
 import {
   type Connection,
   type ConnectionHooks,
@@ -30,6 +30,7 @@ export interface SealInFlight {
 /** What a database needs from the state machine that owns it: the SQLite instance and its hooks. */
 export interface DatabaseHost {
   readonly engine: Engine;
+  readonly limits: Limits;
   readonly hooks: ConnectionHooks;
   /** Called when a database uses a connection that may stay open. */
   connected(database: MachineDatabase): void;
@@ -96,7 +97,9 @@ export class MachineDatabase {
     const suited = idle.findLastIndex(({ names }) => names.suits(naming));
     // If none has these names, one that has others is used only when no more would be kept.
     const at = suited < 0 && idle.length >= IDLE_SESSION_CONNECTIONS ? 0 : suited;
-    const connection = at < 0 ? this.#open(SESSION_CACHE_PAGES, false) : idle.splice(at, 1)[0];
+    const hasQuota = this.#host.limits.databasePages < LIMITS.databasePages;
+    const connection =
+      at < 0 ? this.#open(SESSION_CACHE_PAGES, false, hasQuota) : idle.splice(at, 1)[0];
     connection.pinPolicy = 'head';
     try {
       connection.names.use(naming);
@@ -140,9 +143,14 @@ export class MachineDatabase {
     this.#idleSessionConnections.length = 0;
   }
 
-  #open(cachePages: number, shared: boolean): Connection {
+  #open(cachePages: number, shared: boolean, countsTemporaryTables = false): Connection {
     const { engine, hooks } = this.#host;
-    const connection = engine.open(this.store, { cachePages, shared, hooks });
+    const connection = engine.open(this.store, {
+      cachePages,
+      shared,
+      hooks,
+      countsTemporaryTables,
+    });
     connection.pinPolicy = 'head';
     return connection;
   }
