@@ -1,4 +1,5 @@
 import {
+  LIMITS,
   messageOf,
   type Outcome,
   QuorateError,
@@ -196,4 +197,11 @@ export function asQuorateError(error: unknown): QuorateError {
   if (error instanceof NotAnswered && error.ended !== undefined) return error.ended;
   if (error instanceof QuorateError) return error;
   return new QuorateError('INTERNAL', messageOf(error), { cause: error });
+}
+
+export function streamStalled(): QuorateError {
+  return new QuorateError(
+    'QUERY_STALLED',
+    `the stream was cancelled because the application read none of its rows for ${LIMITS.transactionIdleMs} ms while other requests were waiting; read each stream to the end, or close it with return()`,
+  );
 }

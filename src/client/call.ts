@@ -31,7 +31,7 @@ export class Call implements Expiring {
   ended: QuorateError | undefined;
   /** Id under which the database handle tracks this API call, so that `close` can end it. */
   number = 0;
-  /** For whom this API call is made. A tenant gets only a share of a connection's requests; '' = no such limit. */
+  /** Name of the token for which this API call is made. It gets only a share of a connection's requests; '' = none. */
   tenant = '';
   /** Time that this API call has waited for the write lock. */
   waitedMs = 0;

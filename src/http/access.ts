@@ -12,7 +12,7 @@ export interface Rights {
   /** Whether the request may access all databases, and also the endpoints about the node and its cluster. */
   readonly isClusterWide: boolean;
   readonly readOnly: boolean;
-  /** Id of the stored token whose share of the port the request uses; '' = the request is not limited to a share. */
+  /** Name of the stored token whose share of the port the request uses; '' = the request is not limited to a share. */
   readonly tenant: string;
   allows(database: string): boolean;
 }
@@ -79,9 +79,9 @@ export class Access {
     if (token !== undefined && isClusterToken(token)) {
       const found = await find(token);
       if (found !== undefined && timingSafeEqual(Buffer.from(found.digest, 'hex'), given)) {
-        const { id, databases, readOnly } = found;
+        const { name: tenant, databases, readOnly } = found;
         const allows = (name: string): boolean => matchesDatabase(databases, name);
-        return { isClusterWide: databases === '*', readOnly, tenant: id, allows };
+        return { isClusterWide: databases === '*', readOnly, tenant, allows };
       }
     } else if (this.#digests === undefined) return ALL_RIGHTS;
     const message =

@@ -10,11 +10,14 @@ export class JsonRequest {
   readonly #fields: ReadonlyMap<string, unknown>;
   readonly rights: Rights;
   readonly token: string | undefined;
+  /** The client's IP address. */
+  readonly client: string;
 
-  constructor(fields: ReadonlyMap<string, unknown>, rights: Rights, token?: string) {
+  constructor(fields: ReadonlyMap<string, unknown>, rights: Rights, token?: string, client = '') {
     this.#fields = fields;
     this.rights = rights;
     this.token = token;
+    this.client = client;
   }
 
   /** The database that the request names. Throws HttpError unless the token grants access to it. */
@@ -64,7 +67,12 @@ export async function parseJsonRequest(exchange: Exchange): Promise<JsonRequest>
   }
   if (typeof json !== 'object' || json === null)
     throw bad('the request body must be a JSON object');
-  return new JsonRequest(new Map(Object.entries(json)), exchange.rights, exchange.token);
+  return new JsonRequest(
+    new Map(Object.entries(json)),
+    exchange.rights,
+    exchange.token,
+    exchange.client,
+  );
 }
 
 function bad(message: string): HttpError {

@@ -28,7 +28,7 @@ const TABLE = `create table if not exists token (
 ) without rowid`;
 const ADD = `insert or ignore into token values (?, ?, ?, ?, ?, ${NOW_MS})`;
 const LIST = 'select name, databases, read_only, created_ms from token order by name';
-const FIND = 'select digest, databases, read_only from token where id = ?';
+const FIND = 'select name, digest, databases, read_only from token where id = ?';
 const EXISTING = 'select id from token where id in (select value from json_each(?))';
 const REMOVE = 'delete from token where name = ?';
 const ID_BYTES = 8;
@@ -41,8 +41,7 @@ const FIND_MS = 5_000;
 const QUICK_MS = 200;
 
 export interface StoredToken {
-  /** The part of the token string that is no secret. */
-  readonly id: string;
+  readonly name: string;
   /** SHA-256 of the whole token string, in hexadecimal digits. */
   readonly digest: string;
   /** Name or pattern of the databases that the token gives access to. */
@@ -89,7 +88,7 @@ export function clusterTokens(random: Random, open: () => Database, cluster: Clu
     const id = idOf(text);
     if (id === undefined) return undefined;
     const [row] = await rowsOf(FIND, [id], call);
-    return row && { id, digest: String(row.digest), ...rightsOf(row) };
+    return row && { name: String(row.name), digest: String(row.digest), ...rightsOf(row) };
   };
   /** Whether a pattern fits a possible name. A database from C dqlite may have a name that a new one could not get. */
   const canMatch = async (pattern: string, call?: CallOptions): Promise<boolean> => {

@@ -2,6 +2,7 @@ import { type Clock, must, type Timer, withResolvers } from '../../common/base/i
 import type { Call } from '../call.ts';
 import type { Endpoint, LinkStream, RunRequest, RunResponse } from '../links/link.ts';
 import { type BorrowingStream, endOf } from './borrowing-stream.ts';
+import { askForHolder } from './lock-holder.ts';
 
 /** A transaction that takes longer than this, in ms, leaves its pipeline, so that the others need not wait for it. */
 const SLOW_MS = 3;
@@ -94,6 +95,12 @@ export class PipelinedStream implements LinkStream {
       const queuedAt = call.clock.now();
       try {
         await call.race(promise);
+      } catch (error) {
+        if (this.#state !== 'waiting' || call.ended?.code !== 'TIMEOUT') throw error;
+        // The others must not wait for the leader's answer.
+        this.close();
+        call.waited(0, await askForHolder(this.endpoint, run.database, call));
+        call.check();
       } finally {
         call.waitedMs += call.clock.now() - queuedAt;
       }

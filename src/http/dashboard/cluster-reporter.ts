@@ -24,6 +24,7 @@ const SILENT = {
 const CHANGE_MS = 20_000;
 /** A silent member must be given up before the page asks again. */
 const IN_PROGRESS_MS = 1_500;
+const ID_LENGTH_MAX = 32;
 
 /** The part of the report that does not depend on the caller's token. */
 type SharedReport = Omit<ClusterReport, 'canWrite'>;
@@ -104,12 +105,16 @@ export const reportInProgress: Call = (_, { client }, signal): Promise<InProgres
 
 export const cancelEntry: Call = async (request, context, signal) => {
   requireWriting(request, context);
-  return { isCancelled: await context.client().cluster.cancel(request.text('id'), { signal }) };
+  const id = request.text('id');
+  logRequest(request, context, 'cancel a transaction or statement', id);
+  return { isCancelled: await context.client().cluster.cancel(id, { signal }) };
 };
 
 export const transferLeadership: Call = async (request, context, signal) => {
   requireWriting(request, context);
-  await context.client().cluster.transfer(request.id('id'), { signal, timeoutMs: CHANGE_MS });
+  const id = request.id('id');
+  logRequest(request, context, 'transfer leadership', String(id));
+  await context.client().cluster.transfer(id, { signal, timeoutMs: CHANGE_MS });
   return {};
 };
 
@@ -120,9 +125,22 @@ export const assignRole: Call = async (request, context, signal) => {
   if (role === undefined)
     throw new HttpError(400, 'BAD_REQUEST', `the role must be one of ${ROLES.join(', ')}`);
   const { cluster } = context.client();
-  await cluster.assign(request.id('id'), role, { signal, timeoutMs: CHANGE_MS });
+  const id = request.id('id');
+  logRequest(request, context, `assign the role ${role}`, String(id));
+  await cluster.assign(id, role, { signal, timeoutMs: CHANGE_MS });
   return {};
 };
+
+/** Records who has asked. The node that acts logs the result, but knows only this node as the caller. */
+function logRequest(
+  { rights, client }: JsonRequest,
+  { logger }: HttpContext,
+  act: string,
+  id: string,
+): void {
+  const caller = rights.tenant === '' ? client : `token ${rights.tenant} (${client})`;
+  logger('info', `the dashboard was asked to ${act}`, { id: id.slice(0, ID_LENGTH_MAX), caller });
+}
 
 const READ_ONLY =
   'this dashboard is read-only: to make changes here, start the node with --http-dashboard write';

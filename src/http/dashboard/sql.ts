@@ -50,7 +50,7 @@ export const reportSql: Call = async (request, context, signal): Promise<SqlRepo
       error: `the dashboard runs at most ${STATEMENTS_MAX} statements at a time: use quorate shell for longer scripts`,
     };
   }
-  return await withDatabase(context, request.database, async (database) => {
+  const run = async (database: Database): Promise<SqlReport> => {
     if (!mayWrite || texts.every(isPlainRead)) {
       return await runAll(texts, (sql, rows) => {
         const asked = isPlan ? `EXPLAIN QUERY PLAN ${sql}` : sql;
@@ -67,7 +67,8 @@ export const reportSql: Call = async (request, context, signal): Promise<SqlRepo
     } finally {
       await connection.close();
     }
-  });
+  };
+  return await withDatabase(context, request.database, run, request.rights.tenant);
 };
 
 /** Whether SQL is safe for a read-only replica. EXPLAIN is not: it is refused there if its SQL changes a setting. */

@@ -166,6 +166,20 @@ test('the timeout, the status, the log and the traces show a blocker, and the co
   expect(JSON.stringify([records, slowStatements, events])).not.toMatch(/secret|__quorate/);
 });
 
+test('a transaction that times out behind others in its pipeline names the holder', async () => {
+  const forgotten = await remote.transaction('write', PATIENT);
+  await forgotten.execute('INSERT INTO culprit VALUES (1)');
+  const { id } = await listed('holding', 'culprit');
+  const db = follower.database('app', { pipelined: true });
+  const first = db.transaction((tx) => tx.execute('INSERT INTO victim VALUES (3)'));
+  await listed('waiting', 'begin');
+  await expect
+    .poll(() => failureOf(db.transaction('write', { timeoutMs: 50 })), POLL)
+    .toMatchObject({ code: 'TIMEOUT', message: expect.stringContaining(`quorate cancel ${id}`) });
+  await forgotten.rollback();
+  await first;
+});
+
 test('a tenant learns nothing of the holder, and can neither list nor cancel', async () => {
   const node = await startNode({
     dir: join(root, 'tenants'),
@@ -214,4 +228,40 @@ test('administrative acts are logged with their caller', async () => {
     'deleted a database: twin',
   ]);
   expect(JSON.stringify(records)).not.toContain(token.trim());
+});
+
+test('acts over HTTP are logged with the name of their token', async () => {
+  const lines: string[] = [];
+  const address = `127.0.0.1:${await freePort()}`;
+  const node = await startNode({
+    dir: join(root, 'audit'),
+    address: `127.0.0.1:${await freePort()}`,
+    http: { address, dashboard: 'write', database: 'app' },
+    log: ({ message, fields }) => lines.push(`${message}: ${fields.caller}`),
+  });
+  const postAs = async (name: string, path: string, body: object) => {
+    const token = await node.cluster.tokens.add(name, { databases: '*' });
+    const headers = { authorization: `Bearer ${token}`, 'content-type': 'application/json' };
+    await fetch(`http://${address}/${path}`, {
+      method: 'POST',
+      headers,
+      body: JSON.stringify(body),
+    });
+  };
+  try {
+    await node.ready();
+    const sql = 'CREATE TABLE t (x); BEGIN IMMEDIATE; PRAGMA delete_database; COMMIT';
+    await postAs('ann', 'v2/pipeline', { requests: [{ type: 'sequence', sql }] });
+    await postAs('bob', 'dashboard/api/sql', { database: 'other', sql, mayWrite: true });
+    await postAs('eve', 'dashboard/api/cancel', { id: 'a-1' });
+    await expect
+      .poll(() => lines.filter((line) => line.includes(': token ')).sort(), POLL)
+      .toEqual([
+        expect.stringContaining('deleted a database: token ann at the HTTP port'),
+        expect.stringContaining('deleted a database: token bob at the HTTP port'),
+        'the dashboard was asked to cancel a transaction or statement: token eve (127.0.0.1)',
+      ]);
+  } finally {
+    await node.close();
+  }
 });

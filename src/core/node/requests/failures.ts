@@ -1,4 +1,5 @@
 import { failure, type LogIndex, type RequestFailure } from '../../../common/base/index.ts';
+import type { RequestEnd } from '../../machine/index.ts';
 
 /** Marks a failure whose request had no effect and may be retried. */
 const SAFE_TO_RETRY = { retryable: true, outcome: 'rolled-back' } as const;
@@ -85,11 +86,21 @@ export const NOT_STARTED_IN_TIME = failure(
   { retryable: true },
 );
 
-export const NOT_CONFIRMED_IN_TIME = failure(
+const NOT_FINISHED_IN_TIME = failure('TIMEOUT', 'the request exceeded its deadline', {
+  retryable: true,
+});
+
+const NOT_CONFIRMED_IN_TIME = failure(
   'TIMEOUT',
   'timed out waiting for a majority of the voters to confirm that this node is still the leader',
   { retryable: true },
 );
+
+/** The other nodes are to blame for a timeout only if the request was not stopped before its end. */
+export function expiredWhileHeld(end: RequestEnd | undefined): RequestFailure {
+  const wasStopped = end?.kind === 'failed' && GIVEN_UP.has(end.failure.code);
+  return wasStopped ? NOT_FINISHED_IN_TIME : NOT_CONFIRMED_IN_TIME;
+}
 
 export function tooStale(ageMs: number, lag: number): RequestFailure {
   const age = Number.isFinite(ageMs) ? `${Math.round(ageMs)} ms old` : 'of unknown age';
@@ -129,6 +140,13 @@ export const WITH_LEADER_ADDRESS: ReadonlySet<string> = new Set([
 
 /** Failures that report an earlier end of the transaction, rather than a problem with the request itself. */
 export const TRANSACTION_ENDED: ReadonlySet<string> = new Set(['TX_ABORTED', 'TX_CLOSED']);
+
+/** Failures with which a thread stops a request that was waiting or running. */
+export const GIVEN_UP: ReadonlySet<string> = new Set([
+  'TIMEOUT',
+  'WRITE_QUEUE_TIMEOUT',
+  'SQLITE_INTERRUPT',
+]);
 
 /** Says why a statement was interrupted, which its thread does not know. */
 export const CANCELLED_BY_OPERATOR = { message: 'the statement was cancelled by an operator' };

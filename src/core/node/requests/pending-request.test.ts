@@ -525,3 +525,24 @@ test('after a loss of leadership a session refuses everything, also if the SQL t
   ]);
   expect(losses).toBe(1);
 });
+
+test.each(['TIMEOUT', 'WRITE_QUEUE_TIMEOUT', 'SQLITE_INTERRUPT'])(
+  'the majority is not blamed for a deadline at which the SQL thread has answered %s',
+  (code) => {
+    const fixture = new RouterFixture();
+    const outcome = fixture.run({ timeoutMs: 100 });
+    fixture.clock.advance(200);
+    const failure = { code, message: '', rawCode: 9, retryable: false };
+    fixture.answer({
+      observed: { ...WROTE, wrote: false },
+      end: { kind: 'failed', failure, results: [] },
+    });
+    expect(outcome.result).toMatchObject({
+      failure: {
+        code: 'TIMEOUT',
+        outcome: 'rolled-back',
+        message: 'the request exceeded its deadline',
+      },
+    });
+  },
+);

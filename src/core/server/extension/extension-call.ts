@@ -47,6 +47,7 @@ export class ExtensionCall implements AnswerSink {
   readonly bytes: number;
   /** Position of the request among all that have arrived on its connection. */
   readonly arrival: number;
+  readonly caller: Caller;
   /** The SQL that the request runs; undefined for other requests. */
   work: ReceivedRun['work'] | undefined;
   readonly #session: CallOwner;
@@ -68,10 +69,7 @@ export class ExtensionCall implements AnswerSink {
     this.request = request;
     this.stream = stream;
     this.bytes = bytes;
-  }
-
-  get caller(): Caller {
-    return this.#session.client ?? this.#session.output.caller;
+    this.caller = session.client ?? session.output.caller;
   }
 
   /** Runs a Watch request. If it is cancelled, it is answered with what has changed so far. */
