@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { EnginePair, one, testEngine } from '../../../test/support/engine-pair.ts';
 import { TemporaryDisk } from '../../../test/support/temporary-disk.ts';
+import { LIMITS } from '../../common/base/index.ts';
 import { PageStore, SlotArena } from '../pages/index.ts';
 import type { Connection } from './connection.ts';
 
@@ -136,4 +137,12 @@ test('temporary tables share the quota of their database, whichever connection h
   pair.write(table('c', 145));
   pair.write(table('temp.small', 10), pair.open(counting, 'head'));
   expect(pair.problem()).toBe('');
+});
+
+test('no more statements are cached once the heap is large (E12)', () => {
+  const { engine, writer } = new EnginePair();
+  writer.library.allocate(LIMITS.engineBytes);
+  const before = engine.usedBytes;
+  for (let i = 0; i < 20; i++) expect(one(writer, `select ${i}, '${'x'.repeat(100_000)}'`)).toBe(i);
+  expect(engine.usedBytes - before).toBeLessThan(MIB);
 });
