@@ -4,6 +4,7 @@ import type { ActivityEntry } from '../common/metrics/index.ts';
 import { type Command, type CommandInput, UsageError } from './command.ts';
 import { CONNECTION_OPTIONS, connectionOrLocal, withDatabase } from './connection-options.ts';
 import { printResult } from './output.ts';
+import { commandLine } from './replacement.ts';
 import { formatTable } from './tables/format-table.ts';
 import { withWaitingNotice } from './waiting-notice.ts';
 
@@ -33,7 +34,7 @@ export const activityCommand: Command = {
     printResult(input, activity, () =>
       entries.length === 0
         ? `No write lock is held, and no long query is running${where}.`
-        : textOf(entries),
+        : `${textOf(entries)}\n\nTo end one of them, run: ${commandLine(input, 'cancel', ['ID'])}`,
     );
     for (const { address, reason } of unknown)
       console.error(printable(`The activity of ${address} is unknown: ${reason}`));
@@ -94,7 +95,7 @@ function textOf(entries: readonly ActivityEntry[]): string {
   ).trimEnd();
   const more =
     waiting.length > WAITING_MAX ? `\n… and ${waiting.length - WAITING_MAX} more waiting` : '';
-  return `${table}${more}\n\nTo end one of them, run quorate cancel ID.`;
+  return `${table}${more}`;
 }
 
 function secondsText(ms: number): string {

@@ -78,7 +78,8 @@ export async function confirmReplacement(
     ]);
 }
 
-function commandLine(input: CommandInput, name: string, args: readonly string[]): string {
+/** Returns another command that reaches the same cluster. */
+export function commandLine(input: CommandInput, name: string, args: readonly string[]): string {
   return shellCommand`quorate ${name} ${optionsGiven(input, CONNECTION)} ${args}`;
 }
 

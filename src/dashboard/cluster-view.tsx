@@ -28,6 +28,9 @@ export function ClusterView({ live, cluster }: ViewProps) {
         <div>
           <h1>{title}</h1>
           <p>{isStale ? `Last known status, from ${timeText(cluster.at)}: ${summary}` : summary}</p>
+          {cluster.isBlocked && (
+            <a href="#/activity">Show the transaction and the waiting writes</a>
+          )}
           {backup !== undefined && <p class="quiet">{backupText(backup, cluster)}</p>}
         </div>
       </section>

@@ -61,13 +61,15 @@ export function InProgress({ canWrite, ticks }: InProgressProps) {
           Cancel
         </button>
       ) : (
-        <code>quorate cancel {entry.id}</code>
+        <code>
+          quorate cancel {entry.id} -s {entry.node}
+        </code>
       ),
   ];
   const nothing =
     value === undefined ? 'Loading …' : 'No write lock is held, and no long query is running.';
   return (
-    <section class="panel scrolls">
+    <section class="panel scrolls in-progress">
       <h2>Write locks and long queries</h2>
       {failure !== undefined || value === undefined || value.entries.length === 0 ? (
         <p class="quiet empty">{failure ?? nothing}</p>

@@ -39,6 +39,8 @@ export interface ClusterReport {
   readonly ok: boolean;
   /** Whether the cluster accepts writes; missing if the node that serves the page cannot tell. */
   readonly writes?: boolean | undefined;
+  /** Whether a transaction keeps the writes to a database waiting. */
+  readonly isBlocked?: boolean | undefined;
   readonly summary: string;
   /** Findings that do not make the cluster unhealthy, such as a member that alone is unencrypted. */
   readonly warnings?: readonly string[] | undefined;

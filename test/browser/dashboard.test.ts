@@ -186,7 +186,8 @@ describe.skipIf(CHROMIUM === undefined)('in a browser', () => {
   test('a forgotten transaction is found and cancelled', async () => {
     const forgotten = await stage.database.transaction('write', { idleMs: 60_000 });
     await forgotten.execute("insert into notes (text) values ('a secret')");
-    await open('Activity');
+    await open('Cluster');
+    await page.getByRole('link', { name: 'Show the transaction' }).click();
     await page.getByText('WRITES TO shop ARE BLOCKED').waitFor();
     const row = page.getByRole('row', { name: /holds the lock.*into notes/ });
     await row.waitFor();

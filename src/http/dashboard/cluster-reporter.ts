@@ -81,6 +81,7 @@ async function reportCluster(context: HttpContext): Promise<SharedReport> {
     ...shared,
     ok,
     writes,
+    isBlocked: states.some(({ blockers }) => blockers !== undefined),
     summary,
     warnings,
     members: reports,

@@ -133,7 +133,7 @@ test('the timeout, the status, the log and the traces show a blocker, and the co
   const forgotten = await follower.database('app').transaction('write', PATIENT);
   await forgotten.execute("INSERT INTO culprit VALUES ('secret')");
   const { id } = await listed('holding', 'culprit');
-  const remedy = `quorate cancel ${id}`;
+  const remedy = `quorate cancel ${id} -s ${leader.address}`;
   const hasty = { timeoutMs: 1_000 };
   const failures = await Promise.all(
     [remote.execute('DELETE FROM victim', [], hasty), remote.transaction('write', hasty)].map(
