@@ -1,7 +1,6 @@
 /* What the module `drop-in` builds on. Each tool's own entry point is in its folder. */
 export {
   AdapterDatabase,
-  boundArguments,
   checkWrites,
   claimWrites,
   type ExecuteOptions,

@@ -1,7 +1,6 @@
 const BUSY_CONNECTIONS = 0;
 const COMPLETED = 1;
 const PHASE = 2;
-const IS_SERVING = 3;
 
 /** Values of `phase`, which is 0 until the program gets its turn to start. */
 export const IN_TURN = 1;
@@ -11,7 +10,7 @@ export const STARTED = 2;
 export class Activity {
   readonly counters: Int32Array;
 
-  constructor(counters: Int32Array = new Int32Array(new SharedArrayBuffer(16))) {
+  constructor(counters: Int32Array = new Int32Array(new SharedArrayBuffer(12))) {
     this.counters = counters;
   }
 
@@ -31,15 +30,6 @@ export class Activity {
 
   set phase(phase: number) {
     Atomics.store(this.counters, PHASE, phase);
-  }
-
-  /** Whether the turn has ended because the program listens on a port. */
-  get isServing(): boolean {
-    return Atomics.load(this.counters, IS_SERVING) === 1;
-  }
-
-  noteServing(): void {
-    Atomics.store(this.counters, IS_SERVING, 1);
   }
 
   noteCompleted(): void {

@@ -24,11 +24,6 @@ const HISTORIES = [
   ['PRAGMA user_version', 'PRAGMA user_version = 1'],
   ['SELECT count(*) FROM "__orm_migrations"', 'INSERT INTO __orm_migrations VALUES (random())'],
 ];
-/** Histories that no name gives away. */
-const UNNAMED_HISTORIES = [
-  ["SELECT value FROM meta WHERE key = 'level';", "UPDATE meta SET value = 1 WHERE key = 'level'"],
-  ['SELECT name, id FROM applied -- all', "INSERT INTO applied (name) VALUES ('cents')"],
-];
 
 function instanceOn(world: World, host: string) {
   const { fleet, network, scheduler } = world;
@@ -69,8 +64,7 @@ function instanceOn(world: World, host: string) {
     settleOutcomes: true,
     replaysTransactions: true,
     guard: {
-      run: ({ inTransaction }, sql, values, execute) =>
-        fence.run(database, sql, values, inTransaction, execute),
+      run: ({ inTransaction }, sql, execute) => fence.run(database, sql, inTransaction, execute),
     },
   });
   const instance = { lineage: [host], standbyToken: undefined, activity: activity.counters };
@@ -81,8 +75,7 @@ function instanceOn(world: World, host: string) {
     warnings,
     below: (limit: number) => randomBelow(random, limit),
     takeTurn: () => new StartupTurn(clock).take(cluster, 'app', instance, Infinity),
-    run: async (sql: string, ...values: unknown[]) =>
-      (await connection.execute(sql, values)).rows[0]?.[0],
+    run: async (sql: string) => (await connection.execute(sql, [])).rows[0]?.[0],
     /** Freezes the process, or only its network. */
     async stall(ms: number): Promise<void> {
       network.pause(host, scheduler.now() + ms);
@@ -105,10 +98,7 @@ function onlyLostLock(error: QuorateError): void {
   if (error.code !== 'LOCK_LOST') throw error;
 }
 
-test.each([
-  ...SEEDS.map((seed) => [seed, HISTORIES[seed % 2], seed % 4 < 2] as const),
-  ...SEEDS.map((seed) => [seed, UNNAMED_HISTORIES[seed % 2], true] as const),
-])(
+test.each(SEEDS.map((seed) => [seed, HISTORIES[seed % 2], seed % 4 < 2] as const))(
   'seed %i, %j: a migration runs once however turns end, and no worker is refused',
   (seed, [read, record], isAtomic) =>
     story(seed, async (world) => {
@@ -145,7 +135,7 @@ test.each([
         await ask('SELECT price FROM item'),
         await ask(read),
         await ask('SELECT sold FROM item'),
-      ]).toEqual([500, read.includes('applied') ? 'cents' : 1, 6]);
+      ]).toEqual([500, 1, 6]);
     }),
 );
 
@@ -167,26 +157,11 @@ test('a history of an unknown name gives a warning, and reading a known one agai
     await b.run('PRAGMA user_version = 2');
   }));
 
-test('a later migration is fenced too, although its entry has the time', () =>
-  story(1, async (world) => {
-    const ask = await shop(world);
-    const [a, b] = HOSTS.map((host) => instanceOn(world, host));
-    const migrate = async ({ run }: typeof a, name: string, at: number): Promise<void> => {
-      for (const sql of ['BEGIN', MIGRATION]) await run(sql);
-      await run('INSERT INTO applied (name, at) VALUES (?, ?)', name, new Date(at).toISOString());
-      await run('COMMIT');
-    };
-    await a.run('SELECT * FROM applied WHERE name > ?', '');
-    await migrate(a, 'first', 1);
-    await b.run('SELECT * FROM applied WHERE name > ?', '');
-    await migrate(b, 'second', 2);
-    await expect(migrate(a, 'second', 3)).rejects.toMatchObject({ code: 'LOCK_LOST' });
-    expect(await ask('SELECT price FROM item')).toBe(50_000);
-  }));
-
 test.each([
   ['SELECT count(*) FROM applied', "INSERT INTO applied (name) VALUES ('sale')"],
   ['SELECT id FROM applied', "INSERT INTO applied (name) VALUES ('sale')"],
+  ['SELECT name FROM applied', "INSERT INTO applied (name) VALUES ('sale')"],
+  ['SELECT value FROM meta', 'UPDATE meta SET value = 1'],
   ['SELECT * FROM meta', 'UPDATE meta SET value = value + 1'],
   ['SELECT key FROM meta', 'UPDATE meta SET value = 1'],
   ['SELECT * FROM account_migrations', 'INSERT INTO account_migrations VALUES (random() % 1e9)'],
@@ -199,21 +174,10 @@ test.each([
     for (const script of [[read], ['BEGIN', SALE, write, 'COMMIT']])
       for (const { run } of workers) for (const sql of script) await run(sql);
     expect(await ask('SELECT sold FROM item')).toBe(HOSTS.length);
+    // A migrator with a history of this name would have sent the same statements.
+    expect(workers.map(({ warnings }) => warnings.length)).toEqual([0, 1, 1]);
   }),
 );
-
-test('two servers may log the same request', () =>
-  story(1, async (world) => {
-    const ask = await shop(world);
-    const servers = HOSTS.slice(1).map((host) => instanceOn(world, host));
-    const [, [read, write]] = UNNAMED_HISTORIES;
-    for (const { run } of servers) await run(read);
-    for (const { run, activity } of servers) {
-      activity.noteServing();
-      for (const sql of ['BEGIN', SALE, write, 'COMMIT']) await run(sql);
-    }
-    expect(await ask('SELECT sold FROM item')).toBe(2);
-  }));
 
 test('a write that each instance makes before it stores its version can be repeated later', () =>
   story(1, async (world) => {

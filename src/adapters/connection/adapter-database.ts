@@ -62,7 +62,7 @@ export class AdapterDatabase<D extends object = Row> {
       if (!changesData(sql)) return await on.execute(sql, args, options).catch(harmlessToRepeat);
       if (!this.#settles) return await on.execute(sql, args, options);
       const needsTransaction =
-        classify(sql).hasReturning() || checkOf(this.#database, sql, false) !== undefined;
+        classify(sql).hasReturning() || checkOf(this.#database, sql) !== undefined;
       const sent = needsTransaction ? undefined : await this.#inBatch(on, sql, args, options);
       return (
         sent ?? (await this.#inTransaction(on, options, (tx) => tx.execute(sql, args, options)))

@@ -31,7 +31,7 @@ export class AdapterTransaction<D extends object = Row> {
   async execute(sql: string, args?: Args, options?: CallOptions): Promise<ResultSet<D>> {
     const writes = changesData(sql);
     const result = await this.#noting(writes, this.handle.execute(sql, args, options));
-    const check = writes ? this.#settlesOn && checkOf(this.#settlesOn, sql, true) : undefined;
+    const check = writes ? this.#settlesOn && checkOf(this.#settlesOn, sql) : undefined;
     if (check !== undefined) {
       this.#check ??= check.begin();
       this.#check.wrote(sql, args, result.rowsAffected);

@@ -8,7 +8,7 @@ import {
 /** Lets the owner of a database handle refuse recorded writes while their transaction has the write lock. */
 export interface WriteCheck {
   /** Whether a write must be checked. Outside a transaction, that costs it further requests. */
-  selects(sql: string, inTransaction: boolean): boolean;
+  selects(sql: string): boolean;
   /** Called at the first selected write of a transaction. */
   begin(): TransactionCheck;
 }
@@ -27,11 +27,7 @@ export function checkWrites(database: Transactional, check: WriteCheck): void {
 }
 
 /** Returns the check of a database, if it selects this write. */
-export function checkOf(
-  database: Transactional<object>,
-  sql: string,
-  inTransaction: boolean,
-): WriteCheck | undefined {
+export function checkOf(database: Transactional<object>, sql: string): WriteCheck | undefined {
   const check = checks.get(databaseHandleOf(database));
-  return check?.selects(sql, inTransaction) === true ? check : undefined;
+  return check?.selects(sql) === true ? check : undefined;
 }

@@ -64,7 +64,7 @@ export class DriverConnection {
     this.#opened.reportBusy?.(true);
     try {
       const execute = () => this.#execute(text, values, how);
-      return await (this.#opened.guard?.run(this.#connection, text, values, execute) ?? execute());
+      return await (this.#opened.guard?.run(this.#connection, text, execute) ?? execute());
     } finally {
       this.#opened.reportBusy?.(this.inTransaction);
     }
@@ -118,7 +118,7 @@ export class DriverConnection {
   async *stream<R>(sql: string, values: readonly unknown[]): AsyncGenerator<R, undefined> {
     this.#opened.reportBusy?.(true);
     try {
-      await this.#opened.guard?.run(this.#connection, sql, values, () => Promise.resolve());
+      await this.#opened.guard?.run(this.#connection, sql, () => Promise.resolve());
       yield* this.#connection.stream<R>(
         withoutInternalTables(sql),
         values,

@@ -6,12 +6,7 @@ export type GuardedConnection = Pick<AdapterConnection, 'inTransaction' | 'isAbo
 
 /** Sees each statement of a connection, and may refuse it. */
 export interface StatementGuard {
-  run<T>(
-    connection: GuardedConnection,
-    sql: string,
-    values: readonly unknown[],
-    execute: () => Promise<T>,
-  ): Promise<T>;
+  run<T>(connection: GuardedConnection, sql: string, execute: () => Promise<T>): Promise<T>;
 }
 
 /** The database behind a driver's file name. */

@@ -19,7 +19,6 @@ export function watchStartup(activity: Activity): void {
     idleChecks = isIdle ? idleChecks + 1 : 0;
     completed = activity.completed;
     const serves = mayEnd && completed > 0 && listeningPorts() > portsBefore;
-    if (serves) activity.noteServing();
     if (serves || idleChecks >= IDLE_CHECKS) activity.phase = STARTED;
     if (activity.phase !== STARTED) backgroundClock.after(CHECK_MS, check);
   };

@@ -38,17 +38,11 @@ export class DatabaseGuard implements StatementGuard {
 
   /** Whether queries may bypass `run`, except those for which `historyReadBy` has a result. */
   get ignoresQueries(): boolean {
-    return !this.#fence.watchesQueries && this.#oldRows?.areGone !== false;
+    return this.#fence.hasSeenQuery && this.#oldRows?.areGone !== false;
   }
 
-  run<T>(
-    connection: GuardedConnection,
-    sql: string,
-    values: readonly unknown[],
-    execute: () => Promise<T>,
-  ): Promise<T> {
-    const fenced = () =>
-      this.#fence.run(this.#database, sql, values, connection.inTransaction, execute);
+  run<T>(connection: GuardedConnection, sql: string, execute: () => Promise<T>): Promise<T> {
+    const fenced = () => this.#fence.run(this.#database, sql, connection.inTransaction, execute);
     return this.#oldRows?.areGone === false ? this.#oldRows.run(connection, sql, fenced) : fenced();
   }
 }

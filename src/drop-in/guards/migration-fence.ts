@@ -12,7 +12,6 @@ import {
   USER_VERSION,
 } from './migration-history.ts';
 import { addRecords, foreignRecords, keyOf, latestRecord } from './migration-records.ts';
-import { UnnamedHistories, type Write } from './unnamed-histories.ts';
 
 /** Bounds the different statements that are remembered of one migration, and the different queries of histories. */
 const STATEMENTS_MAX = 64;
@@ -49,7 +48,6 @@ class Postponed extends QuorateError {
 export class MigrationFence {
   readonly #host: FenceHost;
   readonly #activity: Activity;
-  readonly #unnamed: UnnamedHistories;
   readonly #author = randomUUID();
   /** The latest record before the program's first query. */
   #firstRead: number | undefined;
@@ -65,32 +63,25 @@ export class MigrationFence {
 
   constructor(host: FenceHost, activity: Activity) {
     this.#activity = activity;
-    this.#unnamed = new UnnamedHistories(activity);
     this.#host = host;
   }
 
-  /** Once this is false, only the queries of histories must pass through `run`. */
-  get watchesQueries(): boolean {
-    return this.#firstRead === undefined || this.#unnamed.isWatching;
+  /** From then on, only the queries of histories must pass through `run`. */
+  get hasSeenQuery(): boolean {
+    return this.#firstRead !== undefined;
   }
 
   /** Runs a statement of the program. */
   async run<T>(
     database: Database,
     sql: string,
-    values: readonly unknown[],
     inTransaction: boolean,
     execute: () => Promise<T>,
   ): Promise<T> {
     const query = sql.startsWith(COMPILING) ? sql.slice(COMPILING.length) : sql;
     const history = this.#asHistory(historyReadBy(query));
-    if (
-      history !== undefined ||
-      (this.#firstRead === undefined && classify(query).kind === 'select')
-    )
+    if (history !== undefined || (!this.hasSeenQuery && classify(query).kind === 'select'))
       this.#noteRead(query, history, await latestRecord(database));
-    if (history === undefined && this.#unnamed.isWatching && classify(sql).kind === 'select')
-      await this.#unnamed.beforeQuery(database, sql, values, inTransaction);
     if (inTransaction || !this.#awaitsFirstWrite) return await execute();
     this.#postponable = sql;
     try {
@@ -123,11 +114,7 @@ export class MigrationFence {
 
   /** Returns the check for the writes through a handle of the database. */
   checkFor(database: Database): WriteCheck {
-    return {
-      selects: (sql, inTransaction) =>
-        this.#selects(sql) || (inTransaction && this.#unnamed.isWatching && !isHarmlessTwice(sql)),
-      begin: () => this.#begin(database),
-    };
+    return { selects: (sql) => this.#selects(sql), begin: () => this.#begin(database) };
   }
 
   #selects(sql: string): boolean {
@@ -140,19 +127,9 @@ export class MigrationFence {
 
   #begin(database: Database): TransactionCheck {
     const writes: Writes = { statements: new Map(), histories: new Set(), since: new Map() };
-    const firstRuns = new Map<string, Write>();
     return {
-      wrote: (sql, args, rowsAffected) => {
-        if (this.#selects(sql)) this.#noteWrite(writes, sql, args, rowsAffected);
-        // A program that updates on a condition learns by itself that another was first.
-        const hasMissed = rowsAffected === 0 && classify(sql).kind === 'update';
-        if (!hasMissed && firstRuns.size < STATEMENTS_MAX && !firstRuns.has(sql))
-          firstRuns.set(sql, { sql, args });
-      },
-      beforeCommit: async (transaction) => {
-        await this.#checkUnnamed([...firstRuns.values()], transaction, database);
-        await this.#check(writes, transaction, database);
-      },
+      wrote: (sql, args, rowsAffected) => this.#noteWrite(writes, sql, args, rowsAffected),
+      beforeCommit: (transaction) => this.#check(writes, transaction, database),
       committed: () => {
         this.#awaitsFirstWrite = false;
         for (const [sql, key] of writes.statements) {
@@ -181,24 +158,6 @@ export class MigrationFence {
     );
     if (reads.length > 0 && !since.has(key) && !this.#routine.has(key))
       since.set(key, Math.min(...reads.map(({ latest }) => latest)));
-  }
-
-  async #checkUnnamed(
-    writes: readonly Write[],
-    transaction: Transaction<object>,
-    database: Database,
-  ): Promise<void> {
-    for (const { key, since, isNew } of await this.#unnamed.entriesOf(
-      writes,
-      transaction,
-      database,
-    )) {
-      if (isNew) await addRecords(transaction, [key], this.#author);
-      else if (
-        (await foreignRecords(transaction, new Map([[key, since]]), this.#author)).length > 0
-      )
-        throw outdated(database.name);
-    }
   }
 
   async #check(

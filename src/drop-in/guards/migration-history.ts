@@ -34,7 +34,7 @@ function findHistory(sql: string): string | undefined {
     : tables.find((table) => HISTORY.test(table));
 }
 
-export function tablesReadBy(sql: string): string[] {
+function tablesReadBy(sql: string): string[] {
   const names = namesIn(sql);
   return names.flatMap((name, at) =>
     name === 'from' || name === 'join' ? (names[at + (names[at + 2] === '.' ? 3 : 1)] ?? []) : [],
