@@ -32,8 +32,8 @@ export interface Instance {
 export interface ReplicatedFile extends SelectedFile {
   readonly settings: Settings;
   readonly instance: Instance;
-  /** Whether `relativePath` starts at QUORATE_ROOT, and not merely at the working directory. */
-  readonly isRootSet: boolean;
+  /** The working directory at which `relativePath` starts; undefined if QUORATE_ROOT is set. */
+  readonly defaultRoot: string | undefined;
   /** The path of the process's main script. */
   readonly program: string | undefined;
   readonly mustExist: boolean;

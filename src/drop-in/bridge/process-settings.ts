@@ -52,7 +52,7 @@ export function replicatedFile(path: string, mustExist: boolean, timeoutMs = 0):
       ...file,
       settings: processSettings(),
       instance,
-      isRootSet: isRootSet(),
+      defaultRoot: isRootSet() ? undefined : root(),
       // pm2 loads the application from a script of its own.
       program: process.env.pm_exec_path ?? process.argv[1],
       mustExist,

@@ -14,10 +14,11 @@ import { nameOfFile, naming } from '../file-selection.ts';
 import type { ReplicatedFile } from '../protocol.ts';
 import { report } from '../standard-error.ts';
 import type { ClusterAccess } from './cluster-access.ts';
-import { type FileRecord, FileRecords } from './file-records.ts';
+import { type FileRecord, FileRecords, isOfOtherFile } from './file-records.ts';
 import {
   linkWithOtherName,
   notImported,
+  otherDirectory,
   sameDatabase,
   strayPlaceholder,
   unclearDatabase,
@@ -43,6 +44,8 @@ export class DatabaseFiles {
     if (content === 'data') throw notImported(file, name, await records.hasObjects(name));
     const other = this.#paths.get(name);
     if (other !== undefined && other !== path) throw sameDatabase(file, other, name);
+    // Another release that sees the placeholder must find this record too.
+    if (!isKnown) await records.notePackagePath(name);
     // A name in QUORATE_FILES says to keep the data of a file that was deleted before the program started.
     const keepsData = file.namedBy === 'setting' && !isKnown;
     const findsData =
@@ -57,7 +60,6 @@ export class DatabaseFiles {
     const earlierDeletion = keepsData ? undefined : placeholderOf(path)?.deletion;
     if (!file.mustExist || content === 'placeholder' || isDeleted)
       leavePlaceholder(path, name, isDeleted ? randomUUID() : earlierDeletion);
-    if (!isKnown) await records.notePackagePath(name);
     if (other === undefined) {
       this.#names.set(path, name);
       this.#paths.set(name, path);
@@ -131,29 +133,37 @@ async function databaseOf(
   if (record === undefined && content === 'data' && (await records.hasObjects(file.name)))
     return file.name;
   record ??= await records.claim(file.name);
-  // In the earlier release only a file's name counted, so its instances may keep the file anywhere.
-  const mayShare =
-    record.isOwn ||
-    (file.namedBy === 'file name' && (await records.isOfEarlierRelease(record.name)));
-  if (!mayShare) {
-    throw placeholder === undefined
-      ? sameDatabase(file, record.path, record.name)
-      : strayPlaceholder(file, record.name);
-  }
-  if (!record.isOwn || isSecondOnHost(file, record)) {
-    report(
-      'warn',
-      `${file.path} and ${record.realPath} are both the database "${record.name}". That is right for instances or releases of one application. Otherwise ${naming(file, 'NEW-NAME')}`,
-    );
-  }
+  if (!record.isOwn || isSecondOnHost(file, record)) await admitSecondFile(file, record, records);
   return record.name;
 }
 
+/** Throws SQLITE_CANTOPEN unless the file and the recorded one belong to instances or releases of one application. */
+async function admitSecondFile(
+  file: ReplicatedFile,
+  { name, path, realPath: other, isOwn }: FileRecord,
+  records: FileRecords,
+): Promise<void> {
+  const mayShare =
+    (await records.isOfSamePackage(name)) ||
+    // In the earlier release only a file's name counted, so its instances may keep the file anywhere.
+    ((isOwn || file.namedBy === 'file name') && (await records.isOfEarlierRelease(name)));
+  if (!mayShare) {
+    if (isOwn) throw otherDirectory(file, other, name);
+    throw isPlaceholder(file.realPath)
+      ? strayPlaceholder(file, name)
+      : sameDatabase(file, path, name);
+  }
+  report(
+    'warn',
+    `${file.path} and ${other} are both the database "${name}". That is right for instances or releases of one application. Otherwise ${naming(file, 'NEW-NAME')}`,
+  );
+}
+
 /** Whether the database has a placeholder in another directory, and no setting says that this is intended. */
-function isSecondOnHost(file: ReplicatedFile, { name, realPath: other }: FileRecord): boolean {
+function isSecondOnHost(file: ReplicatedFile, record: FileRecord): boolean {
   // Processes whose embedded nodes are peers are instances of one application.
-  if (file.isRootSet || file.settings.node?.peers !== undefined) return false;
-  return other !== file.realPath && placeholderOf(other)?.database === name;
+  if (file.defaultRoot === undefined || file.settings.node?.peers !== undefined) return false;
+  return isOfOtherFile(record, file);
 }
 
 /** Returns the database that a file's own placeholder names, unless the other instances use another for that path. */

@@ -1,6 +1,7 @@
 import { hasUnversionedMarkers } from '../../adapters/index.ts';
 import { type Database, isTransient } from '../../client/index.ts';
 import { FILES_DATABASE, must, QuorateError } from '../../common/base/index.ts';
+import { placeholderOf } from '../../common/platform/index.ts';
 import type { ReplicatedFile } from '../protocol.ts';
 import type { ClusterAccess } from './cluster-access.ts';
 import { packagePathOf } from './package-path.ts';
@@ -36,15 +37,22 @@ export interface FileRecord {
   readonly isOwn: 0 | 1;
 }
 
+/** Whether the recorded file exists on this host, and is not `file`. */
+export function isOfOtherFile({ name, realPath }: FileRecord, file: ReplicatedFile): boolean {
+  return realPath !== file.realPath && placeholderOf(realPath)?.database === name;
+}
+
 /** What the cluster remembers about a file and the databases that it might be. */
 export class FileRecords {
   readonly #cluster: ClusterAccess;
   readonly #file: ReplicatedFile;
+  readonly #packagePath: string | undefined;
   #isUnavailable = false;
 
   constructor(cluster: ClusterAccess, file: ReplicatedFile) {
     this.#cluster = cluster;
     this.#file = file;
+    this.#packagePath = packagePathOf(file);
   }
 
   /** Returns the record of the file, or else that of the database `name`. */
@@ -68,19 +76,29 @@ export class FileRecords {
       const found = await this.#find(records, name, OPTIONAL_MS);
       if (found === undefined) return await this.#write(records, ADD, name, OPTIONAL_MS);
       if (this.#file.namedBy !== 'setting' || (found.isOwn && found.name === name)) return found;
+      // The name may be meant to separate this file from another application's, which keeps its record.
+      if (found.name !== name && isOfOtherFile(found, this.#file)) return found;
       return await this.#write(records, REPLACE, name, OPTIONAL_MS);
     });
   }
 
   /** Lets the application's next release find the database from another directory, unless the cluster does not answer. */
   async notePackagePath(name: string): Promise<void> {
-    const path = packagePathOf(this.#file);
+    const path = this.#packagePath;
     if (path === undefined) return;
     await this.#ifAvailable(async (records) => {
       if ((await this.#findInPackage(records, OPTIONAL_MS))?.name === name) return;
       const options = { timeoutMs: OPTIONAL_MS };
       await records.batch([PACKAGE_PATHS, [SET_PACKAGE_PATH, [path, name]]], 'write', options);
     });
+  }
+
+  /** Whether this application, in whatever directory, has opened the file as the database `name`. */
+  async isOfSamePackage(name: string): Promise<boolean> {
+    const found = await this.#ask(FILES_DATABASE, (records) =>
+      this.#findInPackage(records, Infinity),
+    );
+    return found?.name === name;
   }
 
   /** Whether release 86e31e1d was the first to write to the database. */
@@ -117,7 +135,7 @@ export class FileRecords {
 
   async #findInPackage(records: Database, timeoutMs: number): Promise<FileRecord | undefined> {
     const options = { ...LATEST, timeoutMs };
-    const path = packagePathOf(this.#file);
+    const path = this.#packagePath;
     if (path === undefined) return undefined;
     if ((await records.first(HAS_TABLE, ['package_path_v1'], options)) === undefined)
       return undefined;

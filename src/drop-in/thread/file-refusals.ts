@@ -17,6 +17,12 @@ export function sameDatabase(file: ReplicatedFile, other: string, name: string):
   );
 }
 
+export function otherDirectory(file: ReplicatedFile, other: string, name: string): QuorateError {
+  return cannotOpen(
+    `${file.path} and ${other} would both be the Quorate database "${name}", because their paths from the working directory are equal. If they are different databases, ${naming(file, 'NEW-NAME')}. If they belong to instances of one application, set QUORATE_ROOT to the working directory of each`,
+  );
+}
+
 export function linkWithOtherName({ path, realPath }: ReplicatedFile): QuorateError {
   return cannotOpen(
     `${path} is a link to ${realPath}, but a file's name chooses its Quorate database: use the same name for both, open the target, or set QUORATE_FILES`,

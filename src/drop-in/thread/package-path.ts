@@ -1,29 +1,41 @@
 import { readFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { pathWithin, withoutLinks } from '../file-selection.ts';
 import type { ReplicatedFile } from '../protocol.ts';
 
 /**
- * Returns the name of the nearest package that contains both the file and the program, with the file's path in it. That
- * is the same in each of `releases/N`, whatever the working directory. A tenant's directory does not contain the program.
+ * Returns a name for the application, with the file's path in it. Both stay the same when the application is deployed to
+ * another directory. A tenant's directory does not count, since it does not contain the program.
  */
 export function packagePathOf({
   realPath,
   program,
-  isRootSet,
+  defaultRoot,
 }: ReplicatedFile): string | undefined {
-  if (program === undefined || isRootSet) return undefined;
+  if (program === undefined || defaultRoot === undefined) return undefined;
+  const pathIn = (directory: string, nameOf: typeof packageName): string | undefined => {
+    const path = pathWithin(directory, realPath);
+    const name = path === undefined ? undefined : nameOf(directory);
+    return name === undefined ? undefined : `${name}:${path}`;
+  };
   for (let at = withoutLinks(program); at !== dirname(at); at = dirname(at)) {
-    const path = pathWithin(at, realPath);
-    const name = path === undefined ? undefined : packageName(at);
-    if (name !== undefined) return `${name}:${path}`;
+    const path = pathIn(at, releasesDirectory) ?? pathIn(at, packageName);
+    if (path !== undefined) return path;
   }
-  return undefined;
+  // Releases may share their node_modules, and with it the program.
+  return pathIn(withoutLinks(defaultRoot), releasesDirectory);
+}
+
+/** Deployment tools put each release of one application into `releases/N`. */
+function releasesDirectory(release: string): string | undefined {
+  const parent = dirname(release);
+  return basename(parent) === 'releases' ? parent : undefined;
 }
 
 function packageName(directory: string): string | undefined {
   try {
-    return String(JSON.parse(readFileSync(join(directory, 'package.json'), 'utf8')).name ?? '');
+    const { name } = JSON.parse(readFileSync(join(directory, 'package.json'), 'utf8'));
+    return typeof name === 'string' && name !== '' ? name : undefined;
   } catch {
     return undefined;
   }

@@ -65,10 +65,30 @@ test('an image may contain the placeholder of another cluster', async () => {
   expect(await run('image')).toEqual(finding(1, 'NO DATA HAS BEEN RESTORED'));
 });
 
-test('one script may run in several working directories', async () => {
+test('one path in two working directories is refused, until a setting says what is meant', async () => {
   install('script', "'notes.db'");
   await run('script', 'one');
-  expect(await run('script', 'two')).toEqual(finding(2, 'are both the database'));
+  expect(await run('script', 'two')).toEqual(finding(0, 'set QUORATE_ROOT'));
+  expect(await run('script', 'two', { QUORATE_ROOT: '.' })).toEqual(finding(2));
+  expect(await run('script', 'three', { QUORATE_FILES: 'other=notes.db' })).toEqual(finding(1));
+  expect(await run('script', 'one')).toEqual(finding(3));
+});
+
+test('two installations share a database only if their packages have the same name', async () => {
+  for (const directory of ['blue', 'green']) install(directory, "'colour.db'");
+  install('red', "'colour.db'", 'blog');
+  await run('blue');
+  expect(await run('green')).toEqual(finding(2, 'are both the database'));
+  expect(await run('red')).toEqual(finding(0, 'would both be'));
+  for (const directory of ['left', 'right']) install(directory, "__dirname + '/side.db'", '');
+  await run('left', '.');
+  expect(await run('right', '.')).toEqual(finding(0, 'would both be'));
+});
+
+test('releases may share their program', async () => {
+  install('tool', "'tool.db'");
+  await run('tool', 'site/releases/1');
+  expect(await run('tool', 'site/releases/2')).toEqual(finding(2));
 });
 
 test.each([
@@ -84,7 +104,7 @@ test.each([
       rmSync(at(`${site}/releases/1`), { recursive: true });
       cpSync(at(`${site}/releases/2`), at(directory), { recursive: true });
     }
-    install(directory, `__dirname + '/${site}.db'`);
+    install(directory, `__dirname + '/${site}.db'`, site === 'inside' ? '' : 'shop');
     rmSync(at(current), { force: true, recursive: true });
     symlinkSync(at(directory), at(current), 'junction');
     expect(await run(current, cwd, variables)).toEqual(finding(release));

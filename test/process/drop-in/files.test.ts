@@ -99,7 +99,8 @@ test('of two processes with files of one name, one is refused until QUORATE_FILE
   expect(await visit(elsewhere, { QUORATE_ROOT: 'host', QUORATE_FILES: 'users/**' })).toEqual(
     rows(1),
   );
-  // A script that lacks the variable finds the same databases.
+  // A script that lacks the variable finds the same databases. It would not see another host's files.
+  rmSync(join(project.root, 'host'), { recursive: true });
   expect(await visit(files)).toEqual(rows(2));
 });
 
