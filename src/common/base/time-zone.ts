@@ -1,3 +1,5 @@
+import { posixTimeZone } from './posix-time-zone.ts';
+
 /** Returns by how many seconds a zone's clocks are ahead of UTC at a time, which is in ms since 1970. */
 export type TimeZone = (atMs: number) => number;
 
@@ -6,11 +8,11 @@ const OFFSET = /^GMT(?:([+-])(\d\d):(\d\d)(?::(\d\d))?)?$/;
 const CACHED_MAX = 64;
 const cache = new Map<string, TimeZone>();
 
-/** Takes a name such as `Europe/Berlin`, or a fixed offset such as `GMT+05:30`. Returns undefined for an unknown one. */
+/** Takes a name such as `Europe/Berlin`, an offset such as `GMT+05:30`, or `TZ=` and POSIX rules. Returns undefined otherwise. */
 export function timeZoneNamed(name: string): TimeZone | undefined {
   const cached = cache.get(name);
   if (cached !== undefined) return cached;
-  const zone = OFFSET.test(name) ? () => secondsOf(name) : zoneOfRuntime(name);
+  const zone = OFFSET.test(name) ? () => secondsOf(name) : (posixTimeZone(name) ?? zoneOfRuntime(name));
   if (cache.size >= CACHED_MAX) cache.clear();
   if (zone !== undefined) cache.set(name, zone);
   return zone;

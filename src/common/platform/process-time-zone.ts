@@ -3,7 +3,7 @@ import { timeZoneNamed } from '../base/index.ts';
 
 let latest: { readonly variable: string | undefined; readonly name: string } | undefined;
 
-/** Returns the zone that `Date` uses on this thread, as `timeZoneNamed` takes it. Programs may set TZ at any time. */
+/** Returns the zone that a SQLite driver would use, as `timeZoneNamed` takes it. Programs may set TZ at any time. */
 export function processTimeZone(): string {
   const variable = process.env.TZ;
   if (latest === undefined || latest.variable !== variable) latest = { variable, name: findName() };
@@ -11,10 +11,12 @@ export function processTimeZone(): string {
 }
 
 function findName(): string {
+  const rules = `TZ=${process.env.TZ ?? ''}`;
+  if (timeZoneNamed(rules) !== undefined) return rules;
   const now = new Date();
   const seconds = -60 * now.getTimezoneOffset();
   const { timeZone = '' } = new Intl.DateTimeFormat().resolvedOptions();
-  // For a TZ such as JST-9 or GMT+3, `Intl` has no name or a wrong one. UTC as an offset spares a node loading `Intl`.
+  // For an unusual TZ, `Intl` has no name or a wrong one. UTC as an offset spares a node loading `Intl`.
   const isRegion = /^[A-Z]/.test(timeZone) && timeZone !== 'UTC';
   if (isRegion && timeZoneNamed(timeZone)?.(now.getTime()) === seconds) return timeZone;
   const hoursAndMinutes = new Date(Math.abs(seconds) * 1000).toISOString().slice(11, 16);
