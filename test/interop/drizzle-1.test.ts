@@ -23,6 +23,7 @@ const { defineRelations, sql } = await import('drizzle-orm');
 const related = drizzle({ database: node.database('app'), relations: defineRelations({ item }) });
 console.log(await related.query.item.findMany());
 console.log(await db.transaction((tx) => tx.get(sql\`select id from item where id = 9\`)));
+console.log(await db.all(sql\`select 7 as length\`), await db.get(sql\`select 7 as length\`));
 await node.close();`;
 
 test.skipIf(installed.code !== 0 && !interoperabilityRequired)(
@@ -41,7 +42,7 @@ test.skipIf(installed.code !== 0 && !interoperabilityRequired)(
     const rows = "[ { id: 1, name: 'desk lamp' } ]\n";
     expect(await runCommand([process.execPath, join(root, 'sample.mjs')])).toEqual({
       code: 0,
-      output: `${rows}${rows}undefined\n`,
+      output: `${rows}${rows}undefined\n[ { length: 7 } ] { length: 7 }\n`,
     });
   },
 );

@@ -89,6 +89,15 @@ test('queries, relations and RETURNING', async () => {
   expect([row.length, row[0], JSON.stringify(row)]).toEqual([2, 153, '{"0":"x","length":153}']);
 });
 
+test('raw queries keep a column whose name is length or a number', async () => {
+  const db = await filled('hidden');
+  const query = sql`select id, length, 'x' as "0" from book`;
+  const row = { id: 1, length: 153, 0: 'x' };
+  expect([await db.all(query), await db.get(query)]).toEqual([[row], row]);
+  expect(await db.batch([db.all(query), db.get(query)])).toEqual([[row], row]);
+  expect(await db.transaction((tx) => tx.all(query))).toEqual([row]);
+});
+
 test('get returns undefined if there is no row, also in transactions and batches', async () => {
   const db = await filled('missing');
   const none = sql`select name from author where id = 9`;

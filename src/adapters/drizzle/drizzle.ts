@@ -5,7 +5,7 @@ import type { BaseSQLiteDatabase, SQLiteTransactionConfig } from 'drizzle-orm/sq
 import type { AnyDatabase } from '../../client/public.ts';
 import type { Client, ResultSet } from '../libsql/index.ts';
 import { openClient } from '../libsql/libsql-client.ts';
-import { allowMissingRow } from './missing-row.ts';
+import { correctRawRows } from './raw-rows.ts';
 import { adaptTransactions, type DrizzleInternals } from './transactions.ts';
 
 /** A Drizzle schema: its tables and relations by name. */
@@ -78,7 +78,7 @@ export function drizzle<T extends Tables = Record<string, never>>({
     { reportsFailedRollback: true },
   );
   const db = construct<T>(client, config);
-  allowMissingRow(db.session);
+  correctRawRows(db.session);
   adaptTransactions(db);
   return Object.assign(db, { $client: database });
 }

@@ -1,6 +1,6 @@
 import { quorateErrorOf } from '../../common/base/public.ts';
 import type { NestingTransaction } from '../libsql/libsql-transaction.ts';
-import { allowMissingRow, type QuerySession } from './missing-row.ts';
+import { correctRawRows, type QuerySession } from './raw-rows.ts';
 
 type Callback = (tx: DrizzleTransaction) => unknown;
 
@@ -38,7 +38,7 @@ export function adaptTransactions({ session }: DrizzleInternals): void {
  * others. The client's savepoints take turns. It tells their statements apart by async context, so all can share `tx`.
  */
 function adapted(tx: DrizzleTransaction): DrizzleTransaction {
-  allowMissingRow(tx.session);
+  correctRawRows(tx.session);
   tx.transaction = (run) => tx.session.tx.savepoint(async () => await run(tx));
   return tx;
 }

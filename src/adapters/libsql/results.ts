@@ -9,6 +9,9 @@ import { isArrayBuffer, isBytes } from '../../common/base/index.ts';
 import type { Value as QuorateValue } from '../../common/base/public.ts';
 import type { IntMode, ResultSet, Row, Value } from './libsql-types.ts';
 
+/** The values by name of each row that hides one of its columns. */
+const completeRows = new WeakMap<Row, object>();
+
 /** A result in the form of `@libsql/client`. With `intMode` 'number', an integer beyond 2^53 throws RangeError. */
 export class Result implements ResultSet {
   columns: string[];
@@ -41,6 +44,11 @@ export function optionsFor(intMode: IntMode): CallOptions & PlainRows {
   return { rows: 'plain', integers: intMode === 'number' ? 'auto' : 'bigint' };
 }
 
+/** Returns an object with each column of a row under its name, which is usually the row itself. */
+export function namedValues(row: Row): object {
+  return completeRows.get(row) ?? row;
+}
+
 function toJson(value: Value): unknown {
   return jsonValue(isArrayBuffer(value) ? new Uint8Array(value) : value);
 }
@@ -48,7 +56,7 @@ function toJson(value: Value): unknown {
 /**
  * Returns a function that builds result rows as objects with a property for each column name. Drizzle and others read
  * rows like arrays, so a row also has `length` and indexes as non-enumerable properties. These hide a column with the
- * same name (such as "length"), except in the row's JSON.
+ * same name (such as "length"), except in the row's JSON and `namedValues`.
  */
 function rowFactory(columns: readonly string[], intMode: IntMode): (row: PlainRow) => Row {
   const sourceNames = plainNames(columns);
@@ -65,7 +73,8 @@ function rowFactory(columns: readonly string[], intMode: IntMode): (row: PlainRo
     for (const [index, name] of columns.entries()) define(name, values[index], true);
     if (hides) {
       const first = [...new Set(columns)].map((name) => [name, values[columns.indexOf(name)]]);
-      define('toJSON', () => Object.fromEntries(first), false);
+      completeRows.set(row, Object.fromEntries(first));
+      define('toJSON', () => namedValues(row), false);
     }
     return row;
   };

@@ -1,0 +1,65 @@
+import type { ResultSet, Row } from '../libsql/index.ts';
+import { namedValues } from '../libsql/results.ts';
+
+/** The internals of Drizzle's libSQL driver that `correctRawRows` wraps. A database or a transaction has a session. */
+export interface QuerySession {
+  prepareQuery(...args: unknown[]): QueryOfVersion0 | QueryOfVersion1;
+  /** Only version 0.45 calls these. */
+  extractRawAllValueFromBatchResult?(result: ResultSet): unknown;
+  extractRawGetValueFromBatchResult?(result: ResultSet): unknown;
+}
+
+interface QueryOfVersion0 {
+  /** A raw query has neither. */
+  readonly fields: unknown;
+  readonly customResultMapper: unknown;
+  /** These take the rows, or in a batch the whole result. */
+  mapAllResult(result: Row[] | ResultSet): unknown[];
+  mapGetResult(result: Row[] | ResultSet): unknown;
+}
+
+interface QueryOfVersion1 {
+  readonly mode: string;
+  readonly executors: {
+    run(parameters: unknown): Promise<ResultSet>;
+    all(parameters: unknown): Promise<unknown[]>;
+    get(parameters: unknown): Promise<unknown>;
+  };
+}
+
+/**
+ * Makes `all(sql…)` and `get(sql…)` return what Drizzle's other drivers do. Its libSQL driver drops a column named
+ * `length` or a number, and in version 0.45 throws a TypeError if `get` finds no row. Only this session is changed.
+ */
+export function correctRawRows(session: QuerySession): void {
+  const prepareQuery = session.prepareQuery.bind(session);
+  session.prepareQuery = (...args) => {
+    const query = prepareQuery(...args);
+    if ('executors' in query) correctVersion1(query);
+    else correctVersion0(query);
+    return query;
+  };
+  session.extractRawAllValueFromBatchResult = ({ rows }) => rows.map(namedValues);
+  session.extractRawGetValueFromBatchResult = ({ rows: [row] }) => row && namedValues(row);
+}
+
+function correctVersion0(query: QueryOfVersion0): void {
+  if (query.fields || query.customResultMapper) return;
+  query.mapAllResult = allRows;
+  query.mapGetResult = firstRow;
+}
+
+function correctVersion1({ mode, executors }: QueryOfVersion1): void {
+  if (mode === 'arrays') return;
+  executors.all = (parameters) => executors.run(parameters).then(allRows);
+  executors.get = (parameters) => executors.run(parameters).then(firstRow);
+}
+
+function allRows(result: Row[] | ResultSet): object[] {
+  return (Array.isArray(result) ? result : result.rows).map((row) => ({ ...namedValues(row) }));
+}
+
+function firstRow(result: Row[] | ResultSet): object | undefined {
+  const [row] = Array.isArray(result) ? result : result.rows;
+  return row && { ...namedValues(row) };
+}
