@@ -58,8 +58,8 @@ describe.skipIf(missing !== undefined)(`beside a node (${missing ?? 'installed'}
     expect(await runCommand(['python3', join(root, 'turso.py'), url], { env })).toEqual(succeeded);
   });
 
-  test('TypeORM keeps the rows that refer to a table that its migrations rebuild', async () => {
-    const command = [process.execPath, join(root, 'typeorm.mjs'), node.address, build];
+  test.for(['shared', 'isolated'])('TypeORM loses no rows with %s connections', async (kind) => {
+    const command = [process.execPath, join(root, 'typeorm.mjs'), node.address, build, kind];
     expect(await runCommand(command)).toEqual(succeeded);
   });
 

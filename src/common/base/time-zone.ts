@@ -12,7 +12,9 @@ const cache = new Map<string, TimeZone>();
 export function timeZoneNamed(name: string): TimeZone | undefined {
   const cached = cache.get(name);
   if (cached !== undefined) return cached;
-  const zone = OFFSET.test(name) ? () => secondsOf(name) : (posixTimeZone(name) ?? zoneOfRuntime(name));
+  const zone = OFFSET.test(name)
+    ? () => secondsOf(name)
+    : (posixTimeZone(name) ?? zoneOfRuntime(name));
   if (cache.size >= CACHED_MAX) cache.clear();
   if (zone !== undefined) cache.set(name, zone);
   return zone;

@@ -1,13 +1,14 @@
-// Migrations of TypeORM that build a table anew, to which rows of another refer. Arguments: the address of a node, the directory of Quorate's build.
+// Migrations of TypeORM that build a table anew, to which rows of another refer, and concurrent requests.
+// Arguments: the address of a node, the directory of Quorate's build, and `shared` or `isolated`.
 import 'reflect-metadata';
-import { deepStrictEqual } from 'node:assert';
+import { deepStrictEqual, rejects } from 'node:assert';
 import process from 'node:process';
 import { DataSource, EntitySchema, TableColumn } from 'typeorm';
 
-const [address, build] = process.argv.slice(2);
+const [address, build, connections] = process.argv.slice(2);
 const { connect } = await import(`${build}/index.js`);
-const { typeormDriver } = await import(`${build}/adapters/typeorm/index.js`);
-const database = connect({ servers: [address], database: 'typeorm' });
+const { isolateTransactions, typeormDriver } = await import(`${build}/adapters/typeorm/index.js`);
+const database = connect({ servers: [address], database: `typeorm-${connections}` });
 
 const id = { type: Number, primary: true, generated: true };
 const shopWith = (name) => new EntitySchema({ name: 'Shop', columns: { id, name } });
@@ -32,6 +33,7 @@ async function withTables(Shop, options, work) {
     entities: [Shop, Item],
     ...options,
   });
+  if (connections === 'isolated') isolateTransactions(source);
   await source.initialize();
   await work(source);
   const items = await source.getRepository('Item').find({ relations: { shop: true } });
@@ -54,4 +56,47 @@ await withTables(optional, { migrations }, async (source) => {
 });
 const unique = shopWith({ type: String, nullable: true, unique: true });
 await withTables(unique, { synchronize: true }, async () => undefined);
+if (connections === 'isolated') {
+  await withTables(unique, {}, concurrentRequests);
+  await withTables(unique, {}, connectionState);
+  deepStrictEqual((await database.execute("DELETE FROM shop WHERE name = 'open'")).rowsAffected, 0);
+}
 await database.close();
+
+async function concurrentRequests(source) {
+  const shops = source.getRepository('Shop');
+  const runner = source.createQueryRunner();
+  await runner.startTransaction();
+  await runner.manager.save('Shop', { name: 'undone' });
+  const otherRequest = shops.insert({ name: 'kept' });
+  const seen = await shops.countBy({ name: 'undone' });
+  await runner.rollbackTransaction();
+  await runner.release();
+  await otherRequest;
+  deepStrictEqual({ kept: await shops.countBy({ name: 'kept' }), seen }, { kept: 1, seen: 0 });
+
+  const names = ['0', '1', '2', '3', '4', '5'];
+  const request = (name) =>
+    source.transaction(name < '3' ? 'SERIALIZABLE' : 'READ UNCOMMITTED', async (manager) => {
+      await manager.transaction((nested) => nested.save('Shop', { name }));
+      if (name % 2 === 1) throw new Error('odd');
+      return name;
+    });
+  const results = await Promise.all(
+    names.map((name) => request(name).catch(({ message }) => message)),
+  );
+  deepStrictEqual(results, ['0', 'odd', '2', 'odd', '4', 'odd']);
+  deepStrictEqual(
+    await Promise.all(names.map((name) => shops.countBy({ name }))),
+    [1, 0, 1, 0, 1, 0],
+  );
+}
+
+/** Leaves a transaction for `destroy()` to roll back. */
+async function connectionState(source) {
+  await rejects(source.query('BEGIN'), { code: 'TRANSACTION_OPEN' });
+  await rejects(source.query('PRAGMA foreign_keys = OFF'), { code: 'SESSION_STATE' });
+  const runner = source.createQueryRunner();
+  await runner.startTransaction();
+  await runner.manager.save('Shop', { name: 'open' });
+}

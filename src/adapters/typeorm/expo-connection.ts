@@ -1,0 +1,84 @@
+import { isDate } from '../../common/base/index.ts';
+import {
+  AdapterConnection,
+  type ConnectionSettings,
+  spreadParameters,
+} from '../connection/index.ts';
+import type { ExpoDatabase, ExpoResult, ExpoStatement } from './expo-types.ts';
+import { executeWithIds } from './inserted-ids.ts';
+
+/** What the connections of one `DataSource` share. */
+interface Source {
+  /** Those with a running statement, a transaction or a setting. Applications need not release the others. */
+  readonly inUse: Set<AdapterConnection>;
+  isDestroyed: boolean;
+}
+
+/** A connection in the form of an `expo-sqlite` database. */
+export class ExpoConnection implements ExpoDatabase {
+  readonly #settings: ConnectionSettings;
+  readonly #source: Source;
+  readonly #connection: AdapterConnection;
+  #running = 0;
+
+  constructor(
+    settings: ConnectionSettings,
+    source: Source = { inUse: new Set(), isDestroyed: false },
+  ) {
+    this.#settings = settings;
+    this.#source = source;
+    this.#connection = new AdapterConnection(settings);
+  }
+
+  /** Returns a new connection, which is closed together with this one. */
+  another(): ExpoConnection {
+    return new ExpoConnection(this.#settings, this.#source);
+  }
+
+  async runAsync(sql: string): Promise<void> {
+    await this.#execute(sql);
+  }
+
+  async prepareAsync(sql: string): Promise<ExpoStatement> {
+    return {
+      executeAsync: (values) => this.#execute(sql, values),
+      finalizeAsync: async () => undefined,
+    };
+  }
+
+  /** Throws if that ends an open transaction, or a setting that no statement has used. */
+  async reset(): Promise<void> {
+    const lost = await this.#connection.release();
+    this.#source.inUse.delete(this.#connection);
+    if (lost !== undefined) throw lost;
+  }
+
+  async closeAsync(): Promise<void> {
+    this.#source.isDestroyed = true;
+    await Promise.all([...this.#source.inUse].map((connection) => connection.release('destroy()')));
+  }
+
+  async #execute(sql: string, values: readonly unknown[] = []): Promise<ExpoResult> {
+    const connection = this.#connection;
+    if (this.#source.isDestroyed) await connection.release('destroy()');
+    this.#source.inUse.add(connection);
+    this.#running++;
+    try {
+      const stored = spreadParameters(sql, values).map(storedValue);
+      const { rowsAffected: changes, rows, ids } = await executeWithIds(connection, sql, stored);
+      return { changes, lastInsertRowId: ids, getAllAsync: async () => rows };
+    } finally {
+      this.#running--;
+      if (this.#running === 0 && connection.isPlain) this.#source.inUse.delete(connection);
+    }
+  }
+}
+
+/**
+ * Writes a `Date` as TypeORM stores it in entities, `2026-12-20 09:00:00.000`, so that the two can be compared. TypeORM
+ * passes it on unconverted from `query()` and from lists such as `IN (:...dates)`. The client refuses an invalid one.
+ */
+function storedValue(value: unknown): unknown {
+  if (!isDate(value) || Number.isNaN(value.getTime())) return value;
+  return value.toISOString().replace('T', ' ').replace('Z', '');
+}
