@@ -47,7 +47,33 @@ await db.execute("INSERT INTO item VALUES (1, 'lamp')");
 const CHANGE_LATER = `setTimeout(() => db.execute("UPDATE item SET name = 'candle'"), 300);
 `;
 
-const replacedClient = (client, settings) => ({
+/** Frameworks bundle their samples, and only bundlers find './node'. */
+const BUNDLED = {
+  file: 'entry.js',
+  packages: ['rolldown'],
+  command: [
+    'rolldown',
+    'entry.js',
+    '--platform',
+    'node',
+    '--external',
+    'quorate',
+    '--file',
+    'sample.js',
+  ],
+  files: {
+    'node.ts': `import { startNode } from 'quorate';
+      export const node = await startNode({ temporary: true });
+      export const database = async () => node.database('app');`,
+  },
+};
+
+const LOST_COMMIT = `await db.raw('create table item (name not null)');
+  const trx = await db.transaction();
+  await trx.raw('insert or rollback into item values (null)').catch(() => undefined);
+  await require('node:assert').rejects(trx.commit());`;
+
+const replacedClient = (client, settings, check = LOST_COMMIT) => ({
   file: 'replaced.cjs',
   packages: ['knex'],
   files: { 'sample.js': "import './replaced.cjs';" },
@@ -57,6 +83,7 @@ const replacedClient = (client, settings) => ({
       const db = require('knex')({ useNullAsDefault: true, ...${settings}, client: '${client}' });
       const [row] = await db.raw('select 7 as seven');
       if (row.seven !== 7) throw new Error('another row');
+      ${check}
       await db.destroy();
       await database.close();
       await node.close();
@@ -123,34 +150,22 @@ const SURROUNDINGS = {
     after: `await (await database()).query('SELECT 1');
       await (await kept.node)?.close();`,
   },
-  'frameworks-nuxt-and-db0': {
-    // Nuxt bundles this sample, and only bundlers find './node'.
-    file: 'sql.js',
-    packages: ['rolldown'],
-    command: [
-      'rolldown',
-      'sql.js',
-      '--platform',
-      'node',
-      '--external',
-      'quorate',
-      '--file',
-      'sample.js',
-    ],
-    files: {
-      'node.ts': `import { startNode } from 'quorate';
-        export const node = await startNode({ temporary: true });
-        export const database = async () => node.database('app');`,
-    },
+  nextjs: {
+    ...BUNDLED,
+    after: `const [row] = await (await GET()).json();
+      if (row.seven !== 7) throw new Error('another row');`,
+  },
+  nuxt: {
+    ...BUNDLED,
     after: `const [row] = await sql\`SELECT \${7} AS seven\`;
       if (row.seven !== 7) throw new Error('another row');`,
   },
-  'frameworks-sveltekit': {
+  sveltekit: {
     before: `import { startNode } from 'quorate';
       const kept = { node: startNode({ dir: 'data', address: '127.0.0.1:9001' }) };`,
     after: "await kept.node; process.emit('sveltekit:shutdown');",
   },
-  'frameworks-nestjs': {
+  nestjs: {
     after: `import { NestFactory } from '@nestjs/core';
       const app = await NestFactory.createApplicationContext(DatabaseModule, { logger: false });
       await app.get(Quorate).database.query('SELECT 1');
@@ -195,7 +210,7 @@ const SURROUNDINGS = {
       const [announce, beforeAll, afterAll, onReady] = ['after', 'beforeAll', 'afterAll', 'onReady'].map((name) => () => void done.push(name));`,
     after: 'await db.schema?.ready(); console.log(done);',
   },
-  'orms-drizzle-2': {
+  'drizzle-migrations': {
     files: {
       'drizzle/meta/_journal.json':
         '{"version":"7","dialect":"sqlite","entries":[{"idx":0,"version":"6","when":1,"tag":"0000_item"}]}',
@@ -208,16 +223,17 @@ const SURROUNDINGS = {
     after: "await db.run('SELECT id FROM item');",
   },
   // Programs load these samples with `require`, and ask Knex for SQLite.
-  'orms-directus': replacedClient('sqlite3', "{ connection: { filename: 'unused' } }"),
-  'orms-n8n': {
-    ...replacedClient('sqlite3', "{ connection: { filename: 'unused' } }"),
+  directus: replacedClient('sqlite3', "{ connection: { filename: 'unused' } }"),
+  n8n: {
+    // n8n itself does not use Knex.
+    ...replacedClient('sqlite3', "{ connection: { filename: 'unused' } }", ''),
     packages: ['knex', 'sqlite3'],
   },
-  'orms-strapi': replacedClient('better-sqlite3', 'module.exports().connection'),
-  'orms-prisma-2': {
+  strapi: replacedClient('better-sqlite3', 'module.exports().connection'),
+  'prisma-2': {
     packages: ['prisma', '@prisma/client'],
     files: {
-      'prisma/schema.prisma': blocks('docs/integrations/orms.md', 'prisma')[0],
+      'prisma/schema.prisma': blocks('docs/integrations/prisma.md', 'prisma')[0],
       // `migrate diff` would write this file, with a program that Prisma fetches from its server.
       'prisma/migrations/20261220090000_first/migration.sql':
         'CREATE TABLE "User" ("id" INTEGER NOT NULL PRIMARY KEY AUTOINCREMENT, "email" TEXT NOT NULL UNIQUE);',

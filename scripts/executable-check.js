@@ -1,4 +1,4 @@
-// Builds single executables with the recipes of docs/integrations/frameworks.md, and runs a cluster of each whose leader is killed.
+// Builds single executables with the recipes of docs/integrations/single-executable.md, and runs a cluster of each whose leader is killed.
 // Called by pack-check.js, in a project with the installed package.
 import { mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -45,7 +45,7 @@ main(Number(process.argv[2]), Number(process.argv[3]));
 export async function checkExecutables(project, tool) {
   writeFileSync(join(project, 'app.mjs'), APPLICATION);
   const PATH = [dirname(process.execPath), dirname(tool('bun')), process.env.PATH].join(delimiter);
-  const recipes = blocks('docs/integrations/frameworks.md', 'sh').filter((code) =>
+  const recipes = blocks('docs/integrations/single-executable.md', 'sh').filter((code) =>
     code.includes('app.mjs'),
   );
   if (recipes.length !== 2) throw new Error('expected the recipes for Node and for Bun');

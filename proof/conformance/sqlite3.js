@@ -32,7 +32,7 @@ export const exceptions = {
   'data types should ignore faulty toString set to function': OBJECT,
 };
 
-/** Files of tests for what docs/integrations/orms.md lists as different, for the package's native classes, or with a generated file. */
+/** Files of tests for what docs/reference/driver-differences.md lists as different, for the package's native classes, or with a generated file. */
 const LEFT_OUT = [
   'async_calls',
   'backup',

@@ -9,7 +9,8 @@ import { runCommand } from '../interop/processes.ts';
 const CHECKOUT = fileURLToPath(new URL('../..', import.meta.url));
 /** Installations take gigabytes, so they stay outside the checkout, and are kept for the next run. */
 const INSTALLED = process.env.QUORATE_APPLICATIONS ?? join(tmpdir(), 'quorate-applications');
-const MANUAL = readFileSync(join(CHECKOUT, 'docs/integrations/orms.md'), 'utf8');
+const page = (file: string): string =>
+  readFileSync(join(CHECKOUT, 'docs/integrations', file), 'utf8');
 
 /** The command that starts Node for an application. */
 export const NODE = [
@@ -32,7 +33,7 @@ export interface Shared {
 }
 
 export interface Application {
-  /** The heading of its recipe in docs/integrations/orms.md, whose table has the version. */
+  /** Its name in the table of docs/integrations/orms.md, which has the version and links to the recipe. */
   readonly name: string;
   readonly package: string;
   /** What else to install, with versions. */
@@ -59,10 +60,13 @@ export async function install(
   servers: readonly string[],
 ): Promise<string> {
   const { name, package: packageName, otherPackages = [], recipeFile, files } = application;
-  const version = new RegExp(`^\\| ${name} \\|.*\\| (\\S+) \\|$`, 'm').exec(MANUAL)?.[1];
-  const recipe = new RegExp(`^## ${name}$.*?^\`\`\`js\\n(.*?)^\`\`\``, 'ms').exec(MANUAL)?.[1];
-  if (version === undefined || (recipeFile !== undefined && recipe === undefined))
-    throw new Error(`docs/integrations/orms.md does not list ${name}`);
+  const row = new RegExp(`^\\| \\[${name}\\]\\((.*?)\\) \\|.*\\| (\\S+) \\|$`, 'm').exec(
+    page('orms.md'),
+  );
+  if (row === null) throw new Error(`docs/integrations/orms.md does not list ${name}`);
+  const [, link, version] = row;
+  const recipe = /^```js\n(.*?)^```/ms.exec(page(link))?.[1];
+  if (recipeFile !== undefined && recipe === undefined) throw new Error(`${link} has no recipe`);
   const directory = join(INSTALLED, name.toLowerCase());
   const manifest = join(directory, 'node_modules', packageName, 'package.json');
   if (!existsSync(manifest) || JSON.parse(readFileSync(manifest, 'utf8')).version !== version) {

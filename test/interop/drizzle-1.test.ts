@@ -33,8 +33,8 @@ test.skipIf(installed.code !== 0 && !interoperabilityRequired)(
     for (const part of ['dist/app', 'package.json']) {
       cpSync(join(checkout, part), join(root, 'node_modules/quorate', part), { recursive: true });
     }
-    const page = readFileSync(join(checkout, 'docs/integrations/orms.md'), 'utf8');
-    const sample = /^## Drizzle\s+```ts\n(.*?)^```/ms.exec(page)?.[1] ?? '';
+    const page = readFileSync(join(checkout, 'docs/integrations/drizzle.md'), 'utf8');
+    const sample = /^```ts\n(.*?)^```/ms.exec(page)?.[1] ?? '';
     const program = sample
       .replace(/startNode\(\{.*\}\)/, 'startNode({ temporary: true })')
       .replace('await node.close();', MORE);

@@ -98,7 +98,7 @@ export type KnownErrorCode =
   | 'EMPTY_STATEMENT'
   // @see EMPTY_STATEMENT
   | 'STATEMENT_TAIL'
-  // A [client of the dqlite protocol](docs/integrations/dqlite.md#clients-of-the-dqlite-protocol) sent a query, or a
+  // A [client of the dqlite protocol](docs/reference/dqlite-differences.md#clients-of-the-dqlite-protocol) sent a query, or a
   // statement with RETURNING, as an Exec request. Send it as a Query request.
   | 'ROWS_NOT_EXPECTED'
   // A placeholder has no value, or a value has no placeholder.
@@ -258,7 +258,7 @@ export type KnownErrorCode =
   | 'SCHEMA_EPOCH_GAP'
   // The list of migrations that the client declares is not registered in the database yet. **Retry**.
   | 'SCHEMA_UNREGISTERED'
-  // The leader [runs C dqlite](docs/integrations/dqlite.md#while-a-c-node-is-the-leader), which does not support
+  // The leader [runs C dqlite](docs/reference/dqlite-differences.md#while-a-c-node-is-the-leader), which does not support
   // migrations. Move leadership to a Quorate node with `quorate cluster transfer`, then **retry**.
   | 'SCHEMA_UNAVAILABLE'
   // A newer release of the application has [renamed](docs/reference/renames-and-column-changes.md#renames) a table or column,
@@ -306,7 +306,7 @@ export type KnownErrorCode =
   // This instance stalled inside Kysely's Migrator, and another instance has taken over. Check which migrations each of
   // them applied, then start only one instance.
   | 'MIGRATION_LOCK_LOST'
-  // A member [runs C dqlite](docs/integrations/dqlite.md#restrictions-while-a-c-node-is-a-member), which cannot keep
+  // A member [runs C dqlite](docs/reference/dqlite-differences.md#restrictions-while-a-c-node-is-a-member), which cannot keep
   // older application code from using the new schema. Replace that member, or run `quorate migrate override`.
   | 'UNSAFE_MIGRATION'
   // The schema was changed outside of migrations. Undo the change, or run `quorate migrate accept-drift`.
@@ -460,7 +460,7 @@ export type KnownErrorCode =
   // shows the backups.
   | 'BACKUP_NOT_FOUND'
   // The schema needs [a different build of SQLite](docs/reference/limits.md#sql), or a newer SQLite than
-  // [one of the members](docs/integrations/dqlite.md#restrictions-while-a-c-node-is-a-member) has. Change the schema,
+  // [one of the members](docs/reference/dqlite-differences.md#restrictions-while-a-c-node-is-a-member) has. Change the schema,
   // or restore with `--allow-unusable`. With `--table`, the message says what prevents the restore of that table.
   | 'SCHEMA_UNUSABLE'
   // The file to restore is not a SQLite database, is truncated or is in use. If the message names a command, run that

@@ -1,4 +1,4 @@
-// The differences that docs/integrations/orms.md lists, each with what the package and Quorate do.
+// The differences that docs/reference/driver-differences.md lists, each with what the package and Quorate do.
 import { deepStrictEqual } from 'node:assert';
 import { DataTypes, Sequelize } from 'sequelize';
 import { onBoth } from './compare.mjs';
