@@ -73,6 +73,13 @@ const LOST_COMMIT = `await db.raw('create table item (name not null)');
   await trx.raw('insert or rollback into item values (null)').catch(() => undefined);
   await require('node:assert').rejects(trx.commit());`;
 
+const TRANSFER = {
+  before: `${START}await db.execute('CREATE TABLE account (id INTEGER PRIMARY KEY, balance INTEGER)');
+    await db.execute('INSERT INTO account VALUES (1, 100), (2, 100)');`,
+  after: `const { balances } = await db.first('SELECT group_concat(balance) AS balances FROM account');
+    if (balances !== '90,110') throw new Error(balances);`,
+};
+
 const replacedClient = (client, settings, check = LOST_COMMIT) => ({
   file: 'replaced.cjs',
   packages: ['knex'],
@@ -95,18 +102,18 @@ const replacedClient = (client, settings, check = LOST_COMMIT) => ({
  * line imports, and a `command` of such a package that was run. Samples that are not listed are whole programs.
  */
 const SURROUNDINGS = {
-  'guarantees-pipelined-transactions': {
+  'pipelined-transactions': {
     before: `import { startNode } from 'quorate';
       const node = await startNode({ temporary: true });`,
     after: "await db.transaction((tx) => tx.execute('CREATE TABLE t (x)'));",
   },
-  'guarantees-reads-2': {
+  'consistency-synchronous-reads': {
     // A node learns the age of its copy from the first heartbeat.
     before: `${START}await db.execute('${USERS}');
       while (db.local?.snapshot((reader) => reader.state.ageMs) === Infinity) await new Promise(setImmediate);`,
     after: "if (report === undefined) throw new Error('no local reads');",
   },
-  'guarantees-when-to-choose-lease-reads': {
+  'consistency-when-to-choose-lease-reads': {
     before: `import { startNode } from 'quorate';
       const node = await startNode({ temporary: true });`,
     after: "await db.query('SELECT 1');",
@@ -119,31 +126,43 @@ const SURROUNDINGS = {
     after: `await node.close();
       if (user?.name !== 'Grace') throw new Error('another user');`,
   },
-  'coordination-idempotency-keys': {
+  idempotency: {
     before: `${START}await db.execute('CREATE TABLE payment (id INTEGER PRIMARY KEY, order_id TEXT, amount INTEGER)');`,
     after: "if (payment.id !== 1) throw new Error('another payment');",
   },
-  'coordination-distributed-locks': {
+  locks: {
     before: `${ITEMS}await db.execute('CREATE TABLE report (items INTEGER)');`,
   },
-  'coordination-scheduled-jobs-cron': {
-    before: `${START}await db.execute('CREATE TABLE newsletter (hour TEXT)');`,
-    after: `while ((await db.query('SELECT hour FROM newsletter')).length === 0);
+  jobs: {
+    // An earlier release has run the job on another schedule. So the sample has missed a time, and runs at once.
+    before: `${START}await db.execute('CREATE TABLE report (due TEXT)');
+      let earlier;
+      await new Promise((ran) => (earlier = db.once('nightly report', { every: '365d' }, async () => ran())));
+      await earlier.close();`,
+    after: `while ((await db.query('SELECT due FROM report')).length === 0);
       await job.close();`,
   },
-  'coordination-change-notifications': {
+  queries: { after: "if (recent.length !== 1) throw new Error('the new item is missing');" },
+  transactions: TRANSFER,
+  'transactions-several-statements-in-one-round-trip': TRANSFER,
+  consistency: { before: ITEMS },
+  'live-queries-change-notifications': {
     before: `${ITEMS}${CHANGE_LATER}const cache = { clear: () => process.exit() };`,
   },
-  'coordination-live-queries': {
+  'live-queries': {
     before: `${ITEMS}${CHANGE_LATER}const browsers = [{ send: (text) => text.includes('candle') && process.exit() }];`,
   },
-  'coordination-change-data-capture-cdc': {
-    before: `${ITEMS}${CHANGE_LATER}const search = {
+  'change-feeds': {
+    before: `${ITEMS}const large = 'candle'.repeat(200_000);
+      const search = {
         last: async () => 0,
         setLast: async () => undefined,
         clear: async () => undefined,
         remove: async () => undefined,
-        put: async ({ name }) => name === 'candle' && process.exit(),
+        put: async ({ name }) => {
+          if (name === 'lamp') await db.execute('UPDATE item SET name = ?', [large]);
+          else process.exit(name === large ? 0 : 1);
+        },
       };`,
   },
   frameworks: {
@@ -240,7 +259,7 @@ const SURROUNDINGS = {
     },
     command: ['prisma', 'generate'],
   },
-  'many-databases-2': {
+  'tenants-2': {
     files: {
       'cluster.crt': read('testdata/tls/shared.crt'),
       'cluster.key': read('testdata/tls/shared.key'),
@@ -253,10 +272,10 @@ const SURROUNDINGS = {
       await template.close();
       await node.close();`,
   },
-  'sql-foreign-keys': {
+  connections: {
     before: `${START}await db.execute('CREATE TABLE parent (id INTEGER PRIMARY KEY, name TEXT)');`,
   },
-  'sql-rows': {
+  'queries-rows': {
     before: `import { startNode } from 'quorate';
       const node = await startNode({ temporary: true });
       await node.database('app').execute('CREATE TABLE item (id INTEGER PRIMARY KEY, name TEXT)');`,

@@ -1,6 +1,6 @@
 /**
  * The main entry point: `startNode` embeds a node in this process, `connect` opens a client for a remote cluster, and
- * `defineMigrations` declares schema migrations. docs/build/api.md lists the calls that most applications need.
+ * `defineMigrations` declares schema migrations. docs/build/queries.md shows how to run SQL.
  * @module quorate
  */
 

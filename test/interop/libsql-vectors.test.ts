@@ -15,7 +15,7 @@ import { type GeneratedIndex, VectorScript } from './vector-scripts.ts';
 
 /*
  * Runs seeded statements on Quorate and on real libSQL. Both must accept and refuse the same ones, and keep the same
- * rows. docs/build/sql.md lists the differences, which the generator avoids. More seeds: VECTOR_SEEDS=1000.
+ * rows. docs/reference/libsql-differences.md lists the differences, which the generator avoids. More seeds: VECTOR_SEEDS=1000.
  */
 
 const FIRST_SEED = Number(process.env.VECTOR_FIRST_SEED ?? 1);

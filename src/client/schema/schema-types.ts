@@ -21,7 +21,7 @@ export interface SchemaOptions {
   /**
    * Makes this database the template of all databases that match a pattern, such as `'customer-*'`. They get each
    * migration after the template, and this instance's requests to them are protected as if they had the option `schema`
-   * (docs/build/many-databases.md).
+   * (docs/build/tenants.md).
    */
   readonly databases?: string | undefined;
   /** Called for each migration event of this instance, for example to log it. */

@@ -693,7 +693,7 @@ export interface DatabaseOptions
   /**
    * Lets concurrent write transactions of this process commit together, which is several times faster. A transaction
    * may then read rows whose commit is still under way, so rely on what it has read only once it has committed or
-   * rolled back without an error (docs/start/guarantees.md). Has no effect with `connect()` or most adapters. Default: false.
+   * rolled back without an error (docs/build/pipelined-transactions.md). Has no effect with `connect()` or most adapters. Default: false.
    */
   readonly pipelined?: boolean | undefined;
 }

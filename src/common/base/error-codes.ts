@@ -77,21 +77,21 @@ export type KnownErrorCode =
   //
   // Section: SQL and transactions
   //
-  // This [idempotency key](docs/build/coordination.md#idempotency-keys) belongs to a committed write with different
+  // This [idempotency key](docs/build/idempotency.md) belongs to a committed write with different
   // statements or values. Use a new key for each write.
   | 'KEY_REUSED'
-  // The [lock](docs/build/coordination.md#distributed-locks) is no longer held, because the process stalled or the
+  // The [lock](docs/build/locks.md) is no longer held, because the process stalled or the
   // lock's callback has already returned. Leave the work to the next holder, and await every call inside the callback.
   | 'LOCK_LOST'
-  // A table named in [`db.changes`, `db.live`](docs/build/coordination.md#change-notifications) or a restore does not
+  // A table named in [`db.changes`, `db.live`](docs/build/live-queries.md#change-notifications) or a restore does not
   // exist. For `db.changes` and `db.live`, this is a warning instead of an error in two cases: you did not pass `rows`,
   // or the table is renamed while you are subscribed.
   | 'NO_SUCH_TABLE'
-  // [Change data capture](docs/build/coordination.md#change-data-capture-cdc) cannot resume: the changes that follow
+  // [Change data capture](docs/build/change-feeds.md) cannot resume: the changes that follow
   // `after` are no longer kept, or their table was dropped or replaced. Clear the data that you derive from them, and
   // start again with `after: 0`.
   | 'CHANGES_LOST'
-  // A warning that a [scheduled job](docs/build/coordination.md#scheduled-jobs-cron) threw an error. Pass `onError` to
+  // A warning that a [scheduled job](docs/build/jobs.md) threw an error. Pass `onError` to
   // handle such errors yourself.
   | 'JOB_FAILED'
   // The SQL contains no statement, or more than one. To run several statements, use `executeMultiple` or `batch`.
@@ -126,7 +126,7 @@ export type KnownErrorCode =
   // `replace` (`--replace`). During a purge, this code means that a client has created the database again: stop that
   // client and repeat the purge.
   | 'DATABASE_EXISTS'
-  // An [HTTP access token](docs/build/http.md#tokens-for-single-databases) with this name already exists, or does not
+  // An [HTTP access token](docs/operate/tokens.md#tokens-for-single-databases) with this name already exists, or does not
   // exist. See `quorate token list`.
   | 'TOKEN_EXISTS'
   // @see TOKEN_EXISTS
@@ -175,11 +175,11 @@ export type KnownErrorCode =
   | 'WRITE_QUEUE_FULL'
   // A batch is already a transaction. Remove BEGIN, COMMIT and similar statements from it.
   | 'BATCH_TRANSACTION'
-  // The statement changes or needs [connection state](docs/build/sql.md#state-of-a-connection), which does not outlast
+  // The statement changes or needs [connection state](docs/build/connections.md#state-of-a-connection), which does not outlast
   // a single call. Run all statements that share this state in one script, or on one dedicated connection.
   | 'SESSION_STATE'
   // DROP TABLE would delete or change rows in other tables. To keep those rows, turn
-  // [foreign keys](docs/build/sql.md#foreign-keys) off first. To let the change cascade, DELETE FROM the table before
+  // [foreign keys](docs/build/connections.md#foreign-keys) off first. To let the change cascade, DELETE FROM the table before
   // you drop it.
   | 'DROP_CASCADES'
   // A database, for example one being restored or copied, is larger than [`databasePages`](docs/reference/limits.md):
@@ -364,13 +364,13 @@ export type KnownErrorCode =
   // Section: Connections
   //
   // The connection was lost before the call had any effect. **Retry**. On a dedicated connection the error is not
-  // retryable: open a new connection and [set it up again](docs/build/sql.md#dedicated-connections).
+  // retryable: open a new connection and [set it up again](docs/build/connections.md).
   | 'CONNECTION_LOST'
   // Only one side uses TLS, or one side does not trust the other's certificate. See
   // [certificates](docs/operate/tls.md).
   | 'TLS_REFUSED'
   // A [limit](docs/reference/limits.md#connections) was exceeded. The node's log shows which clients hold the
-  // connections. With HTTP status 429, a token has used up [its share](docs/build/http.md#tokens-for-single-databases).
+  // connections. With HTTP status 429, a token has used up [its share](docs/operate/tokens.md#tokens-for-single-databases).
   // **Retry** with lower concurrency.
   | 'TOO_MANY_CONNECTIONS'
   // @see TOO_MANY_CONNECTIONS
@@ -403,7 +403,7 @@ export type KnownErrorCode =
   // The request has no token, or the node does not accept the token. Pass a valid `authToken`.
   // @status 401
   | 'UNAUTHORIZED'
-  // The [token](docs/build/http.md#tokens-for-single-databases) does not grant access to this database, or is
+  // The [token](docs/operate/tokens.md#tokens-for-single-databases) does not grant access to this database, or is
   // read-only.
   // @status 403
   | 'FORBIDDEN'

@@ -103,7 +103,7 @@ const CONTROL = [
   ['BEGIN', 'BEGIN IMMEDIATE', 'BEGIN DEFERRED', 'COMMIT', 'COMMIT', 'END', 'ROLLBACK'],
   ['ROLLBACK', 'SAVEPOINT s', 'RELEASE s', 'ROLLBACK TO s'],
 ].flat();
-/** Inside a transaction these differ from SQLite, as docs/build/sql.md says. */
+/** Inside a transaction these differ from SQLite, as docs/build/connections.md says. */
 const OUTSIDE_TRANSACTIONS = [
   'PRAGMA foreign_keys = OFF',
   'PRAGMA foreign_keys = ON',

@@ -2,7 +2,7 @@ import { appendFileSync, existsSync, readFileSync } from 'node:fs';
 import process from 'node:process';
 import { connect } from 'quorate';
 
-// Keeps a search index as docs/build/coordination.md says: a file to which each change is appended.
+// Keeps a search index as docs/build/change-feeds.md says: a file to which each change is appended.
 const [file, server] = process.argv.slice(2);
 const lines = existsSync(file) ? readFileSync(file, 'utf8').split('\n').slice(0, -1) : [];
 const append = (line) => appendFileSync(file, `${JSON.stringify(line)}\n`);
