@@ -18,7 +18,7 @@ import { NodePages, type NodePagesOptions } from '../in-process/pages.ts';
 import { SharedFreshness } from '../in-process/shared-freshness.ts';
 import type { LogSink } from '../options.ts';
 import type { BootstrapVeto } from '../start/peers.ts';
-import { SHARE } from '../threads/page-memory.ts';
+import { forkMemory } from '../threads/page-memory.ts';
 import { openPipe } from '../threads/pipe.ts';
 import type {
   ConsensusCalls,
@@ -51,8 +51,7 @@ export function handleOf(
     ...access,
     ...engineOptions(sqlite),
     module: () => sqlite.module,
-    engineBytes: options.limits.engineBytes,
-    connectionBytes: options.memoryBytes * SHARE.connections,
+    ...forkMemory(options),
     ask: server.confirm,
     network,
   };
@@ -93,8 +92,7 @@ export async function startThreaded(
       freshness: freshness.buffer,
       sqlite,
       files: { dir: options.dir, encryptionKey: options.encryptionKey },
-      engineBytes: options.limits.engineBytes,
-      connectionBytes: options.memoryBytes * SHARE.connections,
+      ...forkMemory(options),
     });
   }
   let pageFile: PageFileReader | undefined;

@@ -21,6 +21,14 @@ export interface Resources {
   readonly limits: Limits;
 }
 
+/** Returns the memory limits of each pool of connections that run on their caller's thread. */
+export function forkMemory({ limits, memoryBytes }: Pick<Resources, 'limits' | 'memoryBytes'>): {
+  readonly engineBytes: number;
+  readonly connectionBytes: number;
+} {
+  return { engineBytes: limits.engineBytes, connectionBytes: memoryBytes * SHARE.connections };
+}
+
 /**
  * Fills in defaults that suit the memory available for database pages. With little memory, a node has only one reader
  * thread (each takes 35 MB). It also keeps less of its Raft log in memory, and writes smaller log entries.

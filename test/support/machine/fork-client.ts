@@ -3,6 +3,7 @@ import type { LentVersion, TransactionChanges } from '../../../src/common/wire/i
 import { DirectRun, type RunLimit } from '../../../src/core/machine/fork/direct-run.ts';
 import type { Fork } from '../../../src/core/machine/fork/fork.ts';
 import { Forks } from '../../../src/core/machine/fork/forks.ts';
+import { movedChanges } from '../../../src/core/machine/fork/staged-changes.ts';
 import type { MovedTransaction, SqlAnswer, Submit } from '../../../src/core/machine/messages.ts';
 import { rowsOf, sqlite, statementWork, type World } from './world.ts';
 
@@ -113,7 +114,7 @@ export class ForkClient {
     const changes = left?.changes;
     if (changes?.command === undefined || !left?.isSmall) {
       this.leave();
-      return this.onSqlThread('commit', changes);
+      return this.onSqlThread('commit', changes && movedChanges(changes));
     }
     const answer = this.install(changes, keeps);
     this.leave(answer !== undefined);
@@ -133,7 +134,7 @@ export class ForkClient {
     const changes = this.fork?.leave(true)?.changes;
     this.lent = undefined;
     this.leave();
-    return this.onSqlThread('rollback', changes);
+    return this.onSqlThread('rollback', changes && movedChanges(changes));
   }
 }
 

@@ -7,6 +7,16 @@ export const STAGED_BYTES_MAX = 64 * 1024 * 1024;
 /** What a part counts as, besides its pages and its name. */
 const PART_BYTES = 256;
 
+/** Returns a transaction as the SQL thread takes it over. `parts` have the pages that precede those of its last changes. */
+export function movedChanges(
+  { turn, counters, command }: TransactionChanges,
+  parts: readonly Uint8Array[] = [],
+  savepoints: readonly MovedSavepoint[] = [],
+): MovedChanges {
+  const commands = command === undefined ? parts : [...parts, command];
+  return { turn, counters, commands, savepoints };
+}
+
 /** Collects what a client sends of a transaction that moves to the SQL thread, and checks it for that thread (M17). */
 export class StagedChanges {
   readonly #database: string;
@@ -36,10 +46,9 @@ export class StagedChanges {
 
   /** Returns the whole transaction, given the changes of its 'go on'; undefined = it is invalid. */
   complete(changes: TransactionChanges): MovedChanges | undefined {
-    const parts = this.#commands;
-    const commands = changes.command === undefined ? parts : [...parts, changes.command];
+    const moved = movedChanges(changes, this.#commands, this.#savepoints);
     const isValid =
-      isOfLoan(this.#lent, changes) && isNextVersion(this.#database, this.#lent, commands);
-    return isValid ? { ...changes, parts, savepoints: this.#savepoints } : undefined;
+      isOfLoan(this.#lent, changes) && isNextVersion(this.#database, this.#lent, moved.commands);
+    return isValid ? moved : undefined;
   }
 }

@@ -17,15 +17,16 @@ import {
 } from '../../../common/paths/index.ts';
 import { classify } from '../../../common/sql/index.ts';
 import type { CommitEnd, LentVersion, TransactionChanges } from '../../../common/wire/index.ts';
-import type {
-  Fork,
-  Forks,
-  MovedTransaction,
-  Observed,
-  RequestEnd,
-  SessionState,
-  ShortWork,
-  Work,
+import {
+  type Fork,
+  type Forks,
+  type MovedTransaction,
+  movedChanges,
+  type Observed,
+  type RequestEnd,
+  type SessionState,
+  type ShortWork,
+  type Work,
 } from '../../machine/index.ts';
 import type { NodeRequest } from '../contract.ts';
 import type { SealTracker } from './seal-tracker.ts';
@@ -130,7 +131,7 @@ export class ConsensusTransaction {
     const { action, state } = nextStep(this.#state, event);
     const needsSqlThread = action === 'borrow' || action === 'move' || action === 'release';
     if (needsSqlThread && pending.refusesForFullDisk()) return;
-    const begun = needsSqlThread ? (collected?.changes ?? this.#begun()) : undefined;
+    const begun = needsSqlThread ? this.#begun(collected) : undefined;
     if (begun === 'lost') {
       this.#step(pending, 'lost');
       return;
@@ -212,7 +213,8 @@ export class ConsensusTransaction {
   }
 
   /** State from which the SQL thread can continue the transaction; undefined = its write lock has been revoked. */
-  #begun(): MovedTransaction | 'lost' | undefined {
+  #begun(collected: CollectedChanges | undefined): MovedTransaction | 'lost' | undefined {
+    if (collected !== undefined) return movedChanges(collected.changes);
     return this.#inFork(() => (this.#fork === undefined ? 0 : this.#fork.begun));
   }
 
