@@ -7,6 +7,7 @@ import type {
   QuorateError,
   Random,
 } from '../common/base/index.ts';
+import type { FeedStarts } from './coordination/feed-starts.ts';
 import type { LogWatcher } from './coordination/log-watcher.ts';
 import type { Deadlocks } from './deadlocks.ts';
 import type { InProcessTransactions } from './in-process/in-process-transactions.ts';
@@ -121,6 +122,7 @@ export interface ClientContext extends Omit<ClientOptions, 'inProcess'> {
   /** Returns the client's handle for requests to the cluster as a whole. */
   readonly cluster: () => Cluster;
   readonly logWatcher: LogWatcher;
+  readonly feedStarts: FeedStarts;
   /** For whom the calls are made: see `Call.tenant`. */
   readonly tenant: string;
   readonly checkOptions: (options: CallOptions) => void;

@@ -8,7 +8,9 @@ import type {
   Database,
   LockOptions,
   ResultSet,
+  Session,
 } from '../types/index.ts';
+import type { FeedStarts } from './feed-starts.ts';
 import { isMissingInternalTable, isTransient, withTables } from './internal-tables.ts';
 import type { LogWatcher } from './log-watcher.ts';
 
@@ -132,6 +134,7 @@ export interface CoordinationDatabase extends Database {
     readonly deadlines: Deadlines;
     readonly random: Random;
     readonly logWatcher: LogWatcher;
+    readonly feedStarts: FeedStarts;
     readonly tracker: { whyNoLeader(): string };
     /** Name of this instance, which is shown as the holder of its locks. */
     readonly who?: string | undefined;
@@ -139,6 +142,8 @@ export interface CoordinationDatabase extends Database {
   };
   /** What the requests to the database say about the migrations that the instance knows. */
   readonly declared?: { readonly declaration: string } | undefined;
+  /** Returns a session for the requests that start a feed. */
+  feedStartSession(): Session;
   /** Calls `run` with a `Call` that carries the time limit and abort signal of `options`. */
   within<T>(options: CallOptions, run: (call: Call) => Promise<T>): Promise<T>;
 }

@@ -7,7 +7,7 @@ import {
   ROW_LOG_TABLES,
 } from '../../common/sql/index.ts';
 import { invalidArgument } from '../call-errors.ts';
-import type { RowChange, RowChangesOptions, Session } from '../types/index.ts';
+import type { RowChange, RowChangesOptions, Session, Transactional } from '../types/index.ts';
 import { FeedNames, type WatchedDatabase } from './feed-names.ts';
 import type { FeedReads } from './feed-reads.ts';
 import { createTables } from './internal-tables.ts';
@@ -43,13 +43,14 @@ export async function logRows(
 async function startLogging(
   database: WatchedDatabase,
   given: readonly string[],
+  session: Transactional = database,
 ): Promise<RowLogPosition> {
-  const names = await FeedNames.read(database);
+  const names = await FeedNames.read(database, session);
   const tables = given.map((table) => names.stored(table));
   for (const table of tables) {
-    const isLogged = async () => (await database.first(IS_LOGGED, [table])) !== undefined;
+    const isLogged = async () => (await session.first(IS_LOGGED, [table])) !== undefined;
     if (await isLogged()) continue;
-    const found = await database.first<{ name: string }>(FIND_TABLE, [table]);
+    const found = await session.first<{ name: string }>(FIND_TABLE, [table]);
     if (found === undefined) {
       throw new QuorateError(
         'NO_SUCH_TABLE',
@@ -60,15 +61,15 @@ async function startLogging(
     const view = quoteIdentifier(LOGGED + found.name);
     const begin = [`drop view if exists ${view}`, `create view ${view} as select 1`];
     // Two transactions, since a release that lacks a rename may be unable to write to a table that it has just created.
-    await createTables(database, ROW_LOG_TABLES);
-    await createTables(database, [FIRST_ENTRY, ...begin]);
+    await createTables(session, ROW_LOG_TABLES);
+    await createTables(session, [FIRST_ENTRY, ...begin]);
     if (!(await isLogged())) {
       const text =
         'the leader does not support change data capture, because it runs an older release of Quorate or C dqlite: upgrade it';
       throw new QuorateError('NOT_SUPPORTED', text);
     }
   }
-  return await positionAt(database, tables);
+  return await positionAt(session, tables);
 }
 
 /** Yields changed rows, which the leader logs in the transactions that change them (`core/engine/row-log/row-log.ts`). */
@@ -90,7 +91,10 @@ export function followRows(
   }
   const given = rows.map(withoutSchema);
   // Start logging now, so that changes made before the caller first reads the iterator are reported too.
-  const started = reads.retry(options.signal, () => startLogging(database, given));
+  const started = reads.retry(options.signal, () =>
+    startLogging(database, given, database.feedStartSession()),
+  );
+  if (after === undefined) database.context.feedStarts.add(database.name, started);
   started.catch(() => undefined);
 
   async function* follow(signal: AbortSignal): AsyncGenerator<RowChange, void, undefined> {

@@ -225,3 +225,25 @@ test('a live query with consistency local shows each change', () =>
     }
     await Promise.all(listening);
   }));
+
+test('a live query tells apart values that are equal in JSON', () =>
+  story(89, async (world) => {
+    const database = world.client('a').database('app');
+    await database.batch(['create table item (x)', 'insert into item values (null)']);
+    const results = database.live('select x from item');
+    await results.next();
+    const large = 2n ** 60n;
+    const values = [
+      ['9e999', Number.POSITIVE_INFINITY],
+      ['-9e999', Number.NEGATIVE_INFINITY],
+      ["''", ''],
+      ["x''", new Uint8Array()],
+      [`${large}`, large],
+      [`'${large}'`, `${large}`],
+    ];
+    for (const [literal, x] of values) {
+      await database.execute(`update item set x = ${literal}`);
+      const next = await Promise.race([results.next(), world.sleep(1_000)]);
+      expect(next).toMatchObject({ value: [{ x }] });
+    }
+  }));

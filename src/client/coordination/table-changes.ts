@@ -1,6 +1,6 @@
-import { logIndex, onAbort, QuorateError } from '../../common/base/index.ts';
+import { logIndex, onAbort, QuorateError, type Value } from '../../common/base/index.ts';
 import { hasCode, invalidArgument } from '../call-errors.ts';
-import { rowsAs } from '../rows/results.ts';
+import { isRow, jsonValue, rowsAs } from '../rows/results.ts';
 import type {
   Args,
   CallOptions,
@@ -80,7 +80,10 @@ export class TableChanges {
    * since a replica is never ahead of the cluster.
    */
   async #now(): Promise<number> {
-    const answer = this.#database.execute('select 1', [], { consistency: 'local' });
+    const { context, name } = this.#database;
+    const session = this.#database.feedStartSession();
+    const answer = session.execute('select 1', [], { consistency: 'local' });
+    context.feedStarts.add(name, answer);
     return (await answer.catch(() => undefined))?.index ?? 0;
   }
 
@@ -187,7 +190,7 @@ export class TableChanges {
     let result: ResultSet = await this.#database.execute(sql, args, options);
     const news = this.#follow(result.index, tables, signal);
     for (;;) {
-      const text = JSON.stringify(result);
+      const text = fingerprint(result);
       if (text !== shown) yield rowsAs<R>(result.rows);
       shown = text;
       const change = await news.next();
@@ -197,6 +200,16 @@ export class TableChanges {
       result = await this.#reads.retry(signal, () => session.execute(sql, args, later));
     }
   }
+}
+
+/** Returns a string that differs if the results do. Their JSON has no infinity, and turns blobs and bigints into text. */
+function fingerprint({ columns, columnTypes, rows }: ResultSet): string {
+  const exact = (value: Value): unknown =>
+    value === null || typeof value === 'string' || Number.isFinite(value)
+      ? value
+      : [typeof value, String(jsonValue(value))];
+  const values = rows.map((row) => (isRow(row) ? [...row] : Object.values(row)).map(exact));
+  return JSON.stringify([columns, columnTypes, values]);
 }
 
 /**

@@ -12,7 +12,7 @@ import { followRows } from '../coordination/row-changes.ts';
 import { checkChangesOptions, TableChanges } from '../coordination/table-changes.ts';
 import { DatabaseReader, type LocalMode, type LocalView } from '../in-process/local-reader.ts';
 import { CANCEL_ANSWER_MS } from '../links/exchange.ts';
-import type { LinkStream } from '../links/link.ts';
+import type { LinkStream, RunRequest } from '../links/link.ts';
 import { checkBackupOptions, NO_OPTIONS } from '../options.ts';
 import { checkCopyArguments, checkRestoreArguments } from '../restore/restore-options.ts';
 import { sendRestore } from '../restore/send-restore.ts';
@@ -123,6 +123,10 @@ export class DatabaseHandle extends TransactionalHandle implements Database {
   session(token?: string): Session {
     if (this.closed) throw closedError('database');
     return new SessionHandle(this, token);
+  }
+
+  feedStartSession(): Session {
+    return new FeedStartSession(this);
   }
 
   async connection(options: ConnectionOptions = {}): Promise<DatabaseConnection> {
@@ -327,6 +331,11 @@ class ConnectionHandle extends TransactionalHandle implements DatabaseConnection
     return this.#connection.inTransaction && !this.#connection.closed;
   }
 
+  /** Reads wait too, to stay in order. An open transaction goes on, since the feed may be waiting for its write lock. */
+  protected override untilFeedsStarted(_run: RunRequest, call: Call): Promise<void> | undefined {
+    return this.inTransaction ? undefined : this.context.feedStarts.wait(this.name, call);
+  }
+
   override close(): Promise<void> {
     const closed = super.close();
     this.#connection.destroy();
@@ -338,9 +347,18 @@ class ConnectionHandle extends TransactionalHandle implements DatabaseConnection
 class SessionHandle extends TransactionalHandle implements Session {
   readonly databaseHandle: DatabaseHandle;
 
-  constructor(databaseHandle: DatabaseHandle, token: string | undefined) {
+  constructor(
+    databaseHandle: DatabaseHandle,
+    token: string | undefined,
+    options?: DatabaseOptions,
+  ) {
     const { context, name, defaults } = databaseHandle;
-    super(context, name, { ...defaults, consistency: 'session' }, new SessionPosition(token));
+    super(
+      context,
+      name,
+      { ...defaults, consistency: 'session', ...options },
+      new SessionPosition(token),
+    );
     this.databaseHandle = databaseHandle;
   }
 
@@ -361,5 +379,16 @@ class SessionHandle extends TransactionalHandle implements Session {
 
   get token(): string {
     return this.position.token;
+  }
+}
+
+/** The client's writes wait for this session, so it must neither wait with them nor depend on one particular replica. */
+class FeedStartSession extends SessionHandle {
+  constructor(databaseHandle: DatabaseHandle) {
+    super(databaseHandle, undefined, { consistency: 'linearizable', readFrom: undefined });
+  }
+
+  protected override untilFeedsStarted(): undefined {
+    return undefined;
   }
 }

@@ -165,6 +165,8 @@ export abstract class TransactionalHandle extends ExecutorBase implements Transa
       this.#writes++;
     }
     try {
+      const starting = this.untilFeedsStarted(run, call);
+      if (starting !== undefined) await starting;
       let end = isLocal ? await inProcess.read(run, call) : undefined;
       end ??= await deadlocks.watch(
         run,
@@ -179,6 +181,12 @@ export abstract class TransactionalHandle extends ExecutorBase implements Transa
     } finally {
       if (run.write) this.#writes--;
     }
+  }
+
+  /** Holds back a write while a feed starts. A migration is not held back, since the feed may be waiting for it. */
+  protected untilFeedsStarted({ write, kind }: RunRequest, call: Call): Promise<void> | undefined {
+    if (!write || kind === 'schema' || kind === 'dry-run') return undefined;
+    return this.context.feedStarts.wait(this.name, call);
   }
 
   /** Called when a request has failed and will not be retried. */
@@ -301,6 +309,8 @@ export abstract class TransactionalHandle extends ExecutorBase implements Transa
         defaults.pipelined === true && options.pipelined !== false && writes && first === undefined;
       const opened = { database: this.name, readOnly, idleMs: options.idleMs ?? 0, pipelined };
       const run = this.runOf(begin, options);
+      const starting = this.untilFeedsStarted(run, call);
+      if (starting !== undefined) await starting;
       const open = (): Promise<LinkStream> => beginStream(this.context, opened, run, call);
       const begun = STATEMENTS.hasSubscribers ? beginAndPublish(run, call, open) : open();
       const stream = await this.context.deadlocks.watch(run, call, begun);
