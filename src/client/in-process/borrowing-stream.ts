@@ -70,7 +70,7 @@ export interface Borrower {
   keep(database: string, loan: KeptLoan): void;
   take(database: string): KeptLoan | undefined;
   /** Returns a promise if statements have occupied the thread for so long that timers and sockets must run first. */
-  giveWay(call: Call): Promise<void> | undefined;
+  giveWay(call: Call, last: LocalStatementResult): Promise<void> | undefined;
 }
 
 /**
@@ -322,7 +322,7 @@ export class BorrowingStream implements LinkStream {
     const showsData =
       needsProof(answer.result) && classify(statements[0].sql).control === undefined;
     const mustProve = showsData && !this.isPipelined && !this.#isCovered();
-    const wait = mustProve ? this.#prove(run, call) : this.#borrower.giveWay(call);
+    const wait = mustProve ? this.#prove(run, call) : this.#borrower.giveWay(call, answer);
     if (wait === undefined) return this.#deliver(answer, run);
     this.isYielding = true;
     return wait.then(() => {

@@ -94,3 +94,14 @@ test.each([[[50]], [[170, 690]], [[690]]])(
     stream.close();
   },
 );
+
+test('the event loop gets its turn sooner after a write to a virtual table', async () => {
+  const clock = new TestClock();
+  const transactions = new InProcessTransactions({} as InProcessNode, clock);
+  const call = new Call(new Deadlines(clock), 100);
+  const last = { taken: { columns: [], columnTypes: [], rows: [] }, result: NO_RESULT };
+  await clock.until(Promise.resolve(transactions.giveWay(call, last)));
+  clock.pause(2);
+  expect(transactions.giveWay(call, last)).toBeUndefined();
+  expect(transactions.giveWay(call, { ...last, writesVirtualTable: true })).toBeDefined();
+});

@@ -3,7 +3,7 @@ import { FastPaths } from '../../common/paths/index.ts';
 import { type Call, pause } from '../call.ts';
 import type { Endpoint, LinkStream, RunRequest, StreamOptions } from '../links/link.ts';
 import { type Borrower, BorrowingStream, type KeptLoan } from './borrowing-stream.ts';
-import { type InProcessNode, statementOf } from './node.ts';
+import { type InProcessNode, type LocalStatementResult, statementOf } from './node.ts';
 import { type Pipeline, PipelinedStream } from './pipelined-stream.ts';
 import { ProgressReports } from './progress-reports.ts';
 
@@ -14,6 +14,8 @@ const KEPT_MAX = 64;
  * statements run synchronously, so awaiting them does not let timers or sockets run.
  */
 const BUSY_MS = 4;
+/** The same after a write to a virtual table, since the next one may merge a full-text index and so use all of its time. */
+const VIRTUAL_BUSY_MS = 1;
 
 /**
  * Runs the write transactions of a client that shares its process with a node. The leader grants the write lock, the
@@ -68,8 +70,9 @@ export class InProcessTransactions implements Borrower {
     return loan;
   }
 
-  giveWay({ clock }: Call): Promise<void> | undefined {
-    if (clock.now() - this.#busySince < BUSY_MS) return undefined;
+  giveWay({ clock }: Call, last: LocalStatementResult): Promise<void> | undefined {
+    const limitMs = last.writesVirtualTable === true ? VIRTUAL_BUSY_MS : BUSY_MS;
+    if (clock.now() - this.#busySince < limitMs) return undefined;
     return pause(clock, 0).then(() => {
       this.#busySince = clock.now();
     });

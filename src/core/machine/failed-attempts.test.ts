@@ -58,6 +58,25 @@ describe('a failed attempt leaves nothing behind (M21)', () => {
     expect(stored(world, 'select price from product')).toEqual([111, 110, 110]);
   });
 
+  it.each([
+    ['table doc (body)', 2],
+    ['virtual table doc using fts5 (body)', 1],
+  ])('in a fork, where 2 ms are too long only for FTS5: %s', (table, here) => {
+    const world = ready(`create ${table}`);
+    const fill = `with recursive n (i) as (select 1 union all select i + 1 from n limit 50)
+      insert into doc select i from n`;
+    const times: number[] = [];
+    const limit = { statementMs: 3, nowMs: () => times.pop() ?? 2 };
+    const client = new ForkClient(world, 1, Forks.forTransactions(published(world), limit));
+    client.begin();
+    client.run(fill);
+    times.push(0);
+    client.run(fill);
+    client.commit();
+    expect(client.here).toBe(here);
+    expect(stored(world, 'select count(*) from doc')).toEqual([100]);
+  });
+
   it('in a fork, when a write without loops fails in its trigger', () => {
     const world = ready(
       'create table item (id integer primary key, count, text)',

@@ -27,6 +27,7 @@ export class DirectRun {
   readonly #statementMs: number;
   /** The query's deadline. Set only at SQLite's first progress callback, so short queries never read the clock. */
   #deadlineMs: number | undefined;
+  #share = 1;
   #tooLong = false;
   /** True while a query runs. Only pages that are read during that time count against the query's limit. */
   #querying = false;
@@ -57,7 +58,7 @@ export class DirectRun {
   }
 
   #isLate(now: number): boolean {
-    this.#deadlineMs ??= now + this.#statementMs;
+    this.#deadlineMs ??= now + this.#share * this.#statementMs;
     return this.#spent(now > this.#deadlineMs);
   }
 
@@ -98,10 +99,14 @@ export class DirectRun {
     return attempt(() => this.within(connection, () => describe(connection, sql, format)));
   }
 
-  /** Calls `work`, and throws STATEMENT_TOO_LONG if its use of SQLite is interrupted by the time or work limit. */
-  within<T>(connection: Connection, work: () => T): T {
+  /**
+   * Calls `work`, and throws STATEMENT_TOO_LONG if its use of SQLite is interrupted by the time or work limit. `share` is
+   * the part of a time limit that it gets.
+   */
+  within<T>(connection: Connection, work: () => T, share = 1): T {
     if (connection.closed) throw new QuorateError('CLOSED', 'the node is closed');
     this.#querying = true;
+    this.#share = share;
     this.#tooLong = false;
     this.#progressed = 0;
     this.#pages = 0;
