@@ -58,17 +58,14 @@ export function joinCluster(
   const notice = new Notice(clock, log);
   const { promise: outcome, resolve: end } = withResolvers<JoinRefused | undefined>();
   let isStopped = false;
-  const refuse = (error: JoinRefused): void => {
-    log('error', error.message, { code: error.code, id });
-    end(error);
-  };
   const run = async (): Promise<void> => {
     while (!isStopped) {
       await bootstrap?.untilCluster();
       if (isStopped) return;
       if (bootstrap?.objection !== undefined) {
+        log('error', bootstrap.objection);
         await sleep(clock, LINGER_MS);
-        return refuse(new JoinRefused('ALREADY_BOOTSTRAPPED', bootstrap.objection));
+        return end(new JoinRefused('ALREADY_BOOTSTRAPPED', bootstrap.objection));
       }
       const reasons = await Promise.all(servers.map((address) => whyUnreachable(network, address)));
       const silent = reasons.flatMap((why, i) =>
@@ -84,7 +81,10 @@ export function joinCluster(
         return end(undefined);
       } catch (error) {
         if (isStopped) return;
-        if (error instanceof JoinRefused) return refuse(error);
+        if (error instanceof JoinRefused) {
+          log('error', error.message, { code: error.code, id });
+          return end(error);
+        }
         const reason = isAlone ? undefined : await explain(client.cluster, servers, error);
         if (isStopped) return;
         // If the cluster has vanished, the peers bootstrap again, and log what they are waiting for.
