@@ -72,14 +72,14 @@ groups:
       - alert: QuorateNoBackup
         expr: quorate_backup_failing == 1
         for: 15m
-        annotations: { summary: 'a scheduled backup has failed, or no backup has finished for two backup intervals', see: 'operate/backups.md' }
+        annotations: { summary: 'a scheduled backup has failed, or no backup has finished for two backup intervals', see: 'operate/check-backups.md' }
       - alert: QuorateDatabaseDamaged
         expr: max by (job) (quorate_backup_damaged_databases) > 0
-        annotations: { summary: 'a database in the newest backup fails its integrity check: run quorate status to see which one', see: 'operate/backups.md' }
+        annotations: { summary: 'a database in the newest backup fails its integrity check: run quorate status to see which one', see: 'operate/check-backups.md' }
       - alert: QuorateBackupLogLate
         expr: max by (job) (quorate_backup_lag_seconds) > 30
         for: 1m
-        annotations: { summary: 'writes are not reaching the backups: run quorate status to see the cause', see: 'operate/backups.md#check-the-backups' }
+        annotations: { summary: 'writes are not reaching the backups: run quorate status to see the cause', see: 'operate/check-backups.md' }
       - alert: QuorateErrorsLogged
         expr: increase(quorate_log_messages_total{level="error"}[10m]) > 0 or increase(quorate_log_messages_total{level="warn"}[10m]) > 5
         annotations: { summary: '{{ $labels.instance }} has logged errors or repeated warnings: check its log', see: 'operate/troubleshooting.md' }

@@ -11,7 +11,7 @@ export interface BackupSchedule {
   readonly everyMs: number;
   /**
    * The backup destination: a directory or 's3://BUCKET/PREFIX'. Use the same destination on all members. Each backup
-   * is made by one of them.
+   * is made by one of them. Nodes that find backups of their own there refuse to create an empty cluster.
    */
   readonly to: string;
   /** Number of this cluster's backups to keep. Older ones are removed after each new backup. Default 24. */

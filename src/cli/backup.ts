@@ -20,13 +20,13 @@ export const backupCommand: Command = {
     "A pattern, such as '*' or 'customer-*', backs up every database that matches. The exit code is 1 if any of " +
     'these backups fails.\n\n' +
     'You can restore the file with quorate restore, or open it with any SQLite. If it has vector indexes, sqlite3 ' +
-    'can check it only with pragma quick_check; docs/operate/backups.md describes a full check. If the command is killed, ' +
+    'can check it only with pragma quick_check; docs/operate/sqlite-files.md describes a full check. If the command is killed, ' +
     'it leaves a file named FILE.….partial, which you can delete.\n\n' +
     'For scheduled, verified backups of all databases, start the nodes with --backup-every and --backup-to.',
   options: {
     ...CONNECTION_OPTIONS,
     '--from HOST:PORT':
-      "back up this node's replica, which also works without a leader; default: the leader's replica",
+      "back up this node's replica, which works without a leader unless you give a pattern; default: the leader's replica",
     '--json': 'print JSON',
   },
   examples: [

@@ -510,6 +510,8 @@ export type KnownErrorCode =
   | 'ID_IN_USE'
   // The data directory belongs to a different cluster than the one in `--peers` or `--join`, or a restore would
   // overwrite a node's data. Never delete the directory because of this error. The message says how to continue.
+  // Nodes also refuse to create an empty cluster if they have taken backups before: see
+  // [disaster recovery](docs/operate/restore-a-cluster.md#if-all-disks-are-lost).
   | 'ALREADY_BOOTSTRAPPED'
   // `quorate recover` would lose data that another directory has, or would create a second cluster. See
   // [recovering from the loss of a majority](docs/operate/lost-majority.md).
