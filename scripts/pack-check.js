@@ -147,6 +147,7 @@ try {
     'dist/app/sqlite3.wasm',
     'dist/dashboard/page/page.js.gz',
     'dist/types/index.d.ts',
+    'docs/build',
     'NOTICE',
     'LICENSE',
     'README.md',

@@ -12,16 +12,34 @@ const root = fileURLToPath(new URL('../..', import.meta.url));
 /** Files of the repository that are no pages, but have links to them. The site gets copies. */
 const linkedFiles = new Set();
 
+/** Returns the tokens of the links that lead to another file of the repository. */
+function localLinks(tokens) {
+  return tokens
+    .flatMap(({ children }) => children ?? [])
+    .filter(
+      (token) => token.type === 'link_open' && !/^(#|\/|[a-z]+:)/.test(token.attrGet('href')),
+    );
+}
+
 /** Leaves links to such files as they are, where VitePress would look for a page. */
 function keepLinksToFiles(markdown) {
   markdown.core.ruler.push('links-to-files', ({ tokens, env }) => {
-    for (const token of tokens.flatMap(({ children }) => children ?? [])) {
-      const link = token.type === 'link_open' ? token.attrGet('href') : undefined;
-      if (!link || /^(#|\/|[a-z]+:)/.test(link) || /\.md(#|$)/.test(link)) continue;
+    for (const token of localLinks(tokens)) {
+      const link = token.attrGet('href');
+      if (/\.md(#|$)/.test(link)) continue;
       const file = join(dirname(env.realPath ?? env.path), link);
       if (!existsSync(file) || !statSync(file).isFile()) continue;
       linkedFiles.add(relative(root, file));
       token.attrSet('target', '_blank');
+    }
+  });
+}
+
+/** `rewrites` turns each README into an index page, but VitePress neither changes nor reports the links to it. */
+function linkToIndexPages(markdown) {
+  markdown.core.ruler.push('links-to-index-pages', ({ tokens }) => {
+    for (const token of localLinks(tokens)) {
+      token.attrSet('href', token.attrGet('href').replace(/\bREADME\.md/, 'index.md'));
     }
   });
 }
@@ -75,6 +93,7 @@ export default defineConfig({
     anchor: { slugify: slug },
     config(markdown) {
       keepLinksToFiles(markdown);
+      linkToIndexPages(markdown);
       drawDiagrams(markdown);
     },
   },
