@@ -1,5 +1,6 @@
 import { QuorateError } from '../../common/base/index.ts';
 import { ExpoConnection } from './expo-connection.ts';
+import { watchCallbacks } from './transaction-callbacks.ts';
 
 /** The internals of TypeORM's driver for `expo-sqlite` that are wrapped. */
 interface Driver {
@@ -37,6 +38,7 @@ export function isolateTransactions<T extends { readonly driver: object }>(sourc
     };
     return runner;
   };
+  watchCallbacks(source);
   return source;
 }
 

@@ -58,10 +58,24 @@ const unique = shopWith({ type: String, nullable: true, unique: true });
 await withTables(unique, { synchronize: true }, async () => undefined);
 if (connections === 'isolated') {
   await withTables(unique, {}, concurrentRequests);
+  await withTables(unique, {}, writesOutsideTransaction);
   await withTables(unique, {}, connectionState);
   deepStrictEqual((await database.execute("DELETE FROM shop WHERE name = 'open'")).rowsAffected, 0);
 }
 await database.close();
+
+async function writesOutsideTransaction(source) {
+  const shops = source.getRepository('Shop');
+  const before = await shops.count();
+  for (const method of ['insert', 'save']) {
+    const mistaken = source.transaction(async (manager) => {
+      await manager.insert('Shop', { name: 'inside' });
+      await shops[method]({ name: 'outside' });
+    });
+    await rejects(mistaken, { code: 'TX_DEADLOCK' });
+  }
+  deepStrictEqual(await shops.count(), before);
+}
 
 async function concurrentRequests(source) {
   const shops = source.getRepository('Shop');
