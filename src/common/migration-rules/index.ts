@@ -17,5 +17,5 @@ export * from './sent-statement.ts';
 export * from './situation.ts';
 export * from './tables.ts';
 export * from './three-step-renames.ts';
-export { unfinishedTrial } from './trial-text.ts';
+export { allowsRollout, partialTrial, unfinishedTrial } from './trial-text.ts';
 export * from './waits.ts';

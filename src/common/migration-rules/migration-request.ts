@@ -224,7 +224,7 @@ const REQUESTS = {
   /** Reports the result of trying a migration on a copy of the data while it waits for older instances to stop. */
   tried: {
     ...CLAIM,
-    outcome: oneOf('passed', 'failed', 'unknown'),
+    outcome: oneOf('passed', 'partial', 'failed', 'unknown'),
     text: REMARK,
     ms: count,
     outageMs: optional(count),

@@ -64,9 +64,12 @@ export const NO_ATTEMPTS: Attempts = { attempts: 0, error: '', replaced: false }
 
 /** Result of a dry run of all pending migrations, made while they wait for older instances to stop. */
 export interface Trial {
-  /** 'unknown': the dry run could not be made. */
-  readonly outcome: 'passed' | 'failed' | 'unknown';
-  /** Why the dry run failed or could not be made. If it passed, the migrations that it cannot cover; '' = none. */
+  /**
+   * 'partial': all migrations before the first function have passed, and no dry run can call a function. 'unknown': the
+   * dry run could not finish.
+   */
+  readonly outcome: 'passed' | 'partial' | 'failed' | 'unknown';
+  /** Why the dry run has not passed. */
   readonly text: string;
   /** End of the dry run, in ms since 1970, and its duration. */
   readonly at: number;

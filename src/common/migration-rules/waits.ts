@@ -3,7 +3,7 @@ import { type ManifestEntry, WHOLE_CLUSTER } from './manifest.ts';
 import { breaksOlderCode, knowsMigration, neededNext } from './rules.ts';
 import type { Participant } from './schema-state.ts';
 import { type Attempts, type Job, NO_ATTEMPTS, type Situation, type Trial } from './situation.ts';
-import { outageText, unfinishedTrial } from './trial-text.ts';
+import { allowsRollout, outageText, unfinishedTrial } from './trial-text.ts';
 
 /** Number of failed attempts after which a migration is not tried again automatically (ML4). */
 export const ATTEMPTS_MAX = 3;
@@ -294,7 +294,7 @@ export function trialObjection(
   if (trial?.outcome === 'failed') {
     return `the migration would fail, so keep the older instances running, and fix the data or the migration. Its dry run reported: ${trial.text}`;
   }
-  if (trial?.outcome === 'passed' || isPermitted(situation, 'skip-dry-run', { name }))
+  if (allowsRollout(trial) || isPermitted(situation, 'skip-dry-run', { name }))
     return undefined;
   if (trial === undefined) return 'a dry run of the migration is in progress on a copy of the data';
   return unfinishedTrial(name, trial.text);

@@ -279,16 +279,29 @@ export function dryRunOf(
   return requestDryRun(database, dryRunRequest(migrations, 'with rows', statements), call);
 }
 
+/** Like `dryRunOf`, but goes on after a function as if that had changed nothing. */
+export function dryRunPastFunctions(
+  database: AnyDatabase,
+  migrations: Migrations,
+  call: CallOptions,
+): Promise<DryRunReport> {
+  return requestDryRun(database, dryRunRequest(migrations, 'with rows', [], 'pass'), call);
+}
+
 /** Returns the JSON that asks for a dry run. Check queries are about the real rows, so without these they are left out. */
 export function dryRunRequest(
   migrations: Migrations,
   data: 'with rows' | 'without rows',
   statements: readonly SentStatement[] = [],
+  atFunction: 'stop' | 'pass' = 'stop',
 ): string {
   const withoutRows = data === 'without rows';
-  const steps = knownEntries(migrations).flatMap(({ name, renames, auto }) => {
+  const steps = knownEntries(migrations).flatMap<object>(({ name, renames, auto }) => {
     const step = migrations.step(name);
-    if (step === undefined || step.step === 'code') return [];
+    if (step === undefined) return [];
+    // A dry run always goes on after a contract.
+    if (step.step === 'code')
+      return atFunction === 'pass' && step.kind !== 'contract' ? { name, sql: 'select 1' } : [];
     const options = optionsOf(withoutRows ? { ...step, checks: undefined } : step);
     return { name, ...options, ...workOf(step), renames, auto };
   });

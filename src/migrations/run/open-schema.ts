@@ -87,7 +87,7 @@ export function openSchema(
       ? undefined
       : new RunningTemplate(instance, platform, databases, applies);
   if (template !== undefined) access.context.templates.add(template);
-  const readinessCheck = new ReadinessCheck(instance, databases);
+  const readinessCheck = new ReadinessCheck(instance, databases, log);
   const coordinator: Coordinator = new Coordinator({
     ...platform,
     ...instance,

@@ -1,4 +1,5 @@
 import {
+  type Logger,
   notReady,
   overallReadiness,
   QuorateError,
@@ -8,6 +9,7 @@ import {
   blockedOnlyByOlderCode,
   neededNext,
   nextInLine,
+  partialTrial,
   type Situation,
   schemaReadiness,
   type Trial,
@@ -31,13 +33,17 @@ const CALL = { timeoutMs: 10_000 };
  */
 export class ReadinessCheck {
   readonly #instance: Instance;
+  readonly #log: Logger;
   readonly #databases: string | undefined;
   /** Dry-run results by hash of the migration list. A fallback for leaders whose release is too old to store them. */
   readonly #trials = new Map<string, Trial>();
+  /** The lists whose partial dry run was logged. That comes before readiness, and before a policy excludes anybody. */
+  readonly #warned = new Set<string>();
   #isDryRunning = false;
 
   /** `databases` is the pattern of the databases that follow this one. */
-  constructor(instance: Instance, databases: string | undefined) {
+  constructor(instance: Instance, databases: string | undefined, log: Logger) {
+    this.#log = log;
     this.#databases = databases;
     this.#instance = instance;
   }
@@ -86,7 +92,15 @@ export class ReadinessCheck {
     nowMs = this.#instance.clock.wallMs(),
   ): Trial | undefined {
     const { digest } = list.program;
-    const trial = jobs.get(name)?.trials[digest] ?? this.#trials.get(digest);
+    // An earlier leader refuses to store a partial result, and keeps the one before it.
+    const stored = jobs.get(name)?.trials[digest];
+    const own = this.#trials.get(digest);
+    const trial =
+      stored === undefined || (own?.outcome === 'partial' && own.at > stored.at) ? own : stored;
+    if (trial?.outcome === 'partial' && !this.#warned.has(digest)) {
+      this.#warned.add(digest);
+      this.#log('warn', partialTrial(trial.text), { database: this.#instance.database.name });
+    }
     if (!isStillValid(trial, nowMs)) void this.#dryRun(list, name);
     return trial;
   }

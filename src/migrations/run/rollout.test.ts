@@ -76,6 +76,30 @@ test('a function does not stop a rollout, but is reported as untested', () =>
     await untilReason(world, next, '0003_code is a function');
     expect(next.schema.readiness.state).toBe('waiting');
     expect(next.schema.readiness.reason).not.toContain('expect about');
+    const [{ pending }] = await next.schema.status();
+    expect(pending[0].trial?.outcome).toBe('partial');
+  }));
+
+test('migrations after a function are tried, and the policy warns before it excludes', () =>
+  story(58, async (world) => {
+    const { database } = await oldInstance(world);
+    await database.execute(DUPLICATES);
+    const code = codeMigration('0002_code', {
+      revision: 1,
+      run: async (tx) => void (await tx.execute('delete from user where rowid > 1')),
+      mayLoseRows: ['user'],
+    });
+    const entries = [USER, code, sqlMigration('0003_email', UNIQUE)];
+    const then = 'exclude';
+    let warnings = '';
+    const next = new Copy(world, 'new', defineMigrations({ entries }), {
+      policy: { lagging: { waitMs: 1, then } },
+      onEvent: ({ kind }) => {
+        if (kind === 'excluded') warnings = next.warnings.join('\n');
+      },
+    });
+    await next.schema.ready();
+    expect(warnings).toMatch(/^the dry run is incomplete.*0002_code.*0003_email.*UNIQUE/m);
   }));
 
 test('a dry run that cannot finish has not passed, unless an operator skips it', () =>

@@ -1,8 +1,8 @@
 import { type Database, schemaAccess } from '../../client/index.ts';
 import { QuorateError } from '../../common/base/index.ts';
-import type { DryRunReport, Trial } from '../../common/migration-rules/index.ts';
+import type { DryRunReport, MigrationDryRun, Trial } from '../../common/migration-rules/index.ts';
 import type { Migrations } from '../define.ts';
-import { dryRunOf } from '../inspect/plan.ts';
+import { dryRunPastFunctions } from '../inspect/plan.ts';
 import { asOperator } from '../operate.ts';
 import { RecordedHistory } from '../recorded.ts';
 import type { Instance } from './reconciliation.ts';
@@ -12,6 +12,7 @@ export const DRY_RUN_MS = 3_600_000;
 /** Pause before a dry run is requested again after a temporary error, as when the node is busy with another. */
 const RETRY_MS = 250;
 const TOO_SLOW = new Set(['TIMEOUT', 'SNAPSHOT_TOO_OLD']);
+const SEVERITY = { passed: 0, partial: 1, unknown: 2, failed: 3 };
 
 type TrialResult = Pick<Trial, 'outcome' | 'text' | 'outageMs'>;
 
@@ -32,7 +33,7 @@ export async function runTrial(
     signal: closing.signal,
   } as const;
   const tryOn = async (target: Database, list: Migrations): Promise<TrialResult> => {
-    const report = await dryRunOf(target, list, call);
+    const report = await dryRunPastFunctions(target, list, call);
     return { ...trialResultOf(report, list), outageMs: estimateOutageMs(report, list) };
   };
   let result = await patiently(instance, () => tryOn(observer, migrations));
@@ -55,7 +56,7 @@ export async function runTrial(
       return await tryOn(tenant, lists[0]);
     }).finally(() => tenant.close());
     longestMs = Math.max(longestMs, outageMs);
-    const isWorse = outcome !== 'passed' || (text !== '' && result.text === '');
+    const isWorse = SEVERITY[outcome] > SEVERITY[result.outcome];
     if (isWorse) result = { outcome, text: `database ${name}: ${text}` };
     if (outcome === 'failed') return result;
   }
@@ -95,26 +96,32 @@ function estimateOutageMs({ migrations }: DryRunReport, declared: Migrations): n
   return Math.ceil(times.reduce((sum, each) => sum + each, 0));
 }
 
-/**
- * Reduces a dry run to passed, failed or unknown. Ignores `contract` (clean-up) migrations, which no instance needs.
- */
+/** Reduces a dry run to its outcome. Ignores `contract` (clean-up) migrations, which no instance needs. */
 function trialResultOf({ migrations }: DryRunReport, declared: Migrations): TrialResult {
   const needed = migrations.filter(({ kind }) => kind !== 'contract');
-  for (const { name, outcome, message, stallMs, stallLimitMs } of needed) {
-    if (outcome === 'failed') {
-      return { outcome, text: message.startsWith(name) ? message : `${name}: ${message}` };
+  const first = needed.findIndex(({ name }) => declared.step(name)?.step === 'code');
+  const before = resultOfSql(first < 0 ? needed : needed.slice(0, first));
+  if (first < 0 || before.outcome !== 'passed') return before;
+  // Later migrations may rely on the function's changes, so neither their success nor their failure proves anything.
+  const later = resultOfSql(needed.slice(first + 1));
+  const hint =
+    later.outcome === 'passed'
+      ? ''
+      : `. Without its changes, a later migration fails: ${later.text}`;
+  const text = `${needed[first].name} is a function, which no dry run calls. Test it on a restored backup${hint}`;
+  return { outcome: 'partial', text };
+}
+
+function resultOfSql(migrations: readonly MigrationDryRun[]): TrialResult {
+  for (const { name, outcome, message, stallMs, stallLimitMs } of migrations) {
+    if (outcome !== 'applied') {
+      const text = message.startsWith(name) ? message : `${name}: ${message}`;
+      return { outcome: outcome === 'failed' ? 'failed' : 'unknown', text };
     }
     if (stallMs > stallLimitMs) {
       const text = `${name} blocks writers for ${stallMs} ms, replication included, but its limit is ${stallLimitMs} ms (stallMs)`;
       return { outcome: 'failed', text };
     }
   }
-  const skipped = needed.find(({ outcome }) => outcome === 'skipped');
-  if (skipped === undefined) return { outcome: 'passed', text: '' };
-  // A function may act outside the database, so no dry run ever calls it. Waiting for one would stop every such rollout.
-  if (declared.step(skipped.name)?.step === 'code') {
-    const text = `${skipped.name} is a function, so the dry run has tested neither it nor later migrations`;
-    return { outcome: 'passed', text };
-  }
-  return { outcome: 'unknown', text: `${skipped.name}: ${skipped.message}` };
+  return { outcome: 'passed', text: '' };
 }

@@ -1,6 +1,7 @@
 import type { Value } from '../../../common/base/index.ts';
 import {
   type Attempts,
+  allowsRollout,
   type BrokenCode,
   LATE_PAUSE_MS,
   type ManifestEntry,
@@ -123,7 +124,7 @@ export class MigrationJob {
     const { details, ...row } = this.#read();
     const trials = withNewest(details.trials, program, trial, TRIALS_MAX);
     this.#put(row, { ...details, trials });
-    if (trial.outcome === 'passed' && this.attempts.breaks?.isUndecided) this.forgetBreaks();
+    if (allowsRollout(trial) && this.attempts.breaks?.isUndecided) this.forgetBreaks();
   }
 
   get progress(): BatchProgress {
