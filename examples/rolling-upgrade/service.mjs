@@ -16,11 +16,14 @@ process.on('SIGINT', () => undefined);
 process.on('disconnect', () => process.exit(1));
 process.on('message', (message) => void (message === 'stop' ? stop() : handOver()));
 
+const then = 'alert';
 const node = await startNode({ dir, address, peers });
 const db = node.database('shop', {
   schema: {
     migrations,
     release,
+    // Migrations wait for a lost instance until an operator decides. By default, they would go ahead after 5 s.
+    policy: { absent: { waitMs: 60_000, then } },
     onEvent: ({ kind, name, error }) => tell({ kind, name, text: error?.message }),
   },
 });

@@ -95,7 +95,7 @@ export class SchemaUpgrades implements Workload {
 
   #isPresent(id: string, start: string): boolean {
     const place = this.#places.find((each) => each.id === id);
-    if (place === undefined || place.kind === 'node') return this.#host?.members.has(id) !== false;
+    if (place?.kind !== 'client' && this.#host?.members.has(id) === false) return false;
     return this.#presence.get(start)?.() !== false;
   }
 

@@ -61,7 +61,7 @@ export interface SchemaPolicy {
     | undefined;
   /**
    * Like `lagging`, but for a migration that waits for a node that has been unreachable for `waitMs` (at least 15 000).
-   * That time restarts with each new leader. Clients, unlike nodes, stop blocking migrations after a minute of silence.
+   * That time restarts with each new leader. Without this policy, a node that was killed delays migrations for only 5 s.
    */
   readonly absent?:
     | { readonly waitMs: number; readonly then: 'alert' | 'exclude' | 'fail-start' }

@@ -1,14 +1,14 @@
 import { ignoreFailure } from '../base/index.ts';
 import { parseSchemaRequest } from './migration-request.ts';
 
-/** Interval at which a client that declares migrations tells the leader that it is running. */
+/** Interval at which an instance that declares migrations tells the leader that it is running. */
 export const HEARTBEAT_MS = 1_000;
-/** How long migrations wait for such a client after its last contact, once its connection or the leader is gone. */
+/** How long migrations wait for such an instance after its last contact, once its connection or the leader is gone. */
 export const RECONNECT_MS = 4_500;
 /** Longer requests are not heartbeats, and need not be parsed. */
 const CHARACTERS_MAX = 128;
 
-/** Returns the id of the client if a schema request is a heartbeat. */
+/** Returns the id of the instance if a schema request is a heartbeat. */
 export function heartbeatSender(json: string): string | undefined {
   if (json.length > CHARACTERS_MAX) return undefined;
   try {

@@ -187,7 +187,7 @@ const REQUESTS = {
    * before that one are taken from the lists that other instances have registered.
    */
   knows: { id: ID, release: REMARK, name: WORD },
-  /** Says that a client is running. The server sends `disconnected` when the connection closes. Nothing is written. */
+  /** Says that an instance is running. The server sends `disconnected` when the connection closes. Nothing is written. */
   heartbeat: { id: ID },
   disconnected: { id: ID },
   leave: { id: WORD, boot: WORD },

@@ -28,7 +28,7 @@ export interface Presence {
   readonly nowMs: number | undefined;
   /** Time since the leader's last contact with a participant, in ms; undefined = unknown. */
   silentMs(id: string): number | undefined;
-  /** Whether a client that sends heartbeats has had no connection to the leader for `RECONNECT_MS`. */
+  /** Whether an instance that sends heartbeats has had no connection to the leader for `RECONNECT_MS`. */
   isDisconnected?(id: string): boolean;
 }
 
@@ -123,17 +123,25 @@ export interface Wait {
   readonly commands: readonly (readonly string[])[];
 }
 
-/**
- * Whether migrations wait for a participant. A node counts while it is a member of the cluster. A client counts while
- * it keeps contacting the leader, and only briefly after its connection has closed.
- */
+/** Whether migrations wait for a participant's code. They do so only briefly after its connection has closed. */
 export function counts(
-  { state, kind, id, heartbeats }: Pick<Participant, 'state' | 'kind' | 'id' | 'heartbeats'>,
+  participant: Pick<Participant, 'state' | 'kind' | 'id' | 'heartbeats'>,
+  presence: Presence,
+): boolean {
+  if (participant.heartbeats && presence.isDisconnected?.(participant.id)) return false;
+  return isExpected(participant, presence);
+}
+
+/**
+ * Whether a participant runs or may come back: a node while it is a member of the cluster, and a client until its lease
+ * ends. It stays registered for that long, and migrations wait for its tasks.
+ */
+export function isExpected(
+  { state, kind, id }: Pick<Participant, 'state' | 'kind' | 'id'>,
   presence: Presence,
 ): boolean {
   if (state !== 'active') return false;
   if (kind === 'node') return presence.members?.has(id) !== false;
-  if (heartbeats && presence.isDisconnected?.(id)) return false;
   return (presence.silentMs(id) ?? 0) <= LIMITS.schemaLeaseMs;
 }
 
@@ -294,8 +302,7 @@ export function trialObjection(
   if (trial?.outcome === 'failed') {
     return `the migration would fail, so keep the older instances running, and fix the data or the migration. Its dry run reported: ${trial.text}`;
   }
-  if (allowsRollout(trial) || isPermitted(situation, 'skip-dry-run', { name }))
-    return undefined;
+  if (allowsRollout(trial) || isPermitted(situation, 'skip-dry-run', { name })) return undefined;
   if (trial === undefined) return 'a dry run of the migration is in progress on a copy of the data';
   return unfinishedTrial(name, trial.text);
 }
@@ -387,7 +394,7 @@ export function waitsOf(
   }
   for (const task of openTasks(situation, entry)) {
     const missing = participants.filter(
-      (each) => task.nodes.includes(each.id) && counts(each, presence),
+      (each) => task.nodes.includes(each.id) && isExpected(each, presence),
     );
     if (missing.length === 0 && task.nodes.length > 0) continue;
     const why = `the task ${task.name} has not finished yet (instances report its errors in "task" events): wait for it`;

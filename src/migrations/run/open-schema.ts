@@ -26,8 +26,7 @@ import { waitLog } from './wait-log.ts';
 
 /**
  * Starts applying or awaiting a database's migrations in the background. Queries fail with SCHEMA_UNREGISTERED or
- * SCHEMA_TOO_OLD until the leader has accepted the instance's migration list, so await `ready` first. The leader takes
- * a node's list into account while the node is a member, and a client's while the client keeps contacting it.
+ * SCHEMA_TOO_OLD until the leader has accepted the instance's migration list, so await `ready` first.
  */
 export function openSchema(
   database: Database,
@@ -57,7 +56,8 @@ export function openSchema(
   const observer = access.observer();
   asOperator(observer);
   const participant = { ...identity, boot, release };
-  const heartbeats = identity.kind === 'client';
+  // The policy `absent` says for itself how long migrations wait for a node that is gone.
+  const heartbeats = identity.kind === 'client' || options.policy?.absent === undefined;
   const meter = new SchemaMeter(clock);
   const listeners = [
     (event: SchemaEvent) => meter.count(event),

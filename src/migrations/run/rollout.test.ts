@@ -3,7 +3,7 @@ import type { World } from '../../../proof/sim/world/world.ts';
 import { Copy, story, until } from '../../../test/support/migrations/copies.ts';
 import { schemaAccess } from '../../client/index.ts';
 import { must, QuorateError } from '../../common/base/index.ts';
-import { codeMigration, defineMigrations, operate, sqlMigration } from '../index.ts';
+import { codeMigration, defineMigrations, nodeTask, operate, sqlMigration } from '../index.ts';
 
 const USER = sqlMigration('0001_user', 'create table user (email text, old text)');
 const DROP = sqlMigration('0002_drop', 'alter table user drop old');
@@ -47,6 +47,38 @@ test.each([
     await world.sleep(state === 'serving' ? 8_000 : 15_000);
     expect(next.schema.readiness.state).toBe(state);
   }),
+);
+
+test.each([
+  { role: 'follower', needs: 'nothing', state: 'serving' },
+  { role: 'leader', needs: 'nothing', state: 'serving' },
+  { role: 'follower', needs: 'the policy absent', state: 'waiting' },
+  { role: 'follower', needs: 'a task', state: 'waiting' },
+])(
+  'if an old $role is killed, and $needs requires it back, the new release is $state',
+  ({ role, needs, state }) =>
+    story(59, async (world) => {
+      const members = await world.client('asker').cluster.members();
+      const leader = must(world.fleet.leader).address;
+      const { id, address } = must(
+        members.find((each) => (each.address === leader) === (role === 'leader')),
+      );
+      const then = 'alert';
+      const policy =
+        needs === 'the policy absent' ? ({ absent: { waitMs: 60_000, then } } as const) : {};
+      await new Copy(world, `${id}`, R1, { policy }, 'node').schema.ready();
+      const task = nodeTask('export', { once: 'node', run: () => undefined });
+      const entries = [USER, task, sqlMigration(DROP.name, DROP.sql, { after: [task.name] })];
+      const next = new Copy(world, 'new', needs === 'a task' ? defineMigrations({ entries }) : R2);
+      await world.sleep(8_000);
+      expect(next.schema.readiness.state).toBe('waiting');
+      const hosts = [address, `app-${id}`];
+      world.network.kill(`app-${id}`);
+      world.network.blackhole((from, to) => hosts.includes(from) || hosts.includes(to));
+      await until(world, 'a leader', () => (world.fleet.leader?.address ?? address) !== address);
+      await world.sleep(8_000);
+      expect(next.schema.readiness.state).toBe(state);
+    }),
 );
 
 test('the policy excludes older instances only after the dry run has passed', () =>

@@ -1,9 +1,9 @@
 import { QuorateError } from '../../../common/base/index.ts';
 import {
   canonicalText,
-  counts,
   declarationOf,
   isApplied,
+  isExpected,
   knownProgram,
   type NamespaceReport,
   type Presence,
@@ -79,10 +79,9 @@ export function register(
   }
   sql.rows`update __quorate_schema_member set x = json_set(x, '$.followsRenames', ${Number(followsRenames)})
     where id = ${participant.id} and x ->> 'followsRenames' is not ${Number(followsRenames)}`;
-  if (heartbeats) {
-    sql.rows`update __quorate_schema_member set x = json_set(x, '$.heartbeats', json('true'))
-      where id = ${participant.id} and x ->> 'heartbeats' is null`;
-  }
+  // A node keeps its id, so the row may be that of a build which sent heartbeats.
+  sql.rows`update __quorate_schema_member set x = json_set(x, '$.heartbeats', json(${String(heartbeats)}))
+    where id = ${participant.id} and ifnull(x ->> 'heartbeats', 0) <> ${Number(heartbeats)}`;
   for (const program of manifests) {
     const store = new SchemaStore(sql, program.manifest.namespace);
     if (retryAfterEarlierClients(store, program, presence)) changed = true;
@@ -182,7 +181,7 @@ export function pruneRegistrations(
   let excess = rows.length - clientsMax;
   for (const [id, namespace, kind, seen, excluded] of rows) {
     const who = { id: text(id), kind: kind === 'node' ? kind : 'client', state: 'active' } as const;
-    const gone = !counts(who, presence);
+    const gone = !isExpected(who, presence);
     // `seen_ms` is when the row last changed, which may be long ago for a live client, so `gone` is checked too. Keep
     // instances that an operator told migrations not to wait for, so that this still holds if they come back.
     const isKept = Number(excluded) === 1 || nowMs - Number(seen) < SILENCE_MS;

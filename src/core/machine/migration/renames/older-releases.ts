@@ -1,6 +1,6 @@
 import { LIMITS } from '../../../../common/base/index.ts';
 import {
-  counts,
+  isExpected,
   knownProgram,
   PARTICIPANT,
   type Presence,
@@ -74,7 +74,7 @@ export function dropGoneReleases(sql: SchemaSql, presence: Presence): boolean {
     for (const participant of sql.rows(query, ns).map(participantOf)) {
       // A node that is not a member does not count either, but may still be running (MI9).
       const isHeard = (presence.silentMs(participant.id) ?? 0) <= LIMITS.schemaLeaseMs;
-      if (isHeard || counts(participant, presence)) continue;
+      if (isHeard || isExpected(participant, presence)) continue;
       sql.rows`delete from __quorate_schema_member where id = ${participant.id} and ns = ${ns}`;
       isDropped = true;
     }
