@@ -195,7 +195,9 @@ function callFor(step: Step): { readonly timeoutMs: number } {
   return { timeoutMs: stallLimit(step) + QUEUE_MS };
 }
 
-function isUnrelatedToMigration({ code, retryable, outcome }: QuorateError): boolean {
+function isUnrelatedToMigration({ code, retryable, outcome, message }: QuorateError): boolean {
+  // The leader has put migrations on hold. The code alone does not tell this from a transaction that was idle.
+  if (code === 'TX_ABORTED' && message.includes('cancelled by an operator')) return true;
   return retryable || outcome === 'unknown' || UNRELATED_ERRORS.has(code);
 }
 

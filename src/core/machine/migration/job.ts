@@ -102,6 +102,11 @@ export class MigrationJob {
     this.#count(-1, { breaks });
   }
 
+  /** Records that an operator has cancelled the last attempt, which therefore does not count. */
+  cancelled(): void {
+    this.#count(-1, {});
+  }
+
   /** Undoes `breaks`, so that the next attempt judges the migration again. */
   forgetBreaks(): void {
     this.#putAttempts({ ...this.attempts, breaks: undefined });

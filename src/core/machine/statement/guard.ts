@@ -155,7 +155,10 @@ export class SqlGuard<S extends SqlSession = SqlSession> {
     const request = this.findActive(({ submit }) => submit.request === message.request);
     if (request === undefined) return false;
     if (message.kind === 'credit') request.credits += message.batches;
-    else request.end('interrupt');
+    else {
+      if (message.byOperator) request.session.onCancel?.();
+      request.end('interrupt');
+    }
     return true;
   }
 

@@ -11,6 +11,8 @@ export abstract class SqlSession {
   readonly counters = freshCounters();
   /** True if an explicit transaction is open. */
   inTransaction = false;
+  /** Called when an operator cancels the session's work, perhaps in the middle of a statement. */
+  onCancel: (() => void) | undefined;
   /** True if the running statement or its transaction may use the space that a full disk keeps for deletions (N10). */
   mayUseReserve = false;
   /** The database version that the open transaction reads; undefined until its first statement that reads data. */

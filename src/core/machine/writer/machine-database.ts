@@ -1,4 +1,5 @@
 import { assert, LIMITS, type Limits, QuorateError } from '../../../common/base/index.ts';
+import type { MigrationClaim } from '../../../common/migration-rules/index.ts';
 import {
   type Connection,
   type ConnectionHooks,
@@ -57,6 +58,8 @@ export class MachineDatabase {
   #fence = new Fence();
   /** True while a log entry that deletes the database is proposed but undecided. No transaction begins meanwhile. */
   deleting = false;
+  /** A migration that an operator has cancelled. The next schema request records that, before it can start another. */
+  cancelledMigration: MigrationClaim | undefined;
   /** Position of this database's last entry among the entries of all databases; 0 = none yet. */
   lastEntry = 0;
   /** Number of transactions that SQLite has committed since this database's changes were last taken for the log. */
@@ -186,6 +189,7 @@ export class MachineDatabase {
     this.inFlight.length = 0;
     this.queuedSeals = 0;
     this.sequence = 0;
+    this.cancelledMigration = undefined;
     this.deleting = false;
     this.unsealedTransactions = 0;
   }

@@ -13,6 +13,7 @@ import { repeat } from '../migration/repeat.ts';
 import type { SchemaSql } from '../migration/sql.ts';
 import { SchemaStore } from '../migration/store.ts';
 import { undo } from '../migration/undo.ts';
+import { holdIfCancelled } from './cancelled-migration.ts';
 import { explain } from './explanation.ts';
 import type { MachineDatabase } from './machine-database.ts';
 import {
@@ -79,20 +80,28 @@ export class MigrationExecutor {
     const state = this.#state;
     const connection = database.openPrivate();
     const work = { state, participants: this.#participants, job, database, connection };
+    const { op } = request;
+    const isAttempt = op === 'migrate' || op === 'change' || op === 'batch' || op === 'begin';
     try {
+      holdIfCancelled(work);
+      if (isAttempt) {
+        job.session.onCancel = () => {
+          database.cancelledMigration = request;
+        };
+      }
       return this.#answer(job, perform(work, request));
     } catch (error) {
-      const { op } = request;
-      if (op !== 'migrate' && op !== 'change' && op !== 'batch' && op !== 'begin') {
-        return state.fail(job, explain(job, connection, state, error));
-      }
+      if (!isAttempt) return state.fail(job, explain(job, connection, state, error));
       const reason = reasonOf(work, request, error);
       logFailure(work, request.name, reason);
       if (op !== 'begin') noteFailure(work, request, error, reason, op === 'batch');
       return state.fail(job, reason);
     } finally {
       // Keep the connection open if a migration written in code continues on it.
-      if (job.session.ownConnection !== connection) connection.close();
+      if (job.session.ownConnection !== connection) {
+        job.session.onCancel = undefined;
+        connection.close();
+      }
     }
   }
 

@@ -133,6 +133,7 @@ export class WriterSession extends SqlSession {
     this.deletes = false;
     this.resetForeignKeyTracking();
     this.migration = undefined;
+    this.onCancel = undefined;
   }
 }
 
