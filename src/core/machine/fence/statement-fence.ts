@@ -66,7 +66,7 @@ class StatementFence implements StatementGuard {
 
   check(connection: object, sql: string): void {
     assert(connection instanceof Connection, 'only the engine asks a guard');
-    const temporary = connection.hasSessionState ? temporaryObjects(connection) : [];
+    const temporary = connection.mayHaveTemporaryObjects ? temporaryObjects(connection) : [];
     const refusal =
       this.#bySql.get(keyOf(sql, temporary)) ?? this.#refusalOfNew(connection, sql, temporary);
     if (refusal !== '') throw new QuorateError('SCHEMA_FENCED', refusal);
