@@ -17,13 +17,19 @@ const installed = await installPackages(root, packages);
 
 afterAll(() => rmSync(root, { recursive: true, force: true }));
 
-/** What the manual says below the sample. */
+/** What the manual says below the sample, and a ROLLBACK that fails as that of a pipelined transaction may. */
 const MORE = `
 const { defineRelations, sql } = await import('drizzle-orm');
 const related = drizzle({ database: node.database('app'), relations: defineRelations({ item }) });
 console.log(await related.query.item.findMany());
 console.log(await db.transaction((tx) => tx.get(sql\`select id from item where id = 9\`)));
 console.log(await db.all(sql\`select 7 as length\`), await db.get(sql\`select 7 as length\`));
+const refuse = (tx) => {
+  const { rollback } = tx.session.tx;
+  tx.session.tx.rollback = () => rollback().then(() => Promise.reject('unconfirmed reads'));
+  throw 'already paid';
+};
+await db.transaction(refuse).catch(console.log);
 await node.close();`;
 
 test.skipIf(installed.code !== 0 && !interoperabilityRequired)(
@@ -42,7 +48,7 @@ test.skipIf(installed.code !== 0 && !interoperabilityRequired)(
     const rows = "[ { id: 1, name: 'desk lamp' } ]\n";
     expect(await runCommand([process.execPath, join(root, 'sample.mjs')])).toEqual({
       code: 0,
-      output: `${rows}${rows}undefined\n[ { length: 7 } ] { length: 7 }\n`,
+      output: `${rows}${rows}undefined\n[ { length: 7 } ] { length: 7 }\nunconfirmed reads\n`,
     });
   },
 );

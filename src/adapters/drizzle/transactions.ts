@@ -25,12 +25,22 @@ export function adaptTransactions({ session }: DrizzleInternals): void {
   session.transaction = async (run, config) => {
     for (let retriesLeft = config?.retries ?? 0; ; retriesLeft--) {
       try {
-        return await transaction((tx) => tx.session.tx.runCallback(() => run(adapted(tx))), config);
+        return await transaction((tx) => runOrRollBack(tx, run), config);
       } catch (error) {
         if (!(retriesLeft > 0 && mayRunAgain(error))) throw error;
       }
     }
   };
+}
+
+/** Drizzle 1.0 ignores a failed ROLLBACK, by which a pipelined transaction says that what it has read was lost (M30). */
+async function runOrRollBack(tx: DrizzleTransaction, run: Callback): Promise<unknown> {
+  try {
+    return await tx.session.tx.runCallback(() => run(adapted(tx)));
+  } catch (error) {
+    await tx.session.tx.rollback();
+    throw error;
+  }
 }
 
 /**
