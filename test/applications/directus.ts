@@ -26,6 +26,7 @@ export const directus: Application = {
     ADMIN_EMAIL: 'admin@example.com',
     ADMIN_PASSWORD: 'a long password',
     ADMIN_TOKEN: TOKEN,
+    // Version 12 cannot be tested, because it needs a license to switch this off.
     TELEMETRY: 'false',
     // On a busy machine it would refuse requests.
     PRESSURE_LIMITER_ENABLED: 'false',
