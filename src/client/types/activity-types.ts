@@ -1,7 +1,10 @@
 import type { QuorateError, Value } from '../../common/base/public.ts';
 import type { ActivityEntry } from '../../common/metrics/public.ts';
 
-/** Message on the `node:diagnostics_channel` named `quorate:statement`, sent when a call that ran SQL has ended. */
+/**
+ * Message on the `node:diagnostics_channel` named `quorate:statement`, sent when a call that ran SQL has ended. Reads
+ * through `db.local` send none.
+ */
 export interface StatementEvent {
   readonly database: string;
   /** For a batch, the SQL of all its statements, concatenated. */
