@@ -23,6 +23,8 @@ const TABLES = `create table Doc (id integer primary key, body); create index by
 const AUDIT = 'create trigger noted after insert on doc begin insert into audit values (1); end;';
 const FILLED = `create virtual table search using fts5(body);
   create trigger fill after insert on doc begin insert into "search" values (new.body); end;`;
+const EXTERNAL = FILLED.replace('(body)', '(body, content=doc)');
+const PARTIAL = EXTERNAL.replace('begin', 'when new.id > 9 begin');
 
 /** What happens, the schema of the backup, the changes since, the tables to restore, and the warnings. */
 const CASES: [string, string, string, string[], RegExp[]][] = [
@@ -64,13 +66,22 @@ const CASES: [string, string, string, string[], RegExp[]][] = [
   ['the content is left out', FILLED, '', ['search'], [/search indexes .*--table Doc/]],
   ['both are restored', FILLED, '', ['doc', 'search'], []],
   ['neither is restored', FILLED, '', ['audit'], []],
+  ['the leader rebuilds the index', EXTERNAL, '', ['doc'], []],
   [
-    'the leader rebuilds the index',
-    FILLED.replace('(body)', '(body, content=doc)'),
+    'the index leaves out rows',
+    PARTIAL,
     '',
     ['doc'],
-    [],
+    [/search will be rebuilt from ALL rows.*trigger fill/],
   ],
+  [
+    'the index selects its rows',
+    EXTERNAL.replace('values (new.body)', 'select new.body where new.id > 9'),
+    '',
+    ['doc'],
+    [/ALL rows/],
+  ],
+  ['such an index is restored too', PARTIAL, '', ['doc', 'search'], []],
   [
     'a full-text index is new',
     '',

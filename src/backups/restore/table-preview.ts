@@ -5,6 +5,8 @@ import {
   classify,
   foldCase,
   fts5ContentOption,
+  isAt,
+  outdatedFullTextIndexes,
   sameName,
   wordsOf,
 } from '../../common/sql/index.ts';
@@ -102,6 +104,9 @@ export function schemaWarnings(
     ...lostColumns,
     ...broken.map((failure) => `the ${failure} will fail when it is used`),
     ...staleIndexes(result, [...replaced, ...result], isRestored),
+    ...outdatedFullTextIndexes(result, tables).flatMap(
+      (index) => partialIndexWarning(index, result) ?? [],
+    ),
   ];
 }
 
@@ -134,7 +139,7 @@ function staleIndexes(
     ({ sql }) => classify(sql).target?.type === 'virtual table' && !fts5ContentOption(sql),
   );
   return virtual.flatMap((index) => {
-    const sources = tablesThatFill(index, all);
+    const sources = new Set(triggersThatFill(index.name, all).map(({ table }) => foldCase(table)));
     const content = tables.filter((each) => each !== index && sources.has(foldCase(each.name)));
     return content
       .filter(({ name }) => isRestored(name) !== isRestored(index.name))
@@ -145,11 +150,22 @@ function staleIndexes(
   });
 }
 
-/** Returns the names of the tables whose triggers mention a virtual table. A name too many only costs a warning. */
-function tablesThatFill({ name }: SchemaObject, all: readonly SchemaObject[]): Set<string> {
-  const writers = all.filter(
+/** A rebuild also indexes the rows that the application keeps out of its search, such as drafts. */
+function partialIndexWarning(index: string, all: readonly SchemaObject[]): string | undefined {
+  const trigger = triggersThatFill(index, all).find(({ sql }) => {
+    const words = wordsOf(sql);
+    const has = (...keywords: string[]): boolean =>
+      words.some((_, at) => isAt(words, at, ...keywords));
+    return has('insert', 'on') && (has('when') || has('where'));
+  });
+  if (trigger === undefined) return undefined;
+  return `the full-text index ${index} will be rebuilt from ALL rows, including any that the condition in the trigger ${trigger.name} leaves out. To get the index as it was, restore it together with its table (${shellCommand`--table ${trigger.table} --table ${index}`})`;
+}
+
+/** Returns the triggers that mention a virtual table. A trigger too many only costs a warning. */
+function triggersThatFill(name: string, all: readonly SchemaObject[]): SchemaObject[] {
+  return all.filter(
     ({ type, sql }) =>
       type === 'trigger' && wordsOf(sql).some(({ written }) => sameName(written, name)),
   );
-  return new Set(writers.map(({ table }) => foldCase(table)));
 }
