@@ -172,3 +172,47 @@ test('the writes of other tasks outlast a deadlock, even if a transaction on ano
   await unrelated;
   expect(await balances(db)).toEqual([100, 130]);
 });
+
+describe.each([
+  ['embedded', (db: Database) => db],
+  ['connect()', remote],
+])('%s', (_, open) => {
+  test.each(['write', 'transaction'])(
+    'an awaited %s fails although the leader has already rolled back the idle transaction',
+    async (kind) => {
+      const db = open(await openBank());
+      const credit = (): Promise<unknown> =>
+        kind === 'write' ? db.execute(CREDIT) : db.transaction((tx) => tx.execute(CREDIT));
+      const transfer = db.transaction(
+        async () => {
+          await new Promise<void>((resolve) => void balances(db).then(() => resolve()));
+          await Promise.all([credit(), credit()]);
+        },
+        { idleMs: 20 },
+      );
+      await expectRefused(db, transfer);
+    },
+  );
+
+  test('the writes that a slow callback does not await keep their order', async () => {
+    const db = open(await openBank());
+    const append = (digit: number): Promise<unknown> =>
+      db.execute('update account set balance = balance * 10 + ? where id = 1', [digit]);
+    const writes = await db.transaction(async () => {
+      const first = append(1);
+      await sleep(SLOW_MS);
+      return [first, append(2), append(3)];
+    });
+    await Promise.all([...writes, append(4)]);
+    expect(await balances(db)).toEqual([1001234, 100]);
+  });
+
+  test('a deferred transaction commits with a write beside its first one, or both fail', async () => {
+    const db = open(await openBank());
+    const transfer = db.transaction((tx) => Promise.all([tx.execute(DEBIT), db.execute(CREDIT)]), {
+      mode: 'deferred',
+    });
+    const error = await transfer.then(() => undefined, quorateErrorOf);
+    expect(await balances(db)).toEqual(error === undefined ? [90, 110] : [100, 100]);
+  });
+});

@@ -22,3 +22,19 @@ test('a callback may await a write that was sent before its transaction had the 
   );
   expect(await clock.until(transfer)).toBe('committed');
 });
+
+test('a slow callback may await a write if its deferred transaction has written only a temporary table', async () => {
+  const cluster = new FakeCluster();
+  const db = cluster.client.database('d');
+  obey(cluster.a);
+  const report = db.transaction(
+    async (tx) => {
+      await tx.execute('insert into scratch values (1)');
+      await new Promise<void>((resolve) => cluster.clock.after(200, resolve));
+      await db.execute('insert into log values (1)');
+      return 'committed';
+    },
+    { mode: 'deferred' },
+  );
+  expect(await cluster.clock.until(report)).toBe('committed');
+});

@@ -5,8 +5,10 @@ import { needsWriteLock } from './links/statement-effects.ts';
 
 /** Time between two checks, in ms. */
 const CHECK_MS = 25;
-/** Only the writes behind a callback that has run during this many checks are examined. */
-const SLOW_CHECKS = 2;
+/** Only the writes behind a callback that has run for this many ms are examined. */
+const SLOW_MS = 50;
+/** With an `idleMs` below this, a callback counts as slow from its start, since a check could come too late. */
+const SHORT_IDLE_MS = 1_000;
 /** Each examined write delays the next check by this many ms, so that a long queue takes only a small share of the CPU. */
 const MS_PER_WRITE = 0.2;
 /** Number of awaiting functions that are searched for a callback. */
@@ -19,6 +21,9 @@ const MISTAKE =
 /** A transaction, as far as it blocks other writes. */
 export interface LockHolder {
   readonly database: string;
+  readonly settings: { readonly mode: string; readonly idleMs: number };
+  readonly hasRequestedLock: boolean;
+  /** As far as the client knows: the leader does not announce a rollback. */
   readonly holdsWriteLock: boolean;
 }
 
@@ -26,13 +31,14 @@ interface RunningCallback {
   readonly transaction: LockHolder;
   /** The function that awaits the callback. Its name identifies the callback in a stack trace. */
   readonly frame: () => Promise<unknown>;
-  /** Number of checks during which the callback was running. */
-  checks: number;
+  /** Clock.now() in ms from which the callback counts as slow. */
+  readonly slowAt: number;
+  isNamed: boolean;
   deadlock: QuorateError | undefined;
 }
 
 interface WaitingWrite {
-  /** The callbacks whose transaction had the write lock when the write was made. */
+  /** The callbacks whose transaction had requested the write lock when the write was made. */
   readonly holders: readonly RunningCallback[];
   wake?: (check: typeof CHECK) => void;
 }
@@ -44,17 +50,20 @@ let namedFrames = 0;
  * Fails a write that waits for the write lock while the callback of the lock's holder awaits that write. The leader would
  * resolve this deadlock by rolling back the idle transaction, and the write would then commit without it.
  *
- * V8's async stack trace says which functions await a write. It is taken only after a wait, so other calls pay nothing
- * for it. AsyncLocalStorage would slow down every promise of the process before Node 24, and cannot tell whether a write
- * is awaited. The trace ends at a promise that has several listeners or is resolved by hand, and then nothing is found.
+ * V8's async stack trace says which functions await a write. It is taken only behind a slow callback, so other calls
+ * pay nothing for it. AsyncLocalStorage would slow down every promise of the process before Node 24, and cannot tell
+ * whether a write is awaited. The trace ends at a promise that has several listeners or is resolved by hand, and then
+ * nothing is found.
  */
 export class Deadlocks {
   readonly #callbacks = new Set<RunningCallback>();
   readonly #writes = new Set<WaitingWrite>();
+  /** For each database, the functions that wake its unsent writes, oldest first. */
+  readonly #unsent = new Map<string, (() => void)[]>();
   #isCheckPlanned = false;
 
   /** Runs the callback of a transaction. Throws TX_DEADLOCK even if the callback has caught that error of its write. */
-  runCallback<T>(transaction: LockHolder, run: () => T | PromiseLike<T>): Promise<T> {
+  runCallback<T>(transaction: LockHolder, clock: Clock, run: () => T | PromiseLike<T>): Promise<T> {
     const frame = async (): Promise<T> => {
       this.#callbacks.add(callback);
       try {
@@ -63,20 +72,70 @@ export class Deadlocks {
         return result;
       } finally {
         this.#callbacks.delete(callback);
+        this.#wakeUnsent(transaction.database);
       }
     };
-    const callback: RunningCallback = { transaction, frame, checks: 0, deadlock: undefined };
+    const { idleMs } = transaction.settings;
+    const slowAt = clock.now() + (idleMs > 0 && idleMs < SHORT_IDLE_MS ? 0 : SLOW_MS);
+    const callback: RunningCallback = {
+      transaction,
+      frame,
+      slowAt,
+      isNamed: false,
+      deadlock: undefined,
+    };
     return frame();
   }
 
-  /** Returns the `result` of a request that has just been made, and meanwhile ends `call` if it is in a deadlock. */
-  watch<T>(run: RunRequest, call: Call, result: Promise<T>): Promise<T> {
-    if (this.#callbacks.size === 0 || !run.write) return result;
-    // A transaction that gets the lock later may await this write, which can be ahead of it in the leader's queue.
-    const holders = [...this.#callbacks].filter(
-      ({ transaction }) => transaction.holdsWriteLock && transaction.database === run.database,
+  /**
+   * Holds back a write that a slow callback makes until the next check, and rejects if the callback then awaits it. The
+   * leader may have rolled back that transaction already, and would commit the write before it could be cancelled.
+   */
+  beforeSending(run: RunRequest, call: Call): Promise<void> | undefined {
+    if (this.#callbacks.size === 0) return undefined;
+    // A deferred transaction that has written only temporary tables has no lock, which only sending the write can show.
+    const slow = blocking(this.#holders(run), call.clock).filter(
+      ({ transaction }) => transaction.settings.mode === 'write',
     );
+    // Later writes wait too, to stay in order.
+    const waits = this.#unsent.has(run.database) || callerAmong(slow) !== undefined;
+    return waits ? this.#holdBack(slow, run, call) : undefined;
+  }
+
+  async #holdBack(slow: readonly RunningCallback[], run: RunRequest, call: Call): Promise<void> {
+    const unsent = this.#unsent.get(run.database) ?? [];
+    this.#unsent.set(run.database, unsent);
+    this.#planCheck(call.clock, CHECK_MS);
+    await new Promise<void>((wake) => unsent.push(wake));
+    const callback = callerAmong(slow);
+    if (callback !== undefined && needsWriteLock(run)) {
+      callback.deadlock = deadlockError();
+      call.end(callback.deadlock);
+    }
+    call.check();
+  }
+
+  #wakeUnsent(database: string): void {
+    for (const wake of this.#unsent.get(database) ?? []) wake();
+    this.#unsent.delete(database);
+  }
+
+  /**
+   * Returns the `result` of a request that has just been made, and meanwhile ends `call` if it is in a deadlock. `own` is
+   * the transaction to which the request belongs, if any.
+   */
+  watch<T>(run: RunRequest, call: Call, result: Promise<T>, own?: LockHolder): Promise<T> {
+    if (this.#callbacks.size === 0 || !run.write) return result;
+    const holders = this.#holders(run, own);
     return holders.length === 0 ? result : this.#watch({ holders }, run, call, result);
+  }
+
+  /** A transaction that requests the lock later may await the write, which is ahead of it in the leader's queue. */
+  #holders({ database }: RunRequest, own?: LockHolder): RunningCallback[] {
+    return [...this.#callbacks].filter(
+      ({ transaction }) =>
+        transaction.hasRequestedLock && transaction.database === database && transaction !== own,
+    );
   }
 
   async #watch<T>(
@@ -95,16 +154,16 @@ export class Deadlocks {
         });
         if (settled !== CHECK) return settled;
         // The trace must be taken here, since the application awaits this function and not the timer.
-        const names = awaitingFunctions();
-        const callback = write.holders.find(
-          (each) => isBlocking(each) && names.includes(each.frame.name),
-        );
+        const callback = callerAmong(blocking(write.holders, call.clock));
         if (callback === undefined) continue;
-        if (needsWriteLock(run)) {
-          callback.deadlock = new QuorateError('TX_DEADLOCK', MISTAKE, { outcome: 'rolled-back' });
-          call.end(callback.deadlock);
-        }
-        return await result;
+        if (!needsWriteLock(run)) return await result;
+        const deadlock = deadlockError();
+        call.end(deadlock);
+        // A write that succeeds all the same had got the lock first, and must not fail the transaction.
+        return await result.catch((error: unknown) => {
+          callback.deadlock = deadlock;
+          throw error;
+        });
       }
     } finally {
       this.#writes.delete(write);
@@ -120,20 +179,33 @@ export class Deadlocks {
   /** Examines all writes together, so that none of a `Promise.all` is still queued when the transaction rolls back. */
   #check(clock: Clock): void {
     this.#isCheckPlanned = false;
+    for (const database of this.#unsent.keys()) this.#wakeUnsent(database);
     if (this.#writes.size === 0 || this.#callbacks.size === 0) return;
-    for (const callback of this.#callbacks) {
-      if (++callback.checks !== SLOW_CHECKS) continue;
-      const value = `quorateTransaction${++namedFrames}`;
-      Object.defineProperty(callback.frame, 'name', { value });
-    }
-    const blocked = [...this.#writes].filter(({ holders }) => holders.some(isBlocking));
+    const blocked = [...this.#writes].filter(({ holders }) => blocking(holders, clock).length > 0);
     for (const write of blocked) write.wake?.(CHECK);
     this.#planCheck(clock, CHECK_MS + Math.floor(blocked.length * MS_PER_WRITE));
   }
 }
 
-function isBlocking({ checks, transaction }: RunningCallback): boolean {
-  return checks >= SLOW_CHECKS && transaction.holdsWriteLock;
+function deadlockError(): QuorateError {
+  return new QuorateError('TX_DEADLOCK', MISTAKE, { outcome: 'rolled-back' });
+}
+
+/** Returns the slow callbacks whose transaction has the write lock. */
+function blocking(callbacks: readonly RunningCallback[], clock: Clock): RunningCallback[] {
+  const now = clock.now();
+  return callbacks.filter(({ slowAt, transaction }) => now >= slowAt && transaction.holdsWriteLock);
+}
+
+/** Returns the callback that has called the running function, or awaits it. */
+function callerAmong(callbacks: readonly RunningCallback[]): RunningCallback | undefined {
+  if (callbacks.length === 0) return undefined;
+  for (const callback of callbacks.filter(({ isNamed }) => !isNamed)) {
+    Object.defineProperty(callback.frame, 'name', { value: `quorateTransaction${++namedFrames}` });
+    callback.isNamed = true;
+  }
+  const names = awaitingFunctions();
+  return callbacks.find(({ frame }) => names.includes(frame.name));
 }
 
 /** Returns the names of the functions that await the running one (https://v8.dev/docs/stack-trace-api). */

@@ -332,7 +332,7 @@ class ConnectionHandle extends TransactionalHandle implements DatabaseConnection
   }
 
   /** Reads wait too, to stay in order. An open transaction goes on, since the feed may be waiting for its write lock. */
-  protected override untilFeedsStarted(_run: RunRequest, call: Call): Promise<void> | undefined {
+  protected override beforeSending(_run: RunRequest, call: Call): Promise<void> | undefined {
     return this.inTransaction ? undefined : this.context.feedStarts.wait(this.name, call);
   }
 
@@ -388,7 +388,7 @@ class FeedStartSession extends SessionHandle {
     super(databaseHandle, undefined, { consistency: 'linearizable', readFrom: undefined });
   }
 
-  protected override untilFeedsStarted(): undefined {
+  protected override beforeSending(): undefined {
     return undefined;
   }
 }

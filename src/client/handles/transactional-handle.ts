@@ -165,8 +165,8 @@ export abstract class TransactionalHandle extends ExecutorBase implements Transa
       this.#writes++;
     }
     try {
-      const starting = this.untilFeedsStarted(run, call);
-      if (starting !== undefined) await starting;
+      const held = this.beforeSending(run, call);
+      if (held !== undefined) await held;
       let end = isLocal ? await inProcess.read(run, call) : undefined;
       end ??= await deadlocks.watch(
         run,
@@ -183,10 +183,14 @@ export abstract class TransactionalHandle extends ExecutorBase implements Transa
     }
   }
 
-  /** Holds back a write while a feed starts. A migration is not held back, since the feed may be waiting for it. */
-  protected untilFeedsStarted({ write, kind }: RunRequest, call: Call): Promise<void> | undefined {
-    if (!write || kind === 'schema' || kind === 'dry-run') return undefined;
-    return this.context.feedStarts.wait(this.name, call);
+  /**
+   * Holds back a write while a feed starts, or while it may be part of a deadlock. A migration is not held back, since
+   * the feed may be waiting for it.
+   */
+  protected beforeSending(run: RunRequest, call: Call): Promise<void> | undefined {
+    if (!run.write || run.kind === 'schema' || run.kind === 'dry-run') return undefined;
+    const { feedStarts, deadlocks } = this.context;
+    return feedStarts.wait(this.name, call) ?? deadlocks.beforeSending(run, call);
   }
 
   /** Called when a request has failed and will not be retried. */
@@ -288,6 +292,7 @@ export abstract class TransactionalHandle extends ExecutorBase implements Transa
       const settings: TransactionSettings = {
         owner: this,
         mode,
+        idleMs: options.idleMs ?? 0,
         defaults: {
           signal: options.signal,
           consistency: options.consistency ?? defaults.consistency,
@@ -307,10 +312,10 @@ export abstract class TransactionalHandle extends ExecutorBase implements Transa
       const begin = first ?? controlRequest(writes ? 'begin immediate' : 'begin', !readOnly);
       const pipelined =
         defaults.pipelined === true && options.pipelined !== false && writes && first === undefined;
-      const opened = { database: this.name, readOnly, idleMs: options.idleMs ?? 0, pipelined };
+      const opened = { database: this.name, readOnly, idleMs: settings.idleMs, pipelined };
       const run = this.runOf(begin, options);
-      const starting = this.untilFeedsStarted(run, call);
-      if (starting !== undefined) await starting;
+      const held = this.beforeSending(run, call);
+      if (held !== undefined) await held;
       const open = (): Promise<LinkStream> => beginStream(this.context, opened, run, call);
       const begun = STATEMENTS.hasSubscribers ? beginAndPublish(run, call, open) : open();
       const stream = await this.context.deadlocks.watch(run, call, begun);

@@ -158,7 +158,8 @@ export class TransactionHandle extends ExecutorBase implements Transaction {
 
   /** Runs the application's function for this transaction. Throws TX_DEADLOCK if it awaits a write outside of it. */
   runCallback<T>(run: () => T | PromiseLike<T>): Promise<T> {
-    return this.#server.settings.owner.context.deadlocks.runCallback(this.#server, run);
+    const { owner, limit } = this.#server.settings;
+    return owner.context.deadlocks.runCallback(this.#server, limit.clock, run);
   }
 
   /** Commits after the application's function has returned, unless the function has ended the transaction itself. */
