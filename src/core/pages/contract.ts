@@ -37,7 +37,7 @@ export interface PageMemory {
   page(entry: number): Uint8Array;
   /** Copies a page. `isOnce` = it will not be needed again soon, as when a whole database is copied. */
   copy(entry: number, target: Uint8Array, offset: number, isOnce?: boolean): void;
-  /** Returns a page from the version whose page table starts at `root`; undefined = there is no such page. */
+  /** Returns a page from the version whose page table starts at `root`; undefined = absent, so it reads as zeroes. */
   pageIn(root: number, pageNumber: number): Uint8Array | undefined;
 }
 

@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { codeOf, EnginePair, one, rows } from '../../../../test/support/engine-pair.ts';
 import { ManualClock } from '../../../../test/support/machine/world.ts';
 import { randomBelow, SeededRandom } from '../../../common/base/index.ts';
@@ -58,6 +58,19 @@ test('names what has changed: rows, long values, keys without row ids, and what 
   expect(db.write('alter table a rename to d')).toBe('a,d,sqlite_schema');
   expect(db.write('drop table d')).toBe('d,sqlite_schema');
   expect(db.write('insert into b values (1)')).toBe('b');
+});
+
+test('follows a long value whose last page is absent, as pages of zeroes are after a restart', () => {
+  const db = new Observed();
+  const { memory } = db.pair.store;
+  const pageIn = memory.pageIn.bind(memory);
+  vi.spyOn(memory, 'pageIn').mockImplementation((root, number) => {
+    const page = pageIn(root, number);
+    return page?.some((byte) => byte !== 0) ? page : undefined;
+  });
+  db.pair.write('create table a (x); create table b (x); insert into b values (zeroblob(10000))');
+  expect(db.look()).toBe('a,b,sqlite_schema');
+  expect(db.write("update b set x = cast(zeroblob(9999) || x'01' as blob)")).toBe('b');
 });
 
 test('reports all tables as changed to a client whose position is older than the tracking', () => {

@@ -146,12 +146,13 @@ export class PageTrees {
     isOverflow = this.#parents[page] >= OVERFLOW,
   ): readonly number[] {
     const image = this.#memory.pageIn(root, page);
-    if (image === undefined) throw damaged(page);
     if (isOverflow) {
+      // The last page of a value may consist of zeroes, and the page file does not store such pages.
+      if (image === undefined) return [];
       const next = new DataView(image.buffer, image.byteOffset).getUint32(0);
       return next === 0 ? [] : [next + OVERFLOW];
     }
-    const node = TreePage.read(image, page, this.#usableBytes);
+    const node = image && TreePage.read(image, page, this.#usableBytes);
     if (node === undefined) throw damaged(page);
     for (const [first] of node.overflows) node.children.push(first + OVERFLOW);
     return node.children;
