@@ -1,3 +1,4 @@
+import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { pathWithin, withoutLinks } from '../file-selection.ts';
@@ -9,6 +10,7 @@ import type { ReplicatedFile } from '../protocol.ts';
  */
 export function packagePathOf({
   realPath,
+  relativePath,
   program,
   defaultRoot,
 }: ReplicatedFile): string | undefined {
@@ -23,7 +25,22 @@ export function packagePathOf({
     if (path !== undefined) return path;
   }
   // Releases may share their node_modules, and with it the program.
-  return pathIn(withoutLinks(defaultRoot), releasesDirectory);
+  const inRelease = pathIn(withoutLinks(defaultRoot), releasesDirectory);
+  return inRelease ?? `${scriptName(program)}:${relativePath}`;
+}
+
+const scriptNames = new Map<string, string>();
+
+/** Names a script by its content, since each of its instances may have a copy in a directory of its own. */
+function scriptName(program: string): string {
+  try {
+    const name =
+      scriptNames.get(program) ?? createHash('sha256').update(readFileSync(program)).digest('hex');
+    scriptNames.set(program, name);
+    return name;
+  } catch {
+    return program;
+  }
 }
 
 /** Deployment tools put each release of one application into `releases/N`. */

@@ -65,12 +65,20 @@ test('an image may contain the placeholder of another cluster', async () => {
   expect(await run('image')).toEqual(finding(1, 'NO DATA HAS BEEN RESTORED'));
 });
 
-test('one path in two working directories is refused, until a setting says what is meant', async () => {
+test('a script, or a copy of it, may run in several working directories', async () => {
+  for (const directory of ['original', 'copy']) install(directory, "'instances.db'", '');
+  await run('original', 'first');
+  expect(await run('original', 'second')).toEqual(finding(2, 'are both the database'));
+  expect(await run('copy')).toEqual(finding(3, 'are both the database'));
+});
+
+test('the same path of another script is refused, until a setting says what is meant', async () => {
   install('script', "'notes.db'");
+  install('another', "'./notes.db'");
   await run('script', 'one');
-  expect(await run('script', 'two')).toEqual(finding(0, 'set QUORATE_ROOT'));
-  expect(await run('script', 'two', { QUORATE_ROOT: '.' })).toEqual(finding(2));
-  expect(await run('script', 'three', { QUORATE_FILES: 'other=notes.db' })).toEqual(finding(1));
+  expect(await run('another', 'two')).toEqual(finding(0, 'set QUORATE_ROOT'));
+  expect(await run('another', 'two', { QUORATE_ROOT: '.' })).toEqual(finding(2));
+  expect(await run('another', 'three', { QUORATE_FILES: 'other=notes.db' })).toEqual(finding(1));
   expect(await run('script', 'one')).toEqual(finding(3));
 });
 
