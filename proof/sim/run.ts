@@ -235,6 +235,7 @@ class Run {
         clock: this.#world.scheduler,
         number,
         thinkMs: this.#world.profile.thinkMs,
+        willStall: (durationMs) => this.#world.noteStall(host, durationMs),
         plainSession: this.#plainSessions(number),
         participants: this.#world.participants,
       });

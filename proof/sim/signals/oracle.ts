@@ -125,11 +125,17 @@ export class Oracle {
   }
 
   async #complaints(): Promise<string[]> {
+    const { world } = this.#deployment;
+    const askedAt = world.scheduler.now();
     const health = await this.#deployment.status();
     const complaints = health.members.flatMap(({ address, problem }) =>
       problem === undefined ? [] : `status says that ${address} ${problem}`,
     );
-    if (!health.ok || !health.summary.includes('can survive')) complaints.push(saying(health));
+    const blamesStalledClient = [...world.stalledUntil].some(
+      ([host, until]) => askedAt < until && health.summary.includes(`BLOCKED: ${host} holds`),
+    );
+    const isRight = (health.ok || blamesStalledClient) && health.summary.includes('can survive');
+    if (!isRight) complaints.push(saying(health));
     for (const instance of this.#deployment.instances) {
       const reason = instance.whyNotServing() || instance.whyNotReady();
       if (reason !== '') complaints.push(`${instance.member.address} fails a check: ${reason}`);

@@ -16,6 +16,7 @@ export class Client implements Actor {
   readonly random: Random;
   readonly plainSession: () => Promise<PlainClient | undefined>;
   readonly participants: ParticipantHost | undefined;
+  readonly willStall: Actor['willStall'];
   readonly #mix: Pick<Mix, 'step'>;
   readonly #clock: Pick<Clock, 'now' | 'after'>;
   readonly #thinkMs: number;
@@ -36,6 +37,7 @@ export class Client implements Actor {
     readonly thinkMs: number;
     readonly plainSession: () => Promise<PlainClient | undefined>;
     readonly participants?: ParticipantHost | undefined;
+    readonly willStall?: Actor['willStall'];
   }) {
     this.number = parts.number;
     this.database = parts.database;
@@ -46,6 +48,7 @@ export class Client implements Actor {
     this.#thinkMs = parts.thinkMs;
     this.plainSession = parts.plainSession;
     this.participants = parts.participants;
+    this.willStall = parts.willStall;
   }
 
   async run(): Promise<void> {

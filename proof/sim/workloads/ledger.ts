@@ -101,6 +101,7 @@ function checked(total: Total | undefined): Total {
 }
 
 async function standStill(actor: Actor): Promise<void> {
+  actor.willStall?.(STANDSTILL_MS);
   const end = actor.now() + STANDSTILL_MS;
   while (actor.now() < end) await actor.pause();
 }

@@ -15,6 +15,8 @@ export interface Actor {
   now(): number;
   /** Waits for `ms`, by default for a random time. */
   pause(ms?: number): Promise<void>;
+  /** Announces that the client is about to stall on purpose, which is a fault. */
+  readonly willStall?: ((durationMs: number) => void) | undefined;
   /** Opens a plain dqlite session with some node; undefined if it is unreachable. Missing: no foreign clients. */
   readonly plainSession?: (() => Promise<PlainClient | undefined>) | undefined;
   /** Surroundings in which copies of an application start. Missing: there are none. */

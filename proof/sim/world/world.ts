@@ -84,6 +84,8 @@ export class World {
   readonly participants: ParticipantHost | undefined;
   /** How long statements take now. They are slow only while there are faults. */
   slowStatements: SlowStatements = NO_SLOW_STATEMENTS;
+  /** For each client that was made to stall, the time at which it goes on. */
+  readonly stalledUntil = new Map<string, number>();
   readonly #earlier: EarlierMembers;
   readonly #platform: Platform;
   readonly #print: (line: string) => void;
@@ -280,6 +282,12 @@ export class World {
     });
   }
 
+  noteStall(host: string, durationMs: number): void {
+    this.note(`stands still for ${durationMs.toFixed()} ms`, host);
+    const until = this.scheduler.now() + durationMs;
+    this.stalledUntil.set(host, Math.max(until, this.stalledUntil.get(host) ?? 0));
+  }
+
   /** Returns a client in the process of a node. Until `isOver` it is sometimes frozen, or ends and begins again. */
   program(host: string, isOver: () => boolean): Client {
     const random = this.stream(`program ${host}`);
@@ -295,7 +303,7 @@ export class World {
     });
     const pause = (durationMs: number): void => {
       const until = this.scheduler.now() + durationMs;
-      this.note(`stands still for ${durationMs.toFixed()} ms`, host);
+      this.noteStall(host, durationMs);
       if (random.float() < 0.3) this.network.kill(host);
       this.network.pause(host, until);
       program.clock.pause(until);
