@@ -24,7 +24,6 @@ const AUDIT = 'create trigger noted after insert on doc begin insert into audit 
 const FILLED = `create virtual table search using fts5(body);
   create trigger fill after insert on doc begin insert into "search" values (new.body); end;`;
 const EXTERNAL = FILLED.replace('(body)', '(body, content=doc)');
-const PARTIAL = EXTERNAL.replace('begin', 'when new.id > 9 begin');
 
 /** What happens, the schema of the backup, the changes since, the tables to restore, and the warnings. */
 const CASES: [string, string, string, string[], RegExp[]][] = [
@@ -67,21 +66,6 @@ const CASES: [string, string, string, string[], RegExp[]][] = [
   ['both are restored', FILLED, '', ['doc', 'search'], []],
   ['neither is restored', FILLED, '', ['audit'], []],
   ['the leader rebuilds the index', EXTERNAL, '', ['doc'], []],
-  [
-    'the index leaves out rows',
-    PARTIAL,
-    '',
-    ['doc'],
-    [/search will be rebuilt from ALL rows.*trigger fill/],
-  ],
-  [
-    'the index selects its rows',
-    EXTERNAL.replace('values (new.body)', 'select new.body where new.id > 9'),
-    '',
-    ['doc'],
-    [/ALL rows/],
-  ],
-  ['such an index is restored too', PARTIAL, '', ['doc', 'search'], []],
   [
     'a full-text index is new',
     '',

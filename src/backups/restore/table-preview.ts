@@ -5,8 +5,6 @@ import {
   classify,
   foldCase,
   fts5ContentOption,
-  isAt,
-  outdatedFullTextIndexes,
   sameName,
   wordsOf,
 } from '../../common/sql/index.ts';
@@ -104,9 +102,6 @@ export function schemaWarnings(
     ...lostColumns,
     ...broken.map((failure) => `the ${failure} will fail when it is used`),
     ...staleIndexes(result, [...replaced, ...result], isRestored),
-    ...outdatedFullTextIndexes(result, tables).flatMap(
-      (index) => partialIndexWarning(index, result) ?? [],
-    ),
   ];
 }
 
@@ -148,18 +143,6 @@ function staleIndexes(
         return `${index.name} indexes the table ${name}, and will not match its rows, because ${missing} is not restored. Restore both (${shellCommand`--table ${missing}`}), or fill ${index.name} again afterwards`;
       });
   });
-}
-
-/** A rebuild also indexes the rows that the application keeps out of its search, such as drafts. */
-function partialIndexWarning(index: string, all: readonly SchemaObject[]): string | undefined {
-  const trigger = triggersThatFill(index, all).find(({ sql }) => {
-    const words = wordsOf(sql);
-    const has = (...keywords: string[]): boolean =>
-      words.some((_, at) => isAt(words, at, ...keywords));
-    return has('insert', 'on') && (has('when') || has('where'));
-  });
-  if (trigger === undefined) return undefined;
-  return `the full-text index ${index} will be rebuilt from ALL rows, including any that the condition in the trigger ${trigger.name} leaves out. To get the index as it was, restore it together with its table (${shellCommand`--table ${trigger.table} --table ${index}`})`;
 }
 
 /** Returns the triggers that mention a virtual table. A trigger too many only costs a warning. */

@@ -1,11 +1,12 @@
 import { QuorateError, SQLITE } from '../../../../common/base/index.ts';
 import { CHANGE_PREFIX, isInternalName } from '../../../../common/migration-rules/index.ts';
-import { outdatedFullTextIndexes, quoteIdentifier } from '../../../../common/sql/index.ts';
+import { quoteIdentifier } from '../../../../common/sql/index.ts';
 import { type LostRenames, lostRenames } from '../../migration/renames/lost-renames.ts';
 import { olderReleases, servedRenames } from '../../migration/renames/older-releases.ts';
 import type { SchemaSql } from '../../migration/sql.ts';
 import { SchemaStore } from '../../migration/store.ts';
 import { copyRows } from './copy-rows.ts';
+import { indexesToRebuild, rebuildIndex } from './full-text-indexes.ts';
 
 /** A number of rows of one table. */
 interface TableRows {
@@ -47,6 +48,7 @@ export function restoreTables(
     refuseColumnChange(target, name, 'is in progress: finish or roll back that migration first');
     refuseView(target, name);
   }
+  const rebuilt = indexesToRebuild(source, target, [...found.keys()]);
   const lostBefore = lostOldNames(target)?.lost.length ?? 0;
   const counters = new Map([...found.keys()].map((name) => [name, counterOf(target, name)]));
   // Drop all before creating any, since the name of an index may have moved from one of these tables to another.
@@ -68,29 +70,8 @@ export function restoreTables(
     }
   }
   refuseLostNames(target, lostBefore);
-  const rebuilt = rebuildFullText(target, [...found.keys()]);
+  for (const index of rebuilt) rebuildIndex(target, index);
   return { tables, dangling: danglingRows(target, [...found.keys()]), rebuilt };
-}
-
-/** Makes the full-text indexes with external content match it again, and returns the names of those that needed it. */
-function rebuildFullText(target: SchemaSql, restored: readonly string[]): string[] {
-  const schema = target
-    .texts("select type, name, sql from sqlite_schema where type in ('table', 'view')")
-    .map(([type, name, sql]) => ({ type, name, sql }));
-  const outdated = outdatedFullTextIndexes(schema, restored);
-  for (const name of outdated) {
-    const index = quoteIdentifier(name);
-    try {
-      target.rows(`insert into ${index} (${index}) values ('rebuild')`);
-    } catch (error) {
-      if (!(error instanceof QuorateError) || error.rawCode !== SQLITE.ERROR) throw error;
-      throw new QuorateError(
-        'SCHEMA_UNUSABLE',
-        `the full-text index ${name} cannot be rebuilt after this restore (${error.message}): restore it together with all the tables that it indexes, or drop it first, or restore into a new database with the "as" option (--as)`,
-      );
-    }
-  }
-  return outdated;
 }
 
 function findTable(source: SchemaSql, wanted: string): SourceTable {

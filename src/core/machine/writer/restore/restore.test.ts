@@ -407,9 +407,49 @@ describe('single tables', () => {
     }
   });
 
+  it.each([1, 2, 3, 4, 5, 6, 7, 8])('never change which rows are searchable (seed %i)', (seed) => {
+    const random = new SeededRandom(seed);
+    const leader = new Leader();
+    const condition = ['true', 'new.id % 2'][seed % 2];
+    const text = ['new.body', "replace(new.body, 'secret', '')"][(seed >> 1) % 2];
+    leader.writeAll([
+      'create table doc (id integer primary key, body)',
+      `create virtual table f using fts5 (body, content = doc, columnsize = ${randomBelow(random, 2)})`,
+      `create trigger fill after insert on doc when ${condition}
+        begin insert into f (rowid, body) values (new.id, ${text}); end`,
+    ]);
+    for (let i = 0; i < 6; i++)
+      leader.write(`insert into doc (body) values ('secret word${randomBelow(random, 2)}')`);
+    const search = () =>
+      ['secret', 'word0', 'word1'].map((word) => leader.read(`select rowid from f('${word}')`));
+    const [image, found] = [leader.image(), search()];
+    leader.write("insert into doc (body) values ('word0'), ('word1')");
+    leader.write(seed > 4 ? 'drop table doc' : 'delete from doc');
+    const before = leader.image();
+    const answer = leader.restore(image, only('doc'));
+    if (condition === 'true' && text === 'new.body') expect(answer.rebuilt).toEqual(['f']);
+    else {
+      expect(answer.message).toContain('restore it (--table f) together');
+      expect(leader.image()).toEqual(before);
+      leader.restore(image, only('doc', 'f'));
+    }
+    expect(search()).toEqual(found);
+  });
+
+  it('are refused if a full-text index that the source lacks leaves out rows', () => {
+    const leader = new Leader();
+    leader.write("create table doc as select 'draft' as body");
+    const image = leader.image();
+    leader.write('create virtual table f using fts5 (body, content = doc)');
+    expect(leader.restore(image, only('doc')).message).toContain('Drop the index first');
+    leader.write("insert into f (f) values ('rebuild')");
+    expect(leader.restore(image, only('doc')).rebuilt).toEqual(['f']);
+  });
+
   it('are refused if their full-text index cannot be rebuilt, unless it is restored too', () => {
     const leader = withRows(0);
     leader.writeAll(['create virtual table f using fts5 (v, content = t)', 'create table u (x)']);
+    leader.write("insert into f (f) values ('rebuild')");
     const image = leader.image();
     leader.writeAll([
       'alter table t add title',
