@@ -1,6 +1,7 @@
 import {
   BackupTask,
   backupTakenBy,
+  type EarlierBackup,
   hostPlatform,
   openStorage,
   S3_URL,
@@ -49,7 +50,7 @@ export async function prepareBackups(
         );
         return backup && lostDataMessage(backup, { ...schedule, to: storage.url }, options);
       } catch (error) {
-        // A failing destination never keeps a cluster from serving, and a new cluster deletes no other cluster's backups.
+        // A first start must work without the destination, and a new cluster deletes no other cluster's backups.
         log(
           'warn',
           `creating a new cluster, although it is unknown whether ${storage.url} has backups of an earlier one: ${messageOf(error)}`,
@@ -60,7 +61,11 @@ export async function prepareBackups(
   };
 }
 
-function lostDataMessage(backup: string, schedule: BackupSchedule, options: StartOptions): string {
+function lostDataMessage(
+  { name, problem }: EarlierBackup,
+  schedule: BackupSchedule,
+  options: StartOptions,
+): string {
   const { to, s3 } = schedule;
   const flags = Object.entries({
     '--dir': options.dir,
@@ -70,8 +75,12 @@ function lostDataMessage(backup: string, schedule: BackupSchedule, options: Star
     '--s3-endpoint': s3?.endpoint,
     '--s3-region': s3?.region,
   }).flatMap(([flag, value]) => (value === undefined ? [] : [flag, value]));
+  const evidence =
+    problem === undefined
+      ? `backups that this node or its peers have taken, such as ${name}`
+      : `the backup ${name}, which may be from this node or its peers, and cannot be read (${problem})`;
   return (
-    `not creating an empty cluster: ${options.dir} has no data, but ${to} has backups that this node or its peers have taken, such as ${backup}. ` +
+    `not creating an empty cluster: ${options.dir} has no data, but ${to} has ${evidence}. ` +
     'If the data directory still exists, correct its path or mount its disk. ' +
     'To start anew without that data, move those backups away, or choose another destination (--backup-to, backup.to or QUORATE_BACKUP_TO). ' +
     `To restore the data, run this on ONE host, and then start all nodes again: ${shellCommand`quorate restore ${flags} ${to}`}`

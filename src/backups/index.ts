@@ -20,7 +20,7 @@ export {
   openSource,
   type RestoreTarget,
 } from './storage/catalogue.ts';
-export { backupTakenBy } from './storage/earlier-backup.ts';
+export { backupTakenBy, type EarlierBackup } from './storage/earlier-backup.ts';
 export { backupsHolding, type HoldingBackup } from './storage/holding-backups.ts';
 export { backupFileName, MANIFEST, parseBackupName, parseManifest } from './storage/manifest.ts';
 export { openStorage } from './storage/open-storage.ts';

@@ -1,17 +1,23 @@
-import { sameAddress } from '../../common/base/index.ts';
+import { messageOf, sameAddress } from '../../common/base/index.ts';
 import { UnusedDirectory } from './directory-storage.ts';
 import { MANIFEST, parseBackupName } from './manifest.ts';
 import { type BackupStorage, readManifest } from './storage.ts';
 
+export interface EarlierBackup {
+  readonly name: string;
+  /** Why it is unknown which node has taken it. */
+  readonly problem?: string;
+}
+
 /**
- * Returns the name of the newest backup that a node at one of these addresses has taken; undefined = there is none.
- * Throws the errors of `storage`, and BACKUP_DAMAGED, if that is unknown.
+ * Returns the newest backup that a node at one of these addresses has taken, or else one that it may have taken;
+ * undefined = there is none. Throws if `storage` cannot be listed, or `signal` aborts.
  */
 export async function backupTakenBy(
   storage: BackupStorage,
   addresses: readonly string[],
   signal: AbortSignal,
-): Promise<string | undefined> {
+): Promise<EarlierBackup | undefined> {
   const folders = await storage.folders(signal).catch((error: unknown) => {
     if (error instanceof UnusedDirectory) return [];
     throw error;
@@ -22,17 +28,16 @@ export async function backupTakenBy(
         parseBackupName(name) && (files.has(MANIFEST) || isForbidden),
     )
     .map(({ name }) => name);
-  let failure: unknown;
+  let unreadable: EarlierBackup | undefined;
   for (const name of names.sort().reverse()) {
     signal.throwIfAborted();
     try {
       const { node } = await readManifest(storage, name, signal);
-      if (addresses.some((address) => sameAddress(address, node))) return name;
+      if (addresses.some((address) => sameAddress(address, node))) return { name };
     } catch (error) {
       // An older backup may still give the answer.
-      failure ??= error;
+      unreadable ??= { name, problem: messageOf(error) };
     }
   }
-  if (failure !== undefined) throw failure;
-  return undefined;
+  return unreadable;
 }

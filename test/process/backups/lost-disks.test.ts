@@ -79,10 +79,20 @@ test('quorate start exits, even if the newest manifest is damaged, and starts an
   await (await start(join(to, 'new'), { dir, peers: [address], threads: true })).ready();
 });
 
+test('a backup that cannot be read counts as one of these nodes', async () => {
+  const damaged = join(newDirectory(), '2100-01-01T000000Z-9-other');
+  mkdirSync(damaged);
+  writeFileSync(join(damaged, 'quorate-backup.json'), '');
+  await expect(start(join(damaged, '..'))).rejects.toMatchObject({
+    code: 'ALREADY_BOOTSTRAPPED',
+    message: expect.stringContaining('9-other, which may be from this node'),
+  });
+});
+
 test.each([
   ['has only backups of other nodes', '', 0],
   ['does not exist yet', 'new', 0],
-  ['cannot be read', 'not/mounted', 1],
+  ['cannot be reached', 'not/mounted', 1],
 ])('a cluster is created if the destination %s', async (_, below, warnings) => {
   const logged: string[] = [];
   const node = await start(join(copyOfBackups(), below), {
