@@ -65,6 +65,8 @@ export class FakeServer {
   onRequest: (request: IdTable, peer: Peer) => void = (request, peer) => {
     if (request.type === 'run') peer.end(request.request);
   };
+  /** What its status has besides the members. */
+  status: object = {};
   /** Answers plain requests; undefined = no answer. */
   onPlain: (request: DecodedRequest) => readonly ClientResponse[] = () => [];
   /** The members that clients have named as their own. */
@@ -184,7 +186,8 @@ export class FakeServer {
     }
     if (request.type === 'status') {
       const members = this.members.map((address, i) => ({ id: i + 1, address, role: 'voter' }));
-      peer.send({ type: 'status', request: request.request, json: JSON.stringify({ members }) });
+      const json = JSON.stringify({ ...this.status, members });
+      peer.send({ type: 'status', request: request.request, json });
       return;
     }
     this.requests.push(request);

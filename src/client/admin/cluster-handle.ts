@@ -131,12 +131,25 @@ export class ClusterHandle implements Cluster {
 
   databases(pattern?: string, options: CallOptions = {}): Promise<string[]> {
     return this.#within(options, async (call) => {
-      const { address } = await this.#context.tracker.leader(call);
-      const { databases } = await this.#status(address, call);
+      const { databases } = await this.#currentStatus(call);
       const names = databases.filter(
         (name) => pattern === undefined || matchesDatabase(pattern, name),
       );
       return names.sort();
+    });
+  }
+
+  /** Returns the leader's status once it has applied everything acknowledged so far, which a new leader may not have. */
+  #currentStatus(call: Call): Promise<NodeStatusReport> {
+    const { dispatcher, tracker } = this.#context;
+    return dispatcher.run({ write: false, readFrom: 'leader' }, call, async ({ address }) => {
+      const link = await this.#extensionLink(address, call);
+      const index = await link.readIndex(call);
+      for (let attempt = 0; ; attempt++) {
+        const status = parseStatusReport(await link.status(call));
+        if (status.applied >= index) return status;
+        await tracker.backoff(attempt, call);
+      }
     });
   }
 

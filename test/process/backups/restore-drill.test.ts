@@ -193,10 +193,9 @@ test('a copy is whole or missing if the leader dies during its commit', async ()
     return await copying;
   });
   expect(['committed', 'unknown']).toContain(outcome);
-  // Only a linearizable read settles an unknown outcome. The list of databases is what one node has applied so far.
+  const exists = (await app.cluster.databases()).includes('copy');
   const copy = open('copy');
-  const exists = (await copy.first('select 1 from sqlite_schema')) !== undefined;
-  await expect.poll(async () => (await app.cluster.databases()).includes('copy')).toBe(exists);
+  expect((await copy.first('select 1 from sqlite_schema')) !== undefined).toBe(exists);
   if (outcome === 'committed') expect(exists).toBe(true);
   const again = await quorateInProcess(['copy', '-s', servers.join(), 'app', 'copy']);
   expect(again.code, again.stderr).toBe(exists ? 1 : 0);
