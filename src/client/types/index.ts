@@ -1,6 +1,6 @@
-import type { LogIndex, Member, NodeId, Role } from '../../common/base/public.ts';
+import type { LogIndex } from '../../common/base/public.ts';
 import type { DatabaseEvents, Schema, SchemaOptions } from '../schema/schema-types.ts';
-import type { ClusterActivity } from './activity-types.ts';
+import type { CallOptions } from './call-options.ts';
 import type {
   CopyOptions,
   CopyResult,
@@ -11,72 +11,25 @@ import type { RowChange, RowChangesOptions } from './row-change.ts';
 import type {
   Args,
   BatchStatement,
-  DateFormat,
   InValue,
   PlainRow,
   PlainRows,
   ResultSet,
   Row,
-  RowForm,
   Statement,
 } from './statement-types.ts';
-import type { NodeStatusReport } from './status-types.ts';
-import type { Tokens } from './token-types.ts';
 
 export type * from '../schema/events.ts';
 export type * from '../schema/schema-types.ts';
 export type * from '../schema/status-types.ts';
 export type * from './activity-types.ts';
+export type * from './call-options.ts';
+export type * from './cluster-types.ts';
 export type * from './restore-types.ts';
 export type * from './row-change.ts';
 export type * from './statement-types.ts';
 export type * from './status-types.ts';
 export type * from './token-types.ts';
-
-/**
- * Consistency level, which says what a read is guaranteed to see:
- * - 'linearizable': every write that was acknowledged before the read began
- * - 'lease': the same, provided that clocks drift by at most 10% and no virtual machine is paused. A node that holds a
- *   read lease answers without asking another one; in a cluster of three voters, each of them can hold one
- * - 'session': the writes of this session (read-your-writes), and never an older state than the session has already
- *   seen
- * - 'local': the current state of the replica, which may be stale
- */
-export type Consistency = 'linearizable' | 'lease' | 'session' | 'local';
-
-/** Type of integers in results. Beyond a number's range, 'auto' gives a bigint and 'number' throws INTEGER_RANGE. */
-export type Integers = 'auto' | 'number' | 'bigint';
-
-/** Server for reads: the leader, any server, or the server with this address. */
-export type ReadFrom = 'leader' | 'any' | (string & {});
-
-/** Options of a single call. They override the defaults that were set for the database. */
-export interface CallOptions {
-  /** Aborts the call. A write that was already sent may still take effect; the error's `outcome` says what is known. */
-  readonly signal?: AbortSignal | undefined;
-  /** Timeout for the whole call, including retries, in milliseconds. Default 30 000. */
-  readonly timeoutMs?: number | undefined;
-  /** Consistency level of a read. Default 'linearizable', or 'session' inside a session. */
-  readonly consistency?: Consistency | undefined;
-  /** Type of integers in results. Default 'auto'. */
-  readonly integers?: Integers | undefined;
-  /** Format in which a `Date` parameter is bound: 'sqlite' can be compared with CURRENT_TIMESTAMP. Default 'iso'. */
-  readonly dates?: DateFormat | undefined;
-  /** Row format. Default 'indexed'. */
-  readonly rows?: RowForm | undefined;
-  /** How far the replica may lag behind the leader. Applies only with consistency 'local'. */
-  readonly maxStaleness?:
-    | { readonly ms?: number | undefined; readonly entries?: number | undefined }
-    | undefined;
-  /** Server for reads (writes go to the leader). Default: the node in this process if any, otherwise the leader. */
-  readonly readFrom?: ReadFrom | undefined;
-  /**
-   * Idempotency key: a write that is sent again with the same key, even by another process, does not run again and
-   * returns its first result. For `execute`, `query`, `first` and `batch` of a database, session or connection. Keys
-   * are kept for a day. Throws KEY_REUSED if the key belongs to another write.
-   */
-  readonly key?: string | undefined;
-}
 
 /** A transaction takes the write lock when it begins ('write'), at its first write ('deferred'), or never ('read'). */
 export type TransactionMode = 'write' | 'read' | 'deferred';
@@ -631,58 +584,6 @@ export type AnyDatabase = Database<PlainRow>;
 export interface Session<D extends object = Row> extends Transactional<D> {
   /** Store this value, and pass it to `db.session` to continue the session, even in another process. */
   readonly token: string;
-}
-
-/** Checksum of one database's pages on one replica. */
-export interface DatabaseDigest {
-  /** Index of the last applied log entry. Replicas at the same index have equal digests. */
-  readonly index: LogIndex;
-  readonly pages: number;
-  /** SHA-256 of the database's pages, in hexadecimal digits. */
-  readonly sha256: string;
-}
-
-/** Reads and changes the cluster's membership, and queries the state of individual nodes. */
-export interface Cluster {
-  /** Creates and revokes access tokens for the HTTP API. */
-  readonly tokens: Tokens;
-  /**
-   * Returns the names of all databases, or those matching a pattern like `'customer-*'`. The list is linearizable.
-   * Not supported by C dqlite.
-   */
-  databases(pattern?: string, options?: CallOptions): Promise<string[]>;
-  /** Returns the leader, or undefined if there is none at the moment. */
-  leader(options?: CallOptions): Promise<Member | undefined>;
-  /**
-   * Returns all members with their IDs, addresses and roles.
-   * @example
-   * for (const { address, role } of await node.cluster.members()) console.log(address, role);
-   */
-  members(options?: CallOptions): Promise<Member[]>;
-  /** Adds a node to the cluster as a spare, which neither votes nor stores the log. `assign` changes its role. */
-  add(id: NodeId, address: string, options?: CallOptions): Promise<void>;
-  /** Changes a member's role. Throws MEMBER_NOT_FOUND, BAD_ROLE, LAST_VOTER, NO_MAJORITY. */
-  assign(id: NodeId, role: Role, options?: CallOptions): Promise<void>;
-  /** Removes a member from the cluster. Throws MEMBER_NOT_FOUND, LAST_VOTER, NO_MAJORITY. */
-  remove(id: NodeId, options?: CallOptions): Promise<void>;
-  /** Moves leadership to this voter, unless it leads already. By default the leader chooses one. */
-  transfer(to?: NodeId, options?: CallOptions): Promise<void>;
-  /** Returns a node's failure domain and weight. Both guide the choice of voters, where lower weights come first. */
-  describe(
-    id: NodeId,
-    options?: CallOptions,
-  ): Promise<{ readonly failureDomain: number; readonly weight: number }>;
-  /** Returns the state of the node at this address. Not supported by nodes that run C dqlite. */
-  status(address: string, options?: CallOptions): Promise<NodeStatusReport>;
-  /** Lists who holds each write lock, who waits for it, and which queries have run for a second or more. */
-  activity(options?: CallOptions): Promise<ClusterActivity>;
-  /**
-   * Rolls back the transaction, or interrupts the statement, that `activity` lists under this id. Returns false if it
-   * has ended by itself. Throws if no member knows the id and some could not be asked.
-   */
-  cancel(id: string, options?: CallOptions): Promise<boolean>;
-  /** Returns the checksum of a database on the node at this address. Not supported by nodes that run C dqlite. */
-  digest(address: string, database: string, options?: CallOptions): Promise<DatabaseDigest>;
 }
 
 /** Defaults for all calls of a database. */
