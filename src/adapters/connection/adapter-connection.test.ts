@@ -67,12 +67,37 @@ test('a statement that has not arrived is repeated, and fails if it arrives late
   expect(await names()).toEqual([null]);
 });
 
-test('a time zone that the node does not know is refused before the statement runs', async () => {
-  const { database, names } = await open();
-  const connection = new AdapterConnection({ database, timeZone: () => 'Mars/Olympus' });
-  await expect(connection.execute(INSERT, [])).rejects.toMatchObject({ code: 'NOT_SUPPORTED' });
-  expect(await names()).toEqual([]);
-});
+test.for([false, true])(
+  'an unknown time zone fails only its uses, and they store nothing (settled: %s)',
+  async (settleOutcomes) => {
+    const { database } = await open();
+    const timeZone = () => 'Mars/Olympus';
+    const connection = new AdapterConnection({ database, settleOutcomes, timeZone });
+    const run = (sql: string) => connection.arrays(sql, []);
+    const refused = { code: 'NOT_SUPPORTED' };
+    await run("CREATE TABLE visit (id, at DEFAULT (datetime('now', 'localtime')))");
+    await run("INSERT INTO visit VALUES (1, datetime('now'))");
+    for (const write of [
+      'INSERT INTO visit (id) VALUES (2)',
+      'INSERT INTO visit (id) VALUES (2), (3) RETURNING at',
+      "DELETE FROM visit WHERE unixepoch(at, 'utc')",
+      "CREATE TABLE copy AS SELECT time(at, 'utc') FROM visit",
+    ]) {
+      await expect(run(write)).rejects.toMatchObject({ ...refused, outcome: 'rolled-back' });
+      await run('BEGIN');
+      await expect(run("SELECT time('now', 'localtime')")).rejects.toMatchObject(refused);
+      await run('INSERT INTO visit VALUES (4, NULL)');
+      await expect(run(write)).rejects.toMatchObject(refused);
+      await expect(run('COMMIT')).rejects.toMatchObject({ code: 'TX_ABORTED' });
+    }
+    await Promise.allSettled([
+      run('INSERT INTO visit VALUES (5, NULL)'),
+      run('INSERT INTO visit (id) VALUES (6)'),
+      run('INSERT INTO visit VALUES (7, NULL)'),
+    ]);
+    expect((await run('SELECT id FROM visit ORDER BY id')).rows).toEqual([[1], [5], [7]]);
+  },
+);
 
 test('an outcome stays unknown if no leader can be asked', async () => {
   const database = node.database('unreachable', { timeoutMs: 2_000 });

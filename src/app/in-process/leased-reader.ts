@@ -1,11 +1,12 @@
 import type { MessagePort } from 'node:worker_threads';
 import type { InProcessNode, LocalQuery, LocalResult } from '../../client/index.ts';
-import { logIndex } from '../../common/base/index.ts';
+import { logIndex, timeZoneNamed } from '../../common/base/index.ts';
 import { FastPaths } from '../../common/paths/index.ts';
 import {
   backgroundClock,
   type DirectoryOptions,
   PageFileReader,
+  processTimeZone,
   ThreadPort,
 } from '../../common/platform/index.ts';
 import {
@@ -37,6 +38,8 @@ export class LeasedReader {
   readonly #budget = new ResultBudget();
   readonly #paths = new FastPaths();
   readonly #applied = () => logIndex(this.#freshness.read().applied);
+  /** Whether the query has asked for the local time in an unknown zone, for which the node has the error. */
+  #lacksTimeZone = false;
 
   constructor({ directoryPort, freshness, sqlite, files, ...memory }: SharedReplica) {
     const messages = new ThreadPort<never, DirectoryMessage>(directoryPort);
@@ -50,6 +53,7 @@ export class LeasedReader {
         directory: () => directory,
         // The timer that releases a pin must not keep a finished program alive.
         clock: backgroundClock,
+        timeZone: (atMs) => this.#offsetAt(atMs),
         ...memory,
       },
       this.#budget,
@@ -62,9 +66,17 @@ export class LeasedReader {
     const { sql, parameters } = query;
     const work = { action: 'statement', sql, parameters } as const;
     if (!this.#paths.takes('application-read', work, 'follower')) return undefined;
+    this.#lacksTimeZone = false;
     const answer = this.#leased(database, query);
     if (answer === undefined) this.#paths.declined(sql);
-    return answer === 'unconfirmed' ? undefined : answer?.taken;
+    return answer === 'unconfirmed' || this.#lacksTimeZone ? undefined : answer?.taken;
+  }
+
+  /** TZ is read only when SQLite asks, so that other queries do not pay for it. */
+  #offsetAt(atMs: number): number {
+    const zone = timeZoneNamed(processTimeZone());
+    this.#lacksTimeZone = zone === undefined;
+    return zone?.(atMs) ?? 0;
   }
 
   #leased(database: string, query: LocalQuery): ReturnType<InProcessNode['readLeased']> {

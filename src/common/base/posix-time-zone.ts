@@ -4,7 +4,13 @@ const NAME = String.raw`(?:[A-Za-z]{3,16}|<[A-Za-z\d+-]{3,16}>)`;
 const TIME = String.raw`([+-]?\d{1,3}(?::\d\d?){0,2})`;
 const CHANGE = String.raw`,(M\d\d?\.[1-5]\.[0-6]|J?\d{1,3})(?:/${TIME})?`;
 const RULES = new RegExp(`^TZ=${NAME}${TIME}(?:${NAME}${TIME}?${CHANGE}${CHANGE})?$`);
+const SUMMER_TIME = new RegExp(`^TZ=${NAME}${TIME}${NAME}`);
 const MARCH_FIRST = 60;
+
+/** Whether a setting names a summer time, with or without its dates. */
+export function hasSummerTime(setting: string): boolean {
+  return SUMMER_TIME.test(setting);
+}
 
 /** Takes `TZ=` and the rules, and returns their `TimeZone`. Returns undefined for any other string. */
 export function posixTimeZone(setting: string): ((atMs: number) => number) | undefined {

@@ -6,17 +6,18 @@ export type TimeZone = (atMs: number) => number;
 /** How `Intl` writes an offset. */
 const OFFSET = /^GMT(?:([+-])(\d\d):(\d\d)(?::(\d\d))?)?$/;
 const CACHED_MAX = 64;
-const cache = new Map<string, TimeZone>();
+const CACHED_LENGTH_MAX = 256;
+const cache = new Map<string, TimeZone | undefined>();
 
 /** Takes a name such as `Europe/Berlin`, an offset such as `GMT+05:30`, or `TZ=` and POSIX rules. Returns undefined otherwise. */
 export function timeZoneNamed(name: string): TimeZone | undefined {
   const cached = cache.get(name);
-  if (cached !== undefined) return cached;
+  if (cached !== undefined || cache.has(name)) return cached;
   const zone = OFFSET.test(name)
     ? () => secondsOf(name)
     : (posixTimeZone(name) ?? zoneOfRuntime(name));
   if (cache.size >= CACHED_MAX) cache.clear();
-  if (zone !== undefined) cache.set(name, zone);
+  if (name.length <= CACHED_LENGTH_MAX) cache.set(name, zone);
   return zone;
 }
 

@@ -1,9 +1,13 @@
+import { existsSync, realpathSync } from 'node:fs';
 import process from 'node:process';
-import { timeZoneNamed } from '../base/index.ts';
+import { hasSummerTime, timeZoneNamed } from '../base/index.ts';
 
 let latest: { readonly variable: string | undefined; readonly name: string } | undefined;
 
-/** Returns the zone that a SQLite driver would use, as `timeZoneNamed` takes it. Programs may set TZ at any time. */
+/**
+ * Returns the zone that a SQLite driver would use, as `timeZoneNamed` takes it. Programs may set TZ at any time. If only the
+ * C library can interpret TZ, the result is a name that no node knows.
+ */
 export function processTimeZone(): string {
   const variable = process.env.TZ;
   if (latest === undefined || latest.variable !== variable) latest = { variable, name: findName() };
@@ -11,8 +15,14 @@ export function processTimeZone(): string {
 }
 
 function findName(): string {
-  const rules = `TZ=${process.env.TZ ?? ''}`;
+  const variable = process.env.TZ?.replace(/^:/, '') ?? '';
+  const rules = `TZ=${variable}`;
   if (timeZoneNamed(rules) !== undefined) return rules;
+  // Each host has its own default for missing dates, as in CET-1CEST. But EST5EDT is the name of a zone.
+  if (hasSummerTime(rules) && timeZoneNamed(variable) === undefined) return rules;
+  // `Date` ignores the summer time of a zone that is given as a file.
+  if (variable.startsWith('/') && existsSync(variable))
+    return /\/zoneinfo\/(?:posix\/)?(.+)/.exec(realpathSync(variable))?.[1] ?? rules;
   const now = new Date();
   const seconds = -60 * now.getTimezoneOffset();
   const { timeZone = '' } = new Intl.DateTimeFormat().resolvedOptions();

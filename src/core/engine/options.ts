@@ -1,4 +1,4 @@
-import type { Clock, Random, TemporaryFile } from '../../common/base/index.ts';
+import type { Clock, Random, TemporaryFile, TimeZone } from '../../common/base/index.ts';
 import type { PragmaResult } from '../../common/sql/index.ts';
 import type { AllowanceLimits } from './allowance.ts';
 
@@ -10,6 +10,8 @@ export type PinPolicy = 'published' | 'head';
 export interface EngineOptions {
   /** Source of the time for CURRENT_TIMESTAMP and SQLite's date functions. */
   readonly clock: Pick<Clock, 'wallMs'>;
+  /** The zone of statements whose context has none. Default: that of `Date`. */
+  readonly timeZone?: TimeZone | undefined;
   /** Source of randomness for SQLite's random(), randomblob() and randomly chosen row ids. */
   readonly random: Random;
   /** Creates a file for SQLite's journals and temporary data when they outgrow memory. Default: keep all in memory. */

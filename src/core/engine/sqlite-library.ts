@@ -72,7 +72,7 @@ export class SqliteLibrary {
         mayGrowTo: (bytes) => this.allowance?.admitsHeap(bytes) ?? true,
         grown: () => this.#refresh(),
       },
-      () => this.#timeZone,
+      () => this.#timeZone ?? options.timeZone,
     );
     this.memory = memory;
     this.#refresh();

@@ -91,7 +91,8 @@ export class Statement {
   #changeBefore = 0;
   #at: Pointer;
   #running = false;
-  #timeZone: TimeZone | undefined;
+  /** A string is the name of a zone that this node does not know. */
+  #timeZone: TimeZone | string | undefined;
   #endsAfterFirstRow = false;
   /** Set while the statement runs, if it concerns the log of changed rows. */
   #logged: LoggedRun | undefined;
@@ -205,10 +206,10 @@ export class Statement {
 
   // ---- binding ----
 
-  /** Applies a client's context until the next call or `release`. Throws NOT_SUPPORTED for an unknown time zone. */
+  /** Applies a client's context until the next call or `release`. */
   bindContext(context: Context | undefined): void {
     const zone = context?.timeZone;
-    this.#timeZone = zone === undefined ? undefined : knownTimeZone(zone);
+    this.#timeZone = zone === undefined ? undefined : (timeZoneNamed(zone) ?? zone);
     this.#endsAfterFirstRow =
       context?.firstRowOnly === true && classify(this.sql).kind === 'select';
     this.hasBoundCounters = context?.counters !== undefined;
@@ -341,8 +342,24 @@ export class Statement {
     if (this.#running) this.#execution.allowance?.resume(this.#library.usedBytes);
   }
 
-  #stepIn(zone: TimeZone): number {
+  #stepIn(zone: TimeZone | string): number {
+    if (typeof zone === 'string') return this.#stepInUnknown(zone);
     return this.#library.inTimeZone(zone, () => this.#execution.step(this.#at));
+  }
+
+  /** SQLite cannot be told of a failure when it asks for the local time. So such a write is rolled back, with its transaction. */
+  #stepInUnknown(zone: string): number {
+    let hasAsked = false;
+    const code = this.#stepIn(() => {
+      hasAsked = true;
+      if (!this.readonly) this.#rowLog.refuseCommits();
+      return 0;
+    });
+    if (!hasAsked) return code;
+    this.#logged = undefined;
+    this.#stop();
+    if (!this.readonly) this.#rowLog.rollBack();
+    throw unknownTimeZone(zone);
   }
 
   #begin(): void {
@@ -515,10 +532,7 @@ export class Statement {
   }
 }
 
-/** SQLite cannot be told of a failure when it asks for the local time, so the zone is checked beforehand. */
-function knownTimeZone(name: string): TimeZone {
-  const zone = timeZoneNamed(name);
-  if (zone !== undefined) return zone;
-  const text = `this node does not know the application's time zone ${name}: upgrade Node.js on the nodes, or set the application's TZ to another zone`;
-  throw new QuorateError('NOT_SUPPORTED', text, { rawCode: SQLITE.ERROR });
+function unknownTimeZone(name: string): QuorateError {
+  const text = `the statement uses 'localtime' or 'utc', but this node does not know the application's time zone ${name}: set the application's TZ to a name such as Europe/Berlin. If it is such a name, upgrade Node.js on the nodes`;
+  return new QuorateError('NOT_SUPPORTED', text, { rawCode: SQLITE.ERROR });
 }

@@ -3,6 +3,7 @@ import process from 'node:process';
 import Database from 'better-sqlite3';
 
 const ZONES = ['Europe/Berlin', 'America/St_Johns', 'Australia/Lord_Howe', 'JST-9', 'GMT+3', 'UTC'];
+const FILE = ':/usr/share/zoneinfo/Europe/Berlin';
 const RULES = [
   'CET-1CEST,M3.5.0,M10.5.0/3',
   '<+1030>-10:30<+11>-11,M10.1.0,M4.1.0',
@@ -39,7 +40,7 @@ db.exec(`CREATE TABLE t (x, at DEFAULT (datetime(1e9, 'unixepoch', 'localtime'))
   CREATE VIEW shifted AS SELECT at, datetime(x, 'localtime'), datetime(x, 'utc') FROM t`);
 
 function printAll() {
-  for (const zone of [...ZONES, ...RULES]) {
+  for (const zone of [...ZONES, FILE, ...RULES]) {
     process.env.TZ = zone;
     db.exec("DELETE FROM t; INSERT INTO t (x) VALUES ('2000-07-01')");
     for (const time of TIMES) db.prepare('INSERT INTO t (x) VALUES (?)').run(time);

@@ -1,6 +1,6 @@
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, expect, test } from 'vitest';
+import { afterAll, afterEach, expect, test } from 'vitest';
 import { freePort } from '../../interop/processes.ts';
 import { DropInProject } from '../drop-in-project.ts';
 import { Program } from '../program.ts';
@@ -11,10 +11,8 @@ const project = new DropInProject().link();
 const NAMES = ['a', 'b', 'c'];
 const LOCAL_READS = 1_000;
 
-afterAll(async () => {
-  await Program.killAll();
-  rmSync(project.root, { recursive: true });
-});
+afterEach(() => Program.killAll());
+afterAll(() => rmSync(project.root, { recursive: true }));
 
 /**
  * Raises its own counter, and then makes its file that long. So the size of each file is a value that was acknowledged
@@ -76,4 +74,26 @@ test('no query misses an acknowledged write, also after its instance was frozen'
     frozen.signal('SIGCONT');
     await readLocally(programs);
   }
+});
+
+test("a query on the caller's thread follows the rules in TZ, or is refused", async () => {
+  const program = `
+    import { MessagePort } from 'node:worker_threads';
+    import Database from 'better-sqlite3';
+    const db = new Database('zones.db').exec('CREATE TABLE t (x)');
+    const select = db.prepare("SELECT time('2024-07-01 12:00', ?)").pluck();
+    const { postMessage } = MessagePort.prototype;
+    let isLocal, time;
+    MessagePort.prototype.postMessage = function (...args) { isLocal = false; return postMessage.apply(this, args); };
+    process.env.TZ = 'CET-1CEST,M3.5.0,M10.5.0/3';
+    do { isLocal = true; time = select.get('localtime'); } while (!isLocal);
+    process.env.TZ = 'CET-1CEST';
+    try { select.get('localtime'); } catch ({ cause }) { console.log(time, cause.code, select.get('+1 hour')); }`;
+  const env = {
+    QUORATE_DIR: 'node-zones',
+    QUORATE_ADDRESS: `127.0.0.1:${await freePort()}`,
+    QUORATE_CONSISTENCY: 'lease',
+  };
+  const { stdout, stderr } = await project.start(program, env).finish();
+  expect(stdout, stderr).toBe('14:00:00 NOT_SUPPORTED 13:00:00\n');
 });

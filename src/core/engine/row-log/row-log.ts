@@ -75,7 +75,7 @@ export class RowLog {
       if (sequences.length > 0) this.#lend(sequences);
       // DROP TABLE may change rows of other tables through foreign keys. No other change of the schema reports rows.
       if (!changesObjects || droppedTable !== undefined) this.#collect(droppedTable);
-      this.#hooks.allowCommits(this.#execution.db, false);
+      this.refuseCommits();
       return { ownsTransaction, schemaChange };
     } catch (error) {
       const isBegun = ownsTransaction || changesObjects || this.#lent.length > 0;
@@ -132,7 +132,7 @@ export class RowLog {
     const keepsNothing = this.#collector?.keepsNothing === true;
     const isUndone = failure !== undefined && (keepsNothing || !mayBeFail(failure));
     if (!this.#inTransaction() || (ownsTransaction && isUndone)) {
-      this.#rollBack();
+      this.rollBack();
       return;
     }
     try {
@@ -163,11 +163,17 @@ export class RowLog {
   /** Rolls the transaction back because of `error`, and returns the error to throw. */
   #abort(error: unknown): unknown {
     const translated = this.#translated(error);
-    this.#rollBack();
+    this.rollBack();
     return translated;
   }
 
-  #rollBack(): void {
+  /** Keeps the running statement from committing. `end` or `rollBack` must follow. */
+  refuseCommits(): void {
+    this.#hooks.allowCommits(this.#execution.db, false);
+  }
+
+  /** Rolls back the transaction of a statement that was reset. */
+  rollBack(): void {
     const execution = this.#execution;
     this.#hooks.detach(execution.db);
     this.#hooks.allowCommits(execution.db, true);

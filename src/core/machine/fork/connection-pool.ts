@@ -28,7 +28,7 @@ export type EngineLimit = readonly [id: number, value: number];
 
 /** What a thread needs in order to read the committed versions of databases. */
 export interface ReadEnvironment
-  extends Pick<EngineOptions, 'random' | 'temporaryFile' | 'faults'> {
+  extends Pick<EngineOptions, 'random' | 'temporaryFile' | 'timeZone' | 'faults'> {
   /** Returns the registry in which databases are looked up by name. Not called before the first read. */
   readonly directory: () => ReaderDirectory;
   /** Returns the compiled SQLite. Called at the first read. */
