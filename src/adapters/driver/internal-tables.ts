@@ -1,6 +1,14 @@
-import { classify, foldCase, isAt, type Word, wordsOf } from '../../common/sql/index.ts';
+import {
+  classify,
+  findOutside,
+  foldCase,
+  isAt,
+  type Word,
+  wordsOf,
+} from '../../common/sql/index.ts';
 
-const NOT_INTERNAL = "NOT GLOB '__quorate_*'";
+/** Also true of NULL, which is the name of a table during its CREATE TABLE … AS. */
+const NOT_INTERNAL = "GLOB '__quorate_*' IS NOT 1";
 /** The tables that list a schema, and the condition for the application's own rows. */
 const CATALOGS: ReadonlyMap<string, string> = new Map([
   ['sqlite_master', `name ${NOT_INTERNAL} AND tbl_name ${NOT_INTERNAL}`],
@@ -18,20 +26,29 @@ const ROWIDS = ['rowid', '_rowid_', 'oid'];
  */
 export function withoutInternalTables(sql: string): string {
   if (!MAY_LIST.test(sql)) return sql;
-  const { kind, pragma } = classify(sql);
+  const { kind, isDml, target, pragma } = classify(sql);
   if (kind === 'pragma' && pragma?.name === 'table_list' && pragma.value === undefined) {
     const where = pragma.schema === 'main' ? " WHERE schema = 'main'" : '';
     if ((pragma.schema ?? 'main') !== 'main') return sql;
     return withoutInternalTables(`SELECT * FROM pragma_table_list${where}`);
   }
-  if (kind !== 'select') return sql;
   const words = wordsOf(sql);
+  if (kind === 'create') return inTableFromQuery(sql, words);
+  if (isDml ? CATALOGS.has(foldCase(target?.name ?? '')) : kind !== 'select') return sql;
   const definitions = [...CATALOGS].flatMap(([name, own]) => definitionOf(name, own, words) ?? []);
   if (definitions.length === 0) return sql;
   const text = withBareNames(sql, words);
   if (!isAt(words, 0, 'with')) return `WITH ${definitions} ${text.slice(words[0].start)}`;
   const { end } = words[isAt(words, 1, 'recursive') ? 1 : 0];
   return `${text.slice(0, end)} ${definitions}, ${text.slice(end)}`;
+}
+
+/** Handles CREATE TABLE … AS. A view or trigger would store the expression in the schema. */
+function inTableFromQuery(sql: string, words: readonly Word[]): string {
+  const as = findOutside(words, ['as']);
+  if (as < 0 || findOutside(words.slice(0, as), ['table']) < 0) return sql;
+  const { end } = words[as];
+  return `${sql.slice(0, end)} ${withoutInternalTables(sql.slice(end))}`;
 }
 
 function definitionOf(name: string, own: string, words: readonly Word[]): string | undefined {

@@ -10,7 +10,7 @@ import {
   openInMemory,
 } from '../../adapters/index.ts';
 import { type ClusterClient, openClient } from '../../app/index.ts';
-import { RESULT_CODES } from '../../common/base/index.ts';
+import { QuorateError, RESULT_CODES } from '../../common/base/index.ts';
 import {
   activity,
   admitBackup,
@@ -68,7 +68,16 @@ class ClusterDatabase extends CallbackDatabase {
     const [mode] = rest;
     const mustExist = typeof mode === 'number' && (mode & OPEN_CREATE) === 0;
     super(() => open(filename, mustExist).then(asRegistered), filename, rest);
+    this.on('newListener', refuseChangeEvent);
   }
+}
+
+/** The event is never emitted, so a cache that relies on it would go stale. */
+function refuseChangeEvent(event: unknown): void {
+  if (event !== 'change') return;
+  const text =
+    "Quorate cannot emit the event 'change', because statements run on the cluster's leader: use Quorate's change data capture, or leave this file out of QUORATE_FILES";
+  throw new QuorateError('NOT_SUPPORTED', text);
 }
 
 Object.defineProperty(ClusterDatabase, 'name', { value: 'Database' });

@@ -29,6 +29,13 @@ const STATEMENTS = [
   'SELECT l.name FROM main.pragma_table_list( )l ORDER BY 1',
   "SELECT name FROM 'main'.sqlite_master",
   "SELECT name FROM 'MAIN'.'sqlite_schema'",
+  'CREATE TABLE listed AS SELECT name FROM sqlite_master',
+  'INSERT INTO listed SELECT name FROM main.sqlite_schema',
+  "INSERT INTO listed VALUES ('sqlite_master')",
+  'WITH n AS (SELECT count(*) FROM pragma_table_list) UPDATE listed SET name = name || (SELECT * FROM n)',
+  'SELECT *, changes(), last_insert_rowid() FROM listed',
+  'CREATE VIEW names AS SELECT name FROM sqlite_master',
+  'SELECT sql FROM sqlite_master',
 ];
 
 for (const [at, Driver] of [Database, DatabaseSync].entries()) {

@@ -119,6 +119,13 @@ test("queries of the schema find only the application's tables", async () => {
   expect(stored).toContainEqual({ name: '__quorate_key_marker' });
 });
 
+test("sqlite3 refuses a listener for 'change', which would never be called", async () => {
+  const printed = await run(`
+    const db = new sqlite3.Database('events.db').on('trace', print);
+    print(codeOf(() => db.on('change', print)), codeOf(() => db.once('change', print)));`);
+  expect(printed).toEqual(['NOT_SUPPORTED', 'NOT_SUPPORTED']);
+});
+
 test("views, triggers and total_changes() have the connection's counters, and no other's", async () => {
   const printed = await run(`
     const db = new Database('counters.db').exec(\`CREATE TABLE t (id INTEGER PRIMARY KEY); CREATE TABLE log (before);
