@@ -8,7 +8,7 @@ import { checkWrites, DriverConnection } from '../adapters/index.ts';
 import { createClient, type Database } from '../client/index.ts';
 import { type QuorateError, randomBelow } from '../common/base/index.ts';
 import { sleep } from '../common/platform/index.ts';
-import { Activity, IN_TURN, STARTED } from './activity.ts';
+import { Activity, IN_TURN, STARTED, TURN_LOST } from './activity.ts';
 import { MigrationFence } from './guards/migration-fence.ts';
 import type { Databases } from './thread/instance-lock.ts';
 import { reasonToExit, Standby } from './thread/standby.ts';
@@ -51,13 +51,8 @@ function instanceOn(world: World, host: string) {
   const database = handleOf('app');
   const activity = new Activity();
   const warnings: string[] = [];
-  const fence = new MigrationFence(
-    {
-      sleep: (ms) => sleep(clock, ms),
-      warn: (text) => warnings.push(text),
-    },
-    activity,
-  );
+  const warn = (text: string) => warnings.push(text);
+  const fence = new MigrationFence({ sleep: (ms) => sleep(clock, ms), warn }, activity);
   checkWrites(database, fence.checkFor(database));
   const connection = new DriverConnection({
     database,
@@ -74,7 +69,7 @@ function instanceOn(world: World, host: string) {
     activity,
     warnings,
     below: (limit: number) => randomBelow(random, limit),
-    takeTurn: () => new StartupTurn(clock).take(cluster, 'app', instance, Infinity),
+    takeTurn: () => new StartupTurn(clock, warn).take(cluster, 'app', instance, Infinity),
     run: async (sql: string) => (await connection.execute(sql, [])).rows[0]?.[0],
     /** Freezes the process, or only its network. */
     async stall(ms: number): Promise<void> {
@@ -136,6 +131,40 @@ test.each(SEEDS.map((seed) => [seed, HISTORIES[seed % 2], seed % 4 < 2] as const
         await ask(read),
         await ask('SELECT sold FROM item'),
       ]).toEqual([500, 1, 6]);
+    }),
+);
+
+test.each([
+  ['is quick', 500],
+  ['is slow', 50_000],
+  ['stalls', 50_000],
+])(
+  'a migrator with any history that %s runs once, or says that it has lost its turn',
+  (fault, price) =>
+    story(1, async (world) => {
+      const ask = await shop(world);
+      const [a, b] = HOSTS.map((host) => instanceOn(world, host));
+      const migrate = async ({ run, activity }: typeof a, pause?: () => Promise<void>) => {
+        if (!(await run('SELECT value FROM meta'))) {
+          await run(MIGRATION);
+          await pause?.();
+          await run('UPDATE meta SET value = 1');
+        }
+        activity.phase = STARTED;
+        await run(SALE);
+      };
+      const pause = async (): Promise<void> => {
+        if (fault === 'is slow') await world.sleep(25_000);
+        if (fault !== 'stalls') return;
+        // A busy instance's turn does not time out, so it is the lock that expires.
+        a.activity.reporter()(true);
+        await a.stall(25_000);
+      };
+      await a.takeTurn();
+      await Promise.all([migrate(a, pause), b.takeTurn().then(() => migrate(b))]);
+      await world.sleep(5_000);
+      expect(await ask('SELECT price FROM item')).toBe(price);
+      expect([a.warnings, b.warnings]).toEqual([price === 500 ? [] : [TURN_LOST], []]);
     }),
 );
 

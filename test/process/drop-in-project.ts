@@ -26,7 +26,13 @@ export class DropInProject {
   }
 }
 
-/** Removes the lines that say which database a file is, so that only warnings and errors remain. */
+/** Leaves only warnings and errors. Whether a program outlasts its turn to start depends on the machine's speed. */
 export function quiet<T extends { readonly stderr: string }>(finished: T): T {
-  return { ...finished, stderr: finished.stderr.replace(/^quorate info: .*\n/gm, '') };
+  return {
+    ...finished,
+    stderr: finished.stderr.replace(
+      /^quorate (info: |warn: this instance's turn to start has run out).*\n/gm,
+      '',
+    ),
+  };
 }

@@ -19,7 +19,8 @@ export function watchStartup(activity: Activity): void {
     idleChecks = isIdle ? idleChecks + 1 : 0;
     completed = activity.completed;
     const serves = mayEnd && completed > 0 && listeningPorts() > portsBefore;
-    if (serves || idleChecks >= IDLE_CHECKS) activity.phase = STARTED;
+    if (serves) activity.phase = STARTED;
+    else if (idleChecks >= IDLE_CHECKS) activity.timeOut();
     if (activity.phase !== STARTED) backgroundClock.after(CHECK_MS, check);
   };
   backgroundClock.after(CHECK_MS, check);

@@ -1,9 +1,9 @@
 import { randomUUID } from 'node:crypto';
-import type { TransactionCheck, WriteCheck } from '../../adapters/index.ts';
+import { mayWrite, type TransactionCheck, type WriteCheck } from '../../adapters/index.ts';
 import type { Args, Database, Transaction } from '../../client/index.ts';
 import { QuorateError } from '../../common/base/index.ts';
 import { classify } from '../../common/sql/index.ts';
-import { type Activity, STARTED } from '../activity.ts';
+import { type Activity, STARTED, TURN_LOST } from '../activity.ts';
 import {
   historyReadBy,
   historyWrittenBy,
@@ -82,7 +82,18 @@ export class MigrationFence {
     const history = this.#asHistory(historyReadBy(query));
     if (history !== undefined || (!this.hasSeenQuery && classify(query).kind === 'select'))
       this.#noteRead(query, history, await latestRecord(database));
-    if (inTransaction || !this.#awaitsFirstWrite) return await execute();
+    try {
+      return await (inTransaction || !this.#awaitsFirstWrite
+        ? execute()
+        : this.#runPostponable(sql, execute));
+    } finally {
+      // The turn may have run out during the statement.
+      if ((inTransaction || mayWrite(sql)) && this.#activity.takeTimeout())
+        this.#host.warn(TURN_LOST);
+    }
+  }
+
+  async #runPostponable<T>(sql: string, execute: () => Promise<T>): Promise<T> {
     this.#postponable = sql;
     try {
       return await execute();

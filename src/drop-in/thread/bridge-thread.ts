@@ -13,6 +13,7 @@ import {
   type ThreadData,
 } from '../protocol.ts';
 import type { Settings } from '../settings.ts';
+import { report } from '../standard-error.ts';
 import { BridgedConnection } from './bridged-connection.ts';
 import { ClusterAccess } from './cluster-access.ts';
 import { DatabaseFiles } from './database-files.ts';
@@ -30,7 +31,7 @@ type Handlers = {
 const { port, signals }: ThreadData = workerData;
 const connections = new Map<unknown, BridgedConnection>();
 const names = new DatabaseFiles();
-const turn = new StartupTurn(systemClock);
+const turn = new StartupTurn(systemClock, (message) => report('warn', message));
 const standby = new Standby(systemClock);
 const opened = new Set<string>();
 let access: ClusterAccess | undefined;

@@ -27,6 +27,8 @@ export interface LockRequest {
 
 export interface InstanceLock {
   readonly token: number;
+  /** False also if the cluster does not answer. */
+  isHeld(): Promise<boolean>;
   /** Leaves the lock of an ancestor alone. Never throws. */
   release(): Promise<void>;
 }
@@ -51,7 +53,9 @@ export async function takeInstanceLock(locks: Locks, request: LockRequest): Prom
   };
   try {
     const token = await Promise.race([taken.promise, ancestorsToken(locks, request, signal)]);
-    return { token, release };
+    const isHeld = async (): Promise<boolean> =>
+      (await locks.holderOf(name).catch(() => undefined))?.token === token;
+    return { token, isHeld, release };
   } catch (error) {
     void release();
     throw error;

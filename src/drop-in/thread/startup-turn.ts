@@ -1,9 +1,8 @@
 import { type Database, databaseHandleOf } from '../../client/index.ts';
 import { CLAIMS_DATABASE, type Clock, QuorateError } from '../../common/base/index.ts';
 import { sleep } from '../../common/platform/index.ts';
-import { Activity, IN_TURN, STARTED } from '../activity.ts';
+import { Activity, IN_TURN, STARTED, TURN_LOST } from '../activity.ts';
 import type { Instance } from '../protocol.ts';
-import { report } from '../standard-error.ts';
 import { type Databases, type InstanceLock, takeInstanceLock } from './instance-lock.ts';
 
 /** The longest wait for a turn, and the longest turn, in ms. */
@@ -19,10 +18,13 @@ const NAME_CHARACTERS = 200;
 /** Lets the instances of an application start one after another, so that only one of them runs its migrations. */
 export class StartupTurn {
   readonly #clock: Clock;
+  readonly #warn: (message: string) => void;
   #taken: Promise<void> | undefined;
   #lock: InstanceLock | undefined;
+  #released: Promise<void> | undefined;
 
-  constructor(clock: Clock) {
+  constructor(clock: Clock, warn: (message: string) => void) {
+    this.#warn = warn;
     this.#clock = clock;
   }
 
@@ -59,10 +61,7 @@ export class StartupTurn {
     } catch (error) {
       // A program must be able to start during an outage, or to free space when the disks are full.
       if (!(error instanceof QuorateError)) throw error;
-      report(
-        'warn',
-        `starting out of turn, perhaps while another instance migrates: ${error.message}`,
-      );
+      this.#warn(`starting out of turn, perhaps while another instance migrates: ${error.message}`);
       activity.phase = STARTED;
       return;
     }
@@ -77,7 +76,13 @@ export class StartupTurn {
   }
 
   async end(): Promise<void> {
-    await this.#lock?.release();
+    this.#released ??= this.#lock && this.#release(this.#lock);
+    await this.#released;
+  }
+
+  async #release(lock: InstanceLock): Promise<void> {
+    if (!(await lock.isHeld())) this.#warn(TURN_LOST);
+    await lock.release();
   }
 }
 
@@ -100,6 +105,6 @@ async function limitTurn(clock: Clock, activity: Activity, database: Database): 
     if (version !== lastVersion || (activity.isBusy && activity.completed === completed))
       migratedAt = now;
     lastVersion = version;
-    if (now - migratedAt >= WORKING_MS || now - beganAt >= TURN_MS_MAX) activity.phase = STARTED;
+    if (now - migratedAt >= WORKING_MS || now - beganAt >= TURN_MS_MAX) activity.timeOut();
   }
 }

@@ -84,6 +84,17 @@ describe('starting in turn', () => {
     expect(await paused.query('SELECT price FROM item')).toEqual([{ price: 500 }]);
   });
 
+  test('a write after an idle turn has ended gives a warning', async () => {
+    const program = start(`const db = new Database('idle.db').exec('CREATE TABLE t (x)');
+      console.log('paused');
+      while (!existsSync('woken')) await new Promise((done) => setTimeout(done, 10));
+      db.exec('DELETE FROM t');`);
+    await program.says('paused');
+    await expect.poll(() => holders('start of idle.db'), { timeout: 60_000 }).toEqual([]);
+    allow('woken');
+    expect((await program.finish()).stderr).toContain('turn to start has run out');
+  });
+
   test('listening ends the turn of a program that keeps changing the schema', async () => {
     const server = start(`const db = new Database('server.db');
       setInterval(() => db.exec('CREATE TABLE t (x); DROP TABLE t'), 50);
@@ -97,7 +108,7 @@ describe('starting in turn', () => {
       const [node, args] = child("require('better-sqlite3')('family.db')");
       execFileSync(node, args, { env: { QUORATE_SERVERS: process.env.QUORATE_SERVERS } });
       execFileSync('sh', ['-c', '"$@"; exit $?', 'sh', node, ...args]);`);
-    const stderr = expect.not.stringContaining('turn');
+    const stderr = expect.not.stringMatching(/(in|out of) turn/);
     expect(await parent.finish()).toMatchObject({ code: 0, stderr });
   });
 });
