@@ -2,6 +2,7 @@ import { hasUnversionedMarkers } from '../../adapters/index.ts';
 import { type Database, isTransient } from '../../client/index.ts';
 import { FILES_DATABASE, must, QuorateError } from '../../common/base/index.ts';
 import { placeholderOf } from '../../common/platform/index.ts';
+import { withoutLinks } from '../file-selection.ts';
 import type { ReplicatedFile } from '../protocol.ts';
 import type { ClusterAccess } from './cluster-access.ts';
 import { packagePathOf } from './package-path.ts';
@@ -39,20 +40,18 @@ export interface FileRecord {
 
 /** Whether the recorded file exists on this host, and is not `file`. */
 export function isOfOtherFile({ name, realPath }: FileRecord, file: ReplicatedFile): boolean {
-  return realPath !== file.realPath && placeholderOf(realPath)?.database === name;
+  return withoutLinks(realPath) !== file.realPath && placeholderOf(realPath)?.database === name;
 }
 
 /** What the cluster remembers about a file and the databases that it might be. */
 export class FileRecords {
   readonly #cluster: ClusterAccess;
   readonly #file: ReplicatedFile;
-  readonly #packagePath: string | undefined;
   #isUnavailable = false;
 
   constructor(cluster: ClusterAccess, file: ReplicatedFile) {
     this.#cluster = cluster;
     this.#file = file;
-    this.#packagePath = packagePathOf(file);
   }
 
   /** Returns the record of the file, or else that of the database `name`. */
@@ -84,7 +83,7 @@ export class FileRecords {
 
   /** Lets the application's next release find the database from another directory, unless the cluster does not answer. */
   async notePackagePath(name: string): Promise<void> {
-    const path = this.#packagePath;
+    const path = packagePathOf(this.#file);
     if (path === undefined) return;
     await this.#ifAvailable(async (records) => {
       if ((await this.#findInPackage(records, OPTIONAL_MS))?.name === name) return;
@@ -135,7 +134,7 @@ export class FileRecords {
 
   async #findInPackage(records: Database, timeoutMs: number): Promise<FileRecord | undefined> {
     const options = { ...LATEST, timeoutMs };
-    const path = this.#packagePath;
+    const path = packagePathOf(this.#file);
     if (path === undefined) return undefined;
     if ((await records.first(HAS_TABLE, ['package_path_v1'], options)) === undefined)
       return undefined;

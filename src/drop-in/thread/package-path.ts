@@ -7,6 +7,10 @@ import type { ReplicatedFile } from '../protocol.ts';
 /**
  * Returns a name for the application, with the file's path in it. Both stay the same when the application is deployed to
  * another directory. A tenant's directory does not count, since it does not contain the program.
+ *
+ * Each of three names serves a deployment that the others miss: `releases/N` for changed code without a package name,
+ * the package's name for changed code anywhere else, and the script's hash for instances without either. The cluster
+ * stores the result, so changing a rule or their order can separate a new release from its data.
  */
 export function packagePathOf({
   realPath,

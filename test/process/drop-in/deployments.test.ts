@@ -1,4 +1,12 @@
-import { cpSync, mkdirSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import {
+  appendFileSync,
+  cpSync,
+  mkdirSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -30,6 +38,11 @@ function install(directory: string, file: string, name = 'shop'): void {
     `const db = require('better-sqlite3')(${file}).exec('CREATE TABLE IF NOT EXISTS t (x)');
     console.log(db.prepare('INSERT INTO t VALUES (1)').run().lastInsertRowid);`,
   );
+}
+
+/** Makes a program differ from all others, as a new release does. */
+function revise(directory: string): void {
+  appendFileSync(at(`${directory}/index.js`), `// ${directory}`);
 }
 
 async function run(directory: string, cwd = directory, variables = {}) {
@@ -86,6 +99,7 @@ test('two installations share a database only if their packages have the same na
   for (const directory of ['blue', 'green']) install(directory, "'colour.db'");
   install('red', "'colour.db'", 'blog');
   await run('blue');
+  revise('green');
   expect(await run('green')).toEqual(finding(2, 'are both the database'));
   expect(await run('red')).toEqual(finding(0, 'would both be'));
   for (const directory of ['left', 'right']) install(directory, "__dirname + '/side.db'", '');
@@ -93,9 +107,19 @@ test('two installations share a database only if their packages have the same na
   expect(await run('right', '.')).toEqual(finding(0, 'would both be'));
 });
 
+test('a directory that has moved and left a link behind is not a second one', async () => {
+  install('before', "'moved.db'", '');
+  await run('before');
+  renameSync(at('before'), at('after'));
+  symlinkSync(at('after'), at('before'), 'junction');
+  revise('after');
+  expect(await run('before')).toEqual(finding(2));
+});
+
 test('releases may share their program', async () => {
   install('tool', "'tool.db'");
   await run('tool', 'site/releases/1');
+  revise('tool');
   expect(await run('tool', 'site/releases/2')).toEqual(finding(2));
 });
 
@@ -113,6 +137,7 @@ test.each([
       cpSync(at(`${site}/releases/2`), at(directory), { recursive: true });
     }
     install(directory, `__dirname + '/${site}.db'`, site === 'inside' ? '' : 'shop');
+    revise(directory);
     rmSync(at(current), { force: true, recursive: true });
     symlinkSync(at(directory), at(current), 'junction');
     expect(await run(current, cwd, variables)).toEqual(finding(release));

@@ -99,7 +99,10 @@ test('of two processes with files of one name, one is refused until QUORATE_FILE
   expect(await visit(elsewhere, { QUORATE_ROOT: 'host', QUORATE_FILES: 'users/**' })).toEqual(
     rows(1),
   );
-  // A script that lacks the variable finds the same databases. It would not see another host's files.
+  // While both files are on one host, nothing says that another script's file is the same database.
+  const separated = files.filter((_, at) => raced[at] !== 1);
+  expect(await visit(separated)).toEqual([saying('set QUORATE_ROOT')]);
+  // On a host of its own, a script that lacks the variables finds the same databases.
   rmSync(join(project.root, 'host'), { recursive: true });
   expect(await visit(files)).toEqual(rows(2));
 });
