@@ -8,7 +8,7 @@ export const IN_TURN = 1;
 export const STARTED = 2;
 
 export const TURN_LOST =
-  "this instance's turn to start has run out, so other instances may run beside it. That is normal for a worker. But if it was still migrating, they may have repeated the migration: check the data, and use QUORATE_STANDBY=1";
+  "this instance's turn to start has run out or cannot be confirmed, so other instances may run beside it. That is normal for a worker. But if it was still migrating, they may have repeated the migration: check the data, and use QUORATE_STANDBY=1";
 
 /** How a starting program uses its databases. The caller's thread and the bridge's thread share the counters. */
 export class Activity {
