@@ -4,7 +4,8 @@ import { dirname, join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import type { World } from '../../../proof/sim/world/world.ts';
 import { Copy, story, undeclared } from '../../../test/support/migrations/copies.ts';
-import { lintMigrations, type Migrations, verifySchema } from '../../migrations/index.ts';
+import { type Migrations, verifySchema } from '../../migrations/index.ts';
+import { lintMigrations } from './check-migrations.ts';
 import { migrationsFromFolder } from './migration-files.ts';
 
 /* Folders with the flaws and the past of real projects, applied in a simulated cluster. */
@@ -75,6 +76,20 @@ test('lenientUntil lets a file remove the rows that it names, but not others by 
     expect(await started(world, rebuilds, 'a')).toBe('ready');
     expect(await started(world, cascades, 'b')).toMatch(/^ROWCOUNT_TRIPWIRE table b had 1 row/);
   });
+});
+
+test.each([
+  ['"status" from a', /^MIGRATION_FAILED 2_x.* would store the string 'status'/],
+  ['ifnull("Status", 0) from a', /^MIGRATION_FAILED 2_x.* would store the string 'Status'/],
+  ['"status" from a where 0', /^ready$/],
+  ['"open" as "status" from a', /^ready$/],
+])('lenientUntil does not let a file copy a missing column: %s', async (source, outcome) => {
+  const directory = folder({
+    '1_a.sql': 'create table a (id); insert into a values ("id")',
+    '2_x.sql': `create table n (id, status); insert into n ("id", "status") select "id", ${source}`,
+  });
+  const migrations = await migrationsFromFolder(directory, { lenientUntil: '2_x' });
+  await story(6, async (world) => expect(await started(world, migrations)).toMatch(outcome));
 });
 
 /** Drizzle's migrations: title, second of the journal's time, SQL. A title repeats, a time too, and one is early. */

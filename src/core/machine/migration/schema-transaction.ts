@@ -27,6 +27,7 @@ import { Compatibility, type CompatibilityContext } from './compatibility.ts';
 import { keepCounters } from './counters.ts';
 import { forgetJob } from './job.ts';
 import type { SchemaStep } from './judgement/schema-steps.ts';
+import { refuseCopyOfMissingColumn } from './missing-columns.ts';
 import { statementFailure } from './query.ts';
 import { runChecks, watchSafety } from './safety.ts';
 import type { SchemaSql } from './sql.ts';
@@ -107,6 +108,7 @@ export function runScript(
       follow(statement, () => {
         try {
           connection.execute(statement, quotes);
+          if (quotes === 'names-and-texts') refuseCopyOfMissingColumn(sql, statement);
         } catch (error) {
           const place = `${name}: statement ${i + 1} of ${statements.length} failed`;
           throw statementFailure(error, place, statement, i);

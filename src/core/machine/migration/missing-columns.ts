@@ -1,0 +1,36 @@
+import { QuorateError } from '../../../common/base/index.ts';
+import { changeOf, findOutside, quoteText, wordsOf } from '../../../common/sql/index.ts';
+import { isSqlError } from './column-change/column-uses.ts';
+import type { SchemaSql } from './sql.ts';
+
+/**
+ * Call this after a statement that may have strings in double quotes. Throws MIGRATION_FAILED if it has copied rows, and
+ * such a string is the name of a column of the target. That is a table rebuild whose old table lacks the column.
+ */
+export function refuseCopyOfMissingColumn(sql: SchemaSql, statement: string): void {
+  const words = wordsOf(statement);
+  const change = changeOf(words);
+  const isCopy = change.kind === 'insert' && findOutside(words, ['from']) >= 0;
+  if (!isCopy || Number(sql.connection.changes) === 0) return;
+  for (const { written, start, end } of words.filter(({ doubleQuoted }) => doubleQuoted)) {
+    const isColumn = sql.has`select 1 from pragma_table_info(${change.table}) where name = ${written} collate nocase`;
+    // SQLite never takes a word in backquotes for a string.
+    const name = `\`${written.replaceAll('`', '``')}\``;
+    if (!isColumn || compiles(sql, statement.slice(0, start) + name + statement.slice(end)))
+      continue;
+    const why =
+      `there is no column "${written}" to copy, so SQLite would store the string ${quoteText(written)} in ${change.table}. ` +
+      'Write the intended value instead, and rerecord the migration in the databases that have already applied it';
+    throw new QuorateError('MIGRATION_FAILED', why);
+  }
+}
+
+function compiles({ connection }: SchemaSql, statement: string): boolean {
+  try {
+    connection.prepare(statement, 'names-and-texts')?.release();
+    return true;
+  } catch (error) {
+    if (isSqlError(error)) return false;
+    throw error;
+  }
+}
