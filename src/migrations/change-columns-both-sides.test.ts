@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import type { World } from '../../proof/sim/world/world.ts';
-import { Copy, story, undeclared } from '../../test/support/migrations/copies.ts';
+import { Copy, story, undeclared, until } from '../../test/support/migrations/copies.ts';
 import type { Database } from '../client/index.ts';
 import { changeColumns } from './change-columns.ts';
 import { defineMigrations } from './define.ts';
@@ -141,4 +141,50 @@ test('an outdated value is compared as its unique index does', async () => {
     await fresh.execute(save, ['b', 'x']);
     expect(await rows(fresh, 'select name from user order by id')).toEqual([['cz'], ['by']]);
   });
+});
+
+test('a trigger that inserts into both sides is refused', () =>
+  story(75, async (world) => {
+    const tables = expand('0001', 'create table item (price real); create table sale (a, b)');
+    const line = `item.price to cents integer ${SETS}`;
+    await changing(world, [tables], line);
+    const start = (id: string, body: string): Promise<void> => {
+      const trigger = expand('0010', `create trigger sold after insert on sale begin ${body}; end`);
+      const entries = [tables, ...changeColumns('0009', line), trigger];
+      const { schema } = new Copy(world, id, defineMigrations({ entries }));
+      return schema.ready().finally(() => schema.close());
+    };
+    await expect(
+      start('both', 'insert into item (price, cents) values (new.a, new.b)'),
+    ).rejects.toThrow('the trigger sold inserts into item, and uses both');
+    await start('one', 'insert into item (cents) values (new.b)');
+  }));
+
+describe('a conversion that reads another column', () => {
+  const ITEM = expand('0001', 'create table item (id integer primary key, price real, count)');
+  const line = (other: string): string =>
+    `item.price to total real set total = price * ${other}, price = total / ${other}`;
+
+  test('is refused beside an older release, unless that column is the key', async () => {
+    await story(76, async (world) => {
+      await expect(changing(world, [ITEM], line('count'))).rejects.toThrow(
+        'the expression for price reads count',
+      );
+    });
+    await story(77, async (world) => void (await changing(world, [ITEM], line('id'))));
+  });
+
+  test('is applied after a breaking migration', () =>
+    story(78, async (world) => {
+      const old = new Copy(world, 'old', defineMigrations({ entries: [ITEM] }));
+      await old.schema.ready();
+      await old.database.execute('insert into item values (1, 10, 2)');
+      const pause = sqlMigration('0002', '-- pause', { kind: 'breaking' });
+      const entries = [ITEM, pause, ...changeColumns('0003', line('count'))];
+      const { schema, database } = new Copy(world, 'new', defineMigrations({ entries }));
+      await until(world, 'readiness', () => schema.readiness.state === 'waiting');
+      await old.database.close();
+      await schema.ready();
+      expect(await rows(database, 'select total from item')).toEqual([[20]]);
+    }));
 });

@@ -171,9 +171,9 @@ export function brokenObjects(
 }
 
 /** Returns a statement that fires a trigger. A view accepts no other kind of write than those that it has triggers for. */
-function firingStatement(
+export function firingStatement(
   sql: SchemaSql,
-  { writtenTable: table, definition }: SchemaObject,
+  { writtenTable: table, definition }: Pick<SchemaObject, 'writtenTable' | 'definition'>,
 ): string {
   const words = wordsOf(definition);
   const event = words[findOutside(words, ['delete', 'insert', 'update'])]?.text;

@@ -1,6 +1,7 @@
 import { CHANGE_PREFIX } from '../../../../common/migration-rules/index.ts';
 import { foldCase, quoteIdentifier, sameName } from '../../../../common/sql/index.ts';
 import { compile, whileCompiling } from '../judgement/compile.ts';
+import { firingStatement } from '../safety.ts';
 import type { SchemaSql } from '../sql.ts';
 import { type ColumnUse, columnUses, isSqlError } from './column-uses.ts';
 import { changedColumns, expressionOf, type OpenChange } from './open-change.ts';
@@ -18,7 +19,8 @@ interface Index {
  * depend on them.
  */
 export function inexactDependent(sql: SchemaSql, change: OpenChange): string | undefined {
-  for (const { type, name, table, column } of columnUses(sql, change, changedColumns(change))) {
+  const uses = columnUses(sql, change, changedColumns(change));
+  for (const { type, name, table, column } of uses) {
     if (name.startsWith(CHANGE_PREFIX)) {
       return `the expression of another column change that is still in progress reads ${column}`;
     }
@@ -29,6 +31,9 @@ export function inexactDependent(sql: SchemaSql, change: OpenChange): string | u
     if (change.kind === 'require') continue;
     if (type === 'trigger' && insertsAgain(sql, change.table, name)) {
       return `the trigger ${name} uses ${column}, and inserts into ${change.table} when an INSERT into that same table fires it`;
+    }
+    if (type === 'trigger' && insertsBothSides(sql, change, name, uses)) {
+      return `the trigger ${name} inserts into ${change.table}, and uses both the old and the new columns, so a value that it writes could be overwritten`;
     }
     if (type === 'definition') {
       return `"${name}" in the definition of ${table} uses ${column}, and would see an outdated value while the old and the new application release are both writing`;
@@ -46,6 +51,45 @@ function insertsAgain({ connection }: SchemaSql, table: string, trigger: string)
   const compiled = whileCompiling(connection, () => compile(connection, insert));
   if (typeof compiled === 'string') return false;
   return compiled.indirectInserts.has(foldCase(table)) && compiled.sources.has(foldCase(trigger));
+}
+
+/** In a trigger's INSERT, a column that is set to its default cannot be told from one that is omitted. */
+function insertsBothSides(
+  sql: SchemaSql,
+  { table, old }: OpenChange,
+  trigger: string,
+  uses: readonly ColumnUse[],
+): boolean {
+  const own = uses.filter(({ type, name }) => type === 'trigger' && name === trigger);
+  const sides = new Set(own.map(({ column }) => old.includes(column)));
+  if (sides.size < 2) return false;
+  const [[writtenTable, definition]] =
+    sql.texts`select tbl_name, sql from sqlite_schema where type = 'trigger' and name = ${trigger}`;
+  const firing = firingStatement(sql, { writtenTable, definition });
+  const compiled = whileCompiling(sql.connection, () => compile(sql.connection, firing));
+  return typeof compiled !== 'string' && compiled.indirectInserts.has(foldCase(table));
+}
+
+/**
+ * Throws PRECHECK_FAILED if an old column is computed from a column outside of the change, other than the primary key. A
+ * write to that column converts nothing, so the next conversion would overwrite a right value with an outdated one.
+ */
+export function refuseOtherInputs(sql: SchemaSql, change: OpenChange): void {
+  const { table, old } = change;
+  const others = sql.texts`select name from pragma_table_xinfo(${table}) where not pk`
+    .flat()
+    .filter((name) => !includesAll(changedColumns(change), [name]));
+  for (const column of old) {
+    const query = `select ${expressionOf(change, column)} from ${quoteIdentifier(table)}`;
+    const compiled = whileCompiling(sql.connection, () => compile(sql.connection, query));
+    if (typeof compiled === 'string') throw refusal(change, compiled);
+    const other = others.find((name) => compiled.reads.has(foldCase(`${table}.${name}`)));
+    if (other === undefined) continue;
+    const why =
+      `the expression for ${column} reads ${other}, so the old and the new application release would disagree once ${other} is updated; ` +
+      'put a migration of kind breaking, which may be empty, before this one';
+    throw refusal(change, why);
+  }
 }
 
 /** A unique index accepts any number of NULLs, but only one row with the constant that replaces them. */

@@ -13,7 +13,7 @@ import type { SchemaStore } from '../store.ts';
 import { alterColumn, asStep, execute } from './alter-column.ts';
 import { isSqlError } from './column-uses.ts';
 import { checkTable, compareDefinitions } from './definitions.ts';
-import { inexactDependent, replacedIndexes } from './dependents.ts';
+import { inexactDependent, refuseOtherInputs, replacedIndexes } from './dependents.ts';
 import { hasUnfilledRows } from './fill.ts';
 import {
   changedColumns,
@@ -57,6 +57,7 @@ export function beginChange({ store, program, entry }: Applying, line: string): 
     if (isReplaced) {
       addColumns(sql, change);
       refuseSimilarNames(sql, change);
+      if (isShared) refuseOtherInputs(sql, change);
     }
     const obstacle = inexactDependent(sql, change);
     // A column that becomes NOT NULL is never written by the change if it has no NULL and nobody writes one.
@@ -175,8 +176,13 @@ function checkStillExact(store: SchemaStore, change: OpenChange, migration: stri
   throw new QuorateError('PRECHECK_FAILED', why);
 }
 
+/** Instances that a breaking migration has locked out do not count. In a dry run, they are still registered. */
 function hasOlderCode(store: SchemaStore, first: ManifestEntry): boolean {
-  return olderParticipants(store.situation(), first).length > 0;
+  const situation = store.situation();
+  const { floor } = situation.state;
+  return olderParticipants(situation, first).some(
+    ({ manifest }) => (situation.programs.get(manifest)?.max ?? floor) >= floor,
+  );
 }
 
 /** Describes a table or column of the line that no longer exists. */
