@@ -9,7 +9,10 @@ import type { Compiled } from './compile.ts';
  */
 
 const SET_OPERATORS = ['union', 'intersect', 'except'];
-const AFTER_FROM = ['where', 'group', 'window', 'order', 'limit', 'returning', ...SET_OPERATORS];
+/** WINDOW is left out, because it is also a valid name. */
+const AFTER_FROM = ['where', 'group', 'order', 'limit', 'returning', ...SET_OPERATORS];
+/** SQLite also takes `(3)` and `+3` for the position of a column. */
+const BEFORE_ORDINAL = ['(', '+', '-'];
 
 /** A table or view that may have gained columns. */
 interface Widened {
@@ -49,7 +52,10 @@ export function changedWildcard(
   }
   const shifts = has('isFollowed') || tables.some(({ isAppended }) => !isAppended);
   // If only one side of an INSERT or UNION ALL has grown, the statement no longer compiles.
-  const pairsColumns = areSeveral && (before.inserts.size > 0 || words.has('union'));
+  const isCompound = SET_OPERATORS.some((each) => words.has(each));
+  const pairsColumns = areSeveral
+    ? before.inserts.size > 0 || isCompound
+    : isCompound && wildcards.length > 1;
   return shifts && (has('hasOrdinal') || pairsColumns)
     ? `${subject}, and it uses later columns by their position`
     : undefined;
@@ -86,7 +92,8 @@ function wildcardsIn(words: readonly Word[]): Wildcard[] {
     else if (isAt(words, at, 'select')) {
       const start = starts.at(-1) ?? 0;
       const query = upTo(words.slice(start), [')']);
-      const isIgnored = isAt(words, start - 2, 'exists') && !comparesRows(query);
+      const usesResults = comparesRows(query) || findOutside(query, ['group', 'limit']) >= 0;
+      const isIgnored = isAt(words, start - 2, 'exists') && !usesResults;
       const wildcard = isIgnored ? undefined : wildcardOf(query, at - start);
       if (wildcard !== undefined) wildcards.push(wildcard);
     }
@@ -109,7 +116,9 @@ function wildcardOf(query: readonly Word[], at: number): Wildcard | undefined {
   return {
     isDistinct: isAt(select, 1, 'distinct'),
     isInSet: comparesRows(query),
-    hasOrdinal: terms.some((term) => term.find(({ text }) => text !== '(')?.kind === 'number'),
+    hasOrdinal: terms.some(
+      (term) => term.find(({ text }) => !BEFORE_ORDINAL.includes(text))?.kind === 'number',
+    ),
     isFollowed: isAt(select, star + 1, ',') || (joins && !isOfOneTable),
   };
 }
