@@ -195,9 +195,9 @@ function callFor(step: Step): { readonly timeoutMs: number } {
   return { timeoutMs: stallLimit(step) + QUEUE_MS };
 }
 
-function isUnrelatedToMigration({ code, retryable, outcome, message }: QuorateError): boolean {
-  // The leader has put migrations on hold. The code alone does not tell this from a transaction that was idle.
-  if (code === 'TX_ABORTED' && message.includes('cancelled by an operator')) return true;
+function isUnrelatedToMigration({ code, retryable, outcome, extendedCode }: QuorateError): boolean {
+  // An operator has cancelled the transaction, and the leader has put migrations on hold.
+  if (code === 'TX_ABORTED' && extendedCode === 'SQLITE_INTERRUPT') return true;
   return retryable || outcome === 'unknown' || UNRELATED_ERRORS.has(code);
 }
 
