@@ -3,8 +3,8 @@ import { ignoreFailure, onAbort, type Timer } from '../../common/base/index.ts';
 import { HEARTBEAT_MS } from '../../common/migration-rules/index.ts';
 import type { Instance, SchemaPlatform } from './reconciliation.ts';
 
-/** The open databases of each node. They share the node's id, so only the first one sends. */
-const databasesOf = new WeakMap<object, Set<object>>();
+/** For each node, a function for each open database that starts its heartbeats. They share an id, so only one sends. */
+const sendersOf = new WeakMap<object, Set<() => void>>();
 
 /**
  * Keeps a connection to the leader until the instance closes, so that the leader can take a missing connection for the
@@ -15,21 +15,22 @@ export function sendHeartbeats(
   { clock, pauses = clock }: SchemaPlatform,
 ): void {
   const owner = kind === 'node' ? schemaAccess(database).context : client;
-  const databases = databasesOf.get(owner) ?? new Set();
-  databasesOf.set(owner, databases.add(client));
+  const senders = sendersOf.get(owner) ?? new Set();
+  sendersOf.set(owner, senders.add(beat));
   let timer: Timer | undefined;
   function beat(): void {
     timer = pauses.after(HEARTBEAT_MS, beat);
-    const [first] = databases;
-    if (first !== client) return;
     const call = { timeoutMs: 2 * HEARTBEAT_MS, signal };
     client.ask({ op: 'heartbeat', id }, call).catch((error: unknown) => {
       if (!signal.aborted) ignoreFailure(error);
     });
   }
-  beat();
+  if (senders.size === 1) beat();
   onAbort(signal, () => {
-    timer?.cancel();
-    databases.delete(client);
+    senders.delete(beat);
+    if (timer === undefined) return;
+    timer.cancel();
+    const [successor] = senders;
+    successor?.();
   });
 }
