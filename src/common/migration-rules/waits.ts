@@ -1,4 +1,5 @@
 import { LIMITS, shellCommand } from '../base/index.ts';
+import { graceLeftMs } from './heartbeat.ts';
 import { type ManifestEntry, WHOLE_CLUSTER } from './manifest.ts';
 import { breaksOlderCode, knowsMigration, neededNext } from './rules.ts';
 import type { Participant } from './schema-state.ts';
@@ -28,8 +29,8 @@ export interface Presence {
   readonly nowMs: number | undefined;
   /** Time since the leader's last contact with a participant, in ms; undefined = unknown. */
   silentMs(id: string): number | undefined;
-  /** Whether an instance that sends heartbeats has had no connection to the leader for `RECONNECT_MS`. */
-  isDisconnected?(id: string): boolean;
+  /** For how long an instance without a connection to the leader has been silent, in ms; undefined = it has one. */
+  disconnectedMs?(id: string): number | undefined;
 }
 
 /** A member of the cluster, as its leader knows it. */
@@ -128,8 +129,7 @@ export function counts(
   participant: Pick<Participant, 'state' | 'kind' | 'id' | 'heartbeats'>,
   presence: Presence,
 ): boolean {
-  if (participant.heartbeats && presence.isDisconnected?.(participant.id)) return false;
-  return isExpected(participant, presence);
+  return (graceLeftMs(participant, presence) ?? 0) >= 0 && isExpected(participant, presence);
 }
 
 /**

@@ -1,14 +1,18 @@
 import {
   type Logger,
   notReady,
+  onAbort,
   overallReadiness,
   QuorateError,
   type Readiness,
+  type Timer,
 } from '../../common/base/index.ts';
 import {
   blockedOnlyByOlderCode,
+  graceLeftMs,
   neededNext,
   nextInLine,
+  type Presence,
   partialTrial,
   type Situation,
   schemaReadiness,
@@ -40,12 +44,14 @@ export class ReadinessCheck {
   /** The lists whose partial dry run was logged. That comes before readiness, and before a policy excludes anybody. */
   readonly #warned = new Set<string>();
   #isDryRunning = false;
+  #wakeUp: Timer | undefined;
 
   /** `databases` is the pattern of the databases that follow this one. */
   constructor(instance: Instance, databases: string | undefined, log: Logger) {
     this.#log = log;
     this.#databases = databases;
     this.#instance = instance;
+    onAbort(instance.closing.signal, () => this.#wakeUp?.cancel());
   }
 
   /** Returns whether this process can replace older ones, and dry-runs its migrations if due. Throws QuorateError. */
@@ -58,6 +64,7 @@ export class ReadinessCheck {
     const parts = migrations.map((list) => {
       const { program, namespace } = list;
       const situation = tables.of(namespace);
+      this.#wakeAfterGrace(situation, presence);
       const next = list.step(nextInLine(program, situation.state)?.name ?? '');
       const isChange = next !== undefined && changeLineOf(next) !== undefined;
       const upgrade = isChange ? whyChangeWaits(next.name, presence) : undefined;
@@ -81,6 +88,17 @@ export class ReadinessCheck {
       if (name === undefined) return true;
       const trial = this.#trialOf(list, name, situation, sight.presence.nowMs);
       return trialObjection(situation, name, trial) === undefined;
+    });
+  }
+
+  /** Begins a round as soon as the instances that have lost their connection stop counting. Nothing may serve until then. */
+  #wakeAfterGrace({ participants }: Situation, presence: Presence): void {
+    const { clock, poke, closing } = this.#instance;
+    const leftMs = Math.max(...participants.map((each) => graceLeftMs(each, presence) ?? -1));
+    if (leftMs < 0 || this.#wakeUp !== undefined || closing.signal.aborted) return;
+    this.#wakeUp = clock.after(leftMs + 1, () => {
+      this.#wakeUp = undefined;
+      poke();
     });
   }
 

@@ -1,10 +1,5 @@
 import { LIMITS, matchesDatabase } from '../../../common/base/index.ts';
-import {
-  type Presence,
-  presenceOf,
-  RECONNECT_MS,
-  SILENT_MS,
-} from '../../../common/migration-rules/index.ts';
+import { type Presence, presenceOf, SILENT_MS } from '../../../common/migration-rules/index.ts';
 import type { MachineState } from './machine-state.ts';
 import { ReportedStatements } from './reported-statements.ts';
 
@@ -38,7 +33,7 @@ export class SchemaParticipants {
     return {
       ...presenceOf(members.known, clock.wallMs(), (id) => this.#silentMs(id)),
       judges: true,
-      isDisconnected: (id) => !this.#connected.has(id) && this.#silentMs(id) > RECONNECT_MS,
+      disconnectedMs: (id) => (this.#connected.has(id) ? undefined : this.#silentMs(id)),
     };
   }
 
