@@ -11,6 +11,7 @@ export {
   type EachDatabaseResult,
   forEachDatabase,
 } from './app/each-database.ts';
+export { lintMigrations } from './app/files/check-migrations.ts';
 export {
   type MigrationsFromFolderOptions,
   migrationsFromFolder,

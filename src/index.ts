@@ -5,8 +5,6 @@
  */
 
 export { restoreCluster } from './app/directories/restore-cluster.ts';
-// This replaces the function of the client's entry point, which has no SQLite.
-export { lintMigrations } from './app/files/check-migrations.ts';
 export { type ApplicationServer, shutDownOnSignal } from './app/node-handle/shut-down.ts';
 export type {
   BackupSchedule,

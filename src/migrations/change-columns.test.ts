@@ -3,7 +3,7 @@ import { Copy, story } from '../../test/support/migrations/copies.ts';
 import type { PlainRow } from '../client/index.ts';
 import { changeColumns } from './change-columns.ts';
 import { defineMigrations, type Migrations } from './define.ts';
-import { lintMigrations } from './lint/lint.ts';
+import { lintTried } from './lint/lint.ts';
 import { type Step, sqlMigration } from './steps.ts';
 
 interface ColumnChangeCase {
@@ -218,6 +218,6 @@ test('a rename that states another type than the column has is refused before an
 
 test('lint finds nothing in the generated migrations', () => {
   for (const told of Object.values(CASES)) {
-    expect(lintMigrations(releases(told)[1])).toEqual([]);
+    expect(lintTried(releases(told)[1])).toEqual([]);
   }
 });

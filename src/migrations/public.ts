@@ -32,7 +32,6 @@ export {
 } from './inspect/plan.ts';
 export type { Precheck } from './inspect/prechecks.ts';
 export type { LintCode, LintFinding } from './lint/finding.ts';
-export { lintMigrations } from './lint/lint.ts';
 export { type NodeTask, nodeTask, type TaskContext } from './node-task.ts';
 export { type RebuildOptions, rebuildTable } from './rebuild.ts';
 export {

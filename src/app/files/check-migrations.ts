@@ -13,7 +13,7 @@ export function checkWithoutCluster(
   only: readonly (ReadonlySet<string> | undefined)[] = [],
 ): LintFinding[] {
   return withEngine((engine) => {
-    const requests = lists.map((list) => dryRunRequest(list, 'without rows'));
+    const requests = lists.map((list) => dryRunRequest(list, 'without rows', { repeats: true }));
     return replay(engine, systemClock, requests).flatMap((tried, i) => {
       return replayFindings(lists[i], tried, only[i]);
     });
@@ -30,7 +30,7 @@ export function lintMigrations(
   migrations: Migrations,
   { only }: { readonly only?: ReadonlySet<string> | undefined } = {},
 ): LintFinding[] {
-  const request = dryRunRequest(migrations, 'without rows');
+  const request = dryRunRequest(migrations, 'without rows', { passesFunctions: true });
   const [tried] = withEngine((engine) => replay(engine, systemClock, [request]));
   return lintReplayed(migrations, tried, only);
 }

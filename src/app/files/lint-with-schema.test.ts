@@ -1,7 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { lintMigrations } from '../../index.ts';
+import { lintMigrations } from '../../client-entry.ts';
 import {
   batchMigration,
+  codeMigration,
   defineMigrations,
   type LintFinding,
   type Migrations,
@@ -50,6 +51,21 @@ it('a backfill misses rows that older code inserts, unless a trigger fills them'
   expect(codes(column)).toEqual(['D5']);
   const trigger = 'create trigger t_b after insert on t begin update t set b = a; end';
   expect(codes(`${column}; ${trigger}`)).toEqual([]);
+});
+
+it.each([
+  ['drop table p', ['D1', 'V1']],
+  ['drop table p; create table p(id)', ['D1', 'D4']],
+  ['create table d(x references made_by_the_function)', []],
+])('lint goes on after a function: %s', (sql, expected) => {
+  const tables = 'create table p(id primary key); create table c(p references p on delete cascade)';
+  const entries = [
+    sqlMigration('1_make', tables, { kind: 'expand' }),
+    codeMigration('2_code', { kind: 'expand', revision: 1, run: () => Promise.resolve() }),
+    sqlMigration('3_last', sql, { kind: 'breaking' }),
+  ];
+  const found = lintMigrations(defineMigrations({ entries }), { only: new Set(['3_last']) });
+  expect(found.map(({ code }) => code).toSorted()).toEqual(expected);
 });
 
 /** Returns the findings of successive migrations, as 'code table line'. */

@@ -277,8 +277,9 @@ const DRY_RUN = objectOf({
   long: optional(listOf(SENT), []),
   /** Tries the migrations on a copy of the schema alone, which is enough to judge them. Nothing is measured. */
   withoutRows: optional(flag),
-  /** Repeatable SQL, which only a replay runs. */
   repeatable: optional(SQL),
+  /** Runs `repeatable` after the migrations. Earlier clients send that SQL too, but expect no report on it. */
+  repeats: optional(flag),
 });
 
 /** A request to try migrations on a copy of what is committed. Any node can answer it, and nothing is written. */

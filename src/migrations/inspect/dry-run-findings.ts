@@ -4,7 +4,7 @@ import {
   type DryRunReport,
   type MigrationDryRun,
 } from '../../common/migration-rules/index.ts';
-import { bareText } from '../../common/sql/index.ts';
+import { bareText, changeOf, splitStatements, wordsOf } from '../../common/sql/index.ts';
 import type { Migrations } from '../define.ts';
 import { finding, type LintCode, type LintFinding } from '../lint/finding.ts';
 import { countsAsBreaking, lintTried } from '../lint/lint.ts';
@@ -89,10 +89,19 @@ export function lintReplayed(
   tried: readonly MigrationDryRun[],
   only: ReadonlySet<string> | undefined,
 ): LintFinding[] {
+  // What a later migration misses may have been created by a function, unless the migration itself drops a table.
+  const firstFunction = tried.findIndex(({ name }) => migrations.step(name)?.step === 'code');
   const dangling = tried
+    .filter(({ name }, i) => firstFunction < 0 || i < firstFunction || dropsTable(migrations, name))
     .filter(({ name, code }) => code === 'DANGLING_OBJECT' && only?.has(name) !== false)
     .map((each) => failureFinding(migrations, each, 'error'));
   return [...lintTried(migrations, tried, only), ...dangling];
+}
+
+function dropsTable(migrations: Migrations, name: string): boolean {
+  const step = migrations.step(name);
+  const statements = step?.step === 'sql' ? splitStatements(step.sql) : [];
+  return statements.some((each) => changeOf(wordsOf(each)).kind === 'drop-table');
 }
 
 export function failureFinding(

@@ -14,7 +14,7 @@ import type {
 } from '../../common/migration-rules/public.ts';
 import type { Migrations } from '../define.ts';
 import { finding, type LintFinding } from '../lint/finding.ts';
-import { lintMigrations, lintTried } from '../lint/lint.ts';
+import { lintTried } from '../lint/lint.ts';
 import { historyOf } from '../recorded.ts';
 import { optionsOf, SchemaClient, workOf } from '../schema-client.ts';
 import { dryRunFindings, failureFinding, verdictFindings } from './dry-run-findings.ts';
@@ -133,7 +133,7 @@ async function plansOf(
       continue;
     }
     const rehearsal =
-      dryRun && (await dryRunOf(database, each, { ...dryRun, timeoutMs }, statements));
+      dryRun && (await dryRunOf(database, each, { ...dryRun, timeoutMs }, { statements }));
     const missing = missingEntries(each, answer);
     const isJudged = missing.length > 0 && (sight === undefined || sight.presence.judges);
     const tried = rehearsal?.migrations ?? (isJudged ? await verdictsOf(database, each, call) : []);
@@ -194,7 +194,7 @@ function refusal(migrations: Migrations, { code, message }: QuorateError): Migra
     reason: message,
     pending: [],
     waits: [],
-    findings: [...historyFindings(migrations, code, message), ...lintMigrations(migrations)],
+    findings: [...historyFindings(migrations, code, message), ...lintTried(migrations)],
     checks: [],
     rehearsal: undefined,
     ok: false,
@@ -269,46 +269,53 @@ function historyFindings(migrations: Migrations, code: string, text: string): Li
   return code === 'SCHEMA_DIVERGED' ? [finding('O2', 'error', migration, text, fix)] : [];
 }
 
+interface DryRunOptions {
+  /** The statements that running instances send. */
+  readonly statements?: readonly SentStatement[];
+  /** Runs a function's `checks.before`, and goes on as if the function had changed nothing. */
+  readonly passesFunctions?: boolean;
+  /** Also runs the repeatable SQL, which is reported like a migration if it fails. */
+  readonly repeats?: boolean;
+}
+
 /** Returns the report of a node that applies these migrations to a copy of its data. Throws QuorateError. */
 export function dryRunOf(
   database: AnyDatabase,
   migrations: Migrations,
   call: CallOptions,
-  statements: readonly SentStatement[] = [],
+  options: DryRunOptions,
 ): Promise<DryRunReport> {
-  return requestDryRun(database, dryRunRequest(migrations, 'with rows', statements), call);
-}
-
-/** Like `dryRunOf`, but goes on after a function as if that had changed nothing. */
-export function dryRunPastFunctions(
-  database: AnyDatabase,
-  migrations: Migrations,
-  call: CallOptions,
-): Promise<DryRunReport> {
-  return requestDryRun(database, dryRunRequest(migrations, 'with rows', [], 'pass'), call);
+  return requestDryRun(database, dryRunRequest(migrations, 'with rows', options), call);
 }
 
 /** Returns the JSON that asks for a dry run. Check queries are about the real rows, so without these they are left out. */
 export function dryRunRequest(
   migrations: Migrations,
   data: 'with rows' | 'without rows',
-  statements: readonly SentStatement[] = [],
-  atFunction: 'stop' | 'pass' = 'stop',
+  { statements = [], passesFunctions, repeats }: DryRunOptions = {},
 ): string {
   const withoutRows = data === 'without rows';
   const steps = knownEntries(migrations).flatMap<object>(({ name, renames, auto }) => {
     const step = migrations.step(name);
     if (step === undefined) return [];
-    // A dry run always goes on after a contract.
-    if (step.step === 'code')
-      return atFunction === 'pass' && step.kind !== 'contract' ? { name, sql: 'select 1' } : [];
     const options = optionsOf(withoutRows ? { ...step, checks: undefined } : step);
-    return { name, ...options, ...workOf(step), renames, auto };
+    if (step.step !== 'code') return { name, ...options, ...workOf(step), renames, auto };
+    // A dry run always goes on after a contract.
+    if (!passesFunctions || step.kind === 'contract') return [];
+    return { name, ...options, sql: 'select 1', after: [] };
   });
   const manifest: unknown = JSON.parse(canonicalText(migrations.program.manifest));
   const { short, long } = splitByLength(statements);
   const repeatable = migrations.repeatable || undefined;
-  return JSON.stringify({ manifest, steps, statements: short, long, withoutRows, repeatable });
+  return JSON.stringify({
+    manifest,
+    steps,
+    statements: short,
+    long,
+    withoutRows,
+    repeatable,
+    repeats,
+  });
 }
 
 async function requestDryRun(

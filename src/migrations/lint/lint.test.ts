@@ -2,12 +2,12 @@ import { describe, expect, it } from 'vitest';
 import { defineMigrations } from '../define.ts';
 import { rebuildTable } from '../rebuild.ts';
 import { batchMigration, codeMigration, type StepOptions, sqlMigration } from '../steps.ts';
-import { lintMigrations } from './lint.ts';
+import { lintTried } from './lint.ts';
 
 /** Codes and levels that one text gives. */
 function codes(sql: string, kind: StepOptions['kind'] = 'expand'): string[] {
   const migrations = defineMigrations({ entries: [sqlMigration('0001_x', sql, { kind })] });
-  return lintMigrations(migrations).map(({ code, level }) => `${code} ${level}`);
+  return lintTried(migrations).map(({ code, level }) => `${code} ${level}`);
 }
 
 describe('statements that destroy data', () => {
@@ -65,7 +65,7 @@ describe('statements that cannot run, or that mean something else than they seem
       sqlMigration('0001_a', 'create table a(x)'),
       sqlMigration('plain', 'create table c(x)', { kind: 'expand' }),
     ];
-    const found = lintMigrations(defineMigrations({ entries }));
+    const found = lintTried(defineMigrations({ entries }));
     expect(found.map(({ code, level, migration }) => [code, level, migration])).toEqual([
       ['O1', 'error', '0001_a'],
       ['O3', 'warn', '0001_a'],
@@ -75,7 +75,7 @@ describe('statements that cannot run, or that mean something else than they seem
   it('O1: names of modules in a folder are in order, whatever number they begin with', () => {
     const days = ['2026_02_01_email', '2026_01_01_user'];
     const found = (source?: string) =>
-      lintMigrations(
+      lintTried(
         defineMigrations({
           entries: days.map((name) =>
             codeMigration(name, { kind: 'expand', revision: 1, source, run: async () => {} }),
@@ -91,7 +91,7 @@ it('names migration and statement', () => {
   const entries = [
     sqlMigration('0001_a', '-- first\ncreate table a(x);\n;drop table b;', { kind: 'expand' }),
   ];
-  expect(lintMigrations(defineMigrations({ entries }))).toMatchObject([
+  expect(lintTried(defineMigrations({ entries }))).toMatchObject([
     { code: 'D1', migration: '0001_a', statement: 2, text: 'table b is dropped' },
   ]);
 });
@@ -137,7 +137,7 @@ describe('harmless migrations have no findings', () => {
       }),
       codeMigration('0003_c', { revision: 1, kind: 'breaking', run: () => Promise.resolve() }),
     ];
-    expect(lintMigrations(defineMigrations({ entries }))).toEqual([]);
+    expect(lintTried(defineMigrations({ entries }))).toEqual([]);
   });
 });
 
@@ -163,7 +163,7 @@ it.each([
     sqlMigration('1', 'create table t(a); create table p(id)', { kind: 'expand' }),
     sqlMigration('2', `alter table t add column n ${definition}`, { kind: 'expand' }),
   ];
-  const found = lintMigrations(defineMigrations({ entries })).filter(({ code }) => code !== 'V2');
+  const found = lintTried(defineMigrations({ entries })).filter(({ code }) => code !== 'V2');
   expect(found.map((each) => each.code)).toEqual(text === undefined ? [] : ['C2']);
   if (text !== undefined) expect(found[0]?.text).toMatch(text);
 });
@@ -171,7 +171,7 @@ it.each([
 it('O3: one finding for all migrations without a kind', () => {
   const entries = ['1', '2', '3'].map((name) => sqlMigration(name, `create table t${name}(a)`));
   const migrations = defineMigrations({ entries });
-  expect(lintMigrations(migrations)).toMatchObject([
+  expect(lintTried(migrations)).toMatchObject([
     {
       code: 'O3',
       migration: '3',
@@ -180,7 +180,7 @@ it('O3: one finding for all migrations without a kind', () => {
       ),
     },
   ]);
-  expect(lintMigrations(migrations, { only: new Set(['2']) })).toMatchObject([
+  expect(lintTried(migrations, [], new Set(['2']))).toMatchObject([
     {
       code: 'O3',
       migration: '2',

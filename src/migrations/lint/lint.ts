@@ -6,24 +6,13 @@ import { finding, type LintFinding } from './finding.ts';
 import { Review } from './review.ts';
 
 /**
- * Searches the text of migrations for statements that destroy data, break older code or cannot run. It runs no SQL:
- * `quorate migrate check` and `planMigrations` do. They also report what depends on the schema, such as indexes that a
- * rebuild loses, and which migrations would wait for older instances.
- * `only` restricts the findings to these migrations, such as the pending ones.
- * @example const errors = lintMigrations(migrations).filter(({ level }) => level === 'error');
+ * Searches the text of migrations for statements that destroy data, break older code or cannot run. It runs no SQL, and
+ * knows the tables only of the migrations that were `tried`. `only` restricts the findings to these migrations.
  */
-export function lintMigrations(
-  migrations: Migrations,
-  { only }: { readonly only?: ReadonlySet<string> | undefined } = {},
-): LintFinding[] {
-  return lintTried(migrations, [], only);
-}
-
-/** Like `lintMigrations`, but also knows what SQLite has said about the tables of the migrations that were `tried`. */
 export function lintTried(
   migrations: Migrations,
-  tried: readonly MigrationDryRun[],
-  only: ReadonlySet<string> | undefined,
+  tried: readonly MigrationDryRun[] = [],
+  only?: ReadonlySet<string>,
 ): LintFinding[] {
   const tables = new Map(tried.map((each) => [each.name, each.tables]));
   const findings: LintFinding[] = [];

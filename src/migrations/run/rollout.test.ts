@@ -44,7 +44,7 @@ test.each([
       isolate(world, leader.address);
       await until(world, 'an election', () => (world.fleet.leader ?? leader) !== leader);
     }
-    await world.sleep(state === 'serving' ? 8_000 : 15_000);
+    await world.sleep(state === 'serving' ? 5_000 : 15_000);
     expect(next.schema.readiness.state).toBe(state);
   }),
 );
@@ -76,7 +76,7 @@ test.each([
       world.network.kill(`app-${id}`);
       world.network.blackhole((from, to) => hosts.includes(from) || hosts.includes(to));
       await until(world, 'a leader', () => (world.fleet.leader?.address ?? address) !== address);
-      await world.sleep(8_000);
+      await world.sleep(state === 'serving' ? 5_000 : 8_000);
       expect(next.schema.readiness.state).toBe(state);
     }),
 );
@@ -110,6 +110,58 @@ test('a function does not stop a rollout, but is reported as untested', () =>
     expect(next.schema.readiness.reason).not.toContain('expect about');
     const [{ pending }] = await next.schema.status();
     expect(pending[0].trial?.outcome).toBe('partial');
+  }));
+
+test.each([
+  {
+    part: 'the repeatable SQL',
+    release: {
+      entries: [USER, DROP],
+      repeatable: [UNIQUE.replace('index', 'index if not exists')],
+    },
+    reason: 'UNIQUE constraint failed',
+  },
+  {
+    part: 'the check before a function',
+    release: {
+      entries: [
+        USER,
+        DROP,
+        codeMigration('0003_code', {
+          revision: 1,
+          run: () => Promise.resolve(),
+          checks: { before: [{ sql: 'select email from user', message: 'users are left' }] },
+        }),
+      ],
+    },
+    reason: 'users are left',
+  },
+])('a release is not ready while $part would fail', ({ release, reason }) =>
+  story(60, async (world) => {
+    const { database } = await oldInstance(world);
+    await database.execute(DUPLICATES);
+    const next = new Copy(world, 'new', defineMigrations(release));
+    await untilReason(world, next, reason);
+    expect(next.schema.readiness.state).toBe('not-ready');
+    await database.execute('delete from user');
+    await until(world, 'readiness', () => next.schema.readiness.state === 'waiting');
+    await database.close();
+    await next.schema.ready();
+  }),
+);
+
+test('repeatable SQL may use a table that another namespace has yet to create', () =>
+  story(61, async (world) => {
+    await oldInstance(world);
+    const repeatable = ['create view if not exists notes as select * from note'];
+    const note = sqlMigration('0001_note', 'create table note (text)');
+    const other = (...entries: (typeof note)[]) =>
+      defineMigrations({ namespace: 'notes', entries });
+    const first = sqlMigration('0000_tag', 'create table tag (text)');
+    await new Copy(world, 'old-notes', other(first)).schema.ready();
+    const app = defineMigrations({ entries: [USER, DROP], repeatable });
+    const next = new Copy(world, 'new', app, { migrations: [app, other(first, note)] });
+    await until(world, 'readiness', () => next.schema.readiness.state === 'waiting');
   }));
 
 test('migrations after a function are tried, and the policy warns before it excludes', () =>

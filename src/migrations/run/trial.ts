@@ -2,7 +2,7 @@ import { type Database, schemaAccess } from '../../client/index.ts';
 import { QuorateError } from '../../common/base/index.ts';
 import type { DryRunReport, MigrationDryRun, Trial } from '../../common/migration-rules/index.ts';
 import type { Migrations } from '../define.ts';
-import { dryRunPastFunctions } from '../inspect/plan.ts';
+import { dryRunOf } from '../inspect/plan.ts';
 import { asOperator } from '../operate.ts';
 import { RecordedHistory } from '../recorded.ts';
 import type { Instance } from './reconciliation.ts';
@@ -32,8 +32,10 @@ export async function runTrial(
     timeoutMs: DRY_RUN_MS,
     signal: closing.signal,
   } as const;
+  // Repeatable SQL may need the pending migrations of another namespace, which the copy lacks.
+  const repeats = instance.migrations.length === 1;
   const tryOn = async (target: Database, list: Migrations): Promise<TrialResult> => {
-    const report = await dryRunPastFunctions(target, list, call);
+    const report = await dryRunOf(target, list, call, { passesFunctions: true, repeats });
     return { ...trialResultOf(report, list), outageMs: estimateOutageMs(report, list) };
   };
   let result = await patiently(instance, () => tryOn(observer, migrations));
@@ -100,7 +102,8 @@ function estimateOutageMs({ migrations }: DryRunReport, declared: Migrations): n
 function trialResultOf({ migrations }: DryRunReport, declared: Migrations): TrialResult {
   const needed = migrations.filter(({ kind }) => kind !== 'contract');
   const first = needed.findIndex(({ name }) => declared.step(name)?.step === 'code');
-  const before = resultOfSql(first < 0 ? needed : needed.slice(0, first));
+  // The first function's own result is that of its `checks.before`.
+  const before = resultOfSql(first < 0 ? needed : needed.slice(0, first + 1));
   if (first < 0 || before.outcome !== 'passed') return before;
   // Later migrations may rely on the function's changes, so neither their success nor their failure proves anything.
   const later = resultOfSql(needed.slice(first + 1));

@@ -121,7 +121,7 @@ export function* dryRunSteps(
 
 /**
  * Applies lists of migrations, one after another, to a database in memory that is empty at first. Each request is the
- * JSON of a dry run without rows. Returns the results of each list, among which its repeatable SQL appears if it fails.
+ * JSON of a dry run without rows. Returns the results of each list.
  */
 export function replay(
   engine: Engine,
@@ -133,9 +133,7 @@ export function replay(
   return requests.map((json) => {
     const dryRun = new OrderedDryRun(platform, copy, parseDryRun(json));
     try {
-      const { migrations } = finish(dryRun.run('early'));
-      const isComplete = migrations.every(({ outcome }) => outcome === 'applied');
-      return isComplete ? [...migrations, ...dryRun.tryRepeatable()] : migrations;
+      return finish(dryRun.run('early')).migrations;
     } finally {
       dryRun.connection.close();
     }
@@ -195,7 +193,7 @@ class OrderedDryRun {
   }
 
   /** Runs the repeatable SQL. Returns a report only if it fails. */
-  tryRepeatable(): MigrationDryRun[] {
+  #tryRepeatable(): MigrationDryRun[] {
     const { repeatable: sql, manifest } = this.#request;
     if (sql === undefined || this.#store.state().version < manifest.max) return [];
     const request = { namespace: this.#store.namespace, sql, by: 'rehearsal', again: false };
@@ -210,14 +208,17 @@ class OrderedDryRun {
       return [];
     } catch (error) {
       const entry = { name: 'repeatable', kind: 'expand', checksum: '' } as const;
-      return [{ ...skipped(entry, ''), outcome: 'failed', ...this.#failure(error) }];
+      const failure = this.#failure(error);
+      // These two wait for an operator, and say nothing about the SQL.
+      if (failure.code === 'MIGRATION_HELD' || failure.code === 'DRIFT_DETECTED') return [];
+      return [{ ...skipped(entry, ''), outcome: 'failed', ...failure }];
     }
   }
 
   *run(order: Order): Generator<undefined, OrderResult> {
     const { index } = this.#copy.head;
     this.#sql.transaction(() => SchemaStore.create(this.#sql));
-    const { manifest, steps, withoutRows } = this.#request;
+    const { manifest, steps, withoutRows, repeats } = this.#request;
     const state = this.#store.stateFor(manifest);
     const tried = new Map<string, MigrationDryRun>();
     const due = steps.filter(({ name }) => !isApplied(manifest, state, name));
@@ -242,6 +243,8 @@ class OrderedDryRun {
     for (const { name, outcome, code } of migrations) {
       if (outcome === 'failed') sum.push(`${name} fails with ${code}`);
     }
+    const isComplete = migrations.every(({ outcome }) => outcome === 'applied');
+    if (repeats && isComplete) migrations.push(...this.#tryRepeatable());
     return { migrations, version: state.version, index, sum };
   }
 
