@@ -2,19 +2,17 @@ const BUSY_CONNECTIONS = 0;
 const COMPLETED = 1;
 const PHASE = 2;
 const TIMED_OUT = 3;
+const WROTE_LATE = 4;
 
 /** Values of `phase`, which is 0 until the program gets its turn to start. */
 export const IN_TURN = 1;
 export const STARTED = 2;
 
-export const TURN_LOST =
-  "this instance's turn to start has run out or cannot be confirmed, so other instances may run beside it. That is normal for a worker. But if it was still migrating, they may have repeated the migration: check the data, and use QUORATE_STANDBY=1";
-
 /** How a starting program uses its databases. The caller's thread and the bridge's thread share the counters. */
 export class Activity {
   readonly counters: Int32Array;
 
-  constructor(counters: Int32Array = new Int32Array(new SharedArrayBuffer(16))) {
+  constructor(counters: Int32Array = new Int32Array(new SharedArrayBuffer(20))) {
     this.counters = counters;
   }
 
@@ -42,9 +40,13 @@ export class Activity {
     this.phase = STARTED;
   }
 
-  /** Returns true once after `timeOut`. */
-  takeTimeout(): boolean {
-    return Atomics.exchange(this.counters, TIMED_OUT, 0) === 1;
+  /** Whether the program has written after `timeOut`. */
+  get hasWrittenLate(): boolean {
+    return Atomics.load(this.counters, WROTE_LATE) === 1;
+  }
+
+  noteWrite(): void {
+    if (Atomics.load(this.counters, TIMED_OUT) === 1) Atomics.store(this.counters, WROTE_LATE, 1);
   }
 
   noteCompleted(): void {

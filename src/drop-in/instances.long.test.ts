@@ -8,11 +8,11 @@ import { checkWrites, DriverConnection } from '../adapters/index.ts';
 import { createClient, type Database } from '../client/index.ts';
 import { type QuorateError, randomBelow } from '../common/base/index.ts';
 import { sleep } from '../common/platform/index.ts';
-import { Activity, IN_TURN, STARTED, TURN_LOST } from './activity.ts';
+import { Activity, IN_TURN, STARTED } from './activity.ts';
 import { MigrationFence } from './guards/migration-fence.ts';
 import type { Databases } from './thread/instance-lock.ts';
 import { reasonToExit, Standby } from './thread/standby.ts';
-import { StartupTurn } from './thread/startup-turn.ts';
+import { StartupTurn, TURN_LOST } from './thread/startup-turn.ts';
 
 /* Turns, their fence and standby on simulated time. The oracle is what the program does when it runs alone. */
 
@@ -167,6 +167,20 @@ test.each([
       expect([a.warnings, b.warnings]).toEqual([price === 500 ? [] : [TURN_LOST], []]);
     }),
 );
+
+test('an instance that outlasts its turn warns only once another has started', () =>
+  story(1, async (world) => {
+    await shop(world);
+    const [a, b] = HOSTS.map((host) => instanceOn(world, host));
+    await a.takeTurn();
+    await world.sleep(25_000);
+    await a.run(SALE);
+    await world.sleep(5_000);
+    expect(a.warnings).toEqual([]);
+    await b.takeTurn();
+    await world.sleep(5_000);
+    expect(a.warnings).toEqual([TURN_LOST]);
+  }));
 
 test('a history of an unknown name gives a warning, and reading a known one again lifts the fence', () =>
   story(1, async (world) => {

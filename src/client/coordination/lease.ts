@@ -109,6 +109,8 @@ const LEAVE_QUEUE = `
   delete from __quorate_lock_waiter
   where holder = ?1 and exists (select 1 from __quorate_lock where holder = ?1) or abs(seen_ms - ${NOW_MS}) > 10 * ${WAITER_EXPIRY_MS}`;
 const TAKEN = 'select token from __quorate_lock where holder = ?';
+const SUCCESSOR = `select 1 from sqlite_sequence where name = '__quorate_lock' and seq > ?1
+  and not exists (select 1 from __quorate_lock where token = ?1)`;
 const HOLDER = 'select holder, token from __quorate_lock where name = ?';
 const LOCK_STATE = `
   select (select holder from __quorate_lock where name = ?1) as holder, (select count(*) ${AHEAD}) as ahead`;
@@ -306,6 +308,12 @@ export class Leases {
       .first(HOLDER, [name], { timeoutMs: HEARTBEAT_MS, ...AT_LEADER })
       .catch(ignoreMissingTables);
     return row && { holder: holderName(row.holder), token: Number(row.token) };
+  }
+
+  /** Whether the lock with this token has ended, and a later one was taken. The names of past locks are not kept. */
+  async mayHaveSuccessor(token: number): Promise<boolean> {
+    const options = { timeoutMs: HEARTBEAT_MS, ...AT_LEADER };
+    return (await this.database.first(SUCCESSOR, [token], options)) !== undefined;
   }
 
   /** Stops waiting for locks. Resolves when all writes that take a lock or leave the queue have ended. */

@@ -3,7 +3,7 @@ import { mayWrite, type TransactionCheck, type WriteCheck } from '../../adapters
 import type { Args, Database, Transaction } from '../../client/index.ts';
 import { QuorateError } from '../../common/base/index.ts';
 import { classify } from '../../common/sql/index.ts';
-import { type Activity, STARTED, TURN_LOST } from '../activity.ts';
+import { type Activity, STARTED } from '../activity.ts';
 import {
   historyReadBy,
   historyWrittenBy,
@@ -88,8 +88,7 @@ export class MigrationFence {
         : this.#runPostponable(sql, execute));
     } finally {
       // The turn may have run out during the statement.
-      if ((inTransaction || mayWrite(sql)) && this.#activity.takeTimeout())
-        this.#host.warn(TURN_LOST);
+      if (inTransaction || mayWrite(sql)) this.#activity.noteWrite();
     }
   }
 

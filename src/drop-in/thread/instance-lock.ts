@@ -27,8 +27,8 @@ export interface LockRequest {
 
 export interface InstanceLock {
   readonly token: number;
-  /** False also if the cluster does not answer. */
-  isHeld(): Promise<boolean>;
+  /** True also if the cluster does not answer. */
+  mayHaveSuccessor(): Promise<boolean>;
   /** Leaves the lock of an ancestor alone. Never throws. */
   release(): Promise<void>;
 }
@@ -53,9 +53,9 @@ export async function takeInstanceLock(locks: Locks, request: LockRequest): Prom
   };
   try {
     const token = await Promise.race([taken.promise, ancestorsToken(locks, request, signal)]);
-    const isHeld = async (): Promise<boolean> =>
-      (await locks.holderOf(name).catch(() => undefined))?.token === token;
-    return { token, isHeld, release };
+    const mayHaveSuccessor = (): Promise<boolean> =>
+      locks.mayHaveSuccessor(token).catch(() => true);
+    return { token, mayHaveSuccessor, release };
   } catch (error) {
     void release();
     throw error;

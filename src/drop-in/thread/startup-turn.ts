@@ -1,7 +1,7 @@
 import { type Database, databaseHandleOf } from '../../client/index.ts';
 import { CLAIMS_DATABASE, type Clock, QuorateError } from '../../common/base/index.ts';
 import { sleep } from '../../common/platform/index.ts';
-import { Activity, IN_TURN, STARTED, TURN_LOST } from '../activity.ts';
+import { Activity, IN_TURN, STARTED } from '../activity.ts';
 import type { Instance } from '../protocol.ts';
 import { type Databases, type InstanceLock, takeInstanceLock } from './instance-lock.ts';
 
@@ -15,13 +15,16 @@ const CHECK_MS = 50;
 /** Leaves room within the limit for a lock's name. */
 const NAME_CHARACTERS = 200;
 
+export const TURN_LOST =
+  "this instance's turn to start has run out or cannot be confirmed, and another instance may have started since. That is normal for a worker. But if this one was still migrating, the other may have repeated the migration: check the data, and use QUORATE_STANDBY=1";
+
 /** Lets the instances of an application start one after another, so that only one of them runs its migrations. */
 export class StartupTurn {
   readonly #clock: Clock;
   readonly #warn: (message: string) => void;
   #taken: Promise<void> | undefined;
-  #lock: InstanceLock | undefined;
-  #released: Promise<void> | undefined;
+  #supervised: Promise<void> | undefined;
+  readonly #exiting = new AbortController();
 
   constructor(clock: Clock, warn: (message: string) => void) {
     this.#warn = warn;
@@ -55,9 +58,10 @@ export class StartupTurn {
       waitsFor: (holder: string) =>
         `this instance waits until ${holder} has started, because those that use "${first.name}" start in turn`,
     };
+    let lock: InstanceLock;
     try {
       const { locks } = databaseHandleOf(database);
-      this.#lock = await watch.run(database, timeoutMs, () => takeInstanceLock(locks, request));
+      lock = await watch.run(database, timeoutMs, () => takeInstanceLock(locks, request));
     } catch (error) {
       // A program must be able to start during an outage, or to free space when the disks are full.
       if (!(error instanceof QuorateError)) throw error;
@@ -67,22 +71,30 @@ export class StartupTurn {
     }
     activity.phase = IN_TURN;
     void limitTurn(this.#clock, activity, first);
-    void this.#endWhenStarted(activity);
+    this.#supervised = this.#supervise(lock, activity);
   }
 
-  async #endWhenStarted(activity: Activity): Promise<void> {
-    while (activity.phase === IN_TURN) await sleep(this.#clock, CHECK_MS);
-    await this.end();
-  }
-
+  /** Ends the turn because the process exits. */
   async end(): Promise<void> {
-    this.#released ??= this.#lock && this.#release(this.#lock);
-    await this.#released;
+    this.#exiting.abort();
+    await this.#supervised;
   }
 
-  async #release(lock: InstanceLock): Promise<void> {
-    if (!(await lock.isHeld())) this.#warn(TURN_LOST);
+  /** Releases the lock once the program has started. Warns if a migration of the program may have overlapped the next turn. */
+  async #supervise(lock: InstanceLock, activity: Activity): Promise<void> {
+    const { signal } = this.#exiting;
+    const pause = (ms: number): Promise<void> =>
+      sleep(this.#clock, ms, signal).catch(() => undefined);
+    while (activity.phase === IN_TURN && !signal.aborted) await pause(CHECK_MS);
+    let overlaps = await lock.mayHaveSuccessor();
     await lock.release();
+    const until = this.#clock.now() + TURN_MS_MAX;
+    for (let isLast = false; !overlaps && !isLast; ) {
+      await pause(SAMPLE_MS);
+      isLast = signal.aborted || this.#clock.now() >= until;
+      overlaps = activity.hasWrittenLate && (await lock.mayHaveSuccessor());
+    }
+    if (overlaps) this.#warn(TURN_LOST);
   }
 }
 

@@ -84,13 +84,13 @@ describe('starting in turn', () => {
     expect(await paused.query('SELECT price FROM item')).toEqual([{ price: 500 }]);
   });
 
-  test('a write after an idle turn has ended gives a warning', async () => {
+  test('a write after an idle turn has passed to another instance gives a warning', async () => {
     const program = start(`const db = new Database('idle.db').exec('CREATE TABLE t (x)');
       console.log('paused');
       while (!existsSync('woken')) await new Promise((done) => setTimeout(done, 10));
       db.exec('DELETE FROM t');`);
     await program.says('paused');
-    await expect.poll(() => holders('start of idle.db'), { timeout: 60_000 }).toEqual([]);
+    await start("new Database('idle.db');").finish();
     allow('woken');
     expect((await program.finish()).stderr).toContain('turn to start has run out');
   });
