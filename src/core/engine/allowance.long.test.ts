@@ -1,7 +1,6 @@
 import { expect, test } from 'vitest';
 import { EnginePair, one, testEngine } from '../../../test/support/engine-pair.ts';
 import { TemporaryDisk } from '../../../test/support/temporary-disk.ts';
-import { LIMITS } from '../../common/base/index.ts';
 import { PageStore, SlotArena } from '../pages/index.ts';
 import type { Connection } from './connection.ts';
 
@@ -140,8 +139,8 @@ test('temporary tables share the quota of their database, whichever connection h
 });
 
 test('no more statements are cached once the heap is large (E12)', () => {
-  const { engine, writer } = new EnginePair();
-  writer.library.allocate(LIMITS.engineBytes);
+  const { engine, writer } = new EnginePair({ limits: { engineBytes: 8 * MIB } });
+  writer.library.allocate(8 * MIB);
   const before = engine.usedBytes;
   for (let i = 0; i < 20; i++) expect(one(writer, `select ${i}, '${'x'.repeat(100_000)}'`)).toBe(i);
   expect(engine.usedBytes - before).toBeLessThan(MIB);

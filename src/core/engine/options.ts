@@ -1,6 +1,5 @@
-import type { Clock, Random, TemporaryFile, TimeZone } from '../../common/base/index.ts';
+import type { Clock, Limits, Random, TemporaryFile, TimeZone } from '../../common/base/index.ts';
 import type { PragmaResult } from '../../common/sql/index.ts';
-import type { AllowanceLimits } from './allowance.ts';
 
 export type { PragmaResult };
 
@@ -21,7 +20,9 @@ export interface EngineOptions {
    * total limit, only one per cache, which is 16 MiB for a temporary table.
    */
   readonly cacheBytes?: number | undefined;
-  readonly limits?: Partial<AllowanceLimits>;
+  readonly limits?: Partial<
+    Pick<Limits, 'engineBytes' | 'statementMemoryBytes' | 'temporaryBytes'>
+  >;
   /** For tests only: makes statements fail halfway. */
   readonly faults?: Faults | undefined;
 }

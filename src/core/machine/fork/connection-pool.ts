@@ -167,8 +167,9 @@ export class ForkConnectionPool {
   }
 
   #open(database: string, source: ReadableStore, epoch: number): ForkConnection {
-    const { run, module, restrictions, engineLimits = [] } = this.options;
-    const engine = this.#engine ?? new Engine(module(), this.options);
+    const { run, module, restrictions, engineBytes, engineLimits = [] } = this.options;
+    const engine =
+      this.#engine ?? new Engine(module(), { ...this.options, limits: { engineBytes } });
     this.#engine = engine;
     // Open the connection on an empty store: opening makes SQLite read the schema, which could need a disk read.
     const store = new ForkStore(source.memory);
