@@ -16,6 +16,7 @@ export function withBlockedWrites(
   return {
     ...verdict,
     ok: false,
+    isBlocked: true,
     summary: `${findings.join('\n')}\nOtherwise, ${verdict.summary}`,
   };
 }

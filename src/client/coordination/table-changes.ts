@@ -1,6 +1,6 @@
-import { logIndex, onAbort, QuorateError, type Value } from '../../common/base/index.ts';
+import { logIndex, onAbort, QuorateError } from '../../common/base/index.ts';
 import { hasCode, invalidArgument } from '../call-errors.ts';
-import { isRow, jsonValue, rowsAs } from '../rows/results.ts';
+import { isRow, rowsAs } from '../rows/results.ts';
 import type {
   Args,
   CallOptions,
@@ -13,6 +13,7 @@ import type {
 import { FeedNames } from './feed-names.ts';
 import type { FeedReads } from './feed-reads.ts';
 import type { CoordinationDatabase } from './lease.ts';
+import { packValue } from './packed-value.ts';
 import {
   type AffectedBy,
   checkTableNames,
@@ -202,13 +203,9 @@ export class TableChanges {
   }
 }
 
-/** Returns a string that differs if the results do. Their JSON has no infinity, and turns blobs and bigints into text. */
+/** Returns a string that differs if the results do. */
 function fingerprint({ columns, columnTypes, rows }: ResultSet): string {
-  const exact = (value: Value): unknown =>
-    value === null || typeof value === 'string' || Number.isFinite(value)
-      ? value
-      : [typeof value, String(jsonValue(value))];
-  const values = rows.map((row) => (isRow(row) ? [...row] : Object.values(row)).map(exact));
+  const values = rows.map((row) => (isRow(row) ? [...row] : Object.values(row)).map(packValue));
   return JSON.stringify([columns, columnTypes, values]);
 }
 

@@ -61,10 +61,11 @@ async function reportCluster(context: HttpContext): Promise<SharedReport> {
     },
   };
   const asked = await askMembers(timed, addresses, startingWork);
-  const { ok, writes, summary, members: assessed, backup, warnings } = assessCluster(asked);
+  const health = assessCluster(asked);
+  const { ok, writes, isBlocked, summary, backup, warnings } = health;
   const states = statusReportsOf(asked.answers.values());
   const databases = new Set(states.flatMap((state) => state.databases));
-  const reports = assessed.map((member): MemberReport => {
+  const reports = health.members.map((member): MemberReport => {
     const state = states.find((each) => each.address === member.address);
     return {
       ...member,
@@ -81,7 +82,7 @@ async function reportCluster(context: HttpContext): Promise<SharedReport> {
     ...shared,
     ok,
     writes,
-    isBlocked: states.some(({ blockers }) => blockers !== undefined),
+    isBlocked,
     summary,
     warnings,
     members: reports,
