@@ -1,7 +1,13 @@
 import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { expect, test } from 'vitest';
-import { ReaderWorld, useSqlite, World } from '../../../../test/support/machine/world.ts';
+import {
+  ReaderWorld,
+  statementWork,
+  submission,
+  useSqlite,
+  World,
+} from '../../../../test/support/machine/world.ts';
 import { LIMITS } from '../../../common/base/index.ts';
 
 useSqlite(
@@ -72,4 +78,17 @@ test('queries that nobody reads share the limit on memory, until they end (E12)'
   for (const request of paused) reader.send({ kind: 'credit', request, batches: 1_000 });
   expect(new Set(paused.map(codeOf))).toEqual(new Set(['done']));
   expect(paused.map(() => codeOf(reader.statement(holding)))).not.toContain('SQLITE_NOMEM');
+});
+
+test('after a large row, a queued query that was interrupted produces no rows', () => {
+  const world = new World();
+  world.lead();
+  const reader = new ReaderWorld(world.machine.directory, world.clock);
+  for (const request of [1, 2, 3])
+    reader.port.put(submission(request, statementWork('select zeroblob(1000000)')));
+  reader.send({ kind: 'interrupt', request: 2 });
+  const hasRows = (request: number) =>
+    reader.answers.get(request)?.some(({ rows }) => rows.length > 0);
+  expect([1, 2, 3].map(hasRows)).toEqual([true, false, true]);
+  expect(reader.code(2)).toBe('SQLITE_INTERRUPT');
 });

@@ -1,4 +1,5 @@
 import { assert, ByteWriter, failure, type RequestFailure } from '../../../common/base/index.ts';
+import { classify } from '../../../common/sql/index.ts';
 import {
   EXTENSION_RESPONSE,
   type ExtensionResponse,
@@ -34,6 +35,8 @@ interface CallOwner {
   /** The client as it has named itself; undefined = it has not, and does not know the message Waited. */
   readonly client: Caller | undefined;
   readonly output: SessionOutput;
+  /** Called after rows were sent, to bound what waits for a client that does not read. */
+  limitOutput(): void;
   /** Called once, after the last message was sent. */
   ended(call: ExtensionCall): void;
 }
@@ -60,6 +63,7 @@ export class ExtensionCall implements AnswerSink {
   #cancelled = false;
   /** Why the server has cancelled the request, if it has. */
   #withdrawnFor: RequestFailure | undefined;
+  hasRows = false;
   #done = false;
   #statement = 0;
 
@@ -70,6 +74,13 @@ export class ExtensionCall implements AnswerSink {
     this.stream = stream;
     this.bytes = bytes;
     this.caller = session.client ?? session.output.caller;
+  }
+
+  get mayWrite(): boolean {
+    const { work } = this;
+    if (work === undefined) return false;
+    if (work.action === 'statement') return !classify(work.sql).isRead;
+    return work.action !== 'batch' || work.mode !== 'read';
   }
 
   /** Runs a Watch request. If it is cancelled, it is answered with what has changed so far. */
@@ -109,7 +120,7 @@ export class ExtensionCall implements AnswerSink {
     this.running?.interrupt();
   }
 
-  /** Cancels the request because the server is about to end the connection. */
+  /** Cancels the request for a reason of the server, which the client is told. */
   withdraw(reason: RequestFailure): void {
     if (!this.#cancelled) this.#withdrawnFor = reason;
     this.cancel();
@@ -118,6 +129,8 @@ export class ExtensionCall implements AnswerSink {
   rows(batch: Uint8Array): void {
     assert(!this.#done, 'rows arrived after the request had ended');
     this.#sendRows(batch);
+    this.hasRows = true;
+    this.#session.limitOutput();
     if (batch[batch.length - 1] === ROWS_END) this.#statement++;
     if (this.#requested > 0) this.#requested--;
     this.drained();

@@ -250,6 +250,19 @@ describe('Run', () => {
     expect(call.credits).toBe(9);
   });
 
+  test('too much unread output withdraws the queries that have sent no rows, and nothing else', () => {
+    const at = SessionHarness.extension({ statementMemoryBytes: 1_000_000 });
+    for (const request of [run(1), run(2), run(3, { kind: 'batch' })]) at.ask(request);
+    const [started, unstarted] = at.node.calls;
+    started.rows(batch(true));
+    expect(unstarted.interrupts).toBe(0);
+    at.buffered = 1_000_001;
+    started.rows(batch(true));
+    expect(at.node.calls.map(({ interrupts }) => interrupts)).toEqual([0, 1, 0]);
+    unstarted.fail({ code: 'SQLITE_INTERRUPT', message: 'interrupted' });
+    expect(at.answers().at(-1)).toMatchObject({ code: 'TOO_MANY_REQUESTS', retryable: true });
+  });
+
   test('a failure is sent with all its details', () => {
     const at = SessionHarness.extension();
     at.ask(run(3));

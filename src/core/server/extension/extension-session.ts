@@ -10,7 +10,6 @@ import {
   QuorateError,
   type RequestFailure,
 } from '../../../common/base/index.ts';
-import { classify } from '../../../common/sql/index.ts';
 import {
   type ConfirmResponse,
   decodeExtensionRequest,
@@ -37,6 +36,7 @@ import {
 import { ConnectedInstances } from './connected-instances.ts';
 import { ExtensionCall, STOPPING } from './extension-call.ts';
 import { answerSlowly } from './slow-answers.ts';
+import { withdrawAll, withdrawUnstartedReads } from './withdrawal.ts';
 
 type Request<T extends ReceivedRequest['type']> = Extract<ReceivedRequest, { readonly type: T }>;
 /** A request that has an id and gets one final answer. */
@@ -104,8 +104,7 @@ export class ExtensionSession {
 
   /** Whether a request that may write is unanswered, or a transaction that may still commit is open. */
   get isWriting(): boolean {
-    if (this.#unanswered.values().some(({ work }) => work !== undefined && mayWrite(work)))
-      return true;
+    if (this.#unanswered.values().some(({ mayWrite }) => mayWrite)) return true;
     if (!this.#context.services.isLeader()) return false;
     return [...this.#streams.values()].some(
       ({ session, readOnly }) => session.inTransaction && !readOnly,
@@ -163,9 +162,12 @@ export class ExtensionSession {
   withdraw(reason: RequestFailure = STOPPING): void {
     this.#refusesFor = reason;
     this.#refuses = 'all';
-    // Newest first: otherwise the end of one request would start the next one of its stream.
-    const calls = this.#unanswered.values().toSorted((a, b) => b.arrival - a.arrival);
-    for (const call of calls) call.withdraw(reason);
+    withdrawAll(this.#unanswered.values(), reason);
+  }
+
+  limitOutput(): void {
+    const bytes = this.#context.limits.statementMemoryBytes;
+    if (this.output.bufferedBytes > bytes) withdrawUnstartedReads(this.#unanswered.values(), bytes);
   }
 
   /** Sends the connection's last message: no request that is still unanswered has been executed, or will be. */
@@ -422,11 +424,6 @@ function confirmed(
   { term, commit, promiseMs }: ConfirmResponse,
 ): ExtensionResponse {
   return { type: 'confirm', request, term, commit, promiseMs };
-}
-
-function mayWrite(work: ReceivedRun['work']): boolean {
-  if (work.action === 'statement') return !classify(work.sql).isRead;
-  return work.action !== 'batch' || work.mode !== 'read';
 }
 
 /** Whether a request needs database access, and so counts against the client limits. Status requests, say, do not. */
