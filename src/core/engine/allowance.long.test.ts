@@ -145,3 +145,51 @@ test('no more statements are cached once the heap is large (E12)', () => {
   for (let i = 0; i < 20; i++) expect(one(writer, `select ${i}, '${'x'.repeat(100_000)}'`)).toBe(i);
   expect(engine.usedBytes - before).toBeLessThan(MIB);
 });
+
+const LONG = 'x'.repeat(500_000);
+
+test.each([
+  ['views', `create temp view v# as select '${LONG}'`],
+  ['attached views', `create view other.v# as select '${LONG}'`],
+  ['triggers', `create trigger temp.r# after insert on t begin select '${LONG}'; end`],
+  ['columns', `alter table u add c# default '${LONG}'`],
+  ['savepoints', `savepoint ${LONG}`],
+])('a connection cannot keep any amount of %s (E12)', (_, sql) => {
+  const pair = new EnginePair({ limits: { statementMemoryBytes: 4 * MIB } });
+  pair.write("create table t (a); create temp table u (a); attach '' as other");
+  expect(() => {
+    for (let i = 0; i < 12; i++) pair.write(sql.replace('#', `${i}`));
+  }).toThrow(exceeds('SQLITE_NOMEM', 'temporary schema and savepoints'));
+  pair.write('drop table u');
+  pair.open().execute('savepoint s; create temp table u (a); release s');
+  pair.writer.close();
+  expect(pair.engine.chargedBytes.memory).toBe(0);
+});
+
+test('dropped objects and the savepoints of ended transactions stop counting (E12)', () => {
+  const pair = new EnginePair({ limits: { statementMemoryBytes: 4 * MIB } });
+  for (let i = 0; i < 12; i++)
+    pair.write(`savepoint ${LONG}; create temp view v as select '${LONG}'; drop view v; commit`);
+  pair.write('create temp table u (a)');
+  expect(pair.engine.chargedBytes.memory).toBe(0);
+});
+
+test.each(['cache_spill = off', 'temp.cache_spill = 1000000', 'temp.temp_store = memory'])(
+  'pragma %s does not keep temporary tables in memory (E12)',
+  (setting) => {
+    const { pair } = limited();
+    pair.write(`pragma ${setting}; create temp table u (a, b); pragma ${setting}; begin`);
+    expect(() => pair.write('insert into u select * from t;'.repeat(10))).toThrow(
+      exceeds('SQLITE_FULL', 'temporaryBytes'),
+    );
+  },
+);
+
+test('compiling a statement counts as its memory (E12)', () => {
+  const { pair } = limited();
+  pair.write(`create view v as select '${LONG}' as x`);
+  expect(() => pair.writer.prepare(`select 1${', (select x from v)'.repeat(100)}`)).toThrow(
+    exceeds('SQLITE_NOMEM', 'statementMemoryBytes'),
+  );
+  expect(one(pair.writer, 'select length(x) from v')).toBe(LONG.length);
+});

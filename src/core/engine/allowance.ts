@@ -17,7 +17,7 @@ export class Allowance {
   readonly #database: { readonly pages: number };
   /** What the size of the database added to the limit when a file last grew. */
   #extraFileBytes = 0;
-  /** Memory in use that belongs neither to the running statement nor to the paused queries of other connections. */
+  /** Memory in use that belongs neither to the running statement nor to another holder of the shared limit. */
   #baseBytes = 0;
   /** What the statement had allocated when it paused; undefined = it is not paused. */
   #pausedBytes: number | undefined;
@@ -84,7 +84,7 @@ export class Allowance {
     const reason =
       needed > bytes
         ? `the statement needs more than ${limit}. Let it work on fewer large values at a time`
-        : `unfinished queries have left this statement only ${this.#memory.allowed()} of ${limit}. ${WHEN_SHARED}`;
+        : `unfinished queries and temporary schemas have left this statement only ${this.#memory.allowed()} of ${limit}. ${WHEN_SHARED}`;
     return new QuorateError('SQLITE_NOMEM', `out of memory: ${reason}`, {
       rawCode: SQLITE.NOMEM,
       extendedCode: 'SQLITE_NOMEM',

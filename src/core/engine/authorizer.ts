@@ -22,6 +22,7 @@ export const ACTION = {
   CREATE_VTABLE: 29,
   DROP_VTABLE: 30,
   FUNCTION: 31,
+  SAVEPOINT: 32,
 } as const;
 
 /** Name prefix that is reserved for Quorate's internal tables. */
@@ -34,6 +35,8 @@ const REFERENCE = new RegExp(`\\breferences\\b[^]*${RESERVED_PREFIX}`, 'i');
 
 /** Virtual tables that expose raw pages. */
 const RAW_MODULES = new Set(['sqlite_dbpage', 'dbstat']);
+const SCHEMA_TABLES = new Set(['sqlite_master', 'sqlite_temp_master']);
+const SPILLING = new Set(['cache_spill', 'temp_store']);
 
 /** The arguments of one authorizer call while SQLite compiles a statement. undefined = null pointer. */
 export interface AuthorizerRequest {
@@ -162,4 +165,21 @@ export function makesSessionState(request: AuthorizerRequest): boolean {
   if (schema === 'temp' && (isDefinition(action) || writesSchema)) return true;
   // ATTACH is session state. VACUUM attaches a database internally too, but that one is gone when it finishes.
   return action === ACTION.ATTACH;
+}
+
+/** What a statement makes its connection keep in memory. The objects are those of temporary and attached databases. */
+export type Keeps = 'nothing' | 'savepoint' | 'more objects' | 'fewer objects';
+
+export function keepsOf({ action, first, schema }: AuthorizerRequest): Keeps {
+  if (action === ACTION.SAVEPOINT) return first === 'BEGIN' ? 'savepoint' : 'nothing';
+  if (action === ACTION.ALTER_TABLE) return first === 'main' ? 'nothing' : 'more objects';
+  // Each CREATE is reported as an INSERT into its schema table, and each DROP as a DELETE.
+  if (schema === 'main' || !SCHEMA_TABLES.has(first ?? '')) return 'nothing';
+  if (action === ACTION.INSERT) return 'more objects';
+  return action === ACTION.DELETE ? 'fewer objects' : 'nothing';
+}
+
+/** Whether a pragma could keep pages in memory that belong in a temporary file. It is ignored for every schema (E12). */
+export function setsSpilling({ action, first = '', second }: AuthorizerRequest): boolean {
+  return action === ACTION.PRAGMA && second !== undefined && SPILLING.has(foldCase(first));
 }

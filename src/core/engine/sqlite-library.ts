@@ -57,7 +57,7 @@ export class SqliteLibrary {
   failure: unknown;
   /** The last error of a temporary file. SQLite may ignore it, so it only explains a result code, and fails nothing. */
   temporaryFileError: QuorateError | undefined;
-  /** The allowance of the connection whose statement SQLite is running; undefined between steps. */
+  /** The allowance of the connection whose statement SQLite is compiling or running, if any. */
   allowance: Allowance | undefined;
   /** JavaScript callbacks that have a reserved slot in the WASM function table, but are not yet installed in it. */
   readonly #unlinked: TypedFunction[] = [];

@@ -58,6 +58,7 @@ export class Statement {
   readonly cacheKey: string | undefined;
   /** True if the statement leaves session state in the connection: temporary objects, pragmas, ATTACH (M11). */
   readonly makesSessionState: boolean;
+  readonly keeps: Traits['keeps'];
   /** True if the statement changes the application's schema: CREATE, ALTER or DROP of a non-temporary object. */
   readonly definesSchema: boolean;
   /** Like `definesSchema`, but also true for the tables and triggers behind client features such as locks. */
@@ -119,6 +120,7 @@ export class Statement {
     this.quotes = compiled.quotes;
     this.cacheKey = compiled.cacheKey;
     this.makesSessionState = traits.makesSessionState;
+    this.keeps = traits.keeps;
     this.definesSchema = traits.definesSchema;
     this.changesObjects = traits.changesObjects;
     this.usesCounters = traits.usesCounters;

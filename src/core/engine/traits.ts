@@ -1,4 +1,4 @@
-import { ACTION } from './authorizer.ts';
+import { ACTION, type Keeps } from './authorizer.ts';
 import { isIntegrityCheck } from './integrity-check.ts';
 import type { Pointer } from './sqlite-exports.ts';
 import type { SqliteLibrary } from './sqlite-library.ts';
@@ -11,6 +11,7 @@ const LOWER_CASE = 0x20;
 /** What the authorizer finds out while a statement is compiled, before it has seen any action. */
 export const NO_TRAITS = {
   makesSessionState: false,
+  keeps: 'nothing' as Keeps,
   changesObjects: false,
   definesSchema: false,
   usesCounters: false,

@@ -180,3 +180,13 @@ describe('a session', () => {
     expect(children(world)).toBe(3);
   });
 });
+
+it("a session's connection does not keep its last script (E12)", () => {
+  const world = new World();
+  world.lead();
+  const sql = `pragma cache_size = 9; select 1 /* ${'x'.repeat(2_000_000)} */; pragma cache_size = 8`;
+  const parameters = { kind: 'positional', values: [] } as const;
+  const request = world.submit({ action: 'script', sql, parameters, rows: 'send' }, { session: 1 });
+  expect(world.code(request)).toBe('done');
+  expect(world.machine.engine.usedBytes).toBeLessThan(1_000_000);
+});
