@@ -79,10 +79,10 @@ function textOf(entries: readonly ActivityEntry[]): string {
     ...entries.filter(({ state }) => state !== 'waiting'),
     ...waiting.slice(0, WAITING_MAX),
   ];
-  const rows = shown.map(({ id, database, state, ageMs, idleMs, client, sql }) => [
+  const rows = shown.map(({ id, database, state, ageMs, idleMs, client, sql, queued }) => [
     id,
     database,
-    state,
+    queued === undefined ? state : `${state} (+${queued})`,
     secondsText(ageMs),
     idleMs === 0 ? '' : secondsText(idleMs),
     client,

@@ -11,7 +11,10 @@ const STATES = { holding: 'holds the lock', waiting: 'waits', running: 'runs' } 
 const COLUMNS: readonly Column<ActivityEntry>[] = [
   [
     'State',
-    ({ state }) => (state === 'holding' ? <strong>{STATES[state]}</strong> : STATES[state]),
+    ({ state, queued }) => {
+      if (state === 'holding') return <strong>{STATES[state]}</strong>;
+      return queued === undefined ? STATES[state] : `${STATES[state]} (+${queued})`;
+    },
   ],
   ['Database', ({ database }) => database, 'wide-only'],
   [

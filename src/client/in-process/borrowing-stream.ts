@@ -25,6 +25,7 @@ import {
   NO_RESULT,
   type StagedPart,
   type TransactionChanges,
+  type TransactionProgress,
 } from '../../common/wire/index.ts';
 import type { Call } from '../call.ts';
 import {
@@ -142,6 +143,10 @@ export class BorrowingStream implements LinkStream {
     const mayHold = this.#transaction !== undefined && this.#loan?.grant.mayHold === true;
     // A stream with state has outlived its pipelined transaction, as a dedicated connection.
     return mayHold && this.#options.pipelined === true && this.#isStateless;
+  }
+
+  report(progress: TransactionProgress): void {
+    this.#stream.report?.(progress);
   }
 
   run(run: RunRequest, call: Call): Promise<RunResponse> {

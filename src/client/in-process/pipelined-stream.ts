@@ -3,6 +3,7 @@ import type { Call } from '../call.ts';
 import type { Endpoint, LinkStream, RunRequest, RunResponse } from '../links/link.ts';
 import { type BorrowingStream, endOf } from './borrowing-stream.ts';
 import { askForHolder } from './lock-holder.ts';
+import { BEGIN, REPORT_MS } from './progress-reports.ts';
 
 /** A transaction that takes longer than this, in ms, leaves its pipeline, so that the others need not wait for it. */
 const SLOW_MS = 3;
@@ -51,7 +52,8 @@ export class PipelinedStream implements LinkStream {
   #turn: Turn | undefined;
   /** Lets the BEGIN of a waiting transaction go on. */
   #wake: (() => void) | undefined;
-  #slow: Timer | undefined;
+  /** Runs while the transaction is first: for `#reportQueue` until it has the write lock, then for `#watchPace`. */
+  #timer: Timer | undefined;
   readsAhead = false;
 
   constructor(host: PipelineHost, endpoint: Endpoint, idleMs: number) {
@@ -117,9 +119,19 @@ export class PipelinedStream implements LinkStream {
   async #askLeader(stream: BorrowingStream, run: RunRequest, call: Call): Promise<RunResponse> {
     const { clock } = call;
     const askedAt = clock.now();
-    const begun = await stream.run(run, call);
+    if (this.#state === 'first') this.#reportQueue(stream, clock, askedAt);
+    const begun = await stream.run(run, call).finally(() => this.#timer?.cancel());
     if (this.#state === 'first') this.#turn = { clock, askedAt, grantedAt: clock.now() };
     return begun;
+  }
+
+  /** Tells the leader how many transactions wait behind this one, for `cluster.activity`. */
+  #reportQueue(stream: BorrowingStream, clock: Clock, askedAt: number): void {
+    this.#timer = clock.after(REPORT_MS, () => {
+      const queued = must(this.#host.pipelines.get(this.#key)).size - 1;
+      this.#reportQueue(stream, clock, askedAt);
+      stream.report({ ageMs: Math.round(clock.now() - askedAt), sql: BEGIN, queued });
+    });
   }
 
   /** Lets the next transaction go on with this one's pages. Returns the outcome; undefined = it must commit now. */
@@ -147,7 +159,7 @@ export class PipelinedStream implements LinkStream {
    * statements give way now and then: whatever runs there is not the transaction's fault.
    */
   #watchPace(stream: BorrowingStream, call: Call, mayYield: boolean): void {
-    this.#slow = call.clock.after(SLOW_MS, () => {
+    this.#timer = call.clock.after(SLOW_MS, () => {
       if (mayYield && stream.isYielding) this.#watchPace(stream, call, false);
       else {
         stream.commitEarlier();
@@ -163,7 +175,7 @@ export class PipelinedStream implements LinkStream {
     const next = this.#state === 'first' ? this.#next() : undefined;
     const pipeline = must(pipelines.get(this.#key));
     this.#state = 'alone';
-    this.#slow?.cancel();
+    this.#timer?.cancel();
     pipeline.delete(this);
     if (pipeline.size === 0) pipelines.delete(this.#key);
     if (next === undefined) this.#turn = undefined;

@@ -2,7 +2,7 @@ import type { Clock } from '../../common/base/index.ts';
 import { withoutValues } from '../../common/metrics/index.ts';
 import type { LinkStream } from '../links/link.ts';
 
-const REPORT_MS = 250;
+export const REPORT_MS = 250;
 /** Stands for the last statement of a transaction that has run none. */
 export const BEGIN = 'begin immediate';
 
@@ -47,7 +47,11 @@ export class ProgressReports {
     for (const transaction of this.#open) {
       const { stream, beganAt, unreported } = transaction;
       if (unreported === undefined || now - beganAt < REPORT_MS) continue;
-      stream.report?.({ ageMs: Math.round(now - beganAt), sql: withoutValues(unreported) });
+      stream.report?.({
+        ageMs: Math.round(now - beganAt),
+        sql: withoutValues(unreported),
+        queued: 0,
+      });
       transaction.unreported = undefined;
       transaction.isReported = true;
     }

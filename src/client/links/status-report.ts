@@ -74,6 +74,7 @@ const ACTIVITY = listOf(
     ageMs: count,
     idleMs: count,
     sql: text(),
+    queued: optional(count),
   }),
 );
 

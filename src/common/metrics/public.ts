@@ -254,4 +254,6 @@ export interface ActivityEntry {
   readonly idleMs: number;
   /** Its current or last SQL, with `?` for the values; '' = not known. */
   readonly sql: string;
+  /** The number of pipelined transactions that wait behind this waiting one in its process, if there are any. */
+  readonly queued?: number | undefined;
 }

@@ -180,6 +180,20 @@ test('a transaction that times out behind others in its pipeline names the holde
   await first;
 });
 
+test.each([
+  ['leader', () => leader],
+  ['follower', () => follower],
+])('the transactions that wait in a pipeline on the %s are counted', async (_, node) => {
+  const db = node().database('app', { pipelined: true });
+  const forgotten = await db.transaction('write', PATIENT);
+  const victims = Array.from({ length: 5 }, () =>
+    db.transaction((tx) => tx.execute('INSERT INTO victim VALUES (4)'), PATIENT),
+  );
+  await expect.poll(async () => (await command('activity')).stdout, POLL).toContain('waiting (+4)');
+  await forgotten.rollback();
+  await Promise.all(victims);
+});
+
 test('a tenant learns nothing of the holder, and can neither list nor cancel', async () => {
   const node = await startNode({
     dir: join(root, 'tenants'),

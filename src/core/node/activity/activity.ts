@@ -136,6 +136,7 @@ export class Activity {
       ageMs: Math.round(now - beganAt),
       idleMs: request === undefined ? Math.round(now - activeAt) : 0,
       sql: trail.sql(state === 'holding'),
+      queued: state === 'waiting' && trail.queued > 0 ? trail.queued : undefined,
     };
   }
 

@@ -17,6 +17,7 @@ export class Trail {
   /** Undefined while unknown: a client that has kept the write lock begins its next transaction without a message. */
   beganAt: number | undefined;
   activeAt: number | undefined;
+  queued = 0;
   #last: string | Statements = '';
 
   constructor(number: number, database: string, caller: Caller = UNKNOWN) {
@@ -33,9 +34,10 @@ export class Trail {
     else this.#last = 'sql' in work ? work.sql : MIGRATION;
   }
 
-  progress({ ageMs, sql }: TransactionProgress, now: number): void {
+  progress({ ageMs, sql, queued }: TransactionProgress, now: number): void {
     this.beganAt ??= now - ageMs;
     this.activeAt = now;
+    this.queued = queued;
     this.#last = sql;
   }
 
