@@ -123,7 +123,14 @@ export class ProcessClock implements Clock {
   }
 
   after(delayMs: number, run: () => void): Timer {
-    return this.#scheduler.after(delayMs / this.#rate, () => this.#fire(run));
+    const fire = (): void => {
+      if (!this.#alive) return;
+      const wait = this.#pausedUntil - this.#scheduler.now();
+      if (wait > 0) timer = this.#scheduler.after(wait, fire);
+      else run();
+    };
+    let timer = this.#scheduler.after(delayMs / this.#rate, fire);
+    return { cancel: () => timer.cancel() };
   }
 
   /** No timer fires any more. */
@@ -139,12 +146,5 @@ export class ProcessClock implements Clock {
   /** Timers wait until then, as in a process that is stopped and continued. */
   pause(untilMs: number): void {
     this.#pausedUntil = Math.max(this.#pausedUntil, untilMs);
-  }
-
-  #fire(run: () => void): void {
-    if (!this.#alive) return;
-    const wait = this.#pausedUntil - this.#scheduler.now();
-    if (wait > 0) this.#scheduler.after(wait, () => this.#fire(run));
-    else run();
   }
 }
