@@ -24,6 +24,10 @@ const related = drizzle({ database: node.database('app'), relations: defineRelat
 console.log(await related.query.item.findMany());
 console.log(await db.transaction((tx) => tx.get(sql\`select id from item where id = 9\`)));
 console.log(await db.all(sql\`select 7 as length\`), await db.get(sql\`select 7 as length\`));
+const hidden = sql\`select 7 as length, 8 as "0"\`;
+const relational = related.query.item.findFirst({ columns: {}, extras: { length: sql\`7\` } });
+console.log(JSON.stringify(await db.batch([db.all(hidden), db.get(hidden), db.values(hidden), relational])));
+await db.get(sql\`select \${new Date()}\`).catch(({ cause }) => console.log(cause.name));
 const refuse = (tx) => {
   const { rollback } = tx.session.tx;
   tx.session.tx.rollback = () => rollback().then(() => Promise.reject('unconfirmed reads'));
@@ -46,9 +50,11 @@ test.skipIf(installed.code !== 0 && !interoperabilityRequired)(
       .replace('await node.close();', MORE);
     writeFileSync(join(root, 'sample.mjs'), program);
     const rows = "[ { id: 1, name: 'desk lamp' } ]\n";
+    const hidden = { 0: 8, length: 7 };
+    const batch = JSON.stringify([[hidden], hidden, [[7, 8]], { length: 7 }]);
     expect(await runCommand([process.execPath, join(root, 'sample.mjs')])).toEqual({
       code: 0,
-      output: `${rows}${rows}undefined\n[ { length: 7 } ] { length: 7 }\nunconfirmed reads\n`,
+      output: `${rows}${rows}undefined\n[ { length: 7 } ] { length: 7 }\n${batch}\nTypeError\nunconfirmed reads\n`,
     });
   },
 );

@@ -98,6 +98,24 @@ test('raw queries keep a column whose name is length or a number', async () => {
   expect(await db.transaction((tx) => tx.all(query))).toEqual([row]);
 });
 
+test('strictDates refuses each Date that no column has converted', async () => {
+  const lenient = await filled('dates');
+  const db = drizzle({ database: lenient.$client, strictDates: true });
+  const event = sqliteTable('event', { at: integer({ mode: 'timestamp' }) });
+  const at = new Date(5_000);
+  await db.run('create table event (at integer)');
+  await db.insert(event).values({ at });
+  const find = (value: unknown) => db.select().from(event).where(sql`${event.at} = ${value}`);
+  expect(await find(sql.param(at, event.at))).toEqual([{ at }]);
+  const refusal = { message: expect.stringContaining('sql.param(date, column)') };
+  const wrapped = { cause: refusal };
+  await expect(find(at)).rejects.toMatchObject(wrapped);
+  await expect(find(sql.placeholder('at')).prepare().all({ at })).rejects.toMatchObject(wrapped);
+  await expect(db.transaction((tx) => tx.run(sql`select ${at}`))).rejects.toMatchObject(wrapped);
+  await expect(db.batch([find(at)])).rejects.toMatchObject(refusal);
+  expect(await lenient.get(sql`select ${at} as ms`)).toEqual({ ms: 5_000 });
+});
+
 test('get returns undefined if there is no row, also in transactions and batches', async () => {
   const db = await filled('missing');
   const none = sql`select name from author where id = 9`;

@@ -3,9 +3,10 @@ import type { BatchItem, BatchResponse } from 'drizzle-orm/batch';
 import * as driver from 'drizzle-orm/libsql/driver-core';
 import type { BaseSQLiteDatabase, SQLiteTransactionConfig } from 'drizzle-orm/sqlite-core';
 import type { AnyDatabase } from '../../client/public.ts';
+import { isDate } from '../../common/base/index.ts';
 import type { Client, ResultSet } from '../libsql/index.ts';
 import { openClient } from '../libsql/libsql-client.ts';
-import { correctRawRows } from './raw-rows.ts';
+import { correctBatches, correctRawRows } from './raw-rows.ts';
 import { adaptTransactions, type DrizzleInternals } from './transactions.ts';
 
 /** A Drizzle schema: its tables and relations by name. */
@@ -23,6 +24,11 @@ export interface Config<T extends Tables = Record<string, never>> extends Drizzl
    * Set it when you move an existing application, and do not change it afterwards. Default false.
    */
   readonly driverDefaults?: boolean | undefined;
+  /**
+   * Whether a `Date` is refused unless a column says how to store it, as with `better-sqlite3`. Default false: a `Date`
+   * in a `sql` template is sent as milliseconds, as with libSQL, which suits only columns of the mode `timestamp_ms`.
+   */
+  readonly strictDates?: boolean | undefined;
 }
 
 export interface TransactionConfig extends SQLiteTransactionConfig {
@@ -71,14 +77,24 @@ export function drizzle<T extends Tables = Record<string, never>>({
   database,
   settleOutcomes,
   driverDefaults,
+  strictDates,
   ...config
 }: Config<T>): QuorateDrizzle<T> {
   const client = openClient(
     { database, settleOutcomes, driverDefaults },
-    { reportsFailedRollback: true },
+    { reportsFailedRollback: true, checkArguments: strictDates ? refuseDates : undefined },
   );
   const db = construct<T>(client, config);
   correctRawRows(db.session);
+  correctBatches(db.session);
   adaptTransactions(db);
   return Object.assign(db, { $client: database });
+}
+
+/** Drizzle has already converted each `Date` whose column it knows. */
+function refuseDates(args: object): void {
+  if (!Object.values(args).some(isDate)) return;
+  throw new TypeError(
+    'a Date in a sql template has no column that says how to store it: write sql.param(date, column), or use an operator such as lt(column, date)',
+  );
 }

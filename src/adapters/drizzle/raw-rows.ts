@@ -4,9 +4,14 @@ import { namedValues } from '../libsql/results.ts';
 /** The internals of Drizzle's libSQL driver that `correctRawRows` wraps. A database or a transaction has a session. */
 export interface QuerySession {
   prepareQuery(...args: unknown[]): QueryOfVersion0 | QueryOfVersion1;
+  batch(queries: readonly BatchItem[], ...args: unknown[]): Promise<unknown[]>;
   /** Only version 0.45 calls these. */
   extractRawAllValueFromBatchResult?(result: ResultSet): unknown;
   extractRawGetValueFromBatchResult?(result: ResultSet): unknown;
+}
+
+interface BatchItem {
+  _prepare(): QueryOfVersion0 | QueryOfVersion1;
 }
 
 interface QueryOfVersion0 {
@@ -20,6 +25,8 @@ interface QueryOfVersion0 {
 
 interface QueryOfVersion1 {
   readonly mode: string;
+  readonly executeMethod: string;
+  readonly mapper: unknown;
   readonly executors: {
     run(parameters: unknown): Promise<ResultSet>;
     all(parameters: unknown): Promise<unknown[]>;
@@ -41,6 +48,31 @@ export function correctRawRows(session: QuerySession): void {
   };
   session.extractRawAllValueFromBatchResult = ({ rows }) => rows.map(namedValues);
   session.extractRawGetValueFromBatchResult = ({ rows: [row] }) => row && namedValues(row);
+}
+
+/** Does the same for `db.batch` of version 1.0, which converts the rows itself unless a query's method is 'run'. */
+export function correctBatches(session: QuerySession): void {
+  const batch = session.batch.bind(session);
+  session.batch = async (items, ...args) => {
+    const queries = items.map((item) => item._prepare());
+    const readers = queries.map(rawReaderOf);
+    const sent = queries.map(
+      (query, at): BatchItem => ({
+        _prepare: () =>
+          readers[at] ? Object.create(query, { executeMethod: { value: 'run' } }) : query,
+      }),
+    );
+    const results = await batch(sent, ...args);
+    return results.map((result, at) => (readers[at] ? readers[at](result as ResultSet) : result));
+  };
+}
+
+function rawReaderOf(
+  query: QueryOfVersion0 | QueryOfVersion1,
+): ((result: ResultSet) => unknown) | undefined {
+  if (!('executors' in query) || query.mode === 'arrays' || query.mapper) return undefined;
+  if (query.executeMethod === 'get') return firstRow;
+  return query.executeMethod === 'all' ? allRows : undefined;
 }
 
 function correctVersion0(query: QueryOfVersion0): void {

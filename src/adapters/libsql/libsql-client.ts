@@ -35,6 +35,13 @@ export interface Config {
   readonly driverDefaults?: boolean | undefined;
 }
 
+interface LibrarySettings {
+  /** See `ValueRules`. */
+  readonly checkArguments?: ((args: InArgs) => void) | undefined;
+  /** See `AdapterDatabase`. */
+  readonly reportsFailedRollback: boolean;
+}
+
 const INT_MODES: readonly unknown[] = ['number', 'bigint', 'string'];
 
 /**
@@ -48,10 +55,10 @@ export function createClient(config: Config): Client {
   return openClient(config, { reportsFailedRollback: false });
 }
 
-/** Like `createClient`, for a library that is built on libSQL's client. `AdapterDatabase` explains the setting. */
+/** Like `createClient`, for a library that is built on libSQL's client. */
 export function openClient(
   config: Config,
-  { reportsFailedRollback }: { readonly reportsFailedRollback: boolean },
+  { reportsFailedRollback, checkArguments }: LibrarySettings,
 ): Client {
   if (typeof config?.database?.execute !== 'function') {
     throw new TypeError(
@@ -64,7 +71,7 @@ export function openClient(
   }
   return new LibsqlClient(
     database,
-    { intMode, driverDefaults },
+    { intMode, driverDefaults, checkArguments },
     config.settleOutcomes,
     reportsFailedRollback,
   );

@@ -11,6 +11,8 @@ const INTEGER_FORMS = { number: Number, bigint: BigInt, string: String } as cons
 export interface ValueRules {
   readonly intMode: IntMode;
   readonly driverDefaults: boolean;
+  /** Throws if the library that is built on the client refuses one of the arguments. */
+  readonly checkArguments?: ((args: InArgs) => void) | undefined;
 }
 
 export interface Statement {
@@ -35,6 +37,7 @@ export function toStatement(
 function withArgs(rules: ValueRules, sql: string, args: InArgs | undefined): Statement {
   // The client explains what is wrong with such a statement.
   if (typeof sql !== 'string') return { sql };
+  rules.checkArguments?.(args ?? []);
   if (rules.driverDefaults)
     return { sql, args: inOwnTimeZone(libsqlArguments(sql, args ?? [], rules.intMode)) };
   if (args === undefined || args === null) return { sql };
