@@ -1,5 +1,6 @@
 import { type Clock, QuorateError } from '../common/base/index.ts';
 import type { Call } from './call.ts';
+import { type GuardedTransaction, type GuardedWrite, IdleGuard } from './idle-guard.ts';
 import type { RunRequest } from './links/link.ts';
 import { needsWriteLock } from './links/statement-effects.ts';
 
@@ -19,9 +20,8 @@ const MISTAKE =
   "a transaction's callback awaited a write outside the transaction, which cannot run until that transaction has ended: inside the callback, write through tx instead of db";
 
 /** A transaction, as far as it blocks other writes. */
-export interface LockHolder {
+export interface LockHolder extends GuardedTransaction {
   readonly database: string;
-  readonly settings: { readonly mode: string; readonly idleMs: number };
   readonly hasRequestedLock: boolean;
   /** As far as the client knows: the leader does not announce a rollback. */
   readonly holdsWriteLock: boolean;
@@ -29,8 +29,9 @@ export interface LockHolder {
 
 interface RunningCallback {
   readonly transaction: LockHolder;
+  readonly guard: IdleGuard;
   /** The function that awaits the callback. Its name identifies the callback in a stack trace. */
-  readonly frame: () => Promise<unknown>;
+  readonly frame: () => unknown;
   /** Clock.now() in ms from which the callback counts as slow. */
   readonly slowAt: number;
   isNamed: boolean;
@@ -53,7 +54,7 @@ let namedFrames = 0;
  * V8's async stack trace says which functions await a write. It is taken only behind a slow callback, so other calls
  * pay nothing for it. AsyncLocalStorage would slow down every promise of the process before Node 24, and cannot tell
  * whether a write is awaited. The trace ends at a promise that has several listeners or is resolved by hand, and then
- * nothing is found.
+ * `IdleGuard` takes over, which is slower and cannot tell which of the waiting writes is the mistake.
  */
 export class Deadlocks {
   readonly #callbacks = new Set<RunningCallback>();
@@ -72,19 +73,24 @@ export class Deadlocks {
         return result;
       } finally {
         this.#callbacks.delete(callback);
+        callback.guard.resume();
         this.#wakeUnsent(transaction.database);
       }
     };
     const { idleMs } = transaction.settings;
     const slowAt = clock.now() + (idleMs > 0 && idleMs < SHORT_IDLE_MS ? 0 : SLOW_MS);
-    const callback: RunningCallback = {
-      transaction,
-      frame,
-      slowAt,
-      isNamed: false,
-      deadlock: undefined,
-    };
+    const callback = runningCallback(transaction, frame, slowAt);
     return frame();
+  }
+
+  /** Guards a transaction whose callback no trace can find. Returns the function to call when the transaction has ended. */
+  addHiddenCallback(transaction: LockHolder): () => void {
+    const callback = runningCallback(transaction, () => undefined, Number.POSITIVE_INFINITY);
+    this.#callbacks.add(callback);
+    return () => {
+      this.#callbacks.delete(callback);
+      callback.guard.giveUp();
+    };
   }
 
   /**
@@ -121,13 +127,16 @@ export class Deadlocks {
   }
 
   /**
-   * Returns the `result` of a request that has just been made, and meanwhile ends `call` if it is in a deadlock. `own` is
-   * the transaction to which the request belongs, if any.
+   * Sends a request and returns its result, but ends its call if it is in a deadlock. `own` is the transaction to which
+   * the request belongs, if any.
    */
-  watch<T>(run: RunRequest, call: Call, result: Promise<T>, own?: LockHolder): Promise<T> {
-    if (this.#callbacks.size === 0 || !run.write) return result;
+  watch<T>(write: GuardedWrite, send: () => Promise<T>, own?: LockHolder): Promise<T> {
+    const { run, call } = write;
+    if (this.#callbacks.size === 0 || !run.write) return send();
     const holders = this.#holders(run, own);
-    return holders.length === 0 ? result : this.#watch({ holders }, run, call, result);
+    if (holders.length === 0) return send();
+    const guards = holders.map(({ guard }) => guard);
+    return this.#watch({ holders }, run, call, IdleGuard.send(guards, write, send));
   }
 
   /** A transaction that requests the lock later may await the write, which is ahead of it in the leader's queue. */
@@ -181,10 +190,20 @@ export class Deadlocks {
     this.#isCheckPlanned = false;
     for (const database of this.#unsent.keys()) this.#wakeUnsent(database);
     if (this.#writes.size === 0 || this.#callbacks.size === 0) return;
+    for (const { guard } of this.#callbacks) guard.check(clock.now());
     const blocked = [...this.#writes].filter(({ holders }) => blocking(holders, clock).length > 0);
     for (const write of blocked) write.wake?.(CHECK);
     this.#planCheck(clock, CHECK_MS + Math.floor(blocked.length * MS_PER_WRITE));
   }
+}
+
+function runningCallback(
+  transaction: LockHolder,
+  frame: () => unknown,
+  slowAt: number,
+): RunningCallback {
+  const guard = new IdleGuard(transaction);
+  return { transaction, guard, frame, slowAt, isNamed: false, deadlock: undefined };
 }
 
 function deadlockError(): QuorateError {

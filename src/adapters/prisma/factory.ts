@@ -98,7 +98,9 @@ function databaseAdapter(options: PrismaQuorateOptions): SqlDriverAdapter {
       if (!ISOLATION_LEVELS.has(level)) {
         throw new DriverAdapterError({ kind: 'InvalidIsolationLevel', level });
       }
-      const transaction = await mapped(false, () => database.begin('write', {}));
+      const transaction = await mapped(false, () =>
+        database.begin('write', { hiddenCallback: 'timed' }),
+      );
       open.add(transaction);
       return transactionAdapter(transaction, options, () => open.delete(transaction));
     },

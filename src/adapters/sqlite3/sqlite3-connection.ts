@@ -1,3 +1,4 @@
+import type { BeginOptions } from '../../client/index.ts';
 import { QuorateError } from '../../common/base/index.ts';
 import { replaceFile } from '../../common/platform/index.ts';
 import { splitStatements } from '../../common/sql/index.ts';
@@ -27,7 +28,8 @@ export class Sqlite3Connection implements StatementHost {
 
   open(database: Sqlite3Settings): void {
     this.#settings = database;
-    this.#opened = new DriverConnection({ ...database, allowsQuotedStrings: true });
+    const transaction: BeginOptions = { ...database.transaction, hiddenCallback: 'awaited' };
+    this.#opened = new DriverConnection({ ...database, transaction, allowsQuotedStrings: true });
   }
 
   get isOpen(): boolean {

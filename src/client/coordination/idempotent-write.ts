@@ -112,7 +112,8 @@ export async function idempotentWrite(
       if (!(error instanceof QuorateError)) throw error;
       // If the key belongs to another write, no attempt of this one can commit.
       if (error.code === 'KEY_REUSED') throw error;
-      if (!usesBatch && !isTransient(error)) throw errorOfAllAttempts(error, inDoubt);
+      const fallsBack = usesBatch && error.code !== 'TX_DEADLOCK';
+      if (!fallsBack && !isTransient(error)) throw errorOfAllAttempts(error, inDoubt);
       if (error.outcome === 'unknown') inDoubt ??= error;
       if (call.ended !== undefined) throw inDoubt ?? notExecuted(error, true);
     }

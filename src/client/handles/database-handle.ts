@@ -12,7 +12,7 @@ import { followRows } from '../coordination/row-changes.ts';
 import { checkChangesOptions, TableChanges } from '../coordination/table-changes.ts';
 import { DatabaseReader, type LocalMode, type LocalView } from '../in-process/local-reader.ts';
 import { CANCEL_ANSWER_MS } from '../links/exchange.ts';
-import type { LinkStream, RunRequest } from '../links/link.ts';
+import type { LinkStream } from '../links/link.ts';
 import { checkBackupOptions, NO_OPTIONS } from '../options.ts';
 import { checkCopyArguments, checkRestoreArguments } from '../restore/restore-options.ts';
 import { sendRestore } from '../restore/send-restore.ts';
@@ -332,8 +332,12 @@ class ConnectionHandle extends TransactionalHandle implements DatabaseConnection
   }
 
   /** Reads wait too, to stay in order. An open transaction goes on, since the feed may be waiting for its write lock. */
-  protected override beforeSending(_run: RunRequest, call: Call): Promise<void> | undefined {
-    return this.inTransaction ? undefined : this.context.feedStarts.wait(this.name, call);
+  protected override waitsForFeeds(): boolean {
+    return !this.inTransaction;
+  }
+
+  protected override get isDedicated(): boolean {
+    return true;
   }
 
   override close(): Promise<void> {
@@ -388,7 +392,7 @@ class FeedStartSession extends SessionHandle {
     super(databaseHandle, undefined, { consistency: 'linearizable', readFrom: undefined });
   }
 
-  protected override beforeSending(): undefined {
-    return undefined;
+  protected override waitsForFeeds(): boolean {
+    return false;
   }
 }

@@ -19,6 +19,7 @@ import { beginAndPublish, STATEMENTS } from '../statements/statement-channel.ts'
 import { beginStream } from '../transactions/begin-stream.ts';
 import {
   controlRequest,
+  type HiddenCallback,
   ServerTransaction,
   type TransactionSettings,
 } from '../transactions/server-transaction.ts';
@@ -41,10 +42,11 @@ const TIMEOUT_MS = 30_000;
 const BLOCKED_BY_OWN_TRANSACTION =
   'this client has an open write transaction, and other writes wait until it ends: inside a transaction, call tx.execute instead of db.execute';
 
-/** The options of a transaction, with one that only the adapters use. */
+/** The options of a transaction, with those that only the adapters use. */
 export interface BeginOptions extends TransactionOptions {
   /** False keeps the transaction from being pipelined, even if its database has that option. */
   readonly pipelined?: boolean | undefined;
+  readonly hiddenCallback?: HiddenCallback | undefined;
 }
 
 /** The part of a database handle that its sessions and connections need. */
@@ -155,7 +157,7 @@ export abstract class TransactionalHandle extends ExecutorBase implements Transa
   }
 
   protected async perform(run: RunRequest, call: Call): Promise<RunResponse> {
-    const { inProcess, dispatcher, deadlocks } = this.context;
+    const { inProcess, dispatcher } = this.context;
     const { position } = this;
     const isLinearizableRead = !run.write && run.consistency === 'linearizable';
     const before = isLinearizableRead ? position.resultsWithoutIndex : 0;
@@ -165,12 +167,8 @@ export abstract class TransactionalHandle extends ExecutorBase implements Transa
       this.#writes++;
     }
     try {
-      const held = this.beforeSending(run, call);
-      if (held !== undefined) await held;
       let end = isLocal ? await inProcess.read(run, call) : undefined;
-      end ??= await deadlocks.watch(
-        run,
-        call,
+      end ??= await this.#send(run, call, () =>
         dispatcher.run(run, call, (place) => place.run(run, call)),
       );
       position.saw(end.index, before);
@@ -183,14 +181,26 @@ export abstract class TransactionalHandle extends ExecutorBase implements Transa
     }
   }
 
-  /**
-   * Holds back a write while a feed starts, or while it may be part of a deadlock. A migration is not held back, since
-   * the feed may be waiting for it.
-   */
-  protected beforeSending(run: RunRequest, call: Call): Promise<void> | undefined {
-    if (!run.write || run.kind === 'schema' || run.kind === 'dry-run') return undefined;
+  /** Calls `send` once no feed is starting and no deadlock is suspected, and watches the request for a deadlock. */
+  #send<T>(run: RunRequest, call: Call, send: () => Promise<T>): Promise<T> {
     const { feedStarts, deadlocks } = this.context;
-    return feedStarts.wait(this.name, call) ?? deadlocks.beforeSending(run, call);
+    const write = { run, call, mayPause: !this.isDedicated && run.kind !== 'script' };
+    if (!this.waitsForFeeds(run)) return deadlocks.watch(write, send);
+    // The wait for a feed is watched too, since the feed may be waiting for the write lock.
+    const afterFeeds = (): Promise<T> => feedStarts.wait(this.name, call)?.then(send) ?? send();
+    const watch = (): Promise<T> => deadlocks.watch(write, afterFeeds);
+    const held = this.isDedicated ? undefined : deadlocks.beforeSending(run, call);
+    return held?.then(watch) ?? watch();
+  }
+
+  /** A migration does not wait, since the feed may be waiting for it. */
+  protected waitsForFeeds({ write, kind }: RunRequest): boolean {
+    return write && kind !== 'schema' && kind !== 'dry-run';
+  }
+
+  /** Whether all requests share one SQLite connection, so that none may overtake another. */
+  protected get isDedicated(): boolean {
+    return false;
   }
 
   /** Called when a request has failed and will not be retried. */
@@ -302,6 +312,7 @@ export abstract class TransactionalHandle extends ExecutorBase implements Transa
         },
         limit,
         isMigration: first !== undefined,
+        hiddenCallback: options.hiddenCallback,
         closed: (ended) => {
           this.#transactions.delete(ended);
           if (writes) this.#transactionsEnded++;
@@ -314,11 +325,9 @@ export abstract class TransactionalHandle extends ExecutorBase implements Transa
         defaults.pipelined === true && options.pipelined !== false && writes && first === undefined;
       const opened = { database: this.name, readOnly, idleMs: settings.idleMs, pipelined };
       const run = this.runOf(begin, options);
-      const held = this.beforeSending(run, call);
-      if (held !== undefined) await held;
-      const open = (): Promise<LinkStream> => beginStream(this.context, opened, run, call);
-      const begun = STATEMENTS.hasSubscribers ? beginAndPublish(run, call, open) : open();
-      const stream = await this.context.deadlocks.watch(run, call, begun);
+      const open = (): Promise<LinkStream> =>
+        this.#send(run, call, () => beginStream(this.context, opened, run, call));
+      const stream = await (STATEMENTS.hasSubscribers ? beginAndPublish(run, call, open) : open());
       const transaction = new ServerTransaction(settings, stream);
       if (transaction.isOpen) this.#transactions.add(transaction);
       return transaction;

@@ -154,9 +154,12 @@ export class RowStream<R extends object> implements AsyncIterableIterator<R> {
   async #nextArrival(call: Call): Promise<void> {
     const ready = this.#buffer.ready();
     // A timeout or abort is ignored here, since the running request reports the same error to the readers.
-    await call.sleep(this.#nextMs, ready).catch(() => undefined);
+    const hasSlept = await call.sleep(this.#nextMs, ready).then(
+      () => true,
+      () => false,
+    );
     const hasOwnLimit = this.#options.timeoutMs !== undefined;
-    if (this.#buffer.isEmpty && !this.#buffer.isOver && !hasOwnLimit) {
+    if (hasSlept && this.#buffer.isEmpty && !this.#buffer.isOver && !hasOwnLimit) {
       const text = `the stream received no rows for ${this.#nextMs} ms: for a slow query, pass the option timeoutMs`;
       call.end(new QuorateError('TIMEOUT', text, { retryable: true }));
     }
