@@ -174,19 +174,18 @@ test('the writes of other tasks outlast a deadlock, even if a transaction on ano
 });
 
 describe.each([
-  ['embedded', (db: Database) => db, remote],
-  ['connect()', remote, ({ name }: Database) => node.database(name)],
-])('%s', (_, open, openOther) => {
+  ['embedded', (db: Database) => db],
+  ['connect()', remote],
+])('%s', (_, open) => {
   test.each(['write', 'transaction'])(
     'an awaited %s fails although the leader has already rolled back the idle transaction',
     async (kind) => {
       const db = open(await openBank());
-      const otherClient = openOther(db);
       const credit = (): Promise<unknown> =>
         kind === 'write' ? db.execute(CREDIT) : db.transaction((tx) => tx.execute(CREDIT));
       const transfer = db.transaction(
         async () => {
-          await balances(otherClient);
+          await new Promise<void>((resolve) => void balances(db).then(() => resolve()));
           await Promise.all([credit(), credit()]);
         },
         { idleMs: 20 },

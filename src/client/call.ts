@@ -29,8 +29,6 @@ export class Call implements Expiring {
   #unlisten: (() => void) | undefined;
   /** The error, such as TIMEOUT or ABORTED, that has ended this API call early, if any. Only this class sets it. */
   ended: QuorateError | undefined;
-  /** True if `ended` holds only until `resume`. Only this class sets it. */
-  isSuspended = false;
   /** Id under which the database handle tracks this API call, so that `close` can end it. */
   number = 0;
   /** Name of the token for which this API call is made. It gets only a share of a connection's requests; '' = none. */
@@ -102,27 +100,9 @@ export class Call implements Expiring {
 
   /** Ends this API call with an error and notifies its listeners. Only the first error counts. */
   end(reason: QuorateError): void {
-    this.resume();
     if (this.ended !== undefined) return;
-    this.finish();
-    this.#stop(reason);
-  }
-
-  /** Cancels the request as `end` does, but keeps the deadline and the signal, so that it can be sent again. */
-  suspend(reason: QuorateError): void {
-    if (this.ended !== undefined) return;
-    this.isSuspended = true;
-    this.#stop(reason);
-  }
-
-  /** Undoes `suspend`, unless the API call has ended since. */
-  resume(): void {
-    if (this.isSuspended) this.ended = undefined;
-    this.isSuspended = false;
-  }
-
-  #stop(reason: QuorateError): void {
     this.ended = reason;
+    this.finish();
     const listeners = [...this.listeners];
     this.listeners.clear();
     for (const listener of listeners) listener.callEnded(reason);

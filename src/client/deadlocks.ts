@@ -1,6 +1,5 @@
 import { type Clock, QuorateError } from '../common/base/index.ts';
 import type { Call } from './call.ts';
-import { type GuardedTransaction, type GuardedWrite, IdleGuard } from './idle-guard.ts';
 import type { RunRequest } from './links/link.ts';
 import { needsWriteLock } from './links/statement-effects.ts';
 
@@ -20,8 +19,9 @@ const MISTAKE =
   "a transaction's callback awaited a write outside the transaction, which cannot run until that transaction has ended: inside the callback, write through tx instead of db";
 
 /** A transaction, as far as it blocks other writes. */
-export interface LockHolder extends GuardedTransaction {
+export interface LockHolder {
   readonly database: string;
+  readonly settings: { readonly mode: string; readonly idleMs: number };
   readonly hasRequestedLock: boolean;
   /** As far as the client knows: the leader does not announce a rollback. */
   readonly holdsWriteLock: boolean;
@@ -29,9 +29,8 @@ export interface LockHolder extends GuardedTransaction {
 
 interface RunningCallback {
   readonly transaction: LockHolder;
-  readonly guard: IdleGuard;
   /** The function that awaits the callback. Its name identifies the callback in a stack trace. */
-  readonly frame: () => unknown;
+  readonly frame: () => Promise<unknown>;
   /** Clock.now() in ms from which the callback counts as slow. */
   readonly slowAt: number;
   isNamed: boolean;
@@ -54,7 +53,7 @@ let namedFrames = 0;
  * V8's async stack trace says which functions await a write. It is taken only behind a slow callback, so other calls
  * pay nothing for it. AsyncLocalStorage would slow down every promise of the process before Node 24, and cannot tell
  * whether a write is awaited. The trace ends at a promise that has several listeners or is resolved by hand, and then
- * `IdleGuard` takes over, which is slower and cannot tell which of the waiting writes is the mistake.
+ * nothing is found.
  */
 export class Deadlocks {
   readonly #callbacks = new Set<RunningCallback>();
@@ -73,24 +72,19 @@ export class Deadlocks {
         return result;
       } finally {
         this.#callbacks.delete(callback);
-        callback.guard.resume();
         this.#wakeUnsent(transaction.database);
       }
     };
     const { idleMs } = transaction.settings;
     const slowAt = clock.now() + (idleMs > 0 && idleMs < SHORT_IDLE_MS ? 0 : SLOW_MS);
-    const callback = runningCallback(transaction, frame, slowAt);
-    return frame();
-  }
-
-  /** Guards a transaction whose callback no trace can find. Returns the function to call when the transaction has ended. */
-  addHiddenCallback(transaction: LockHolder): () => void {
-    const callback = runningCallback(transaction, () => undefined, Number.POSITIVE_INFINITY);
-    this.#callbacks.add(callback);
-    return () => {
-      this.#callbacks.delete(callback);
-      callback.guard.giveUp();
+    const callback: RunningCallback = {
+      transaction,
+      frame,
+      slowAt,
+      isNamed: false,
+      deadlock: undefined,
     };
+    return frame();
   }
 
   /**
@@ -103,8 +97,8 @@ export class Deadlocks {
     const slow = blocking(this.#holders(run), call.clock).filter(
       ({ transaction }) => transaction.settings.mode === 'write',
     );
-    // Later writes wait too, to stay in order.
-    const waits = this.#unsent.has(run.database) || callerAmong(slow) !== undefined;
+    // Later requests wait too, to stay in order.
+    const waits = this.#unsent.has(run.database) || (run.write && callerAmong(slow) !== undefined);
     return waits ? this.#holdBack(slow, run, call) : undefined;
   }
 
@@ -114,7 +108,7 @@ export class Deadlocks {
     this.#planCheck(call.clock, CHECK_MS);
     await new Promise<void>((wake) => unsent.push(wake));
     const callback = callerAmong(slow);
-    if (callback !== undefined && needsWriteLock(run)) {
+    if (callback !== undefined && run.write && needsWriteLock(run)) {
       callback.deadlock = deadlockError();
       call.end(callback.deadlock);
     }
@@ -127,16 +121,13 @@ export class Deadlocks {
   }
 
   /**
-   * Sends a request and returns its result, but ends its call if it is in a deadlock. `own` is the transaction to which
-   * the request belongs, if any.
+   * Returns the `result` of a request that has just been made, and meanwhile ends `call` if it is in a deadlock. `own` is
+   * the transaction to which the request belongs, if any.
    */
-  watch<T>(write: GuardedWrite, send: () => Promise<T>, own?: LockHolder): Promise<T> {
-    const { run, call } = write;
-    if (this.#callbacks.size === 0 || !run.write) return send();
+  watch<T>(run: RunRequest, call: Call, result: Promise<T>, own?: LockHolder): Promise<T> {
+    if (this.#callbacks.size === 0 || !run.write) return result;
     const holders = this.#holders(run, own);
-    if (holders.length === 0) return send();
-    const guards = holders.map(({ guard }) => guard);
-    return this.#watch({ holders }, run, call, IdleGuard.send(guards, write, send));
+    return holders.length === 0 ? result : this.#watch({ holders }, run, call, result);
   }
 
   /** A transaction that requests the lock later may await the write, which is ahead of it in the leader's queue. */
@@ -190,20 +181,10 @@ export class Deadlocks {
     this.#isCheckPlanned = false;
     for (const database of this.#unsent.keys()) this.#wakeUnsent(database);
     if (this.#writes.size === 0 || this.#callbacks.size === 0) return;
-    for (const { guard } of this.#callbacks) guard.check(clock.now());
     const blocked = [...this.#writes].filter(({ holders }) => blocking(holders, clock).length > 0);
     for (const write of blocked) write.wake?.(CHECK);
     this.#planCheck(clock, CHECK_MS + Math.floor(blocked.length * MS_PER_WRITE));
   }
-}
-
-function runningCallback(
-  transaction: LockHolder,
-  frame: () => unknown,
-  slowAt: number,
-): RunningCallback {
-  const guard = new IdleGuard(transaction);
-  return { transaction, guard, frame, slowAt, isNamed: false, deadlock: undefined };
 }
 
 function deadlockError(): QuorateError {

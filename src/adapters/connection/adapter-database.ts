@@ -89,7 +89,7 @@ export class AdapterDatabase<D extends object = Row> {
 
   begin(
     mode: TransactionMode,
-    options: BeginOptions,
+    options: TransactionOptions,
     route?: Route<D>,
   ): Promise<AdapterTransaction<D>> {
     return this.repeat(options, route, (on) =>

@@ -98,9 +98,7 @@ function databaseAdapter(options: PrismaQuorateOptions): SqlDriverAdapter {
       if (!ISOLATION_LEVELS.has(level)) {
         throw new DriverAdapterError({ kind: 'InvalidIsolationLevel', level });
       }
-      const transaction = await mapped(false, () =>
-        database.begin('write', { hiddenCallback: 'timed' }),
-      );
+      const transaction = await mapped(false, () => database.begin('write', {}));
       open.add(transaction);
       return transactionAdapter(transaction, options, () => open.delete(transaction));
     },

@@ -1,4 +1,3 @@
-import type { BeginOptions } from '../../client/index.ts';
 import { QuorateError } from '../../common/base/index.ts';
 import { replaceFile } from '../../common/platform/index.ts';
 import { splitStatements } from '../../common/sql/index.ts';
@@ -28,8 +27,7 @@ export class Sqlite3Connection implements StatementHost {
 
   open(database: Sqlite3Settings): void {
     this.#settings = database;
-    const transaction: BeginOptions = { ...database.transaction, hiddenCallback: 'awaited' };
-    this.#opened = new DriverConnection({ ...database, transaction, allowsQuotedStrings: true });
+    this.#opened = new DriverConnection({ ...database, allowsQuotedStrings: true });
   }
 
   get isOpen(): boolean {

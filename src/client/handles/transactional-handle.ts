@@ -19,7 +19,6 @@ import { beginAndPublish, STATEMENTS } from '../statements/statement-channel.ts'
 import { beginStream } from '../transactions/begin-stream.ts';
 import {
   controlRequest,
-  type HiddenCallback,
   ServerTransaction,
   type TransactionSettings,
 } from '../transactions/server-transaction.ts';
@@ -42,11 +41,10 @@ const TIMEOUT_MS = 30_000;
 const BLOCKED_BY_OWN_TRANSACTION =
   'this client has an open write transaction, and other writes wait until it ends: inside a transaction, call tx.execute instead of db.execute';
 
-/** The options of a transaction, with those that only the adapters use. */
+/** The options of a transaction, with one that only the adapters use. */
 export interface BeginOptions extends TransactionOptions {
   /** False keeps the transaction from being pipelined, even if its database has that option. */
   readonly pipelined?: boolean | undefined;
-  readonly hiddenCallback?: HiddenCallback | undefined;
 }
 
 /** The part of a database handle that its sessions and connections need. */
@@ -184,12 +182,13 @@ export abstract class TransactionalHandle extends ExecutorBase implements Transa
   /** Calls `send` once no feed is starting and no deadlock is suspected, and watches the request for a deadlock. */
   #send<T>(run: RunRequest, call: Call, send: () => Promise<T>): Promise<T> {
     const { feedStarts, deadlocks } = this.context;
-    const write = { run, call, mayPause: !this.isDedicated && run.kind !== 'script' };
-    if (!this.waitsForFeeds(run)) return deadlocks.watch(write, send);
-    // The wait for a feed is watched too, since the feed may be waiting for the write lock.
-    const afterFeeds = (): Promise<T> => feedStarts.wait(this.name, call)?.then(send) ?? send();
-    const watch = (): Promise<T> => deadlocks.watch(write, afterFeeds);
-    const held = this.isDedicated ? undefined : deadlocks.beforeSending(run, call);
+    const waitsForFeeds = this.waitsForFeeds(run);
+    const watch = (): Promise<T> => {
+      const feeds = waitsForFeeds ? feedStarts.wait(this.name, call) : undefined;
+      // The wait for a feed is watched too, since the feed may be waiting for the write lock.
+      return deadlocks.watch(run, call, feeds?.then(send) ?? send());
+    };
+    const held = waitsForFeeds || this.isDedicated ? deadlocks.beforeSending(run, call) : undefined;
     return held?.then(watch) ?? watch();
   }
 
@@ -312,7 +311,6 @@ export abstract class TransactionalHandle extends ExecutorBase implements Transa
         },
         limit,
         isMigration: first !== undefined,
-        hiddenCallback: options.hiddenCallback,
         closed: (ended) => {
           this.#transactions.delete(ended);
           if (writes) this.#transactionsEnded++;

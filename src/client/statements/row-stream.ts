@@ -112,14 +112,16 @@ export class RowStream<R extends object> implements AsyncIterableIterator<R> {
     return Math.max(STREAM_NEXT_MS, this.#source.defaults.timeoutMs ?? 0);
   }
 
-  #start(): Call {
+  /** Sends the request, and waits for its first rows. */
+  #start(): Promise<void> {
     const source = this.#source;
     const options = this.#options;
     const call = source.begin(options, options.timeoutMs ?? Math.max(STREAM_MS, this.#nextMs));
     const statements = [this.#text] as const;
     const run = source.runOf({ kind: 'statement', statements, ...this.#buffer.request }, options);
     this.#form = run.form;
-    source
+    this.#call = call;
+    const ended = source
       .runReported(run, call)
       .catch((error: unknown) => {
         if (!this.#buffer.isAbandoned) this.#error = asQuorateError(error);
@@ -128,7 +130,9 @@ export class RowStream<R extends object> implements AsyncIterableIterator<R> {
         source.finish(call);
         this.#buffer.end();
       });
-    return call;
+    const arrival = this.#nextArrival(call);
+    // The reader also awaits the request, so that `Deadlocks` can follow the promises from a write to its caller.
+    return Promise.race([arrival, ended.then(() => arrival)]);
   }
 
   async next(): Promise<IteratorResult<R, undefined>> {
@@ -143,8 +147,7 @@ export class RowStream<R extends object> implements AsyncIterableIterator<R> {
         this.#throwFailure();
         return { done: true, value: undefined };
       } else {
-        this.#call ??= this.#start();
-        this.#arrival ??= this.#nextArrival(this.#call);
+        this.#arrival ??= this.#call === undefined ? this.#start() : this.#nextArrival(this.#call);
         await this.#arrival;
       }
     }
@@ -154,12 +157,9 @@ export class RowStream<R extends object> implements AsyncIterableIterator<R> {
   async #nextArrival(call: Call): Promise<void> {
     const ready = this.#buffer.ready();
     // A timeout or abort is ignored here, since the running request reports the same error to the readers.
-    const hasSlept = await call.sleep(this.#nextMs, ready).then(
-      () => true,
-      () => false,
-    );
+    await call.sleep(this.#nextMs, ready).catch(() => undefined);
     const hasOwnLimit = this.#options.timeoutMs !== undefined;
-    if (hasSlept && this.#buffer.isEmpty && !this.#buffer.isOver && !hasOwnLimit) {
+    if (this.#buffer.isEmpty && !this.#buffer.isOver && !hasOwnLimit) {
       const text = `the stream received no rows for ${this.#nextMs} ms: for a slow query, pass the option timeoutMs`;
       call.end(new QuorateError('TIMEOUT', text, { retryable: true }));
     }

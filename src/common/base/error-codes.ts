@@ -144,9 +144,8 @@ export type KnownErrorCode =
   | 'TX_CLOSED'
   // @see TX_CLOSED
   | 'TX_UNFINISHED'
-  // A transaction's callback awaited a write outside the transaction, which had to wait for that transaction. Inside the
-  // callback, write through `tx` instead of `db`. If the client cannot tell which write a stuck callback awaits, its
-  // other waiting writes get this error too.
+  // A transaction's callback awaited a write outside the transaction, which had to wait for that transaction. Both have
+  // failed. Inside the callback, write through `tx` instead of `db`.
   | 'TX_DEADLOCK'
   // A script or a BEGIN statement left a transaction open. End it with COMMIT or ROLLBACK, or use the `transaction`
   // function.
