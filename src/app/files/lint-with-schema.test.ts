@@ -68,6 +68,14 @@ it.each([
   expect(found.map(({ code }) => code).toSorted()).toEqual(expected);
 });
 
+it.each([
+  'create table note(author references user)',
+  'create view everyone as select * from user',
+])('lint accepts a table of another namespace: %s', (sql) => {
+  const entries = [sqlMigration('1_make', sql, { kind: 'expand' })];
+  expect(lintMigrations(defineMigrations({ namespace: 'notes', entries }))).toEqual([]);
+});
+
 /** Returns the findings of successive migrations, as 'code table line'. */
 function history(...texts: readonly string[]): string[] {
   const entries = texts.map((sql, i) => sqlMigration(`${i + 1}_x`, sql, { kind: 'breaking' }));

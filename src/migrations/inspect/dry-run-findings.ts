@@ -89,11 +89,10 @@ export function lintReplayed(
   tried: readonly MigrationDryRun[],
   only: ReadonlySet<string> | undefined,
 ): LintFinding[] {
-  // What a later migration misses may have been created by a function, unless the migration itself drops a table.
-  const firstFunction = tried.findIndex(({ name }) => migrations.step(name)?.step === 'code');
+  // A missing table may come from a function or another namespace, unless the migration itself drops one.
   const dangling = tried
-    .filter(({ name }, i) => firstFunction < 0 || i < firstFunction || dropsTable(migrations, name))
     .filter(({ name, code }) => code === 'DANGLING_OBJECT' && only?.has(name) !== false)
+    .filter(({ name }) => dropsTable(migrations, name))
     .map((each) => failureFinding(migrations, each, 'error'));
   return [...lintTried(migrations, tried, only), ...dangling];
 }
