@@ -82,11 +82,14 @@ test.each([
   ['"status" from a', /^MIGRATION_FAILED 2_x.* would store the string 'status'/],
   ['ifnull("Status", 0) from a', /^MIGRATION_FAILED 2_x.* would store the string 'Status'/],
   ['"status" from a where 0', /^ready$/],
+  ['1 from a where id <> "status"', /^ready$/],
+  ['"email" from a', /^ready$/],
+  ['1 from a; insert into n select id, 1, "email" from a', /would store the string 'email'/],
   ['"open" as "status" from a', /^ready$/],
 ])('lenientUntil does not let a file copy a missing column: %s', async (source, outcome) => {
   const directory = folder({
     '1_a.sql': 'create table a (id); insert into a values ("id")',
-    '2_x.sql': `create table n (id, status); insert into n ("id", "status") select "id", ${source}`,
+    '2_x.sql': `create table n (id, status, email); insert into n ("id", "status") select "id", ${source}`,
   });
   const migrations = await migrationsFromFolder(directory, { lenientUntil: '2_x' });
   await story(6, async (world) => expect(await started(world, migrations)).toMatch(outcome));

@@ -1,19 +1,34 @@
 import { QuorateError } from '../../../common/base/index.ts';
-import { changeOf, findOutside, quoteText, wordsOf } from '../../../common/sql/index.ts';
+import {
+  changeOf,
+  findOutside,
+  nameAt,
+  partsIn,
+  quoteText,
+  sameName,
+  wordsOf,
+} from '../../../common/sql/index.ts';
 import { isSqlError } from './column-change/column-uses.ts';
 import type { SchemaSql } from './sql.ts';
 
 /**
  * Call this after a statement that may have strings in double quotes. Throws MIGRATION_FAILED if it has copied rows, and
- * such a string is the name of a column of the target. That is a table rebuild whose old table lacks the column.
+ * such a string is the name of a column that it fills. That is a table rebuild whose old table lacks the column.
  */
 export function refuseCopyOfMissingColumn(sql: SchemaSql, statement: string): void {
   const words = wordsOf(statement);
   const change = changeOf(words);
   const isCopy = change.kind === 'insert' && findOutside(words, ['from']) >= 0;
   if (!isCopy || Number(sql.connection.changes) === 0) return;
-  for (const { written, start, end } of words.filter(({ doubleQuoted }) => doubleQuoted)) {
-    const isColumn = sql.has`select 1 from pragma_table_info(${change.table}) where name = ${written} collate nocase`;
+  const listed = partsIn(words, nameAt(words, findOutside(words, ['into']) + 1).end);
+  const filled =
+    listed.length > 0
+      ? listed.map(([{ written }]) => written)
+      : sql.texts`select name from pragma_table_info(${change.table})`.flat();
+  const where = findOutside(words, ['where']);
+  const copied = where < 0 ? words : words.slice(0, where);
+  for (const { written, start, end } of copied.filter(({ doubleQuoted }) => doubleQuoted)) {
+    const isColumn = filled.some((column) => sameName(column, written));
     // SQLite never takes a word in backquotes for a string.
     const name = `\`${written.replaceAll('`', '``')}\``;
     if (!isColumn || compiles(sql, statement.slice(0, start) + name + statement.slice(end)))
