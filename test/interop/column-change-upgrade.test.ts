@@ -101,3 +101,40 @@ it('finishes the column changes of an earlier version, and begins its own when a
     expect(await after.column(OBJECTS)).toEqual(['item', 'item_cents']);
   }
 });
+
+it('finishes a change during which 86e31e1d has accepted a trigger that inserts into both sides', async () => {
+  const built = join(root, '86e31e1d');
+  await buildRelease('86e31e1d', built);
+  const port = await freePort();
+  const run = async (program?: string): Promise<NodeProcess> => {
+    const node = NodeProcess.inPlace(port, join(root, 'both-sides'), [], program);
+    nodes.push(node);
+    await node.start();
+    return node;
+  };
+  const earlier: typeof app = await import(pathToFileURL(join(built, 'dist/app/quorate.js')).href);
+  const instance = async (of: typeof app, ...later: string[]): Promise<app.Database> => {
+    const entries = [
+      of.sqlMigration('0001', `${FIRST}; create table sale (a, b)`),
+      ...(later.length > 0 ? of.changeColumns('0002', LINE) : []),
+      ...later.map((sql, i) => of.sqlMigration(`001${i}`, sql, { kind: 'expand' })),
+    ];
+    const schema = { migrations: of.defineMigrations({ entries }) };
+    const client = of.connect({ servers: [`127.0.0.1:${port}`], database: 'app', schema });
+    clients.push(client);
+    await client.schema?.ready();
+    return client;
+  };
+  const trigger =
+    'create trigger sold after insert on sale begin insert into item (price, cents) values (new.a, new.b); end';
+  const node = await run(join(built, 'bin/quorate.js'));
+  const old = await instance(earlier);
+  await (await instance(earlier, trigger)).close();
+  await node.stop();
+
+  await run();
+  const fresh = await instance(app, trigger, 'create table unrelated (x)', 'drop trigger sold');
+  await old.close();
+  await fresh.schema?.wait();
+  expect(await fresh.query('select * from item')).toEqual([{ id: 1, cents: 1999 }]);
+});

@@ -51,12 +51,13 @@ export function repeat(
     throw new QuorateError(code, waitText(wait));
   }
   const script = schemaScript(text);
-  const checkSafety = watchSafety(sql, readCatalog(sql, script.names), script, []);
+  const before = readCatalog(sql, script.names);
+  const checkSafety = watchSafety(sql, before, script, []);
   try {
     // SQL that has run before may rely on double-quoted strings, which earlier releases allowed, so allow them for it.
     runScript(sql, REPEATABLE, script, isSameText ? 'names-and-texts' : 'names');
     checkSafety(readCatalog(sql, script.names), new Map());
-    keepChangesExact(store, REPEATABLE);
+    keepChangesExact(store, REPEATABLE, before);
   } catch (error) {
     // The same SQL has succeeded before, so a failure now is caused by schema changes made outside of migrations.
     const isOfDrift = isDrifted && error instanceof QuorateError && NO_FIT.has(error.code);

@@ -197,7 +197,7 @@ export class SchemaTransaction {
     this.context.onEffects?.(this.#tracker, cautions);
     compatibility.attempt(() => this.#checkSafety(after, tableNames));
     if (entry.kind === 'expand') this.#keepCounters(after, tableNames);
-    if (isDefining) keepChangesExact(store, entry.name);
+    if (isDefining) keepChangesExact(store, entry.name, this.#before);
     runChecks(store.sql, request.after, 'after');
     compatibility.lockOutLostNames();
     const broken = compatibility.brokenStatements(older?.statements ?? []);

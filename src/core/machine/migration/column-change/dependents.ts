@@ -1,5 +1,6 @@
 import { CHANGE_PREFIX } from '../../../../common/migration-rules/index.ts';
 import { foldCase, quoteIdentifier, sameName } from '../../../../common/sql/index.ts';
+import type { Catalog } from '../catalog.ts';
 import { compile, whileCompiling } from '../judgement/compile.ts';
 import { firingStatement } from '../safety.ts';
 import type { SchemaSql } from '../sql.ts';
@@ -16,9 +17,13 @@ interface Index {
 /**
  * Finds something in the schema that would go wrong while both releases write, and describes it. Between a write and the
  * trigger that follows it, the other release's columns are outdated. Whatever looks at a row in that moment must not
- * depend on them.
+ * depend on them. If the change is already open, `before` is the schema that the present migration started from.
  */
-export function inexactDependent(sql: SchemaSql, change: OpenChange): string | undefined {
+export function inexactDependent(
+  sql: SchemaSql,
+  change: OpenChange,
+  before?: Catalog,
+): string | undefined {
   const uses = columnUses(sql, change, changedColumns(change));
   for (const { type, name, table, column } of uses) {
     if (name.startsWith(CHANGE_PREFIX)) {
@@ -32,7 +37,7 @@ export function inexactDependent(sql: SchemaSql, change: OpenChange): string | u
     if (type === 'trigger' && insertsAgain(sql, change.table, name)) {
       return `the trigger ${name} uses ${column}, and inserts into ${change.table} when an INSERT into that same table fires it`;
     }
-    if (type === 'trigger' && insertsBothSides(sql, change, name, uses)) {
+    if (type === 'trigger' && insertsBothSides(sql, change, name, uses, before)) {
       return `the trigger ${name} inserts into ${change.table}, and uses both the old and the new columns, so a value that it writes could be overwritten`;
     }
     if (type === 'definition') {
@@ -59,12 +64,16 @@ function insertsBothSides(
   { table, old }: OpenChange,
   trigger: string,
   uses: readonly ColumnUse[],
+  before: Catalog | undefined,
 ): boolean {
   const own = uses.filter(({ type, name }) => type === 'trigger' && name === trigger);
   const sides = new Set(own.map(({ column }) => old.includes(column)));
   if (sides.size < 2) return false;
   const [[writtenTable, definition]] =
     sql.texts`select tbl_name, sql from sqlite_schema where type = 'trigger' and name = ${trigger}`;
+  // Earlier versions accepted such a trigger. Refusing the migrations that follow it would keep the change from finishing.
+  if (before?.find({ type: 'trigger', name: foldCase(trigger) })?.definition === definition)
+    return false;
   const firing = firingStatement(sql, { writtenTable, definition });
   const compiled = whileCompiling(sql.connection, () => compile(sql.connection, firing));
   return typeof compiled !== 'string' && compiled.indirectInserts.has(foldCase(table));

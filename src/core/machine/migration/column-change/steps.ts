@@ -8,6 +8,7 @@ import {
   pending,
 } from '../../../../common/migration-rules/index.ts';
 import { quoteIdentifier, sameName } from '../../../../common/sql/index.ts';
+import type { Catalog } from '../catalog.ts';
 import type { SchemaSql } from '../sql.ts';
 import type { SchemaStore } from '../store.ts';
 import { alterColumn, asStep, execute } from './alter-column.ts';
@@ -153,21 +154,27 @@ export function finishChange(sql: SchemaSql, open: OpenChange): void {
  * Call this after a migration or repeatable SQL has changed the schema. It keeps the open changes from firing the
  * triggers that were just created. Throws PRECHECK_FAILED if the new schema would make an open change inexact.
  */
-export function keepChangesExact(store: SchemaStore, migration: string): void {
+export function keepChangesExact(store: SchemaStore, migration: string, before: Catalog): void {
   const { sql } = store;
   const changes = openChanges(sql);
   for (const change of changes) {
-    if (change.migration !== migration) checkStillExact(store, change, migration);
+    if (change.migration !== migration) checkStillExact(store, change, migration, before);
     sql.asUser(() => arrangeTriggers(sql, change.table, changes));
   }
 }
 
-function checkStillExact(store: SchemaStore, change: OpenChange, migration: string): void {
+function checkStillExact(
+  store: SchemaStore,
+  change: OpenChange,
+  migration: string,
+  before: Catalog,
+): void {
   const { sql } = store;
   const first = store.named(change.migration);
   const isWritten = change.kind === 'replace' || first === undefined || hasOlderCode(store, first);
   const obstacle = sql.asUser(
-    () => missingColumn(sql, change) ?? (isWritten ? inexactDependent(sql, change) : undefined),
+    () =>
+      missingColumn(sql, change) ?? (isWritten ? inexactDependent(sql, change, before) : undefined),
   );
   if (obstacle === undefined) return;
   const why =
