@@ -1,6 +1,9 @@
-import { existsSync, realpathSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, realpathSync, statSync } from 'node:fs';
+import { join } from 'node:path';
 import process from 'node:process';
 import { hasSummerTime, timeZoneNamed } from '../base/index.ts';
+
+const ZONE_FILES = '/usr/share/zoneinfo';
 
 let latest: { readonly variable: string | undefined; readonly name: string } | undefined;
 
@@ -22,7 +25,11 @@ function findName(): string {
   if (hasSummerTime(rules) && timeZoneNamed(variable) === undefined) return rules;
   // `Date` ignores the summer time of a zone that is given as a file.
   if (variable.startsWith('/') && existsSync(variable))
-    return /\/zoneinfo\/(?:posix\/)?(.+)/.exec(realpathSync(variable))?.[1] ?? rules;
+    return (
+      /\/zoneinfo\/(?:posix\/)?(.+)/.exec(realpathSync(variable))?.[1] ??
+      zoneCopiedTo(variable) ??
+      rules
+    );
   const now = new Date();
   const seconds = -60 * now.getTimezoneOffset();
   const { timeZone = '' } = new Intl.DateTimeFormat().resolvedOptions();
@@ -31,4 +38,19 @@ function findName(): string {
   if (isRegion && timeZoneNamed(timeZone)?.(now.getTime()) === seconds) return timeZone;
   const hoursAndMinutes = new Date(Math.abs(seconds) * 1000).toISOString().slice(11, 16);
   return `GMT${seconds < 0 ? '-' : '+'}${hoursAndMinutes}`;
+}
+
+/** On many hosts, /etc/localtime is a copy of a zone's file and not a link to it. */
+function zoneCopiedTo(file: string): string | undefined {
+  try {
+    const { size } = statSync(file);
+    return readdirSync(ZONE_FILES, { recursive: true, encoding: 'utf8' }).find((name) => {
+      const original = join(ZONE_FILES, name);
+      if (statSync(original, { throwIfNoEntry: false })?.size !== size) return false;
+      return timeZoneNamed(name) !== undefined && readFileSync(original).equals(readFileSync(file));
+    });
+  } catch {
+    // The zone stays unknown, which fails only the statements that use it.
+    return undefined;
+  }
 }
