@@ -51,8 +51,9 @@ export async function forEachDatabase<T>(
   const client = openClient({ servers, tls });
   const done = new Map<string, T>();
   const failed = new Map<string, Error>();
+  const call = { signal, consistency: defaults.consistency };
   try {
-    const names = await client.cluster.databases(databases, { signal });
+    const names = await client.cluster.databases(databases, call);
     await inParallel(names, parallel, async (name) => {
       signal?.throwIfAborted();
       const database = client.database(name, defaults);
@@ -67,7 +68,7 @@ export async function forEachDatabase<T>(
       const finished = done.size + failed.size;
       progress?.({ finished, failed: failed.size, total: names.length });
     });
-    const stayed = failed.size === 0 ? [] : await client.cluster.databases(databases, { signal });
+    const stayed = failed.size === 0 ? [] : await client.cluster.databases(databases, call);
     for (const name of [...failed.keys()]) if (!stayed.includes(name)) failed.delete(name);
     return { done, failed };
   } finally {

@@ -56,7 +56,7 @@ async function runBackup(input: CommandInput): Promise<number> {
       throw new UsageError(
         `to back up several databases, specify a directory, such as ${destination}/`,
       );
-    const options = { ...connection, databases: name };
+    const options = { ...connection, ...source, databases: name };
     return await runEach(input, options, 'saved', async (each, signal) => {
       const file = newFile(destination, each.name);
       const { index, pages } = await each.backup(file, { signal, ...source });

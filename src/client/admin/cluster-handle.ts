@@ -131,7 +131,10 @@ export class ClusterHandle implements Cluster {
 
   databases(pattern?: string, options: CallOptions = {}): Promise<string[]> {
     return this.#within(options, async (call) => {
-      const { databases } = await this.#currentStatus(call);
+      const { databases } =
+        options.consistency === 'local'
+          ? await this.#status((await this.#context.tracker.leader(call)).address, call)
+          : await this.#currentStatus(call);
       const names = databases.filter(
         (name) => pattern === undefined || matchesDatabase(pattern, name),
       );

@@ -42,3 +42,9 @@ test('it times out rather than leave out a database', async () => {
   const { clock, client } = lagging();
   await expect(clock.until(client.cluster.databases())).rejects.toMatchObject({ code: 'TIMEOUT' });
 });
+
+test("with the consistency 'local', it needs no commit, which full disks would prevent", async () => {
+  const { clock, client } = lagging();
+  const names = client.cluster.databases('*', { consistency: 'local' });
+  expect(await clock.until(names)).toEqual(['old']);
+});

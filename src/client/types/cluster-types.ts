@@ -18,8 +18,8 @@ export interface Cluster {
   /** Creates and revokes access tokens for the HTTP API. */
   readonly tokens: Tokens;
   /**
-   * Returns the names of all databases, or those matching a pattern like `'customer-*'`. The list is linearizable.
-   * Not supported by C dqlite.
+   * Returns the names of all databases, or those matching a pattern like `'customer-*'`. The list is linearizable,
+   * unless you pass `consistency: 'local'`, which also works while full disks prevent commits. Not supported by C dqlite.
    */
   databases(pattern?: string, options?: CallOptions): Promise<string[]>;
   /** Returns the leader, or undefined if there is none at the moment. */
