@@ -88,36 +88,45 @@ export class Deadlocks {
   }
 
   /**
-   * Holds back a write that a slow callback makes until the next check, and rejects if the callback then awaits it. The
-   * leader may have rolled back that transaction already, and would commit the write before it could be cancelled.
+   * Calls `send`, but holds back a slow callback's write until the next check, and rejects if the callback then awaits it.
+   * The leader may have rolled back that transaction already, and would commit the write before it could be cancelled.
    */
-  beforeSending(run: RunRequest, call: Call): Promise<void> | undefined {
-    if (this.#callbacks.size === 0) return undefined;
+  sendInOrder<T>(run: RunRequest, call: Call, send: () => Promise<T>): Promise<T> {
+    if (this.#callbacks.size === 0 && this.#unsent.size === 0) return send();
     // A deferred transaction that has written only temporary tables has no lock, which only sending the write can show.
     const slow = blocking(this.#holders(run), call.clock).filter(
       ({ transaction }) => transaction.settings.mode === 'write',
     );
     // Later requests wait too, to stay in order.
     const waits = this.#unsent.has(run.database) || (run.write && callerAmong(slow) !== undefined);
-    return waits ? this.#holdBack(slow, run, call) : undefined;
+    return waits ? this.#holdBack(slow, run, call, send) : send();
   }
 
-  async #holdBack(slow: readonly RunningCallback[], run: RunRequest, call: Call): Promise<void> {
+  async #holdBack<T>(
+    slow: readonly RunningCallback[],
+    run: RunRequest,
+    call: Call,
+    send: () => Promise<T>,
+  ): Promise<T> {
     const unsent = this.#unsent.get(run.database) ?? [];
     this.#unsent.set(run.database, unsent);
     this.#planCheck(call.clock, CHECK_MS);
     await new Promise<void>((wake) => unsent.push(wake));
+    // A request leaves the queue only as it is sent, so the next one may have joined after the others were woken.
+    unsent.shift();
+    if (unsent.length > 0) unsent[0]();
+    else this.#unsent.delete(run.database);
     const callback = callerAmong(slow);
     if (callback !== undefined && run.write && needsWriteLock(run)) {
       callback.deadlock = deadlockError();
       call.end(callback.deadlock);
     }
     call.check();
+    return await send();
   }
 
   #wakeUnsent(database: string): void {
     for (const wake of this.#unsent.get(database) ?? []) wake();
-    this.#unsent.delete(database);
   }
 
   /**

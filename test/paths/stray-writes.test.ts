@@ -174,3 +174,27 @@ test('a callback that never ends does not fail the writes of other requests', as
   await stack.run(db.execute(insert('other')));
   expect(await names(db)).toEqual(['other']);
 });
+
+test.each(['database', 'connection'])(
+  'writes on a %s stay in order while the slow callback that has started them ends',
+  async (kind) => {
+    const db = stack.clients[0].database('d');
+    const target = kind === 'database' ? db : await stack.run(db.connection());
+    const letters = [...'abcdefghijkl'];
+    const writes: Promise<unknown>[] = [];
+    const writeAll = async (): Promise<void> => {
+      for (const letter of letters) {
+        writes.push(target.execute(insert(letter)));
+        await Promise.resolve();
+      }
+    };
+    await stack.run(
+      db.transaction(async () => {
+        await stack.sleep(100);
+        void writeAll();
+      }),
+    );
+    await stack.run(Promise.all(writes));
+    expect(await names(db)).toEqual(letters);
+  },
+);

@@ -188,8 +188,7 @@ export abstract class TransactionalHandle extends ExecutorBase implements Transa
       // The wait for a feed is watched too, since the feed may be waiting for the write lock.
       return deadlocks.watch(run, call, feeds?.then(send) ?? send());
     };
-    const held = waitsForFeeds || this.isDedicated ? deadlocks.beforeSending(run, call) : undefined;
-    return held?.then(watch) ?? watch();
+    return waitsForFeeds || this.isDedicated ? deadlocks.sendInOrder(run, call, watch) : watch();
   }
 
   /** A migration does not wait, since the feed may be waiting for it. */
