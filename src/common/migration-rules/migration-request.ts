@@ -280,6 +280,8 @@ const DRY_RUN = objectOf({
   repeatable: optional(SQL),
   /** Runs `repeatable` after the migrations. Earlier clients send that SQL too, but expect no report on it. */
   repeats: optional(flag),
+  /** Runs it before the last contracts instead, as a database that follows a template does. */
+  repeatsAtOnce: optional(flag),
 });
 
 /** A request to try migrations on a copy of what is committed. Any node can answer it, and nothing is written. */

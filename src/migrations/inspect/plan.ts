@@ -276,6 +276,8 @@ interface DryRunOptions {
   readonly passesFunctions?: boolean;
   /** Also runs the repeatable SQL, which is reported like a migration if it fails. */
   readonly repeats?: boolean;
+  /** Runs that SQL when a tenant would: right after the last migration that the release needs. */
+  readonly repeatsAtOnce?: boolean;
 }
 
 /** Returns the report of a node that applies these migrations to a copy of its data. Throws QuorateError. */
@@ -292,7 +294,7 @@ export function dryRunOf(
 export function dryRunRequest(
   migrations: Migrations,
   data: 'with rows' | 'without rows',
-  { statements = [], passesFunctions, repeats }: DryRunOptions = {},
+  { statements = [], passesFunctions, repeats, repeatsAtOnce }: DryRunOptions = {},
 ): string {
   const withoutRows = data === 'without rows';
   const steps = knownEntries(migrations).flatMap<object>(({ name, renames, auto }) => {
@@ -315,6 +317,7 @@ export function dryRunRequest(
     withoutRows,
     repeatable,
     repeats,
+    repeatsAtOnce,
   });
 }
 

@@ -3,7 +3,14 @@ import type { World } from '../../../proof/sim/world/world.ts';
 import { Copy, story, until } from '../../../test/support/migrations/copies.ts';
 import { schemaAccess } from '../../client/index.ts';
 import { must, QuorateError } from '../../common/base/index.ts';
-import { codeMigration, defineMigrations, nodeTask, operate, sqlMigration } from '../index.ts';
+import {
+  changeColumns,
+  codeMigration,
+  defineMigrations,
+  nodeTask,
+  operate,
+  sqlMigration,
+} from '../index.ts';
 
 const USER = sqlMigration('0001_user', 'create table user (email text, old text)');
 const DROP = sqlMigration('0002_drop', 'alter table user drop old');
@@ -212,6 +219,34 @@ test('with tenants, a release is ready only once its dry run has passed on all o
     expect(next.schema.readiness.state).toBe('not-ready');
     await database.execute('delete from user');
     await until(world, 'readiness', () => next.schema.readiness.state === 'waiting');
+  }));
+
+test('the dry run of a tenant has its repeatable SQL before the last contracts', () =>
+  story(58, async (world) => {
+    const old = await oldInstance(world);
+    await (await oldInstance(world, 'tenant-1')).database.close();
+    const entries = [
+      USER,
+      sqlMigration('0002_stop', 'create table seen (mail)', { kind: 'breaking' }),
+      ...changeColumns('0003_mail', 'user.email to mail text set mail = email, email = mail'),
+    ];
+    const repeatable = [
+      'create trigger if not exists t after insert on user begin insert into seen values (new.mail); end',
+    ];
+    const options = { databases: 'tenant-*' };
+    const bad = new Copy(world, 'bad', defineMigrations({ entries, repeatable }), options);
+    await untilReason(world, bad, 'database tenant-1: repeatable');
+    expect(bad.schema.readiness.state).toBe('not-ready');
+    await bad.database.close();
+
+    entries.push(sqlMigration('0004_after', 'select 1', { kind: 'breaking' }));
+    const next = new Copy(world, 'new', defineMigrations({ entries, repeatable }), options);
+    await until(world, 'readiness', () => next.schema.readiness.state === 'waiting');
+    await old.database.close();
+    await world.sleep(20_000);
+    const tenant = schemaAccess(next.database).observer('tenant-1');
+    expect(await tenant.query("select 1 from sqlite_schema where name = 't'")).toHaveLength(1);
+    await tenant.close();
   }));
 
 test('the policy excludes nobody for a contract while a tenant lacks an earlier migration', () =>

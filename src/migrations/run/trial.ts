@@ -35,7 +35,8 @@ export async function runTrial(
   // Repeatable SQL may need the pending migrations of another namespace, which the copy lacks.
   const repeats = instance.migrations.length === 1;
   const tryOn = async (target: Database, list: Migrations): Promise<TrialResult> => {
-    const report = await dryRunOf(target, list, call, { passesFunctions: true, repeats });
+    const options = { passesFunctions: true, repeats, repeatsAtOnce: target !== observer };
+    const report = await dryRunOf(target, list, call, options);
     return { ...trialResultOf(report, list), outageMs: estimateOutageMs(report, list) };
   };
   let result = await patiently(instance, () => tryOn(observer, migrations));

@@ -218,12 +218,13 @@ class OrderedDryRun {
   *run(order: Order): Generator<undefined, OrderResult> {
     const { index } = this.#copy.head;
     this.#sql.transaction(() => SchemaStore.create(this.#sql));
-    const { manifest, steps, withoutRows, repeats } = this.#request;
+    const { manifest, steps, withoutRows, repeats, repeatsAtOnce } = this.#request;
     const state = this.#store.stateFor(manifest);
     const tried = new Map<string, MigrationDryRun>();
     const due = steps.filter(({ name }) => !isApplied(manifest, state, name));
     const measure = withoutRows ? undefined : measuring(this.#sql, due);
     let before = measure?.();
+    let repeated: MigrationDryRun[] | undefined;
     for (let next = this.#next(order, tried); next; next = this.#next(order, tried)) {
       yield;
       const result = yield* this.#migration(next);
@@ -236,6 +237,8 @@ class OrderedDryRun {
       before = after;
       // A failed or skipped migration blocks the later ones, except a `contract` migration, which may be postponed.
       if (result.outcome !== 'applied' && inLine(next)) break;
+      if (repeats && repeatsAtOnce && manifest.ordinal(next.name) === manifest.min)
+        repeated = this.#tryRepeatable();
     }
     const migrations = [...tried.values(), ...this.#skipped(tried)];
     const sum = before?.catalog.objects.map(meaningOf) ?? [];
@@ -244,7 +247,8 @@ class OrderedDryRun {
       if (outcome === 'failed') sum.push(`${name} fails with ${code}`);
     }
     const isComplete = migrations.every(({ outcome }) => outcome === 'applied');
-    if (repeats && isComplete) migrations.push(...this.#tryRepeatable());
+    if (repeats && isComplete) repeated ??= this.#tryRepeatable();
+    migrations.push(...(repeated ?? []));
     return { migrations, version: state.version, index, sum };
   }
 

@@ -177,9 +177,13 @@ function checkStillExact(
       missingColumn(sql, change) ?? (isWritten ? inexactDependent(sql, change, before) : undefined),
   );
   if (obstacle === undefined) return;
+  const how =
+    migration === 'repeatable'
+      ? 'adding a breaking migration at the end'
+      : 'giving it the kind contract';
   const why =
     `${migration} cannot be applied while ${change.migration} is changing columns of ${change.table}: ${obstacle}; ` +
-    `apply it after ${change.migration}.drop, for example by giving it the kind contract`;
+    `apply it after ${change.migration}.drop, for example by ${how}`;
   throw new QuorateError('PRECHECK_FAILED', why);
 }
 
