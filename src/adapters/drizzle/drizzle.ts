@@ -95,6 +95,6 @@ export function drizzle<T extends Tables = Record<string, never>>({
 function refuseDates(args: object): void {
   if (!Object.values(args).some(isDate)) return;
   throw new TypeError(
-    'a Date in a sql template has no column that says how to store it: write sql.param(date, column), or use an operator such as lt(column, date)',
+    'a Date in a sql template or a placeholder has no column that says how to store it: write sql.param(date, column), or sql.param(placeholder, column)',
   );
 }
