@@ -166,6 +166,17 @@ test.each([
   expect(pair.engine.chargedBytes.memory).toBe(0);
 });
 
+test('many small temporary objects count, but the main schema does not (E12)', () => {
+  const pair = new EnginePair({ limits: { statementMemoryBytes: 4 * MIB } });
+  for (let i = 0; i < 10; i++) pair.write(`create view main${i} as select '${LONG}'`);
+  pair.write('create temp table u (a); drop table u');
+  expect(pair.engine.chargedBytes.memory).toBe(0);
+  expect(() => {
+    for (let i = 0; i < 500; i++)
+      pair.write(`create temp view v${i} as select '${LONG.slice(0, 10_000)}'`);
+  }).toThrow(exceeds('SQLITE_NOMEM', 'temporary schema and savepoints'));
+});
+
 test('dropped objects and the savepoints of ended transactions stop counting (E12)', () => {
   const pair = new EnginePair({ limits: { statementMemoryBytes: 4 * MIB } });
   for (let i = 0; i < 12; i++)

@@ -16,13 +16,18 @@ interface KeepingStatement {
 }
 
 /**
- * Counts the memory that one connection keeps between statements: its savepoints, and its parsed schemas once it defines
- * temporary objects (E12). The size of a definition is known only afterwards, so it is the next one that is refused.
+ * Counts the memory that one connection keeps between statements: its savepoints, and its parsed temporary
+ * schemas (E12). The size of a definition is known only afterwards, so it is the next one that is refused.
  */
 export class KeptMemory {
   readonly #connection: RawConnection;
   readonly #share: Share;
+  /** SQLite measures only all schemas together, so their size before the first temporary object is subtracted. */
+  #mainSchemaBytes: number | undefined;
   #schemaBytes = 0;
+  /** What definitions have added to the heap since they were last measured, which takes long beside a large main schema. */
+  #unmeasuredBytes = 0;
+  #heapBytesBefore = 0;
   /** All savepoints of the open transaction, since SQLite does not tell how many a RELEASE ends. */
   #savepointBytes = 0;
 
@@ -35,7 +40,9 @@ export class KeptMemory {
   before({ keeps, sql }: KeepingStatement): void {
     if (keeps === 'nothing') return;
     if (keeps === 'savepoint') this.#savepointBytes += SAVEPOINT_BYTES + sql.length;
-    else this.#schemaBytes = this.#measureSchemas();
+    else if (this.#mainSchemaBytes === undefined || this.#schemaBytes > UNCOUNTED_BYTES)
+      this.#schemaBytes = this.#measureSchemas();
+    this.#heapBytesBefore = this.#connection.library.usedBytes;
     this.#hold();
     const allowed = this.#share.allowed();
     if (keeps === 'fewer objects' || this.#share.held <= allowed) return;
@@ -43,13 +50,15 @@ export class KeptMemory {
       SQLITE.NOMEM,
       `out of memory: the temporary schema and savepoints of this connection need more than its share, ${allowed} of ` +
         `${this.#share.limit.bytes} bytes (${limitNamed('statementMemoryBytes')}). ` +
-        'Drop temporary tables, views and triggers, close connections that have them, or raise the limit',
+        'Drop temporary tables, views and triggers, close connections that have them, commit sooner, or raise the limit',
     );
   }
 
   after({ keeps }: KeepingStatement): void {
     const { library, db } = this.#connection;
-    if (keeps === 'more objects') {
+    if (keeps === 'more objects')
+      this.#unmeasuredBytes += Math.max(0, library.usedBytes - this.#heapBytesBefore);
+    if (this.#unmeasuredBytes > UNCOUNTED_BYTES) {
       // After a failure, SQLite may have discarded the schemas until it next needs them.
       this.#schemaBytes = Math.max(this.#schemaBytes, this.#measureSchemas());
       this.#hold();
@@ -71,6 +80,9 @@ export class KeptMemory {
   #measureSchemas(): number {
     const { library, db } = this.#connection;
     library.exports.sqlite3_db_status(db, DBSTATUS_SCHEMA_USED, library.out, library.out + 4, 0);
-    return library.words[library.out >> 2];
+    const bytes = library.words[library.out >> 2];
+    this.#mainSchemaBytes ??= bytes;
+    this.#unmeasuredBytes = 0;
+    return Math.max(0, bytes - this.#mainSchemaBytes);
   }
 }
