@@ -136,6 +136,20 @@ function who(id: bigint, abilities: bigint): Uint8Array {
 }
 
 describe('the abilities of the members', () => {
+  it('are asked for again soon if only the first half of the answer has come in time', async () => {
+    const world = new World(800);
+    const answers = [hello(2n)];
+    await world.node(2n, () => Buffer.concat(answers));
+    world.otherMembers.configured([member(1n), member(2n)]);
+    world.otherMembers.follow(1n);
+    await world.run(1_000);
+    expect(world.otherMembers.allCan(2n)).toBe(false);
+    answers.push(who(2n, 3n));
+    await world.run(2_000);
+    expect(world.otherMembers.allCan(2n)).toBe(true);
+    world.stop();
+  });
+
   it('count only if every member has reported them', async () => {
     const world = new World(800);
     let second: readonly Uint8Array[] = [hello(2n)];

@@ -299,7 +299,9 @@ function afterAnswer(before: KnownMember, id: NodeId, answer: IdentityAnswer): K
   if (answer.kind !== 'silent') {
     const who = answer.kind === 'quorate' ? answer.who : undefined;
     const abilities = who?.abilities ?? 0n;
-    return { make: answer.kind, abilities, who, isCertain: true, silences: 0 };
+    // A Quorate node without `who` is not always an old one: that part of its answer may have come too late.
+    const isCertain = answer.kind === 'c' || who !== undefined;
+    return { make: answer.kind, abilities, who, isCertain, silences: 0 };
   }
   // Despite silence, a known C dqlite node keeps its record. So does a Quorate node, which may be slow or frozen.
   if (make === 'c') return before;
