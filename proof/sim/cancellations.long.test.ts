@@ -16,3 +16,9 @@ test.each([9310000, 9310001])(
     expect(report.acknowledged).toBeGreaterThan(0);
   },
 );
+
+test('a commit that waits behind a leadership check does not overtake the cancellation', async () => {
+  const profile = { only: 'cancellations' } as const;
+  const report = await runSeed({ ...platform, seed: 9373041, hours: 0.01, profile });
+  expect(report.acknowledged).toBeGreaterThan(0);
+});
