@@ -4,7 +4,7 @@ import { runSeed } from './run.ts';
 
 const platform = { module: loadSqlite(), hash: sha256, turn };
 
-test.each([9310000, 9310001])(
+test.each([9310001, 9310004])(
   'a cancelled write is not stored, and its client is told the truth, seed %i',
   async (seed) => {
     const report = await runSeed({
