@@ -47,11 +47,18 @@ export function isOfOtherFile({ name, realPath }: FileRecord, file: ReplicatedFi
 export class FileRecords {
   readonly #cluster: ClusterAccess;
   readonly #file: ReplicatedFile;
+  #cachedPackagePath: string | undefined;
   #isUnavailable = false;
 
   constructor(cluster: ClusterAccess, file: ReplicatedFile) {
     this.#cluster = cluster;
     this.#file = file;
+  }
+
+  /** Finding it reads the disk, which a known file does not need. */
+  get #packagePath(): string | undefined {
+    this.#cachedPackagePath ??= packagePathOf(this.#file);
+    return this.#cachedPackagePath;
   }
 
   /** Returns the record of the file, or else that of the database `name`. */
@@ -83,7 +90,7 @@ export class FileRecords {
 
   /** Lets the application's next release find the database from another directory, unless the cluster does not answer. */
   async notePackagePath(name: string): Promise<void> {
-    const path = packagePathOf(this.#file);
+    const path = this.#packagePath;
     if (path === undefined) return;
     await this.#ifAvailable(async (records) => {
       if ((await this.#findInPackage(records, OPTIONAL_MS))?.name === name) return;
@@ -134,7 +141,7 @@ export class FileRecords {
 
   async #findInPackage(records: Database, timeoutMs: number): Promise<FileRecord | undefined> {
     const options = { ...LATEST, timeoutMs };
-    const path = packagePathOf(this.#file);
+    const path = this.#packagePath;
     if (path === undefined) return undefined;
     if ((await records.first(HAS_TABLE, ['package_path_v1'], options)) === undefined)
       return undefined;
