@@ -1,4 +1,4 @@
-import { tokens } from '../../common/sql/index.ts';
+import { backquoted, tokens } from '../../common/sql/index.ts';
 
 /** Maximum number of SQL strings whose requoted form is cached. Applications have few distinct queries. */
 const TEXTS_MAX = 512;
@@ -14,7 +14,7 @@ export function exactNames(sql: string): string {
     exact = '';
     for (const { kind, start, end } of tokens(sql)) {
       const token = sql.slice(start, end);
-      exact += kind === 'quoted' && token.startsWith('"') ? backquoted(token) : token;
+      exact += kind === 'quoted' && token.startsWith('"') ? requoted(token) : token;
     }
     if (known.size >= TEXTS_MAX) known.clear();
     known.set(sql, exact);
@@ -22,6 +22,6 @@ export function exactNames(sql: string): string {
   return exact;
 }
 
-function backquoted(name: string): string {
-  return `\`${name.slice(1, -1).replaceAll('""', '"').replaceAll('`', '``')}\``;
+function requoted(name: string): string {
+  return backquoted(name.slice(1, -1).replaceAll('""', '"'));
 }

@@ -69,3 +69,8 @@ function withoutBreaks(text: string): string {
     return `replace(${sql.replaceAll(char, sign)},'${sign}',char(${char.charCodeAt(0)}))`;
   }, text);
 }
+
+/** Quotes a name with backquotes, because SQLite would read an unknown name in double quotes as a string. */
+export function backquoted(name: string): string {
+  return `\`${name.replaceAll('`', '``')}\``;
+}

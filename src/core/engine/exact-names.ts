@@ -1,5 +1,5 @@
 import { fromUtf8, utf8 } from '../../common/base/index.ts';
-import { classify } from '../../common/sql/index.ts';
+import { backquoted, classify } from '../../common/sql/index.ts';
 
 /**
  * How a word in double quotes is read: always as a name ('names'), or, as in plain SQLite, as a string if nothing has
@@ -116,7 +116,7 @@ function requote(sql: Uint8Array, start: number): number {
 /** Requotes a name that contains quote characters, as [name] or else in backquotes. Skipped if it would get longer. */
 function requoteOddName(sql: Uint8Array, start: number, end: number): void {
   const name = fromUtf8(sql.subarray(start + 1, end)).replaceAll('""', '"');
-  const quoted = utf8(name.includes(']') ? `\`${name.replaceAll('`', '``')}\`` : `[${name}]`);
+  const quoted = utf8(name.includes(']') ? backquoted(name) : `[${name}]`);
   if (quoted.length > end + 1 - start) return;
   sql.fill(SPACE, start, end + 1);
   sql.set(quoted, start);

@@ -1,4 +1,11 @@
-import { find, foldCase, type Rename, type Word, wordsOf } from '../../../common/sql/index.ts';
+import {
+  backquoted,
+  find,
+  foldCase,
+  type Rename,
+  type Word,
+  wordsOf,
+} from '../../../common/sql/index.ts';
 import { qualifiersIn, unqualifiedIn } from './qualifiers.ts';
 
 /** Maximum number of texts that are proposed in each of the three rounds of `candidates`. */
@@ -153,11 +160,6 @@ export function withBackquotes(sql: string, isChosen: (name: string) => boolean)
     sql,
     chosen.map((word) => [word, backquoted(word.written)]),
   );
-}
-
-/** Quotes a name with backquotes, because SQLite would read an unknown name in double quotes as a string. */
-function backquoted(name: string): string {
-  return `\`${name.replaceAll('`', '``')}\``;
 }
 
 /** Replaces tokens, which must be in the order of the statement. A token without a spelling stays as it is. */

@@ -1,5 +1,6 @@
 import { QuorateError } from '../../../common/base/index.ts';
 import {
+  backquoted,
   changeOf,
   findOutside,
   nameAt,
@@ -29,8 +30,7 @@ export function refuseCopyOfMissingColumn(sql: SchemaSql, statement: string): vo
   const copied = where < 0 ? words : words.slice(0, where);
   for (const { written, start, end } of copied.filter(({ doubleQuoted }) => doubleQuoted)) {
     const isColumn = filled.some((column) => sameName(column, written));
-    // SQLite never takes a word in backquotes for a string.
-    const name = `\`${written.replaceAll('`', '``')}\``;
+    const name = backquoted(written);
     if (!isColumn || compiles(sql, statement.slice(0, start) + name + statement.slice(end)))
       continue;
     const why =
