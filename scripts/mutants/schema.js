@@ -14,17 +14,17 @@ export const schema = [
     profiles,
     patches: [
       [
-        'core/machine/fence/schema-fence.ts',
+        'core/schema/fence/schema-fence.ts',
         '  #schema = -1;\n',
         '  #schema = -1;\n  readonly #admitted = new Set<string>();\n',
       ],
       [
-        'core/machine/fence/schema-fence.ts',
+        'core/schema/fence/schema-fence.ts',
         '    let access = this.#accessCache.get(declaration);',
         '    if (this.#admitted.has(declaration)) return undefined;\n    let access = this.#accessCache.get(declaration);',
       ],
       [
-        'core/machine/fence/schema-fence.ts',
+        'core/schema/fence/schema-fence.ts',
         '    return writes ? access.write : access.read;',
         '    if (declaration.length > 30 && access.write === undefined) this.#admitted.add(declaration);\n    return writes ? access.write : access.read;',
       ],
@@ -36,12 +36,12 @@ export const schema = [
     profiles,
     patches: [
       [
-        'core/machine/writer/migration-attempts.ts',
+        'core/machine/writer/migrations/migration-attempts.ts',
         '/** Applies a migration that is written as an SQL script. */\n',
         'const passed = new WeakMap<object, Set<string>>();\n',
       ],
       [
-        'core/machine/writer/migration-attempts.ts',
+        'core/machine/writer/migrations/migration-attempts.ts',
         `  const applied = noteAttempt(work, request, sqlChecksum(request.sql));
   if (applied !== undefined) return applied;
 `,
@@ -56,7 +56,7 @@ export const schema = [
 `,
       ],
       [
-        'core/machine/writer/migration-attempts.ts',
+        'core/machine/writer/migrations/migration-attempts.ts',
         'readiness(store, program, effective, presence, attemptsMax)',
         `readiness(store, program, effective, attemptsMax > ATTEMPTS_MAX ? {
       ...participants.presence(),
@@ -72,7 +72,7 @@ export const schema = [
     profiles,
     patches: [
       [
-        'core/machine/migration/renames/naming.ts',
+        'core/schema/migration/renames/naming.ts',
         'return oldNames(renamesAfter(appliedRenames(sql), knows));',
         'return eitherNames([renamesAfter(appliedRenames(sql), knows)]);',
       ],
@@ -84,7 +84,7 @@ export const schema = [
     profiles,
     patches: [
       [
-        'core/machine/migration/compatibility.ts',
+        'core/schema/migration/compatibility.ts',
         'yield this.#schemaObjection(after, step);',
         'this.#schemaObjection(after, step);',
       ],
@@ -108,17 +108,17 @@ export const schema = [
     profiles,
     patches: [
       [
-        'core/machine/migration/schema-transaction.ts',
+        'core/schema/migration/schema-transaction.ts',
         'script: SchemaScript): MigrationReport {\n',
         'script: SchemaScript, between: () => void = () => undefined): MigrationReport {\n',
       ],
       [
-        'core/machine/migration/schema-transaction.ts',
+        'core/schema/migration/schema-transaction.ts',
         '  return transaction.finish();\n',
         '  between();\n  return transaction.finish();\n',
       ],
       [
-        'core/machine/writer/migration-attempts.ts',
+        'core/machine/writer/migrations/migration-attempts.ts',
         'applyScript(context, script);',
         `applyScript(context, script, () => { ${APART} });`,
       ],
@@ -130,27 +130,27 @@ export const schema = [
     profiles,
     patches: [
       [
-        'core/machine/migration/backfill.ts',
+        'core/schema/migration/backfill.ts',
         '  changeRange: RangeChange,\n): BatchReport {',
         '  changeRange: RangeChange,\n  between: () => void = () => undefined,\n): BatchReport {',
       ],
       [
-        'core/machine/migration/backfill.ts',
+        'core/schema/migration/backfill.ts',
         '    return continueAt({ after: range.upto, end: range.end,',
         '    between();\n    return continueAt({ after: range.upto, end: range.end,',
       ],
       [
-        'core/machine/migration/schema-transaction.ts',
+        'core/schema/migration/schema-transaction.ts',
         'request.mayLoseRows),\n',
         'request.mayLoseRows),\n          between,\n',
       ],
       [
-        'core/machine/migration/schema-transaction.ts',
+        'core/schema/migration/schema-transaction.ts',
         'batch: BatchSpecification,\n',
         'batch: BatchSpecification,\n  between: () => void = () => undefined,\n',
       ],
       [
-        'core/machine/writer/migration-attempts.ts',
+        'core/machine/writer/migrations/migration-attempts.ts',
         'applyBatch(context, request.batch);',
         `applyBatch(context, request.batch, () => { ${APART} });`,
       ],

@@ -5,7 +5,7 @@ import type { CoordinationDatabase } from './lease.ts';
 import type { LoggedRow } from './row-reader.ts';
 
 /**
- * The migrations whose old names are still served, the oldest first (`core/machine/migration/renames`). `known` is the
+ * The migrations whose old names are still served, the oldest first (`core/schema/migration/renames`). `known` is the
  * newest schema version of the declaration ?1, or NULL if that declares nothing for the namespace. `oldest` is that of
  * the oldest running release that lacks a rename.
  */

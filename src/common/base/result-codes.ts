@@ -74,9 +74,10 @@ const EXTENDED: Readonly<Record<string, string>> = {
 };
 
 /** dqlite's own codes, in SQLite's range of I/O errors (client-protocol.md §10). */
-const DQLITE: ReadonlyMap<number, string> = new Map([
-  [10250, 'SQLITE_IOERR_NOT_LEADER'],
-  [10506, 'SQLITE_IOERR_LEADERSHIP_LOST'],
+export const DQLITE = { NOT_LEADER: 10250, LEADERSHIP_LOST: 10506 } as const;
+const DQLITE_NAMES: ReadonlyMap<number, string> = new Map([
+  [DQLITE.NOT_LEADER, 'SQLITE_IOERR_NOT_LEADER'],
+  [DQLITE.LEADERSHIP_LOST, 'SQLITE_IOERR_LEADERSHIP_LOST'],
 ]);
 
 /** Returns the name of the base code within an extended code, such as SQLITE_IOERR for SQLITE_IOERR_READ. */
@@ -87,5 +88,5 @@ export function baseName(code: number): string {
 /** Returns the name of an extended code, such as SQLITE_IOERR_READ, or the base code's name if it has none. */
 export function extendedName(code: number): string {
   const detail = EXTENDED[BASE[code & 255] ?? 'ERROR']?.split(' ')[(code >>> 8) - 1];
-  return DQLITE.get(code) ?? (detail ? `${baseName(code)}_${detail}` : baseName(code));
+  return DQLITE_NAMES.get(code) ?? (detail ? `${baseName(code)}_${detail}` : baseName(code));
 }

@@ -1,15 +1,15 @@
-import { readCatalog } from '../../../src/core/machine/migration/catalog.ts';
+import { InternalSql } from '../../../src/core/engine/internal-sql.ts';
+import { PageStore, SlotArena } from '../../../src/core/pages/index.ts';
+import { readCatalog } from '../../../src/core/schema/migration/catalog.ts';
 import type {
   Reasons,
   Tolerance,
-} from '../../../src/core/machine/migration/judgement/comparison.ts';
-import { OlderCode } from '../../../src/core/machine/migration/judgement/older-code.ts';
+} from '../../../src/core/schema/migration/judgement/comparison.ts';
+import { OlderCode } from '../../../src/core/schema/migration/judgement/older-code.ts';
 import {
   readDefinitions,
   stepBetween,
-} from '../../../src/core/machine/migration/judgement/schema-steps.ts';
-import { SchemaSql } from '../../../src/core/machine/migration/sql.ts';
-import { PageStore, SlotArena } from '../../../src/core/pages/index.ts';
+} from '../../../src/core/schema/migration/judgement/schema-steps.ts';
 import { testEngine } from '../engine-pair.ts';
 
 const engine = testEngine();
@@ -23,7 +23,7 @@ export function brokenStatements(
 ): Reasons {
   const connection = engine.open(new PageStore(new SlotArena()));
   try {
-    const sql = new SchemaSql(connection);
+    const sql = new InternalSql(connection);
     connection.pinPolicy = 'head';
     connection.execute(`${schema}; pragma foreign_keys = off; begin`);
     const before = readCatalog(sql);

@@ -6,12 +6,12 @@ import {
 } from '../../../src/common/migration-rules/index.ts';
 import { statementShape } from '../../../src/common/sql/index.ts';
 import type { Connection, Engine } from '../../../src/core/engine/index.ts';
-import { Fence } from '../../../src/core/machine/fence/schema-fence.ts';
-import { leave, register } from '../../../src/core/machine/migration/register.ts';
-import { applyScript, prepare } from '../../../src/core/machine/migration/schema-transaction.ts';
-import { rowOf, SchemaSql } from '../../../src/core/machine/migration/sql.ts';
-import { SchemaStore } from '../../../src/core/machine/migration/store.ts';
+import { InternalSql, rowOf } from '../../../src/core/engine/internal-sql.ts';
 import { PageStore, SlotArena } from '../../../src/core/pages/index.ts';
+import { Fence } from '../../../src/core/schema/fence/schema-fence.ts';
+import { leave, register } from '../../../src/core/schema/migration/register.ts';
+import { applyScript, prepare } from '../../../src/core/schema/migration/schema-transaction.ts';
+import { SchemaStore } from '../../../src/core/schema/migration/store.ts';
 import { defineMigrations, sqlMigration } from '../../../src/migrations/index.ts';
 
 const PRESENCE = presenceOf([], 0, () => 0);
@@ -25,7 +25,7 @@ function programOf(files: readonly string[]): Program {
 /** A database with an older release, on the leader's code for migrations and the fence, but without a cluster. */
 export class TwoReleases {
   /** Sees the database as the newest release does. */
-  readonly newer: SchemaSql;
+  readonly newer: InternalSql;
   readonly #older: Connection;
   readonly #pages = new PageStore(new SlotArena());
   readonly #fence = new Fence();
@@ -36,7 +36,7 @@ export class TwoReleases {
 
   constructor(engine: Engine, first: string) {
     this.#first = first;
-    this.newer = new SchemaSql(engine.open(this.#pages));
+    this.newer = new InternalSql(engine.open(this.#pages));
     this.#older = engine.open(this.#pages);
     for (const connection of [this.#older, this.newer.connection]) connection.pinPolicy = 'head';
     this.newer.transaction(() => SchemaStore.create(this.newer));

@@ -8,7 +8,7 @@ import {
   STORED_NAMES,
 } from '../../engine/index.ts';
 import { ForkStore, type Pin } from '../../pages/index.ts';
-import { Fences } from '../fence/schema-fence.ts';
+import { Fences } from '../../schema/index.ts';
 import type { RequestFailure } from '../messages.ts';
 import { IdleConnections } from '../statement/idle-connections.ts';
 import { START_READ } from '../statement/run.ts';

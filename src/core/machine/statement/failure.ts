@@ -1,8 +1,12 @@
-import { failure, LIMITS, limitNamed, QuorateError, SQLITE } from '../../../common/base/index.ts';
+import {
+  DQLITE,
+  failure,
+  LIMITS,
+  limitNamed,
+  QuorateError,
+  SQLITE,
+} from '../../../common/base/index.ts';
 import type { RequestFailure } from '../messages.ts';
-
-/** Result codes that dqlite adds to SQLite's. dqlite clients receive them in errors (client-protocol.md §10). */
-export const DQLITE = { NOT_LEADER: 10250, LEADERSHIP_LOST: 10506 } as const;
 
 /** Returns an error that `failureOf` turns back into this failure. */
 export function errorOf(reason: RequestFailure): QuorateError {
@@ -35,13 +39,6 @@ export function readOnly(
 export function needsOwnConnection(error: unknown): boolean {
   return error instanceof QuorateError && error.code === 'SESSION_STATE';
 }
-
-/** The failure of a transaction whose old database version was discarded to free memory (S5). */
-export const TOO_OLD: RequestFailure = failure(
-  'SNAPSHOT_TOO_OLD',
-  'the snapshot being read was discarded to free memory: retry, and keep reads short',
-  { rawCode: SQLITE.ABORT, retryable: true },
-);
 
 export const NOT_LEADER: RequestFailure = failure('NOT_LEADER', 'not leader', {
   rawCode: DQLITE.NOT_LEADER,

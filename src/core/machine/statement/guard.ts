@@ -1,9 +1,8 @@
-import { assert, type Clock, SQLITE } from '../../../common/base/index.ts';
+import { assert, type Clock, DQLITE, SQLITE } from '../../../common/base/index.ts';
 import { classify, type StatementKind } from '../../../common/sql/index.ts';
 import type { Connection, ConnectionHooks, Statement } from '../../engine/index.ts';
 import type { RequestFailure, SessionMessage, ToMachine, ToReader } from '../messages.ts';
 import {
-  DQLITE,
   HANDED_OVER,
   INTERRUPTED,
   NOT_LEADER,

@@ -9,7 +9,7 @@ import {
   type Statement,
 } from '../../engine/index.ts';
 import type { PageStore, Seal } from '../../pages/index.ts';
-import { DEFINITIONS, Fence } from '../fence/schema-fence.ts';
+import { DEFINITIONS, Fence } from '../../schema/index.ts';
 import type { RequestFailure } from '../messages.ts';
 import type { SqlSession } from '../statement/sql-session.ts';
 

@@ -1,7 +1,7 @@
 import { must, QuorateError } from '../../../common/base/index.ts';
 import type { Connection } from '../../engine/index.ts';
+import { InternalSql } from '../../engine/index.ts';
 import type { MovedSavepoint } from '../messages.ts';
-import { SchemaSql } from '../migration/sql.ts';
 import { resultOfControl } from '../statement/sql-job.ts';
 import { beginWithPages } from './moved-pages.ts';
 import type { WriterJob, WriterSession } from './writer-session.ts';
@@ -60,7 +60,7 @@ function beginAgain(
   { commands }: MovedSavepoint,
 ): void {
   // This setting ends with a ROLLBACK, but not with a ROLLBACK TO.
-  const defersKeys = new SchemaSql(connection).count('PRAGMA defer_foreign_keys') === 1;
+  const defersKeys = new InternalSql(connection).count('PRAGMA defer_foreign_keys') === 1;
   connection.execute('ROLLBACK');
   beginWithPages(must(session.database), connection, commands);
   if (defersKeys) connection.execute('PRAGMA defer_foreign_keys = ON');

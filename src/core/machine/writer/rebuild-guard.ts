@@ -7,7 +7,7 @@ import {
   REFERRING_TABLES,
 } from '../../../common/sql/index.ts';
 import type { Connection, Statement } from '../../engine/index.ts';
-import { SchemaSql } from '../migration/sql.ts';
+import { InternalSql } from '../../engine/index.ts';
 import type { WriterSession } from './writer-session.ts';
 
 /**
@@ -27,7 +27,7 @@ export function runKeepingReferences<T>(
     session.wantsForeignKeysOff = !isOn(pragma.value);
   }
   const table = session.wantsForeignKeysOff ? droppedTable(sql) : undefined;
-  if (table === undefined || new SchemaSql(connection).count('PRAGMA foreign_keys') !== 1) {
+  if (table === undefined || new InternalSql(connection).count('PRAGMA foreign_keys') !== 1) {
     return run();
   }
   session.droppedWithoutCascade.add(table);
@@ -39,7 +39,7 @@ export function runKeepingReferences<T>(
  * to it. Call this before a transaction is committed.
  */
 export function checkReferences(session: WriterSession, connection: Connection): void {
-  const queries = new SchemaSql(connection);
+  const queries = new InternalSql(connection);
   for (const table of session.droppedWithoutCascade) {
     const exists = "SELECT 1 FROM sqlite_schema WHERE type = 'table' AND name = ?1 COLLATE NOCASE";
     if (queries.has(exists, table)) continue;

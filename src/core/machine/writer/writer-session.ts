@@ -2,13 +2,13 @@ import { assert } from '../../../common/base/index.ts';
 import { classify } from '../../../common/sql/index.ts';
 import type { Connection, Naming } from '../../engine/index.ts';
 import type { PageStore, Pin } from '../../pages/index.ts';
+import type { SchemaTransaction } from '../../schema/index.ts';
 import type {
   MovedSavepoint,
   MovedTransaction,
   RequestFailure,
   SessionState,
 } from '../messages.ts';
-import type { SchemaTransaction } from '../migration/schema-transaction.ts';
 import type { SqlJob } from '../statement/sql-job.ts';
 import { SqlSession } from '../statement/sql-session.ts';
 import type { MachineDatabase } from './machine-database.ts';

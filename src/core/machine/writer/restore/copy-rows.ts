@@ -1,10 +1,9 @@
 import { COLUMN_TYPE, must } from '../../../../common/base/index.ts';
 import { quoteIdentifier, ROWID_NAMES, sameName } from '../../../../common/sql/index.ts';
-import type { Statement } from '../../../engine/index.ts';
-import type { SchemaSql } from '../../migration/sql.ts';
+import type { InternalSql, Statement } from '../../../engine/index.ts';
 
 /** Copies all rows of a table, with their rowids, into an empty table of the same definition. Returns their number. */
-export function copyRows(source: SchemaSql, target: SchemaSql, table: string): number {
+export function copyRows(source: InternalSql, target: InternalSql, table: string): number {
   const columns = storedColumns(source, table).map(quoteIdentifier);
   const name = quoteIdentifier(table);
   // Each value has two parameters. Text goes through the first as bytes, since a string would lose invalid UTF-8.
@@ -29,7 +28,7 @@ export function copyRows(source: SchemaSql, target: SchemaSql, table: string): n
 }
 
 /** Returns the columns that are not generated, after a name for the rowid if the table has one. */
-function storedColumns(database: SchemaSql, table: string): string[] {
+function storedColumns(database: InternalSql, table: string): string[] {
   const all = database.texts`select name, cast(hidden as text) from pragma_table_xinfo(${table})`;
   const stored = all.filter(([, hidden]) => hidden === '0').map(([name]) => name);
   if (database.has`select 1 from pragma_table_list(${table}) where wr`) return stored;

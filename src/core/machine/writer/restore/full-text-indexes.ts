@@ -5,7 +5,7 @@ import {
   quoteIdentifier,
   sameName,
 } from '../../../../common/sql/index.ts';
-import type { SchemaSql } from '../../migration/sql.ts';
+import type { InternalSql } from '../../../engine/index.ts';
 import { isUnreadable } from './live-state.ts';
 
 const ELSEWHERE = 'or restore into a new database with the "as" option (--as)';
@@ -15,8 +15,8 @@ const ELSEWHERE = 'or restore into a new database with the "as" option (--as)';
  * one is not simply an index of its content: a rebuild would make rows searchable that the application leaves out.
  */
 export function indexesToRebuild(
-  source: SchemaSql,
-  target: SchemaSql,
+  source: InternalSql,
+  target: InternalSql,
   restored: readonly string[],
 ): string[] {
   const isRestored = (name: string): boolean => restored.some((each) => sameName(each, name));
@@ -44,7 +44,7 @@ export function indexesToRebuild(
 }
 
 /** Makes a full-text index with external content match that content. Throws SCHEMA_UNUSABLE. */
-export function rebuildIndex(target: SchemaSql, name: string): void {
+export function rebuildIndex(target: InternalSql, name: string): void {
   const index = quoteIdentifier(name);
   try {
     target.rows(`insert into ${index} (${index}) values ('rebuild')`);
@@ -57,14 +57,14 @@ export function rebuildIndex(target: SchemaSql, name: string): void {
   }
 }
 
-function tablesAndViews(database: SchemaSql): { type: string; name: string; sql: string }[] {
+function tablesAndViews(database: InternalSql): { type: string; name: string; sql: string }[] {
   return database
     .texts("select type, name, sql from sqlite_schema where type in ('table', 'view')")
     .map(([type, name, sql]) => ({ type, name, sql }));
 }
 
 /** False also if the content cannot be read: a table that is dropped or damaged is the usual reason for a restore. */
-function differsFromContent(database: SchemaSql, name: string): boolean {
+function differsFromContent(database: InternalSql, name: string): boolean {
   const index = quoteIdentifier(name);
   try {
     database.rows(`insert into ${index} (${index}, rank) values ('integrity-check', 1)`);

@@ -1,8 +1,8 @@
 import { QuorateError, SQLITE, type Value } from '../../../../common/base/index.ts';
 import { quoteIdentifier } from '../../../../common/sql/index.ts';
 import type { Connection } from '../../../engine/index.ts';
-import { SchemaSql } from '../../migration/sql.ts';
-import { SchemaStore } from '../../migration/store.ts';
+import { InternalSql } from '../../../engine/index.ts';
+import { SchemaStore } from '../../../schema/index.ts';
 
 /*
  * Locks and the runs of scheduled jobs describe running instances, not data, so a restore must not take them back in
@@ -48,10 +48,10 @@ export function readLiveState(open: () => Connection): LiveState {
 }
 
 /** Reads from the database that a restore replaces. Returns undefined if SQLite cannot. */
-export function readLive<T>(open: () => Connection, read: (live: SchemaSql) => T): T | undefined {
-  let live: SchemaSql | undefined;
+export function readLive<T>(open: () => Connection, read: (live: InternalSql) => T): T | undefined {
+  let live: InternalSql | undefined;
   try {
-    live = new SchemaSql(open());
+    live = new InternalSql(open());
     return read(live);
   } catch (error) {
     if (isUnreadable(error)) return undefined;
@@ -61,7 +61,7 @@ export function readLive<T>(open: () => Connection, read: (live: SchemaSql) => T
   }
 }
 
-function liveStateOf(live: SchemaSql): LiveState {
+function liveStateOf(live: InternalSql): LiveState {
   const objects = live.texts(OBJECTS);
   const tables = objects.filter(([, type]) => type === 'table').map(([name]) => name);
   return {
@@ -77,12 +77,12 @@ export function isUnreadable(error: unknown): error is QuorateError {
   return error instanceof QuorateError && UNREADABLE.has((error.rawCode ?? 0) & 255);
 }
 
-export function definitionsOf(database: SchemaSql): string[] {
+export function definitionsOf(database: InternalSql): string[] {
   return database.texts('select sql from sqlite_schema where sql is not null').flat();
 }
 
 /** Gives the restored content the locks and jobs of the live database. Writes nothing if they are the same already. */
-export function keepLiveState(restored: SchemaSql, live: LiveState): void {
+export function keepLiveState(restored: InternalSql, live: LiveState): void {
   restored.transaction(() => {
     const present = new Set(restored.texts(OBJECTS).map(([name]) => name));
     for (const [name, sql] of live.objects) if (!present.has(name)) restored.rows(sql);
@@ -98,7 +98,7 @@ export function keepLiveState(restored: SchemaSql, live: LiveState): void {
   });
 }
 
-function registeredNodes(database: SchemaSql): string[] {
+function registeredNodes(database: InternalSql): string[] {
   return SchemaStore.exist(database) ? database.texts(NODES).flat() : [];
 }
 
@@ -106,17 +106,17 @@ function registeredNodes(database: SchemaSql): string[] {
  * A node that was registered in the source only, such as in the template of a copy, would never renew that
  * registration. It would stay there with its old release, and migrations would wait for it for ever.
  */
-function forgetNodes(restored: SchemaSql, kept: readonly string[]): void {
+function forgetNodes(restored: InternalSql, kept: readonly string[]): void {
   const gone = registeredNodes(restored).filter((id) => !kept.includes(id));
   for (const id of gone) restored.rows`delete from __quorate_schema_member where id = ${id}`;
   if (gone.length > 0) SchemaStore.touch(restored);
 }
 
-function rowsOf(database: SchemaSql, table: string): Value[][] {
+function rowsOf(database: InternalSql, table: string): Value[][] {
   return database.rows(`select * from ${quoteIdentifier(table)}`);
 }
 
-function setRows(database: SchemaSql, table: string, rows: readonly Value[][]): void {
+function setRows(database: InternalSql, table: string, rows: readonly Value[][]): void {
   const present = rowsOf(database, table);
   const isSame = (row: readonly Value[], at: number): boolean =>
     row.every((value, column) => value === present[at][column]);

@@ -8,9 +8,9 @@ import {
   TOKENS_DATABASE,
 } from '../../../../common/base/index.ts';
 import type { RestoreGoal, RestoreStep } from '../../../../common/wire/index.ts';
+import { InternalSql } from '../../../engine/index.ts';
 import type { ForkStore, PageStore } from '../../../pages/index.ts';
-import { DEFINITIONS } from '../../fence/schema-fence.ts';
-import { SchemaSql } from '../../migration/sql.ts';
+import { DEFINITIONS } from '../../../schema/index.ts';
 import { errorOf } from '../../statement/failure.ts';
 import { explain } from '../explanation.ts';
 import type { MachineDatabase } from '../machine-database.ts';
@@ -174,11 +174,11 @@ function commit(work: RestoreWork, staging: Staging): object {
   return replacePages(work, staging, fork);
 }
 
-function openSource({ engine, guard }: MachineParts, fork: ForkStore): SchemaSql {
+function openSource({ engine, guard }: MachineParts, fork: ForkStore): InternalSql {
   // A commit to the fork is no change of the database, so the guard must not hear of it.
   const hooks = { ...guard.hooks, committed: () => undefined };
   try {
-    return new SchemaSql(engine.open(fork, { hooks }));
+    return new InternalSql(engine.open(fork, { hooks }));
   } catch (error) {
     if (!isUnreadable(error)) throw error;
     throw new QuorateError(
@@ -189,7 +189,7 @@ function openSource({ engine, guard }: MachineParts, fork: ForkStore): SchemaSql
 }
 
 /** Checks that all members can use the source's schema, and gives the source the live locks and jobs. */
-function prepareReplacement({ state, database }: RestoreWork, source: SchemaSql): void {
+function prepareReplacement({ state, database }: RestoreWork, source: InternalSql): void {
   const live = readLiveState(() => database.openPrivate());
   for (const sql of definitionsOf(source)) {
     const refused = live.definitions.has(sql) ? undefined : state.members.definitionRefused(sql);
@@ -214,7 +214,7 @@ function replacePages(work: RestoreWork, staging: Staging, fork: ForkStore): obj
 
 function replaceTables(
   { state, job, database }: RestoreWork,
-  source: SchemaSql,
+  source: InternalSql,
   tables: readonly string[],
 ): object {
   const connection = database.openPrivate();
@@ -223,7 +223,7 @@ function replaceTables(
     return state.guard.run(job, () => {
       connection.setForeignKeys(0);
       connection.execute('BEGIN IMMEDIATE');
-      const restored = restoreTables(source, new SchemaSql(connection), tables);
+      const restored = restoreTables(source, new InternalSql(connection), tables);
       const changedPages = connection.flush();
       connection.execute('COMMIT');
       return { pages: database.store.head.pages, changedPages, ...restored };

@@ -1,10 +1,14 @@
 import { QuorateError, SQLITE } from '../../../../common/base/index.ts';
 import { CHANGE_PREFIX, isInternalName } from '../../../../common/migration-rules/index.ts';
 import { quoteIdentifier } from '../../../../common/sql/index.ts';
-import { type LostRenames, lostRenames } from '../../migration/renames/lost-renames.ts';
-import { olderReleases, servedRenames } from '../../migration/renames/older-releases.ts';
-import type { SchemaSql } from '../../migration/sql.ts';
-import { SchemaStore } from '../../migration/store.ts';
+import type { InternalSql } from '../../../engine/index.ts';
+import {
+  type LostRenames,
+  lostRenames,
+  olderReleases,
+  SchemaStore,
+  servedRenames,
+} from '../../../schema/index.ts';
 import { copyRows } from './copy-rows.ts';
 import { indexesToRebuild, rebuildIndex } from './full-text-indexes.ts';
 
@@ -34,8 +38,8 @@ interface SourceTable {
  * Throws NO_SUCH_TABLE, SCHEMA_UNUSABLE and SQLite's errors.
  */
 export function restoreTables(
-  source: SchemaSql,
-  target: SchemaSql,
+  source: InternalSql,
+  target: InternalSql,
   names: readonly string[],
 ): RestoredTables {
   const found = new Map(names.map((name) => findTable(source, name)).map((one) => [one.name, one]));
@@ -74,7 +78,7 @@ export function restoreTables(
   return { tables, dangling: danglingRows(target, [...found.keys()]), rebuilt };
 }
 
-function findTable(source: SchemaSql, wanted: string): SourceTable {
+function findTable(source: InternalSql, wanted: string): SourceTable {
   const [[name, type] = []] =
     source.texts`select name, type from pragma_table_list(${wanted}) where schema = 'main'`;
   if (name === undefined || isInternalName(name)) {
@@ -98,13 +102,13 @@ function noSuchTable(message: string): QuorateError {
 }
 
 /** Returns the name, SQL and type of a table's indexes and triggers, in the order of their creation. */
-function dependentsOf(database: SchemaSql, table: string): string[][] {
+function dependentsOf(database: InternalSql, table: string): string[][] {
   return database.texts`select name, sql, type from sqlite_schema
     where type in ('index', 'trigger') and tbl_name = ${table} collate nocase and sql is not null order by rowid`;
 }
 
 /** A view may have taken the name of a table that was dropped or renamed. */
-function refuseView(target: SchemaSql, table: string): void {
+function refuseView(target: InternalSql, table: string): void {
   const [[type] = []] =
     target.texts`select type from pragma_table_list(${table}) where schema = 'main'`;
   if (type !== 'view') return;
@@ -115,7 +119,7 @@ function refuseView(target: SchemaSql, table: string): void {
 }
 
 /** A table that was renamed keeps the names of its indexes and triggers. */
-function refuseTakenName(target: SchemaSql, table: string, object: string, type: string): void {
+function refuseTakenName(target: InternalSql, table: string, object: string, type: string): void {
   const [[owner] = []] =
     target.texts`select tbl_name from sqlite_schema where type = ${type} and name = ${object} collate nocase`;
   if (owner === undefined) return;
@@ -126,7 +130,7 @@ function refuseTakenName(target: SchemaSql, table: string, object: string, type:
 }
 
 /** The triggers of a column change work together with other objects and with the history of migrations. */
-function refuseColumnChange(database: SchemaSql, table: string, advice: string): void {
+function refuseColumnChange(database: InternalSql, table: string, advice: string): void {
   if (!dependentsOf(database, table).some(([name]) => name.startsWith(CHANGE_PREFIX))) return;
   throw new QuorateError(
     'SCHEMA_UNUSABLE',
@@ -135,7 +139,7 @@ function refuseColumnChange(database: SchemaSql, table: string, advice: string):
 }
 
 /** Returns the renames that a running older release lacks, and that cannot be undone for it; undefined = none. */
-function lostOldNames(database: SchemaSql): LostRenames | undefined {
+function lostOldNames(database: InternalSql): LostRenames | undefined {
   if (!SchemaStore.exist(database)) return undefined;
   const running = olderReleases(database);
   const lacked = servedRenames(database).filter(({ namespace, version }) =>
@@ -145,7 +149,7 @@ function lostOldNames(database: SchemaSql): LostRenames | undefined {
 }
 
 /** An older release gets its old names all together or not at all, so it would also lose tables that are not restored. */
-function refuseLostNames(target: SchemaSql, lostBefore: number): void {
+function refuseLostNames(target: InternalSql, lostBefore: number): void {
   const found = lostOldNames(target);
   if (found === undefined || found.lost.length <= lostBefore) return;
   const [{ version }] = found.lost;
@@ -156,7 +160,7 @@ function refuseLostNames(target: SchemaSql, lostBefore: number): void {
 }
 
 /** Runs a stored definition, in which another build of SQLite may have accepted strings in double quotes. */
-function define({ connection }: SchemaSql, sql: string): void {
+function define({ connection }: InternalSql, sql: string): void {
   // SQLite ignores whatever follows the first statement of a stored definition, so that must not run here either.
   const statement = connection.prepareAsIs(sql, 'names-and-texts');
   try {
@@ -172,7 +176,7 @@ function ownerOf(shadow: string): string {
 }
 
 /** Fills a new virtual table by copying the tables in which it stores its content. Returns its number of rows. */
-function copyShadows(source: SchemaSql, target: SchemaSql, table: string): number {
+function copyShadows(source: InternalSql, target: InternalSql, table: string): number {
   const shadows = source.texts("select name from pragma_table_list where type = 'shadow'").flat();
   const own = shadows.filter((name) => ownerOf(name) === table);
   const copied = target.connection.withWritableShadowTables(() =>
@@ -187,7 +191,7 @@ function copyShadows(source: SchemaSql, target: SchemaSql, table: string): numbe
 }
 
 /** Returns a table's AUTOINCREMENT counter; 0 = it has none. */
-function counterOf(database: SchemaSql, table: string): bigint {
+function counterOf(database: InternalSql, table: string): bigint {
   if (!database.has("select 1 from sqlite_schema where name = 'sqlite_sequence'")) return 0n;
   const [counter] =
     database.first`select cast(seq as integer) from sqlite_sequence where name = ${table} collate nocase` ??
@@ -195,13 +199,13 @@ function counterOf(database: SchemaSql, table: string): bigint {
   return typeof counter === 'number' || typeof counter === 'bigint' ? BigInt(counter) : 0n;
 }
 
-function raiseCounter(database: SchemaSql, table: string, counter: bigint): void {
+function raiseCounter(database: InternalSql, table: string, counter: bigint): void {
   if (counter <= counterOf(database, table)) return;
   database.rows`delete from sqlite_sequence where name = ${table}`;
   database.rows`insert into sqlite_sequence values (${table}, ${counter})`;
 }
 
-function danglingRows(database: SchemaSql, restored: readonly string[]): TableRows[] {
+function danglingRows(database: InternalSql, restored: readonly string[]): TableRows[] {
   const names = JSON.stringify(restored);
   const children = database.texts`
     select distinct child.name from sqlite_schema as child, pragma_foreign_key_list(child.name) as key, json_each(${names})

@@ -1,12 +1,11 @@
-import type { Connection } from '../../../engine/index.ts';
-import type { SchemaSql } from '../../migration/sql.ts';
+import type { Connection, InternalSql } from '../../../engine/index.ts';
 import { readLive } from './live-state.ts';
 
 /**
  * Removes from the source of a restore the access tokens that the live database lacks. Revoking a token deletes its row,
  * so each of them may have been revoked. If the live table is missing or damaged, no revocation is known, and all stay.
  */
-export function dropRevokedTokens(source: SchemaSql, openLive: () => Connection): void {
+export function dropRevokedTokens(source: InternalSql, openLive: () => Connection): void {
   const ids = readLive(openLive, (live) => live.texts('select id from token').flat());
   if (ids === undefined || !source.has("select 1 from pragma_table_list('token')")) return;
   source.transaction(

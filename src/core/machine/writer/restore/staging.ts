@@ -1,7 +1,7 @@
 import { PAGE_SIZE_BYTES, QuorateError, type Timer } from '../../../../common/base/index.ts';
 import { RESTORE_STEP_PAGES, type RestoreGoal } from '../../../../common/wire/index.ts';
-import { type PageStore, type Pin, StagedPages } from '../../../pages/index.ts';
-import { errorOf, TOO_OLD } from '../../statement/failure.ts';
+import { type PageStore, type Pin, StagedPages, TOO_OLD } from '../../../pages/index.ts';
+import { errorOf } from '../../statement/failure.ts';
 
 /** The database that a copy reads, in the version that it had when the copy began. */
 interface Original {

@@ -1,0 +1,22 @@
+import { control, SchemaStore } from '../../../schema/index.ts';
+import { type SchemaWork, write } from './migration-attempts.ts';
+
+/** Puts migrations on hold if an operator has cancelled one. Any instance would otherwise start it again at once. */
+export function holdIfCancelled(work: SchemaWork): void {
+  const { state, database, participants } = work;
+  if (database.cancelledMigration === undefined) return;
+  const { namespace, manifest, name } = database.cancelledMigration;
+  write(work, (sql) => {
+    if (!SchemaStore.exist(sql)) return;
+    const store = new SchemaStore(sql, namespace);
+    const entry = SchemaStore.program(sql, manifest)?.entry(name);
+    // The cancellation may have come too late.
+    if (entry === undefined || store.named(name) !== undefined) return;
+    store.job(entry).cancelled();
+    const decision = { by: 'quorate cancel', reason: `${name} was cancelled` };
+    const hold = { op: 'control', action: 'hold', value: '', namespace, ...decision } as const;
+    control(store, hold, participants.presence(), state.clock.wallMs());
+  });
+  state.sealer.sealAll();
+  database.cancelledMigration = undefined;
+}

@@ -1,0 +1,436 @@
+import {
+  DQLITE,
+  failure,
+  failureOf,
+  ignoreFailure,
+  must,
+  QuorateError,
+  SQLITE,
+} from '../../../../common/base/index.ts';
+import {
+  ATTEMPTS_MAX,
+  type BrokenCode,
+  type BrokenStatement,
+  backfillChecksum,
+  breaksOlderCode,
+  brokenText,
+  counts,
+  effectiveEntry,
+  isApplied,
+  isPermitted,
+  type ManifestEntry,
+  MIGRATION_FAILURES,
+  type MigrationClaim,
+  type MigrationOptions,
+  mayBreakOlderCode,
+  olderParticipants,
+  type Participant,
+  type SchemaRequest,
+  schemaScript,
+  sqlChecksum,
+  stallLimit,
+  stallText,
+  type Wait,
+  whyChangeWaits,
+} from '../../../../common/migration-rules/index.ts';
+import type { Connection } from '../../../engine/index.ts';
+import { InternalSql } from '../../../engine/index.ts';
+import type { LockOut } from '../../../schema/index.ts';
+import {
+  applyBatch,
+  applyScript,
+  findEarlierClient,
+  judgeWithoutRows,
+  type MigrationContext,
+  prepare,
+  type Release,
+  readiness,
+  releasesWithout,
+  repeat,
+  SchemaStore,
+  SchemaTransaction,
+  waitError,
+  waitForLockOut,
+} from '../../../schema/index.ts';
+import type { RequestFailure } from '../../messages.ts';
+import { explain } from '../explanation.ts';
+import type { MachineDatabase } from '../machine-database.ts';
+import type { MachineParts } from '../parts.ts';
+import type { WriterJob } from '../writer-session.ts';
+import type { SchemaParticipants } from './schema-participants.ts';
+
+/** A request about the schema, and the private connection that serves it. */
+export interface SchemaWork {
+  readonly state: MachineParts;
+  readonly participants: SchemaParticipants;
+  readonly job: WriterJob;
+  readonly database: MachineDatabase;
+  readonly connection: Connection;
+}
+
+type Request = MigrationClaim & MigrationOptions;
+
+/** Thrown if a running migration turns out to break an older release. With `wait`, it is a breaking migration. */
+class BreaksOlderCode extends QuorateError {
+  readonly broken: BrokenCode;
+
+  constructor(migration: string, broken: BrokenCode, wait?: Wait) {
+    const why = `${migration} cannot be applied yet, because older code would break: ${broken.why}`;
+    const { code, message } = wait ? waitError(wait) : { code: 'MIGRATION_BLOCKED', message: why };
+    super(code, message);
+    this.broken = broken;
+  }
+}
+
+/** Runs a write transaction, or one that only reads and is rolled back. */
+export function write<T>(work: SchemaWork, run: (sql: InternalSql) => T, commits = true): T {
+  const { state, job, database, connection } = work;
+  const before = state.observedHead(database);
+  const sql = new InternalSql(connection);
+  try {
+    return state.guard.run(job, () => sql.transaction(() => run(sql), commits));
+  } finally {
+    job.observe(state.guard.takeChanged() ? state.committed(database) : before);
+  }
+}
+
+/** Runs a write transaction for which other writers wait at most `limitMs`. */
+export function writeWithin<T>(work: SchemaWork, limitMs: number, run: (sql: InternalSql) => T): T {
+  const { session } = work.job;
+  session.transactionDeadline = work.state.clock.now() + limitMs;
+  try {
+    return write(work, run);
+  } finally {
+    session.transactionDeadline = Number.POSITIVE_INFINITY;
+  }
+}
+
+/** Applies a migration that is written as an SQL script. */
+export function migrate(work: SchemaWork, request: SchemaRequest<'migrate' | 'change'>): object {
+  const script = schemaScript(request.sql);
+  const applied = noteAttempt(work, request, sqlChecksum(request.sql));
+  if (applied !== undefined) return applied;
+  const objection = request.op === 'change' && request.rehearsal?.failure;
+  if (objection) throw new QuorateError('PRECHECK_FAILED', objection);
+  prepare(work.connection, script, request);
+  return writeWithin(work, stallLimit(request), (sql) => {
+    const context = notedContext(work, sql, request);
+    if (context === undefined) return already(sql, request);
+    if (request.op === 'migrate' && olderCode(work, context).length > 0) {
+      judgeWithoutRows(context, script, (error) => error instanceof BreaksOlderCode);
+    }
+    return applyScript(context, script);
+  });
+}
+
+/** Applies the first step of a column change, or asks the client to rehearse it once nothing else is in its way. */
+export function beginColumnChange(work: SchemaWork, request: SchemaRequest<'change'>): object {
+  if (request.rehearsal !== undefined) return migrate(work, request);
+  const look = (sql: InternalSql): object => {
+    const context = contextOf(work, sql, request, sqlChecksum(request.sql));
+    if (context === undefined) return already(sql, request);
+    refuseAheadOfTemplate(work, context);
+    const why = whyChangeWaits(request.name, work.participants.presence());
+    if (why !== undefined) throw new QuorateError('MIGRATION_BLOCKED', why);
+    return {
+      outcome: 'rehearse',
+      maySkip: isPermitted(context.store.situation(), 'skip-dry-run', request),
+    };
+  };
+  return write(work, look, false);
+}
+
+/** Runs one batch of a backfill. Unlike other migrations, it is recorded as an attempt only if it fails. */
+export function batch(work: SchemaWork, request: SchemaRequest<'batch'>): object {
+  return writeWithin(work, stallLimit(request), (sql) => {
+    const context = contextOf(work, sql, request, backfillChecksum(request.batch));
+    if (context === undefined) return { ...already(sql, request), complete: true };
+    refuseAheadOfTemplate(work, context);
+    context.store.reopen();
+    return applyBatch(context, request.batch);
+  });
+}
+
+/** Opens the write transaction of a migration written in code. The session keeps the connection. */
+export function begin(work: SchemaWork, request: SchemaRequest<'begin'>): object {
+  const { state, job, database, connection } = work;
+  const { session } = job;
+  if (session.id === 0) {
+    throw new QuorateError(
+      'SCHEMA_BAD_REQUEST',
+      "the migration request 'begin' needs a session that stays open between requests",
+    );
+  }
+  const applied = noteAttempt(work, request, request.checksum);
+  if (applied !== undefined) return applied;
+  const base = state.observedHead(database);
+  const transaction = state.guard.run(job, () => {
+    connection.privileged = true;
+    connection.execute('BEGIN IMMEDIATE');
+    const context = notedContext(work, new InternalSql(connection), request);
+    return new SchemaTransaction(must(context), undefined);
+  });
+  connection.privileged = false;
+  session.migration = transaction;
+  session.ownConnection = connection;
+  session.database = database;
+  state.transactions.syncWithSqlite(job, base, undefined);
+  const limitMs = stallLimit(request);
+  const why = stallText(request.name, limitMs);
+  const late = failure('MIGRATION_STALL', why, { rawCode: SQLITE.ABORT });
+  state.transactions.limit(session, limitMs, late);
+  return { outcome: 'begun' };
+}
+
+/**
+ * Records an attempt in a transaction of its own, so that the record survives the loss of this leader. Returns the
+ * answer if the migration is already applied.
+ */
+function noteAttempt(work: SchemaWork, request: Request, checksum: string): object | undefined {
+  const applied = write(work, (sql) => {
+    const context = contextOf(work, sql, request, checksum);
+    if (context === undefined) return already(sql, request);
+    refuseAheadOfTemplate(work, context);
+    const { statements } = work.participants;
+    const silent = olderCode(work, context).find(({ id }) =>
+      statements.isAwaited(work.database.name, id),
+    );
+    if (silent !== undefined) {
+      const why = `${request.name} is waiting a few seconds for instance ${who(silent.id, silent.release)} to tell the new leader which SQL statements it runs`;
+      throw new QuorateError('MIGRATION_BLOCKED', why);
+    }
+    context.store.reopen();
+    // Store this error in advance. It stays as the attempt's result if the instance or the leader dies midway.
+    const error = `the migration did not finish, because either the leader or the instance that requested it, ${who(request.by, request.release)}, stopped`;
+    context.store.job(context.entry).attempt(error);
+    return undefined;
+  });
+  work.state.sealer.sealAll();
+  return applied;
+}
+
+/**
+ * Throws MIGRATION_BLOCKED if the database follows a template that lacks the migration. The instances that use the
+ * database are registered only in the template, so only there can a migration wait for them.
+ */
+function refuseAheadOfTemplate(
+  work: SchemaWork,
+  { store, program, entry }: MigrationContext,
+): void {
+  forEachTemplate(work, (sql, name) => {
+    const template = new SchemaStore(sql, store.namespace);
+    const isUsed = template.participants().length > 0;
+    if (!isUsed || isApplied(program, template.state(), entry.name)) return;
+    const why = `${entry.name} is waiting until it has been applied to ${name}, the template of this database`;
+    throw new QuorateError('MIGRATION_BLOCKED', why);
+  });
+}
+
+/** Calls `look` for each template with migrations that running instances use for the request's database. */
+export function forEachTemplate(
+  work: SchemaWork,
+  look: (template: InternalSql, name: string) => void,
+): void {
+  for (const name of work.participants.templatesOf(work.database.name)) {
+    const connection = work.state.database(name).openPrivate();
+    try {
+      const sql = new InternalSql(connection);
+      if (SchemaStore.exist(sql)) look(sql, name);
+    } finally {
+      connection.close();
+    }
+  }
+}
+
+function who(id: string, release: string): string {
+  return release === '' ? id : `${id} (release ${release})`;
+}
+
+/**
+ * Checks that the migration may run now; undefined = it is already applied. `checksum` is that of the SQL that was
+ * sent; '' = do not compare. Throws the errors of `readiness`.
+ */
+function contextOf(
+  { state: { clock }, participants }: SchemaWork,
+  sql: InternalSql,
+  request: Request,
+  checksum: string,
+  attemptsMax = ATTEMPTS_MAX,
+): MigrationContext | undefined {
+  const { namespace, name } = request;
+  const startedMs = clock.wallMs();
+  const store = new SchemaStore(sql, namespace);
+  const program = store.registered(request.manifest);
+  const entry = program.entry(name);
+  if (entry === undefined || program.manifest.namespace !== namespace) {
+    throw new QuorateError(
+      'MIGRATION_UNKNOWN',
+      `there is no migration ${name} in namespace '${namespace}'`,
+    );
+  }
+  if (checksum !== '' && checksum !== entry.checksum) {
+    const why = `${name}: the SQL that the client sent has the checksum ${checksum}, but the client registered ${entry.checksum} for this migration: this is a bug in the client`;
+    throw new QuorateError('CHECKSUM_MISMATCH', why);
+  }
+  const presence = participants.presence();
+  const { renames, auto } = request;
+  const effective =
+    (auto ?? renames) !== undefined && entry.kind === 'breaking'
+      ? effectiveEntry(store.situation(), { ...entry, renames, auto }, presence)
+      : entry;
+  if (readiness(store, program, effective, presence, attemptsMax) === 'applied') return undefined;
+  const mayRename = renames !== undefined || auto?.mayRename === true;
+  const earlierClient = mayRename ? findEarlierClient(store, entry, presence) : undefined;
+  const context = { store, program, entry: effective, request, clock, startedMs, earlierClient };
+  const beforeLockOut = (lockOut: LockOut): void => {
+    const found = waitForLockOut(context, lockOut, presence);
+    if (found !== undefined) throw new BreaksOlderCode(name, found.broken, found.wait);
+  };
+  const { repeatable, by } = request;
+  const afterRecord = (): void => {
+    if (repeatable !== undefined)
+      repeat(sql, { namespace, sql: repeatable, by, again: false }, presence);
+  };
+  return { ...context, beforeLockOut, afterRecord };
+}
+
+/**
+ * Checks again that the migration may run, now in its own transaction and with this attempt already counted. Also makes
+ * it fail with BreaksOlderCode if it breaks a statement that an older release of the application sent recently.
+ */
+function notedContext(
+  work: SchemaWork,
+  sql: InternalSql,
+  request: Request,
+): MigrationContext | undefined {
+  const context = contextOf(work, sql, request, '', ATTEMPTS_MAX + 1);
+  if (context === undefined) return undefined;
+  const onBroken = (broken: readonly BrokenStatement[]): void => {
+    const manifests = new Set(
+      broken.map(({ declaration }) => context.store.manifestOf(declaration)),
+    );
+    const why = brokenText(request.name, broken);
+    throw new BreaksOlderCode(request.name, { manifests: [...manifests], why });
+  };
+  const ids = olderCode(work, context).map(({ id }) => id);
+  const { participants, database } = work;
+  const statements = participants.statements.of(database.name, participants.presence(), ids);
+  const templateReleases: Release[] = [];
+  forEachTemplate(work, (template) => {
+    templateReleases.push(
+      ...releasesWithout(new SchemaStore(template, request.namespace), context.entry),
+    );
+  });
+  return { ...context, templateReleases, older: { statements, onBroken } };
+}
+
+/** Returns the instances that do not know the migration but may keep running while it is applied. */
+function olderCode(
+  { participants }: SchemaWork,
+  { store, entry }: MigrationContext,
+): readonly Participant[] {
+  if (breaksOlderCode(entry)) return [];
+  const situation = store.situation();
+  if (mayBreakOlderCode(situation, entry)) return [];
+  const presence = participants.presence();
+  return olderParticipants(situation, entry).filter((each) => counts(each, presence));
+}
+
+function already(sql: InternalSql, { namespace, name }: MigrationClaim): object {
+  const store = new SchemaStore(sql, namespace);
+  const { run = '', by = '' } = store.named(name) ?? {};
+  return { outcome: 'already', name, version: store.state().version, run, by };
+}
+
+/** Returns why a migration failed, naming the limit that it exceeded and the statement where that happened. */
+export function reasonOf(work: SchemaWork, request: Request, error: unknown): RequestFailure {
+  const { state, job, connection } = work;
+  const { name } = request;
+  if (connection.tooLarge) {
+    const message = `${name}: ${state.members.tooLarge}; split the migration into batches`;
+    return { ...failureOf(error), code: 'MIGRATION_TOO_LARGE', message, rawCode: SQLITE.FULL };
+  }
+  const plain = explain(job, connection, state, error);
+  if (plain.retryable || plain.rawCode === DQLITE.NOT_LEADER) return plain;
+  // The database's size limit usually fails the COMMIT, and not one of the migration's own statements.
+  if (plain.code === 'SQLITE_FULL') {
+    return { ...plain, code: 'MIGRATION_FAILED', message: `${name}: ${plain.message}` };
+  }
+  const place = failureOf(error).message;
+  const stall = { ...plain, code: 'MIGRATION_STALL' };
+  switch (job.stop) {
+    case 'total':
+      return { ...stall, message: `${stallText(name, stallLimit(request))} (${place})` };
+    case 'statement':
+      return { ...stall, message: `${name}: ${plain.message} (${place})` };
+    case 'timeout': {
+      const limit = `the request to apply this migration timed out after ${job.submit.timeoutMs} ms`;
+      return { ...plain, message: `${name}: ${limit} (${place})` };
+    }
+    default:
+      return plain;
+  }
+}
+
+/**
+ * Records a failed migration in a separate transaction. If it would break an older release of the application, it is not
+ * retried until that release has stopped. `countsNow` = the attempt was not counted when it began.
+ */
+export function noteFailure(
+  work: SchemaWork,
+  claim: MigrationClaim,
+  error: unknown,
+  reason: RequestFailure,
+  countsNow = false,
+): void {
+  const { job, state } = work;
+  if (error instanceof BreaksOlderCode) {
+    note(work, claim, (store, entry) => {
+      store.job(entry).breaks(error.broken);
+      SchemaStore.touch(store.sql);
+    });
+  }
+  if (!MIGRATION_FAILURES.has(reason.code) && job.stop !== 'timeout') return;
+  if (reason.retryable || state.epoch === undefined || job.stop === 'closed') return;
+  const isLate = reason.code === 'MIGRATION_STALL' || job.stop === 'timeout';
+  job.stop = undefined;
+  note(work, claim, (store, entry) => {
+    if (countsNow) store.job(entry).attempt(reason.message);
+    recordFailure(store, entry, { reason: reason.message, isLate }, state.clock.wallMs());
+  });
+}
+
+function note(
+  work: SchemaWork,
+  { namespace, manifest, name }: MigrationClaim,
+  run: (store: SchemaStore, entry: ManifestEntry) => void,
+): void {
+  const connection = work.database.openPrivate();
+  try {
+    write({ ...work, connection }, (sql) => {
+      const store = new SchemaStore(sql, namespace);
+      const entry = store.registered(manifest).entry(name);
+      if (entry !== undefined) run(store, entry);
+    });
+    work.state.sealer.sealAll();
+  } catch (error) {
+    // Ignore a failure to write the record: the caller gets the migration's own error in any case.
+    ignoreFailure(error);
+  } finally {
+    connection.close();
+  }
+}
+
+/** Records why the last attempt failed, and gives the migration up after `ATTEMPTS_MAX` attempts. */
+export function recordFailure(
+  store: SchemaStore,
+  entry: ManifestEntry,
+  { reason, isLate }: Pick<SchemaRequest<'failed'>, 'reason' | 'isLate'>,
+  nowMs: number,
+): void {
+  const job = store.job(entry);
+  if (isLate) job.tookTooLong(reason, nowMs);
+  else job.failed(reason);
+  if (job.attempts.attempts >= ATTEMPTS_MAX) store.putState({ phase: 'failed' });
+  SchemaStore.touch(store.sql);
+}

@@ -1,0 +1,316 @@
+import {
+  assert,
+  LIMITS,
+  QuorateError,
+  type RequestFailure,
+} from '../../../../common/base/index.ts';
+import {
+  MIGRATION_FAILURES,
+  parseSchemaRequest,
+  type SchemaRequest,
+  silentNodes,
+  splitByLength,
+} from '../../../../common/migration-rules/index.ts';
+import type { InternalSql } from '../../../engine/index.ts';
+import {
+  baseline,
+  control,
+  inheritOlderReleases,
+  leave,
+  programUpTo,
+  pruneRegistrations,
+  register,
+  repeat,
+  report,
+  SchemaStore,
+  undo,
+} from '../../../schema/index.ts';
+import { explain } from '../explanation.ts';
+import type { MachineDatabase } from '../machine-database.ts';
+import type { MachineParts } from '../parts.ts';
+import type { WriterJob } from '../writer-session.ts';
+import { holdIfCancelled } from './cancelled-migration.ts';
+import {
+  batch,
+  begin,
+  beginColumnChange,
+  forEachTemplate,
+  migrate,
+  noteFailure,
+  reasonOf,
+  recordFailure,
+  type SchemaWork,
+  write,
+  writeWithin,
+} from './migration-attempts.ts';
+import { SchemaParticipants } from './schema-participants.ts';
+
+/** Requests about running instances and their statements. The leader's memory has the answer. */
+const IN_MEMORY = ['presence', 'statements', 'sent', 'heartbeat', 'disconnected'] as const;
+type InMemory = SchemaRequest<(typeof IN_MEMORY)[number]>;
+type Single = Exclude<SchemaRequest, InMemory | SchemaRequest<'end'>>;
+/** Requests that change the stored migration state of one namespace (a set of migrations) in a short transaction. */
+type RecordChange = SchemaRequest<'control' | 'baseline' | 'task' | 'failed' | 'tried' | 'undo'>;
+
+/**
+ * Runs requests about schema migrations on the leader, each in its own write transaction. A migration never shares a
+ * log entry with other writes: the entry holds exactly that migration and the record that it ran (MI6, MI8).
+ */
+export class MigrationExecutor {
+  readonly #state: MachineParts;
+  #participants: SchemaParticipants;
+
+  constructor(state: MachineParts) {
+    this.#state = state;
+    this.#participants = new SchemaParticipants(state);
+  }
+
+  /** Runs one step of a request. Returns false if it must wait or has ended. */
+  advance(job: WriterJob, database: MachineDatabase): boolean {
+    const { work } = job.submit;
+    assert(work.action === 'schema', 'not a schema request');
+    const request = parseSchemaRequest(work.json);
+    if (this.#participants.epoch !== this.#state.epoch) {
+      this.#participants = new SchemaParticipants(this.#state);
+    }
+    if (request.op === 'end') return this.#end(job, database, request.run);
+    // These requests bypass the write queue.
+    if (isInMemory(request)) {
+      return this.#respond(job, answerFromMemory(this.#participants, database.name, request));
+    }
+    if (job.session.ownConnection !== undefined) {
+      const why = `the migration request '${request.op}' is not allowed inside a transaction`;
+      throw new QuorateError('SCHEMA_BAD_REQUEST', why);
+    }
+    if (!this.#state.queue.admit(database, job, true)) return false;
+    // Put earlier changes into log entries first, so that the migration gets an entry of its own.
+    this.#state.sealer.sealAll();
+    return this.#single(job, database, request);
+  }
+
+  #single(job: WriterJob, database: MachineDatabase, request: Single): boolean {
+    const state = this.#state;
+    const connection = database.openPrivate();
+    const work = { state, participants: this.#participants, job, database, connection };
+    const { op } = request;
+    const isAttempt = op === 'migrate' || op === 'change' || op === 'batch' || op === 'begin';
+    try {
+      holdIfCancelled(work);
+      if (isAttempt) {
+        job.session.onCancel = () => {
+          database.cancelledMigration = request;
+        };
+      }
+      return this.#answer(job, perform(work, request));
+    } catch (error) {
+      if (!isAttempt) return state.fail(job, explain(job, connection, state, error));
+      const reason = reasonOf(work, request, error);
+      logFailure(work, request.name, reason);
+      if (op !== 'begin') noteFailure(work, request, error, reason, op === 'batch');
+      return state.fail(job, reason);
+    } finally {
+      // Keep the connection open if a migration written in code continues on it.
+      if (job.session.ownConnection !== connection) {
+        job.session.onCancel = undefined;
+        connection.close();
+      }
+    }
+  }
+
+  /** Ends the session's migration that is written in code: checks, records and commits it. */
+  #end(job: WriterJob, database: MachineDatabase, run: string): boolean {
+    const state = this.#state;
+    const { session } = job;
+    const { ownConnection: connection, migration } = session;
+    if (connection === undefined || migration?.context.request.run !== run) {
+      throw new QuorateError(
+        'SCHEMA_BAD_REQUEST',
+        'cannot finish the migration, because it is not running in this session',
+      );
+    }
+    const base = session.base ?? state.observedHead(database);
+    let answer: object | undefined;
+    let failed: unknown;
+    try {
+      state.guard.run(job, () => {
+        connection.privileged = true;
+        answer = migration.finish();
+        connection.execute('COMMIT');
+      });
+    } catch (error) {
+      failed = error;
+      if (!connection.autocommit) connection.execute('ROLLBACK');
+    }
+    job.observe(state.guard.takeChanged() ? state.committed(database) : base);
+    const { request } = migration.context;
+    const work = { state, participants: this.#participants, job, database, connection };
+    const reason = failed === undefined ? undefined : reasonOf(work, request, failed);
+    // The client asked to end the transaction, so pass no failure: the session must not wait for a ROLLBACK.
+    state.transactions.syncWithSqlite(job, base, undefined);
+    session.leaveSessionConnection();
+    if (reason !== undefined) {
+      noteFailure(work, request, failed, reason);
+      return state.fail(job, reason);
+    }
+    assert(answer !== undefined, 'a finished migration has no report');
+    return this.#answer(job, answer);
+  }
+
+  #answer(job: WriterJob, answer: object): boolean {
+    this.#state.sealer.sealAll();
+    return this.#respond(job, answer);
+  }
+
+  #respond(job: WriterJob, answer: object): boolean {
+    job.answerJson(answer, job.session.counters.lastInsertRowid);
+    return this.#state.finish(job);
+  }
+}
+
+/** Has the node log a migration that has failed. One that only has to wait is not logged. */
+function logFailure(
+  { state, database }: SchemaWork,
+  name: string,
+  { code, message }: Pick<RequestFailure, 'code' | 'message'>,
+): void {
+  if (!MIGRATION_FAILURES.has(code)) return;
+  state.port.post({ kind: 'migration-failed', database: database.name, name, reason: message });
+}
+
+function isInMemory(request: SchemaRequest): request is InMemory {
+  return IN_MEMORY.some((op) => op === request.op);
+}
+
+function answerFromMemory(
+  participants: SchemaParticipants,
+  database: string,
+  request: InMemory,
+): object {
+  switch (request.op) {
+    case 'presence':
+      return participants.report(database);
+    case 'heartbeat':
+      participants.recordHeartbeat(request.id);
+      return {};
+    case 'disconnected':
+      participants.recordDisconnection(request.id);
+      return {};
+    case 'sent': {
+      const { participant, declaration, statements } = request;
+      participants.statements.add(database, participant, declaration, statements);
+      return {};
+    }
+    case 'statements': {
+      const { short, long } = splitByLength(
+        participants.statements.of(database, participants.presence()),
+      );
+      return { statements: short, long };
+    }
+  }
+}
+
+function perform(work: SchemaWork, request: Single): object {
+  const { participants } = work;
+  switch (request.op) {
+    case 'register':
+      return write(work, (sql) => answerRegistration(work, sql, request), !request.pretend);
+    case 'knows': {
+      const { id, release, name } = request;
+      const participant = { id, kind: 'client', boot: id, release } as const;
+      const { namespaces } = write(work, (sql) => {
+        return answerRegistration(work, sql, { participant, manifests: [programUpTo(sql, name)] });
+      });
+      const waiting = namespaces.find(({ canServe }) => !canServe);
+      if (waiting === undefined) return { canServe: true };
+      throw new QuorateError('SCHEMA_TOO_OLD', waiting.reason, { retryable: true });
+    }
+    case 'leave':
+      return write(work, (sql) => {
+        const left = leave(sql, request.id, request.boot);
+        if (left) participants.leave(work.database.name, request.id);
+        return { left };
+      });
+    case 'repeat':
+      return writeWithin(work, LIMITS.schemaStallMs, (sql) =>
+        repeat(sql, request, participants.presence()),
+      );
+    case 'migrate':
+      participants.recordContact(request.by);
+      return migrate(work, request);
+    case 'change':
+      participants.recordContact(request.by);
+      return beginColumnChange(work, request);
+    case 'batch':
+      // Count the batch as a sign of life: an instance pauses its periodic reports to the leader during a backfill.
+      participants.recordContact(request.by);
+      return batch(work, request);
+    case 'begin':
+      return begin(work, request);
+    default:
+      return write(work, (sql) =>
+        changeRecord(work, new SchemaStore(sql, request.namespace), request),
+      );
+  }
+}
+
+type Registration = Pick<SchemaRequest<'register'>, 'participant' | 'manifests'> &
+  Partial<SchemaRequest<'register'>>;
+
+/** Registers a running instance, with its migrations and its recent SQL. With `pretend`, nothing is stored. */
+function answerRegistration(work: SchemaWork, sql: InternalSql, request: Registration) {
+  const { state, participants, database } = work;
+  const { participant, manifests, statements, pretend } = request;
+  SchemaStore.create(sql);
+  if (!pretend) participants.recordContact(participant.id);
+  const presence = participants.presence();
+  if (pretend) return { namespaces: manifests.map((each) => report(sql, each, presence)) };
+  const nowMs = state.clock.wallMs();
+  const { declaration, namespaces, changed } = register(sql, request, presence, nowMs);
+  if (changed) pruneRegistrations(sql, presence, nowMs, state.limits.schemaClients);
+  forEachTemplate(work, (template) => {
+    if (inheritOlderReleases(sql, template)) SchemaStore.touch(sql);
+  });
+  const all = namespaces.flatMap(({ namespace }) => new SchemaStore(sql, namespace).participants());
+  participants.setTemplate(database.name, participant.id, request.databases);
+  const isComplete = participants.statements.add(
+    database.name,
+    participant,
+    declaration,
+    statements,
+  );
+  const silent = silentNodes(all, presence);
+  return { declaration, namespaces, silent, ...(isComplete ? {} : { lacksStatements: true }) };
+}
+
+function changeRecord(work: SchemaWork, store: SchemaStore, request: RecordChange): object {
+  const { state, participants } = work;
+  const nowMs = state.clock.wallMs();
+  switch (request.op) {
+    case 'control':
+      return control(store, request, participants.presence(), nowMs);
+    case 'baseline':
+      return baseline(store, request, nowMs);
+    case 'task':
+      SchemaStore.create(store.sql);
+      store.sql.rows`insert or ignore into __quorate_schema_task (ns, name, node, done_ms)
+        values (${request.namespace}, ${request.name}, ${request.node}, ${nowMs})`;
+      return { done: true };
+    case 'failed': {
+      const entry = store.registered(request.manifest).entry(request.name);
+      if (entry !== undefined) recordFailure(store, entry, request, nowMs);
+      logFailure(work, request.name, { code: 'MIGRATION_FAILED', message: request.reason });
+      return { noted: entry !== undefined };
+    }
+    case 'tried': {
+      const { name, manifest, outcome, text, ms, outageMs } = request;
+      const entry = store.registered(manifest).entry(name);
+      if (entry === undefined || store.named(name) !== undefined) return { noted: false };
+      store.job(entry).tried(manifest, { outcome, text, at: nowMs, ms, outageMs });
+      return { noted: true };
+    }
+    case 'undo':
+      return undo(store, request, state.members.all?.length, (id) =>
+        participants.hadRecentContact(id),
+      );
+  }
+}

@@ -1,0 +1,120 @@
+import { LIMITS, matchesDatabase } from '../../../../common/base/index.ts';
+import { type Presence, presenceOf, SILENT_MS } from '../../../../common/migration-rules/index.ts';
+import type { MachineState } from '../machine-state.ts';
+import { ReportedStatements } from './reported-statements.ts';
+
+/**
+ * Tracks the running instances that take part in migrations, and the SQL that each release of them has used recently.
+ * Kept only in the leader's memory: a new leader learns it anew, as instances report to it every few seconds.
+ */
+export class SchemaParticipants {
+  readonly #state: MachineState;
+  /** Time at which each running instance last contacted this leader. */
+  readonly #lastContact = new Map<string, number>();
+  /** Those of these instances whose heartbeats arrive over a connection that is still open. */
+  readonly #connected = new Set<string>();
+  readonly statements: ReportedStatements;
+  /** For each template database, the instances that use it, and the pattern of the databases that follow it. */
+  readonly #templates = new Map<string, Map<string, string>>();
+  /** The period of leadership that this object belongs to. It is replaced in the next, as its data may be stale. */
+  readonly epoch: number | undefined;
+  #since: number;
+
+  constructor(state: MachineState) {
+    this.#state = state;
+    this.epoch = state.epoch;
+    this.#since = state.clock.now();
+    this.statements = new ReportedStatements(state.clock, (id) => this.#isGone(id));
+  }
+
+  /** Returns which of the application's instances are alive, since some migrations must wait for them. */
+  presence(): Presence {
+    const { members, clock } = this.#state;
+    return {
+      ...presenceOf(members.known, clock.wallMs(), (id) => this.#silentMs(id)),
+      judges: true,
+      disconnectedMs: (id) => (this.#connected.has(id) ? undefined : this.#silentMs(id)),
+    };
+  }
+
+  recordHeartbeat(id: string): void {
+    this.recordContact(id);
+    this.#connected.add(id);
+  }
+
+  recordDisconnection(id: string): void {
+    this.#connected.delete(id);
+  }
+
+  recordContact(id: string): void {
+    const most = this.#state.limits.schemaClients;
+    if (this.#lastContact.size >= most) {
+      // Too many instances are tracked. Drop those whose lease has expired: untracked ones count as silent anyway.
+      for (const each of this.#lastContact.keys()) {
+        if (!this.#isGone(each)) continue;
+        this.#lastContact.delete(each);
+        this.#connected.delete(each);
+      }
+    }
+    if (this.#lastContact.size >= most) {
+      // Still too many instances: forget them all. Each then counts as just seen, so no migration can run too early.
+      this.#lastContact.clear();
+      this.#connected.clear();
+      this.#since = this.#state.clock.now();
+    }
+    this.#lastContact.set(id, this.#state.clock.now());
+  }
+
+  #silentMs(id: string): number {
+    return this.#state.clock.now() - (this.#lastContact.get(id) ?? this.#since);
+  }
+
+  /** Answers a `presence` request: the members, when each instance contacted this leader, and the database's templates. */
+  report(database: string): object {
+    const { clock, members } = this.#state;
+    const now = clock.now();
+    return {
+      sinceMs: Math.floor(now - this.#since),
+      heard: Array.from(this.#lastContact, ([id, at]) => ({ id, ms: Math.floor(now - at) })),
+      connected: [...this.#connected],
+      nowMs: clock.wallMs(),
+      members: members.known,
+      judges: true,
+      templates: this.templatesOf(database),
+    };
+  }
+
+  /** Whether an instance has contacted this node during its current leadership, less than `SILENT_MS` ago. */
+  hadRecentContact(id: string): boolean {
+    return this.#lastContact.has(id) && this.#silentMs(id) < SILENT_MS;
+  }
+
+  /** Records which databases follow the template `database` for an instance; undefined = none, or it has left. */
+  setTemplate(database: string, id: string, pattern: string | undefined): void {
+    const instances = this.#templates.get(database) ?? new Map<string, string>();
+    if (pattern === undefined) instances.delete(id);
+    else instances.set(id, pattern);
+    for (const each of instances.keys()) if (this.#isGone(each)) instances.delete(each);
+    if (instances.size === 0) this.#templates.delete(database);
+    else this.#templates.set(database, instances);
+  }
+
+  /** Returns the databases that running instances use as the template of `database`. */
+  templatesOf(database: string): readonly string[] {
+    return [...this.#templates].flatMap(([template, instances]) => {
+      const isFollowed = [...instances].some(([id, pattern]) => {
+        return !this.#isGone(id) && matchesDatabase(pattern, database);
+      });
+      return isFollowed && template !== database ? template : [];
+    });
+  }
+
+  #isGone(id: string): boolean {
+    return this.#silentMs(id) > LIMITS.schemaLeaseMs;
+  }
+
+  leave(database: string, id: string): void {
+    this.statements.leave(database, id);
+    this.setTemplate(database, id, undefined);
+  }
+}

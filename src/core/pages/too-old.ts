@@ -1,0 +1,8 @@
+import { failure, type RequestFailure, SQLITE } from '../../common/base/index.ts';
+
+/** The failure of a transaction whose old database version was discarded to free memory (S5). */
+export const TOO_OLD: RequestFailure = failure(
+  'SNAPSHOT_TOO_OLD',
+  'the snapshot being read was discarded to free memory: retry, and keep reads short',
+  { rawCode: SQLITE.ABORT, retryable: true },
+);

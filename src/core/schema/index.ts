@@ -1,0 +1,25 @@
+export { DEFINITIONS, Fence, Fences } from './fence/schema-fence.ts';
+export type { LockOut } from './migration/compatibility.ts';
+export { dryRunSteps, finish, replay } from './migration/dry-run.ts';
+export { judgeWithoutRows } from './migration/judge-without-rows.ts';
+export { type Release, releasesWithout } from './migration/judgement/releases.ts';
+export { baseline, control } from './migration/operator-commands.ts';
+export { readiness, waitError } from './migration/readiness.ts';
+export { leave, programUpTo, pruneRegistrations, register, report } from './migration/register.ts';
+export { findEarlierClient, waitForLockOut } from './migration/renames/lock-out.ts';
+export { type LostRenames, lostRenames } from './migration/renames/lost-renames.ts';
+export {
+  inheritOlderReleases,
+  olderReleases,
+  servedRenames,
+} from './migration/renames/older-releases.ts';
+export { repeat } from './migration/repeat.ts';
+export {
+  applyBatch,
+  applyScript,
+  type MigrationContext,
+  prepare,
+  SchemaTransaction,
+} from './migration/schema-transaction.ts';
+export { SchemaStore } from './migration/store.ts';
+export { undo } from './migration/undo.ts';

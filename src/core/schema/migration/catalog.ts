@@ -1,0 +1,302 @@
+import { isInternalName, namesOf } from '../../../common/migration-rules/index.ts';
+import { find, foldCase, nameAt, partsIn, type Word, wordsOf } from '../../../common/sql/index.ts';
+import type { InternalSql } from '../../engine/index.ts';
+import { type Formula, formulaOf, spelling } from './generated-columns.ts';
+
+/** A table, view, index or trigger. In this file all names are folded (`foldCase`), except those called `written`. */
+export interface SchemaObject {
+  readonly type: string;
+  readonly name: string;
+  readonly written: string;
+  readonly table: string;
+  readonly writtenTable: string;
+  readonly definition: string;
+  /** Its row in `sqlite_schema`, which a rename keeps. */
+  readonly row: string;
+  /** How a table stores its rows; 'shadow' = for a virtual table. Undefined for other objects. */
+  readonly storage: 'table' | 'virtual' | 'shadow' | undefined;
+  /** The names and keywords in the definition. */
+  readonly words: ReadonlySet<string>;
+}
+
+export interface Column {
+  readonly written: string;
+  /** The declared type, folded. */
+  readonly type: string;
+  readonly isNotNull: boolean;
+  /** 'not null': NOT NULL, but SQLite supplies a value if an INSERT gives none. 'required': the INSERT must. */
+  readonly rule: 'nullable' | 'not null' | 'required';
+  /** Whether the column is NULL after an INSERT that does not name it. */
+  readonly startsNull: boolean;
+  /** The SQL of its default; undefined = NULL. */
+  readonly fallback: string | undefined;
+  /** Its part of the CREATE TABLE statement. */
+  readonly definition: string;
+  /** Undefined unless the column is generated. */
+  readonly formula: Formula | undefined;
+}
+
+export interface UniqueKey {
+  /** The columns whose values decide whether two rows conflict. */
+  readonly columns: readonly string[];
+  /** Each column with its collation. For an index with an expression or a condition, its definition as one part. */
+  readonly parts: readonly string[];
+  /** The columns that exempt a row from the key if one of them is NULL. */
+  readonly plainColumns: readonly string[];
+  /** False if the index has an expression or a condition. */
+  readonly isPlain: boolean;
+}
+
+export interface ForeignKey {
+  readonly child: string;
+  readonly from: readonly string[];
+  readonly parent: string;
+  readonly writtenParent: string;
+  readonly to: readonly string[];
+  readonly onUpdate: string;
+  readonly onDelete: string;
+}
+
+export interface Table {
+  /** In the order of their definition. */
+  readonly columns: ReadonlyMap<string, Column>;
+  readonly primaryKey: readonly string[];
+  /** 'column': the INTEGER PRIMARY KEY is the rowid. 'hidden': no column is. 'none': WITHOUT ROWID. */
+  readonly rowid: 'column' | 'hidden' | 'none';
+  readonly isStrict: boolean;
+  readonly keys: readonly UniqueKey[];
+}
+
+/** The application's schema at one moment, as SQLite's pragmas describe it. All checks of a migration read this. */
+export interface Catalog {
+  readonly objects: readonly SchemaObject[];
+  /** Returns the object with this type and name, which may be those of an object in another catalog. */
+  find(object: Pick<SchemaObject, 'type' | 'name'>): SchemaObject | undefined;
+  /** The application's ordinary and virtual tables, without shadow tables. */
+  readonly userTables: ReadonlyMap<string, SchemaObject>;
+  /** The tables that store rows themselves, which virtual tables do not. */
+  readonly tables: ReadonlyMap<string, Table>;
+  readonly foreignKeys: readonly ForeignKey[];
+}
+
+/**
+ * Reads the schema. `names` are the words of the SQL that is about to change it, or has changed it; undefined = any.
+ * Writers wait meanwhile, so the columns and keys of the tables that this SQL cannot change are read only on demand.
+ */
+export function readCatalog(sql: InternalSql, names?: ReadonlySet<string>): Catalog {
+  const list = sql.texts`select name, type, cast(wr as text), cast(strict as text) from pragma_table_list where schema = 'main'`;
+  const listed = new Map(list.map(([name, ...options]) => [name, options]));
+  const objects =
+    sql.texts`select type, name, tbl_name, sql, cast(rowid as text) from main.sqlite_schema where sql is not null`
+      .filter(([, name]) => !isInternalName(name))
+      .map((row) => objectOf(row, listed.get(row[1])?.[0]));
+  const byKey = new Map(objects.map((each) => [`${each.type} ${each.name}`, each]));
+  const lookUp: Catalog['find'] = ({ type, name }) => byKey.get(`${type} ${name}`);
+  const named = new Set(
+    objects.flatMap(({ name, table }) => (names?.has(name) === false ? [] : table)),
+  );
+  const tables = new Map<string, Table>();
+  for (const object of objects) {
+    if (object.storage !== 'table' && object.storage !== 'shadow') continue;
+    const [, withoutRowid, strict] = listed.get(object.written) ?? [];
+    const read = (): Table => readTable(sql, object, lookUp, withoutRowid === '1', strict === '1');
+    tables.set(object.name, named.has(object.name) ? read() : onDemand(read));
+  }
+  const userTables = objects
+    .filter(({ storage }) => storage === 'table' || storage === 'virtual')
+    .sort((a, b) => (a.written < b.written ? -1 : 1));
+  return {
+    objects,
+    find: lookUp,
+    userTables: new Map(userTables.map((each) => [each.name, each])),
+    tables,
+    foreignKeys: readForeignKeys(sql),
+  };
+}
+
+/** Describes a row of `sqlite_schema`. `listedAs` is its type in `pragma table_list`. */
+export function objectOf(
+  [type, written, writtenTable, definition, row]: readonly string[],
+  listedAs: string | undefined,
+): SchemaObject {
+  const storage = listedAs === 'virtual' || listedAs === 'shadow' ? listedAs : 'table';
+  let words: ReadonlySet<string> | undefined;
+  return {
+    type,
+    name: foldCase(written),
+    written,
+    table: foldCase(writtenTable),
+    writtenTable,
+    definition,
+    row,
+    storage: type === 'table' ? storage : undefined,
+    get words() {
+      words ??= new Set(namesOf(definition));
+      return words;
+    },
+  };
+}
+
+function onDemand(read: () => Table): Table {
+  let known: Table | undefined;
+  const table = (): Table => {
+    known ??= read();
+    return known;
+  };
+  return {
+    get columns() {
+      return table().columns;
+    },
+    get primaryKey() {
+      return table().primaryKey;
+    },
+    get rowid() {
+      return table().rowid;
+    },
+    get isStrict() {
+      return table().isStrict;
+    },
+    get keys() {
+      return table().keys;
+    },
+  };
+}
+
+function readTable(
+  sql: InternalSql,
+  { written: table, definition: text }: SchemaObject,
+  lookUp: Catalog['find'],
+  isWithoutRowid: boolean,
+  isStrict: boolean,
+): Table {
+  const rows = sql.rows`select name, "notnull", nullif(dflt_value collate nocase, 'null'), hidden, pk, type
+    from pragma_table_xinfo(${table}, 'main') order by cid`;
+  const unique = sql.texts`select name, origin from pragma_index_list(${table}, 'main') where "unique"`;
+  const primaryKey = rows
+    .filter((row) => Number(row[4]) > 0)
+    .sort((a, b) => Number(a[4]) - Number(b[4]))
+    .map(([name]) => foldCase(String(name)));
+  // Any other primary key has an index.
+  const hasRowidColumn = primaryKey.length === 1 && unique.every(([, origin]) => origin !== 'pk');
+  const all = wordsOf(text);
+  // Table constraints come last, and must not hide a column that is named like their first keyword.
+  const parts = partsIn(all, find(all, ['('])).slice(0, rows.length);
+  const definitions = new Map(parts.map((words) => [foldCase(words[0].written), words]));
+  const columns = new Map<string, Column>();
+  for (const [written, notNull, fallback, hidden, position, type] of rows) {
+    const name = foldCase(String(written));
+    const isGenerated = Number(hidden) > 0;
+    const isRowid = Number(position) === 1 && hasRowidColumn;
+    const isFilled = fallback !== null || isGenerated || isRowid;
+    const strictRule = isFilled ? 'not null' : 'required';
+    const words = definitions.get(name) ?? [];
+    columns.set(name, {
+      written: String(written),
+      type: foldCase(String(type)),
+      isNotNull: Number(notNull) === 1,
+      rule: Number(notNull) === 0 || isRowid ? 'nullable' : strictRule,
+      startsNull: !isFilled,
+      fallback: fallback === null ? undefined : String(fallback),
+      definition: text.slice(words[0]?.start, words.at(-1)?.end),
+      formula: isGenerated ? formulaOf(name, definitions) : undefined,
+    });
+  }
+  const keys = unique.map(([index]) =>
+    readKey(sql, index, lookUp({ type: 'index', name: foldCase(index) }), columns),
+  );
+  const rowid = hasRowidColumn ? 'column' : 'hidden';
+  return { columns, primaryKey, rowid: isWithoutRowid ? 'none' : rowid, isStrict, keys };
+}
+
+/** `created` is undefined for the index of a constraint in CREATE TABLE. */
+function readKey(
+  sql: InternalSql,
+  index: string,
+  created: SchemaObject | undefined,
+  known: Table['columns'],
+): UniqueKey {
+  const rows = sql.texts`select name, upper(coll) from pragma_index_xinfo(${index}, 'main') where key`;
+  const plainColumns = rows.flatMap(([name]) => (name === '' ? [] : foldCase(name)));
+  const words = created === undefined ? [] : indexedWords(created);
+  if (plainColumns.length === rows.length && find(words, ['where']) < 0) {
+    const parts = rows.map(([name, collation]) => `${foldCase(name)} ${collation}`);
+    return { columns: plainColumns, parts, plainColumns, isPlain: true };
+  }
+  // No pragma describes an expression or a condition, so take every column that they name.
+  const named = words.map(({ written }) => foldCase(written)).filter((word) => known.has(word));
+  return { columns: [...new Set(named)], parts: [spelling(words)], plainColumns, isPlain: false };
+}
+
+/** Returns the tokens of a CREATE INDEX statement after the table's name. */
+export function indexedWords({ definition }: SchemaObject): readonly Word[] {
+  const words = wordsOf(definition);
+  return words.slice(nameAt(words, find(words, ['on']) + 1).end);
+}
+
+function readForeignKeys(sql: InternalSql): ForeignKey[] {
+  // A foreign key that names no columns refers to the primary key.
+  const rows = sql.texts`select s.name, f."table", json_group_array(f.[from] order by f.seq),
+      json_group_array(ifnull(f.[to], (select name from pragma_table_info(f."table", 'main') where pk = f.seq + 1)) order by f.seq),
+      f.on_update, f.on_delete
+    from main.sqlite_schema s join pragma_foreign_key_list(s.name, 'main') f
+    where s.type = 'table' and s.sql like '%references%' group by s.rowid, f.id`;
+  return rows.map(([child, writtenParent, from, to, onUpdate, onDelete]) => ({
+    child: foldCase(child),
+    from: namesIn(from),
+    parent: foldCase(writtenParent),
+    writtenParent,
+    to: namesIn(to),
+    onUpdate,
+    onDelete,
+  }));
+}
+
+function namesIn(json: string): string[] {
+  const names: readonly (string | null)[] = JSON.parse(json);
+  return names.flatMap((name) => (name === null ? [] : foldCase(name)));
+}
+
+/** Whether two definitions differ at most in quotes, case and white space. */
+export function isSameDefinition(a: SchemaObject, b: SchemaObject): boolean {
+  return (
+    a.definition === b.definition ||
+    spelling(wordsOf(a.definition)) === spelling(wordsOf(b.definition))
+  );
+}
+
+/** Whether rows that satisfy the keys of a table satisfy `key`, too. */
+export function impliesKey({ primaryKey, keys, rowid }: Table, key: UniqueKey): boolean {
+  return (
+    keys.some(({ parts }) => parts.every((part) => key.parts.includes(part))) ||
+    (rowid === 'column' && key.plainColumns.includes(primaryKey[0]))
+  );
+}
+
+/** Returns the columns that a migration has added to a table. A table that it has created has none. */
+export function addedColumns(table: string, before: Catalog, after: Catalog): string[] {
+  const known = before.tables.get(table)?.columns;
+  const all = after.tables.get(table)?.columns.keys() ?? [];
+  return known === undefined ? [] : [...all].filter((column) => !known.has(column));
+}
+
+/** Whether a column is generated, and is new or has another expression. Its constraints are then as good as new. */
+export function hasNewFormula(
+  table: string,
+  column: string,
+  before: Catalog,
+  after: Catalog,
+): boolean {
+  const [old, now] = [before, after].map(
+    ({ tables }) => tables.get(table)?.columns.get(column)?.formula,
+  );
+  return now !== undefined && now.spelling !== old?.spelling;
+}
+
+/** Returns the columns that change if a statement sets `written`: these, and the ones generated from them. */
+export function withGenerated(table: Table | undefined, written: Iterable<string>): Set<string> {
+  const given = [...written];
+  const generated = [...(table?.columns ?? [])].flatMap(([name, { formula }]) => {
+    return given.some((column) => formula?.names.has(column)) ? name : [];
+  });
+  return new Set([...given, ...generated]);
+}

@@ -1,0 +1,420 @@
+import {
+  type Clock,
+  failureOf,
+  LIMITS,
+  type Limits,
+  limitNamed,
+  PAGE_SIZE_BYTES,
+  QuorateError,
+  SQLITE,
+} from '../../../common/base/index.ts';
+import {
+  type BrokenStatement,
+  breaksOlderCode,
+  type DryRunReport,
+  type DryRunRequest,
+  type DryRunStep,
+  inLine,
+  isApplied,
+  type ManifestEntry,
+  type MigrationDryRun,
+  namesOf,
+  olderParticipants,
+  parseDryRun,
+  pending,
+  presenceOf,
+  type SentStatement,
+  schemaScript,
+  stallLimit,
+} from '../../../common/migration-rules/index.ts';
+import type { Connection, Engine, EngineOptions } from '../../engine/index.ts';
+import { InternalSql } from '../../engine/index.ts';
+import {
+  ForkStore,
+  type Overflow,
+  type PageSource,
+  PageStore,
+  SlotArena,
+  SpilledPages,
+} from '../../pages/index.ts';
+import type { Catalog } from './catalog.ts';
+import type { LockOut } from './compatibility.ts';
+import { type Measured, measuring, rowChanges } from './dry-run-measures.ts';
+import { repeat } from './repeat.ts';
+import { copySchema } from './schema-copy.ts';
+import { meaningOf, schemaDifference } from './schema-difference.ts';
+import { applyBatch, applyScript, prepare } from './schema-transaction.ts';
+import { SchemaStore, schemaFingerprint } from './store.ts';
+import { tableFacts } from './table-facts.ts';
+import { TableTracker } from './table-tracker.ts';
+
+/** Assumed replication speed in bytes per millisecond (20 MB/s). The report states this assumption. */
+const BYTES_PER_MS = 20_000;
+
+/** What a dry run needs from its thread. */
+export interface DryRunPlatform extends Pick<EngineOptions, 'temporaryFile'> {
+  readonly engine: Engine;
+  readonly clock: Clock;
+  readonly limits: Pick<Limits, 'rehearsalBytes'>;
+  /** SQLite's progress callback, called about every thousand operations. Returning true interrupts the statement. */
+  readonly interrupted: (mayNest: boolean) => boolean;
+}
+
+/** Whether `contract` migrations (which remove what old code needs) run as early as allowed, or after all others. */
+type Order = 'early' | 'late';
+/** A mutable report, filled in while the migration runs. */
+type Result = { -readonly [K in keyof MigrationDryRun]: MigrationDryRun[K] };
+
+interface OrderResult extends Pick<DryRunReport, 'index' | 'version' | 'migrations'> {
+  /** Final schema, row counts and failures as lines of text, to compare dry runs with different migration orders. */
+  readonly sum: readonly string[];
+}
+
+/**
+ * Tries all pending migrations on a copy of a committed version, with the same code that runs them, and reports the
+ * results. Yields between migrations and between batches, so that others may use the thread. Throws QuorateError: why
+ * the instance may not register, REHEARSAL_TOO_LARGE, SNAPSHOT_TOO_OLD, and whatever ends the request.
+ */
+export function* dryRunSteps(
+  platform: DryRunPlatform,
+  source: PageSource,
+  request: DryRunRequest,
+): Generator<undefined, DryRunReport> {
+  const pin = source.pinPublished();
+  const memoryPages = Math.ceil(platform.limits.rehearsalBytes / PAGE_SIZE_BYTES);
+  // Both migration orders are tried on the same database version, so concurrent writes cannot cause a difference.
+  function* tryAll(order: Order): Generator<undefined, OrderResult> {
+    const file = new SpilledPages(platform.temporaryFile);
+    const whole = new ForkStore(source.memory, { memoryPages, file });
+    whole.begin(pin.version, pin);
+    const dryRun = new OrderedDryRun(
+      platform,
+      request.withoutRows ? emptyCopy({ memoryPages, file }) : whole,
+      request,
+    );
+    try {
+      if (request.withoutRows) dryRun.takeSchemaOf(platform.engine.open(whole));
+      const result = yield* dryRun.run(order);
+      if (file.failure === undefined) return result;
+    } catch (error) {
+      if (file.failure === undefined) throw error;
+    } finally {
+      dryRun.connection.close();
+      file.close();
+    }
+    const why =
+      `the migrations change more than the ${platform.limits.rehearsalBytes} bytes that a dry run keeps in memory ` +
+      `(${limitNamed('rehearsalBytes')}), and a temporary file cannot hold the rest (${file.failure}): ` +
+      'free some disk space, or test the migrations on a restored backup';
+    throw new QuorateError('REHEARSAL_TOO_LARGE', why);
+  }
+  try {
+    const { index, version, migrations, sum } = yield* tryAll('early');
+    const isReordered = !request.withoutRows && canReorder(migrations);
+    const late = isReordered ? differences(sum, (yield* tryAll('late')).sum) : undefined;
+    const { namespace } = request.manifest.manifest;
+    return { index, namespace, version, migrations, bytesPerMs: BYTES_PER_MS, late };
+  } finally {
+    source.release(pin);
+  }
+}
+
+/**
+ * Applies lists of migrations, one after another, to a database in memory that is empty at first. Each request is the
+ * JSON of a dry run without rows. Returns the results of each list.
+ */
+export function replay(
+  engine: Engine,
+  clock: Clock,
+  requests: readonly string[],
+): (readonly MigrationDryRun[])[] {
+  const platform = { engine, clock, limits: LIMITS, interrupted: () => false };
+  const copy = emptyCopy();
+  return requests.map((json) => {
+    const dryRun = new OrderedDryRun(platform, copy, parseDryRun(json));
+    try {
+      return finish(dryRun.run('early')).migrations;
+    } finally {
+      dryRun.connection.close();
+    }
+  });
+}
+
+/** Runs all steps of a dry run at once. */
+export function finish<T>(steps: Generator<undefined, T>): T {
+  for (;;) {
+    const next = steps.next();
+    if (next.done === true) return next.value;
+  }
+}
+
+function emptyCopy(overflow?: Overflow): ForkStore {
+  const empty = new PageStore(new SlotArena());
+  const copy = new ForkStore(empty.memory, overflow);
+  copy.begin(empty.published);
+  return copy;
+}
+
+/** Tries all pending migrations in one order, on a private copy of the database. */
+class OrderedDryRun {
+  readonly #clock: Clock;
+  readonly #copy: ForkStore;
+  readonly #request: DryRunRequest;
+  readonly connection: Connection;
+  readonly #sql: InternalSql;
+  readonly #store: SchemaStore;
+  /** Number of pages that the last commit wrote. */
+  #written = 0;
+  /** What the last migration has done to tables and columns; undefined if it was no SQL, or failed. */
+  #tracker: TableTracker | undefined;
+
+  constructor(platform: DryRunPlatform, copy: ForkStore, request: DryRunRequest) {
+    this.#clock = platform.clock;
+    this.#copy = copy;
+    this.#request = request;
+    const beforeCommit = (): number => {
+      this.#written = copy.writeSet.numbers.length;
+      return 0;
+    };
+    const hooks = { progress: platform.interrupted, beforeCommit };
+    this.connection = platform.engine.open(copy, { hooks });
+    this.connection.pinPolicy = 'head';
+    this.#sql = new InternalSql(this.connection);
+    this.#store = new SchemaStore(this.#sql, request.manifest.manifest.namespace);
+  }
+
+  /** Copies the schema that another connection sees into the empty database, and closes that connection. */
+  takeSchemaOf(other: Connection): void {
+    try {
+      copySchema(new InternalSql(other), this.#sql);
+    } finally {
+      other.close();
+    }
+  }
+
+  /** Runs the repeatable SQL. Returns a report only if it fails. */
+  #tryRepeatable(): MigrationDryRun[] {
+    const { repeatable: sql, manifest } = this.#request;
+    if (sql === undefined || this.#store.state().version < manifest.max) return [];
+    const request = { namespace: this.#store.namespace, sql, by: 'rehearsal', again: false };
+    try {
+      this.#sql.transaction(() =>
+        repeat(
+          this.#sql,
+          request,
+          presenceOf([], 0, () => 0),
+        ),
+      );
+      return [];
+    } catch (error) {
+      const entry = { name: 'repeatable', kind: 'expand', checksum: '' } as const;
+      const failure = this.#failure(error);
+      // These two wait for an operator, and say nothing about the SQL.
+      if (failure.code === 'MIGRATION_HELD' || failure.code === 'DRIFT_DETECTED') return [];
+      return [{ ...skipped(entry, ''), outcome: 'failed', ...failure }];
+    }
+  }
+
+  *run(order: Order): Generator<undefined, OrderResult> {
+    const { index } = this.#copy.head;
+    this.#sql.transaction(() => SchemaStore.create(this.#sql));
+    const { manifest, steps, withoutRows, repeats, repeatsAtOnce } = this.#request;
+    const state = this.#store.stateFor(manifest);
+    const tried = new Map<string, MigrationDryRun>();
+    const due = steps.filter(({ name }) => !isApplied(manifest, state, name));
+    const measure = withoutRows ? undefined : measuring(this.#sql, due);
+    let before = measure?.();
+    let repeated: MigrationDryRun[] | undefined;
+    for (let next = this.#next(order, tried); next; next = this.#next(order, tried)) {
+      yield;
+      const result = yield* this.#migration(next);
+      const after = measure?.();
+      const isMeasured = result.outcome !== 'skipped';
+      tried.set(
+        next.name,
+        before && after && isMeasured ? this.#compared(result, before, after) : result,
+      );
+      before = after;
+      // A failed or skipped migration blocks the later ones, except a `contract` migration, which may be postponed.
+      if (result.outcome !== 'applied' && inLine(next)) break;
+      if (repeats && repeatsAtOnce && manifest.ordinal(next.name) === manifest.min)
+        repeated = this.#tryRepeatable();
+    }
+    const migrations = [...tried.values(), ...this.#skipped(tried)];
+    const sum = before?.catalog.objects.map(meaningOf) ?? [];
+    for (const [table, count] of before?.rows ?? []) sum.push(`${table}: ${count} rows`);
+    for (const { name, outcome, code } of migrations) {
+      if (outcome === 'failed') sum.push(`${name} fails with ${code}`);
+    }
+    const isComplete = migrations.every(({ outcome }) => outcome === 'applied');
+    if (repeats && isComplete) repeated ??= this.#tryRepeatable();
+    migrations.push(...(repeated ?? []));
+    return { migrations, version: state.version, index, sum };
+  }
+
+  #next(order: Order, tried: ReadonlyMap<string, MigrationDryRun>): ManifestEntry | undefined {
+    const all = pending(this.#request.manifest, this.#store.state());
+    const due = all.filter(({ name }) => !tried.has(name));
+    return order === 'early' ? due[0] : (due.find(inLine) ?? due[0]);
+  }
+
+  /** Returns reports for the migrations that were skipped because an earlier one did not complete. */
+  #skipped(tried: ReadonlyMap<string, MigrationDryRun>): MigrationDryRun[] {
+    const last = [...tried.values()].findLast(({ outcome }) => outcome !== 'applied');
+    if (last === undefined) return [];
+    const { contracts, version } = this.#store.state();
+    const program = this.#request.manifest;
+    return program.manifest.entries
+      .filter(({ name }) => !tried.has(name) && !Object.hasOwn(contracts, name))
+      .filter(({ name }) => (program.ordinal(name) ?? Number.POSITIVE_INFINITY) > version)
+      .map((entry) => skipped(entry, `the earlier migration ${last.name} failed or was skipped`));
+  }
+
+  *#migration(entry: ManifestEntry): Generator<undefined, MigrationDryRun> {
+    const step = this.#request.steps.findLast(({ name }) => name === entry.name);
+    if (step === undefined) {
+      return skipped(
+        entry,
+        'a dry run cannot execute a migration that is a function: test it on a restored backup',
+      );
+    }
+    this.#tracker = undefined;
+    const result: Result = { ...skipped(entry, ''), outcome: 'applied' };
+    const longest = { ms: 0, pages: 0 };
+    const started = this.#clock.now();
+    try {
+      for (let over = false; !over; ) {
+        const begun = this.#clock.now();
+        over = this.#step(entry, step, result);
+        longest.ms = Math.max(longest.ms, this.#clock.now() - begun);
+        longest.pages = Math.max(longest.pages, this.#written);
+        result.entryPages += this.#written;
+        if (!over) yield;
+      }
+    } catch (error) {
+      const at = error instanceof QuorateError ? error.statementIndex : undefined;
+      const failure = this.#failure(error);
+      const isOfScript =
+        at !== undefined && failure.code === 'MIGRATION_FAILED' && step.batch === undefined;
+      const statement = isOfScript ? schemaScript(step.sql).statements[at] : undefined;
+      Object.assign(result, { outcome: 'failed', statement }, failure);
+      this.#tracker = undefined;
+    }
+    this.connection.execute('PRAGMA foreign_keys = ON; PRAGMA legacy_alter_table = OFF');
+    return {
+      ...result,
+      ms: this.#clock.now() - started,
+      entryBytes: result.entryPages * PAGE_SIZE_BYTES,
+      stallMs: Math.ceil(longest.ms + (longest.pages * PAGE_SIZE_BYTES) / BYTES_PER_MS),
+      stallLimitMs: stallLimit(step),
+    };
+  }
+
+  /** Adds to a migration's report what it has changed. */
+  #compared(result: MigrationDryRun, before: Measured, after: Measured): MigrationDryRun {
+    const tracker = this.#tracker ?? new TableTracker(this.#sql, before.catalog);
+    return {
+      ...result,
+      rows: rowChanges(before.rows, after.rows, tracker.tableNames),
+      violationsBefore: before.violations,
+      violationsAfter: after.violations,
+      fingerprint: schemaFingerprint(this.#sql),
+      changes: schemaDifference(before.catalog, after.catalog, tracker),
+    };
+  }
+
+  /** Runs a migration's SQL, or one batch of a backfill, and updates `result`. True = the migration is complete. */
+  #step(entry: ManifestEntry, step: DryRunStep, result: Result): boolean {
+    const store = this.#store;
+    const clock = this.#clock;
+    const { sql } = store;
+    const program = this.#request.manifest;
+    const author = { run: 'rehearsal', by: 'rehearsal', release: '' };
+    const request = { ...step, ...author, namespace: store.namespace, manifest: program.digest };
+    const onSchemas = (before: Catalog, after: Catalog): void => {
+      result.tables = tableFacts(before, after, new Set(namesOf(step.batch?.step ?? step.sql)));
+    };
+    const context = { store, program, entry, request, clock, onSchemas, startedMs: clock.wallMs() };
+    const { batch } = step;
+    this.#written = 0;
+    if (batch !== undefined) {
+      const { rows, pages = 0, complete } = sql.transaction(() => applyBatch(context, batch));
+      result.changedRows += rows;
+      result.batches++;
+      result.pages = pages;
+      return complete;
+    }
+    const script = schemaScript(step.sql);
+    const onBroken = (broken: readonly BrokenStatement[]): void => {
+      result.broken = broken;
+    };
+    const { renames, auto } = step;
+    const isJudged = (auto ?? renames) !== undefined;
+    const tried: ManifestEntry = isJudged ? { ...entry, kind: 'expand', renames, auto } : entry;
+    const older = { statements: this.#olderStatements(tried), onBroken };
+    result.kind = tried.kind;
+    const beforeLockOut = ({ why, fix, isBreaking, isUndecided }: LockOut): void => {
+      if (isUndecided) return;
+      if (isBreaking) result.kind = 'breaking';
+      // The migration's own reason comes first, and is the graver one.
+      if (result.message === '') Object.assign(result, { message: why, fix });
+    };
+    const onEffects = (tracker: TableTracker, cautions: readonly string[]): void => {
+      this.#tracker = tracker;
+      if (cautions.length > 0) result.cautions = cautions;
+    };
+    sql.transaction(() => store.job(entry).attempt(''));
+    prepare(this.connection, script, step);
+    const { statements, pages } = sql.transaction(() =>
+      applyScript({ ...context, entry: tried, older, beforeLockOut, onEffects }, script),
+    );
+    Object.assign(result, { statements, pages });
+    return true;
+  }
+
+  /** Returns the statements that older instances may still send; none if the migration waits for them to stop. */
+  #olderStatements(entry: ManifestEntry): readonly SentStatement[] {
+    const { statements } = this.#request;
+    if (statements.length === 0 || breaksOlderCode(entry)) return [];
+    const older = olderParticipants(this.#store.situation(), entry).map(({ manifest }) => manifest);
+    const declarations = [...new Set(statements.map(({ declaration }) => declaration))];
+    const wanted = declarations.filter((each) => older.includes(this.#store.manifestOf(each)));
+    return statements.filter(({ declaration }) => wanted.includes(declaration));
+  }
+
+  /** Returns why the migration failed. Errors that end the whole dry run are thrown. */
+  #failure(error: unknown): Pick<MigrationDryRun, 'code' | 'message'> {
+    const { code, message, rawCode, retryable } = failureOf(error);
+    if (rawCode === SQLITE.INTERRUPT || retryable) throw error;
+    if (!this.connection.tooLarge) return { code, message };
+    const why = 'the migration exceeds the size limit of a transaction: do the work in batches';
+    return { code: 'MIGRATION_TOO_LARGE', message: why };
+  }
+}
+
+function skipped({ name, kind }: ManifestEntry, message: string): MigrationDryRun {
+  const noWork = { ms: 0, statements: 0, pages: 0, entryPages: 0, batches: 0, changedRows: 0 };
+  const noDelay = { entryBytes: 0, stallMs: 0, stallLimitMs: 0 };
+  const sameRows = { rows: [], violationsBefore: 0, violationsAfter: 0 };
+  const nothing = { ...noWork, ...noDelay, ...sameRows, fingerprint: '', changes: [], broken: [] };
+  return { name, kind, outcome: 'skipped', code: '', message, ...nothing };
+}
+
+/** Whether the order of migrations can vary: a `contract` migration is followed by one of another kind. */
+function canReorder(tried: readonly MigrationDryRun[]): boolean {
+  const run = tried.filter(({ outcome }) => outcome !== 'skipped');
+  const first = run.findIndex(({ kind }) => kind === 'contract');
+  return first >= 0 && run.slice(first).some(({ kind }) => kind !== 'contract');
+}
+
+function differences(early: readonly string[], late: readonly string[]): string[] {
+  const [first, second] = [new Set(early), new Set(late)];
+  return [
+    ...early
+      .filter((line) => !second.has(line))
+      .map((line) => `only if the contract migration runs first: ${line}`),
+    ...late
+      .filter((line) => !first.has(line))
+      .map((line) => `only if the contract migration runs last: ${line}`),
+  ];
+}

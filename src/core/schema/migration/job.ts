@@ -1,0 +1,214 @@
+import type { Value } from '../../../common/base/index.ts';
+import {
+  type Attempts,
+  allowsRollout,
+  type BrokenCode,
+  LATE_PAUSE_MS,
+  type ManifestEntry,
+  NO_ATTEMPTS,
+  type Trial,
+} from '../../../common/migration-rules/index.ts';
+import { type InternalSql, text } from '../../engine/index.ts';
+import { putRow } from './put-row.ts';
+
+export interface BatchProgress {
+  readonly after: Value;
+  /** Highest key when the backfill's current pass over the table began, as an SQL literal; undefined = not known. */
+  readonly end?: string | undefined;
+  /** Number of rows changed in the backfill's current pass over the table. */
+  readonly done: number;
+  readonly batches: number;
+}
+
+/** What the batches of a backfill have done to its table. */
+export interface BatchEffect {
+  /** Whether any batch of the backfill has changed a row, in any pass over the table. */
+  readonly changed: boolean;
+  /** Columns that were written, in lower case; undefined = not known. */
+  readonly writes?: readonly string[] | undefined;
+}
+
+interface EarlierBatches extends BatchEffect {
+  /** Whether the earlier batches ran the same SQL as the migration has now. */
+  readonly sameText: boolean;
+  /** Whether an operator has allowed the backfill to restart at the first key after its SQL was corrected. */
+  readonly mayRestart: boolean;
+}
+
+/** The JSON in column `x` of an unfinished migration's row. Older releases update the row but not this column. */
+interface Details {
+  /** Attempts to run the migration, by checksum of its SQL: the old and a corrected version may both be deployed. */
+  readonly texts?: Readonly<Record<string, Attempts>>;
+  readonly filled?: Filled;
+  readonly anew?: boolean;
+  /** Results of dry runs of this migration, keyed by the hash of the instance's migration list, newest last. */
+  readonly trials?: Readonly<Record<string, Trial>>;
+}
+
+/** State of a backfill. Stale if `done` or `batches` differ from the job's row: an older release ran more batches. */
+interface Filled extends BatchEffect, Omit<BatchProgress, 'after'> {
+  /** Checksum of the SQL with which the backfill's batches have run so far. */
+  readonly text: string;
+}
+
+/** Attempts are kept for at most this many versions of a migration's SQL. */
+const TEXTS_MAX = 10;
+/** Maximum number of releases for which a migration's dry-run results are kept. */
+const TRIALS_MAX = 3;
+/** Wait before retrying a migration that took too long. It doubles with each further slow attempt. */
+const FIRST_PAUSE_MS = 5_000;
+
+/** Progress of a backfill that has not begun. */
+export const NOT_STARTED: BatchProgress = { after: null, done: 0, batches: 0 };
+
+/** Record of a migration that has begun but is not yet applied. Corrected SQL has its own attempts and progress. */
+export class MigrationJob {
+  readonly #sql: InternalSql;
+  readonly #key: { readonly ns: string; readonly name: string };
+  readonly #checksum: string;
+
+  constructor(sql: InternalSql, ns: string, entry: Pick<ManifestEntry, 'name' | 'checksum'>) {
+    this.#sql = sql;
+    this.#key = { ns, name: entry.name };
+    this.#checksum = entry.checksum;
+  }
+
+  /** Attempts made with the migration's current SQL. */
+  get attempts(): Attempts {
+    return this.#read().details.texts?.[this.#checksum] ?? NO_ATTEMPTS;
+  }
+
+  /** Records the start of an attempt. `error` is the failure to report if the attempt never records an outcome. */
+  attempt(error: string): void {
+    this.#count(1, { error });
+  }
+
+  /** Records why the last attempt failed. */
+  failed(error: string): void {
+    if (this.attempts.attempts > 0) this.#putAttempts({ ...this.attempts, error });
+  }
+
+  /**
+   * Records that the last attempt took too long. The attempt does not count, because the node may just have been busy.
+   * The pause before the next attempt grows, so that other writers are blocked less often.
+   */
+  tookTooLong(error: string, nowMs: number): void {
+    const times = (this.attempts.late?.times ?? 0) + 1;
+    const pauseMs = Math.min(LATE_PAUSE_MS, FIRST_PAUSE_MS * 2 ** (times - 1));
+    this.#count(-1, { error, late: { times, again: nowMs + pauseMs } });
+  }
+
+  /** Records that the migration would break older instances and must wait until they stop. Counts as no attempt. */
+  breaks(breaks: BrokenCode): void {
+    this.#count(-1, { breaks });
+  }
+
+  /** Records that an operator has cancelled the last attempt, which therefore does not count. */
+  cancelled(): void {
+    this.#count(-1, {});
+  }
+
+  /** Undoes `breaks`, so that the next attempt judges the migration again. */
+  forgetBreaks(): void {
+    this.#putAttempts({ ...this.attempts, breaks: undefined });
+  }
+
+  /** Adds 1 to the number of attempts, or subtracts 1 for an attempt that does not count. */
+  #count(change: 1 | -1, found: Partial<Attempts>): void {
+    const { attempts, late } = this.attempts;
+    this.#putAttempts({ ...NO_ATTEMPTS, attempts: Math.max(0, attempts + change), late, ...found });
+  }
+
+  #putAttempts(own: Attempts): void {
+    const { details, ...row } = this.#read();
+    const texts = withNewest(details.texts, this.#checksum, own, TEXTS_MAX);
+    this.#put({ ...row, attempts: own.attempts, error: own.error }, { ...details, texts });
+  }
+
+  /** Records how the migration went when `program` tried it on a copy of the data. */
+  tried(program: string, trial: Trial): void {
+    const { details, ...row } = this.#read();
+    const trials = withNewest(details.trials, program, trial, TRIALS_MAX);
+    this.#put(row, { ...details, trials });
+    if (allowsRollout(trial) && this.attempts.breaks?.isUndecided) this.forgetBreaks();
+  }
+
+  get progress(): BatchProgress {
+    const { after_key: after, done, total: batches, details } = this.#read();
+    return { after, end: details.filled?.end, done, batches };
+  }
+
+  /** What the earlier batches of a backfill have done; undefined = no batch is recorded. */
+  get earlier(): EarlierBatches | undefined {
+    const { after_key: after, done, total: batches, details } = this.#read();
+    const { filled, anew = false } = details;
+    if (filled !== undefined && filled.done === done && filled.batches === batches) {
+      const { changed, writes } = filled;
+      return { sameText: filled.text === this.#checksum, changed, writes, mayRestart: anew };
+    }
+    if (filled === undefined && after === null && done === 0 && batches === 0) return undefined;
+    return { sameText: this.#isOnlyText(), changed: true, writes: undefined, mayRestart: anew };
+  }
+
+  /** Whether all releases known to the database have the same SQL for this migration, so no other has run. */
+  #isOnlyText(): boolean {
+    const { ns, name } = this.#key;
+    return !this.#sql
+      .has`select 1 from __quorate_schema_manifest m, json_each(m.body, '$.entries') e where m.ns = ${ns}
+       and json_extract(e.value, '$.name') = ${name}
+       and json_extract(e.value, '$.checksum') <> ${this.#checksum}`;
+  }
+
+  /** Records a batch. `effect` describes what this and all earlier batches have done to the table. */
+  putProgress(
+    { after, end, done, batches }: BatchProgress,
+    { changed, writes }: BatchEffect,
+  ): void {
+    const { details } = this.#read();
+    const texts = withNewest(details.texts, this.#checksum, NO_ATTEMPTS, TEXTS_MAX);
+    const before = details.filled?.text ?? this.#checksum;
+    if (before !== this.#checksum) texts[before] = { ...NO_ATTEMPTS, replaced: true };
+    const filled: Filled = { text: this.#checksum, changed, writes, end, done, batches };
+    this.#put(
+      { after_key: after, done, total: batches, attempts: 0, error: '' },
+      { texts, filled },
+    );
+  }
+
+  #put(row: Readonly<Record<string, Value>>, details: Details): void {
+    putRow(this.#sql, 'job', { ...this.#key, ...row, x: JSON.stringify(details) }, 'ns', 'name');
+  }
+
+  #read() {
+    const { ns, name } = this.#key;
+    const found = this.#sql
+      .first`select attempts, error, after_key, done, total, x from __quorate_schema_job
+       where ns = ${ns} and name = ${name}`;
+    const [attempts = 0, error = '', after = null, done = 0, total = 0, x = ''] = found ?? [];
+    const details: Details = JSON.parse(text(x) || '{}');
+    return { attempts, error, after_key: after, done: Number(done), total: Number(total), details };
+  }
+}
+
+/** Returns `entries` with `key` added as the newest entry. Only the newest `most` entries are kept. */
+function withNewest<T>(
+  entries: Readonly<Record<string, T>> = {},
+  key: string,
+  value: T,
+  most: number,
+): Record<string, T> {
+  const others = Object.entries(entries).filter(([other]) => other !== key);
+  return Object.fromEntries([...others.slice(1 - most), [key, value]]);
+}
+
+/** Deletes the record of a migration that was applied. */
+export function forgetJob(sql: InternalSql, namespace: string, name: string): void {
+  sql.rows`delete from __quorate_schema_job where ns = ${namespace} and name = ${name}`;
+}
+
+/** Lets a failed migration be tried again. A backfill continues where it stopped, unless its SQL was corrected. */
+export function retryJob(sql: InternalSql, namespace: string, name: string): void {
+  sql.rows`delete from __quorate_schema_job where ns = ${namespace} and name = ${name} and after_key is null`;
+  sql.rows`update __quorate_schema_job set attempts = 0, error = '',
+    x = json_set(json_remove(x, '$.texts'), '$.anew', json('true')) where ns = ${namespace} and name = ${name}`;
+}

@@ -1,0 +1,194 @@
+import { QuorateError } from '../../../../common/base/index.ts';
+import { namesOf } from '../../../../common/migration-rules/index.ts';
+import { foldCase, type Rename } from '../../../../common/sql/index.ts';
+import type { InternalSql } from '../../../engine/index.ts';
+import { type Connection, orSqlError } from '../../../engine/index.ts';
+import type { SchemaObject } from '../catalog.ts';
+import type { SchemaChange, Tolerance } from './comparison.ts';
+import { EmptyDatabase } from './empty-database.ts';
+import type { Objection } from './objection.ts';
+import { affectedBy, changedStatements, objectionsTo } from './question.ts';
+import type { Definitions, LaterMigration } from './schema-steps.ts';
+import { createTemporary } from './temporary-objects.ts';
+
+/** An objection, and the name of the migration that has caused it. */
+export interface Blame extends Objection {
+  readonly migration: string;
+}
+
+/** Selects the migrations that can be blamed. What the others have changed is accepted. */
+type Suspects = (migration: LaterMigration) => boolean;
+/** Asks the question of the schema before one migration, and the schema before or after another. */
+type Ask = (from: number, to: number, side: Side) => ReadonlyMap<string, Objection>;
+/** An index into the pairs of `SchemaStep.changes`. */
+type Side = typeof BEFORE | typeof AFTER;
+
+const BEFORE = 0;
+const AFTER = 1;
+const DATABASES_MAX = 4;
+
+/**
+ * Code that lacks some migrations. Its own schema is the current one with their recorded steps undone. This is asked
+ * when a migration is due, when the code starts again, and when it first sends a statement (MI15).
+ */
+export class OlderCode {
+  readonly #current: Definitions;
+  readonly #later: readonly LaterMigration[];
+  /** The position of the first migration whose step can be undone. Older steps may use names that are gone. */
+  readonly #first: number;
+  /** The most recently used schemas. */
+  readonly #databases = new Map<string, EmptyDatabase>();
+
+  constructor(current: Definitions, later: readonly LaterMigration[]) {
+    this.#current = current;
+    this.#later = later;
+    this.#first =
+      later.findLastIndex(({ step, renames }) => step === undefined && renames.length > 0) + 1;
+  }
+
+  /** Returns why the code cannot run at all; undefined = it can. `host` is any connection of the thread's engine. */
+  objection(host: Connection, suspects: Suspects): Blame | undefined {
+    const ask: Ask = (from, to, side) => {
+      const found = this.#compare(host, from, to, side, objectionsTo);
+      const objections = found instanceof QuorateError ? [namesLost(found)] : found;
+      return new Map(objections.map((each) => [each.why, each]));
+    };
+    return [...this.#blame(ask, this.#positions(suspects)).values()].at(0);
+  }
+
+  /** Returns the statements that no longer do what they did on the code's own schema. They may use `temporary` objects. */
+  brokenStatements(
+    host: Connection,
+    statements: readonly string[],
+    suspects: Suspects,
+    tolerance: Tolerance,
+    temporary: readonly SchemaObject[] = [],
+  ): Map<string, Blame> {
+    const positions = this.#positions(suspects);
+    if (positions.length === 0) return new Map();
+    const own = orSqlError(() => this.#database(host, this.#first, BEFORE));
+    // Without its old names, the engine refuses each statement that needs them.
+    if (own instanceof QuorateError) return new Map();
+    // Compiling all statements would keep writers waiting.
+    const affected = affectedBy(
+      { ...own.catalog, objects: [...own.catalog.objects, ...temporary] },
+      this.#later.flatMap((_, at) => this.#tables(at, 'touched')),
+    );
+    const asked = statements.filter((each) => namesOf(each).some((word) => affected.has(word)));
+    if (asked.length === 0) return new Map();
+    const ask: Ask = (from, to, side) => {
+      const found = this.#compare(host, from, to, side, (change, before) => {
+        for (const { connection } of [before, change.sql]) createTemporary(connection, temporary);
+        return changedStatements(before, change, asked, tolerance);
+      });
+      return found instanceof QuorateError
+        ? new Map(asked.map((each) => [each, namesLost(found)]))
+        : new Map(Array.from(found, ([statement, why]) => [statement, { why }]));
+    };
+    return this.#blame(ask, positions);
+  }
+
+  #positions(suspects: Suspects): number[] {
+    return this.#later.flatMap((each, at) =>
+      at >= this.#first && touchesOldTables(each) && suspects(each) ? at : [],
+    );
+  }
+
+  /**
+   * Compares the code's own schema with the newest one, and keeps the differences that a suspect has caused: it has
+   * introduced the difference, or has changed the same thing once more.
+   */
+  #blame(ask: Ask, suspects: readonly number[]): Map<string, Blame> {
+    const [first, last] = [this.#first, this.#later.length - 1];
+    const blamed = new Map<string, Blame>();
+    if (suspects.length === 0) return blamed;
+    const all = ask(first, last, AFTER);
+    for (const at of suspects) {
+      if (blamed.size === all.size) break;
+      const after = at === last ? all : ask(first, at, AFTER);
+      if (after.size === 0) continue;
+      const before = at === first ? new Map() : ask(first, at, BEFORE);
+      const again = before.size === 0 ? before : ask(at, at, AFTER);
+      for (const [key, found] of after) {
+        const objection = before.has(key) ? again.get(key) : found;
+        if (objection === undefined || !all.has(key) || blamed.has(key)) continue;
+        blamed.set(key, { ...objection, migration: this.#later[at].name });
+      }
+    }
+    return blamed;
+  }
+
+  /** Returns SQLite's error if one of the two schemas cannot be given the code's names. */
+  #compare<T>(
+    host: Connection,
+    from: number,
+    to: number,
+    side: Side,
+    look: (change: SchemaChange, before: InternalSql) => T,
+  ): T | QuorateError {
+    const pair = orSqlError(() => [
+      this.#database(host, from, BEFORE),
+      this.#database(host, to, side),
+    ]);
+    if (pair instanceof QuorateError) return pair;
+    const [before, after] = pair;
+    const rebuilt = new Set(
+      this.#later.slice(from, to + side).flatMap((_, i) => this.#tables(from + i, 'rebuilt')),
+    );
+    const change = { before: before.catalog, after: after.catalog, rebuilt };
+    return before.use(host, (own) => after.use(host, (sql) => look({ ...change, sql }, own)));
+  }
+
+  #database(host: Connection, at: number, side: Side): EmptyDatabase {
+    const key = `${at} ${side}`;
+    const isOwn = at === this.#first && side === BEFORE;
+    const own = isOwn ? undefined : this.#database(host, this.#first, BEFORE);
+    const database =
+      this.#databases.get(key) ??
+      new EmptyDatabase(host, this.#definitions(at, side), this.#renamesBefore(at + side), own);
+    this.#databases.delete(key);
+    this.#databases.set(key, database);
+    const [oldest] = this.#databases.keys();
+    if (this.#databases.size > DATABASES_MAX) this.#databases.delete(oldest);
+    return database;
+  }
+
+  #definitions(at: number, side: Side): Definitions {
+    const definitions = new Map(this.#current);
+    for (let i = this.#later.length - 1; i >= at; i--) {
+      for (const [key, pair] of Object.entries(this.#later[i].step?.changes ?? {})) {
+        const definition = pair[i === at ? side : BEFORE];
+        if (definition === null) definitions.delete(key);
+        else definitions.set(key, definition);
+      }
+    }
+    return definitions;
+  }
+
+  /** Returns the renames of the migrations before a position, in the order in which they are undone. */
+  #renamesBefore(at: number): Rename[] {
+    return this.#later
+      .slice(0, at)
+      .toReversed()
+      .flatMap(({ renames }) => renames);
+  }
+
+  /** Returns tables of a migration's step under the names that the code knows. */
+  #tables(at: number, which: 'touched' | 'rebuilt'): string[] {
+    const renames = this.#renamesBefore(at).filter(({ table }) => table === undefined);
+    return (this.#later[at].step?.[which] ?? []).map((table) => {
+      return renames.reduce(
+        (name, { from, to }) => (foldCase(to) === name ? foldCase(from) : name),
+        table,
+      );
+    });
+  }
+}
+
+export function touchesOldTables({ step }: LaterMigration): boolean {
+  return step !== undefined && step.touched.length > 0;
+}
+
+function namesLost({ message }: QuorateError): Objection {
+  return { why: `the old table and column names are no longer available: ${message}` };
+}

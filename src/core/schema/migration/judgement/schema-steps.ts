@@ -1,0 +1,111 @@
+import {
+  isInternalName,
+  namesOf,
+  permissionKey,
+} from '../../../../common/migration-rules/index.ts';
+import { foldCase, type Rename } from '../../../../common/sql/index.ts';
+import { type InternalSql, text } from '../../../engine/index.ts';
+import type { Catalog } from '../catalog.ts';
+import { SchemaStore } from '../store.ts';
+import type { NewNames } from '../table-tracker.ts';
+import type { Subject } from './objection.ts';
+
+/** The CREATE statement of each object, by its type and folded name: 'table user'. */
+export type Definitions = ReadonlyMap<string, string>;
+
+/** What a migration has done to the schema. Its row in the history has this as `step1`; another format needs another key. */
+export interface SchemaStep {
+  /** The definitions before and after, keyed like `Definitions`; null = the object does not exist. */
+  readonly changes: Readonly<Record<string, readonly [string | null, string | null]>>;
+  /** The old tables and views whose statements it may affect, and the tables that it has rebuilt. The names are the old ones. */
+  readonly touched: readonly string[];
+  readonly rebuilt: readonly string[];
+  /** Who vouches for older code: the leader's judgement, the author, or the triggers of a column change (MI14). */
+  readonly basis: 'judged' | 'stated' | 'column change';
+  /** Set if it has dropped, or used the rows of, something that no release knew. Code from version `since` on knows it. */
+  readonly locksOut?: { readonly since: number; readonly why: string } | undefined;
+}
+
+/** A migration that some code does not know. */
+export interface LaterMigration {
+  readonly name: string;
+  readonly version: number;
+  readonly renames: readonly Rename[];
+  /** Undefined if an earlier version of Quorate has applied it, or a baseline has recorded it. */
+  readonly step: SchemaStep | undefined;
+  /** Whether an operator has allowed it to break statements. */
+  readonly isReleased: boolean;
+}
+
+function keyOf({ type, name }: Subject): string {
+  return `${type} ${foldCase(name)}`;
+}
+
+export function readDefinitions(sql: InternalSql): Definitions {
+  const rows = sql.texts`select type, name, sql from main.sqlite_schema where sql is not null`;
+  const own = rows.filter(([, name]) => !isInternalName(name));
+  return new Map(own.map(([type, name, definition]) => [keyOf({ type, name }), definition]));
+}
+
+export function stepBetween(
+  before: Catalog,
+  after: Catalog,
+  tableNames: NewNames,
+): Omit<SchemaStep, 'basis'> {
+  const changes: Record<string, [string | null, string | null]> = {};
+  const rebuilt = [...before.userTables.values()].flatMap(({ name, written, row }) => {
+    const now = after.userTables.get(foldCase(tableNames.get(written) ?? name));
+    return now !== undefined && now.row !== row ? name : [];
+  });
+  const tables = new Set(rebuilt);
+  for (const object of [...before.objects, ...after.objects]) {
+    const [old, now] = [before, after].map((each) => each.find(object)?.definition ?? null);
+    if (old === now) continue;
+    changes[keyOf(object)] = [old, now];
+    tables.add(object.table);
+  }
+  const parents = after.foreignKeys.flatMap(({ child, parent }) =>
+    tables.has(child) ? parent : [],
+  );
+  const touched = [...new Set([...tables, ...parents])].filter((name) => {
+    return before.userTables.has(name) || before.find({ type: 'view', name }) !== undefined;
+  });
+  return { changes, touched, rebuilt };
+}
+
+/** Returns the migrations that some code lacks, the oldest first. `knows` has its newest version in each namespace. */
+export function laterMigrations(
+  sql: InternalSql,
+  knows: ReadonlyMap<string, number>,
+): LaterMigration[] {
+  const rows = [...knows].flatMap(([namespace, known]) => {
+    return sql.rows`select seq, ns, name, version, x from __quorate_schema_history where ns = ${namespace} and version > ${known}`;
+  });
+  rows.sort(([a], [b]) => Number(a) - Number(b));
+  return rows.map(([, namespace, name, version, x]) => {
+    const { renames = [], step1 }: { renames?: Rename[]; step1?: SchemaStep } = JSON.parse(text(x));
+    const permission = new SchemaStore(sql, text(namespace)).control(
+      permissionKey('finalized', text(name)),
+    );
+    return {
+      name: text(name),
+      version: Number(version),
+      renames,
+      step: step1,
+      isReleased: permission !== undefined,
+    };
+  });
+}
+
+/** Returns the version of the migration that has created something; 0 if it may be older than all these migrations. */
+export function createdIn(migrations: readonly LaterMigration[], subject: Subject): number {
+  const names = [subject.name, subject.column ?? subject.name].map(foldCase);
+  const isIn = (definition: string | null): boolean =>
+    definition !== null && (subject.column === undefined || namesOf(definition).includes(names[1]));
+  for (const { version, renames, step } of migrations.toReversed()) {
+    if (step === undefined || renames.some(({ to }) => names.includes(foldCase(to)))) break;
+    const change = step.changes[keyOf(subject)];
+    if (change !== undefined && !isIn(change[0])) return version;
+  }
+  return 0;
+}

@@ -1,0 +1,51 @@
+import { QuorateError } from '../../../common/base/index.ts';
+import {
+  backquoted,
+  changeOf,
+  findOutside,
+  nameAt,
+  partsIn,
+  quoteText,
+  sameName,
+  wordsOf,
+} from '../../../common/sql/index.ts';
+import type { InternalSql } from '../../engine/index.ts';
+import { isSqlError } from './column-change/column-uses.ts';
+
+/**
+ * Call this after a statement that may have strings in double quotes. Throws MIGRATION_FAILED if it has copied rows, and
+ * such a string is the name of a column that it fills. That is a table rebuild whose old table lacks the column.
+ */
+export function refuseCopyOfMissingColumn(sql: InternalSql, statement: string): void {
+  const words = wordsOf(statement);
+  const change = changeOf(words);
+  const isCopy = change.kind === 'insert' && findOutside(words, ['from']) >= 0;
+  if (!isCopy || Number(sql.connection.changes) === 0) return;
+  const listed = partsIn(words, nameAt(words, findOutside(words, ['into']) + 1).end);
+  const filled =
+    listed.length > 0
+      ? listed.map(([{ written }]) => written)
+      : sql.texts`select name from pragma_table_info(${change.table})`.flat();
+  const where = findOutside(words, ['where']);
+  const copied = where < 0 ? words : words.slice(0, where);
+  for (const { written, start, end } of copied.filter(({ doubleQuoted }) => doubleQuoted)) {
+    const isColumn = filled.some((column) => sameName(column, written));
+    const name = backquoted(written);
+    if (!isColumn || compiles(sql, statement.slice(0, start) + name + statement.slice(end)))
+      continue;
+    const why =
+      `there is no column "${written}" to copy, so SQLite would store the string ${quoteText(written)} in ${change.table}. ` +
+      'Write the intended value instead, and rerecord the migration in the databases that have already applied it';
+    throw new QuorateError('MIGRATION_FAILED', why);
+  }
+}
+
+function compiles({ connection }: InternalSql, statement: string): boolean {
+  try {
+    connection.prepare(statement, 'names-and-texts')?.release();
+    return true;
+  } catch (error) {
+    if (isSqlError(error)) return false;
+    throw error;
+  }
+}

@@ -1,0 +1,198 @@
+import { QuorateError } from '../../../common/base/index.ts';
+import {
+  canonicalText,
+  declarationOf,
+  isApplied,
+  isExpected,
+  knownProgram,
+  type NamespaceReport,
+  type Presence,
+  Program,
+  pending,
+  type SchemaRequest,
+  waitsOf,
+  waitText,
+  whyIncompatible,
+} from '../../../common/migration-rules/index.ts';
+import { type InternalSql, text } from '../../engine/index.ts';
+import { refuseUnfitRelease } from './judgement/releases.ts';
+import { putRow } from './put-row.ts';
+import { retryAfterEarlierClients } from './renames/lock-out.ts';
+import { dropGoneReleases } from './renames/older-releases.ts';
+import { SchemaStore } from './store.ts';
+
+type Register = SchemaRequest<'register'>;
+
+/** The record of which migrations a client or former member knows is deleted after it has been silent this long. */
+const SILENCE_MS = 7 * 24 * 3600 * 1000;
+/** Maximum number of migration lists (manifests) kept although no instance uses them. Older code may come back. */
+const UNUSED_MAX = 100;
+
+/** Reports, without writing, whether an instance fits the schema and what is pending. Throws like `register`. */
+export function report(sql: InternalSql, program: Program, presence: Presence): NamespaceReport {
+  const store = new SchemaStore(sql, program.manifest.namespace);
+  const state = store.stateFor(program);
+  refuseUnfitRelease(store, program);
+  const reason = whyIncompatible(program, state, store);
+  const { version, floor, generation, phase } = state;
+  const next = pending(program, state).filter(({ name }) => store.named(name) === undefined);
+  const situation = next.length === 0 ? undefined : store.situation();
+  const stuck = next
+    .flatMap((entry) => (situation === undefined ? [] : waitsOf(situation, entry, presence)))
+    .find(({ obstacle }) => obstacle === 'repair');
+  return {
+    namespace: store.namespace,
+    version,
+    floor,
+    generation,
+    phase,
+    canServe: reason === undefined,
+    reason: reason?.message ?? '',
+    code: reason?.code ?? '',
+    pending: next.map(({ name }) => name),
+    ...(stuck && { stuck: waitText(stuck) }),
+  };
+}
+
+/**
+ * Records a client or node and the migrations that its code knows, unless already recorded (MI9). This is serialized
+ * with migrations: either a migration that waits for older code sees this instance, or the instance sees the migration.
+ */
+export function register(
+  sql: InternalSql,
+  {
+    participant,
+    manifests,
+    followsRenames = true,
+    heartbeats = false,
+  }: Pick<Register, 'participant' | 'manifests'> & Partial<Register>,
+  presence: Presence,
+  nowMs: number,
+) {
+  checkName(sql, participant, presence);
+  let changed = false;
+  const namespaces: NamespaceReport[] = [];
+  const digests: Record<string, string> = {};
+  for (const program of manifests) {
+    namespaces.push(report(sql, program, presence));
+    digests[program.manifest.namespace] = program.digest;
+    if (storeParticipant(sql, participant, program, nowMs)) changed = true;
+  }
+  sql.rows`update __quorate_schema_member set x = json_set(x, '$.followsRenames', ${Number(followsRenames)})
+    where id = ${participant.id} and x ->> 'followsRenames' is not ${Number(followsRenames)}`;
+  // A node keeps its id, so the row may be that of a build which sent heartbeats.
+  sql.rows`update __quorate_schema_member set x = json_set(x, '$.heartbeats', json(${String(heartbeats)}))
+    where id = ${participant.id} and ifnull(x ->> 'heartbeats', 0) <> ${Number(heartbeats)}`;
+  for (const program of manifests) {
+    const store = new SchemaStore(sql, program.manifest.namespace);
+    if (retryAfterEarlierClients(store, program, presence)) changed = true;
+  }
+  const declaration = declarationOf(digests);
+  if (SchemaStore.declaration(sql, declaration.id) === undefined) {
+    putRow(sql, 'declaration', { id: declaration.id, body: JSON.stringify(declaration.manifests) });
+    changed = true;
+  }
+  if (dropGoneReleases(sql, presence)) changed = true;
+  if (changed) SchemaStore.touch(sql);
+  return { declaration: declaration.id, namespaces, changed };
+}
+
+/** Returns a registered instance's list of migrations, cut off after the one called `name`. Throws SCHEMA_TOO_OLD. */
+export function programUpTo(sql: InternalSql, name: string): Program {
+  SchemaStore.create(sql);
+  const found = sql.first`select digest, body from __quorate_schema_manifest
+    where exists (select 1 from json_each(body, '$.entries') where json_extract(value, '$.name') = ${name})
+    order by (select max(seen_ms) from __quorate_schema_member where manifest = digest) desc limit 1`;
+  if (found === undefined) {
+    const why = `no instance has declared a migration named ${JSON.stringify(name)} in this database`;
+    throw new QuorateError('SCHEMA_TOO_OLD', why, { retryable: true });
+  }
+  const { servesFrom: _, entries, ...rest } = knownProgram(text(found[0]), text(found[1])).manifest;
+  const last = entries.findIndex((entry) => entry.name === name);
+  return new Program({ ...rest, entries: entries.slice(0, last + 1) });
+}
+
+/** Refuses a client that has the id of a node, and vice versa. Migrations wait for the two by different rules. */
+function checkName(
+  sql: InternalSql,
+  { id, kind }: Register['participant'],
+  { members }: Presence,
+): void {
+  const known = sql.first('select kind from __quorate_schema_member where id = ?1', id)?.[0];
+  const isMember = members?.has(id) === true;
+  const taken = kind === 'node' ? known === 'client' && !isMember : known === 'node' || isMember;
+  if (!taken) return;
+  const why = `the id ${JSON.stringify(id)} already belongs to a ${kind === 'node' ? 'client' : 'node'}: give this ${kind} a different id`;
+  throw new QuorateError('PARTICIPANT_CONFLICT', why);
+}
+
+/** Stores a client or node with the list of migrations that it knows. Returns whether anything was written. */
+function storeParticipant(
+  sql: InternalSql,
+  { id, kind, boot, release }: Register['participant'],
+  program: Program,
+  nowMs: number,
+): boolean {
+  const { namespace } = program.manifest;
+  const isNewCode = SchemaStore.program(sql, program.digest) === undefined;
+  if (isNewCode) {
+    const body = canonicalText(program.manifest);
+    putRow(sql, 'manifest', { digest: program.digest, ns: namespace, body });
+  }
+  const store = new SchemaStore(sql, namespace);
+  const known = store.participants().find((each) => each.id === id);
+  // An operator can tell migrations not to wait for an instance. That holds until its code changes or it is revoked.
+  const sameCode = known?.manifest === program.digest;
+  const state = known?.state === 'excluded' && sameCode ? 'excluded' : 'active';
+  const same =
+    sameCode && known.boot === boot && known.release === release && known.state === state;
+  if (same) return isNewCode;
+  const row = { id, ns: namespace, kind, boot, manifest: program.digest, state, release };
+  const schema = store.state();
+  const auto = program.line.flatMap(({ name, auto: terms }) => {
+    return terms === undefined || isApplied(program, schema, name) ? [] : [[name, terms]];
+  });
+  const x = JSON.stringify({ auto: Object.fromEntries(auto) });
+  putRow(sql, 'member', { ...row, seen_ms: nowMs, x }, 'id', 'ns');
+  return true;
+}
+
+/** Unregisters a client or node at shutdown, unless it has restarted or an operator told migrations to ignore it. */
+export function leave(sql: InternalSql, id: string, boot: string): boolean {
+  if (!SchemaStore.exist(sql)) return false;
+  if (!sql.has`select 1 from __quorate_schema_member where id = ${id} and boot = ${boot}`)
+    return false;
+  sql.rows`delete from __quorate_schema_member where id = ${id} and boot = ${boot} and state <> 'excluded'`;
+  SchemaStore.touch(sql);
+  return true;
+}
+
+/**
+ * Deletes old registrations of clients and nodes, which pile up with each release and each client that did not close. A
+ * instance that is still alive then gets SCHEMA_UNREGISTERED and registers again.
+ */
+export function pruneRegistrations(
+  sql: InternalSql,
+  presence: Presence,
+  nowMs: number,
+  clientsMax: number,
+): void {
+  const rows = sql.rows`select id, ns, kind, seen_ms, state = 'excluded' from __quorate_schema_member
+    order by 5, seen_ms, id`;
+  let excess = rows.length - clientsMax;
+  for (const [id, namespace, kind, seen, excluded] of rows) {
+    const who = { id: text(id), kind: kind === 'node' ? kind : 'client', state: 'active' } as const;
+    const gone = !isExpected(who, presence);
+    // `seen_ms` is when the row last changed, which may be long ago for a live client, so `gone` is checked too. Keep
+    // instances that an operator told migrations not to wait for, so that this still holds if they come back.
+    const isKept = Number(excluded) === 1 || nowMs - Number(seen) < SILENCE_MS;
+    if (!gone || (isKept && excess <= 0)) continue;
+    sql.rows('delete from __quorate_schema_member where id = ?1 and ns = ?2', id, namespace);
+    excess--;
+  }
+  const unused =
+    'from __quorate_schema_manifest where digest not in (select manifest from __quorate_schema_member)';
+  if (sql.count(`select count(*) ${unused}`) > UNUSED_MAX) sql.rows(`delete ${unused}`);
+  sql.rows`delete from __quorate_schema_declaration where exists (
+    select 1 from json_each(body) where value not in (select digest from __quorate_schema_manifest))`;
+}

@@ -1,0 +1,72 @@
+import { QuorateError } from '../../../common/base/index.ts';
+import {
+  DRIFTED,
+  type Presence,
+  type SchemaRequest,
+  schemaScript,
+  sqlChecksum,
+  waitsOf,
+  waitText,
+} from '../../../common/migration-rules/index.ts';
+import type { InternalSql } from '../../engine/index.ts';
+import { readCatalog } from './catalog.ts';
+import { keepChangesExact } from './column-change/steps.ts';
+import { watchSafety } from './safety.ts';
+import { runScript } from './schema-transaction.ts';
+import { SchemaStore, schemaFingerprint } from './store.ts';
+
+const REPEATABLE = 'repeatable';
+/** Error codes which mean that the SQL does not fit the schema. */
+const NO_FIT = new Set(['MIGRATION_FAILED', 'DANGLING_OBJECT']);
+
+/**
+ * Runs repeatable SQL (triggers, views and the like) if it or the schema has changed: a rebuilt table may have lost its
+ * triggers. This is no new schema version, so older code keeps running. If the schema was changed outside of
+ * migrations, only unchanged SQL may run. Throws MIGRATION_HELD, DRIFT_DETECTED, and the errors of a migration.
+ */
+export function repeat(
+  sql: InternalSql,
+  { namespace, sql: text, by, again }: Omit<SchemaRequest<'repeat'>, 'op'>,
+  presence: Presence,
+): { readonly outcome: 'applied' | 'already' } {
+  const store = new SchemaStore(sql, namespace);
+  const entry = { name: REPEATABLE, kind: 'expand', checksum: sqlChecksum(text) } as const;
+  const made = (): string => `${entry.checksum} ${schemaFingerprint(sql)}`;
+  const last = store.control(REPEATABLE);
+  const isSameText = last?.startsWith(entry.checksum) === true;
+  if (last === made() || (again && last !== undefined && !isSameText)) {
+    return { outcome: 'already' };
+  }
+  const situation = store.situation();
+  // The SQL of a release that lacks a rename has the old names. SQLite has renamed them in what that SQL once created.
+  const { manifest = '' } = situation.participants.find(({ id }) => id === by) ?? {};
+  const knows = situation.programs.get(manifest)?.max ?? Number.POSITIVE_INFINITY;
+  if (knows < (situation.state.renamed ?? 0)) return { outcome: 'already' };
+  const { isDrifted } = situation.tables;
+  const wait = waitsOf(situation, entry, presence).find(({ obstacle }) => {
+    return obstacle !== 'drift' || !isSameText;
+  });
+  if (wait !== undefined) {
+    const code = wait.obstacle === 'drift' ? 'DRIFT_DETECTED' : 'MIGRATION_HELD';
+    throw new QuorateError(code, waitText(wait));
+  }
+  const script = schemaScript(text);
+  const before = readCatalog(sql, script.names);
+  const checkSafety = watchSafety(sql, before, script, []);
+  try {
+    // SQL that has run before may rely on double-quoted strings, which earlier releases allowed, so allow them for it.
+    runScript(sql, REPEATABLE, script, isSameText ? 'names-and-texts' : 'names');
+    checkSafety(readCatalog(sql, script.names), new Map());
+    keepChangesExact(store, REPEATABLE, before);
+  } catch (error) {
+    // The same SQL has succeeded before, so a failure now is caused by schema changes made outside of migrations.
+    const isOfDrift = isDrifted && error instanceof QuorateError && NO_FIT.has(error.code);
+    if (!isOfDrift) throw error;
+    throw new QuorateError('DRIFT_DETECTED', `${DRIFTED} (${error.message})`);
+  }
+  store.putControl(REPEATABLE, made());
+  // Record the new schema as expected, unless it was changed outside of migrations: only an operator may accept that.
+  if (!isDrifted) store.acceptSchema();
+  SchemaStore.touch(sql);
+  return { outcome: 'applied' };
+}

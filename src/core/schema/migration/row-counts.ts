@@ -1,0 +1,84 @@
+import { failureOf, QuorateError, SQLITE } from '../../../common/base/index.ts';
+import { CHANGE_PREFIX, mayLose } from '../../../common/migration-rules/index.ts';
+import { foldCase, quoteIdentifier } from '../../../common/sql/index.ts';
+import type { InternalSql } from '../../engine/index.ts';
+import { affectedNames } from './affected-tables.ts';
+import type { Catalog, SchemaObject } from './catalog.ts';
+import type { NewNames } from './table-tracker.ts';
+
+/**
+ * Guards against lost rows. Counts the rows of tables that SQL with the words `names` can change, except those in
+ * `mayLoseRows` ('*' = all). `names` undefined = a code migration, which can change any table. The returned function
+ * counts again, and throws ROWCOUNT_TRIPWIRE.
+ */
+export function watchRowCounts(
+  sql: InternalSql,
+  before: Catalog,
+  names: ReadonlySet<string> | undefined,
+  mayLoseRows: readonly string[],
+): (after: Catalog, tableNames?: NewNames) => void {
+  const counts = (
+    names === undefined ? [...before.userTables.values()] : atRisk(sql, before, names)
+  )
+    .filter(({ name }) => !mayLose(mayLoseRows, name))
+    .map((table) => [table, countRows(sql, table) ?? 0] as const);
+  return (after, tableNames) => {
+    for (const [table, count] of counts) {
+      const found = tableAfter(table, after, tableNames);
+      const left = found === undefined ? 0 : countRows(sql, found);
+      if (left === undefined || left >= count) continue;
+      const fate = found === undefined ? 'would be dropped' : `would have ${left}`;
+      const why = `table ${table.written} had ${count} rows and ${fate} after the migration: if that is intended, list the table in mayLoseRows`;
+      throw new QuorateError('ROWCOUNT_TRIPWIRE', why);
+    }
+  };
+}
+
+/** Returns the table that has the name of an old one after a migration, or else the one that it was renamed to. */
+export function tableAfter(
+  { name, written }: SchemaObject,
+  { userTables }: Catalog,
+  tableNames: NewNames | undefined,
+): SchemaObject | undefined {
+  return userTables.get(name) ?? userTables.get(foldCase(tableNames?.get(written) ?? name));
+}
+
+/** Counts the rows of a table. Returns undefined for a virtual table that cannot be counted. */
+export function countRows(
+  sql: InternalSql,
+  { written, storage }: SchemaObject,
+): number | undefined {
+  try {
+    return sql.count(`select count(*) from main.${quoteIdentifier(written)}`);
+  } catch (error) {
+    if (storage === 'virtual' && failureOf(error).rawCode === SQLITE.ERROR) return undefined;
+    throw error;
+  }
+}
+
+/** Whether the SQL contains DELETE, REPLACE or DROP. Without these words it cannot remove rows directly. */
+export function namesRemoval(names: ReadonlySet<string>): boolean {
+  return ['delete', 'replace', 'drop'].some((word) => names.has(word));
+}
+
+/**
+ * Returns the tables from which SQL with these words may remove rows: directly, through a trigger, or through ON
+ * CONFLICT REPLACE. For other SQL, counting the rows of large tables would only delay writers.
+ */
+function atRisk(
+  sql: InternalSql,
+  catalog: Catalog,
+  names: ReadonlySet<string>,
+): readonly SchemaObject[] {
+  const triggers = catalog.objects.filter(({ type }) => type === 'trigger');
+  const reached = affectedNames(catalog, names, sql.count('PRAGMA foreign_keys') === 1);
+  const tables = [...catalog.userTables.values()].filter(({ name }) => reached.has(name));
+  // The triggers of an open column change delete only from a table of their own.
+  const deletes = ({ name, table, words }: SchemaObject): boolean =>
+    !name.startsWith(CHANGE_PREFIX) && reached.has(table) && namesRemoval(words);
+  const mayDelete =
+    namesRemoval(names) ||
+    tables.some(({ words }) => words.has('replace')) ||
+    triggers.some(deletes);
+  return mayDelete ? tables : [];
+}

@@ -1,0 +1,50 @@
+import { quoteIdentifier } from '../../../common/sql/index.ts';
+import type { Connection, ConnectionHooks } from '../../engine/index.ts';
+import { InternalSql } from '../../engine/index.ts';
+import { ForkStore } from '../../pages/index.ts';
+import { readCatalog } from './catalog.ts';
+import { SchemaStore } from './store.ts';
+
+/** The tables of migrations that say which of them are applied, and which releases know them. */
+const RECORDS = ['state', 'history', 'manifest', 'declaration', 'member'].map(
+  (name) => `__quorate_schema_${name}`,
+);
+
+/** Gives an empty database the schema and the history of migrations of another one, but none of its rows. */
+export function copySchema(from: InternalSql, to: InternalSql): void {
+  const { objects } = readCatalog(from, new Set());
+  const ofType = (type: string) =>
+    objects.filter((each) => each.type === type && each.storage !== 'shadow');
+  to.transaction(() => {
+    for (const { definition } of ['table', 'view', 'index', 'trigger'].flatMap(ofType)) {
+      to.connection.execute(definition, 'names-and-texts');
+    }
+    SchemaStore.create(to);
+    for (const table of SchemaStore.exist(from) ? RECORDS.map(quoteIdentifier) : []) {
+      for (const row of from.rows(`select * from ${table}`)) {
+        to.rows(`insert into ${table} values (${row.map(() => '?').join(', ')})`, ...row);
+      }
+    }
+  });
+}
+
+/** Returns the pages of a new, empty database in memory. `host` is any connection of the thread's engine. */
+export function scratchPages(host: Connection): ForkStore {
+  return new ForkStore(host.source.memory);
+}
+
+/** Runs `work` on a connection of its own to a database from `scratchPages`. */
+export function withScratch<T>(
+  host: Connection,
+  pages: ForkStore,
+  work: (sql: InternalSql) => T,
+  hooks: ConnectionHooks = {},
+): T {
+  const connection = host.openHelper(pages, { hooks });
+  try {
+    connection.pinPolicy = 'head';
+    return work(new InternalSql(connection));
+  } finally {
+    connection.close();
+  }
+}

@@ -1,0 +1,333 @@
+import { type Clock, QuorateError } from '../../../common/base/index.ts';
+import {
+  type BatchSpecification,
+  type BrokenStatement,
+  bareBackfillChecksum,
+  type ManifestEntry,
+  type MigrationClaim,
+  type MigrationOptions,
+  type Program,
+  runsWithoutForeignKeys,
+  type SchemaScript,
+  type SentStatement,
+  schemaScript,
+} from '../../../common/migration-rules/index.ts';
+import type { Rename } from '../../../common/sql/index.ts';
+import type { Connection, DoubleQuotes, InternalSql } from '../../engine/index.ts';
+import { type BatchReport, runBackfill, runStep } from './backfill.ts';
+import { type Catalog, readCatalog } from './catalog.ts';
+import { fillChange } from './column-change/fill.ts';
+import {
+  beginChange,
+  changeOfStep,
+  finishChange,
+  keepChangesExact,
+} from './column-change/steps.ts';
+import { Compatibility, type CompatibilityContext } from './compatibility.ts';
+import { keepCounters } from './counters.ts';
+import { forgetJob } from './job.ts';
+import type { SchemaStep } from './judgement/schema-steps.ts';
+import { refuseCopyOfMissingColumn } from './missing-columns.ts';
+import { putRow } from './put-row.ts';
+import { statementFailure } from './query.ts';
+import { runChecks, watchSafety } from './safety.ts';
+import { SchemaStore, schemaFingerprint } from './store.ts';
+import { TableTracker } from './table-tracker.ts';
+
+/** Maximum number of times that a migration's changed pages are recounted, as storing the count can change more. */
+const COUNTS_MAX = 3;
+/** Maximum length of a migration's SQL that is kept in the history. */
+const TEXT_CHARACTERS_MAX = 64 * 1024;
+
+/** Result of a migration that was applied. */
+export type MigrationReport = ReturnType<SchemaTransaction['finish']>;
+
+/** A migration that is being applied. */
+export interface MigrationContext extends CompatibilityContext {
+  /** `change` is the line of a column change, if the migration is its first step. */
+  readonly request: MigrationClaim & MigrationOptions & { readonly change?: string | undefined };
+  readonly clock: Pick<Clock, 'wallMs'>;
+  readonly startedMs: number;
+  /** Statements that older releases may still send during the migration; undefined = there are none. */
+  readonly older?: OlderStatements | undefined;
+  /** Called with what the migration's statements have done, before it is recorded. */
+  readonly onEffects?: ((tracker: TableTracker, cautions: readonly string[]) => void) | undefined;
+  /** Called with the schemas before and after the migration's statements. */
+  readonly onSchemas?: ((before: Catalog, after: Catalog) => void) | undefined;
+  /** Called after the migration is recorded, in its transaction. */
+  readonly afterRecord?: (() => void) | undefined;
+}
+
+export interface OlderStatements {
+  readonly statements: readonly SentStatement[];
+  /** Called with the older instances' statements that the migration would break. Throwing aborts the migration. */
+  onBroken(broken: readonly BrokenStatement[]): void;
+}
+
+/** Sets the pragmas that a migration's SQL needs. Call this before BEGIN: they have no effect in a transaction. */
+export function prepare(
+  connection: Connection,
+  script: SchemaScript,
+  { mayLoseRows }: MigrationOptions,
+): void {
+  if (runsWithoutForeignKeys(script, mayLoseRows)) {
+    connection.execute('PRAGMA foreign_keys = OFF');
+  }
+  if (script.legacyAlterTable) connection.execute('PRAGMA legacy_alter_table = ON');
+}
+
+/**
+ * Runs and records a migration's SQL inside an open write transaction, which the caller commits. The steps of a column
+ * change are derived from its line and the table, and their SQL only outlines them.
+ */
+export function applyScript(context: MigrationContext, script: SchemaScript): MigrationReport {
+  const transaction = new SchemaTransaction(context, script);
+  const { change: line, lenient } = context.request;
+  const quotes = lenient ? 'names-and-texts' : undefined;
+  const ending = changeOfStep(context, 'drop');
+  if (line !== undefined) beginChange(context, line);
+  else if (ending !== undefined) finishChange(context.store.sql, ending);
+  else runScript(context.store.sql, context.entry.name, script, quotes, transaction.follow);
+  return transaction.finish();
+}
+
+/** Runs a migration's statements, which may not write to Quorate's internal tables. Throws MIGRATION_FAILED. */
+export function runScript(
+  sql: InternalSql,
+  name: string,
+  script: SchemaScript,
+  quotes?: DoubleQuotes,
+  follow = (_statement: string, execute: () => void): void => execute(),
+): void {
+  const { statements, recreates } = script;
+  const recreations: ReturnType<typeof keepObjects>[] = [];
+  sql.asUser((connection) => {
+    for (const [i, statement] of statements.entries()) {
+      const table = recreates.get(i);
+      if (table !== undefined) recreations.push(keepObjects(sql, table));
+      follow(statement, () => {
+        try {
+          connection.execute(statement, quotes);
+          if (quotes === 'names-and-texts') refuseCopyOfMissingColumn(sql, statement);
+        } catch (error) {
+          const place = `${name}: statement ${i + 1} of ${statements.length} failed`;
+          throw statementFailure(error, place, statement, i);
+        }
+      });
+    }
+    for (const recreate of recreations) recreate(name);
+  });
+  if (!sql.connection.autocommit) return;
+  throw new QuorateError(
+    'MIGRATION_FAILED',
+    `${name} ended its own transaction, which a migration must not do`,
+  );
+}
+
+/** Runs one batch of a backfill inside an open write transaction. The last batch completes the migration. */
+export function applyBatch(
+  context: MigrationContext,
+  batch: BatchSpecification,
+): BatchReport & Partial<MigrationReport> {
+  const { store, entry, request } = context;
+  const change = changeOfStep(context, 'fill');
+  const done =
+    change === undefined
+      ? runBackfill(store, entry, batch, (after, upto) =>
+          runStep(store.sql, entry.name, batch, { after, upto }, request.mayLoseRows),
+        )
+      : fillChange(store, entry, change, batch);
+  if (!done.complete) return done;
+  const nothingLeft = { ...schemaScript(''), bare: bareBackfillChecksum(batch) };
+  return { ...applyScript(context, nothingLeft), ...done };
+}
+
+/** One migration inside its write transaction: the checks before and after its statements, and its record. */
+export class SchemaTransaction {
+  readonly context: MigrationContext;
+  readonly #script: SchemaScript | undefined;
+  readonly #fingerprint: string;
+  readonly #before: Catalog;
+  readonly #tracker: TableTracker;
+  readonly #compatibility: Compatibility;
+  readonly #checkSafety: ReturnType<typeof watchSafety>;
+  readonly #keepCounters: ReturnType<typeof keepCounters>;
+
+  /** Runs the migration's first checks (throws PRECHECK_FAILED). No `script` = it is code, and may touch any table. */
+  constructor(context: MigrationContext, script: SchemaScript | undefined) {
+    const { store, request } = context;
+    this.context = context;
+    this.#script = script;
+    runChecks(store.sql, request.before, 'before');
+    this.#fingerprint = schemaFingerprint(store.sql);
+    const before = readCatalog(store.sql, script?.names);
+    this.#before = before;
+    this.#tracker = new TableTracker(store.sql, before);
+    this.#checkSafety = watchSafety(
+      store.sql,
+      before,
+      script,
+      request.mayLoseRows,
+      request.lenient,
+    );
+    this.#keepCounters = keepCounters(store.sql, before);
+    this.#compatibility = new Compatibility(context, script, before, this.#tracker);
+  }
+
+  /** Runs one statement of the migration's SQL with `execute`, and notes what it does. */
+  readonly follow = (statement: string, execute: () => void): void => {
+    this.#compatibility.inspect(statement);
+    this.#compatibility.attempt(() => this.#tracker.follow(statement, execute));
+  };
+
+  /**
+   * Checks that the migration lost no rows, passes its check queries, and breaks no statements of older instances. Then
+   * records it as applied. The caller commits.
+   */
+  finish() {
+    const { store, program, request, clock, startedMs, older } = this.context;
+    const finishedMs = clock.wallMs();
+    const isDefining = this.#script?.definesSchema !== false;
+    const compatibility = this.#compatibility;
+    const { tableNames } = this.#tracker;
+    const after = isDefining ? readCatalog(store.sql, this.#script?.names) : this.#before;
+    compatibility.judge(after, request.change !== undefined);
+    const { entry, renames, cautions, step } = compatibility;
+    this.context.onSchemas?.(this.#before, after);
+    this.context.onEffects?.(this.#tracker, cautions);
+    compatibility.attempt(() => this.#checkSafety(after, tableNames));
+    if (entry.kind === 'expand') this.#keepCounters(after, tableNames);
+    if (isDefining) keepChangesExact(store, entry.name, this.#before);
+    runChecks(store.sql, request.after, 'after');
+    compatibility.lockOutLostNames();
+    const broken = compatibility.brokenStatements(older?.statements ?? []);
+    if (broken.length > 0) older?.onBroken(broken);
+    const recorded = {
+      startedMs,
+      finishedMs,
+      before: this.#fingerprint,
+      script: this.#script,
+      renames,
+      step,
+    };
+    const version = record(store, program, entry, request, recorded);
+    this.context.afterRecord?.();
+    const statements = this.#script?.statements.length ?? 0;
+    const pages = recordPages(store.sql);
+    const ms = Math.max(0, finishedMs - startedMs);
+    return { outcome: 'applied', name: entry.name, version, statements, pages, ms } as const;
+  }
+}
+
+interface Recorded {
+  readonly startedMs: number;
+  readonly finishedMs: number;
+  /** Fingerprint of the schema before the migration. */
+  readonly before: string;
+  /** The migration's SQL, stored so that it can be undone after its file was edited; undefined if it is code. */
+  readonly script?: SchemaScript | undefined;
+  /** What the migration has renamed, if older code keeps the old names. */
+  readonly renames?: readonly Rename[];
+  /** What it has done to the schema, if older code may go on. */
+  readonly step?: SchemaStep | undefined;
+}
+
+/** Records a migration as applied and invalidates cached schema checks. Returns the schema version (MI2, MI3). */
+export function record(
+  store: SchemaStore,
+  program: Program,
+  entry: ManifestEntry,
+  claim: Pick<MigrationClaim, 'run' | 'by' | 'release'>,
+  { startedMs, finishedMs, before, script, renames = [], step }: Recorded,
+): number {
+  const { sql } = store;
+  const state = store.state();
+  const ordinal = program.ordinal(entry.name);
+  const version = ordinal ?? state.version;
+  // Take the combined hash of all migrations from the instance: the database may have no record of the earlier ones.
+  const chain = program.chain(version) ?? state.chain;
+  // Old migrations that were merged into one may include a breaking one, so refuse instances that lack any of them.
+  const isFirst = state.version < program.base;
+  const floor = entry.kind === 'breaking' ? version : isFirst ? program.base : state.floor;
+  const { name, kind, checksum } = entry;
+  const contracts = {
+    ...state.contracts,
+    ...(isFirst && program.manifest.base?.contracts),
+    ...(ordinal === undefined && { [name]: checksum }),
+  };
+  const fingerprint = schemaFingerprint(sql);
+  const text = script?.statements.join(';\n') ?? '';
+  putRow(sql, 'history', {
+    ns: store.namespace,
+    version: ordinal ?? 0,
+    name,
+    kind,
+    checksum,
+    chain,
+    run_id: claim.run,
+    direction: 'up',
+    by_participant: claim.by,
+    release: claim.release,
+    started_ms: startedMs,
+    finished_ms: finishedMs,
+    pages: 0,
+    fp_before: before,
+    fp_after: fingerprint,
+    x: JSON.stringify({
+      // Checksum ignoring comments, keyed by the exact one to detect staleness: Quorate release 1 updates only that.
+      bare: script && { [checksum]: script.bare },
+      sql: text === '' || text.length > TEXT_CHARACTERS_MAX ? undefined : text,
+      ...(renames.length > 0 && { renames, until: entry.renames?.until }),
+      step1: step,
+    }),
+  });
+  const renamed = renames.length > 0 ? version : state.renamed;
+  store.putState({ version, chain, fingerprint, phase: 'idle', floor, renamed, contracts });
+  store.acceptSchema(fingerprint);
+  forgetJob(sql, store.namespace, entry.name);
+  SchemaStore.touch(sql);
+  return version;
+}
+
+/**
+ * Stores in the newest row of the history how many pages the transaction changes, including those of the record itself.
+ * Throws the errors that the COMMIT would throw, above all TX_TOO_LARGE.
+ */
+function recordPages({ connection }: InternalSql): number {
+  let pages = connection.flush();
+  for (let i = 0; i < COUNTS_MAX; i++) {
+    connection.execute(
+      `update __quorate_schema_history set pages = ${pages}
+        where seq = (select max(seq) from __quorate_schema_history)`,
+    );
+    const counted = connection.flush();
+    // Storing the count may itself have split a page, so repeat until the count is stable.
+    if (counted === pages) break;
+    pages = counted;
+  }
+  return pages;
+}
+
+/**
+ * Reads the indexes and triggers of a table that a migration rebuilds, before the old table is dropped. The returned
+ * function recreates them once the new table has the old name, and throws MIGRATION_FAILED if that fails.
+ */
+function keepObjects(sql: InternalSql, table: string): (migration: string) => void {
+  const objects = sql.texts`select type, name, sql from sqlite_schema
+    where tbl_name = ${table} collate nocase and type in ('index', 'trigger') and sql is not null order by rowid`;
+  return (migration) => {
+    for (const [type, name, definition] of objects) {
+      const known = sql.has`select 1 from sqlite_schema where type = ${type} and name = ${name} collate nocase`;
+      if (known) continue;
+      try {
+        sql.connection.execute(definition, 'names-and-texts');
+      } catch (error) {
+        if (!(error instanceof QuorateError) || error.code === 'SQLITE_INTERRUPT') throw error;
+        const why =
+          `${migration}: ${type} ${name} cannot be recreated on the rebuilt table: ${error.message}; ` +
+          'drop it before the rebuild, or list it in the option "drops"';
+        throw new QuorateError('MIGRATION_FAILED', why, { cause: error });
+      }
+    }
+  };
+}
