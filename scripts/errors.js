@@ -5,7 +5,7 @@ import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 
 const root = join(fileURLToPath(new URL('.', import.meta.url)), '..');
-const TYPE_FILE = 'src/common/base/error-codes.ts';
+const TYPE_FILE = 'src/common/base/errors/error-codes.ts';
 /** The demo reports only to developers, and being listed in the type does not count as being reported. */
 const SKIPPED = /\.test\.ts$|^cli.demo\b|\berror-codes\.ts$/;
 /** Matches a code as the first argument of an error, as a property, and in the tables of failures. */

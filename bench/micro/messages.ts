@@ -1,10 +1,5 @@
-import {
-  type AppendEntries,
-  logIndex,
-  type RaftMessage,
-  term,
-  utf8,
-} from '../../src/common/base/index.ts';
+import { logIndex, term, utf8 } from '../../src/common/base/index.ts';
+import type { AppendEntries, RaftMessage } from '../../src/common/cluster/index.ts';
 import {
   decodeClientRequest,
   encodeClientRequest,

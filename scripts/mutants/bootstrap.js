@@ -1,5 +1,5 @@
 // Bugs in bootstrapping a cluster from a list of peers.
-const RULES = 'core/node/bootstrap/rules.ts';
+const RULES = 'core/node/bootstrap/next-step.ts';
 const BOOTSTRAP = 'core/node/bootstrap/peer-bootstrap.ts';
 const TESTS = 'proof/sim/peers.long.test.ts';
 const SIMULATED = [TESTS, 'peers create one cluster and never a second'];

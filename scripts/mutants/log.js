@@ -7,13 +7,13 @@ export const log = [
     rule: 'R10',
     patches: [
       [
-        'core/log/entry-reader.ts',
+        'core/log/writing/entry-reader.ts',
         'cached?.truncations === this.#segments.truncations &&',
         'cached !== undefined &&',
       ],
     ],
     directed: [
-      'core/log/entry-reader.test.ts',
+      'core/log/writing/entry-reader.test.ts',
       'are the new ones after a truncation has replaced the old ones',
     ],
   },
@@ -23,7 +23,7 @@ export const log = [
     profiles: ['disk', 'mixed'],
     patches: [
       [
-        'core/log/segment-writer.ts',
+        'core/log/writing/segment-writer.ts',
         'await segment.file.writeDurable(segment.usedBytes, chunks);',
         'await segment.file.write(segment.usedBytes, chunks);',
       ],
@@ -45,7 +45,7 @@ export const log = [
     rule: 'DBA',
     profiles: ['disk', 'mixed'],
     patches: [
-      ['core/log/whole-file.ts', 'file.writeDurable(0, [bytes])', 'file.write(0, [bytes])'],
+      ['core/log/files/whole-file.ts', 'file.writeDurable(0, [bytes])', 'file.write(0, [bytes])'],
     ],
   },
   {
@@ -54,7 +54,7 @@ export const log = [
     profiles: ['disk', 'mixed'],
     patches: [
       [
-        'core/log/whole-file.ts',
+        'core/log/files/whole-file.ts',
         'await disk.rename(TEMPORARY_PREFIX + name, name, waitMs);\n  await disk.syncDirectory();',
         'await disk.rename(TEMPORARY_PREFIX + name, name, waitMs);',
       ],
@@ -66,7 +66,7 @@ export const log = [
     profiles: ['disk', 'mixed'],
     patches: [
       [
-        'core/log/snapshot-store.ts',
+        'core/log/writing/snapshot-store.ts',
         "await this.#file.sync();\n    this.#state = 'finished';",
         "this.#state = 'finished';",
       ],
@@ -90,7 +90,7 @@ export const log = [
     profiles: ['disk', 'mixed'],
     patches: [
       [
-        'core/log/load-directory.ts',
+        'core/log/loading/load-directory.ts',
         '.filter(({ sizeBytes }) => sizeBytes > 0);\n  return {',
         '.filter(({ sizeBytes }) => sizeBytes > 0 && sizeBytes < 0);\n  return {',
       ],

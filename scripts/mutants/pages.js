@@ -65,7 +65,7 @@ export const pages = [
   {
     name: 'old-versions-left-in-the-page-file',
     rule: 'P10',
-    patches: [['core/log/page-file.ts', 'isRetained[place] = 1;', 'void place;']],
+    patches: [['core/log/snapshots/page-file.ts', 'isRetained[place] = 1;', 'void place;']],
   },
   {
     name: 'places-free-before-the-next-checkpoint',
@@ -73,7 +73,7 @@ export const pages = [
     profiles: ['disk', 'mixed'],
     patches: [
       [
-        'core/log/page-file.ts',
+        'core/log/snapshots/page-file.ts',
         'if (place !== 0) this.#superseded.push(place);',
         'if (place !== 0) this.#places.free(place);',
       ],
@@ -84,7 +84,7 @@ export const pages = [
     rule: 'L12',
     patches: [
       [
-        'core/log/load-directory.ts',
+        'core/log/loading/load-directory.ts',
         'const isUsable = log.matchesCheckpoint && !wasReplaced;',
         'const isUsable = !wasReplaced;',
       ],

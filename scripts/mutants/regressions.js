@@ -42,7 +42,7 @@ export const regressions = [
   {
     name: 'places-an-open-segment-without-its-snapshot',
     rule: 'L6',
-    patches: [['core/log/load-directory.ts', 'contiguous.length === 0 || ', '']],
+    patches: [['core/log/loading/load-directory.ts', 'contiguous.length === 0 || ', '']],
     directed: ['core/log/recovery.long.test.ts', 'if only it showed where the log begins'],
   },
   {
@@ -99,8 +99,13 @@ export const regressions = [
   {
     name: 'full-pool-keeps-its-last-failure',
     rule: 'S10',
-    patches: [['core/log/segment-pool.ts', ' || this.#ready.length >= PREPARED) &&', ') &&']],
-    directed: ['core/log/segment-pool.test.ts', 'a pool that a returned segment has filled'],
+    patches: [
+      ['core/log/writing/segment-pool.ts', ' || this.#ready.length >= PREPARED) &&', ') &&'],
+    ],
+    directed: [
+      'core/log/writing/segment-pool.test.ts',
+      'a pool that a returned segment has filled',
+    ],
   },
   {
     name: 'reads-wait-for-a-stuck-replica',

@@ -96,7 +96,7 @@ export const schema = [
     profiles,
     patches: [
       [
-        'common/migration-rules/rules.ts',
+        'common/migration-rules/release-compatibility.ts',
         'chain !== undefined && program.chain(common) !== chain',
         'chain !== undefined && program.chain(common) === undefined',
       ],

@@ -57,12 +57,12 @@ export const space = [
     rule: 'M15',
     patches: [
       [
-        'core/log/persist-queue.ts',
+        'core/log/writing/persist-queue.ts',
         'const PROGRESS_ENTRIES = 256;',
         'const PROGRESS_ENTRIES = 1e9;',
       ],
     ],
-    directed: ['core/log/persist-queue.test.ts', 'the floor follows'],
+    directed: ['core/log/writing/persist-queue.test.ts', 'the floor follows'],
   },
   {
     name: 'apply-queue-by-bytes-only',

@@ -38,14 +38,18 @@ export const transactions = [
   {
     name: 'interrupt-is-a-finding',
     rule: 'M22',
-    patches: [['core/engine/page-vfs.ts', '      file.isInterrupted = true;\n', '']],
+    patches: [['core/engine/vfs/page-vfs.ts', '      file.isInterrupted = true;\n', '']],
     directed: [attempts, 'a check that runs out of pages in a fork'],
   },
   {
     name: 'check-trusts-old-search-index',
     rule: 'M23',
     patches: [
-      ['core/engine/statement.ts', 'traits.checksIntegrity;', 'traits.checksIntegrity && false;'],
+      [
+        'core/engine/statements/statement.ts',
+        'traits.checksIntegrity;',
+        'traits.checksIntegrity && false;',
+      ],
     ],
     directed: [attempts, 'after others have written to a full-text index'],
   },

@@ -5,7 +5,7 @@ import { bySection, nodesOfType, parseComment, parseFile } from './source.js';
 const COMMENT = '  // ';
 
 export function errorParts() {
-  const file = parseFile('src/common/base/error-codes.ts');
+  const file = parseFile('src/common/base/errors/error-codes.ts');
   const sections = bySection(file, nodesOfType('TSLiteralType', file.statements));
   return Object.fromEntries(sections.map(([title, nodes]) => [title, errorTable(file, nodes)]));
 }

@@ -1,5 +1,6 @@
 import type { FollowerReport, NodeStatusReport } from '../client/index.ts';
-import { EVIDENCE_LIMIT_MS, type HealthEvidence, type Member } from '../common/base/index.ts';
+import type { HealthEvidence, Member } from '../common/base/index.ts';
+import { EVIDENCE_LIMIT_MS } from '../common/cluster/index.ts';
 
 /* Only for members that report no evidence of their progress: C dqlite, and releases up to 86e31e1d. */
 

@@ -1,5 +1,6 @@
 import type { NodeStatusReport } from '../client/index.ts';
-import { conditionOf, type Member, sameAddress } from '../common/base/index.ts';
+import { type Member, sameAddress } from '../common/base/index.ts';
+import { conditionOf } from '../common/cluster/index.ts';
 import { assessCluster } from './health.ts';
 import { rejoinAdvice, tlsRefusalAdvice } from './replication-problem.ts';
 import { type ClusterReplies, leaderOf } from './status-reply.ts';

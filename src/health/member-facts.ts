@@ -1,5 +1,5 @@
 import type { FollowerReport, NodeStatusReport } from '../client/index.ts';
-import { conditionOf, type HealthFacts } from '../common/base/index.ts';
+import { conditionOf, type HealthFacts } from '../common/cluster/index.ts';
 import { evidenceWithoutTimes } from './evidence-up-to-86e31e1d.ts';
 
 /**

@@ -1,12 +1,6 @@
 import type { NodeStatusReport } from '../client/index.ts';
-import {
-  conditionOf,
-  conditionText,
-  type HealthFacts,
-  notReady,
-  type Readiness,
-  SERVING,
-} from '../common/base/index.ts';
+import { notReady, type Readiness, SERVING } from '../common/base/index.ts';
+import { conditionOf, conditionText, type HealthFacts } from '../common/cluster/index.ts';
 
 /** A spare looks for the leader only every few seconds, and waits for silent members then, so its evidence is older. */
 const SPARE_EXTRA_MS = 8_000;

@@ -1,5 +1,6 @@
 import type { NodeStatusReport } from '../client/index.ts';
-import { conditionOf, conditionText, type Member, shellCommand } from '../common/base/index.ts';
+import { type Member, shellCommand } from '../common/base/index.ts';
+import { conditionOf, conditionText } from '../common/cluster/index.ts';
 import { memberFacts } from './member-facts.ts';
 import type { WantedRoles } from './pending-role.ts';
 import { replacementCommand } from './replacement.ts';

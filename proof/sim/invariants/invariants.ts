@@ -3,10 +3,9 @@ import type {
   Entry,
   LogIndex,
   NodeId,
-  PlacedDatabase,
-  ReadStoredPage,
   Term,
 } from '../../../src/common/base/index.ts';
+import type { PlacedDatabase, ReadStoredPage } from '../../../src/common/cluster/index.ts';
 import type { FramesCommand } from '../../../src/common/wire/index.ts';
 import type { Recovered } from '../../../src/core/log/index.ts';
 import { hashEntry, mix } from './entry-hash.ts';

@@ -1,10 +1,5 @@
-import {
-  type LogIndex,
-  PAGE_SIZE_BYTES,
-  type PlacedDatabase,
-  type ReadStoredPage,
-  utf8,
-} from '../../../src/common/base/index.ts';
+import { type LogIndex, PAGE_SIZE_BYTES, utf8 } from '../../../src/common/base/index.ts';
+import type { PlacedDatabase, ReadStoredPage } from '../../../src/common/cluster/index.ts';
 import { type FramesCommand, frameImage, SnapshotDecoder } from '../../../src/common/wire/index.ts';
 import { sizeAfterUpdate } from '../../../src/core/pages/index.ts';
 import { mix } from './entry-hash.ts';

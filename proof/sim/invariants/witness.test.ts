@@ -4,11 +4,11 @@ import {
   LIMITS,
   type LogIndex,
   type NodeId,
-  type RaftMessage,
   SeededRandom,
   type Term,
   utf8,
 } from '../../../src/common/base/index.ts';
+import type { RaftMessage } from '../../../src/common/cluster/index.ts';
 import { encodeMetadata } from '../../../src/common/wire/index.ts';
 import type { RaftView } from '../../../src/core/node/index.ts';
 import type {

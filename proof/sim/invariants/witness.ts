@@ -1,10 +1,5 @@
-import {
-  LIMITS,
-  type LogIndex,
-  type NodeId,
-  type RequestVote,
-  type Term,
-} from '../../../src/common/base/index.ts';
+import { LIMITS, type LogIndex, type NodeId, type Term } from '../../../src/common/base/index.ts';
+import type { RequestVote } from '../../../src/common/cluster/index.ts';
 import { decodeMetadata, METADATA_BYTES } from '../../../src/common/wire/index.ts';
 import { findLog, type Recovered } from '../../../src/core/log/index.ts';
 import type { ConsensusWatch, RaftView } from '../../../src/core/node/index.ts';

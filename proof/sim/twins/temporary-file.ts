@@ -1,10 +1,10 @@
 import {
   must,
   PAGE_SIZE_BYTES,
-  type ReadStoredPage,
   type SharedFile,
   type TemporaryFile,
 } from '../../../src/common/base/index.ts';
+import type { ReadStoredPage } from '../../../src/common/cluster/index.ts';
 
 const FILES = new WeakMap<SharedFile, TemporaryFile>();
 

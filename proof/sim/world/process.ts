@@ -1,6 +1,5 @@
 import {
   assert,
-  CHECKPOINT_NAME,
   type Clock,
   DamagedPage,
   type HashFactory,
@@ -11,13 +10,16 @@ import {
   must,
   type NodeId,
   PAGE_SIZE_BYTES,
-  PAGES_NAME,
-  type PlacedDatabase,
   type Port,
   QuorateError,
-  type ReadStoredPage,
   SeededRandom,
 } from '../../../src/common/base/index.ts';
+import {
+  CHECKPOINT_NAME,
+  PAGES_NAME,
+  type PlacedDatabase,
+  type ReadStoredPage,
+} from '../../../src/common/cluster/index.ts';
 import {
   crc32,
   encodeSnapshotDatabase,

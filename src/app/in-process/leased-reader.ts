@@ -1,6 +1,6 @@
 import type { MessagePort } from 'node:worker_threads';
 import type { InProcessNode, LocalQuery, LocalResult } from '../../client/index.ts';
-import { logIndex, timeZoneNamed } from '../../common/base/index.ts';
+import { logIndex } from '../../common/base/index.ts';
 import { FastPaths } from '../../common/paths/index.ts';
 import {
   backgroundClock,
@@ -9,6 +9,7 @@ import {
   processTimeZone,
   ThreadPort,
 } from '../../common/platform/index.ts';
+import { timeZoneNamed } from '../../common/time-zones/index.ts';
 import {
   type DirectoryMessage,
   Forks,

@@ -1,5 +1,6 @@
 import type { LocalPages, LocalQuery, LocalResult, LocalView } from '../../client/index.ts';
-import { logIndex, requireStack } from '../../common/base/index.ts';
+import { logIndex } from '../../common/base/index.ts';
+import { requireStack } from '../../common/wasm/index.ts';
 import {
   DirectRun,
   Forks,

@@ -1,5 +1,6 @@
 import type { Cluster } from '../../client/index.ts';
-import { conditionOf, isStorageFault, type Member } from '../../common/base/index.ts';
+import type { Member } from '../../common/base/index.ts';
+import { conditionOf, isStorageFault } from '../../common/cluster/index.ts';
 import type { MemberState } from '../../core/node/index.ts';
 import { askAll, leaderOf, memberFacts, replyOf, type StatusReply } from '../../health/index.ts';
 

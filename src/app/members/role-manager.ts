@@ -1,6 +1,5 @@
 import { type Client, createClient } from '../../client/index.ts';
 import {
-  conditionOf,
   type Member,
   messageOf,
   Notice,
@@ -8,6 +7,7 @@ import {
   sameAddress,
   withResolvers,
 } from '../../common/base/index.ts';
+import { conditionOf } from '../../common/cluster/index.ts';
 import {
   adjustRoles,
   type MemberState,

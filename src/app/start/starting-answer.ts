@@ -4,9 +4,9 @@ import {
   type Clock,
   type Connection,
   type Network,
-  STARTUP_PROGRESS_REQUEST,
   utf8,
 } from '../../common/base/index.ts';
+import { STARTUP_PROGRESS_REQUEST } from '../../common/cluster/index.ts';
 import type { WorkProgress } from '../../common/metrics/index.ts';
 import {
   type LiveCredentials,

@@ -1,9 +1,5 @@
-import {
-  ChangedDatabases,
-  type DatabaseChanges,
-  type Deadlines,
-  withResolvers,
-} from '../../common/base/index.ts';
+import { type Deadlines, withResolvers } from '../../common/base/index.ts';
+import { ChangedDatabases, type DatabaseChanges } from '../../common/cluster/index.ts';
 import { Call, pause } from '../call.ts';
 import { closedError } from '../call-errors.ts';
 import type { Dispatcher, Task } from '../links/dispatcher.ts';

@@ -1,4 +1,5 @@
-import { type DatabaseChanges, logIndex } from '../../common/base/index.ts';
+import { logIndex } from '../../common/base/index.ts';
+import type { DatabaseChanges } from '../../common/cluster/index.ts';
 import type { Call } from '../call.ts';
 import type { Endpoint, RunRequest } from '../links/link.ts';
 import { INTEGER_READERS } from '../rows/results.ts';

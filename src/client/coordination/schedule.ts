@@ -1,4 +1,5 @@
-import { durationMs, timeZoneNamed } from '../../common/base/index.ts';
+import { durationMs } from '../../common/base/index.ts';
+import { timeZoneNamed } from '../../common/time-zones/index.ts';
 import { invalidArgument } from '../call-errors.ts';
 import type { JobOptions } from '../types/index.ts';
 

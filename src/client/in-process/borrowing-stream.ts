@@ -3,7 +3,6 @@ import {
   type LogIndex,
   must,
   QuorateError,
-  requireStack,
   sameAddress,
   type Timer,
 } from '../../common/base/index.ts';
@@ -19,6 +18,7 @@ import {
   plainEnd,
 } from '../../common/paths/index.ts';
 import { classify } from '../../common/sql/index.ts';
+import { requireStack } from '../../common/wasm/index.ts';
 import {
   type ChangesEnd,
   type Grant,

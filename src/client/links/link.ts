@@ -1,4 +1,5 @@
-import type { DatabaseChanges, LogIndex, Member, NodeId, Value } from '../../common/base/index.ts';
+import type { LogIndex, Member, NodeId, Value } from '../../common/base/index.ts';
+import type { DatabaseChanges } from '../../common/cluster/index.ts';
 import type {
   ExtensionWork,
   Grant,

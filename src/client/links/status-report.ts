@@ -2,7 +2,6 @@ import {
   count,
   decimal,
   flag,
-  HEALTH_EVIDENCE,
   listOf,
   logIndex,
   type Member,
@@ -18,6 +17,7 @@ import {
   term,
   text,
 } from '../../common/base/index.ts';
+import { HEALTH_EVIDENCE } from '../../common/cluster/index.ts';
 import type { ActivityEntry, WorkProgress } from '../../common/metrics/index.ts';
 import type { NodeStatusReport } from '../types/index.ts';
 

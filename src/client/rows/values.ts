@@ -4,7 +4,6 @@ import {
   isDate,
   isInt64,
   QuorateError,
-  requireStack,
   type Value,
 } from '../../common/base/index.ts';
 import {
@@ -13,6 +12,7 @@ import {
   placeholdersOf,
   timestamp,
 } from '../../common/sql/index.ts';
+import { requireStack } from '../../common/wasm/index.ts';
 import type { ExtensionParameters } from '../../common/wire/index.ts';
 import { atStatement, invalidArgument } from '../call-errors.ts';
 import type { StatementText } from '../links/link.ts';

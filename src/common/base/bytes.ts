@@ -1,4 +1,4 @@
-import { QuorateError } from './error.ts';
+import { QuorateError } from './errors/error.ts';
 
 /** Thrown when bytes from a peer, a client or a file are malformed. */
 export class DecodeError extends QuorateError {

@@ -1,4 +1,4 @@
-import { assert } from './assert.ts';
+import { assert } from './errors/assert.ts';
 
 declare const brand: unique symbol;
 

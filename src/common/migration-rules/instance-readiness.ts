@@ -1,7 +1,7 @@
 import { notReady, SERVING } from '../base/index.ts';
 import type { Readiness } from '../base/public.ts';
 import type { Program } from './manifest.ts';
-import { nextInLine } from './rules.ts';
+import { nextInLine } from './release-compatibility.ts';
 import type { Situation, Trial } from './situation.ts';
 import {
   blockers,

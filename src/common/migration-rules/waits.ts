@@ -1,7 +1,7 @@
 import { LIMITS, shellCommand } from '../base/index.ts';
 import { graceLeftMs } from './heartbeat.ts';
 import { type ManifestEntry, WHOLE_CLUSTER } from './manifest.ts';
-import { breaksOlderCode, knowsMigration, neededNext } from './rules.ts';
+import { breaksOlderCode, knowsMigration, neededNext } from './release-compatibility.ts';
 import type { Participant } from './schema-state.ts';
 import { type Attempts, type Job, NO_ATTEMPTS, type Situation, type Trial } from './situation.ts';
 import { allowsRollout, outageText, unfinishedTrial } from './trial-text.ts';

@@ -2,7 +2,7 @@ import { copyFileSync, existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test, vi } from 'vitest';
-import { timeZoneNamed } from '../base/index.ts';
+import { timeZoneNamed } from '../time-zones/index.ts';
 import { processTimeZone } from './process-time-zone.ts';
 
 const ZONES = '/usr/share/zoneinfo';

@@ -1,7 +1,7 @@
 import { existsSync, readdirSync, readFileSync, realpathSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
-import { hasSummerTime, timeZoneNamed } from '../base/index.ts';
+import { hasSummerTime, timeZoneNamed } from '../time-zones/index.ts';
 
 const ZONE_FILES = '/usr/share/zoneinfo';
 

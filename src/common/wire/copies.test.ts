@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
-import { type AppendEntries, type Entry, logIndex, PAGE_SIZE_BYTES, term } from '../base/index.ts';
+import { type Entry, logIndex, PAGE_SIZE_BYTES, term } from '../base/index.ts';
+import type { AppendEntries } from '../cluster/index.ts';
 import { decodeCommand, encodeFrames, encodeRaftMessage, RaftDecoder } from './index.ts';
 
 const data = new Uint8Array(4096).fill(7);

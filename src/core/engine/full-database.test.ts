@@ -3,7 +3,7 @@ import { one, testEngine } from '../../../test/support/engine-pair.ts';
 import { LIMITS, PAGE_SIZE_BYTES, SQLITE } from '../../common/base/index.ts';
 import { PageStore, SlotArena } from '../pages/index.ts';
 import type { Connection } from './index.ts';
-import { sqliteError } from './sqlite-library.ts';
+import { sqliteError } from './wasm/sqlite-library.ts';
 
 const engine = testEngine();
 /** Offset in page 1 of the number of pages. */

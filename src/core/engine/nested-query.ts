@@ -1,6 +1,6 @@
 import { COLUMN_TYPE, SQLITE } from '../../common/base/index.ts';
-import { type Pointer, STATUS_REPREPARE, TRANSIENT } from './sqlite-exports.ts';
-import { SCRATCH_BYTES, type SqliteLibrary } from './sqlite-library.ts';
+import { type Pointer, STATUS_REPREPARE, TRANSIENT } from './wasm/sqlite-exports.ts';
+import { SCRATCH_BYTES, type SqliteLibrary } from './wasm/sqlite-library.ts';
 
 /** A failure inside a function or virtual table, which SQLite reports. */
 export class SqlError extends Error {

@@ -1,5 +1,6 @@
-import type { Clock, Limits, Random, TemporaryFile, TimeZone } from '../../common/base/index.ts';
+import type { Clock, Limits, Random, TemporaryFile } from '../../common/base/index.ts';
 import type { PragmaResult } from '../../common/sql/index.ts';
+import type { TimeZone } from '../../common/time-zones/index.ts';
 
 export type { PragmaResult };
 

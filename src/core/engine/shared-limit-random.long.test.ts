@@ -4,8 +4,8 @@ import { rows, testEngine } from '../../../test/support/engine-pair.ts';
 import { TemporaryDisk } from '../../../test/support/temporary-disk.ts';
 import { codeOf, messageOf, must, randomBelow, SeededRandom } from '../../common/base/index.ts';
 import { PageStore, SlotArena } from '../pages/index.ts';
-import type { Connection } from './connection.ts';
-import type { Statement } from './statement.ts';
+import type { Connection } from './connections/connection.ts';
+import type { Statement } from './statements/statement.ts';
 
 /* Sessions of two databases run random statements under small limits, each beside a plain SQLite without limits. */
 

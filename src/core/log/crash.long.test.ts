@@ -28,8 +28,8 @@ import {
   SeededRandom,
   term,
 } from '../../common/base/index.ts';
-import { forgetNode } from './forget.ts';
-import { scanClosedSegment } from './segment-scan.ts';
+import { scanClosedSegment } from './segments/segment-scan.ts';
+import { forgetNode } from './state-files/forget.ts';
 
 /** Random draws per call and kind of failure (npm run test:crash). 0: the kinds take turns from call to call. */
 const DRAWS = Number(process.env.CRASH_DRAWS ?? 0);

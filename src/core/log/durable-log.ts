@@ -4,30 +4,30 @@ import {
   type DiskError,
   type DiskLock,
   type Entry,
-  encodeConfiguration,
   type NodeId,
   QuorateError,
   type Term,
   term,
 } from '../../common/base/index.ts';
+import { encodeConfiguration } from '../../common/cluster/index.ts';
 import type { Metadata } from '../../common/wire/index.ts';
 import type { PersistOperation, SnapshotInfo } from '../raft/index.ts';
-import { COMMIT_FILE, type CommittedEntry, positionOf } from './commit-file.ts';
-import type { CountingDisk, DiskCounters } from './counting-disk.ts';
-import type { DirectoryUsage } from './directory-usage.ts';
-import { EntryReader } from './entry-reader.ts';
-import { predates, totalBytes } from './file-names.ts';
-import { DurableFloor } from './floor-file.ts';
-import type { LoadedDirectory } from './load-directory.ts';
+import type { CountingDisk, DiskCounters } from './files/counting-disk.ts';
+import { predates, totalBytes } from './files/file-names.ts';
+import type { RemoveOld } from './files/old-files.ts';
+import { retryWhileFull } from './files/whole-file.ts';
+import type { DirectoryUsage } from './inspection/directory-usage.ts';
+import type { LoadedDirectory } from './loading/load-directory.ts';
 import { diskFailure, fullDiskIsFatal, ignoreFull, isFull, withDiskErrors } from './log-errors.ts';
-import { storeMetadata } from './metadata-file.ts';
-import type { RemoveOld } from './old-files.ts';
-import type { PageFile } from './page-file.ts';
-import { PersistQueue } from './persist-queue.ts';
-import { SegmentWriter } from './segment-writer.ts';
-import type { SnapshotContent, TakeMemory } from './snapshot-reader.ts';
-import { type SnapshotFileWriter, SnapshotStore } from './snapshot-store.ts';
-import { retryWhileFull } from './whole-file.ts';
+import type { PageFile } from './snapshots/page-file.ts';
+import type { SnapshotContent, TakeMemory } from './snapshots/snapshot-reader.ts';
+import { COMMIT_FILE, type CommittedEntry, positionOf } from './state-files/commit-file.ts';
+import { DurableFloor } from './state-files/floor-file.ts';
+import { storeMetadata } from './state-files/metadata-file.ts';
+import { EntryReader } from './writing/entry-reader.ts';
+import { PersistQueue } from './writing/persist-queue.ts';
+import { SegmentWriter } from './writing/segment-writer.ts';
+import { type SnapshotFileWriter, SnapshotStore } from './writing/snapshot-store.ts';
 
 /** The commit index is saved to disk once this many periodic checks (`saveCommitIfIdle`) in a row find it unchanged. */
 const IDLE_CALLS = 3;

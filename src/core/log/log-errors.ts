@@ -1,10 +1,5 @@
-import {
-  DecodeError,
-  DiskError,
-  isDiskFull,
-  QuorateError,
-  REPLACEMENT_ADVICE,
-} from '../../common/base/index.ts';
+import { DecodeError, DiskError, isDiskFull, QuorateError } from '../../common/base/index.ts';
+import { REPLACEMENT_ADVICE } from '../../common/cluster/index.ts';
 
 const ADVICE =
   `Nothing was changed. ${REPLACEMENT_ADVICE}. ` +

@@ -1,12 +1,12 @@
 import { type Disk, type Logger, silent } from '../../common/base/index.ts';
-import { applyCleanup } from './apply-cleanup.ts';
-import { CountingDisk } from './counting-disk.ts';
 import { DurableLog } from './durable-log.ts';
-import { type LoadedDirectory, loadDirectory, type Recovered } from './load-directory.ts';
+import { CountingDisk } from './files/counting-disk.ts';
+import { oldFileRemover } from './files/old-files.ts';
+import { applyCleanup } from './loading/apply-cleanup.ts';
+import { type LoadedDirectory, loadDirectory, type Recovered } from './loading/load-directory.ts';
 import { diskFailure, withDiskErrors } from './log-errors.ts';
-import { oldFileRemover } from './old-files.ts';
-import { finishRecovery } from './recovery-file.ts';
-import type { SnapshotSink } from './snapshot-reader.ts';
+import type { SnapshotSink } from './snapshots/snapshot-reader.ts';
+import { finishRecovery } from './state-files/recovery-file.ts';
 
 /** Size of a segment file, unless one batch needs more (disk-format.md §4.1). */
 const SEGMENT_BYTES = 8 * 1024 * 1024;

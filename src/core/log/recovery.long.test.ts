@@ -4,15 +4,15 @@ import { SimulatedDisk } from '../../../proof/sim/twins/disk.ts';
 import {
   type Configuration,
   type Entry,
-  encodeConfiguration,
   logIndex,
   QuorateError,
   SeededRandom,
   term,
 } from '../../common/base/index.ts';
+import { encodeConfiguration } from '../../common/cluster/index.ts';
 import { encodeMetadata, encodeSnapshotMeta } from '../../common/wire/index.ts';
-import { encodeBatch, groupMark } from './batch.ts';
 import { findLog, openLog } from './index.ts';
+import { encodeBatch, groupMark } from './segments/batch.ts';
 
 const CONFIGURATION: Configuration = {
   members: [{ id: 1n, address: '127.0.0.1:9001', role: 'voter' }],

@@ -1,13 +1,14 @@
-import { CHECKPOINT_NAME, type Disk, PAGES_NAME, silent } from '../../common/base/index.ts';
+import { type Disk, silent } from '../../common/base/index.ts';
+import { CHECKPOINT_NAME, PAGES_NAME } from '../../common/cluster/index.ts';
 import type { SnapshotInfo } from '../raft/index.ts';
-import { COMMIT_FILE } from './commit-file.ts';
-import { TEMPORARY_PREFIX } from './file-names.ts';
-import { recordOrigin } from './format-file.ts';
+import { TEMPORARY_PREFIX } from './files/file-names.ts';
+import { oldFileRemover } from './files/old-files.ts';
 import { diskFailure, fullDiskIsFatal } from './log-errors.ts';
-import { oldFileRemover } from './old-files.ts';
 import { openLog } from './open-log.ts';
-import { recordRecovery } from './recovery-file.ts';
-import { SnapshotStore } from './snapshot-store.ts';
+import { COMMIT_FILE } from './state-files/commit-file.ts';
+import { recordOrigin } from './state-files/format-file.ts';
+import { recordRecovery } from './state-files/recovery-file.ts';
+import { SnapshotStore } from './writing/snapshot-store.ts';
 
 const NO_SNAPSHOTS = { snapshots: [], unusableSnapshots: [], isSnapshotRead: false };
 

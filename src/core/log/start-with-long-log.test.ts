@@ -1,13 +1,8 @@
 import { expect, it } from 'vitest';
 import { SimulatedDisk } from '../../../proof/sim/twins/disk.ts';
 import { raftOn } from '../../../test/support/log/raft-on.ts';
-import {
-  type Entry,
-  encodeConfiguration,
-  logIndex,
-  SeededRandom,
-  term,
-} from '../../common/base/index.ts';
+import { type Entry, logIndex, SeededRandom, term } from '../../common/base/index.ts';
+import { encodeConfiguration } from '../../common/cluster/index.ts';
 import { type DurableLog, openLog, type Recovered } from './index.ts';
 
 const MEMBERS: Entry = {

@@ -3,16 +3,14 @@ import { SimulatedDisk } from '../../../proof/sim/twins/disk.ts';
 import { diskWith, type Image, imageOf } from '../../../test/support/log/disk-faults.ts';
 import { raftOn } from '../../../test/support/log/raft-on.ts';
 import {
-  CHECKPOINT_NAME,
   type Configuration,
   type Entry,
-  encodeConfiguration,
   logIndex,
   PAGE_SIZE_BYTES,
-  PAGES_NAME,
   SeededRandom,
   term,
 } from '../../common/base/index.ts';
+import { CHECKPOINT_NAME, encodeConfiguration, PAGES_NAME } from '../../common/cluster/index.ts';
 import { type DurableLog, findCheckpoint, openLog, removeLog } from './index.ts';
 
 const CONFIGURATION: Configuration = {

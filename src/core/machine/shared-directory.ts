@@ -1,4 +1,5 @@
-import type { Port, ReadStoredPage } from '../../common/base/index.ts';
+import type { Port } from '../../common/base/index.ts';
+import type { ReadStoredPage } from '../../common/cluster/index.ts';
 import { SharedPageReader, SlotMemory } from '../pages/index.ts';
 import type { DirectoryMessage, ReadableStore, ReaderDirectory } from './store-directory.ts';
 

@@ -2,13 +2,13 @@ import { expect, test } from 'vitest';
 import { TestClock } from '../../../test/fakes/test-clock.ts';
 import {
   type Clock,
-  encodeConfiguration,
   logIndex,
   type NodeId,
   SeededRandom,
   type Timer,
   term,
 } from '../../common/base/index.ts';
+import { encodeConfiguration } from '../../common/cluster/index.ts';
 import { NodeRecorder } from '../../common/metrics/index.ts';
 import type { DurableLog } from '../log/index.ts';
 import { Raft } from '../raft/index.ts';

@@ -1,4 +1,4 @@
-import { RECOVERY_ADVICE } from '../../common/base/index.ts';
+import { RECOVERY_ADVICE } from '../../common/cluster/index.ts';
 
 // Log messages about data that this node or another member lacks.
 

@@ -1,7 +1,6 @@
 import {
   type Configuration,
   type Disk,
-  decodeConfiguration,
   type Member,
   messageOf,
   must,
@@ -9,11 +8,12 @@ import {
   type Port,
   QuorateError,
 } from '../../common/base/index.ts';
+import { decodeConfiguration } from '../../common/cluster/index.ts';
 import type { WorkTracker } from '../../common/metrics/index.ts';
 import { requireKnownCommand } from '../../common/wire/index.ts';
 import { findLog, forgetNode, type LoadedDirectory, type Recovered } from '../log/index.ts';
 import type { FromMachine, ToMachine } from '../machine/index.ts';
-import type { Hold } from './bootstrap/rules.ts';
+import type { Hold } from './bootstrap/next-step.ts';
 import { MachineCalls } from './machine-calls.ts';
 import { FIRST_RESTORED_INDEX } from './restored-directory.ts';
 import { SnapshotRestore } from './snapshots/restore.ts';

@@ -1,5 +1,5 @@
+export type { PeerAnswer } from './bootstrap/next-step.ts';
 export { markAsFormerMember, PeerBootstrap, peerAnswerOf } from './bootstrap/peer-bootstrap.ts';
-export type { PeerAnswer } from './bootstrap/rules.ts';
 export * from './contract.ts';
 export { type DirectoryFacts, FoundDirectory } from './directory.ts';
 export { Node } from './node.ts';

@@ -1,12 +1,11 @@
 import {
   AssertionError,
   assert,
-  type ChangedPages,
   IdTable,
   type Port,
   QuorateError,
-  type StoredPages,
 } from '../../common/base/index.ts';
+import type { ChangedPages, StoredPages } from '../../common/cluster/index.ts';
 import type { FromMachine, MachineStatistics, ToMachine } from '../machine/index.ts';
 
 type Question = Extract<ToMachine, { readonly id: number }>;

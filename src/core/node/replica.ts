@@ -1,4 +1,5 @@
-import { ChangedDatabases, type Entry, type LogIndex, logIndex } from '../../common/base/index.ts';
+import { type Entry, type LogIndex, logIndex } from '../../common/base/index.ts';
+import { ChangedDatabases } from '../../common/cluster/index.ts';
 import type { Work } from '../../common/metrics/index.ts';
 import type { SnapshotInfo } from '../raft/index.ts';
 import { type ApplyingNode, ApplyQueue } from './apply-queue.ts';

@@ -1,4 +1,5 @@
-import { conditionOf, PAGE_SIZE_BYTES } from '../../common/base/index.ts';
+import { PAGE_SIZE_BYTES } from '../../common/base/index.ts';
+import { conditionOf } from '../../common/cluster/index.ts';
 import type { MemberMeasurements, NodeReport } from '../../common/metrics/index.ts';
 import type { MachineStatistics } from '../machine/index.ts';
 import type { NodeStatus } from './contract.ts';

@@ -4,12 +4,12 @@ import { Cluster } from '../../../test/support/node/cluster.ts';
 import {
   type Connection,
   type ConnectionEvents,
-  encodeConfiguration,
   logIndex,
   type NodeId,
   QuorateError,
   term,
 } from '../../common/base/index.ts';
+import { encodeConfiguration } from '../../common/cluster/index.ts';
 import { encodeRaftConnect, encodeRaftMessage } from '../../common/wire/index.ts';
 import { openLog } from '../log/index.ts';
 import type { Node } from './node.ts';

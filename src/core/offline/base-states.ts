@@ -1,10 +1,5 @@
-import {
-  DecodeError,
-  type Disk,
-  ignoreMissing,
-  PAGE_SIZE_BYTES,
-  PAGES_NAME,
-} from '../../common/base/index.ts';
+import { DecodeError, type Disk, ignoreMissing, PAGE_SIZE_BYTES } from '../../common/base/index.ts';
+import { PAGES_NAME } from '../../common/cluster/index.ts';
 import { crc32, SnapshotDecoder } from '../../common/wire/index.ts';
 import {
   type Checkpoint,

@@ -1,9 +1,5 @@
-import {
-  DecodeError,
-  decodeConfiguration,
-  type Entry,
-  type Member,
-} from '../../common/base/index.ts';
+import { DecodeError, type Entry, type Member } from '../../common/base/index.ts';
+import { decodeConfiguration } from '../../common/cluster/index.ts';
 import { outlineOf } from '../../common/wire/index.ts';
 import {
   type Checkpoint,

@@ -1,4 +1,5 @@
-import { DecodeError, decodeConfiguration, QuorateError } from '../../common/base/index.ts';
+import { DecodeError, QuorateError } from '../../common/base/index.ts';
+import { decodeConfiguration } from '../../common/cluster/index.ts';
 import { isKnownCommand } from '../../common/wire/index.ts';
 import type { IntactLog } from '../log/index.ts';
 import { headerPages } from '../pages/index.ts';

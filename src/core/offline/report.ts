@@ -1,11 +1,5 @@
-import {
-  type Disk,
-  type Member,
-  type NodeId,
-  PAGES_NAME,
-  RECOVERY_ADVICE,
-  REPLACEMENT_ADVICE,
-} from '../../common/base/index.ts';
+import type { Disk, Member, NodeId } from '../../common/base/index.ts';
+import { PAGES_NAME, RECOVERY_ADVICE, REPLACEMENT_ADVICE } from '../../common/cluster/index.ts';
 import {
   type ExaminedFile,
   examineSegments,

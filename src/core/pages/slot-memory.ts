@@ -3,9 +3,9 @@ import {
   must,
   PAGE_SIZE_BYTES,
   QuorateError,
-  type ReadStoredPage,
   type SharedFile,
 } from '../../common/base/index.ts';
+import type { ReadStoredPage } from '../../common/cluster/index.ts';
 import { PageCache, type PageCacheStatistics } from './page-cache.ts';
 
 const SLAB_SHIFT = 13;

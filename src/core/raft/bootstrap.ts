@@ -1,4 +1,5 @@
-import { encodeConfiguration, type Term } from '../../common/base/index.ts';
+import type { Term } from '../../common/base/index.ts';
+import { encodeConfiguration } from '../../common/cluster/index.ts';
 import { campaign, mayCampaign } from './election.ts';
 import type { RaftState } from './state.ts';
 

@@ -1,12 +1,8 @@
 import { expect, test } from 'vitest';
 import { statusOf } from '../../../test/support/raft/status.ts';
 import { parseConfiguration } from '../../../test/support/raft/virtual-cluster.ts';
-import {
-  type Entry,
-  encodeConfiguration,
-  type LogIndex,
-  type Term,
-} from '../../common/base/index.ts';
+import type { Entry, LogIndex, Term } from '../../common/base/index.ts';
+import { encodeConfiguration } from '../../common/cluster/index.ts';
 import type { Envelope, RaftInput, RaftOutput } from './contract.ts';
 import { NONCE_BASE } from './nonce.ts';
 import { Raft } from './raft.ts';

@@ -1,10 +1,5 @@
-import type {
-  NodeId,
-  RequestVote,
-  RequestVoteResult,
-  Term,
-  TimeoutNow,
-} from '../../common/base/index.ts';
+import type { NodeId, Term } from '../../common/base/index.ts';
+import type { RequestVote, RequestVoteResult, TimeoutNow } from '../../common/cluster/index.ts';
 import { hasQuorum } from './configuration-history.ts';
 import type { Peer } from './contract.ts';
 import { becomeFollower, becomeLeader } from './leadership.ts';

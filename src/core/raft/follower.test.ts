@@ -1,11 +1,7 @@
 import { expect, test } from 'vitest';
 import { parseConfiguration } from '../../../test/support/raft/virtual-cluster.ts';
-import {
-  type Entry,
-  encodeConfiguration,
-  type LogIndex,
-  type Term,
-} from '../../common/base/index.ts';
+import type { Entry, LogIndex, Term } from '../../common/base/index.ts';
+import { encodeConfiguration } from '../../common/cluster/index.ts';
 import { Raft } from './raft.ts';
 
 /*

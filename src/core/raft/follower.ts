@@ -1,11 +1,5 @@
-import {
-  type AppendEntries,
-  assert,
-  DecodeError,
-  decodeConfiguration,
-  type LogIndex,
-  mayFollow,
-} from '../../common/base/index.ts';
+import { assert, DecodeError, type LogIndex, mayFollow } from '../../common/base/index.ts';
+import { type AppendEntries, decodeConfiguration } from '../../common/cluster/index.ts';
 import type { EventOf, Peer, PlainMessage } from './contract.ts';
 import { ARRIVING_INDEX, NONCE_BASE, QUARANTINE_INDEX } from './nonce.ts';
 import type { RaftState } from './state.ts';

@@ -1,4 +1,5 @@
-import { assert, type InstallSnapshot, type LogIndex } from '../../common/base/index.ts';
+import { assert, type LogIndex } from '../../common/base/index.ts';
+import type { InstallSnapshot } from '../../common/cluster/index.ts';
 import type { Peer, SnapshotInfo } from './contract.ts';
 import { accept, followCommit, respond, WRITES_LOST } from './follower.ts';
 import type { RaftState } from './state.ts';

@@ -1,9 +1,5 @@
-import {
-  assert,
-  type Configuration,
-  encodeConfiguration,
-  type NodeId,
-} from '../../common/base/index.ts';
+import { assert, type Configuration, type NodeId } from '../../common/base/index.ts';
+import { encodeConfiguration } from '../../common/cluster/index.ts';
 import { changeConfiguration } from './configuration-change.ts';
 import { hasQuorum } from './configuration-history.ts';
 import type { ChangeError, MembershipChange } from './contract.ts';

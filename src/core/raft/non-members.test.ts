@@ -1,12 +1,6 @@
 import { expect, test } from 'vitest';
-import {
-  encodeConfiguration,
-  logIndex,
-  type NodeId,
-  type RaftMessage,
-  SeededRandom,
-  term,
-} from '../../common/base/index.ts';
+import { logIndex, type NodeId, SeededRandom, term } from '../../common/base/index.ts';
+import { encodeConfiguration, type RaftMessage } from '../../common/cluster/index.ts';
 import type { PlainMessage } from './contract.ts';
 import { Raft } from './raft.ts';
 

@@ -8,11 +8,11 @@ import {
 import {
   DecodeError,
   type Entry,
-  encodeConfiguration,
   LIMITS,
   type LogIndex,
   type Term,
 } from '../../common/base/index.ts';
+import { encodeConfiguration } from '../../common/cluster/index.ts';
 import type { Envelope } from './contract.ts';
 import { Raft } from './raft.ts';
 

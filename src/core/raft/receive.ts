@@ -1,4 +1,5 @@
-import { type AppendEntriesResult, type NodeId, unreachable } from '../../common/base/index.ts';
+import { type NodeId, unreachable } from '../../common/base/index.ts';
+import type { AppendEntriesResult } from '../../common/cluster/index.ts';
 import type { EventOf } from './contract.ts';
 import { onRequestVote, onRequestVoteResult, onTimeoutNow } from './election.ts';
 import { onAppendEntries, TERM_LIMIT } from './follower.ts';

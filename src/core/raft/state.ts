@@ -1,13 +1,12 @@
 import {
   assert,
-  decodeConfiguration,
   type Entry,
   type LogIndex,
   type NodeId,
   type Random,
-  type RequestVote,
   type Term,
 } from '../../common/base/index.ts';
+import { decodeConfiguration, type RequestVote } from '../../common/cluster/index.ts';
 import { ConfigurationHistory } from './configuration-history.ts';
 import type {
   Envelope,

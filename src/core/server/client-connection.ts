@@ -5,9 +5,9 @@ import {
   DecodeError,
   isError,
   type NodeId,
-  STARTUP_PROGRESS_REQUEST,
   type Timer,
 } from '../../common/base/index.ts';
+import { STARTUP_PROGRESS_REQUEST } from '../../common/cluster/index.ts';
 import {
   decodeClientRequest,
   encodeClientResponse,

@@ -5,7 +5,7 @@ import { FileSelection, type SelectedFile } from '../file-selection.ts';
 import type { ReplicatedFile } from '../protocol.ts';
 import { refuseLateVariables, type Settings, settingsOf } from '../settings.ts';
 import { isDeleted } from './deleted-files.ts';
-import { thisInstance } from './instance.ts';
+import { thisInstance } from './process-identity.ts';
 
 let settings: Settings | undefined;
 let selection: FileSelection | undefined;

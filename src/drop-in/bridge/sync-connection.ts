@@ -21,8 +21,8 @@ import type {
   RunResult,
 } from '../protocol.ts';
 import { Bridge, resultOf } from './bridge.ts';
-import { activity } from './instance.ts';
 import { OwnFunctions } from './own-functions.ts';
+import { activity } from './process-identity.ts';
 import { replicatedFile } from './process-settings.ts';
 import { type SqliteFailure, sqliteFailure } from './sqlite-failure.ts';
 import { copyInSteps, type Steps } from './stepped-copy.ts';

@@ -5,7 +5,7 @@ import { types } from 'node:util';
 import { QuorateError } from '../../common/base/index.ts';
 import { isPlaceholder, isPlaceholderContent } from '../../common/platform/index.ts';
 import { noteDeletion } from '../bridge/index.ts';
-import { wrap } from './wrap.ts';
+import { wrap } from './intercept-function.ts';
 
 type FileArguments = [path: PathLike, ...rest: unknown[]];
 type DeleteArguments = [path: PathLike, options?: RmOptions, ...rest: unknown[]];

@@ -6,9 +6,9 @@ import { rejectFailedCommits } from '../../adapters/index.ts';
 import { requireInstalled } from '../../host/index.ts';
 import { type DriverName, realDrivers } from '../bridge/index.ts';
 import { report } from '../standard-error.ts';
+import { wrap } from './intercept-function.ts';
 import { noteJest, replaceForJest } from './jest-loader.ts';
 import { driverAt, type Resolved } from './resolve-hooks.ts';
-import { wrap } from './wrap.ts';
 
 /** The bundle that replaces each module; see scripts/bundle.js. */
 const REPLACEMENTS = {

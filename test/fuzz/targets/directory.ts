@@ -1,5 +1,5 @@
 import { fromUtf8, QuorateError, type Random, utf8 } from '../../../src/common/base/index.ts';
-import { MemoryDisk } from '../../../src/common/platform/memory-disk.ts';
+import { MemoryDisk } from '../../../src/common/platform/disk/memory-disk.ts';
 import { findLog, openLog } from '../../../src/core/log/index.ts';
 import { directories } from '../captures.ts';
 import { concat } from '../mutate.ts';

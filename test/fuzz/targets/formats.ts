@@ -1,12 +1,11 @@
 import fc from 'fast-check';
 import {
   type Configuration,
-  decodeConfiguration,
-  encodeConfiguration,
   logIndex,
   PAGE_SIZE_BYTES,
   term,
 } from '../../../src/common/base/index.ts';
+import { decodeConfiguration, encodeConfiguration } from '../../../src/common/cluster/index.ts';
 import {
   crc32,
   decodeCommand,

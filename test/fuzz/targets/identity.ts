@@ -1,6 +1,6 @@
 import { readAddresses } from '../../../src/app/start/membership-file.ts';
 import { QuorateError, utf8 } from '../../../src/common/base/index.ts';
-import { MemoryDisk } from '../../../src/common/platform/memory-disk.ts';
+import { MemoryDisk } from '../../../src/common/platform/disk/memory-disk.ts';
 import { readIdentity, writeIdentity } from '../../../src/host/identity.ts';
 import { readFlags } from '../../../src/host/index.ts';
 import type { Target } from '../target.ts';

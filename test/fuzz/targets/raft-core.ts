@@ -1,13 +1,12 @@
 import {
   DecodeError,
   type Entry,
-  encodeConfiguration,
   logIndex,
   type NodeId,
-  type RaftMessage,
   SeededRandom,
   term,
 } from '../../../src/common/base/index.ts';
+import { encodeConfiguration, type RaftMessage } from '../../../src/common/cluster/index.ts';
 import { RaftDecoder } from '../../../src/common/wire/index.ts';
 import { Raft, type RaftInput } from '../../../src/core/raft/index.ts';
 import type { Target } from '../target.ts';

@@ -1,11 +1,6 @@
 import fc from 'fast-check';
-import {
-  type Entry,
-  encodeConfiguration,
-  logIndex,
-  type RaftMessage,
-  term,
-} from '../../../src/common/base/index.ts';
+import { type Entry, logIndex, term } from '../../../src/common/base/index.ts';
+import { encodeConfiguration, type RaftMessage } from '../../../src/common/cluster/index.ts';
 import { encodeRaftMessage, RaftDecoder } from '../../../src/common/wire/index.ts';
 import { raftMessages } from '../captures.ts';
 import { concat } from '../mutate.ts';

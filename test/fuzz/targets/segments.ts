@@ -1,16 +1,12 @@
-import {
-  type Entry,
-  encodeConfiguration,
-  QuorateError,
-  term,
-} from '../../../src/common/base/index.ts';
+import { type Entry, QuorateError, term } from '../../../src/common/base/index.ts';
+import { encodeConfiguration } from '../../../src/common/cluster/index.ts';
 import { crc32 } from '../../../src/common/wire/index.ts';
-import { encodeBatch, groupMark, readBatch } from '../../../src/core/log/batch.ts';
+import { encodeBatch, groupMark, readBatch } from '../../../src/core/log/segments/batch.ts';
 import {
   SEGMENT_HEADER,
   scanClosedSegment,
   scanOpenSegment,
-} from '../../../src/core/log/segment-scan.ts';
+} from '../../../src/core/log/segments/segment-scan.ts';
 import { directories } from '../captures.ts';
 import { concat } from '../mutate.ts';
 import type { Target } from '../target.ts';

@@ -3,11 +3,11 @@ import {
   assert,
   type Configuration,
   type Entry,
-  encodeConfiguration,
   logIndex,
   QuorateError,
   term,
 } from '../../../src/common/base/index.ts';
+import { encodeConfiguration } from '../../../src/common/cluster/index.ts';
 import { type DurableLog, openLog, type Recovered } from '../../../src/core/log/index.ts';
 import type { PersistOperation, SnapshotInfo } from '../../../src/core/raft/index.ts';
 

@@ -1,4 +1,4 @@
-import { InternalSql } from '../../../src/core/engine/internal-sql.ts';
+import { InternalSql } from '../../../src/core/engine/connections/internal-sql.ts';
 import { PageStore, SlotArena } from '../../../src/core/pages/index.ts';
 import { readCatalog } from '../../../src/core/schema/migration/catalog.ts';
 import type {

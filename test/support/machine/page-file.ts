@@ -1,12 +1,14 @@
 import {
-  type ChangedPages,
   logIndex,
   must,
   PAGE_SIZE_BYTES,
-  type PlacedDatabase,
-  type StoredPages,
   type TemporaryFile,
 } from '../../../src/common/base/index.ts';
+import type {
+  ChangedPages,
+  PlacedDatabase,
+  StoredPages,
+} from '../../../src/common/cluster/index.ts';
 import { World } from './world.ts';
 
 /** A page file in memory. Pages that no checkpoint refers to are overwritten at once. */

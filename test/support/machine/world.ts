@@ -6,12 +6,12 @@ import {
   logIndex,
   must,
   type Port,
-  type ReadStoredPage,
   SeededRandom,
   type TemporaryFile,
   type Timer,
   type Value,
 } from '../../../src/common/base/index.ts';
+import type { ReadStoredPage } from '../../../src/common/cluster/index.ts';
 import {
   ABILITIES,
   ExtensionRowsReader,

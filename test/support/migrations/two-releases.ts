@@ -5,8 +5,8 @@ import {
   schemaScript,
 } from '../../../src/common/migration-rules/index.ts';
 import { statementShape } from '../../../src/common/sql/index.ts';
+import { InternalSql, rowOf } from '../../../src/core/engine/connections/internal-sql.ts';
 import type { Connection, Engine } from '../../../src/core/engine/index.ts';
-import { InternalSql, rowOf } from '../../../src/core/engine/internal-sql.ts';
 import { PageStore, SlotArena } from '../../../src/core/pages/index.ts';
 import { Fence } from '../../../src/core/schema/fence/schema-fence.ts';
 import { leave, register } from '../../../src/core/schema/migration/register.ts';

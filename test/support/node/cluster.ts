@@ -10,11 +10,10 @@ import {
   logIndex,
   type NodeId,
   PAGE_SIZE_BYTES,
-  PAGES_NAME,
-  type ReadStoredPage,
   SeededRandom,
   silent,
 } from '../../../src/common/base/index.ts';
+import { PAGES_NAME, type ReadStoredPage } from '../../../src/common/cluster/index.ts';
 import { NodeRecorder } from '../../../src/common/metrics/index.ts';
 import { crc32 } from '../../../src/common/wire/index.ts';
 import { compileSqlite } from '../../../src/core/engine/index.ts';

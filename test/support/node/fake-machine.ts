@@ -1,6 +1,5 @@
 import {
   assert,
-  type ChangedPages,
   fromUtf8,
   type LogIndex,
   logIndex,
@@ -9,6 +8,7 @@ import {
   pad8,
   utf8,
 } from '../../../src/common/base/index.ts';
+import type { ChangedPages } from '../../../src/common/cluster/index.ts';
 import type {
   FromMachine,
   FromReader,

@@ -1,14 +1,13 @@
 import {
-  CHECKPOINT_NAME,
   type Disk,
   must,
   PAGE_SIZE_BYTES,
-  PAGES_NAME,
   type Random,
   randomBelow,
 } from '../../../src/common/base/index.ts';
-import { readBatch } from '../../../src/core/log/batch.ts';
+import { CHECKPOINT_NAME, PAGES_NAME } from '../../../src/common/cluster/index.ts';
 import { loadCheckpoint, sortListing } from '../../../src/core/log/index.ts';
+import { readBatch } from '../../../src/core/log/segments/batch.ts';
 import { type Files, filesOf } from './written-directory.ts';
 
 /** Removes, cuts or overwrites a file, often near one of its ends. Returns what it did. */

@@ -1,12 +1,12 @@
 import { createHash } from 'node:crypto';
 import {
   type Entry,
-  encodeConfiguration,
   PAGE_SIZE_BYTES,
   type Random,
   randomBelow,
   term,
 } from '../../../src/common/base/index.ts';
+import { encodeConfiguration } from '../../../src/common/cluster/index.ts';
 import { encodeDelta, encodeFrames, stampCommitTime } from '../../../src/common/wire/index.ts';
 
 export const MEMBER = { id: 1n, address: '127.0.0.1:9001', role: 'voter' } as const;

@@ -7,11 +7,11 @@ import {
   randomBelow,
   SeededRandom,
 } from '../../../src/common/base/index.ts';
-import { EncryptedDisk } from '../../../src/common/platform/encrypted-disk.ts';
+import { EncryptedDisk } from '../../../src/common/platform/encryption/encrypted-disk.ts';
 import { FileCipher, parseFileKeys } from '../../../src/common/platform/index.ts';
 import { encodeSnapshotDatabase, encodeSnapshotHeader } from '../../../src/common/wire/index.ts';
+import { readWhole, withFile } from '../../../src/core/log/files/whole-file.ts';
 import { type DurableLog, openLog, sortListing } from '../../../src/core/log/index.ts';
-import { readWhole, withFile } from '../../../src/core/log/whole-file.ts';
 import type { SnapshotInfo } from '../../../src/core/raft/index.ts';
 import { type Databases, MEMBER, type Step } from './history.ts';
 

@@ -1,5 +1,6 @@
 import { withMemoryFiles } from '../../../proof/sim/twins/temporary-file.ts';
-import { assert, must, PAGE_SIZE_BYTES, type StoredPages } from '../../../src/common/base/index.ts';
+import { assert, must, PAGE_SIZE_BYTES } from '../../../src/common/base/index.ts';
+import type { StoredPages } from '../../../src/common/cluster/index.ts';
 import type { PageStore, Pin } from '../../../src/core/pages/index.ts';
 
 /** Expected content of a database: its size, and a tag for each page. An absent page reads as zeroes. */

@@ -1,4 +1,5 @@
-import type { Configuration, Entry, InstallSnapshot } from '../../../src/common/base/index.ts';
+import type { Configuration, Entry } from '../../../src/common/base/index.ts';
+import type { InstallSnapshot } from '../../../src/common/cluster/index.ts';
 import type {
   Envelope,
   PersistOperation,

@@ -1,13 +1,12 @@
 import {
   assert,
   type Entry,
-  encodeConfiguration,
-  type InstallSnapshot,
   type LogIndex,
   type NodeId,
   type Role,
   type Term,
 } from '../../../src/common/base/index.ts';
+import { encodeConfiguration, type InstallSnapshot } from '../../../src/common/cluster/index.ts';
 import type { MembershipChange, RaftOutput } from '../../../src/core/raft/contract.ts';
 import {
   describeConfiguration,

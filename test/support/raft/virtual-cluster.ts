@@ -2,14 +2,13 @@ import {
   assert,
   type Configuration,
   type Entry,
-  encodeConfiguration,
-  type InstallSnapshot,
   type LogIndex,
   type NodeId,
   type Random,
   type Role,
   type Term,
 } from '../../../src/common/base/index.ts';
+import { encodeConfiguration, type InstallSnapshot } from '../../../src/common/cluster/index.ts';
 import type {
   Envelope,
   PersistOperation,

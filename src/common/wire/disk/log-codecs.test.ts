@@ -5,12 +5,11 @@ import {
   ByteWriter,
   type Configuration,
   DecodeError,
-  decodeConfiguration,
   type Entry,
-  encodeConfiguration,
   logIndex,
   term,
 } from '../../base/index.ts';
+import { decodeConfiguration, encodeConfiguration } from '../../cluster/index.ts';
 import {
   crc32,
   decodeMetadata,

@@ -3,10 +3,9 @@ import {
   ByteWriter,
   type Configuration,
   DecodeError,
-  decodeConfiguration,
-  encodeConfiguration,
   type LogIndex,
 } from '../../base/index.ts';
+import { decodeConfiguration, encodeConfiguration } from '../../cluster/index.ts';
 import { crc32 } from '../crc32.ts';
 import { format, INDEX } from '../message-table.ts';
 

@@ -1,9 +1,5 @@
-import {
-  type Configuration,
-  decodeConfiguration,
-  encodeConfiguration,
-  type LogIndex,
-} from '../../base/index.ts';
+import type { Configuration, LogIndex } from '../../base/index.ts';
+import { decodeConfiguration, encodeConfiguration } from '../../cluster/index.ts';
 import { type Field, INDEX, TERM, U64, type Values } from '../message-table.ts';
 import { IDENTIFIER, readBytes, STRING, writeBytes } from './value.ts';
 

@@ -1,4 +1,5 @@
-import { assert, DecodeError, type WasmProgram, wasmProgram } from '../../base/index.ts';
+import { assert, DecodeError } from '../../base/index.ts';
+import { type WasmProgram, wasmProgram } from '../../wasm/index.ts';
 import { copyBytes, copyWords, SPARE_BYTES } from './copy.ts';
 
 /** Code that reads the extra bytes of a literal or match length that exceeds its 4 bits in the LZ4 token byte. */

@@ -1,4 +1,5 @@
-import { assert, type WasmProgram, wasmProgram } from '../../base/index.ts';
+import { assert } from '../../base/index.ts';
+import { type WasmProgram, wasmProgram } from '../../wasm/index.ts';
 import { copyBytes, SPARE_BYTES } from './copy.ts';
 
 /** Matches reach back at most this far. */

@@ -1,13 +1,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import {
-  type AppendEntries,
-  type Entry,
-  LIMITS,
-  logIndex,
-  type RaftMessage,
-  term,
-} from '../../base/index.ts';
+import { type Entry, LIMITS, logIndex, term } from '../../base/index.ts';
+import type { AppendEntries, RaftMessage } from '../../cluster/index.ts';
 import { collectGarbage } from '../../platform/index.ts';
 import { RaftDecoder } from './decoder.ts';
 import { encodeRaftMessage } from './message.ts';

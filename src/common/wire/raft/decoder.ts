@@ -1,11 +1,5 @@
-import {
-  type AppendEntries,
-  ByteReader,
-  DecodeError,
-  LIMITS,
-  logIndex,
-  type RaftMessage,
-} from '../../base/index.ts';
+import { ByteReader, DecodeError, LIMITS, logIndex } from '../../base/index.ts';
+import type { AppendEntries, RaftMessage } from '../../cluster/index.ts';
 import { type FieldParser, ParsedStream } from '../field-stream.ts';
 import {
   decodeRaftHeader,

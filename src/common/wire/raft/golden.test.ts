@@ -1,7 +1,8 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import type { Entry, RaftMessage } from '../../base/index.ts';
-import { decodeConfiguration } from '../../base/index.ts';
+import type { Entry } from '../../base/index.ts';
+import type { RaftMessage } from '../../cluster/index.ts';
+import { decodeConfiguration } from '../../cluster/index.ts';
 import {
   decodeCommand,
   encodeRaftConnect,

@@ -1,20 +1,22 @@
 import {
-  type AppendEntries,
   assert,
   ByteReader,
   ByteWriter,
   type Configuration,
   DecodeError,
-  decodeConfiguration,
   type Entry,
   type EntryType,
-  encodeConfiguration,
   LIMITS,
   type LogIndex,
   type NodeId,
-  type RaftMessage,
   type Term,
 } from '../../base/index.ts';
+import {
+  type AppendEntries,
+  decodeConfiguration,
+  encodeConfiguration,
+  type RaftMessage,
+} from '../../cluster/index.ts';
 import { beginMessage, finishMessage, PROTOCOL_VERSION } from '../message.ts';
 import {
   type Field,

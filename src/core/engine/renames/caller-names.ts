@@ -1,12 +1,12 @@
 import { must, QuorateError, utf8 } from '../../../common/base/index.ts';
 import { copiedQuery, createsFromQuery, firstKeyword } from '../../../common/sql/index.ts';
 import { ACTION, type AuthorizerRequest } from '../authorizer.ts';
-import { changesSchema } from '../bytecode.ts';
-import type { DoubleQuotes } from '../exact-names.ts';
 import { NestedQuery } from '../nested-query.ts';
-import { type Compile, orSqlError, type PlainConnection } from '../plain-connection.ts';
 import type { RenamedSequence } from '../row-log/old-sequences.ts';
-import type { Statement, WrittenAs } from '../statement.ts';
+import { changesSchema } from '../statements/bytecode.ts';
+import type { DoubleQuotes } from '../statements/exact-names.ts';
+import { type Compile, orSqlError, type PlainConnection } from '../statements/plain-connection.ts';
+import type { Statement, WrittenAs } from '../statements/statement.ts';
 import { EARLIER_ROW_QUERY, rowQueryWithOldNames } from './earlier-row-reader.ts';
 import { hasOldNames, type Naming, STORED_NAMES } from './naming.ts';
 import { OldSchema } from './old-schema.ts';

@@ -9,9 +9,9 @@ import {
 } from '../../pages/index.ts';
 import { type Execution, LOCK } from '../execution.ts';
 import { SqlError } from '../nested-query.ts';
-import { executeUnchecked, type PlainConnection } from '../plain-connection.ts';
 import { type RenamedSequence, renamedSequences } from '../row-log/old-sequences.ts';
-import { sqliteError } from '../sqlite-library.ts';
+import { executeUnchecked, type PlainConnection } from '../statements/plain-connection.ts';
+import { sqliteError } from '../wasm/sqlite-library.ts';
 
 /** A view that exists only beside the old names. SQLite drops a parsed schema as a whole, so it loses both together. */
 const MARKER = '__quorate_old_names';

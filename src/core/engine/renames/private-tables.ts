@@ -1,7 +1,7 @@
 import { SQLITE } from '../../../common/base/index.ts';
 import { quoteIdentifier } from '../../../common/sql/index.ts';
 import { NestedQuery, SqlError } from '../nested-query.ts';
-import type { PlainConnection } from '../plain-connection.ts';
+import type { PlainConnection } from '../statements/plain-connection.ts';
 
 const OTHER_SCHEMAS = "select name from pragma_database_list where name <> 'main'";
 const COLUMNS = 'select name from pragma_table_xinfo(?1, ?2)';

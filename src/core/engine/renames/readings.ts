@@ -1,10 +1,10 @@
 import { QuorateError, SQLITE, utf8 } from '../../../common/base/index.ts';
 import { classify, foldCase, type StatementKind, wordsOf } from '../../../common/sql/index.ts';
 import { ACTION } from '../authorizer.ts';
-import { bytecodeOf } from '../bytecode.ts';
-import type { DoubleQuotes } from '../exact-names.ts';
-import { type Compile, orSqlError, type PlainConnection } from '../plain-connection.ts';
-import type { Statement } from '../statement.ts';
+import { bytecodeOf } from '../statements/bytecode.ts';
+import type { DoubleQuotes } from '../statements/exact-names.ts';
+import { type Compile, orSqlError, type PlainConnection } from '../statements/plain-connection.ts';
+import type { Statement } from '../statements/statement.ts';
 import { withBackquotes } from './renamed-identifiers.ts';
 import type { Translation, Translator } from './translator.ts';
 

@@ -1,5 +1,5 @@
-import { isSqlError, type PlainConnection } from '../plain-connection.ts';
-import type { Statement } from '../statement.ts';
+import { isSqlError, type PlainConnection } from '../statements/plain-connection.ts';
+import type { Statement } from '../statements/statement.ts';
 
 /** Decides which statements a caller may run. */
 export interface StatementGuard {

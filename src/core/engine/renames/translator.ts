@@ -1,16 +1,16 @@
 import { QuorateError } from '../../../common/base/index.ts';
 import type { Rename } from '../../../common/sql/index.ts';
 import type { ForkStore, Pin } from '../../pages/index.ts';
-import { bytecodeOf, changesSchema } from '../bytecode.ts';
-import type { DoubleQuotes } from '../exact-names.ts';
 import { SqlError } from '../nested-query.ts';
+import { bytecodeOf, changesSchema } from '../statements/bytecode.ts';
+import type { DoubleQuotes } from '../statements/exact-names.ts';
 import {
   type Compile,
   executeUnchecked,
   orSqlError,
   type PlainConnection,
-} from '../plain-connection.ts';
-import type { Statement, WrittenAs } from '../statement.ts';
+} from '../statements/plain-connection.ts';
+import type { Statement, WrittenAs } from '../statements/statement.ts';
 import { forkOf, OldSchema, withVisibleVersion } from './old-schema.ts';
 import { hasUncommittedSchema, privateTablesSql } from './private-tables.ts';
 import { RenamedIdentifiers } from './renamed-identifiers.ts';

@@ -1,5 +1,5 @@
 import { DiskError } from '../../../common/base/index.ts';
-import { BufferedFile, type CreateFile, temporaryFileError } from '../temporary-files.ts';
+import { BufferedFile, type CreateFile, temporaryFileError } from '../vfs/temporary-files.ts';
 
 /** A record begins with three 32-bit numbers: the table, and the lengths of the old and the new row (0 = no row). */
 const HEADER_BYTES = 12;

@@ -1,8 +1,8 @@
 import { SQLITE } from '../../../common/base/index.ts';
 import { ACTION } from '../authorizer.ts';
 import type { Execution } from '../execution.ts';
-import type { Pointer } from '../sqlite-exports.ts';
-import type { CreateFile } from '../temporary-files.ts';
+import type { CreateFile } from '../vfs/temporary-files.ts';
+import type { Pointer } from '../wasm/sqlite-exports.ts';
 import type { LoggedTable } from './logged-tables.ts';
 import { RowBuffer } from './row-buffer.ts';
 import { encodeRow } from './row-encoding.ts';

@@ -1,6 +1,6 @@
 import { COLUMN_TYPE, SQLITE } from '../../../common/base/index.ts';
-import type { Pointer } from '../sqlite-exports.ts';
-import { type SqliteLibrary, sqliteError } from '../sqlite-library.ts';
+import type { Pointer } from '../wasm/sqlite-exports.ts';
+import { type SqliteLibrary, sqliteError } from '../wasm/sqlite-library.ts';
 
 /** Column values larger than this are not logged, since the log entry might exceed SQLite's maximum row size. */
 export const VALUE_BYTES = 1_000_000;

@@ -1,5 +1,5 @@
-import type { Pointer } from '../sqlite-exports.ts';
-import type { SqliteLibrary } from '../sqlite-library.ts';
+import type { Pointer } from '../wasm/sqlite-exports.ts';
+import type { SqliteLibrary } from '../wasm/sqlite-library.ts';
 import type { CollectorSetup, RowCollector } from './row-collector.ts';
 import { SavepointTable } from './savepoint-table.ts';
 

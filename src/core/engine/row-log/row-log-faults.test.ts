@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { codeOf, EnginePair, rows } from '../../../../test/support/engine-pair.ts';
 import { SQLITE } from '../../../common/base/index.ts';
 import { LOGGED, ROW_LOG_TABLES } from '../../../common/sql/index.ts';
-import type { Connection } from '../connection.ts';
+import type { Connection } from '../connections/connection.ts';
 import type { FaultPoint } from '../options.ts';
 
 const SCHEMA = [

@@ -5,7 +5,7 @@ import { RowMirror, rowTexts } from '../../../../test/support/row-mirror.ts';
 import { type RowProgram, rowProgram } from '../../../../test/support/row-programs.ts';
 import { fromHexadecimal, must, QuorateError, type Value } from '../../../common/base/index.ts';
 import { LOGGED, quoteIdentifier, ROW_LOG_TABLES } from '../../../common/sql/index.ts';
-import type { Connection } from '../connection.ts';
+import type { Connection } from '../connections/connection.ts';
 
 /** For a longer search: ROW_SCHEMAS=10000 npx vitest run src/core/engine/row-log/row-log-random.test.ts */
 const SCHEMAS = Number(process.env.ROW_SCHEMAS ?? 50);

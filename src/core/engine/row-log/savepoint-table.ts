@@ -1,7 +1,7 @@
 import { SQLITE } from '../../../common/base/index.ts';
 import { ROW_LOG } from '../../../common/sql/index.ts';
-import type { Pointer } from '../sqlite-exports.ts';
-import type { SqliteLibrary } from '../sqlite-library.ts';
+import type { Pointer } from '../wasm/sqlite-exports.ts';
+import type { SqliteLibrary } from '../wasm/sqlite-library.ts';
 
 const NAME = `${ROW_LOG}_savepoints`;
 /** The version of sqlite3_module that has xSavepoint, xRelease and xRollbackTo. */

@@ -6,8 +6,8 @@ import {
   type TableDigest,
 } from '../../../common/sql/index.ts';
 import { NestedQuery, type RawConnection } from '../nested-query.ts';
-import type { Pointer } from '../sqlite-exports.ts';
-import type { SqliteLibrary } from '../sqlite-library.ts';
+import type { Pointer } from '../wasm/sqlite-exports.ts';
+import type { SqliteLibrary } from '../wasm/sqlite-library.ts';
 import { columnsOf } from './logged-tables.ts';
 
 /** The parameters of the 32-bit FNV-1a hash. */

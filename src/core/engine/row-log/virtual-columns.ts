@@ -2,7 +2,7 @@ import { must, SQLITE } from '../../../common/base/index.ts';
 import { quoteIdentifier } from '../../../common/sql/index.ts';
 import { CachedQueries } from '../cached-queries.ts';
 import { NestedQuery, type RawConnection, SqlError } from '../nested-query.ts';
-import { sqliteError } from '../sqlite-library.ts';
+import { sqliteError } from '../wasm/sqlite-library.ts';
 import type { LoggedTable } from './logged-tables.ts';
 import { encodeRow, type RowValues } from './row-encoding.ts';
 

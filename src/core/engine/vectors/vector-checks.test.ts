@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { EnginePair, one, rows } from '../../../../test/support/engine-pair.ts';
-import type { Connection } from '../connection.ts';
+import type { Connection } from '../connections/connection.ts';
 
 const SCHEMA = `
   create table short(id integer primary key, v F32_BLOB(2));

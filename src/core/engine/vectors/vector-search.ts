@@ -1,8 +1,8 @@
 import { COLUMN_TYPE, must, SQLITE } from '../../../common/base/index.ts';
 import { quoteIdentifier } from '../../../common/sql/index.ts';
 import { NestedQuery, SqlError } from '../nested-query.ts';
-import type { Pointer } from '../sqlite-exports.ts';
-import type { SqliteLibrary } from '../sqlite-library.ts';
+import type { Pointer } from '../wasm/sqlite-exports.ts';
+import type { SqliteLibrary } from '../wasm/sqlite-library.ts';
 import { findVectorIndex } from './vector-index.ts';
 import type { Vectors } from './vectors.ts';
 

@@ -1,7 +1,7 @@
 import { COLUMN_TYPE, utf8 } from '../../../common/base/index.ts';
 import { SqlError } from '../nested-query.ts';
-import { FUNCTION, type Pointer } from '../sqlite-exports.ts';
-import type { SqlFunction, SqliteLibrary } from '../sqlite-library.ts';
+import { FUNCTION, type Pointer } from '../wasm/sqlite-exports.ts';
+import type { SqlFunction, SqliteLibrary } from '../wasm/sqlite-library.ts';
 import { CHECK_FUNCTION, type VectorChecks } from './vector-checks.ts';
 
 const DIMENSIONS_MAX = 65536;

@@ -1,4 +1,5 @@
-import { type ChangedPages, PAGE_SIZE_BYTES } from '../../../common/base/index.ts';
+import { PAGE_SIZE_BYTES } from '../../../common/base/index.ts';
+import type { ChangedPages } from '../../../common/cluster/index.ts';
 import type { MachineState } from '../writer/machine-state.ts';
 
 /** Maximum number of pages in one message for a snapshot or checkpoint. They may belong to many small databases. */

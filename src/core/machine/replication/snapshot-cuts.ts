@@ -1,4 +1,5 @@
-import { assert, type ChangedPages, must, type StoredPages } from '../../../common/base/index.ts';
+import { assert, must } from '../../../common/base/index.ts';
+import type { ChangedPages, StoredPages } from '../../../common/cluster/index.ts';
 import { changedSince, type Pin } from '../../pages/index.ts';
 import type { MachineDatabase } from '../writer/machine-database.ts';
 import type { MachineParts } from '../writer/parts.ts';

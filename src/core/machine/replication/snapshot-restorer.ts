@@ -1,13 +1,11 @@
 import {
   assert,
-  type ChangedPages,
   type LogIndex,
   messageOf,
   must,
-  type PlacedDatabase,
   QuorateError,
-  type StoredPages,
 } from '../../../common/base/index.ts';
+import type { ChangedPages, PlacedDatabase, StoredPages } from '../../../common/cluster/index.ts';
 import { SnapshotDecoder } from '../../../common/wire/index.ts';
 import { headerPages, PageStore, pageOneProblem } from '../../pages/index.ts';
 import type { DecisionOf } from '../messages.ts';

@@ -1,9 +1,5 @@
-import {
-  type LogIndex,
-  logIndex,
-  type Port,
-  type ReadStoredPage,
-} from '../../../common/base/index.ts';
+import { type LogIndex, logIndex, type Port } from '../../../common/base/index.ts';
+import type { ReadStoredPage } from '../../../common/cluster/index.ts';
 import type { ConnectionHooks } from '../../engine/index.ts';
 import { headerTextEncoding, PageStore, SlotArena } from '../../pages/index.ts';
 import type { Decision, FromMachine, Observed, ToMachine } from '../messages.ts';

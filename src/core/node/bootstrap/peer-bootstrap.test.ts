@@ -2,8 +2,8 @@ import { expect, test } from 'vitest';
 import { Scheduler } from '../../../../proof/sim/twins/scheduler.ts';
 import { MemoryDisk } from '../../../common/platform/index.ts';
 import type { NodeStatus, ProgramReport } from '../public.ts';
+import { type Hold, nextStep, type PeerAnswer } from './next-step.ts';
 import { markAsFormerMember, PeerBootstrap } from './peer-bootstrap.ts';
-import { type Hold, nextStep, type PeerAnswer } from './rules.ts';
 
 const peers = ['n2:1', 'n1:1'];
 const empty = (id: bigint, address: string, founder?: bigint, list = peers): PeerAnswer => ({

@@ -12,7 +12,7 @@ import {
 import { loadFounder, storeFounder } from '../../log/index.ts';
 import type { NodeEvent } from '../contract.ts';
 import type { NodeStatus, ProgramReport } from '../public.ts';
-import { type Hold, nextHeldStep, nextStep, type PeerAnswer } from './rules.ts';
+import { type Hold, nextHeldStep, nextStep, type PeerAnswer } from './next-step.ts';
 
 const ROUND_MS = 100;
 /** Pause between two rounds once the wait is worth a warning. */

@@ -2,8 +2,6 @@ import {
   count,
   DecodeError,
   flag,
-  HEALTH_EVIDENCE,
-  type HealthFacts,
   listOf,
   type NodeId,
   objectOf,
@@ -12,6 +10,7 @@ import {
   type Shape,
   text,
 } from '../../../common/base/index.ts';
+import { HEALTH_EVIDENCE, type HealthFacts } from '../../../common/cluster/index.ts';
 import {
   decodeExtensionResponse,
   EXTENSION_VERSION,

@@ -1,12 +1,10 @@
 import {
   codeOf,
-  conditionOf,
-  conditionText,
-  EVIDENCE_LIMIT_MS,
   type HealthEvidence,
   type LogIndex,
   type Timer,
 } from '../../../common/base/index.ts';
+import { conditionOf, conditionText, EVIDENCE_LIMIT_MS } from '../../../common/cluster/index.ts';
 import { diskFailure } from '../../log/index.ts';
 import type { Follower } from '../../raft/index.ts';
 import type { NodeContext } from '../context.ts';

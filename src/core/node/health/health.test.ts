@@ -1,6 +1,7 @@
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { Cluster } from '../../../../test/support/node/cluster.ts';
-import { conditionOf, type NodeId } from '../../../common/base/index.ts';
+import type { NodeId } from '../../../common/base/index.ts';
+import { conditionOf } from '../../../common/cluster/index.ts';
 
 const IDS = [1n, 2n, 3n];
 const LOG_MEMORY_BYTES = 100_000;

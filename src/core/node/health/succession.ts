@@ -1,10 +1,10 @@
 import {
-  conditionOf,
   type HealthEvidence,
   type MemberCondition,
   type NodeId,
   QuorateError,
 } from '../../../common/base/index.ts';
+import { conditionOf } from '../../../common/cluster/index.ts';
 import type { Follower } from '../../raft/index.ts';
 import type { NodeContext } from '../context.ts';
 import type { OtherMembers } from '../peers/other-members.ts';

@@ -1,14 +1,16 @@
 import {
-  type AppendEntries,
   assert,
   type Connection,
   type ConnectionEvents,
   type DecodeError,
   messageOf,
   type NodeId,
+} from '../../../common/base/index.ts';
+import {
+  type AppendEntries,
   type RaftMessage,
   REPLACEMENT_ADVICE,
-} from '../../../common/base/index.ts';
+} from '../../../common/cluster/index.ts';
 import { RaftDecoder, type RaftDecoderEvents } from '../../../common/wire/index.ts';
 import type { Peer } from '../../raft/index.ts';
 import type { Replica } from '../replica.ts';

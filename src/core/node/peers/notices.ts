@@ -1,9 +1,5 @@
-import {
-  type AppendEntriesResult,
-  logIndex,
-  type RaftMessage,
-  type Term,
-} from '../../../common/base/index.ts';
+import { logIndex, type Term } from '../../../common/base/index.ts';
+import type { AppendEntriesResult, RaftMessage } from '../../../common/cluster/index.ts';
 
 // Nodes that read log format 2 send each other two notices on their Raft connections (log-format-2.md). A notice is an
 // AppendEntries result that rejects an index beyond those of all logs and pings. It never reaches the Raft core.

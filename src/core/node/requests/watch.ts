@@ -1,4 +1,5 @@
-import { type DatabaseChanges, logIndex } from '../../../common/base/index.ts';
+import { logIndex } from '../../../common/base/index.ts';
+import type { DatabaseChanges } from '../../../common/cluster/index.ts';
 import type { RequestFailure, WatchSink } from '../contract.ts';
 import * as failures from './failures.ts';
 import type { RequestContext } from './request-context.ts';

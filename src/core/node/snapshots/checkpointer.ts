@@ -1,9 +1,5 @@
-import {
-  type ChangedPages,
-  type LogIndex,
-  QuorateError,
-  type StoredPages,
-} from '../../../common/base/index.ts';
+import { type LogIndex, QuorateError } from '../../../common/base/index.ts';
+import type { ChangedPages, StoredPages } from '../../../common/cluster/index.ts';
 import { isFull } from '../../log/index.ts';
 import type { Cut } from '../machine-calls.ts';
 import { CutTask, type CuttingNode, pause, reportFailure } from './cut-task.ts';

@@ -1,11 +1,5 @@
-import {
-  assert,
-  type ChangedPages,
-  DiskError,
-  PAGE_SIZE_BYTES,
-  type PlacedDatabase,
-  QuorateError,
-} from '../../../common/base/index.ts';
+import { assert, DiskError, PAGE_SIZE_BYTES, QuorateError } from '../../../common/base/index.ts';
+import type { ChangedPages, PlacedDatabase } from '../../../common/cluster/index.ts';
 import type { Work, WorkTracker } from '../../../common/metrics/index.ts';
 import type { PageFile, SnapshotSink } from '../../log/index.ts';
 import type { SnapshotInfo } from '../../raft/index.ts';

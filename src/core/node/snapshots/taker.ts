@@ -1,4 +1,5 @@
-import { type ChangedPages, type LogIndex, QuorateError } from '../../../common/base/index.ts';
+import { type LogIndex, QuorateError } from '../../../common/base/index.ts';
+import type { ChangedPages } from '../../../common/cluster/index.ts';
 import {
   encodeSnapshotDatabase,
   encodeSnapshotHeader,

@@ -9,7 +9,7 @@ import {
   type Step,
 } from '../../../../test/support/machine/schema-cluster.ts';
 import { useSqlite } from '../../../../test/support/machine/world.ts';
-import { InternalSql } from '../../engine/internal-sql.ts';
+import { InternalSql } from '../../engine/connections/internal-sql.ts';
 import { SchemaStore } from './store.ts';
 
 useSqlite(

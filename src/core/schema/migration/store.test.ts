@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { EnginePair, one } from '../../../../test/support/engine-pair.ts';
 import { SeededRandom } from '../../../common/base/index.ts';
 import { emptyState } from '../../../common/migration-rules/index.ts';
-import { InternalSql } from '../../engine/internal-sql.ts';
+import { InternalSql } from '../../engine/connections/internal-sql.ts';
 import { SchemaStore } from './store.ts';
 
 describe('mixed engine versions', () => {

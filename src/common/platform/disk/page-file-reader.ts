@@ -1,0 +1,77 @@
+import * as fs from 'node:fs';
+import { join } from 'node:path';
+import { DamagedPage, messageOf, PAGE_SIZE_BYTES, QuorateError } from '../../base/index.ts';
+import { CHECKPOINT_NAME, PAGES_NAME, type ReadStoredPage } from '../../cluster/index.ts';
+import { crc32 } from '../../wire/index.ts';
+import { type DirectoryOptions, StoredFile } from './stored-file.ts';
+import { readShared } from './temporary-file.ts';
+
+/**
+ * Synchronously reads database pages from the node's page file or a temporary file. A damaged page stops the node and
+ * deletes the checkpoint that describes the page file, so the next start rebuilds all pages from snapshot and log.
+ *
+ * The file stays open until the node's thread ends, so that reads work even when connections have used up all file
+ * descriptors. Asynchronous reads (`fs.read`) on the Raft thread reach only 0.4 to 0.75 times the throughput.
+ */
+export class PageFileReader {
+  readonly #directory: DirectoryOptions;
+  readonly #path: string;
+  #file: StoredFile | undefined;
+
+  constructor(directory: DirectoryOptions) {
+    this.#directory = directory;
+    this.#path = join(directory.dir, PAGES_NAME);
+    try {
+      this.#file = this.#open();
+    } catch {
+      // The file is missing, or all descriptors are taken. The first page read tries to open the file again.
+    }
+  }
+
+  readonly read: ReadStoredPage = (place, checksum, target, offset, file) => {
+    const image = target.subarray(offset, offset + PAGE_SIZE_BYTES);
+    if (file !== undefined) {
+      readShared(file, place * PAGE_SIZE_BYTES, image);
+      if (crc32(image) === checksum) return;
+      throw new DamagedPage(`a page of a temporary file in ${this.#directory.dir} is damaged`);
+    }
+    let reason = 'it has a wrong checksum';
+    try {
+      if (this.#readChecked(place, checksum, image)) return;
+      // Wrong checksum: reopen and retry, because another node may have replaced the file since it was opened.
+      this.close();
+      if (this.#readChecked(place, checksum, image)) return;
+    } catch (error) {
+      reason = messageOf(error);
+      // Running out of file descriptors does not mean that the page is damaged.
+      if (/^E[MN]FILE/.test(reason))
+        throw new QuorateError('DISK_FAILED', reason, { cause: error });
+    }
+    const checkpoint = join(this.#directory.dir, CHECKPOINT_NAME);
+    let remedy = 'Restart the node';
+    try {
+      fs.rmSync(checkpoint, { force: true });
+    } catch {
+      remedy = `Delete ${checkpoint} and restart the node`;
+    }
+    throw new DamagedPage(
+      `page ${place} of ${this.#path} is damaged or unreadable: ${reason}. ${remedy}, which then rebuilds ` +
+        'this file from its snapshot and log',
+    );
+  };
+
+  #readChecked(place: number, checksum: number, image: Uint8Array): boolean {
+    this.#file ??= this.#open();
+    this.#file.read(place * PAGE_SIZE_BYTES, image);
+    return crc32(image) === checksum;
+  }
+
+  #open(): StoredFile {
+    return new StoredFile(this.#path, this.#directory.encryptionKey);
+  }
+
+  close(): void {
+    this.#file?.close();
+    this.#file = undefined;
+  }
+}

@@ -1,0 +1,160 @@
+import * as fs from 'node:fs';
+import process from 'node:process';
+import { assert, DiskError, type DiskFile } from '../../base/index.ts';
+import type { DirectoryClaim } from '../directory-lock/directory-claim.ts';
+import { call, closeFile, openFile, urgentCall } from '../files/file-call.ts';
+
+/**
+ * Maximum number of zero bytes per write when preallocating a file. Linux may cache the bytes of one write as a single
+ * unit, and the larger that unit is, the more each later write into it costs.
+ */
+const ZERO_BYTES = 128 * 1024;
+/** Source of the zeroes that `allocate` writes. Shared by all files, and never changed. */
+const ZEROS = new Uint8Array(ZERO_BYTES);
+
+/** A file's directory. Before each write, `claim` is used to check that this process still owns the directory. */
+interface Claimed {
+  readonly claim: DirectoryClaim | undefined;
+}
+
+/**
+ * A file of the real file system. Calls are queued and run in order. Durable writes use a second descriptor opened with
+ * O_DSYNC, so that write and sync are one system call. On other systems than Linux they are a write and an fdatasync,
+ * because there O_DSYNC does not reach the medium (macOS) or does not exist (Windows).
+ */
+export class RealDiskFile implements DiskFile {
+  readonly #path: string;
+  readonly #descriptor: number;
+  readonly #directory: Claimed;
+  #durable: number | undefined;
+  #last: Promise<unknown> = Promise.resolve();
+  #closed = false;
+
+  constructor(path: string, descriptor: number, directory: Claimed) {
+    this.#path = path;
+    this.#descriptor = descriptor;
+    this.#directory = directory;
+  }
+
+  read(offset: number, target: Uint8Array): Promise<number> {
+    return this.#inOrder(async () => {
+      let done = 0;
+      while (done < target.length) {
+        const at = done;
+        const count = await call<number>(`read ${this.#path}`, (callback) =>
+          fs.read(this.#descriptor, target, at, target.length - at, offset + at, callback),
+        );
+        if (count === 0) break;
+        done += count;
+      }
+      return done;
+    });
+  }
+
+  write(offset: number, chunks: readonly Uint8Array[]): Promise<void> {
+    return this.#inOrder(() => this.#writeAll(this.#descriptor, offset, chunks));
+  }
+
+  writeDurable(offset: number, chunks: readonly Uint8Array[]): Promise<void> {
+    if (this.#durable !== undefined) {
+      const descriptor = this.#durable;
+      return this.#inOrder(() => this.#writeAll(descriptor, offset, chunks));
+    }
+    return this.#inOrder(async () => {
+      if (process.platform === 'linux') {
+        this.#durable ??= await this.#openDurable();
+        await this.#writeAll(this.#durable, offset, chunks);
+      } else {
+        await this.#writeAll(this.#descriptor, offset, chunks);
+        await this.#sync();
+      }
+    });
+  }
+
+  sync(): Promise<void> {
+    return this.#inOrder(() => this.#sync());
+  }
+
+  allocate(sizeBytes: number): Promise<void> {
+    return this.#inOrder(async () => {
+      const { size } = await this.#stat(this.#descriptor);
+      // Write actual zeroes. Later writes then change neither the size nor the extents of the file, and cannot fail
+      // because the file system is full.
+      for (let at = Number(size); at < sizeBytes; at += ZERO_BYTES) {
+        await this.#writeAll(this.#descriptor, at, [ZEROS.subarray(0, sizeBytes - at)]);
+      }
+    });
+  }
+
+  truncate(sizeBytes: number): Promise<void> {
+    return this.#inOrder(async () => {
+      await this.#directory.claim?.check();
+      await urgentCall(`truncate ${this.#path}`, ['ftruncate', this.#descriptor, sizeBytes]);
+    });
+  }
+
+  close(): Promise<void> {
+    const closed = this.#inOrder(async () => {
+      if (this.#durable !== undefined) await closeFile(this.#path, this.#durable);
+      await closeFile(this.#path, this.#descriptor);
+    });
+    this.#closed = true;
+    return closed;
+  }
+
+  #inOrder<T>(run: () => Promise<T>): Promise<T> {
+    if (this.#closed) return Promise.reject(new DiskError('EBADF', `${this.#path} is closed`));
+    const result = this.#last.then(run, run);
+    this.#last = result;
+    return result;
+  }
+
+  #sync(): Promise<void> {
+    return urgentCall(`sync ${this.#path}`, ['fdatasync', this.#descriptor]);
+  }
+
+  #stat(descriptor: number): Promise<fs.BigIntStats> {
+    return call(`stat ${this.#path}`, (done) => fs.fstat(descriptor, { bigint: true }, done));
+  }
+
+  /** Opens the O_DSYNC descriptor on first use. It is opened by name, so the file must not have been renamed. */
+  async #openDurable(): Promise<number> {
+    const descriptor = await openFile(this.#path, fs.constants.O_WRONLY | fs.constants.O_DSYNC);
+    const [mine, other] = await Promise.all([this.#stat(this.#descriptor), this.#stat(descriptor)]);
+    const isSame = mine.ino === other.ino && mine.dev === other.dev;
+    assert(isSame, () => `${this.#path} was renamed before its first durable write`);
+    return descriptor;
+  }
+
+  /** Writes all chunks, in a loop because one system call may write only a part and stop in the middle of a chunk. */
+  async #writeAll(
+    descriptor: number,
+    offset: number,
+    chunks: readonly Uint8Array[],
+  ): Promise<void> {
+    let left = 0;
+    for (const { length } of chunks) left += length;
+    let rest = chunks;
+    let at = offset;
+    while (left > 0) {
+      const claimCheck = this.#directory.claim?.check();
+      if (claimCheck !== undefined) await claimCheck;
+      const task = ['writev', descriptor, rest, at] as const;
+      const count = await urgentCall<number>(`write ${this.#path}`, task);
+      if (count === 0)
+        throw new DiskError('EIO', `cannot write ${this.#path}: the system wrote 0 bytes`);
+      left -= count;
+      at += count;
+      if (left > 0) rest = withoutFirst(count, rest);
+    }
+  }
+}
+
+/** Returns views of all but the first `count` bytes. */
+function withoutFirst(count: number, chunks: readonly Uint8Array[]): Uint8Array[] {
+  let end = 0;
+  return chunks.flatMap((chunk) => {
+    end += chunk.length;
+    return end > count ? [chunk.subarray(Math.max(0, chunk.length - (end - count)))] : [];
+  });
+}

@@ -1,0 +1,104 @@
+import { randomUUID } from 'node:crypto';
+import * as fs from 'node:fs';
+import { join } from 'node:path';
+import { PAGE_SIZE_BYTES, type SharedFile, type TemporaryFile } from '../../base/index.ts';
+import { BLOCK_BYTES, FileCipher } from '../encryption/file-cipher.ts';
+import { diskError } from '../files/file-call.ts';
+import type { DirectoryOptions } from './stored-file.ts';
+
+/**
+ * Opens a file in the data directory and unlinks it at once, so that nothing is left when the process ends. If the
+ * unlink fails, or the process crashes just before it, the next start at the latest removes the file by its prefix.
+ */
+export function openTemporaryFile({ dir, encryptionKey }: DirectoryOptions): TemporaryFile {
+  // The name is random because several threads open temporary files at the same time.
+  const path = join(dir, `tmp-sqlite-${randomUUID()}`);
+  const attempt = <T>(what: string, run: () => T): T => {
+    try {
+      return run();
+    } catch (error) {
+      throw diskError(error, `${what} ${path}`);
+    }
+  };
+  const descriptor = attempt('create', () => fs.openSync(path, 'w+', 0o600));
+  const isRemoved = tryToRemove(path);
+  const file: TemporaryFile = {
+    shared: { descriptor },
+    read: (offset, target) =>
+      attempt('read', () => fs.readSync(descriptor, target, 0, target.length, offset)),
+    write: (offset, bytes) =>
+      attempt('write', () => {
+        for (let at = 0; at < bytes.length; ) {
+          at += fs.writeSync(descriptor, bytes, at, bytes.length - at, offset + at);
+        }
+      }),
+    truncate: (sizeBytes) => attempt('truncate', () => fs.ftruncateSync(descriptor, sizeBytes)),
+    size: () => attempt('stat', () => fs.fstatSync(descriptor).size),
+    close: () => {
+      attempt('close', () => fs.closeSync(descriptor));
+      if (!isRemoved) tryToRemove(path);
+    },
+  };
+  return encryptionKey === undefined ? file : encrypted(file);
+}
+
+/** Returns false if the file stays, as when a virus scanner holds it. */
+function tryToRemove(path: string): boolean {
+  try {
+    fs.unlinkSync(path);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+const ciphers = new WeakMap<Uint8Array, FileCipher>();
+
+/** Reads whole blocks of a temporary file that another thread has opened. */
+export function readShared(
+  { descriptor, secret }: SharedFile,
+  offset: number,
+  target: Uint8Array,
+): void {
+  fs.readSync(descriptor, target, 0, target.length, offset);
+  if (secret === undefined) return;
+  const cipher = ciphers.get(secret) ?? new FileCipher(secret, PAGE_SIZE_BYTES);
+  ciphers.set(secret, cipher);
+  cipher.decrypt(offset, target);
+}
+
+/** Encrypts a temporary file with a key that only exists in the memory of this process, one page per cipher call. */
+function encrypted(file: TemporaryFile): TemporaryFile {
+  const cipher = new FileCipher(undefined, PAGE_SIZE_BYTES);
+  let sizeBytes = 0;
+  /** Reads and decrypts the cipher blocks that cover a byte range. Returns them with the offset of the first one. */
+  const around = (offset: number, length: number): [at: number, blocks: Uint8Array] => {
+    const at = offset - (offset % BLOCK_BYTES);
+    const blocks = new Uint8Array(Math.ceil((offset + length - at) / BLOCK_BYTES) * BLOCK_BYTES);
+    file.read(at, blocks);
+    cipher.decrypt(at, blocks);
+    return [at, blocks];
+  };
+  return {
+    shared: { ...file.shared, secret: cipher.secret },
+    read: (offset, target) => {
+      const [at, blocks] = around(offset, target.length);
+      const length = Math.max(0, Math.min(target.length, sizeBytes - offset));
+      target.set(blocks.subarray(offset - at, offset - at + length));
+      return length;
+    },
+    write: (offset, bytes) => {
+      const isWhole = offset % BLOCK_BYTES === 0 && bytes.length % BLOCK_BYTES === 0;
+      const [at, blocks] = isWhole ? [offset, bytes] : around(offset, bytes.length);
+      if (!isWhole) blocks.set(bytes, offset - at);
+      file.write(at, Buffer.concat(cipher.encrypt(at, blocks)));
+      sizeBytes = Math.max(sizeBytes, offset + bytes.length);
+    },
+    truncate: (size) => {
+      file.truncate(Math.ceil(size / BLOCK_BYTES) * BLOCK_BYTES);
+      sizeBytes = size;
+    },
+    size: () => sizeBytes,
+    close: () => file.close(),
+  };
+}

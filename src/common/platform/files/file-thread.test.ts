@@ -1,0 +1,98 @@
+import { scrypt } from 'node:crypto';
+import { closeSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, expect, test } from 'vitest';
+import { openDisk } from '../disk/disk.ts';
+import { type FileTask, FileThread } from './file-thread.ts';
+
+const directory = mkdtempSync(join(tmpdir(), 'quorate-file-thread-'));
+afterAll(() => rmSync(directory, { recursive: true, force: true }));
+
+const QUEUED = 60;
+
+/** Passwords that an application hashes, enough to keep the runtime's threads busy for seconds. */
+class Hashing {
+  finished = 0;
+  #isOver = false;
+
+  constructor() {
+    for (let i = 0; i < QUEUED; i++) this.#next();
+  }
+
+  #next(): void {
+    scrypt('password', 'salt', 64, { N: 1024 }, () => {
+      this.finished++;
+      if (!this.#isOver) this.#next();
+    });
+  }
+
+  end(): void {
+    this.#isOver = true;
+  }
+}
+
+test('durable writes do not wait behind hashes that an application computes', async () => {
+  const disk = await openDisk(directory);
+  const file = await disk.open('log', 'create');
+  await file.writeDurable(0, [new Uint8Array(10)]);
+  const hashing = new Hashing();
+  // The first calls may wait until the thread runs.
+  let during = QUEUED;
+  for (let at = 1; at < 100 && during >= QUEUED / 2; at++) {
+    const before = hashing.finished;
+    await file.writeDurable(10 * at, [Uint8Array.of(1, 2, 3, 4), Uint8Array.of(5, at)]);
+    await disk.syncDirectory();
+    during = hashing.finished - before;
+  }
+  expect(during).toBeLessThan(QUEUED / 2);
+  await file.writeDurable(1, [Uint8Array.of(7), new Uint8Array(9_000_000).fill(8)]);
+  await file.truncate(8_500_000);
+  await file.sync();
+  await disk.rename('log', 'renamed');
+  hashing.end();
+  await file.close();
+  const bytes = readFileSync(join(directory, 'renamed'));
+  expect(bytes.length).toBe(8_500_000);
+  expect([...bytes.subarray(0, 3)]).toEqual([0, 7, 8]);
+  expect(bytes.subarray(2).every((byte) => byte === 8)).toBe(true);
+  await disk.remove('renamed');
+  await disk.remove('renamed');
+  expect(await disk.list()).toEqual([]);
+  await expect(disk.rename('renamed', 'other')).rejects.toMatchObject({
+    name: 'DiskError',
+    code: 'ENOENT',
+  });
+});
+
+test('a failure has the code of the operating system', async () => {
+  const thread = new FileThread();
+  const run = (task: FileTask) =>
+    new Promise((resolve) => thread.run(task, (error, value) => resolve(error ?? value)));
+  writeFileSync(join(directory, 'file'), 'x');
+  expect(await run(['utimes', join(directory, 'file'), 1000, 1000])).toBeUndefined();
+  expect(await run(['utimes', join(directory, 'none'), 1000, 1000])).toMatchObject({
+    code: 'ENOENT',
+  });
+  expect(await run(['writev', 9999, [Uint8Array.of(1)], 0])).toMatchObject({ code: 'EBADF' });
+});
+
+test('a write contains only its own bytes, whatever was in the reused memory before', async () => {
+  const thread = new FileThread();
+  const path = join(directory, 'again');
+  const descriptor = openSync(path, 'w');
+  const write = (position: number, ...chunks: Uint8Array[]) =>
+    new Promise((resolve) => {
+      thread.run(['writev', descriptor, chunks, position], (error, value) =>
+        resolve(error ?? value),
+      );
+    });
+  const long = new Uint8Array(100_000).fill(1);
+  expect(await write(0, long)).toBe(100_000);
+  const both = [write(100_000, Uint8Array.of(2), Uint8Array.of(3, 4)), write(100_003, long)];
+  expect(await Promise.all(both)).toEqual([3, 100_000]);
+  expect(await write(200_003, Uint8Array.of(5))).toBe(1);
+  closeSync(descriptor);
+  const expected = [...long, 2, 3, 4, ...long, 5];
+  expect(Buffer.compare(readFileSync(path), Buffer.from(expected))).toBe(0);
+});

@@ -1,0 +1,55 @@
+import type { Clock, Timer } from '../../base/index.ts';
+import {
+  clearImmediate,
+  clearTimeout,
+  performance,
+  setImmediate,
+  setTimeout,
+} from './real-timers.ts';
+
+/** Longest delay that `setTimeout` supports. Longer delays use several timers in a row. */
+const DELAY_MS_MAX = 2 ** 31 - 1;
+
+/** Starts a timer that never fires early. `setTimeout` may fire 1 ms early, and waits at most 2^31 ms. */
+function later(delayMs: number, run: () => void): Timer {
+  const dueMs = performance.now() + delayMs;
+  let isKept = true;
+  let handle: NodeJS.Timeout;
+  const fire = (): void => (performance.now() < dueMs ? arm() : run());
+  const arm = (): void => {
+    const leftMs = dueMs - performance.now();
+    handle = setTimeout(fire, Math.min(Math.max(Math.ceil(leftMs), 0), DELAY_MS_MAX));
+    if (!isKept) handle.unref();
+  };
+  arm();
+  return {
+    cancel: () => clearTimeout(handle),
+    unref: () => {
+      isKept = false;
+      handle.unref();
+    },
+  };
+}
+
+/** Calls `run` right after the pending events. `setTimeout` would wait at least a millisecond. */
+function soon(run: () => void): Timer {
+  const handle = setImmediate(run);
+  return { cancel: () => clearImmediate(handle), unref: () => void handle.unref() };
+}
+
+/** The clock of this host. */
+export const systemClock: Clock = {
+  now: () => performance.now(),
+  wallMs: () => Date.now(),
+  after: (delayMs, run) => (delayMs <= 0 ? soon(run) : later(delayMs, run)),
+};
+
+/** Like `systemClock`, but for background work: its timers do not keep the process alive. */
+export const backgroundClock: Clock = {
+  ...systemClock,
+  after: (delayMs, run) => {
+    const timer = systemClock.after(delayMs, run);
+    timer.unref?.();
+    return timer;
+  },
+};

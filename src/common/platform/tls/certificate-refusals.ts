@@ -1,0 +1,46 @@
+import { QuorateError } from '../../base/index.ts';
+import { tlsReason } from './credentials.ts';
+
+/** Servers check our certificate at once, so a connection that lasted longer than this closed for another reason. */
+const REFUSAL_WITHIN_MS = 5_000;
+/** A server that closes this many connections in a row has refused our certificate. One may just mean a shutdown. */
+const CLOSES_FOR_REFUSAL = 3;
+/** Matches the error codes of TLS alerts with which a server rejects our certificate. */
+const ALERT = /_ALERT_(?:.*CERTIFICATE|UNKNOWN_CA|ACCESS_DENIED)/;
+
+/**
+ * Detects that a server refuses this side's certificate. In TLS 1.3 the client sees the connection as open before the
+ * server has checked the client's certificate. The client learns of a refusal from an alert or, if the server runs on
+ * Node, only from the server closing every connection.
+ */
+export class CertificateRefusals {
+  /** By server: number of consecutive connections that it ended without sending anything. */
+  readonly #counts = new Map<string, number>();
+  /** Servers that accepted our certificate before. If one closes without a TLS alert, a proxy may be the cause. */
+  readonly #accepting = new Set<string>();
+
+  /** Records that the server has sent data, and so has accepted the certificate. */
+  accepted(address: string): undefined {
+    this.#accepting.add(address);
+    this.forget(address);
+  }
+
+  /** Resets the count of closed connections, for example when the server could not be reached. */
+  forget(address: string): void {
+    this.#counts.delete(address);
+  }
+
+  /** Explains a closed connection: QuorateError TLS_REFUSED if the certificate is surely the cause, else `reason`. */
+  explain(address: string, reason: Error | undefined, afterMs: number): Error | undefined {
+    if (afterMs > REFUSAL_WITHIN_MS) return reason;
+    const hasAlert = reason !== undefined && 'code' in reason && ALERT.test(String(reason.code));
+    const count = (this.#counts.get(address) ?? 0) + 1;
+    this.#counts.set(address, count);
+    if (!hasAlert && (count < CLOSES_FOR_REFUSAL || this.#accepting.has(address))) return reason;
+    const detail = hasAlert
+      ? tlsReason(reason)
+      : 'it closes every connection right after receiving the certificate';
+    const text = `${address} does not accept the certificate of this client or node (tls.cert, --cert): ${detail}`;
+    return new QuorateError('TLS_REFUSED', text, { cause: reason });
+  }
+}

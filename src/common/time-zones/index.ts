@@ -1,0 +1,2 @@
+export { hasSummerTime } from './posix-time-zone.ts';
+export * from './time-zone.ts';

@@ -1,0 +1,3 @@
+export * from './assembler.ts';
+export * from './stack.ts';
+export * as wasm from './wasm-module.ts';

@@ -1,0 +1,118 @@
+import { limitNamed, PAGE_SIZE_BYTES, QuorateError, SQLITE } from '../../../common/base/index.ts';
+import type { Share } from './shared-limit.ts';
+
+/** Enough for VACUUM's copy of the database, or for both files of a sort of all rows beside a savepoint's old pages. */
+const TEMPORARY_COPIES = 4;
+const WHEN_SHARED = 'Run fewer large statements at a time, or raise the limit';
+
+/** Thrown inside a write to a temporary file. It fails only the statement, as a full disk does. */
+export class TemporaryLimitError extends QuorateError {}
+
+/** Bounds the temporary files of one connection and the memory of its statements, so that other connections go on (E12). */
+export class Allowance {
+  readonly #files: Share;
+  /** Holds the memory of a query from its first pause to its end. */
+  readonly #memory: Share;
+  readonly #cacheBytes: number;
+  readonly #database: { readonly pages: number };
+  /** What the size of the database added to the limit when a file last grew. */
+  #extraFileBytes = 0;
+  /** Memory in use that belongs neither to the running statement nor to another holder of the shared limit. */
+  #baseBytes = 0;
+  /** What the statement had allocated when it paused; undefined = it is not paused. */
+  #pausedBytes: number | undefined;
+  /** Set if the running statement was refused memory. SQLite itself reports only "out of memory". */
+  memoryError: QuorateError | undefined;
+
+  /** `cacheBytes` is what SQLite's caches may take in addition, since any statement can fill them. */
+  constructor(
+    files: Share,
+    memory: Share,
+    cacheBytes: number,
+    database: { readonly pages: number },
+  ) {
+    this.#files = files;
+    this.#memory = memory;
+    this.#cacheBytes = cacheBytes;
+    this.#database = database;
+  }
+
+  /** Here and below, `usedBytes` is the memory that all connections use now. */
+  beginStatement(usedBytes: number): void {
+    this.#baseBytes = usedBytes - this.#heldByOthers();
+    this.memoryError = undefined;
+  }
+
+  #heldByOthers(): number {
+    return this.#memory.limit.charged - this.#memory.held;
+  }
+
+  /** Whether the running statement may make the heap grow to this size. */
+  admitsHeap(bytes: number): boolean {
+    const needed = bytes - this.#baseBytes - this.#heldByOthers() - this.#cacheBytes;
+    if (needed <= this.#memory.allowed()) return true;
+    this.memoryError = this.#outOfMemory(needed);
+    return false;
+  }
+
+  /**
+   * Counts the memory of a query that waits for its client. Throws SQLITE_NOMEM if it may not keep that much.
+   * `cachedBytes` is the connection's page cache. `compiledBytes` is the statement with its parameters, which were
+   * allocated before it began.
+   */
+  pause(usedBytes: number, cachedBytes: number, compiledBytes: number): void {
+    this.#pausedBytes = usedBytes - this.#heldByOthers() - this.#baseBytes;
+    const needed = Math.max(this.#pausedBytes - cachedBytes, compiledBytes);
+    if (needed > Math.max(this.#memory.held, this.#memory.allowed()))
+      throw this.#outOfMemory(needed);
+    this.#memory.hold(needed);
+  }
+
+  resume(usedBytes: number): void {
+    if (this.#pausedBytes !== undefined) this.beginStatement(usedBytes - this.#pausedBytes);
+    this.#pausedBytes = undefined;
+  }
+
+  endStatement(): void {
+    this.#pausedBytes = undefined;
+    if (this.#memory.held > 0) this.#memory.hold(0);
+  }
+
+  #outOfMemory(needed: number): QuorateError {
+    const { bytes } = this.#memory.limit;
+    const limit = `${bytes} bytes (${limitNamed('statementMemoryBytes')})`;
+    const reason =
+      needed > bytes
+        ? `the statement needs more than ${limit}. Let it work on fewer large values at a time`
+        : `unfinished queries and temporary schemas have left this statement only ${this.#memory.allowed()} of ${limit}. ${WHEN_SHARED}`;
+    return new QuorateError('SQLITE_NOMEM', `out of memory: ${reason}`, {
+      rawCode: SQLITE.NOMEM,
+      extendedCode: 'SQLITE_NOMEM',
+    });
+  }
+
+  /** Throws TemporaryLimitError unless the connection's temporary files may grow by this much. */
+  admitFileGrowth(growth: number): void {
+    const needed = this.#files.held + growth;
+    const extra = TEMPORARY_COPIES * this.#database.pages * PAGE_SIZE_BYTES;
+    this.#extraFileBytes = extra;
+    const allowed = this.#files.allowed(extra);
+    if (needed <= allowed) return;
+    const { bytes } = this.#files.limit;
+    const limit = `${bytes} bytes (${limitNamed('temporaryBytes')}) plus ${TEMPORARY_COPIES} times the size of the database`;
+    const reason =
+      needed > bytes + extra
+        ? `${limit}. Check that each join has its condition, or sort fewer rows`
+        : `the ${allowed} bytes that other connections have left of ${limit}. ${WHEN_SHARED}`;
+    throw new TemporaryLimitError(
+      'SQLITE_FULL',
+      `the sorts and temporary tables of this connection need more than ${reason}`,
+      { rawCode: SQLITE.FULL, extendedCode: 'SQLITE_FULL' },
+    );
+  }
+
+  /** Records that a temporary file has grown, or shrunk if `bytes` is negative. */
+  countFileGrowth(bytes: number): void {
+    if (bytes !== 0) this.#files.hold(this.#files.held + bytes, this.#extraFileBytes);
+  }
+}

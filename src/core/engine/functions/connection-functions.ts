@@ -1,0 +1,37 @@
+import { utf8 } from '../../../common/base/index.ts';
+import type { Connection } from '../connections/connection.ts';
+import { FUNCTION, type Pointer } from '../wasm/sqlite-exports.ts';
+import type { SqlFunction, SqliteLibrary } from '../wasm/sqlite-library.ts';
+
+type Connections = ReadonlyMap<Pointer, Connection>;
+
+/**
+ * Returns versions of SQL's changes() and total_changes() that count per session, as sessions share connections (M11).
+ * last_insert_rowid() is not replaced but set to the session's value before each statement, so triggers see it too.
+ */
+export function counterFunctions(library: SqliteLibrary, connections: Connections): SqlFunction[] {
+  const { exports } = library;
+  const counter = (name: string, answer: (connection: Connection) => bigint): SqlFunction =>
+    library.sqlFunction(name, 0, FUNCTION.innocuous, (context) => {
+      const connection = connections.get(exports.sqlite3_user_data(context));
+      exports.sqlite3_result_int64(context, connection === undefined ? 0n : answer(connection));
+    });
+  return [
+    counter('changes', (connection) => connection.sessionChanges()),
+    counter('total_changes', (connection) => connection.sessionTotalChanges()),
+  ];
+}
+
+/** Returns the SQL function quorate_changes(INDEX, TABLES), which tells which tables changed since a log index. */
+export function changesFunction(library: SqliteLibrary, connections: Connections): SqlFunction {
+  const { exports } = library;
+  return library.sqlFunction('quorate_changes', 2, FUNCTION.directOnly, (context, values) => {
+    const { pin, hooks } = connections.get(exports.sqlite3_user_data(context))?.file ?? {};
+    const argument = (i: number): string =>
+      library.text(exports.sqlite3_value_text(library.words[values + i]));
+    const [after, tables] = [Number(argument(0)), argument(1)];
+    const answer = pin && hooks?.changes?.(pin.version.change, after, tables);
+    // If the changed tables cannot be determined now, the SQL function returns NULL, and the client asks again.
+    if (answer !== undefined) library.answer(context, 'text', utf8(answer));
+  });
+}
