@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { addressList } from './command.ts';
+import { addressList } from '../settings/command-input.ts';
 
 test('a list of addresses may contain an extra comma, but no other mistake', () => {
   expect(addressList('n1:1,n2:2,', '--join')).toEqual(['n1:1', 'n2:2']);

@@ -1,16 +1,8 @@
-import { type ParseArgsConfig, parseArgs } from 'node:util';
-import { assert, isError, parseAddress, QuorateError } from '../common/base/index.ts';
-import { nearest } from './nearest.ts';
-import { invalidQuantity, parseQuantity, type Quantity } from './quantity.ts';
-import type { Row } from './wrap.ts';
-
-/**
- * Maps each option, as the help shows it (`-s, --servers HOST:PORT,…`), to its explanation. An option without a value
- * is a switch. If a user repeats an option, the last value wins, unless its help form ends in ` …`: then all are kept.
- * An option with an empty explanation is hidden from the help, and is mentioned only in messages that call for it.
- * A duration or size is declared with a `Quantity` in place of its explanation.
- */
-export type Options = Readonly<Record<string, string | Quantity>>;
+import { parseArgs } from 'node:util';
+import { isError } from '../common/base/index.ts';
+import { CommandInput, type Options, parseConfig, UsageError } from '../settings/index.ts';
+import type { Row } from './terminal/line-wrapping.ts';
+import { nearest } from './terminal/nearest.ts';
 
 /** Options that the help lists under one heading. */
 export interface OptionGroup {
@@ -27,8 +19,6 @@ export function groupedOptions(
   const options = Object.fromEntries(groups.flatMap((group) => Object.entries(group.options)));
   return { options, groups };
 }
-
-const OPTION = /^(?:-(?<short>\w), )?--(?<name>[\w-]+)(?<value> .+)?$/;
 
 export interface Command {
   readonly name: string;
@@ -50,28 +40,6 @@ export interface Command {
   /** Subcommands that work but are hidden from the group's help. */
   readonly hiddenSubcommands?: readonly Command[];
   run(input: CommandInput): Promise<number>;
-}
-
-/** Wrong use of the command line. Shown without a stack; exit code 2. */
-export class UsageError extends QuorateError {
-  constructor(message: string) {
-    super('USAGE', message);
-  }
-}
-
-/** Converts the options, plus --help and --help-all, to the configuration for Node's `parseArgs`. */
-export function parseConfig(options: Options): NonNullable<ParseArgsConfig['options']> {
-  const config: ReturnType<typeof parseConfig> = {
-    help: { type: 'boolean', short: 'h' },
-    'help-all': { type: 'boolean' },
-  };
-  for (const option of Object.keys(options)) {
-    const { name = '', short, value } = OPTION.exec(option)?.groups ?? {};
-    const type = value === undefined ? 'boolean' : 'string';
-    const multiple = value?.endsWith(' …') === true;
-    config[name] = short === undefined ? { type, multiple } : { type, multiple, short };
-  }
-  return config;
 }
 
 /** Splits arguments by the command's options. Throws UsageError for unknown or incomplete ones. */
@@ -98,136 +66,4 @@ function parseFailure(error: unknown, names: readonly string[]): string {
   return near === undefined
     ? `${prefix}; --help lists the options`
     : `${prefix}; did you mean ${near}?`;
-}
-
-type Values = Readonly<Record<string, unknown>>;
-
-/**
- * The options and positional arguments of a command line. Methods return undefined for an option that was not given,
- * and throw UsageError for a wrong value.
- */
-export class CommandInput {
-  readonly #values: Values;
-  readonly #options: Options;
-  readonly positionals: readonly string[];
-
-  constructor(values: Values, positionals: readonly string[] = [], options: Options = {}) {
-    this.#values = values;
-    this.#options = options;
-    this.positionals = positionals;
-  }
-
-  /** Returns a copy of this parsed command line in which the options in `values` are replaced. */
-  with(values: Values): CommandInput {
-    return new CommandInput({ ...this.#values, ...values }, this.positionals, this.#options);
-  }
-
-  has(name: string): boolean {
-    return this.#values[name] !== undefined;
-  }
-
-  /** Throws UsageError if any of `options` was given. `condition` says when they apply, as in "with --purge". */
-  refuse(options: Options, condition: string): void {
-    const name = Object.keys(parseConfig(options)).find((each) => this.has(each));
-    if (name !== undefined) throw new UsageError(`--${name} can only be used ${condition}`);
-  }
-
-  text(name: string): string | undefined {
-    const value = this.#values[name];
-    return typeof value === 'string' ? value : undefined;
-  }
-
-  /** Returns all values of an option that may be repeated. */
-  list(name: string): readonly string[] | undefined {
-    const value = this.#values[name];
-    return Array.isArray(value) ? value : undefined;
-  }
-
-  required(name: string): string {
-    const value = this.text(name);
-    if (value === undefined || value === '') throw new UsageError(`--${name} is required`);
-    return value;
-  }
-
-  /** Parses an option's value with `parse`, which also receives the option's name for its error messages. */
-  parsed<T>(name: string, parse: (text: string, option: string) => T): T | undefined {
-    const text = this.text(name);
-    return text === undefined ? undefined : parse(text, `--${name}`);
-  }
-
-  choice<T extends string>(name: string, allowed: readonly T[]): T | undefined {
-    return this.parsed(name, (text) => {
-      const found = allowed.find((candidate) => candidate === text);
-      if (found !== undefined) return found;
-      throw new UsageError(`--${name} must be one of ${allowed.join(', ')}, not "${text}"`);
-    });
-  }
-
-  number(name: string, lowest: number, highest: number): number | undefined {
-    return this.parsed(name, (text) => {
-      const value = Number(text);
-      if (/^[0-9]+$/.test(text) && value >= lowest && value <= highest) return value;
-      const wanted = `a whole number from ${lowest} to ${highest}`;
-      throw new UsageError(`--${name} must be ${wanted}, not "${text}"`);
-    });
-  }
-
-  /** Returns an option that is declared as a `Quantity`: a duration in milliseconds, or a size in bytes. */
-  quantity(name: string): number | undefined {
-    return this.parsed(name, (text, option) => {
-      const [, declared] =
-        Object.entries(this.#options).find(([key]) => OPTION.exec(key)?.groups?.name === name) ??
-        [];
-      assert(typeof declared === 'object', `${option} must be declared as a duration or size`);
-      const value = parseQuantity(declared, text);
-      if (value === undefined) throw new UsageError(invalidQuantity(declared, option, text));
-      return value;
-    });
-  }
-
-  /** Returns the positional arguments. Throws UsageError with the message `advice` unless there are `count`. */
-  exactArguments(count: number, advice: string): readonly string[] {
-    if (this.positionals.length !== count) throw new UsageError(advice);
-    return this.positionals;
-  }
-
-  checkMaxArguments(count: number): void {
-    const extra = this.positionals[count];
-    if (extra === undefined) return;
-    const hint = /:\d+$/.test(extra) ? '; to name a server, use -s HOST:PORT' : '';
-    throw new UsageError(`unexpected argument "${extra}"${hint}`);
-  }
-}
-
-/** Parses a comma-separated list of HOST:PORT addresses. Ignores extra commas, which scripts often leave. */
-export function addressList(text: string, name: string): string[] {
-  const parts = text.split(',').map((part) => part.trim());
-  const addresses = parts.filter((part) => part !== '');
-  if (addresses.length === 0) checkAddress(text, name);
-  for (const address of addresses) checkAddress(address, name);
-  return addresses;
-}
-
-/** Throws UsageError unless the text is HOST:PORT. */
-export function checkAddress(address: string, name: string): string {
-  if (portOf(address) >= 1) return address;
-  throw new UsageError(`${name} must be HOST:PORT with a port from 1 to 65535, not "${address}"`);
-}
-
-/** Returns the port of an address; 0 if the address is invalid or lets the system choose the port. */
-function portOf(address: string): number {
-  try {
-    return parseAddress(address).port;
-  } catch {
-    return 0;
-  }
-}
-
-/** Reads a node id: a decimal number, or hexadecimal with 0x. */
-export function parseId(text: string, name: string): bigint {
-  if (/^(0x[0-9a-f]+|[0-9]+)$/i.test(text)) {
-    const id = BigInt(text);
-    if (id > 0n && id < 1n << 64n) return id;
-  }
-  throw new UsageError(`${name} must be a number from 1 to 2^64−1, not "${text}"`);
 }

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { CommandInput } from './command.ts';
+import { CommandInput } from '../settings/command-input.ts';
 import { connectionOf, connectionOrLocal } from './connection-options.ts';
 
 const nothing = new CommandInput({});

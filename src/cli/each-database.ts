@@ -1,10 +1,10 @@
 import { type EachDatabaseOptions, forEachDatabase } from '../app/index.ts';
 import { namesText, printable, QuorateError } from '../common/base/index.ts';
 import type { ClusterDatabase } from '../migrations/index.ts';
-import type { CommandInput } from './command.ts';
-import { stoppable } from './interrupt.ts';
-import { printResult } from './output.ts';
-import { ProgressLine } from './progress-line.ts';
+import type { CommandInput } from '../settings/index.ts';
+import { stoppable } from './terminal/interrupt.ts';
+import { printResult } from './terminal/output.ts';
+import { ProgressLine } from './terminal/progress-line.ts';
 
 const REASONS_SHOWN = 20;
 

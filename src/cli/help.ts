@@ -1,6 +1,7 @@
-import type { Command, OptionGroup, Options } from './command.ts';
-import { bareUnitNote, KINDS, type Quantity } from './quantity.ts';
-import { type Row, wrapExample, wrapTable, wrapText, wrapUsage } from './wrap.ts';
+import type { Options } from '../settings/index.ts';
+import { bareUnitNote, KINDS, type Quantity } from '../settings/index.ts';
+import type { Command, OptionGroup } from './command.ts';
+import { type Row, wrapExample, wrapTable, wrapText, wrapUsage } from './terminal/line-wrapping.ts';
 
 export function mainHelp(commands: readonly Command[]): string {
   return joinSections([

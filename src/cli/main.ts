@@ -1,29 +1,30 @@
 import { readFileSync } from 'node:fs';
 import { inspect } from 'node:util';
 import { printable, printableLines, QuorateError } from '../common/base/index.ts';
-import { type Command, parseCommand, UsageError } from './command.ts';
+import { UsageError } from '../settings/index.ts';
+import { type Command, parseCommand } from './command.ts';
 import { commandHelp, mainHelp } from './help.ts';
 import { selectSubcommand } from './subcommand.ts';
-import { wrapUsage } from './wrap.ts';
+import { wrapUsage } from './terminal/line-wrapping.ts';
 
 /** Commands are imported on first use, so that a long-running `quorate start` does not keep the others in memory. */
 export const COMMANDS: ReadonlyMap<string, () => Promise<Command>> = new Map([
-  ['start', async () => (await import('./start.ts')).startCommand],
+  ['start', async () => (await import('./start/start.ts')).startCommand],
   ['shell', async () => (await import('./shell/shell.ts')).sqlShellCommand],
   ['status', async () => (await import('./status/status.ts')).statusCommand],
-  ['activity', async () => (await import('./activity.ts')).activityCommand],
-  ['cancel', async () => (await import('./activity.ts')).cancelCommand],
-  ['dashboard', async () => (await import('./dashboard.ts')).dashboardCommand],
-  ['cluster', async () => (await import('./cluster.ts')).clusterCommand],
+  ['activity', async () => (await import('./administration/activity.ts')).activityCommand],
+  ['cancel', async () => (await import('./administration/activity.ts')).cancelCommand],
+  ['dashboard', async () => (await import('./administration/dashboard.ts')).dashboardCommand],
+  ['cluster', async () => (await import('./administration/cluster.ts')).clusterCommand],
   ['migrate', async () => (await import('./migrate/migrate.ts')).migrateCommand],
-  ['backup', async () => (await import('./backup.ts')).backupCommand],
-  ['restore', async () => (await import('./restore.ts')).restoreCommand],
-  ['copy', async () => (await import('./copy.ts')).copyCommand],
-  ['delete', async () => (await import('./delete.ts')).deleteCommand],
-  ['token', async () => (await import('./token.ts')).tokenCommand],
-  ['inspect', async () => (await import('./inspect.ts')).inspectCommand],
-  ['dump', async () => (await import('./dump.ts')).dumpCommand],
-  ['recover', async () => (await import('./recover.ts')).recoverCommand],
+  ['backup', async () => (await import('./backups/backup.ts')).backupCommand],
+  ['restore', async () => (await import('./backups/restore.ts')).restoreCommand],
+  ['copy', async () => (await import('./backups/copy.ts')).copyCommand],
+  ['delete', async () => (await import('./administration/delete.ts')).deleteCommand],
+  ['token', async () => (await import('./administration/token.ts')).tokenCommand],
+  ['inspect', async () => (await import('./directory/inspect.ts')).inspectCommand],
+  ['dump', async () => (await import('./backups/dump.ts')).dumpCommand],
+  ['recover', async () => (await import('./directory/recover.ts')).recoverCommand],
   ['demo', async () => (await import('./demo.ts')).demoCommand],
 ]);
 

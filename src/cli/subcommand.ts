@@ -1,5 +1,6 @@
 import { parseArgs } from 'node:util';
-import { type Command, parseConfig, UsageError } from './command.ts';
+import { parseConfig, UsageError } from '../settings/index.ts';
+import type { Command } from './command.ts';
 
 /**
  * Picks the subcommand of a group, and returns it with its arguments. The first positional argument names it, even

@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
-import { NODE_VARIABLES, type NodeExtras, nodeExtrasOf } from '../cli/index.ts';
 import { parseAddress, QuorateError, sameAddress } from '../common/base/index.ts';
 import { Credentials } from '../common/platform/index.ts';
 import type { TlsOptions } from '../common/platform/public.ts';
+import { NODE_VARIABLES, type NodeExtras, nodeExtrasOf } from '../settings/index.ts';
 
 export interface NodeSettings extends NodeExtras {
   readonly dir: string;

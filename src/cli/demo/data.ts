@@ -1,5 +1,5 @@
 import type { Database } from '../../client/index.ts';
-import { ProgressLine } from '../progress-line.ts';
+import { ProgressLine } from '../terminal/progress-line.ts';
 import type { Ledger } from './ledger.ts';
 
 export const ORDERS = 100_000;

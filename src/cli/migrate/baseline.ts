@@ -1,7 +1,8 @@
 import { printable } from '../../common/base/index.ts';
 import { type Adoption, adoptHistory, HISTORY_TOOLS } from '../../migrations/index.ts';
-import { type Command, type CommandInput, UsageError } from '../command.ts';
-import { printResult } from '../output.ts';
+import { type CommandInput, UsageError } from '../../settings/index.ts';
+import type { Command } from '../command.ts';
+import { printResult } from '../terminal/output.ts';
 import { COMMON_OPTIONS, decisionOf, REASON_OPTION, withOwnDatabase } from './common.ts';
 import { oneDeclared, SOURCE_OPTIONS } from './source.ts';
 

@@ -9,10 +9,11 @@ import {
   planMigrations,
   withTargetOptions,
 } from '../../migrations/index.ts';
-import type { Command, CommandInput } from '../command.ts';
+import type { CommandInput } from '../../settings/index.ts';
+import type { Command } from '../command.ts';
 import { isPattern } from '../each-database.ts';
-import { printResult } from '../output.ts';
-import { withWaitingNotice } from '../waiting-notice.ts';
+import { printResult } from '../terminal/output.ts';
+import { withWaitingNotice } from '../terminal/waiting-notice.ts';
 import {
   COMMON_OPTIONS,
   type Reporter,

@@ -2,7 +2,7 @@ import { userInfo } from 'node:os';
 import process from 'node:process';
 import { namesText, printable } from '../../common/base/index.ts';
 import { asOperator, type ClusterDatabase, type CommandTarget } from '../../migrations/index.ts';
-import type { CommandInput, Options } from '../command.ts';
+import type { CommandInput, Options } from '../../settings/index.ts';
 import { CONNECTION_OPTIONS, connectionOf, withDatabase } from '../connection-options.ts';
 import { runEach } from '../each-database.ts';
 

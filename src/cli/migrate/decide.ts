@@ -6,7 +6,8 @@ import {
   operate,
   readOverview,
 } from '../../migrations/index.ts';
-import { type Command, type CommandInput, UsageError } from '../command.ts';
+import { type CommandInput, UsageError } from '../../settings/index.ts';
+import type { Command } from '../command.ts';
 import {
   COMMON_OPTIONS,
   decisionOf,

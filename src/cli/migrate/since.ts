@@ -2,7 +2,7 @@ import { execFile } from 'node:child_process';
 import { resolve } from 'node:path';
 import { promisify } from 'node:util';
 import type { Migrations } from '../../migrations/index.ts';
-import { UsageError } from '../command.ts';
+import { UsageError } from '../../settings/index.ts';
 
 const run = promisify(execFile);
 

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { afterAll, expect, test } from 'vitest';
-import { CommandInput } from '../command.ts';
+import { CommandInput } from '../../settings/command-input.ts';
 import { declaredMigrations } from './source.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'quorate-source-'));

@@ -2,7 +2,7 @@ import { stat } from 'node:fs/promises';
 import { importModule, migrationsFromFolder } from '../../app/index.ts';
 import { printable, QuorateError } from '../../common/base/index.ts';
 import { FOLDER_FORMATS, type FolderFormat, Migrations } from '../../migrations/index.ts';
-import { type CommandInput, UsageError } from '../command.ts';
+import { type CommandInput, UsageError } from '../../settings/index.ts';
 
 const FORMATS = [...FOLDER_FORMATS, 'modules'] as const;
 

@@ -5,13 +5,14 @@ import {
   readOverviewWithFailures,
   type SchemaOverview,
 } from '../../migrations/index.ts';
-import { type Command, type CommandInput, UsageError } from '../command.ts';
+import { type CommandInput, UsageError } from '../../settings/index.ts';
+import type { Command } from '../command.ts';
 import { connectionOf } from '../connection-options.ts';
 import { missingDatabaseHint } from '../database-hints.ts';
 import { isPattern } from '../each-database.ts';
-import { untilStopped } from '../interrupt.ts';
-import { printResult } from '../output.ts';
-import { withWaitingNotice } from '../waiting-notice.ts';
+import { untilStopped } from '../terminal/interrupt.ts';
+import { printResult } from '../terminal/output.ts';
+import { withWaitingNotice } from '../terminal/waiting-notice.ts';
 import { COMMON_OPTIONS, reportOnEach, targetOf, withOwnDatabase } from './common.ts';
 import { statusText } from './display/status-text.ts';
 import { standardScreen, View } from './display/view.ts';

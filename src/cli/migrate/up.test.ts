@@ -1,6 +1,6 @@
 import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
-import { CommandInput } from '../command.ts';
+import { CommandInput } from '../../settings/command-input.ts';
 import { upCommand } from './up.ts';
 
 const MODULES = fileURLToPath(

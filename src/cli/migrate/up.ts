@@ -14,10 +14,11 @@ import {
   templatesOf,
   withTargetOptions,
 } from '../../migrations/index.ts';
-import { type Command, type CommandInput, UsageError } from '../command.ts';
+import { type CommandInput, UsageError } from '../../settings/index.ts';
+import type { Command } from '../command.ts';
 import { connectionOf } from '../connection-options.ts';
 import { isPattern } from '../each-database.ts';
-import { untilStopped } from '../interrupt.ts';
+import { untilStopped } from '../terminal/interrupt.ts';
 import {
   COMMON_OPTIONS,
   TIMEOUT_OPTION,

@@ -6,10 +6,11 @@ import {
   migrateLine,
   verifySchema,
 } from '../../migrations/index.ts';
-import type { Command, CommandInput } from '../command.ts';
+import type { CommandInput } from '../../settings/index.ts';
+import type { Command } from '../command.ts';
 import { isPattern } from '../each-database.ts';
-import { printResult } from '../output.ts';
 import { formatTable } from '../tables/format-table.ts';
+import { printResult } from '../terminal/output.ts';
 import {
   COMMON_OPTIONS,
   targetOf,

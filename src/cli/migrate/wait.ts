@@ -5,8 +5,9 @@ import {
   preflight,
   readOverview,
 } from '../../migrations/index.ts';
-import { type Command, type CommandInput, UsageError } from '../command.ts';
-import { untilStopped } from '../interrupt.ts';
+import { type CommandInput, UsageError } from '../../settings/index.ts';
+import type { Command } from '../command.ts';
+import { untilStopped } from '../terminal/interrupt.ts';
 import {
   COMMON_OPTIONS,
   namespaceOf,

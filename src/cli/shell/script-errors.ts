@@ -1,6 +1,6 @@
 import { isError, messageOf, printable, QuorateError } from '../../common/base/index.ts';
 import type { FoundStatement } from '../../common/sql/index.ts';
-import { fileFailure } from '../output.ts';
+import { fileFailure } from '../terminal/output.ts';
 
 /** Error codes which mean that the shell's connection has ended, or that its node is no longer the leader. */
 const GONE: ReadonlySet<string> = new Set(['CONNECTION_LOST', 'OUTCOME_UNKNOWN']);

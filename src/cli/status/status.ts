@@ -11,7 +11,8 @@ import {
   type MemberHealth,
   statusReportsOf,
 } from '../../health/index.ts';
-import type { Command, CommandInput } from '../command.ts';
+import type { CommandInput } from '../../settings/index.ts';
+import type { Command } from '../command.ts';
 import {
   CONNECTION_OPTIONS,
   type Connection,
@@ -19,8 +20,8 @@ import {
   DEFAULT_ADDRESS,
   withDatabase,
 } from '../connection-options.ts';
-import { printResult } from '../output.ts';
 import { formatTable } from '../tables/format-table.ts';
+import { printResult } from '../terminal/output.ts';
 
 const WATCH_MS = 2_000;
 /** The columns of the table of members, by their headers. */

@@ -1,8 +1,8 @@
 import { createReadStream } from 'node:fs';
-import { UsageError } from '../../command.ts';
-import { nearest } from '../../nearest.ts';
+import { UsageError } from '../../../settings/index.ts';
 import { formatTable } from '../../tables/format-table.ts';
-import { wrapTable, wrapText } from '../../wrap.ts';
+import { wrapTable, wrapText } from '../../terminal/line-wrapping.ts';
+import { nearest } from '../../terminal/nearest.ts';
 import { encodingOf } from '../input/encoding.ts';
 import { wordsOf } from '../input/words.ts';
 import { Script } from '../script.ts';

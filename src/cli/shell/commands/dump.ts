@@ -10,7 +10,7 @@ import {
   ROWID_NAMES,
   sqlValue,
 } from '../../../common/sql/index.ts';
-import { UsageError } from '../../command.ts';
+import { UsageError } from '../../../settings/index.ts';
 import { columnNames, fts5Content } from '../load/virtual-tables.ts';
 import type { ShellSession } from '../shell-session.ts';
 import { exactColumn, exactLiteral } from './exact-values.ts';

@@ -2,7 +2,7 @@ import { createReadStream, statSync } from 'node:fs';
 import type { DatabaseConnection } from '../../../client/index.ts';
 import { printable, QuorateError } from '../../../common/base/index.ts';
 import { quoteIdentifier } from '../../../common/sql/index.ts';
-import { UsageError } from '../../command.ts';
+import { UsageError } from '../../../settings/index.ts';
 import { headerOf, layoutFor, type TableColumn } from '../csv/columns.ts';
 import { CsvReader, type CsvRow } from '../csv/csv-reader.ts';
 import { danglingRow } from '../csv/dangling-row.ts';

@@ -1,5 +1,5 @@
 import { plainIdentifier } from '../../../common/sql/index.ts';
-import { UsageError } from '../../command.ts';
+import { UsageError } from '../../../settings/index.ts';
 import { TABLE_MODES } from '../../tables/table-options.ts';
 import { shellMode } from '../output/output.ts';
 import type { ShellSession } from '../shell-session.ts';

@@ -7,7 +7,7 @@ import {
   QuorateError,
   shellCommand,
 } from '../../../common/base/index.ts';
-import { UsageError } from '../../command.ts';
+import { UsageError } from '../../../settings/index.ts';
 
 /** Length of the longest byte-order mark. */
 const BOM_BYTES_MAX = 3;

@@ -1,10 +1,10 @@
 import { closeSync, openSync } from 'node:fs';
 import type { ResultSet } from '../../../client/index.ts';
-import { UsageError } from '../../command.ts';
-import { fileFailure, writeAll } from '../../output.ts';
-import { ProgressLine } from '../../progress-line.ts';
+import { UsageError } from '../../../settings/index.ts';
 import { formatTable } from '../../tables/format-table.ts';
 import { TABLE_MODES, type TableMode, type TableOptions } from '../../tables/table-options.ts';
+import { fileFailure, writeAll } from '../../terminal/output.ts';
+import { ProgressLine } from '../../terminal/progress-line.ts';
 
 /** Number of rows that are formatted at a time, in modes where column widths do not depend on all rows. */
 const GROUP_ROWS = 5_000;

@@ -1,0 +1,121 @@
+import type { S3Options } from '../../app/index.ts';
+import {
+  backupsHolding,
+  clusterBackups,
+  type HoldingBackup,
+  openSource,
+} from '../../backups/index.ts';
+import { type Cluster, type PurgeResult, purgeDatabase } from '../../client/index.ts';
+import { messageOf, namesText, printable } from '../../common/base/index.ts';
+import type { ClusterDatabase } from '../../migrations/index.ts';
+
+/** A reason for waiting is printed once it has lasted this long, and again after `REPEAT_MS`. */
+const NOTICE_DELAY_MS = 2_000;
+const REPEAT_MS = 30_000;
+
+const HOLDS: Readonly<Record<HoldingBackup['holds'], string>> = {
+  copy: 'contains the database',
+  log: 'may contain the data in its archived log',
+  unknown: 'is incomplete or unreadable, and may contain the data',
+};
+
+export interface PurgeSettings {
+  /** Where this machine finds the backups; undefined = where the members say that they write them. */
+  readonly backups: string | undefined;
+  readonly s3: S3Options;
+  readonly signal: AbortSignal;
+  /** Told repeatedly what the purge is waiting for. */
+  readonly onWaiting: (reasons: readonly string[]) => void;
+}
+
+/** Runs `quorate delete --purge`, and prints each step when it is done. */
+export async function runPurge(database: ClusterDatabase, settings: PurgeSettings): Promise<void> {
+  const { name, cluster } = database;
+  const report = waitReporter();
+  let isDeleted = false;
+  const result = await purgeDatabase(database, cluster, {
+    signal: settings.signal,
+    onRevoked: (token) => printLine(`revoked the token ${token}`),
+    onDeleted: () => {
+      isDeleted = true;
+      printLine(`deleted ${name}`);
+    },
+    onWaiting: (reasons) => {
+      settings.onWaiting(reasons);
+      report(reasons);
+    },
+  });
+  if (!isDeleted)
+    printLine(
+      `database ${name} did not exist: either it was deleted earlier, or the name is wrong`,
+    );
+  const members = result.members.map(({ address }) => address).sort();
+  printLine(
+    `purged: no member's data directory contains data of ${name} any more (${members.join(', ')})`,
+  );
+  if (result.sharedTokens.length > 0) {
+    printLine(
+      `these tokens were not revoked, because they also give access to other databases: ${namesText(result.sharedTokens)}`,
+    );
+  }
+  for (const line of await backupLines(cluster, name, result, settings)) printLine(line);
+}
+
+function printLine(line: string): void {
+  console.log(printable(line));
+}
+
+function waitReporter(): (reasons: readonly string[]) => void {
+  let dueAt = new Map<string, number>();
+  return (reasons) => {
+    const now = performance.now();
+    const next = new Map<string, number>();
+    for (const reason of reasons) {
+      // A reason stays the same while its details in parentheses change.
+      const key = reason.replace(/\(.*\)/s, '');
+      const due = dueAt.get(key) ?? now + NOTICE_DELAY_MS;
+      if (now >= due) console.error(printable(`quorate: waiting: ${reason}`));
+      next.set(key, now >= due ? now + REPEAT_MS : due);
+    }
+    dueAt = next;
+  };
+}
+
+async function backupLines(
+  cluster: Cluster,
+  database: string,
+  { index }: PurgeResult,
+  { backups, s3 }: PurgeSettings,
+): Promise<string[]> {
+  const { reports, newest } = await clusterBackups(cluster);
+  const destinations = new Set(
+    backups === undefined ? reports.flatMap(({ place }) => place ?? []) : [backups],
+  );
+  if (destinations.size === 0) {
+    return [
+      'no member reports scheduled backups. Any earlier backups and dumps that you keep elsewhere still contain the deleted data',
+    ];
+  }
+  const lines = [];
+  for (const from of destinations) {
+    try {
+      const { storage } = await openSource(from, s3);
+      // A directory of the same name on this machine may be another one than that of the members.
+      if (backups === undefined && newest !== '' && (await storage.folder(newest)) === undefined) {
+        throw new Error(`the newest backup, ${newest}, was not found there`);
+      }
+      const found = await backupsHolding(storage, { database, index, newest });
+      lines.push(
+        found.length === 0
+          ? `no backup in ${from} contains the deleted database`
+          : `the deleted data remains in these backups in ${from} until they are removed:`,
+      );
+      for (const { name, holds } of found) lines.push(`  ${name} ${HOLDS[holds]}`);
+    } catch (error) {
+      lines.push(
+        `ALL earlier backups in ${from} may still contain the deleted data. They cannot be listed from this host: ${messageOf(error)}. Repeat the command on a host that can read them, or give their location with --backups`,
+      );
+    }
+  }
+  return lines;
+}

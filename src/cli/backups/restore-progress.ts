@@ -1,0 +1,76 @@
+import { printable, QuorateError } from '../../common/base/index.ts';
+import { answerTo } from '../terminal/confirm.ts';
+import { untilStopped } from '../terminal/interrupt.ts';
+import { pagesDoneText } from '../terminal/page-progress.ts';
+import { ProgressLine } from '../terminal/progress-line.ts';
+
+const TICK_MS = 250;
+const ERASE_REST_OF_LINE = '\x1b[K';
+
+/** Shows on a terminal what a restore or copy into a running cluster is doing, and for how long it has run. */
+export class RestoreProgress {
+  readonly #line = new ProgressLine();
+  readonly #beganAt = performance.now();
+  readonly #timer = setInterval(() => this.#show(), TICK_MS);
+  #isAsking = false;
+  phase = 'connecting';
+
+  /** Returns the `progress` option for the database with this label. */
+  pagesOf(label: string): (donePages: number, totalPages: number) => void {
+    return (done, total) => {
+      this.phase = `${label}: ${done < total ? pagesDoneText(done, total) : 'committing'}`;
+    };
+  }
+
+  #show(): void {
+    if (this.#isAsking) return;
+    const seconds = Math.floor((performance.now() - this.#beganAt) / 1000);
+    this.#line.show(() => `${printable(this.phase)} (${seconds} s)${ERASE_REST_OF_LINE}`);
+  }
+
+  /** Prints a line to standard output. */
+  print(text: string): void {
+    this.#line.clear();
+    console.log(text);
+  }
+
+  /** Prints a line to standard error. */
+  warn(text: string): void {
+    this.#line.clear();
+    console.error(printable(`quorate: ${text}`));
+  }
+
+  /** Asks a question on the terminal, and shows no progress until it is answered. */
+  async ask(question: string, signal: AbortSignal): Promise<string> {
+    this.#line.clear();
+    this.#isAsking = true;
+    const answer = await answerTo(question, signal);
+    this.#isAsking = false;
+    return answer;
+  }
+
+  close(): void {
+    clearInterval(this.#timer);
+    this.#line.clear();
+  }
+}
+
+/** Calls `run` with a signal for Ctrl-C, and resolves to its exit code. `describeProgress` says what an interrupted run has done. */
+export function withRestoreProgress(
+  run: (signal: AbortSignal, progress: RestoreProgress) => Promise<number>,
+  describeProgress: () => string,
+): Promise<number> {
+  return untilStopped(async (signal) => {
+    const progress = new RestoreProgress();
+    try {
+      return await run(signal, progress);
+    } catch (error) {
+      if (!signal.aborted) throw error;
+      const isUnknown = error instanceof QuorateError && error.outcome === 'unknown';
+      progress.warn(`stopped; ${isUnknown ? error.message : describeProgress()}`);
+      return 130;
+    } finally {
+      progress.close();
+    }
+  });
+}

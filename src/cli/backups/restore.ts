@@ -1,0 +1,302 @@
+import { restoreCluster } from '../../app/index.ts';
+import {
+  isFileSource,
+  listBackups,
+  moveFile,
+  openSource,
+  type RestoreTarget,
+  restoreBackup,
+  validTokenNotes,
+} from '../../backups/index.ts';
+import { namesText, printable, shellCommand, sizeText } from '../../common/base/index.ts';
+import {
+  BACKUP_KEY_OPTION,
+  type CommandInput,
+  checkAddress,
+  KEY_FILE_OPTION,
+  keyFileOf,
+  parseId,
+  S3_OPTIONS,
+  s3Of,
+  UsageError,
+} from '../../settings/index.ts';
+import { type Command, groupedOptions } from '../command.ts';
+import { CONNECTION_OPTIONS } from '../connection-options.ts';
+import { isPattern } from '../each-database.ts';
+import { formatTable } from '../tables/format-table.ts';
+import { printResult } from '../terminal/output.ts';
+import { copyPages, pagesText } from '../terminal/page-progress.ts';
+import { RUNNING_OPTIONS, type RunningRestore, restoreIntoCluster } from './restore-running.ts';
+
+/** With more databases than this, only their count and total size are printed. */
+const LISTED_MAX = 50;
+const AT_NEEDS_BACKUPS =
+  '--at needs a backup directory or s3://BUCKET/PREFIX as the source, not a SQLite file; so does --at-index';
+const CLUSTER_NEEDS_BACKUPS = '--cluster selects backups, so it cannot be used with a SQLite file';
+const LATER_DATABASES =
+  'A database created after a backup is not listed, but can be restored from the archived log of that backup.';
+
+const NEW_CLUSTER_OPTIONS = {
+  '--dir D': 'data directory for the first node; it must be empty or missing',
+  '--address HOST:PORT': 'address of that node',
+  '--id N': 'id of that node; default: random',
+  ...KEY_FILE_OPTION,
+};
+
+const SOURCE_OPTIONS = {
+  '--list': 'list the backups instead of restoring one',
+  '--at TIME':
+    'restore the state at this point in time, such as 2026-12-20T14:00:05Z, by the clock of the leader; default: the latest state',
+  '--at-index N':
+    'restore the state after this log entry, as the command that undoes a restore does',
+  "--only DATABASE|'PATTERN' …":
+    "databases to restore, such as app or 'customer-*'; may be repeated; default with --dir: all",
+  "--except DATABASE|'PATTERN' …":
+    'leave out these databases of the backup, for example one whose file is lost; may be repeated',
+  '--cluster NAME':
+    "if the source holds the backups of several clusters: the one to restore, which is the last part of a backup's name; default with -s: the running cluster",
+  ...BACKUP_KEY_OPTION,
+  ...S3_OPTIONS,
+  '--allow-unusable':
+    'accept databases that fail integrity_check, or whose schema needs a feature that this build of SQLite lacks',
+  '--json': 'print JSON',
+};
+
+export const restoreCommand: Command = {
+  name: 'restore',
+  summary:
+    'restore a database or table into a running cluster, or create a new cluster from backups',
+  usage:
+    'quorate restore -s HOST:PORT,… --only DATABASE [--table TABLE] [--as NEW-NAME] [--at TIME] SOURCE\n' +
+    'quorate restore --dir D --address HOST:PORT DIR|s3://BUCKET/PREFIX|DATABASE=FILE …',
+  description:
+    'The source is usually a backup destination: the directory or s3://BUCKET/PREFIX that --backup-to names. By ' +
+    'default, the newest backup and its archived log are restored. For point-in-time recovery, add --at. --list ' +
+    'shows the available backups.\n\n' +
+    'If the source is the path of a single backup, that backup is restored without its log; with --at, the ' +
+    'cluster that took it is restored as it was at that time. The source can also be any SQLite file in UTF-8 ' +
+    'with a page size of 4096 bytes. For other files, the error message explains how to convert them.\n\n' +
+    'With -s, the cluster keeps running. Each database is replaced in one transaction, so a restore that fails or ' +
+    'is killed before its commit changes nothing. Writes made after the restored point in time are lost, unless ' +
+    'you restore under a new name with --as. Other databases are not affected. The command first says what it ' +
+    'replaces and whether that can be undone, and asks for confirmation on a terminal.\n\n' +
+    'With --dir, an empty directory becomes the data directory of the first node of a new cluster. Afterwards, ' +
+    'start that node with the same --dir and --address, and let the other nodes join it. In this mode, SQLite ' +
+    "files are not checked for corruption; check them with sqlite3 FILE 'pragma integrity_check'.",
+  ...groupedOptions([
+    { heading: 'options', options: SOURCE_OPTIONS },
+    { heading: 'into a running cluster', options: { ...CONNECTION_OPTIONS, ...RUNNING_OPTIONS } },
+    { heading: 'as a new cluster', options: NEW_CLUSTER_OPTIONS },
+  ]),
+  examples: [
+    'quorate restore --list backups',
+    'quorate restore -s 127.0.0.1:9001 --only app --at 2026-12-20T14:00:05Z backups',
+    'quorate restore -s 127.0.0.1:9001 --only app --table customer --at 2026-12-20T14:00:05Z backups',
+    'quorate restore -s 127.0.0.1:9001 --only app --as app-before before.sqlite',
+    'quorate restore --dir data/1 --address 127.0.0.1:9001 --at 2026-12-20T14:00:05Z s3://bucket/quorate',
+    'quorate restore --dir data/1 --address 127.0.0.1:9001 app=backups/app.sqlite',
+  ],
+  run: runRestore,
+};
+
+async function runRestore(input: CommandInput): Promise<number> {
+  if (input.has('servers') && !input.has('list')) {
+    input.refuse(
+      NEW_CLUSTER_OPTIONS,
+      'to create a new cluster, not with -s, which restores into a running cluster',
+    );
+    const restore = input.has('move') ? moveIntoCluster : restoreIntoCluster;
+    return await restore(input, runningRestoreOf(input));
+  }
+  input.refuse(RUNNING_OPTIONS, 'to restore into a running cluster; add -s HOST:PORT');
+  const [first = '', ...others] = input.positionals;
+  const from = isBackupDestination(first) ? first : undefined;
+  if (from !== undefined && others.length > 0) {
+    throw new UsageError(
+      'specify either one backup directory or S3 URL, or SQLite files as DATABASE=FILE',
+    );
+  }
+  if (input.has('list')) return await showBackups(input, from);
+  const at = targetOf(input);
+  if (at !== undefined && from === undefined) {
+    throw new UsageError(AT_NEEDS_BACKUPS);
+  }
+  const only = input.list('only');
+  const except = input.list('except');
+  if ((only ?? except) !== undefined && from === undefined) {
+    throw new UsageError(
+      `--${only === undefined ? 'except' : 'only'} selects databases from a backup, so it cannot be used with DATABASE=FILE`,
+    );
+  }
+  const cluster = input.text('cluster');
+  if (cluster !== undefined && from === undefined) throw new UsageError(CLUSTER_NEEDS_BACKUPS);
+  const dir = input.required('dir');
+  const address = checkAddress(input.required('address'), '--address');
+  const id = input.parsed('id', parseId);
+  const databases = from === undefined ? namedFiles(input.positionals) : {};
+  const allowUnusable = input.has('allow-unusable');
+  return await copyPages(async (signal, progress) => {
+    const encryptionKey = keyFileOf(input);
+    const backupKey = keyFileOf(input, 'backup-key-file');
+    const options = { dir, address, id, encryptionKey, allowUnusable, signal, progress };
+    if (from === undefined) {
+      const restored = await restoreCluster({ ...options, databases });
+      return input.has('json') ? JSON.stringify(restored) : describeNewCluster(options, restored);
+    }
+    const s3 = s3Of(input);
+    const restored = await restoreBackup({
+      ...options,
+      backupKey,
+      from,
+      at,
+      cluster,
+      only,
+      except,
+      s3,
+    });
+    for (const each of restored.notes) console.error(printable(`quorate: ${each}`));
+    if (input.has('json')) return JSON.stringify(restored);
+    const moment = isoOf(restored.loggedTo);
+    const log = moment === undefined ? '' : `: restored to the state at ${moment}`;
+    return `backup ${restored.backup}${log}\n${describeNewCluster(options, restored)}`;
+  });
+}
+
+async function moveIntoCluster(input: CommandInput, wanted: RunningRestore): Promise<number> {
+  if (!isFileSource(wanted.from) || input.has('table') || input.has('as'))
+    throw new UsageError('--move needs a SQLite file, and cannot be used with --table or --as');
+  let code = 1;
+  const moved = await moveFile(wanted.from, wanted.only[0], async (from) => {
+    code = await restoreIntoCluster(input, { ...wanted, from });
+    return code === 0;
+  });
+  if (moved !== undefined) console.error(printable(`quorate: the original file is now ${moved}`));
+  return code;
+}
+
+/** Reads the source and the databases of a restore into a running cluster. `DATABASE=FILE` is accepted here too. */
+function runningRestoreOf(input: CommandInput): RunningRestore {
+  const [word] = input.exactArguments(
+    1,
+    'specify exactly one source: a backup directory, s3://BUCKET/PREFIX, or a SQLite file',
+  );
+  const isNamed = !input.has('only') && !isFileSource(word) && !isBackupDestination(word);
+  const [[name, file] = []] = isNamed ? Object.entries(namedFiles([word])) : [];
+  const from = file ?? word;
+  const only = name === undefined ? input.list('only') : [name];
+  if (only === undefined) {
+    throw new UsageError(
+      "specify the database to restore with --only DATABASE, or restore all with --only '*'",
+    );
+  }
+  if (isNamed && !isFileSource(from)) throw new UsageError(`the file ${from} does not exist`);
+  const at = targetOf(input);
+  if (!isFileSource(from)) return { from, only, at };
+  if (at !== undefined) throw new UsageError(AT_NEEDS_BACKUPS);
+  if (input.has('cluster')) throw new UsageError(CLUSTER_NEEDS_BACKUPS);
+  if (input.has('except')) throw new UsageError('--except cannot be used with a SQLite file');
+  if (only.length > 1 || isPattern(only[0])) {
+    throw new UsageError(
+      `${from} contains a single database, so --only must give exactly one name, not a pattern`,
+    );
+  }
+  return { from, only, at };
+}
+
+function describeNewCluster(
+  { dir, address }: { readonly dir: string; readonly address: string },
+  { databases, tokens = [] }: Awaited<ReturnType<typeof restoreCluster>>,
+): string {
+  const pages = databases.reduce((sum, each) => sum + each.pages, 0);
+  return [
+    ...(databases.length > LISTED_MAX
+      ? [`${databases.length} databases: ${pagesText(pages)}`]
+      : databases.map((each) => `${printable(each.name)}: ${pagesText(each.pages)}`)),
+    ...validTokenNotes(tokens).map(printable),
+    `now start the node with its usual options, including these: ${shellCommand`quorate start --dir ${dir} --address ${address}`}`,
+  ].join('\n');
+}
+
+/** Whether an argument is a backup directory or S3 URL rather than `DATABASE=FILE`. Database names have no slash. */
+function isBackupDestination(positional: string): boolean {
+  const [name = '', ...rest] = positional.split('=');
+  if (positional === '' || (rest.length > 0 && !/[/\\]/.test(name))) return false;
+  if (!isFileSource(positional)) return true;
+  throw new UsageError(
+    `${positional} is a file; specify which database to restore it as, for example app=${positional}`,
+  );
+}
+
+async function showBackups(input: CommandInput, from: string | undefined): Promise<number> {
+  if (from === undefined)
+    throw new UsageError('--list needs a backup directory or s3://BUCKET/PREFIX');
+  const backups = await listBackups(await openSource(from, s3Of(input)));
+  const plain = backups.map((backup) => ({
+    ...backup,
+    time: isoOf(backup.time),
+    loggedTo: isoOf(backup.loggedTo),
+  }));
+  const rows = plain.map(({ name, time, loggedTo, problem, databases }) => {
+    const bytes = databases?.reduce((sum, database) => sum + database.bytes, 0);
+    const size = bytes === undefined ? '' : sizeText(bytes);
+    const names = databases && namesText(databases.map((database) => database.name));
+    const times = [time, loggedTo].map((each = '') => each.replace(/\.\d+Z$/, 'Z'));
+    return [...times, size, problem ?? names ?? '', name];
+  });
+  const headers = ['time', 'log until', 'size', 'databases', 'backup'];
+  const table = formatTable(headers, rows, { mode: 'column' }).trimEnd();
+  const note = backups.some(({ loggedTo }) => loggedTo !== undefined)
+    ? `\n\n${LATER_DATABASES}`
+    : '';
+  printResult(input, plain, () =>
+    rows.length === 0 ? `no backups in ${printable(from)}` : table + note,
+  );
+  return 0;
+}
+
+function isoOf(time: number | undefined): string | undefined {
+  return time === undefined ? undefined : new Date(time).toISOString();
+}
+
+function targetOf(input: CommandInput): RestoreTarget | undefined {
+  const index = input.text('at-index');
+  if (index === undefined) return input.parsed('at', timeOf);
+  if (input.has('at')) throw new UsageError('use either --at or --at-index, not both');
+  if (!/^\d{1,15}$/.test(index))
+    throw new UsageError(`--at-index must be the number of a log entry, not "${index}"`);
+  return { index: Number(index) };
+}
+
+/** Format of --at. The time zone is required, so that the text means the same moment on every host. */
+const TIMESTAMP = /^(\d{4}-\d\d-\d\d)[T ]\d\d:\d\d(?::\d\d(?:\.\d+)?)?(?:Z|[+-]\d\d:\d\d)$/i;
+
+function timeOf(text: string): number {
+  const [moment = '', day] = TIMESTAMP.exec(text.trim()) ?? [];
+  const time = Date.parse(moment.replace(' ', 'T'));
+  if (!Number.isNaN(time) && isDay(day)) return time;
+  throw new UsageError(
+    `--at must be a valid date and time with a time zone, such as 2026-12-20T14:00Z or 2026-12-20T15:00+01:00, not "${text}"`,
+  );
+}
+
+/** Whether the date exists. `Date.parse` alone would accept 30 February as 2 March. */
+function isDay(text: string): boolean {
+  const time = Date.parse(text);
+  return !Number.isNaN(time) && new Date(time).toISOString().startsWith(text);
+}
+
+function namedFiles(positionals: readonly string[]): Record<string, string> {
+  const databases: Record<string, string> = {};
+  for (const positional of positionals) {
+    const at = positional.indexOf('=');
+    const name = positional.slice(0, at);
+    const file = positional.slice(at + 1);
+    if (at < 1 || file === '') throw new UsageError(`expected DATABASE=FILE, not "${positional}"`);
+    if (Object.hasOwn(databases, name)) throw new UsageError(`database ${name} is specified twice`);
+    databases[name] = file;
+  }
+  if (positionals.length === 0) {
+    throw new UsageError('specify a backup directory or S3 URL, or SQLite files as DATABASE=FILE');
+  }
+  return databases;
+}

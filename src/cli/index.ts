@@ -1,1 +1,0 @@
-export { NODE_VARIABLES, type NodeExtras, nodeExtrasOf, tokenSources } from './node-variables.ts';

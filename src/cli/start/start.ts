@@ -1,0 +1,346 @@
+import { once } from 'node:events';
+import { resolve } from 'node:path';
+import process from 'node:process';
+import {
+  type CredentialSource,
+  directoryAddress,
+  type LogRecord,
+  type NodeOptions,
+  PAGE_MEMORY_MIN,
+  type QuorateNode,
+  recordText,
+  startWatchingNode,
+} from '../../app/index.ts';
+import { LIMITS, printable, shellCommand } from '../../common/base/index.ts';
+import {
+  addressList,
+  BACKUP_OPTIONS,
+  backupOf,
+  type CommandInput,
+  checkAddress,
+  credentialSources,
+  ENCRYPTION_OPTIONS,
+  encryptionKeyOf,
+  HTTP_OPTIONS,
+  httpOf,
+  type Options,
+  parseId,
+  UsageError,
+  warnIfKeyIsWorldReadable,
+} from '../../settings/index.ts';
+import { type Command, groupedOptions } from '../command.ts';
+import { DEFAULT_ADDRESS, TLS_OPTIONS, tlsOf } from '../connection-options.ts';
+import { LIMIT_OPTIONS, limitsOf } from './limit-options.ts';
+
+/** Longest wait for a newly joined node to receive the cluster's data before the command reports it as ready. */
+const INITIAL_DATA_WAIT_MS = 5_000;
+/** How long a failed node may take to close its files and connections. */
+const FORCED_EXIT_MS = 3_000;
+/** Default data directory. */
+const DEFAULT_DIRECTORY = 'quorate-data';
+const LEVELS = ['debug', 'info', 'warn', 'error'] as const;
+
+type NodeLocation = Pick<NodeOptions, 'dir' | 'address' | 'encryptionKey'>;
+
+const NODE_OPTIONS: Options = {
+  '--dir D': `data directory, which is created if it is missing; default for a single node: ${DEFAULT_DIRECTORY}`,
+  '--address HOST:PORT': `address at which other nodes and clients reach this node; default for a single node: the address stored in its data directory, or ${DEFAULT_ADDRESS}`,
+  '--bind HOST:PORT': 'address to listen on; default: --address',
+  '--moved': 'confirm that the --address of a single node has changed',
+  '--memory SIZE': {
+    kind: 'size',
+    help: "memory for database pages; default: a quarter of the container's or host's memory",
+    bareUnit: 'bytes',
+    min: PAGE_MEMORY_MIN,
+  },
+};
+
+const CLUSTER_OPTIONS: Options = {
+  '--peers HOST:PORT,…': 'all nodes of the cluster, including this one',
+  '--join HOST:PORT,…': 'members of an existing cluster to join; an alternative to --peers',
+  '--voters N':
+    'number of members that vote; default: 3. With 5, the cluster survives the loss of two. Use the same value on all nodes',
+  '--standbys N': 'number of members that have all the data but do not vote; default: 3',
+  '--failure-domain N':
+    "a number that identifies this node's rack or zone; voters are spread across failure domains",
+};
+
+const MANUAL_MEMBERSHIP_OPTIONS: Options = {
+  '--start MODE':
+    'how a node with an empty data directory starts; an alternative to --peers. "auto" (default): join a cluster if --join is given, otherwise create one. "wait": wait until a client adds the node; needs --id. "bootstrap": create a cluster. Use "bootstrap" for the first start only, because a node that has lost its disk can create a second cluster',
+  '--id N': 'id of a new node; default: random',
+  '--roles auto|manual':
+    'who assigns member roles. "auto" (default): the leader. "manual": you, with quorate cluster assign',
+};
+
+const SECURITY_OPTIONS: Options = {
+  ...TLS_OPTIONS,
+  '--insecure':
+    'allow listening on a non-loopback address without TLS; anyone who can reach the port can then read and write all data',
+  ...ENCRYPTION_OPTIONS,
+};
+
+const LOG_OPTIONS: Options = {
+  '--log-format text|json': 'format of log lines; default: text',
+  '--log-level LEVEL': 'debug, info (default), warn or error',
+};
+
+const HOUR_MS = 3_600_000;
+
+const TUNING_OPTIONS: Options = {
+  '--election-timeout DURATION': {
+    kind: 'duration',
+    help: 'how long a voter waits without hearing from the leader before it starts an election; default: 800ms',
+    bareUnit: 'milliseconds',
+    min: LIMITS.electionTimeoutMinMs,
+    max: HOUR_MS,
+  },
+  '--heartbeat DURATION': {
+    kind: 'duration',
+    help: "interval of the leader's heartbeats; default: 150ms, or a quarter of the election timeout if that is less",
+    bareUnit: 'milliseconds',
+    min: 5,
+    max: HOUR_MS,
+  },
+  '--snapshot-threshold N':
+    'number of log entries between snapshots; default: depends on the size of the log',
+  '--snapshot-trailing N':
+    'number of log entries that are kept after a snapshot, so that lagging members can catch up',
+  '--raft-log-format 1|2':
+    'with 1, older releases and C dqlite can read the Raft log; default: 2, or 1 in a cluster that came from C dqlite',
+  '--threads on|off': 'use worker threads; with "off", everything runs on one thread; default: on',
+  '--readers N': 'number of reader threads; default: 2, or 1 if --memory is below 128MiB',
+  '--dqlite-reads LEVEL':
+    'read consistency for clients of the dqlite protocol: linearizable (default) or lease',
+};
+
+export const startCommand: Command = {
+  name: 'start',
+  summary: 'run a node in the foreground',
+  usage: 'quorate start [--dir D] [--address HOST:PORT] [options]',
+  description:
+    'Runs a node until it receives SIGTERM or SIGINT. Without options, it runs a single node that only this host ' +
+    'can reach. If the data directory already contains data, the node always resumes from it.\n\n' +
+    'To create a cluster, give every node the same --peers list, at every start. The cluster is created when all ' +
+    'of these nodes answer and none has ever been a member. After that, a node with an empty data directory can ' +
+    'only join it. A node with a restored directory also waits until all of them answer.\n\n' +
+    'The node prints one line to standard output when it serves as a member of its cluster. It logs to standard ' +
+    'error, including what it is waiting for. It reloads the files of --cert, --key, --ca and --http-token-file ' +
+    'when they change.',
+  ...groupedOptions([
+    { heading: 'node', options: NODE_OPTIONS },
+    { heading: 'cluster', options: CLUSTER_OPTIONS },
+    { heading: 'TLS and encryption', options: SECURITY_OPTIONS },
+    { heading: 'HTTP and dashboard', options: HTTP_OPTIONS },
+    { heading: 'backups', options: BACKUP_OPTIONS },
+    { heading: 'logging', options: LOG_OPTIONS },
+    { heading: 'manual membership', options: MANUAL_MEMBERSHIP_OPTIONS, isAdvanced: true },
+    { heading: 'tuning', options: TUNING_OPTIONS, isAdvanced: true },
+    { heading: 'limits', options: LIMIT_OPTIONS, isAdvanced: true },
+  ]),
+  examples: [
+    'quorate start',
+    'quorate start --dir data/1 --address 127.0.0.1:9001',
+    'quorate start --dir data/2 --address 127.0.0.1:9002 --join 127.0.0.1:9001',
+    'quorate start --dir data --address n1:9001 --peers n1:9001,n2:9001,n3:9001 --cert c.pem --key k.pem',
+  ],
+  run: runStart,
+};
+
+async function runStart(input: CommandInput): Promise<number> {
+  const abort = new AbortController();
+  const stopSignal = nextStopSignal(abort);
+  const options = nodeOptions(input, await locationOf(input));
+  if (!process.stderr.isTTY) warnIfKeyIsWorldReadable(input);
+  const node = await startUntilStopped(
+    { ...options, signal: abort.signal, log: logSink(input) },
+    credentialSources(input, options),
+  );
+  if (node === undefined) return 0;
+  const failure = new Promise<string>((resolve) => {
+    node.on('stopped', ({ reason }) => resolve(reason));
+  });
+  const end = Promise.race([stopSignal.then(() => undefined), failure]);
+  try {
+    const serves = await Promise.race([isServing(node, options), end.then(() => false)]);
+    if (serves) {
+      console.log(`quorate: node ${node.id} serves on ${node.address}`);
+      if (!input.has('dir')) printUsageHints(node, options);
+    }
+  } catch (error) {
+    await node.close({ handover: false });
+    throw error;
+  }
+  const reason = await end;
+  if (reason !== undefined) {
+    console.error(printable(`quorate: the node stopped: ${reason}`));
+    // Force an exit if leftover handles keep the process alive, or a supervisor would think that the node is up.
+    setTimeout(() => process.exit(1), FORCED_EXIT_MS).unref();
+    await node.close({ handover: false }).catch(() => undefined);
+    return 1;
+  }
+  return closeNode(node, await stopSignal);
+}
+
+/** Tells a user who gave no --dir where the data is and how to connect. Uses stderr, since scripts parse stdout. */
+function printUsageHints(node: QuorateNode, { dir, http }: NodeOptions): void {
+  console.error(printable(`quorate: the data directory is ${resolve(dir)}`));
+  console.error(
+    `quorate: to run SQL, use: ${shellCommand`npx quorate shell -s ${node.address} app`}`,
+  );
+  if (http !== undefined && http.dashboard !== 'off') {
+    console.error(
+      `quorate: to open the dashboard, use: ${shellCommand`npx quorate dashboard ${http.address}`}`,
+    );
+  }
+}
+
+/**
+ * Resolves to true when the node can be used. A joining node first waits until the cluster has accepted it and sent its
+ * data; throws if the cluster never will. An existing member does not wait for its peers, because scripts start nodes
+ * one at a time, each when the previous one serves.
+ */
+async function isServing(node: QuorateNode, options: NodeOptions): Promise<boolean> {
+  const { memberRole } = await node.status();
+  await node.joined();
+  const getsData = memberRole === undefined && (options.peers ?? options.join) !== undefined;
+  // Ignore a timeout: a spare (a member without a replica) never gets data, but can direct clients to other members.
+  if (getsData && options.roles !== 'manual') {
+    await node.ready({ timeoutMs: INITIAL_DATA_WAIT_MS }).catch(() => undefined);
+  }
+  return true;
+}
+
+/** Starts the node. If a signal aborts the start, whatever was opened is closed and the result is undefined. */
+async function startUntilStopped(
+  options: NodeOptions,
+  sources: readonly CredentialSource[],
+): Promise<QuorateNode | undefined> {
+  try {
+    return await startWatchingNode(options, sources);
+  } catch (error) {
+    if (options.signal?.aborted === true && error === options.signal.reason) return undefined;
+    throw error;
+  }
+}
+
+async function closeNode(node: QuorateNode, signal: NodeJS.Signals): Promise<number> {
+  const interrupted = once(process, 'SIGINT').then(() => 130);
+  const code = await Promise.race([node.close().then(() => 0), interrupted]);
+  if (signal === 'SIGHUP') {
+    // Node 20 aborts on a normal exit if its terminal is gone. So remove the listener and raise SIGHUP again, which
+    // ends the process in the default way.
+    process.removeAllListeners(signal);
+    process.kill(process.pid, signal);
+  }
+  return code;
+}
+
+/**
+ * Resolves to the first signal that should stop the node. On a terminal, SIGHUP stops it, since the terminal was
+ * closed. Without a terminal SIGHUP is ignored, because `logrotate` may send it to all nodes of a cluster at once.
+ */
+function nextStopSignal(abort: AbortController): Promise<NodeJS.Signals> {
+  const hasTerminal = process.stdin.isTTY;
+  return new Promise((resolve) => {
+    const stop = (signal: NodeJS.Signals): void => {
+      process.off('SIGTERM', stop);
+      process.off('SIGINT', stop);
+      abort.abort();
+      resolve(signal);
+    };
+    process.on('SIGTERM', stop);
+    process.on('SIGINT', stop);
+    process.on('SIGHUP', (signal) => {
+      if (hasTerminal) stop(signal);
+    });
+  });
+}
+
+/**
+ * Returns the data directory and address. A single node has defaults. A cluster member needs both --address and --dir:
+ * its peers must be able to reach it, and its data must not depend on the working directory.
+ */
+async function locationOf(input: CommandInput): Promise<NodeLocation> {
+  const isSingleNode = !['peers', 'join', 'start', 'encrypt'].some((name) => input.has(name));
+  const given = (name: string, fallback: string): string =>
+    isSingleNode && !input.has(name) ? fallback : input.required(name);
+  const dir = given('dir', DEFAULT_DIRECTORY);
+  const usesStoredAddress = isSingleNode && !input.has('address');
+  const encryptionKey = encryptionKeyOf(input, dir);
+  const own = usesStoredAddress ? await directoryAddress(dir, encryptionKey) : undefined;
+  const address = checkAddress(given('address', own ?? DEFAULT_ADDRESS), '--address');
+  return { dir, address, encryptionKey };
+}
+
+function nodeOptions(input: CommandInput, location: NodeLocation): NodeOptions {
+  if (input.positionals.length > 0)
+    throw new UsageError(`unexpected argument "${input.positionals[0]}"`);
+  const roles = input.choice('roles', ['auto', 'manual']) ?? 'auto';
+  const id = input.parsed('id', parseId);
+  return {
+    ...location,
+    moved: input.has('moved'),
+    bind: input.parsed('bind', checkAddress),
+    id,
+    start: startMode(input, roles, id),
+    encrypt: input.has('encrypt'),
+    peers: input.parsed('peers', addressList),
+    join: input.parsed('join', addressList),
+    roles: wantedRoles(input, roles),
+    failureDomain: input.number('failure-domain', 0, Number.MAX_SAFE_INTEGER),
+    electionTimeoutMs: input.quantity('election-timeout'),
+    heartbeatMs: input.quantity('heartbeat'),
+    snapshot: {
+      threshold: input.number('snapshot-threshold', 1, 2 ** 31),
+      trailing: input.number('snapshot-trailing', 0, 2 ** 31),
+    },
+    raftLogFormat: raftLogFormatOf(input),
+    threads: input.choice('threads', ['on', 'off']) !== 'off',
+    readers: input.number('readers', 1, 16),
+    memoryBytes: input.quantity('memory'),
+    dqliteReads: input.choice('dqlite-reads', ['linearizable', 'lease']),
+    limits: limitsOf(input),
+    http: httpOf(input),
+    backup: backupOf(input),
+    tls: tlsOf(input),
+    insecure: input.has('insecure'),
+  };
+}
+
+function wantedRoles(input: CommandInput, roles: string): NodeOptions['roles'] {
+  const voters = input.number('voters', 1, LIMITS.members);
+  const standbys = input.number('standbys', 0, LIMITS.members);
+  if (roles !== 'manual') return { voters, standbys };
+  if (voters !== undefined || standbys !== undefined) {
+    throw new UsageError('--voters and --standbys cannot be used with --roles manual');
+  }
+  return 'manual';
+}
+
+/** Chooses how to start. With `--roles manual`, id 1 bootstraps and others wait, as in C (roles-and-app.md §13). */
+function startMode(input: CommandInput, roles: string, id?: bigint): NodeOptions['start'] {
+  const mode = input.choice('start', ['auto', 'bootstrap', 'wait']);
+  if (mode === 'wait' && id === undefined) throw new UsageError('--start wait needs --id');
+  if (mode !== undefined) return mode;
+  if (roles === 'manual' && id !== undefined) return id === 1n ? 'bootstrap' : 'wait';
+  return 'auto';
+}
+
+function logSink(input: CommandInput): (record: LogRecord) => void {
+  const json = input.choice('log-format', ['text', 'json']) === 'json';
+  const lowest = LEVELS.indexOf(input.choice('log-level', LEVELS) ?? 'info');
+  return (record) => {
+    if (LEVELS.indexOf(record.level) < lowest) return;
+    const time = new Date(record.time).toISOString();
+    const line = json
+      ? JSON.stringify({ time, level: record.level, message: record.message, ...record.fields })
+      : `${time} ${record.level.padEnd(5)} ${recordText(record)}`;
+    process.stderr.write(`${line}\n`);
+  };
+}
+
+function raftLogFormatOf(input: CommandInput): 1 | 2 | undefined {
+  const format = input.choice('raft-log-format', ['1', '2']);
+  return format && (format === '1' ? 1 : 2);
+}

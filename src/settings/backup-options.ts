@@ -1,0 +1,54 @@
+import type { NodeOptions, S3Options } from '../app/index.ts';
+import { type CommandInput, type Options, UsageError } from './command-input.ts';
+import { BACKUP_KEY_OPTION, keyFileOf } from './key-files.ts';
+
+/** How to reach an S3 server. Credentials come only from the environment, because others can read a command line. */
+export const S3_OPTIONS = {
+  '--s3-endpoint URL': 'URL of an S3 provider other than Amazon; default: $AWS_ENDPOINT_URL',
+  '--s3-region REGION': 'region of the bucket; default: $AWS_REGION, or us-east-1',
+};
+
+/** The options of `quorate start` for backups. */
+export const BACKUP_OPTIONS: Options = {
+  '--backup-every DURATION': {
+    kind: 'duration',
+    help: 'interval of scheduled backups, each of which is taken by one member; needs --backup-to',
+    min: 1_000,
+    max: 366 * 86_400_000,
+  },
+  '--backup-to DIR|s3://BUCKET/PREFIX': 'backup destination; use the same one for all members',
+  '--backup-log on|off': 'also archive the log, for point-in-time recovery; default: on',
+  '--keep N': 'number of backups to keep; default: 24',
+  ...BACKUP_KEY_OPTION,
+  ...S3_OPTIONS,
+};
+
+/** Returns the settings in `BACKUP_OPTIONS`. Throws UsageError. */
+export function backupOf(input: CommandInput): NodeOptions['backup'] {
+  const everyMs = input.quantity('backup-every');
+  const to = input.text('backup-to');
+  if (everyMs === undefined && to === undefined) {
+    input.refuse(BACKUP_OPTIONS, 'with --backup-every and --backup-to');
+    return undefined;
+  }
+  if (everyMs === undefined)
+    throw new UsageError('--backup-to needs an interval, such as --backup-every 1h');
+  if (to === undefined || to === '') {
+    throw new UsageError(
+      '--backup-every needs a destination in --backup-to: a directory or s3://BUCKET/PREFIX',
+    );
+  }
+  return {
+    everyMs,
+    to,
+    keep: input.number('keep', 1, 1_000_000),
+    log: input.choice('backup-log', ['on', 'off']) !== 'off',
+    encryptionKey: keyFileOf(input, 'backup-key-file'),
+    s3: s3Of(input),
+  };
+}
+
+/** Returns the settings in `S3_OPTIONS`. */
+export function s3Of(input: CommandInput): S3Options {
+  return { endpoint: input.text('s3-endpoint'), region: input.text('s3-region') };
+}

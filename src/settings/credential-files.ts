@@ -1,0 +1,30 @@
+import { readFile } from 'node:fs/promises';
+import type { CredentialSource, NodeCredentials, NodeOptions } from '../app/index.ts';
+import { messageOf, settingsText } from '../common/base/index.ts';
+import { type CommandInput, UsageError } from './command-input.ts';
+import { parseTokens } from './http-options.ts';
+
+/** Returns the files that a running node reloads. Tokens are apart, so that a bad certificate delays no revocation. */
+export function credentialSources(
+  input: CommandInput,
+  { tls, http }: Partial<NodeOptions>,
+): readonly CredentialSource[] {
+  const read = (option: string): Promise<string> => {
+    const file = input.required(option);
+    return readFile(file).then(settingsText, (error: unknown) => {
+      throw new UsageError(`--${option}: cannot read ${file}: ${messageOf(error)}`);
+    });
+  };
+  const readTls = async (): Promise<NodeCredentials> => {
+    const [cert, key] = [await read('cert'), await read('key')];
+    return { tls: { cert, key, ca: input.has('ca') ? await read('ca') : undefined } };
+  };
+  const readTokens = async (): Promise<NodeCredentials> => ({
+    tokens: parseTokens(await read('http-token-file'), input.required('http-token-file')),
+  });
+  const tokens = http?.tokens;
+  return [
+    ...(tls === undefined ? [] : [{ initial: { tls }, read: readTls }]),
+    ...(tokens === undefined ? [] : [{ initial: { tokens }, read: readTokens }]),
+  ];
+}

@@ -1,0 +1,53 @@
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, expect, test } from 'vitest';
+import { CommandInput } from './command-input.ts';
+import { credentialSources } from './credential-files.ts';
+import { parseTokens, tokensOf } from './http-options.ts';
+
+const root = mkdtempSync(join(tmpdir(), 'quorate-tokens-'));
+afterAll(() => rmSync(root, { recursive: true, force: true }));
+
+const LINES = ['#staging', '#', '', '  one  # für Zoë', '\t# old: three', 'tw#o', ''];
+const ENCODINGS: Record<string, (text: string) => Uint8Array> = {
+  'UTF-8': (text) => Buffer.from(text),
+  'UTF-8 with a BOM': (text) => Buffer.from(`\ufeff${text}`),
+  'Windows-1252': (text) => Buffer.from(text, 'latin1'),
+  'UTF-16LE': (text) => Buffer.from(text, 'utf16le'),
+  'UTF-16LE with a BOM': (text) => Buffer.from(`\ufeff${text}`, 'utf16le'),
+  'UTF-16BE with a BOM': (text) => Buffer.from(`\ufeff${text}`, 'utf16le').swap16(),
+};
+
+test.each(Object.entries(ENCODINGS))(
+  'a token file in %s may have comments and any line ending, at the start and when it is reloaded',
+  async (_, encode) => {
+    const file = join(root, 'tokens');
+    const tokens = ['one', 'tw#o'];
+    const [source] = credentialSources(new CommandInput({ 'http-token-file': file }), {
+      dir: root,
+      address: '127.0.0.1:1',
+      http: { address: '127.0.0.1:2', tokens },
+    });
+    for (const end of ['\n', '\r\n', '\r']) {
+      writeFileSync(file, encode(LINES.join(end)));
+      expect(tokensOf(file)).toEqual(tokens);
+      expect(await source.read()).toEqual({ tokens });
+    }
+  },
+);
+
+test.each(['Bearer secret', 'sécret', '//staging', ';staging', '--staging', '[staging]', '====='])(
+  'the line "%s" is refused by its number, and not quoted',
+  (line) => {
+    const parse = () => parseTokens(`# tokens\r\none\r\n${line}\r\n`, 'tokens');
+    expect(parse).toThrow('line 3 of tokens is not a token');
+    expect(parse).not.toThrow(line);
+  },
+);
+
+test('a random token may begin like a comment of another format, and comments alone are no token', () => {
+  const token = '//8Kq1vXw0bZr3T7mYc2Hg==';
+  expect(parseTokens(token, 'tokens')).toEqual([token]);
+  expect(() => parseTokens('#staging\n', 'tokens')).toThrow('contains no token');
+});

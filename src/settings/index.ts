@@ -1,0 +1,22 @@
+export { BACKUP_OPTIONS, backupOf, S3_OPTIONS, s3Of } from './backup-options.ts';
+export {
+  addressList,
+  CommandInput,
+  checkAddress,
+  type Options,
+  parseConfig,
+  parseId,
+  UsageError,
+} from './command-input.ts';
+export { credentialSources } from './credential-files.ts';
+export { ENCRYPTION_OPTIONS, encryptionKeyOf } from './encryption-options.ts';
+export { HTTP_OPTIONS, httpOf, tokensOf } from './http-options.ts';
+export {
+  BACKUP_KEY_OPTION,
+  contentOf,
+  KEY_FILE_OPTION,
+  keyFileOf,
+  warnIfKeyIsWorldReadable,
+} from './key-files.ts';
+export { NODE_VARIABLES, type NodeExtras, nodeExtrasOf, tokenSources } from './node-variables.ts';
+export { bareUnitNote, formatQuantity, KINDS, type Quantity } from './quantity.ts';

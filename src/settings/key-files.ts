@@ -1,0 +1,47 @@
+import { readFileSync, statSync } from 'node:fs';
+import process from 'node:process';
+import { messageOf, printable, settingsText, shellCommand } from '../common/base/index.ts';
+import { type CommandInput, UsageError } from './command-input.ts';
+
+export const KEY_FILE_OPTION = {
+  '--key-file FILE':
+    'file with the key of an encrypted data directory (64 hexadecimal digits), and any older keys on the following lines',
+};
+
+export const BACKUP_KEY_OPTION = {
+  '--backup-key-file FILE':
+    'file with the key of encrypted backups, in the format of --key-file; preferably not the same key',
+};
+
+type KeyOption = 'key-file' | 'backup-key-file';
+
+/** Returns the content of a key file. Throws UsageError. */
+export function keyFileOf(input: CommandInput, option: KeyOption = 'key-file'): string | undefined {
+  warnIfKeyIsWorldReadable(input, option);
+  return input.parsed(option, contentOf);
+}
+
+/** Warns if the key file is world-readable, since the key gives full access to the cluster or its data. */
+export function warnIfKeyIsWorldReadable(
+  input: CommandInput,
+  option: 'key' | KeyOption = 'key',
+): void {
+  const key = input.text(option);
+  if (key === undefined || process.platform === 'win32') return;
+  const mode = statSync(key, { throwIfNoEntry: false })?.mode ?? 0;
+  if ((mode & 0o004) === 0) return;
+  const file = printable(key);
+  const access = option === 'key' ? 'read and change all data in the cluster' : 'decrypt your data';
+  console.error(
+    `quorate: every user on this host can read the key file ${file}, and can use it to ${access}. To restrict access, run: ${shellCommand`chmod o-r ${file}`}`,
+  );
+}
+
+/** Returns the text of a file that an option names. Throws UsageError. */
+export function contentOf(file: string, option: string): string {
+  try {
+    return settingsText(readFileSync(file));
+  } catch (error) {
+    throw new UsageError(`${option}: cannot read ${file}: ${messageOf(error)}`);
+  }
+}

@@ -1,0 +1,63 @@
+/* The flags of `quorate start` that a node inside an unchanged application takes from environment variables. */
+import type { CredentialSource, NodeOptions } from '../app/index.ts';
+import { QuorateError } from '../common/base/index.ts';
+import { BACKUP_OPTIONS, backupOf } from './backup-options.ts';
+import { CommandInput, type Options, UsageError } from './command-input.ts';
+import { credentialSources } from './credential-files.ts';
+import { ENCRYPTION_OPTIONS, encryptionKeyOf } from './encryption-options.ts';
+import { HTTP_OPTIONS, httpOf } from './http-options.ts';
+
+export type NodeExtras = Pick<NodeOptions, 'backup' | 'encryptionKey' | 'encrypt' | 'http'>;
+type Variables = Readonly<Record<string, string | undefined>>;
+
+interface NodeVariable {
+  /** `QUORATE_BACKUP_TO` for the flag `--backup-to`. */
+  readonly name: string;
+  readonly flag: string;
+  readonly isSwitch: boolean;
+  readonly isPath: boolean;
+}
+
+const OPTIONS: Options = { ...BACKUP_OPTIONS, ...ENCRYPTION_OPTIONS, ...HTTP_OPTIONS };
+
+export const NODE_VARIABLES: readonly NodeVariable[] = Object.keys(OPTIONS).map((option) => {
+  const [flag, value = ''] = option.split(' ');
+  const name = `QUORATE_${flag.slice(2).toUpperCase().replaceAll('-', '_')}`;
+  return { name, flag, isSwitch: value === '', isPath: /^(?:FILE|DIR)/.test(value) };
+});
+
+/** Returns the options for a node with the data directory `dir`. Throws OPTIONS, with the names of the variables. */
+export function nodeExtrasOf(variables: Variables, dir: string): NodeExtras {
+  try {
+    const input = inputOf(variables);
+    return {
+      backup: backupOf(input),
+      encryptionKey: encryptionKeyOf(input, dir),
+      encrypt: input.has('encrypt'),
+      http: httpOf(input),
+    };
+  } catch (error) {
+    if (!(error instanceof UsageError)) throw error;
+    const nameOf = (word: string) => NODE_VARIABLES.find(({ flag }) => flag === word)?.name ?? word;
+    throw new QuorateError('OPTIONS', error.message.replace(/--[\w-]+/g, nameOf));
+  }
+}
+
+/** Returns the token file for the node to reload, if there is one. */
+export function tokenSources(
+  variables: Variables,
+  { http }: NodeExtras,
+): readonly CredentialSource[] {
+  return credentialSources(inputOf(variables), { http });
+}
+
+function inputOf(variables: Variables): CommandInput {
+  const values: Record<string, string> = {};
+  for (const { name, flag, isSwitch } of NODE_VARIABLES) {
+    const value = variables[name];
+    if (value === undefined || (isSwitch && value === '0')) continue;
+    if (isSwitch && value !== '1') throw new UsageError(`${flag} must be 1 or 0, not "${value}"`);
+    values[flag.slice(2)] = value;
+  }
+  return new CommandInput(values, [], OPTIONS);
+}
