@@ -109,6 +109,8 @@ export interface Endpoint {
   readonly address: string;
   readonly protocol: 'extension' | 'plain';
   readonly closed: boolean;
+  /** How long a transaction that sets no limit may be idle here while a write waits; undefined = unknown. */
+  readonly idleMs?: number | undefined;
   run(run: RunRequest, call: Call): Promise<RunResponse>;
   openStream(options: StreamOptions): LinkStream;
   describe(database: string, sql: string, call: Call): Promise<StatementInfo>;

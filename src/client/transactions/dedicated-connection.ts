@@ -68,6 +68,10 @@ export class DedicatedConnection implements Endpoint {
     return this.#lost !== undefined || this.#stream.closed;
   }
 
+  get idleMs(): number | undefined {
+    return this.#idleMs || this.#stream.endpoint.idleMs;
+  }
+
   get inTransaction(): boolean {
     return this.#begun || this.#blockers.size > 0;
   }

@@ -194,7 +194,7 @@ export class ExtensionSession {
     this.output.send([encodeExtensionResponse(response)]);
   }
 
-  #hello({ version, asksMessageBytes, asksFeatures }: Request<'hello'>): void {
+  #hello({ version, asksMessageBytes, asksFeatures, asksIdleMs }: Request<'hello'>): void {
     if (version !== EXTENSION_VERSION)
       throw new DecodeError(`unsupported version ${version} of the protocol extension`);
     const { services, limits } = this.#context;
@@ -212,6 +212,7 @@ export class ExtensionSession {
         asksMessageBytes && asksFeatures
           ? TAKES_CONTEXT | WATCHES_MEMBERS | SHOWS_ACTIVITY | REPORTS_CHANGES
           : undefined,
+      idleMs: asksMessageBytes && asksFeatures && asksIdleMs ? limits.transactionIdleMs : undefined,
     });
     this.#leader = '';
     this.#sendLeader();
