@@ -8,25 +8,35 @@ import { QuorateDialect } from '../../dist/adapters/kysely/index.js';
 import {
   connect,
   type Database,
+  type QuorateNode,
   quorateErrorOf,
+  startNode,
   type Transaction,
   type TransactionMode,
 } from '../../dist/index.js';
 import { startTestNode } from '../../test/support/adapters/test-node.ts';
+import { withResolvers } from '../common/base/index.ts';
 
 /* A transfer whose debit runs in a transaction, and whose credit runs outside of it by mistake. */
 
 const DEBIT = 'update account set balance = balance - 10 where id = 1';
 const CREDIT = 'update account set balance = balance + 10 where id = 2';
-/** Long enough for several checks for a deadlock. */
 const SLOW_MS = 120;
 
 const node = await startTestNode();
-afterAll(() => node.close());
-let databases = 0;
+/** A node at which a deadlock is found soon. Clients learn the limit from it. */
+const impatient = await startNode({ temporary: true, limits: { transactionIdleMs: 100 } });
+await impatient.ready();
+afterAll(() => Promise.all([node.close(), impatient.close()]));
+const nodes = new Map<string, QuorateNode>();
 
-async function openBank(): Promise<Database> {
-  const db = node.database(`bank-${++databases}`);
+function nodeOf({ name }: Database): QuorateNode {
+  return nodes.get(name) ?? node;
+}
+
+async function openBank(at = node): Promise<Database> {
+  const db = at.database(`bank-${nodes.size}`);
+  nodes.set(db.name, at);
   await db.executeMultiple(
     'create table account (id integer primary key, balance); insert into account values (1, 100), (2, 100)',
   );
@@ -47,8 +57,8 @@ async function expectRefused(db: Database, transfer: PromiseLike<unknown>): Prom
   expect(await balances(db)).toEqual([100, 100]);
 }
 
-function remote({ name }: Database): Database {
-  const db = connect({ servers: [node.address], database: name });
+function remote(database: Database): Database {
+  const db = connect({ servers: [nodeOf(database).address], database: database.name });
   onTestFinished(() => db.close());
   return db;
 }
@@ -76,7 +86,7 @@ function withDrizzle(database: Database, settleOutcomes = false): Library {
 const LIBRARIES: Record<string, (database: Database) => Library> = {
   embedded: native,
   deferred: (database) => native(database, 'deferred'),
-  pipelined: ({ name }) => native(node.database(name, { pipelined: true })),
+  pipelined: (database) => native(nodeOf(database).database(database.name, { pipelined: true })),
   'connect()': (database) => native(remote(database)),
   'connect() twice': (database) => ({
     ...native(remote(database)),
@@ -104,7 +114,7 @@ const LIBRARIES: Record<string, (database: Database) => Library> = {
 
 describe.each(Object.entries(LIBRARIES))('%s', (_, open) => {
   test.each(['write', 'transaction'])('an awaited %s fails with the transaction', async (kind) => {
-    const db = await openBank();
+    const db = await openBank(impatient);
     const { write, transaction } = open(db);
     const transfer = transaction(async (inside) => {
       await inside(DEBIT);
@@ -112,6 +122,15 @@ describe.each(Object.entries(LIBRARIES))('%s', (_, open) => {
       await (kind === 'write' ? write(CREDIT) : transaction(async (inner) => inner(CREDIT)));
     });
     await expectRefused(db, transfer);
+  });
+
+  test('a write that the callback returns at once fails with the transaction', async () => {
+    const db = await openBank(impatient);
+    const { write, transaction } = open(db);
+    await expectRefused(
+      db,
+      transaction((inside) => Promise.all([inside(DEBIT), write(CREDIT)])),
+    );
   });
 
   test('a write that the callback does not await commits after the transaction', async () => {
@@ -137,17 +156,23 @@ const MISTAKES: Record<string, (db: Database, tx: Transaction) => Promise<unknow
   'a write on a dedicated connection': async (db) => (await db.connection()).execute(CREDIT),
   'a write inside a savepoint': (db, tx) => tx.savepoint(() => db.execute(CREDIT)),
   'Promise.all': (db) => Promise.all([db.execute(CREDIT), db.execute(CREDIT)]),
+  'a write while it reads a long stream': async (db, tx) => {
+    const numbers =
+      'with recursive n(i) as (values (1) union all select i + 1 from n limit 100000) select i from n';
+    for await (const _ of tx.stream(numbers)) await db.execute(CREDIT);
+  },
   'Promise.allSettled': (db) => Promise.allSettled([db.execute(CREDIT)]),
   'a write and its retry': (db) => db.execute(CREDIT).catch(() => db.execute(CREDIT)),
   'a write that it began earlier': async (db) => {
     const credit = db.execute(CREDIT);
+    credit.catch(() => undefined);
     await sleep(SLOW_MS);
     await credit;
   },
 };
 
 test.each(Object.entries(MISTAKES))('nothing commits if the callback awaits %s', async (_, run) => {
-  const db = await openBank();
+  const db = await openBank(impatient);
   const transfer = db.transaction(async (tx) => {
     await tx.execute(DEBIT);
     await run(db, tx);
@@ -156,21 +181,33 @@ test.each(Object.entries(MISTAKES))('nothing commits if the callback awaits %s',
 });
 
 test('the writes of other tasks outlast a deadlock, even if a transaction on another database awaits them', async () => {
-  const [db, other] = [await openBank(), await openBank()];
-  let unrelated: Promise<unknown> | undefined;
-  const transfer = db.transaction(async (tx) => {
-    await tx.execute(DEBIT);
-    unrelated = Promise.all([
+  const [db, other] = [await openBank(impatient), await openBank()];
+  const locked = withResolvers<void>();
+  const unrelated = locked.promise.then(() =>
+    Promise.all([
       db.execute(CREDIT),
       other.transaction(() => db.execute(CREDIT)),
       db.transaction(() => db.execute(CREDIT), { mode: 'read' }),
-    ]);
-    await sleep(SLOW_MS);
+    ]),
+  );
+  const transfer = db.transaction(async (tx) => {
+    await tx.execute(DEBIT);
+    locked.resolve();
     await db.execute(DEBIT);
   });
   await expect(transfer).rejects.toMatchObject({ code: 'TX_DEADLOCK', retryable: false });
   await unrelated;
   expect(await balances(db)).toEqual([100, 130]);
+});
+
+test('a query builder that the callback of Knex returns fails with the transaction', async () => {
+  const database = await openBank(impatient);
+  const db = createKnex({ client: quorateClient({ database }) });
+  onTestFinished(() => db.destroy());
+  await expectRefused(
+    database,
+    db.transaction(() => db.raw(CREDIT)),
+  );
 });
 
 describe.each([
@@ -181,11 +218,14 @@ describe.each([
     'an awaited %s fails although the leader has already rolled back the idle transaction',
     async (kind) => {
       const db = open(await openBank());
+      const locked = withResolvers<void>();
+      const rolledBack = locked.promise.then(() => balances(db));
       const credit = (): Promise<unknown> =>
         kind === 'write' ? db.execute(CREDIT) : db.transaction((tx) => tx.execute(CREDIT));
       const transfer = db.transaction(
         async () => {
-          await new Promise<void>((resolve) => void balances(db).then(() => resolve()));
+          locked.resolve();
+          await rolledBack;
           await Promise.all([credit(), credit()]);
         },
         { idleMs: 20 },
@@ -207,12 +247,32 @@ describe.each([
     expect(await balances(db)).toEqual([1001234, 100]);
   });
 
-  test('a deferred transaction commits with a write beside its first one, or both fail', async () => {
+  test('a deferred transaction does not overtake a write that its callback has made earlier', async () => {
     const db = open(await openBank());
-    const transfer = db.transaction((tx) => Promise.all([tx.execute(DEBIT), db.execute(CREDIT)]), {
-      mode: 'deferred',
-    });
-    const error = await transfer.then(() => undefined, quorateErrorOf);
-    expect(await balances(db)).toEqual(error === undefined ? [90, 110] : [100, 100]);
+    const both = (tx: Transaction) => Promise.all([db.execute(CREDIT), tx.execute(DEBIT)]);
+    // The write waits for the start of this feed, and the transaction would not.
+    await db.transaction(
+      (tx) => {
+        const feed = db.changes({ rows: ['account'] });
+        void feed.next().then(() => feed.return?.());
+        return both(tx);
+      },
+      { mode: 'deferred' },
+    );
+    expect(await balances(db)).toEqual([90, 110]);
+  });
+
+  test('a callback may await a write if its deferred transaction has no write lock', async () => {
+    const db = open(await openBank());
+    await db.transaction(
+      async (tx) => {
+        await tx.executeMultiple('create temp table Scratch (value)');
+        await tx.execute('insert into scratch values (1)');
+        await expect(tx.execute('delete from missing')).rejects.toThrow('no such table');
+        await db.execute(CREDIT);
+      },
+      { mode: 'deferred' },
+    );
+    expect(await balances(db)).toEqual([100, 110]);
   });
 });

@@ -29,6 +29,7 @@ test('a slow callback may await a write if its deferred transaction has written 
   obey(cluster.a);
   const report = db.transaction(
     async (tx) => {
+      await tx.execute('create temp table scratch (value)');
       await tx.execute('insert into scratch values (1)');
       await new Promise<void>((resolve) => cluster.clock.after(200, resolve));
       await db.execute('insert into log values (1)');

@@ -1,235 +1,204 @@
-import { type Clock, QuorateError } from '../common/base/index.ts';
+import { AsyncLocalStorage } from 'node:async_hooks';
+import { type Clock, LIMITS, QuorateError, withResolvers } from '../common/base/index.ts';
 import type { Call } from './call.ts';
 import type { RunRequest } from './links/link.ts';
 import { needsWriteLock } from './links/statement-effects.ts';
 
-/** Time between two checks, in ms. */
-const CHECK_MS = 25;
-/** Only the writes behind a callback that has run for this many ms are examined. */
-const SLOW_MS = 50;
-/** With an `idleMs` below this, a callback counts as slow from its start, since a check could come too late. */
-const SHORT_IDLE_MS = 1_000;
-/** Each examined write delays the next check by this many ms, so that a long queue takes only a small share of the CPU. */
-const MS_PER_WRITE = 0.2;
-/** Number of awaiting functions that are searched for a callback. */
-const FRAMES_MAX = 500;
-const CHECK = Symbol('check');
-
 const MISTAKE =
-  "a transaction's callback awaited a write outside the transaction, which cannot run until that transaction has ended: inside the callback, write through tx instead of db";
+  "a transaction's callback made a write outside the transaction, and the transaction went idle while that write waited for it to end: inside the callback, write through tx instead of db";
+const WAITS_FOR_CALLBACK =
+  "a transaction's callback made a write outside the transaction, which waits until the transaction has ended: inside a transaction, call tx.execute instead of db.execute";
 
 /** A transaction, as far as it blocks other writes. */
 export interface LockHolder {
   readonly database: string;
-  readonly settings: { readonly mode: string; readonly idleMs: number };
-  readonly hasRequestedLock: boolean;
-  /** As far as the client knows: the leader does not announce a rollback. */
-  readonly holdsWriteLock: boolean;
+  readonly settings: { readonly owner: object };
+  /** True from its request for the write lock until the application has ended it, or has been told of its end. */
+  readonly blocksWrites: boolean;
+  /** Clock.now() in ms when the application last waited for one of its statements. */
+  readonly activeAt: number;
+  /** How long it may be idle while a write waits. */
+  readonly idleMs: number;
+  /** Rolls it back. */
+  callEnded(reason: QuorateError): void;
 }
 
-interface RunningCallback {
+interface Callback {
+  readonly deadlocks: Deadlocks;
   readonly transaction: LockHolder;
-  /** The function that awaits the callback. Its name identifies the callback in a stack trace. */
-  readonly frame: () => Promise<unknown>;
-  /** Clock.now() in ms from which the callback counts as slow. */
-  readonly slowAt: number;
-  isNamed: boolean;
+  readonly clock: Clock;
+  /** Clock.now() in ms from which its context, which timers and pools may keep for ever, no longer counts. */
+  expiresAt: number;
+  /** Number of unanswered writes that it sent before its deferred transaction asked for the write lock. */
+  earlyWrites: number;
   deadlock: QuorateError | undefined;
 }
 
-interface WaitingWrite {
-  /** The callbacks whose transaction had requested the write lock when the write was made. */
-  readonly holders: readonly RunningCallback[];
-  wake?: (check: typeof CHECK) => void;
+interface Request {
+  readonly call: Call;
+  /** The dedicated connection or transaction on which no other request may overtake this one. */
+  readonly lane: object | undefined;
+  /** If it needs the write lock: the callbacks of other transactions on its database that have made it, outermost first. */
+  readonly callbacks: readonly Callback[];
+  /** If it asks for the write lock of a deferred transaction: the callback of that transaction. */
+  readonly own: Callback | undefined;
 }
 
-/** Number of frames that have got a name. It is shared by all clients, since their callbacks can await each other. */
-let namedFrames = 0;
+/** The callbacks in which the running code was started. */
+const enclosing = new AsyncLocalStorage<readonly Callback[]>();
+
+const internalCallbacks = new WeakSet<object>();
 
 /**
- * Fails a write that waits for the write lock while the callback of the lock's holder awaits that write. The leader would
- * resolve this deadlock by rolling back the idle transaction, and the write would then commit without it.
- *
- * V8's async stack trace says which functions await a write. It is taken only behind a slow callback, so other calls
- * pay nothing for it. AsyncLocalStorage would slow down every promise of the process before Node 24, and cannot tell
- * whether a write is awaited. The trace ends at a promise that has several listeners or is resolved by hand, and then
- * nothing is found.
+ * Marks a transaction's callback as Quorate's own, so that it runs without a context. Before Node 24, the first context
+ * slows down every promise of the process.
+ */
+export function internalCallback<T extends object>(run: T): T {
+  internalCallbacks.add(run);
+  return run;
+}
+
+export function isInternalCallback(run: object): boolean {
+  return internalCallbacks.has(run);
+}
+
+/**
+ * Holds back a write that a transaction's callback makes outside that transaction, until the transaction has ended, and
+ * fails both if the transaction goes idle meanwhile. The leader would roll back the idle transaction, and then commit the
+ * write without it.
  */
 export class Deadlocks {
-  readonly #callbacks = new Set<RunningCallback>();
-  readonly #writes = new Set<WaitingWrite>();
-  /** For each database, the functions that wake its unsent writes, oldest first. */
-  readonly #unsent = new Map<string, (() => void)[]>();
-  #isCheckPlanned = false;
+  /** The requests that are held back, oldest first, each with the function that releases it. */
+  readonly #held = new Map<Request, () => void>();
 
   /** Runs the callback of a transaction. Throws TX_DEADLOCK even if the callback has caught that error of its write. */
-  runCallback<T>(transaction: LockHolder, clock: Clock, run: () => T | PromiseLike<T>): Promise<T> {
-    const frame = async (): Promise<T> => {
-      this.#callbacks.add(callback);
-      try {
-        const result = await run();
-        if (callback.deadlock !== undefined) throw callback.deadlock;
-        return result;
-      } finally {
-        this.#callbacks.delete(callback);
-        this.#wakeUnsent(transaction.database);
-      }
-    };
-    const { idleMs } = transaction.settings;
-    const slowAt = clock.now() + (idleMs > 0 && idleMs < SHORT_IDLE_MS ? 0 : SLOW_MS);
-    const callback: RunningCallback = {
+  async runCallback<T>(
+    transaction: LockHolder,
+    clock: Clock,
+    run: () => T | PromiseLike<T>,
+  ): Promise<T> {
+    const callback: Callback = {
+      deadlocks: this,
       transaction,
-      frame,
-      slowAt,
-      isNamed: false,
+      clock,
+      expiresAt: Number.POSITIVE_INFINITY,
+      earlyWrites: 0,
       deadlock: undefined,
     };
-    return frame();
+    const outer = enclosing.getStore()?.filter(isLive) ?? [];
+    try {
+      // A query builder that the callback returns starts only when it is awaited, so that must happen in the context.
+      const result = await enclosing.run([...outer, callback], async () => await run());
+      if (callback.deadlock !== undefined) throw callback.deadlock;
+      return result;
+    } finally {
+      // The other branches of a failed `Promise.all` go on. Their writes fail for as long as a transaction can last.
+      const lingersMs = callback.deadlock === undefined ? 0 : LIMITS.transactionTotalMs;
+      callback.expiresAt = clock.now() + lingersMs;
+      this.release();
+    }
   }
 
-  /**
-   * Calls `send`, but holds back a slow callback's write until the next check, and rejects if the callback then awaits it.
-   * The leader may have rolled back that transaction already, and would commit the write before it could be cancelled.
-   */
-  sendInOrder<T>(run: RunRequest, call: Call, send: () => Promise<T>): Promise<T> {
-    if (this.#callbacks.size === 0 && this.#unsent.size === 0) return send();
-    // A deferred transaction that has written only temporary tables has no lock, which only sending the write can show.
-    const slow = blocking(this.#holders(run), call.clock).filter(
-      ({ transaction }) => transaction.settings.mode === 'write',
-    );
-    // Later requests wait too, to stay in order.
-    const waits = this.#unsent.has(run.database) || (run.write && callerAmong(slow) !== undefined);
-    return waits ? this.#holdBack(slow, run, call, send) : send();
-  }
-
-  async #holdBack<T>(
-    slow: readonly RunningCallback[],
+  /** Calls `send` as soon as the request may be sent, or rejects with TX_DEADLOCK. */
+  send<T>(
     run: RunRequest,
     call: Call,
+    lane: object | undefined,
     send: () => Promise<T>,
   ): Promise<T> {
-    const unsent = this.#unsent.get(run.database) ?? [];
-    this.#unsent.set(run.database, unsent);
-    this.#planCheck(call.clock, CHECK_MS);
-    await new Promise<void>((wake) => unsent.push(wake));
-    // A request leaves the queue only as it is sent, so the next one may have joined after the others were woken.
-    unsent.shift();
-    if (unsent.length > 0) unsent[0]();
-    else this.#unsent.delete(run.database);
-    const callback = callerAmong(slow);
-    if (callback !== undefined && run.write && needsWriteLock(run)) {
-      callback.deadlock = deadlockError();
-      call.end(callback.deadlock);
-    }
-    call.check();
-    return await send();
-  }
-
-  #wakeUnsent(database: string): void {
-    for (const wake of this.#unsent.get(database) ?? []) wake();
-  }
-
-  /**
-   * Returns the `result` of a request that has just been made, and meanwhile ends `call` if it is in a deadlock. `own` is
-   * the transaction to which the request belongs, if any.
-   */
-  watch<T>(run: RunRequest, call: Call, result: Promise<T>, own?: LockHolder): Promise<T> {
-    if (this.#callbacks.size === 0 || !run.write) return result;
-    const holders = this.#holders(run, own);
-    return holders.length === 0 ? result : this.#watch({ holders }, run, call, result);
-  }
-
-  /** A transaction that requests the lock later may await the write, which is ahead of it in the leader's queue. */
-  #holders({ database }: RunRequest, own?: LockHolder): RunningCallback[] {
-    return [...this.#callbacks].filter(
-      ({ transaction }) =>
-        transaction.hasRequestedLock && transaction.database === database && transaction !== own,
+    const context = enclosing.getStore();
+    if (context === undefined && this.#held.size === 0) return send();
+    const here = (context ?? []).filter(
+      (each) => each.deadlocks === this && each.transaction.database === run.database,
     );
+    const writers = here.length > 0 && run.write && needsWriteLock(run) ? here : [];
+    const request: Request = {
+      call,
+      lane,
+      callbacks: writers.filter(({ transaction }) => transaction !== lane),
+      own: writers.find(({ transaction }) => transaction === lane),
+    };
+    const isBehind =
+      lane !== undefined && [...this.#held.keys()].some((each) => each.lane === lane);
+    return mustWait(request, isBehind) ? this.#hold(request, send) : this.#start(request, send);
   }
 
-  async #watch<T>(
-    write: WaitingWrite,
-    run: RunRequest,
-    call: Call,
-    result: Promise<T>,
-  ): Promise<T> {
-    this.#writes.add(write);
-    this.#planCheck(call.clock, CHECK_MS);
-    try {
-      for (;;) {
-        const settled = await new Promise<T | typeof CHECK>((resolve, reject) => {
-          write.wake = resolve;
-          result.then(resolve, reject);
-        });
-        if (settled !== CHECK) return settled;
-        // The trace must be taken here, since the application awaits this function and not the timer.
-        const callback = callerAmong(blocking(write.holders, call.clock));
-        if (callback === undefined) continue;
-        if (!needsWriteLock(run)) return await result;
-        const deadlock = deadlockError();
-        call.end(deadlock);
-        // A write that succeeds all the same had got the lock first, and must not fail the transaction.
-        return await result.catch((error: unknown) => {
-          callback.deadlock = deadlock;
-          throw error;
-        });
-      }
-    } finally {
-      this.#writes.delete(write);
+  /** Starts the requests that need not wait any longer. It does so at once, so that no new request can overtake them. */
+  release(): void {
+    if (this.#held.size === 0) return;
+    const blockedLanes = new Set<object | undefined>();
+    for (const [request, start] of this.#held) {
+      const { lane } = request;
+      if (mustWait(request, lane !== undefined && blockedLanes.has(lane))) blockedLanes.add(lane);
+      else start();
     }
   }
 
-  #planCheck(clock: Clock, delayMs: number): void {
-    if (this.#isCheckPlanned) return;
-    this.#isCheckPlanned = true;
-    clock.after(delayMs, () => this.#check(clock));
+  async #hold<T>(request: Request, send: () => Promise<T>): Promise<T> {
+    const { call } = request;
+    const { clock, describeBlocker } = call;
+    const released = withResolvers<void>();
+    const started = withResolvers<Promise<T>>();
+    call.describeBlocker = () => WAITS_FOR_CALLBACK;
+    this.#held.set(request, () => {
+      this.#held.delete(request);
+      call.describeBlocker = describeBlocker;
+      released.resolve();
+      started.resolve(this.#start(request, send));
+    });
+    const heldAt = clock.now();
+    while (this.#held.has(request)) {
+      const waitMs = failIfIdle(holderOf(request), heldAt);
+      if (waitMs > 0) await call.sleep(waitMs, released.promise).catch(() => undefined);
+      if (this.#held.has(request) && !mustWait(request, false)) this.release();
+    }
+    return await started.promise;
   }
 
-  /** Examines all writes together, so that none of a `Promise.all` is still queued when the transaction rolls back. */
-  #check(clock: Clock): void {
-    this.#isCheckPlanned = false;
-    for (const database of this.#unsent.keys()) this.#wakeUnsent(database);
-    if (this.#writes.size === 0 || this.#callbacks.size === 0) return;
-    const blocked = [...this.#writes].filter(({ holders }) => blocking(holders, clock).length > 0);
-    for (const write of blocked) write.wake?.(CHECK);
-    this.#planCheck(clock, CHECK_MS + Math.floor(blocked.length * MS_PER_WRITE));
+  async #start<T>(request: Request, send: () => Promise<T>): Promise<T> {
+    const deadlock = deadlockOf(request);
+    if (deadlock !== undefined) throw deadlock;
+    // On the transaction's own dedicated connection, a write waits for the transaction's end in any case.
+    const earlyIn = request.callbacks.filter(
+      ({ transaction }) => transaction.settings.owner !== request.lane,
+    );
+    for (const callback of earlyIn) callback.earlyWrites++;
+    try {
+      return await send();
+    } finally {
+      for (const callback of earlyIn) callback.earlyWrites--;
+      if (earlyIn.some(isLive)) this.release();
+    }
   }
 }
 
-function deadlockError(): QuorateError {
-  return new QuorateError('TX_DEADLOCK', MISTAKE, { outcome: 'rolled-back' });
+function isLive({ clock, expiresAt }: Callback): boolean {
+  return clock.now() < expiresAt;
 }
 
-/** Returns the slow callbacks whose transaction has the write lock. */
-function blocking(callbacks: readonly RunningCallback[], clock: Clock): RunningCallback[] {
-  const now = clock.now();
-  return callbacks.filter(({ slowAt, transaction }) => now >= slowAt && transaction.holdsWriteLock);
+function holderOf({ callbacks }: Request): Callback | undefined {
+  return callbacks.find((each) => isLive(each) && each.transaction.blocksWrites);
 }
 
-/** Returns the callback that has called the running function, or awaits it. */
-function callerAmong(callbacks: readonly RunningCallback[]): RunningCallback | undefined {
-  if (callbacks.length === 0) return undefined;
-  for (const callback of callbacks.filter(({ isNamed }) => !isNamed)) {
-    Object.defineProperty(callback.frame, 'name', { value: `quorateTransaction${++namedFrames}` });
-    callback.isNamed = true;
-  }
-  const names = awaitingFunctions();
-  return callbacks.find(({ frame }) => names.includes(frame.name));
+function deadlockOf({ callbacks }: Request): QuorateError | undefined {
+  return callbacks.find((each) => isLive(each) && each.deadlock !== undefined)?.deadlock;
 }
 
-/** Returns the names of the functions that await the running one (https://v8.dev/docs/stack-trace-api). */
-function awaitingFunctions(): readonly unknown[] {
-  const { prepareStackTrace, stackTraceLimit } = Error;
-  const namesOf = (_: Error, sites: NodeJS.CallSite[]): unknown =>
-    sites.map((site) => site.getFunctionName());
-  // Unlike an assignment, Reflect.set does not throw if the application has frozen Error.
-  Reflect.set(Error, 'prepareStackTrace', namesOf);
-  Reflect.set(Error, 'stackTraceLimit', FRAMES_MAX);
-  try {
-    const names: unknown = new Error().stack;
-    return Array.isArray(names) ? names : [];
-  } finally {
-    Reflect.set(Error, 'prepareStackTrace', prepareStackTrace);
-    Reflect.set(Error, 'stackTraceLimit', stackTraceLimit);
-  }
+/** `isBehind` says whether an earlier request of the same lane is held back. */
+function mustWait(request: Request, isBehind: boolean): boolean {
+  if (request.call.ended !== undefined || deadlockOf(request) !== undefined) return false;
+  // If a transaction overtook an early write of its callback, that write would wait for it at the leader.
+  return isBehind || holderOf(request) !== undefined || (request.own?.earlyWrites ?? 0) > 0;
+}
+
+/** Rolls back a transaction that has been idle for too long since `heldAt`. Returns the ms until the next check. */
+function failIfIdle(holder: Callback | undefined, heldAt: number): number {
+  if (holder === undefined) return LIMITS.transactionIdleMs;
+  const { transaction, clock } = holder;
+  const leftMs = Math.max(heldAt, transaction.activeAt) + transaction.idleMs - clock.now();
+  // A timer cannot wait for as long as the largest `idleMs`.
+  if (leftMs > 0) return Math.min(leftMs, LIMITS.transactionIdleMs);
+  holder.deadlock = new QuorateError('TX_DEADLOCK', MISTAKE, { outcome: 'rolled-back' });
+  transaction.callEnded(holder.deadlock);
+  return 0;
 }

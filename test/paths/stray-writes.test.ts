@@ -2,8 +2,9 @@
 import process from 'node:process';
 import { callbackify, promisify } from 'node:util';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import type { Database } from '../../src/client/index.ts';
+import type { Database, Executor, Transaction } from '../../src/client/index.ts';
 import {
+  LIMITS,
   quorateErrorOf,
   randomBelow,
   SeededRandom,
@@ -55,16 +56,11 @@ const WRITES: Record<string, (db: Database, sql: string) => Promise<unknown>> = 
   deferred: (db, sql) => db.transaction((tx) => tx.execute(sql), { mode: 'deferred' }),
 };
 
-const TRACEABLE: Record<string, (write: () => Promise<unknown>) => Promise<unknown>> = {
+const HELPERS: Record<string, (write: () => Promise<unknown>) => Promise<unknown>> = {
   none: (write) => write(),
   chain: (write) => stack.sleep(1).then(write),
   all: (write) => Promise.all([write(), stack.sleep(1)]),
   race: (write) => Promise.race([write(), stack.sleep(20_000)]),
-};
-
-/** No stack trace leads through the others, so the client cannot tell that a callback awaits such a write. */
-const HELPERS: typeof TRACEABLE = {
-  ...TRACEABLE,
   callback: (write) => promisify(callbackify(write))(),
   timer: (write) =>
     new Promise(
@@ -89,14 +85,15 @@ test.each(Array.from({ length: SEEDS }, (_, seed) => seed))('program %i', async 
   const db = stack.clients[at].database('d', { pipelined: pick([true, false]) });
   const kind = pick(Object.keys(TRANSACTIONS));
   const idleMs = pick([0, 200, 3_000, 12_000]);
-  // The manual's limit: once the leader has rolled back, the mistake is missed if either transaction is deferred.
-  const isMissed = (mode: string): boolean => mode === 'deferred' && idleMs > 3_000;
-  const isMistaken = !isMissed(kind) && pick([true, false]);
+  const isMistaken = pick([true, false]);
+  const startsWrite = pick([true, false]);
+  const isIdle = idleMs > LIMITS.transactionIdleMs;
+  const isDeadlocked = isMistaken || (startsWrite && isIdle);
   const mirror: string[] = [];
   const failed: string[] = [];
   const write = async (role: string): Promise<void> => {
-    const way = pick(Object.keys(WRITES).filter((each) => role !== 'awaited' || !isMissed(each)));
-    const helper = pick(Object.keys(role === 'awaited' ? TRACEABLE : HELPERS));
+    const way = pick(Object.keys(WRITES));
+    const helper = pick(Object.keys(HELPERS));
     const name = `${role} ${way} ${helper}`;
     try {
       await HELPERS[helper](() => WRITES[way](db, insert(name)));
@@ -127,7 +124,13 @@ test.each(Array.from({ length: SEEDS }, (_, seed) => seed))('program %i', async 
   const transaction = TRANSACTIONS[kind](db, async (inside) => {
     await inside(insert('inside'));
     locked.resolve();
-    others.push(write('unawaited').catch(() => undefined));
+    if (startsWrite) others.push(write('unawaited').catch(() => undefined));
+    others.push(
+      stack
+        .sleep(idleMs + 2 * LIMITS.transactionIdleMs)
+        .then(() => write('late'))
+        .catch(() => undefined),
+    );
     await stack.sleep(idleMs);
     if (isMistaken) await write('awaited');
   });
@@ -141,12 +144,14 @@ test.each(Array.from({ length: SEEDS }, (_, seed) => seed))('program %i', async 
   await stack.run(Promise.all(others));
   const program = JSON.stringify({ kind, idleMs, hasRival, mirror, failed });
   expect((await names(db)).sort(), program).toEqual(mirror.sort());
-  expect(failed, program).toEqual(isMistaken ? [expect.stringMatching(/^awaited/)] : []);
+  const strays = [isMistaken && 'awaited', 'late', startsWrite && 'unawaited'].filter(Boolean);
+  const roles = failed.map((name) => name.split(' ')[0]).sort();
+  expect(roles, program).toEqual(isDeadlocked ? strays : []);
   // The leader may roll back a correct transaction that is idle for longer than its limit.
-  if (isMistaken || idleMs <= 3_000) expect(hasCommitted, program).toBe(!isMistaken);
+  if (isDeadlocked || !isIdle) expect(hasCommitted, program).toBe(!isDeadlocked);
 });
 
-test.each(Object.keys(TRACEABLE))(
+test.each(Object.keys(HELPERS))(
   'neither a write that waits for a feed nor its retry commits, with helper %s',
   async (helper) => {
     const db = stack.clients[0].database('d');
@@ -175,11 +180,13 @@ test('a callback that never ends does not fail the writes of other requests', as
   expect(await names(db)).toEqual(['other']);
 });
 
-test.each(['database', 'connection'])(
+test.each(['database', 'connection', 'deferred transaction'])(
   'writes on a %s stay in order while the slow callback that has started them ends',
   async (kind) => {
     const db = stack.clients[0].database('d');
-    const target = kind === 'database' ? db : await stack.run(db.connection());
+    const inner = await stack.run(db.transaction('deferred'));
+    const connection = await stack.run(db.connection());
+    const target = { database: db, connection }[kind] ?? inner;
     const letters = [...'abcdefghijkl'];
     const writes: Promise<unknown>[] = [];
     const writeAll = async (): Promise<void> => {
@@ -194,7 +201,96 @@ test.each(['database', 'connection'])(
         void writeAll();
       }),
     );
-    await stack.run(Promise.all(writes));
+    await stack.run(Promise.all(writes).then(() => inner.commit()));
     expect(await names(db)).toEqual(letters);
   },
 );
+
+test.each(['connection', 'deferred transaction'])(
+  'a read on a %s does not overtake a write that is held back',
+  async (kind) => {
+    const db = stack.clients[0].database('d');
+    const target = await stack.run<Executor>(
+      kind === 'connection' ? db.connection() : db.transaction('deferred'),
+    );
+    const [write, read] = await stack.run(
+      db.transaction(async () => {
+        const calls = [target.execute(insert('held')), target.query('select name from log')];
+        await stack.sleep(100);
+        return calls;
+      }),
+    );
+    await stack.run<unknown>(write);
+    expect(await stack.run<unknown>(read)).toMatchObject([{ name: 'held' }]);
+  },
+);
+
+test.each([
+  ['sends statements', undefined, (tx: Transaction) => tx.query('select 1')],
+  ['has a longer idleMs', 30_000, () => undefined],
+])('a write waits for a long transaction that %s', async (_, idleMs, step) => {
+  const db = stack.clients[0].database('d');
+  const long = async (tx: Transaction): Promise<Promise<unknown>[]> => {
+    const started = db.execute(insert('started'));
+    for (let count = 0; count < 4; count++) await stack.sleep(3_000).then(() => step(tx));
+    await tx.execute(insert('inside'));
+    return [started];
+  };
+  await stack.run(Promise.all(await stack.run(db.transaction(long, { idleMs }))));
+  expect(await names(db)).toEqual(['inside', 'started']);
+});
+
+const ENDS: Record<string, (tx: Transaction) => Promise<unknown>> = {
+  commit: (tx) => tx.commit(),
+  rollback: (tx) => tx.rollback(),
+  'a failed statement': (tx) =>
+    tx.execute('insert or rollback into log (id) values (1), (1)').catch(() => tx.rollback()),
+};
+
+test.each(Object.keys(ENDS))('a callback may await writes after %s has ended it', async (end) => {
+  const db = stack.clients[0].database('d');
+  const transaction = db.transaction(async (tx) => {
+    const before = db.execute(insert('before'));
+    await ENDS[end](tx);
+    await Promise.all([before, db.execute(insert('after'))]);
+  });
+  await stack.run(transaction.catch(() => undefined));
+  expect(await names(db)).toEqual(['before', 'after']);
+});
+
+test('a write does not commit without a transaction that was lost unnoticed', async () => {
+  const db = stack.clients[0].database('d');
+  const transfer = db.transaction(
+    async (tx) => {
+      await tx.execute(insert('inside'));
+      await stack.sleep(2_000);
+      await db.execute(insert('stray'));
+    },
+    { timeoutMs: 1_000 },
+  );
+  await expect(stack.run(transfer)).rejects.toMatchObject({ code: 'TX_DEADLOCK' });
+  expect(await names(db)).toEqual([]);
+});
+
+test('a write that times out while it is held back names the cause, and is never sent', async () => {
+  const db = stack.clients[0].database('d');
+  const transfer = db.transaction(() => db.execute(insert('stray'), [], { timeoutMs: 1_000 }));
+  await expect(stack.run(transfer)).rejects.toMatchObject({
+    code: 'TIMEOUT',
+    outcome: 'rolled-back',
+    message: expect.stringContaining('call tx.execute instead of db.execute'),
+  });
+  expect(await names(db)).toEqual([]);
+});
+
+test('a timer that a deadlocked callback has left behind can write again', async () => {
+  const db = stack.clients[0].database('d');
+  let later: Promise<unknown> = Promise.resolve();
+  const transfer = db.transaction(() => {
+    later = stack.sleep(2 * LIMITS.transactionTotalMs).then(() => db.execute(insert('later')));
+    return db.execute(insert('stray'));
+  });
+  await expect(stack.run(transfer)).rejects.toMatchObject({ code: 'TX_DEADLOCK' });
+  await stack.run(later);
+  expect(await names(db)).toEqual(['later']);
+});

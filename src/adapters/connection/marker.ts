@@ -1,6 +1,7 @@
 import {
   type BatchStatement,
   databaseHandleOf,
+  internalCallback,
   isMissingInternalTable,
   isTransient,
   type ResultSet,
@@ -81,10 +82,12 @@ export async function claimWrites(
   const own = await database.first(OWN_CLAIM, [token]).catch(() => undefined);
   if (own !== undefined) return;
   await repeating(database, isTransient, undefined, () =>
-    database.transaction(async (transaction) => {
-      await transaction.batch([CREATE, [CLAIM, [token]]]);
-      await confirm();
-    }),
+    database.transaction(
+      internalCallback(async (transaction) => {
+        await transaction.batch([CREATE, [CLAIM, [token]]]);
+        await confirm();
+      }),
+    ),
   );
 }
 

@@ -4,6 +4,7 @@ import { classify, NOW_MS } from '../../common/sql/index.ts';
 import { NO_RESULT, type StatementResult } from '../../common/wire/index.ts';
 import type { Call } from '../call.ts';
 import { errorOfAllAttempts, invalidArgument, notExecuted } from '../call-errors.ts';
+import { internalCallback } from '../deadlocks.ts';
 import type { StatementText } from '../links/link.ts';
 import { rowFactory, StatementResultSet } from '../rows/results.ts';
 import type {
@@ -104,7 +105,7 @@ export async function idempotentWrite(
     const attempt = (): Promise<WriteResults> =>
       usesBatch
         ? runAsBatch(database, key, write, texts[0], options)
-        : database.transaction(inTransaction, options);
+        : database.transaction(internalCallback(inTransaction), options);
     try {
       const { results, executedBy } = await withTables(database, TABLES, attempt);
       return { results: fence === undefined ? results : [FENCE_RESULT, ...results], executedBy };

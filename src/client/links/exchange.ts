@@ -150,8 +150,7 @@ export class Exchange implements Pending, Waiter, EndListener {
   /** Returns how long to wait for the answer to a cancelled request. Only that answer tells the outcome of a write. */
   #answerWaitMs({ code }: QuorateError): number {
     if (code === 'TIMEOUT') return ANSWER_GRACE_MS;
-    const isCancelledByClient = code === 'CLOSED' || code === 'TX_DEADLOCK';
-    return isCancelledByClient && this.#run?.write === true ? CANCEL_ANSWER_MS : 0;
+    return code === 'CLOSED' && this.#run?.write === true ? CANCEL_ANSWER_MS : 0;
   }
 
   /** Clock.now() in ms since which the server has been waiting for the caller to consume rows; undefined = no wait. */

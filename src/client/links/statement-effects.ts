@@ -83,11 +83,32 @@ export function mayTakeWriteLock({
   });
 }
 
-/** Whether a request cannot succeed without the database's write lock. Returns false in case of doubt. */
-export function needsWriteLock({ kind, statements }: RequestStatements): boolean {
-  return statements
-    .flatMap(({ sql }) => (kind === 'script' ? splitStatements(sql) : [sql]))
-    .some((sql) => changesData(sql) || classify(sql).control?.mode === 'immediate');
+function textsOf({ kind, statements }: RequestStatements): string[] {
+  return statements.flatMap(({ sql }) => (kind === 'script' ? splitStatements(sql) : [sql]));
+}
+
+/**
+ * Whether a request cannot succeed without the database's write lock. Returns false in case of doubt. `temporary` has the
+ * names of its connection's temporary objects, which are written without that lock.
+ */
+export function needsWriteLock(
+  request: RequestStatements,
+  temporary: readonly string[] = [],
+): boolean {
+  return textsOf(request).some((sql) => {
+    const { target, control } = classify(sql);
+    const isTemporary =
+      target !== undefined && target.schema !== 'main' && temporary.includes(target.name);
+    return (changesData(sql) && !isTemporary) || control?.mode === 'immediate';
+  });
+}
+
+/** Returns the names of the temporary objects that a request creates. */
+export function temporaryNames(request: RequestStatements): string[] {
+  return textsOf(request).flatMap((sql) => {
+    const { kind, target } = classify(sql);
+    return kind === 'create' && target?.schema === 'temp' ? [target.name] : [];
+  });
 }
 
 /** Pragmas that change how later statements on the same connection behave, with their defaults in C dqlite. */

@@ -121,7 +121,7 @@ export class RowStream<R extends object> implements AsyncIterableIterator<R> {
     const run = source.runOf({ kind: 'statement', statements, ...this.#buffer.request }, options);
     this.#form = run.form;
     this.#call = call;
-    const ended = source
+    void source
       .runReported(run, call)
       .catch((error: unknown) => {
         if (!this.#buffer.isAbandoned) this.#error = asQuorateError(error);
@@ -130,9 +130,7 @@ export class RowStream<R extends object> implements AsyncIterableIterator<R> {
         source.finish(call);
         this.#buffer.end();
       });
-    const arrival = this.#nextArrival(call);
-    // The reader also awaits the request, so that `Deadlocks` can follow the promises from a write to its caller.
-    return Promise.race([arrival, ended.then(() => arrival)]);
+    return this.#nextArrival(call);
   }
 
   async next(): Promise<IteratorResult<R, undefined>> {

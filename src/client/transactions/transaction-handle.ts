@@ -156,9 +156,10 @@ export class TransactionHandle extends ExecutorBase implements Transaction {
     server.checkReadsConfirmed();
   }
 
-  /** Runs the application's function for this transaction. Throws TX_DEADLOCK if it awaits a write outside of it. */
+  /** Runs the application's function for this transaction. Throws TX_DEADLOCK as `Deadlocks` describes. */
   runCallback<T>(run: () => T | PromiseLike<T>): Promise<T> {
-    const { owner, limit } = this.#server.settings;
+    const { owner, mode, limit } = this.#server.settings;
+    if (mode === 'read') return Promise.resolve(run());
     return owner.context.deadlocks.runCallback(this.#server, limit.clock, run);
   }
 
@@ -183,7 +184,7 @@ export class TransactionHandle extends ExecutorBase implements Transaction {
   }
 
   override trackAwait<T>(what: Statement, run: () => Promise<T>): Promise<T> {
-    return this.#track(() => quoted(what), run());
+    return this.#track(() => quoted(what), this.#server.activeUntil(run()));
   }
 
   override stream<R extends object = Row>(
@@ -209,7 +210,7 @@ export class TransactionHandle extends ExecutorBase implements Transaction {
     _mode?: TransactionMode,
     options?: CallOptions,
   ): Promise<ResultSet[]> {
-    return this.#track(() => 'batch()', this.#batch(statements, options));
+    return this.#track(() => 'batch()', this.#server.activeUntil(this.#batch(statements, options)));
   }
 
   /** Runs a batch within a transaction. A savepoint undoes all of it after a failure. */

@@ -144,8 +144,8 @@ export type KnownErrorCode =
   | 'TX_CLOSED'
   // @see TX_CLOSED
   | 'TX_UNFINISHED'
-  // A transaction's callback awaited a write outside the transaction, which had to wait for that transaction. Both have
-  // failed. Inside the callback, write through `tx` instead of `db`.
+  // A transaction's callback made a write outside the transaction, and the transaction went idle while that write waited
+  // for it. Both have failed. Inside the callback, write through `tx` instead of `db`.
   | 'TX_DEADLOCK'
   // A script or a BEGIN statement left a transaction open. End it with COMMIT or ROLLBACK, or use the `transaction`
   // function.
