@@ -1,18 +1,19 @@
 const BUSY_CONNECTIONS = 0;
 const COMPLETED = 1;
 const PHASE = 2;
-const TIMED_OUT = 3;
-const WROTE_LATE = 4;
+const WROTE_LATE = 3;
 
-/** Values of `phase`, which is 0 until the program gets its turn to start. */
+/** Values of `phase`, in their order. It is 0 while the program waits for its turn to start. */
 export const IN_TURN = 1;
-export const STARTED = 2;
+/** Still starting, but other instances may start too. */
+export const OUT_OF_TURN = 2;
+export const STARTED = 3;
 
 /** How a starting program uses its databases. The caller's thread and the bridge's thread share the counters. */
 export class Activity {
   readonly counters: Int32Array;
 
-  constructor(counters: Int32Array = new Int32Array(new SharedArrayBuffer(20))) {
+  constructor(counters: Int32Array = new Int32Array(new SharedArrayBuffer(16))) {
     this.counters = counters;
   }
 
@@ -30,23 +31,19 @@ export class Activity {
     return Atomics.load(this.counters, PHASE);
   }
 
-  set phase(phase: number) {
-    Atomics.store(this.counters, PHASE, phase);
+  /** Moves on to a phase, unless the other thread has already moved further. */
+  enter(phase: number): void {
+    for (let earlier = 0; earlier < phase; earlier++)
+      Atomics.compareExchange(this.counters, PHASE, earlier, phase);
   }
 
-  /** Ends the turn of a program that has not shown that it has started. */
-  timeOut(): void {
-    Atomics.store(this.counters, TIMED_OUT, 1);
-    this.phase = STARTED;
-  }
-
-  /** Whether the program has written after `timeOut`. */
+  /** Whether the program has written while it was starting out of turn. */
   get hasWrittenLate(): boolean {
     return Atomics.load(this.counters, WROTE_LATE) === 1;
   }
 
   noteWrite(): void {
-    if (Atomics.load(this.counters, TIMED_OUT) === 1) Atomics.store(this.counters, WROTE_LATE, 1);
+    if (this.phase === OUT_OF_TURN) Atomics.store(this.counters, WROTE_LATE, 1);
   }
 
   noteCompleted(): void {

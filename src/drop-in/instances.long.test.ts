@@ -7,8 +7,7 @@ import { formed, story } from '../../test/support/migrations/copies.ts';
 import { checkWrites, DriverConnection } from '../adapters/index.ts';
 import { createClient, type Database } from '../client/index.ts';
 import { type QuorateError, randomBelow } from '../common/base/index.ts';
-import { sleep } from '../common/platform/index.ts';
-import { Activity, IN_TURN, STARTED } from './activity.ts';
+import { Activity, IN_TURN, OUT_OF_TURN, STARTED } from './activity.ts';
 import { MigrationFence } from './guards/migration-fence.ts';
 import type { Databases } from './thread/instance-lock.ts';
 import { reasonToExit, Standby } from './thread/standby.ts';
@@ -52,7 +51,7 @@ function instanceOn(world: World, host: string) {
   const activity = new Activity();
   const warnings: string[] = [];
   const warn = (text: string) => warnings.push(text);
-  const fence = new MigrationFence({ sleep: (ms) => sleep(clock, ms), warn }, activity);
+  const fence = new MigrationFence(clock, activity);
   checkWrites(database, fence.checkFor(database));
   const connection = new DriverConnection({
     database,
@@ -103,7 +102,7 @@ test.each(SEEDS.map((seed) => [seed, HISTORIES[seed % 2], seed % 4 < 2] as const
         const { takeTurn, run, activity, below } = instanceOn(world, host);
         await takeTurn();
         await run(read);
-        activity.phase = STARTED;
+        activity.enter(STARTED);
         for (let sale = 0; sale < 3; sale++) {
           await world.sleep(below(2) * below(10_000));
           await run(SALE);
@@ -115,12 +114,12 @@ test.each(SEEDS.map((seed) => [seed, HISTORIES[seed % 2], seed % 4 < 2] as const
         if (fault !== 'starts out of turn') await takeTurn();
         if (!(await run(read))) {
           if (fault === 'stalls') await stall(20_000);
-          activity.phase = STARTED;
+          activity.enter(OUT_OF_TURN);
           // Those that pause wake up together, as if they had waited for the same service.
           await world.sleep(5_000 - (world.scheduler.now() % 5_000));
           for (const sql of script) await run(sql);
         }
-        activity.phase = STARTED;
+        activity.enter(STARTED);
       };
       await Promise.all([
         ...['x', 'y'].map(work),
@@ -150,11 +149,14 @@ test.each([
           await pause?.();
           await run('UPDATE meta SET value = 1');
         }
-        activity.phase = STARTED;
+        activity.enter(STARTED);
         await run(SALE);
       };
       const pause = async (): Promise<void> => {
-        if (fault === 'is slow') await world.sleep(25_000);
+        if (fault === 'is slow') {
+          a.activity.enter(OUT_OF_TURN);
+          await world.sleep(10_000);
+        }
         if (fault !== 'stalls') return;
         // A busy instance's turn does not time out, so it is the lock that expires.
         a.activity.reporter()(true);
@@ -168,32 +170,45 @@ test.each([
     }),
 );
 
-test('an instance that outlasts its turn warns only once another has started', () =>
+test.each([
+  ['is still starting', 5_000, [TURN_LOST]],
+  ['has started', 20_000, []],
+])('a write after the next turn gives a warning only while starting: it %s', (_, ms, warnings) =>
   story(1, async (world) => {
     await shop(world);
     const [a, b] = HOSTS.map((host) => instanceOn(world, host));
     await a.takeTurn();
-    await world.sleep(25_000);
-    await a.run(SALE);
-    await world.sleep(5_000);
-    expect(a.warnings).toEqual([]);
+    a.activity.enter(OUT_OF_TURN);
     await b.takeTurn();
-    await world.sleep(5_000);
-    expect(a.warnings).toEqual([TURN_LOST]);
-  }));
+    await world.sleep(ms);
+    await a.run(SALE);
+    await world.sleep(20_000);
+    expect([a.warnings, b.warnings]).toEqual([warnings, []]);
+  }),
+);
 
-test('a history of an unknown name gives a warning, and reading a known one again lifts the fence', () =>
+test.each([
+  ['with its record', 0, ['BEGIN', SALE, 'PRAGMA user_version = 1', 'COMMIT']],
+  ['before its record', 20_000, [SALE, 'PRAGMA user_version = 1']],
+])('a worker runs a statement that a migration has committed %s, after %i ms', (_, ms, script) =>
+  story(1, async (world) => {
+    const ask = await shop(world);
+    const [worker, migrator] = HOSTS.map((host) => instanceOn(world, host));
+    await worker.takeTurn();
+    await worker.run('PRAGMA user_version');
+    for (const sql of ['PRAGMA user_version', ...script]) await migrator.run(sql);
+    await world.sleep(ms);
+    await worker.run(SALE);
+    expect([await ask('SELECT sold FROM item'), worker.warnings]).toEqual([2, []]);
+  }),
+);
+
+test('reading the history again lifts the fence', () =>
   story(1, async (world) => {
     await shop(world);
     const [a, b] = HOSTS.map((host) => instanceOn(world, host));
-    for (const sql of [
-      'SELECT sold FROM item',
-      MIGRATION,
-      'PRAGMA user_version',
-      'PRAGMA user_version = 0',
-    ])
+    for (const sql of ['PRAGMA user_version', 'PRAGMA user_version = 0'])
       for (const { run } of [a, b]) await run(sql);
-    expect([a.warnings, b.warnings]).toEqual([[], [expect.stringContaining('HAS RUN TWICE')]]);
     await a.run('PRAGMA user_version = 1');
     await expect(b.run('PRAGMA user_version = 2')).rejects.toMatchObject({ code: 'LOCK_LOST' });
     expect(await b.run('PRAGMA user_version')).toBe(1);
@@ -201,24 +216,21 @@ test('a history of an unknown name gives a warning, and reading a known one agai
   }));
 
 test.each([
-  ['SELECT count(*) FROM applied', "INSERT INTO applied (name) VALUES ('sale')"],
-  ['SELECT id FROM applied', "INSERT INTO applied (name) VALUES ('sale')"],
-  ['SELECT name FROM applied', "INSERT INTO applied (name) VALUES ('sale')"],
-  ['SELECT value FROM meta', 'UPDATE meta SET value = 1'],
-  ['SELECT * FROM meta', 'UPDATE meta SET value = value + 1'],
-  ['SELECT key FROM meta', 'UPDATE meta SET value = 1'],
-  ['SELECT * FROM account_migrations', 'INSERT INTO account_migrations VALUES (random() % 1e9)'],
-])('workers that run %s and then %s are not refused', (read, write) =>
+  ['SELECT id FROM applied', "INSERT INTO applied (name) VALUES ('sale')", OUT_OF_TURN],
+  ['SELECT * FROM meta', 'UPDATE meta SET value = value + 1', OUT_OF_TURN],
+  ['SELECT * FROM account_migrations', 'INSERT INTO account_migrations VALUES (1)', OUT_OF_TURN],
+  ['SELECT * FROM schema_versions', 'INSERT INTO schema_versions VALUES (1)', STARTED],
+  ['PRAGMA user_version', 'PRAGMA user_version = 7', STARTED],
+])('workers that run %s and then %s are not refused in phase %i', (read, write, phase) =>
   story(1, async (world) => {
     const ask = await shop(world);
     await ask('CREATE TABLE account_migrations (account)');
+    await ask('CREATE TABLE schema_versions (document)');
     const workers = HOSTS.map((host) => instanceOn(world, host));
-    for (const { activity } of workers) activity.phase = STARTED;
+    for (const { activity } of workers) activity.enter(phase);
     for (const script of [[read], ['BEGIN', SALE, write, 'COMMIT']])
       for (const { run } of workers) for (const sql of script) await run(sql);
     expect(await ask('SELECT sold FROM item')).toBe(HOSTS.length);
-    // A migrator with a history of this name would have sent the same statements.
-    expect(workers.map(({ warnings }) => warnings.length)).toEqual([0, 1, 1]);
   }),
 );
 
@@ -275,8 +287,8 @@ test('a turn, and the wait for one, end after five minutes', async () => {
     await world.sleep(295_000);
     expect(phases()).toEqual([STARTED, IN_TURN, 0]);
     await world.sleep(10_000);
-    expect(phases()).toEqual([STARTED, IN_TURN, STARTED]);
-    await world.sleep(15_000);
+    expect(phases()).toEqual([STARTED, IN_TURN, OUT_OF_TURN]);
+    await world.sleep(20_000);
     expect(phases()).toEqual([STARTED, STARTED, STARTED]);
   };
   await world.drive(tell(), 400_000, 'the turns');

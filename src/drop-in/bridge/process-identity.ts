@@ -29,7 +29,7 @@ export function ownLineage(): readonly string[] {
 export function thisInstance(settings: Settings): Instance {
   if (instance === undefined) {
     standBy(settings);
-    if (standbyToken === undefined) watchStartup(activity);
+    watchStartup(activity);
     instance = { lineage: ownLineage(), standbyToken, activity: activity.counters };
   }
   return instance;

@@ -1,26 +1,26 @@
 import cluster from 'node:cluster';
 import process from 'node:process';
 import { backgroundClock } from '../../common/platform/index.ts';
-import { type Activity, IN_TURN, STARTED } from '../activity.ts';
+import { type Activity, OUT_OF_TURN, STARTED } from '../activity.ts';
 
 const CHECK_MS = 100;
 /** Checks are counted instead of time, because a program that blocks its event loop to load modules is not idle. */
 const IDLE_CHECKS = 10;
 
-/** Notes that the program has started once it begins to listen on a port, or leaves its databases alone. */
+/** Notes that the program has started once it begins to listen on a port. Ends its turn if it leaves its databases alone. */
 export function watchStartup(activity: Activity): void {
   const portsBefore = listeningPorts();
   let completed = activity.completed;
   let idleChecks = 0;
   const check = (): void => {
-    const mayEnd = activity.phase === IN_TURN && !activity.isBusy;
+    const mayEnd = activity.phase > 0 && !activity.isBusy;
     // A child process may be running the migrations in this process's turn.
     const isIdle = mayEnd && activity.completed === completed && countOf('ProcessWrap') === 0;
     idleChecks = isIdle ? idleChecks + 1 : 0;
     completed = activity.completed;
     const serves = mayEnd && completed > 0 && listeningPorts() > portsBefore;
-    if (serves) activity.phase = STARTED;
-    else if (idleChecks >= IDLE_CHECKS) activity.timeOut();
+    if (serves) activity.enter(STARTED);
+    else if (idleChecks >= IDLE_CHECKS) activity.enter(OUT_OF_TURN);
     if (activity.phase !== STARTED) backgroundClock.after(CHECK_MS, check);
   };
   backgroundClock.after(CHECK_MS, check);

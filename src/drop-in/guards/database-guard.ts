@@ -1,16 +1,10 @@
 import { checkWrites, type GuardedConnection, type StatementGuard } from '../../adapters/index.ts';
 import type { Database } from '../../client/index.ts';
-import { placeholderOf, sleep, systemClock } from '../../common/platform/index.ts';
+import { placeholderOf, systemClock } from '../../common/platform/index.ts';
 import { Activity } from '../activity.ts';
 import type { ReplicatedFile } from '../protocol.ts';
-import { report } from '../standard-error.ts';
-import { type FenceHost, MigrationFence } from './migration-fence.ts';
+import { MigrationFence } from './migration-fence.ts';
 import { OldRows } from './old-rows.ts';
-
-const HOST: FenceHost = {
-  sleep: (ms) => sleep(systemClock, ms),
-  warn: (message) => report('warn', message),
-};
 
 /** By the name of the database. A thread's connections share them, since an ORM may read on one and write on another. */
 const fences = new Map<string, MigrationFence>();
@@ -26,7 +20,7 @@ export class DatabaseGuard implements StatementGuard {
     const { name } = database;
     this.#database = database;
     this.#fence =
-      fences.get(name) ?? new MigrationFence(HOST, new Activity(file.instance.activity));
+      fences.get(name) ?? new MigrationFence(systemClock, new Activity(file.instance.activity));
     fences.set(name, this.#fence);
     checkWrites(database, this.#fence.checkFor(database));
     const deletion = placeholderOf(file.realPath)?.deletion;
@@ -38,7 +32,7 @@ export class DatabaseGuard implements StatementGuard {
 
   /** Whether queries may bypass `run`, except those for which `historyReadBy` has a result. */
   get ignoresQueries(): boolean {
-    return this.#fence.hasSeenQuery && this.#oldRows?.areGone !== false;
+    return this.#oldRows?.areGone !== false;
   }
 
   run<T>(connection: GuardedConnection, sql: string, execute: () => Promise<T>): Promise<T> {

@@ -1,9 +1,9 @@
 import { randomUUID } from 'node:crypto';
 import { mayWrite, type TransactionCheck, type WriteCheck } from '../../adapters/index.ts';
 import type { Args, Database, Transaction } from '../../client/index.ts';
-import { QuorateError } from '../../common/base/index.ts';
-import { classify } from '../../common/sql/index.ts';
-import { type Activity, STARTED } from '../activity.ts';
+import { type Clock, QuorateError } from '../../common/base/index.ts';
+import { sleep } from '../../common/platform/index.ts';
+import { type Activity, IN_TURN, STARTED } from '../activity.ts';
 import {
   historyReadBy,
   historyWrittenBy,
@@ -19,11 +19,6 @@ const STATEMENTS_MAX = 64;
 const RECORDING_MS = 3_000;
 /** A query of a history that does not compile has told the program that there is none. */
 const COMPILING = 'EXPLAIN QUERY PLAN ';
-
-export interface FenceHost {
-  sleep(ms: number): Promise<void>;
-  warn(message: string): void;
-}
 
 /** What one transaction has written. */
 interface Writes {
@@ -44,13 +39,13 @@ class Postponed extends QuorateError {
   }
 }
 
-/** Keeps one thread from repeating a migration that another has applied to a database. DESIGN.md has the rules. */
+/** Keeps a thread that is still starting from repeating a migration that another has applied to a database. DESIGN.md has the rules. */
 export class MigrationFence {
-  readonly #host: FenceHost;
+  readonly #clock: Clock;
   readonly #activity: Activity;
   readonly #author = randomUUID();
-  /** The latest record before the program's first query. */
-  #firstRead: number | undefined;
+  /** The latest record before the program's first query of a history. */
+  #firstRead = 0;
   /** For each query of a history, the latest record before its last run. */
   readonly #reads = new Map<string, { readonly history: string; readonly latest: number }>();
   /** The statements that were committed since this thread last changed a history, as in `Writes`. */
@@ -61,14 +56,9 @@ export class MigrationFence {
   /** The write that `run` is ready to run again. */
   #postponable: string | undefined;
 
-  constructor(host: FenceHost, activity: Activity) {
+  constructor(clock: Clock, activity: Activity) {
+    this.#clock = clock;
     this.#activity = activity;
-    this.#host = host;
-  }
-
-  /** From then on, only the queries of histories must pass through `run`. */
-  get hasSeenQuery(): boolean {
-    return this.#firstRead !== undefined;
   }
 
   /** Runs a statement of the program. */
@@ -78,10 +68,10 @@ export class MigrationFence {
     inTransaction: boolean,
     execute: () => Promise<T>,
   ): Promise<T> {
+    if (this.#activity.phase === STARTED) return await execute();
     const query = sql.startsWith(COMPILING) ? sql.slice(COMPILING.length) : sql;
     const history = this.#asHistory(historyReadBy(query));
-    if (history !== undefined || (!this.hasSeenQuery && classify(query).kind === 'select'))
-      this.#noteRead(query, history, await latestRecord(database));
+    if (history !== undefined) this.#noteRead(query, history, await latestRecord(database));
     try {
       return await (inTransaction || !this.#awaitsFirstWrite
         ? execute()
@@ -98,27 +88,27 @@ export class MigrationFence {
       return await execute();
     } catch (error) {
       if (!(error instanceof Postponed)) throw error;
-      await this.#host.sleep(error.waitMs);
+      await sleep(this.#clock, error.waitMs);
     } finally {
       this.#postponable = undefined;
     }
     return await execute();
   }
 
-  /** A table with an ambiguous name is a history only if the program has read it while starting. */
+  /** A table with an ambiguous name is a history only if the program has read it in its turn. */
   #asHistory(name: string | undefined): string | undefined {
-    if (name === undefined || !mayBeOrdinaryTable(name) || this.#activity.phase !== STARTED)
+    if (name === undefined || !mayBeOrdinaryTable(name) || this.#activity.phase === IN_TURN)
       return name;
     return [...this.#reads.values()].some(({ history }) => history === name) ? name : undefined;
   }
 
-  #noteRead(sql: string, history: string | undefined, latest: number): void {
-    this.#firstRead ??= latest;
+  #noteRead(sql: string, history: string, latest: number): void {
     if (this.#reads.size === 0) {
+      this.#firstRead = latest;
       this.#awaitsFirstWrite = true;
       this.#statements.clear();
     }
-    if (history !== undefined && (this.#reads.size < STATEMENTS_MAX || this.#reads.has(sql)))
+    if (this.#reads.size < STATEMENTS_MAX || this.#reads.has(sql))
       this.#reads.set(sql, { history, latest });
   }
 
@@ -128,6 +118,7 @@ export class MigrationFence {
   }
 
   #selects(sql: string): boolean {
+    if (this.#activity.phase === STARTED) return false;
     const isNew =
       this.#reads.size > 0 && this.#statements.size < STATEMENTS_MAX && !this.#statements.has(sql);
     return isNew || this.#awaitsFirstWrite
@@ -176,42 +167,26 @@ export class MigrationFence {
     database: Database,
   ): Promise<void> {
     if (since.size > 0 && (await foreignRecords(transaction, since, this.#author)).length > 0)
-      throw outdated(database.name);
+      throw outdated(database.name, histories.size > 0 && this.#statements.size > 0);
     if (histories.has(USER_VERSION) && !(await changesUserVersion(transaction, database)))
       histories.delete(USER_VERSION);
-    const keys =
-      histories.size === 0
-        ? []
-        : [...histories, ...this.#statements.values(), ...statements.values()];
+    // A statement that commits together with its history needs no record: the history's refuses a repetition.
+    const keys = histories.size === 0 ? [] : [...histories, ...this.#statements.values()];
     const [first] = statements;
     if (this.#awaitsFirstWrite && first !== undefined) {
       const [sql, key] = first;
       keys.push(`first ${key}`);
-      await this.#checkFirstWrite(sql, `first ${key}`, transaction, database.name);
+      if (this.#postponable === sql) await this.#postponeIfRepeated(`first ${key}`, transaction);
     }
     await addRecords(transaction, keys, this.#author);
   }
 
   /** Two workers may begin with the same write, as two migrators do. So that alone is no reason to refuse it. */
-  async #checkFirstWrite(
-    sql: string,
-    key: string,
-    transaction: Transaction<object>,
-    name: string,
-  ): Promise<void> {
-    const [same] = await foreignRecords(
-      transaction,
-      new Map([[key, this.#firstRead ?? 0]]),
-      this.#author,
-    );
-    if (same === undefined) return;
-    if (this.#reads.size === 0) {
-      this.#host.warn(
-        `another instance has made the same first write to "${classify(sql).target?.name ?? name}" since this one began to read "${name}". That is normal for workers, but IF IT IS A MIGRATION, IT HAS RUN TWICE: use QUORATE_STANDBY=1`,
-      );
-    } else if (this.#postponable === sql && same.ageMs < RECORDING_MS) {
+  async #postponeIfRepeated(key: string, transaction: Transaction<object>): Promise<void> {
+    const since = new Map([[key, this.#firstRead]]);
+    const [same] = await foreignRecords(transaction, since, this.#author);
+    if (same !== undefined && same.ageMs < RECORDING_MS)
       throw new Postponed(RECORDING_MS - Math.max(0, same.ageMs));
-    }
   }
 }
 
@@ -229,10 +204,14 @@ async function changesUserVersion(
   return own?.user_version !== committed?.user_version;
 }
 
-function outdated(name: string): QuorateError {
+/** `isPartlyRun`: the program records a migration, and has already committed statements that may belong to it. */
+function outdated(name: string, isPartlyRun: boolean): QuorateError {
+  const advice = isPartlyRun
+    ? '. If it has already run a part of that migration outside a transaction, check the data'
+    : '';
   return new QuorateError(
     'LOCK_LOST',
-    `another instance has migrated "${name}" since this one read the history of migrations, so this write would repeat a migration: restart this instance. If it has already run a part of that migration outside a transaction, check the data`,
+    `another instance has migrated "${name}" since this one read the history of migrations, so this write would repeat a migration: restart this instance${advice}`,
     { outcome: 'rolled-back' },
   );
 }

@@ -48,8 +48,9 @@ async function admit(file: ReplicatedFile): Promise<string> {
   const { settings, instance, timeoutMs } = file;
   const cluster = clusterOf(settings);
   const name = await names.admit(file, cluster);
-  if (instance.standbyToken === undefined) await turn.take(cluster, name, instance, timeoutMs);
-  else await standby.claim(cluster, name, instance.standbyToken, timeoutMs);
+  if (instance.standbyToken !== undefined)
+    await standby.claim(cluster, name, instance.standbyToken, timeoutMs);
+  await turn.take(cluster, name, instance, timeoutMs);
   if (settings.consistency === 'session' && !opened.has(name))
     await catchUp((await cluster.database(name)).database);
   opened.add(name);

@@ -1,22 +1,22 @@
 import { type Database, databaseHandleOf } from '../../client/index.ts';
 import { CLAIMS_DATABASE, type Clock, QuorateError } from '../../common/base/index.ts';
 import { sleep } from '../../common/platform/index.ts';
-import { Activity, IN_TURN, STARTED } from '../activity.ts';
+import { Activity, IN_TURN, OUT_OF_TURN, STARTED } from '../activity.ts';
 import type { Instance } from '../protocol.ts';
 import { type Databases, type InstanceLock, takeInstanceLock } from './instance-lock.ts';
 
-/** The longest wait for a turn, and the longest turn, in ms. */
+/** The longest wait for a turn, and the longest start, in ms. */
 const TURN_MS_MAX = 300_000;
-/** A worker may never listen or rest. Its turn ends after this long without a sign that it migrates. */
-const WORKING_MS = 15_000;
-/** Interval at which such signs are looked for. */
+/** Interval at which signs of a migration are looked for. */
 const SAMPLE_MS = 1_000;
+/** A worker may never listen. It has started after this many samples in a row without such a sign. */
+const QUIET_SAMPLES = 15;
 const CHECK_MS = 50;
 /** Leaves room within the limit for a lock's name. */
 const NAME_CHARACTERS = 200;
 
 export const TURN_LOST =
-  "this instance's turn to start has run out or cannot be confirmed, and another instance may have started since. That is normal for a worker. But if this one was still migrating, the other may have repeated the migration: check the data, and use QUORATE_STANDBY=1";
+  "this instance's turn to start has run out or cannot be confirmed, and another instance may have started beside it. That matters only if the application applies migrations when it starts: then use QUORATE_STANDBY=1, so that they cannot run twice";
 
 /** Lets the instances of an application start one after another, so that only one of them runs its migrations. */
 export class StartupTurn {
@@ -31,7 +31,7 @@ export class StartupTurn {
     this.#clock = clock;
   }
 
-  /** Waits for the turn among the instances whose first database is `name`. `timeoutMs` limits the wait for a leader. */
+  /** Waits for the turn among the instances whose first database is `name`, except with a standby. `timeoutMs` limits the wait for a leader. */
   async take(
     cluster: Databases,
     name: string,
@@ -50,6 +50,21 @@ export class StartupTurn {
     timeoutMs: number,
   ): Promise<void> {
     const activity = new Activity(instance.activity);
+    const lock =
+      instance.standbyToken === undefined
+        ? await this.#lock(cluster, first, instance, timeoutMs)
+        : undefined;
+    activity.enter(lock === undefined ? OUT_OF_TURN : IN_TURN);
+    void limitStart(this.#clock, activity, first);
+    if (lock !== undefined) this.#supervised = this.#supervise(lock, activity);
+  }
+
+  async #lock(
+    cluster: Databases,
+    first: Database,
+    instance: Instance,
+    timeoutMs: number,
+  ): Promise<InstanceLock | undefined> {
     const { database, watch } = await cluster.database(CLAIMS_DATABASE);
     const request = {
       name: `start of ${first.name.slice(-NAME_CHARACTERS)}`,
@@ -58,20 +73,15 @@ export class StartupTurn {
       waitsFor: (holder: string) =>
         `this instance waits until ${holder} has started, because those that use "${first.name}" start in turn`,
     };
-    let lock: InstanceLock;
     try {
       const { locks } = databaseHandleOf(database);
-      lock = await watch.run(database, timeoutMs, () => takeInstanceLock(locks, request));
+      return await watch.run(database, timeoutMs, () => takeInstanceLock(locks, request));
     } catch (error) {
       // A program must be able to start during an outage, or to free space when the disks are full.
       if (!(error instanceof QuorateError)) throw error;
       this.#warn(`starting out of turn, perhaps while another instance migrates: ${error.message}`);
-      activity.phase = STARTED;
-      return;
+      return undefined;
     }
-    activity.phase = IN_TURN;
-    void limitTurn(this.#clock, activity, first);
-    this.#supervised = this.#supervise(lock, activity);
   }
 
   /** Ends the turn because the process exits. */
@@ -80,43 +90,40 @@ export class StartupTurn {
     await this.#supervised;
   }
 
-  /** Releases the lock once the program has started. Warns if a migration of the program may have overlapped the next turn. */
+  /** Releases the lock when the turn ends. Warns if a migration of the program may have overlapped the next turn. */
   async #supervise(lock: InstanceLock, activity: Activity): Promise<void> {
     const { signal } = this.#exiting;
-    const pause = (ms: number): Promise<void> =>
-      sleep(this.#clock, ms, signal).catch(() => undefined);
-    while (activity.phase === IN_TURN && !signal.aborted) await pause(CHECK_MS);
-    let overlaps = await lock.mayHaveSuccessor();
+    const reach = async (phase: number): Promise<void> => {
+      while (activity.phase < phase && !signal.aborted)
+        await sleep(this.#clock, CHECK_MS, signal).catch(() => undefined);
+    };
+    await reach(OUT_OF_TURN);
+    const wasLost = await lock.mayHaveSuccessor();
     await lock.release();
-    const until = this.#clock.now() + TURN_MS_MAX;
-    for (let isLast = false; !overlaps && !isLast; ) {
-      await pause(SAMPLE_MS);
-      isLast = signal.aborted || this.#clock.now() >= until;
-      overlaps = activity.hasWrittenLate && (await lock.mayHaveSuccessor());
-    }
-    if (overlaps) this.#warn(TURN_LOST);
+    if (!wasLost) await reach(STARTED);
+    if (wasLost || (activity.hasWrittenLate && (await lock.mayHaveSuccessor())))
+      this.#warn(TURN_LOST);
   }
 }
 
-/** The signs of a migration are a change of the schema, and a statement or transaction that lasts through a sample. */
-async function limitTurn(clock: Clock, activity: Activity, database: Database): Promise<void> {
-  const beganAt = clock.now();
-  let migratedAt = beganAt;
+/**
+ * Ends the start of a program that shows no sign of a migration: a change of the schema, or a statement or transaction that
+ * lasts through a sample. Samples are counted instead of time, because a process that is frozen or cut off shows nothing.
+ */
+async function limitStart(clock: Clock, activity: Activity, database: Database): Promise<void> {
   let lastVersion: unknown;
-  for (;;) {
+  let quiet = 0;
+  for (let left = TURN_MS_MAX / SAMPLE_MS; left > 0 && quiet < QUIET_SAMPLES; left--) {
     const { completed } = activity;
     await sleep(clock, SAMPLE_MS);
-    if (activity.phase !== IN_TURN) return;
-    const version = await database
+    if (activity.phase === STARTED) return;
+    const row = await database
       .first('PRAGMA schema_version', [], { timeoutMs: SAMPLE_MS })
-      .then(
-        (row) => row?.schema_version,
-        () => lastVersion,
-      );
-    const now = clock.now();
-    if (version !== lastVersion || (activity.isBusy && activity.completed === completed))
-      migratedAt = now;
-    lastVersion = version;
-    if (now - migratedAt >= WORKING_MS || now - beganAt >= TURN_MS_MAX) activity.timeOut();
+      .catch(() => undefined);
+    if (row === undefined) continue;
+    const isLong = activity.isBusy && activity.completed === completed;
+    quiet = isLong || row.schema_version !== lastVersion ? 0 : quiet + 1;
+    lastVersion = row.schema_version;
   }
+  activity.enter(STARTED);
 }

@@ -103,6 +103,21 @@ describe('starting in turn', () => {
     await expect.poll(() => holders('start of server.db')).toEqual([]);
   });
 
+  test('an instance that listens may run any statement of a later migration', async () => {
+    const serving = start(`const db = new Database('cached.db').exec('CREATE TABLE cache (html)');
+      db.pragma('user_version');
+      (await import('node:net')).createServer().listen(0, '127.0.0.1', () => console.log('listening'));
+      while (!existsSync('migrated')) await new Promise((done) => setTimeout(done, 10));
+      db.exec('DELETE FROM cache');
+      process.exit();`);
+    await serving.says('listening');
+    const migration = 'PRAGMA user_version; DELETE FROM cache; PRAGMA user_version = 2';
+    await start(`new Database('cached.db').exec('${migration}');`).finish();
+    allow('migrated');
+    const stderr = expect.not.stringContaining('turn to start');
+    expect(await serving.finish()).toMatchObject({ code: 0, stderr });
+  });
+
   test('a process does not wait for its ancestors', async () => {
     const parent = start(`new Database('family.db');
       const [node, args] = child("require('better-sqlite3')('family.db')");
