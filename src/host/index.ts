@@ -13,6 +13,7 @@ export { clearFlag, forgetWaiting, readFlags, setFlag } from './join-flags.ts';
 export { diskFailure, LockedDisk, openDirectory } from './locked-disk.ts';
 export { checkReachable } from './reachable-address.ts';
 export { restoreOwnership } from './restore-ownership.ts';
+export { scratchFailure } from './scratch-database.ts';
 export { readThreadCode, requireInstalled, shippedFile, startThread } from './shipped-file.ts';
 export {
   createEngine,

@@ -6,7 +6,7 @@ test.each([
   ['add check (a > 0)', { kind: 'add-constraint' }],
   ['add constraint positive check (a > 0)', { kind: 'add-constraint' }],
   ['add "check" text', { kind: 'add-column', column: 'check' }],
-  ['add column [Constraint]', { kind: 'add-column', column: 'constraint', definition: [] }],
+  ['add column [Constraint]', { kind: 'add-column', column: 'constraint' }],
   ["add 'Übung' text", { kind: 'add-column', column: 'Übung' }],
   ['drop constraint positive', { kind: 'drop-constraint' }],
   ['drop "constraint"', { kind: 'drop-column', column: 'constraint' }],

@@ -15,7 +15,7 @@ export type Change =
   | To<'rename-column', { column: string; written: string; to: string }>
   | { readonly kind: 'create-view'; readonly name: string }
   | To<'rename-table', { schema: string; written: string; to: string }>
-  | To<'add-column', { column: string; definition: readonly Word[] }>
+  | To<'add-column', { column: string }>
   /** ADD [CONSTRAINT name] CHECK (…) */
   | To<'add-constraint'>
   | To<'drop-constraint'>
@@ -129,9 +129,7 @@ function alteration(words: readonly Word[]): Change {
     return { kind: 'rename-column', table, column, written: named.written, to };
   }
   if (isAt(words, end, 'drop')) return { kind: 'drop-column', table, column };
-  if (isAt(words, end, 'add')) {
-    return { kind: 'add-column', table, column, definition: words.slice(next) };
-  }
+  if (isAt(words, end, 'add')) return { kind: 'add-column', table, column };
   if (!isAt(words, end, 'alter') || !isAt(words, next + 1, 'not', 'null')) return OTHER;
   return { kind: isAt(words, next, 'set') ? 'set-not-null' : 'drop-not-null', table, column };
 }

@@ -1,4 +1,6 @@
+import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { scratchFailure } from '../../host/index.ts';
 import { defineMigrations } from '../define.ts';
 import { rebuildTable } from '../rebuild.ts';
 import { batchMigration, codeMigration, type StepOptions, sqlMigration } from '../steps.ts';
@@ -142,21 +144,28 @@ describe('harmless migrations have no findings', () => {
 });
 
 it.each([
-  [
-    'integer not null default 0 check (n > 0)',
-    /has the default 0, which its CHECK constraint rejects/,
-  ],
-  ["text default 'new' check (n in ('open', 'done'))", /has the default new, which its CHECK/],
-  ['integer default -1 check (n between 0 and 9)', /has the default -1/],
-  ['text default current_timestamp', /has a default that is not constant/],
-  ["text default (datetime('now'))", /not constant/],
-  ['integer unique', /cannot be UNIQUE/],
-  ['integer default 1 references p(id) on delete cascade', /has both a foreign key and a default/],
+  ['integer not null default 0 check (n > 0)', /CHECK constraint failed/],
+  ["text default 'new' check (n in ('open', 'done'))", /CHECK constraint failed/],
+  ['integer default -1 check ("t"."n" between 0 and 9)', /CHECK constraint failed/],
+  ['integer default 0 check (length(n) > 5)', /CHECK constraint failed/],
+  ['integer check (n is not null)', /CHECK constraint failed/],
+  ['text not null check (n <> a)', /NOT NULL column/],
+  ['text default current_timestamp', /non-constant default/],
+  ["text default (datetime('now'))", /non-constant default/],
+  ['integer unique', /UNIQUE column/],
+  ['as (a) stored', /STORED column/],
+  ['integer default 1 references p(id) on delete cascade', /REFERENCES column/],
+  ['integer default 1 references p(id); pragma foreign_keys = off', undefined],
+  ['integer references p(id) on delete set default', undefined],
+  ["text check (a <> 'cancelled' or n is not null)", undefined],
+  ['text check ("a" = \'paid\' or n is not null)', undefined],
+  ['text check ("a" = \'paid\'); pragma foreign_keys = off', undefined],
+  ['text check (a is not null or n is not null)', undefined],
+  ["text collate nocase not null default 'EUR' check (n in ('eur'))", undefined],
   ['integer default 1 check (n > 0 and n <> 3)', undefined],
   ['integer check (n > 0)', undefined],
   ['text default "Open" check (n in (\'Open\'))', undefined],
   ['integer default 0 check (n >= other)', undefined],
-  ['integer default 0 check (length(n) > 5)', undefined],
   ["text not null default ('')", undefined],
 ])('C2: adding a column %s to a table with rows', (definition, text) => {
   const entries = [
@@ -167,6 +176,28 @@ it.each([
   expect(found.map((each) => each.code)).toEqual(text === undefined ? [] : ['C2']);
   if (text !== undefined) expect(found[0]?.text).toMatch(text);
 });
+
+const REAL_TABLE = `pragma foreign_keys = on; create table p(id integer primary key);
+  create table t(id integer primary key, a text not null); insert into t values (1, 'paid')`;
+
+it('C2 is reported exactly if a database with the real table and a row refuses the column', () =>
+  fc.assert(
+    fc.property(
+      fc.constantFrom('', 'text', 'integer', 'text collate nocase'),
+      fc.shuffledSubarray(['not null', 'references p on delete set default', 'unique'], {
+        maxLength: 2,
+      }),
+      fc.constantFrom('', 'null', '0', "'1'", "'A'", '(-1)', '(1 + 1)', 'current_date'),
+      fc.constantFrom('1', 'n > 0', "n in ('a')", 'n is not null', "typeof(n) = 'text'"),
+      (type, constraints, value, check) => {
+        const definition = [type, ...constraints, value && `default ${value}`, `check (${check})`];
+        const alter = `alter table t add column n ${definition.join(' ')}`;
+        const isRefused = scratchFailure(REAL_TABLE, alter) !== undefined;
+        expect(codes(alter)).toEqual(isRefused ? ['C2 error'] : []);
+      },
+    ),
+    { seed: 1, numRuns: 200 },
+  ));
 
 it('O3: one finding for all migrations without a kind', () => {
   const entries = ['1', '2', '3'].map((name) => sqlMigration(name, `create table t${name}(a)`));

@@ -6,8 +6,8 @@ import { finding, type LintFinding } from './finding.ts';
 import { Review } from './review.ts';
 
 /**
- * Searches the text of migrations for statements that destroy data, break older code or cannot run. It runs no SQL, and
- * knows the tables only of the migrations that were `tried`. `only` restricts the findings to these migrations.
+ * Searches the text of migrations for statements that destroy data, break older code or cannot run. It knows
+ * the tables only of the migrations that were `tried`. `only` restricts the findings to these migrations.
  */
 export function lintTried(
   migrations: Migrations,
