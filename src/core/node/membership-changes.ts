@@ -50,6 +50,7 @@ export function changeError(error: ChangeError, leader: string | undefined): Quo
 interface ChangingNode extends NodeContext {
   readonly epochs: { readonly isActive: boolean };
   readonly succession: { choose(): Promise<NodeId | undefined> };
+  readonly otherMembers: { isKnown(id: NodeId): boolean; ask(address: string): Promise<unknown> };
   readonly leaderHint: LeaderHint | undefined;
 }
 
@@ -66,8 +67,12 @@ export class PendingChanges {
     this.#node = node;
   }
 
-  change(change: MembershipChange): Promise<void> {
-    return this.#run((tag) => this.#node.consensus.step({ kind: 'change', change, tag }));
+  async change(change: MembershipChange): Promise<void> {
+    const { consensus, otherMembers } = this.#node;
+    await this.#run((tag) => consensus.step({ kind: 'change', change, tag }));
+    // Whoever has added a C node can rely on the restrictions that protect it.
+    if ('address' in change && !otherMembers.isKnown(change.id))
+      await otherMembers.ask(change.address);
   }
 
   /** Ends open transactions, replicates everything, and makes `target` the leader; 0n = a healthy voter (S1). */

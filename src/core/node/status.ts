@@ -37,6 +37,7 @@ export function nodeStatus(
     logDowngrade: parts.downgrade?.state ?? 'off',
     health: parts.health.own(),
     unreachableVoters: parts.voterReach.unreachable(),
+    memberAbilities: parts.otherMembers.abilities,
     blockers: parts.router.context.activity.blockers(),
     counters: { ...parts.counters, syncs: log.syncs, entriesWritten: log.entriesWritten },
     logBytes: log.bytes,

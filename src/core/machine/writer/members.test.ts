@@ -9,11 +9,11 @@ import {
 import type { MemberSoftware } from '../messages.ts';
 import { Members } from './members.ts';
 
-function membersBeside(make: MemberSoftware['make'], abilities = 0n): Members {
+function membersBeside(make: MemberSoftware['make'], abilities = 0n, presumed = 0n): Members {
   const members = new Members(LIMITS);
   members.all = [
     { id: '1', address: 'a:1', make: 'quorate', abilities: ABILITIES },
-    { id: '2', address: 'b:1', make, abilities },
+    { id: '2', address: 'b:1', make, abilities, presumed },
   ];
   return members;
 }
@@ -22,8 +22,9 @@ function pagesBeside(make: MemberSoftware['make'], largeDatabases: boolean): num
   return membersBeside(make, largeDatabases ? LARGE_DATABASES : 0n).databasePages;
 }
 
-test('a database above 4 GiB is written to while a new member has not told what it is', () => {
-  expect(pagesBeside('unknown', false)).toBe(LIMITS.databasePages);
+test('a database above 4 GiB is written to only if all members can keep it', () => {
+  expect(membersBeside('unknown', 0n, ABILITIES).databasePages).toBe(LIMITS.databasePages);
+  expect(pagesBeside('unknown', false)).toBe(LIMITS.smallDatabasePages);
   expect(pagesBeside('quorate', true)).toBe(LIMITS.databasePages);
   expect(pagesBeside('quorate', false)).toBe(LIMITS.smallDatabasePages);
   expect(pagesBeside('c', false)).toBe(LIMITS.smallDatabasePages);
@@ -45,7 +46,8 @@ test('definitions that need vectors or the log of changed rows wait until all me
   expect(membersBeside('silent').definitionRefused(index)).toMatch(/^member b:1 does not answer /);
   expect(membersBeside('quorate').definitionRefused(index)).toMatch(refused);
   expect(membersBeside('quorate', NEW_TRIGGERS).definitionRefused(index)).toBeUndefined();
-  expect(membersBeside('unknown').definitionRefused(index)).toBeUndefined();
+  expect(membersBeside('unknown').definitionRefused(index)).toMatch(/^member b:1 does not answer /);
+  expect(membersBeside('unknown', 0n, ABILITIES).definitionRefused(index)).toBeUndefined();
   const trigger =
     'CREATE TRIGGER r AFTER DELETE ON t BEGIN INSERT INTO __quorate_row SELECT 1; END';
   expect(membersBeside('c').definitionRefused(trigger)).toContain('change data capture');

@@ -41,9 +41,11 @@ export class Members {
     });
   }
 
-  /** Addresses of C nodes, and of members that have not reported which software they run. */
+  /** Addresses of C nodes, and of members that may be C nodes. */
   get #cNodes(): readonly string[] {
-    return this.#addressesOf(({ make }) => make === 'c' || make === 'silent');
+    return this.#addressesOf(({ make, presumed = 0n }) =>
+      make === 'unknown' ? presumed === 0n : make !== 'quorate',
+    );
   }
 
   /**
@@ -73,12 +75,9 @@ export class Members {
       : this.#limits.transactionBytes;
   }
 
-  /**
-   * Maximum number of pages of a database. A new member that has not yet reported which software it runs does not lower
-   * the limit.
-   */
+  /** Maximum number of pages of a database. */
   get databasePages(): number {
-    const isSmall = this.all?.some((member) => isKnownToLack(member, LARGE_DATABASES));
+    const isSmall = this.all?.some((member) => mayLack(member, LARGE_DATABASES));
     const { databasePages } = this.#limits;
     return isSmall ? Math.min(LIMITS.smallDatabasePages, databasePages) : databasePages;
   }
@@ -130,24 +129,24 @@ export class Members {
   }
 
   #abilityRefused(sql: string): string | undefined {
-    const lacking = this.all?.filter((member) => isKnownToLack(member, NEW_TRIGGERS)) ?? [];
+    const lacking = this.all?.filter((member) => mayLack(member, NEW_TRIGGERS)) ?? [];
     if (lacking.length === 0) return undefined;
     const vectors = vectorFunction(sql);
     if (vectors === undefined && !sql.includes(ROW_LOG)) return undefined;
     const all = lacking.map(({ address }) => address).join(', ');
     const what = vectors === undefined ? 'change data capture' : `${vectors}()`;
-    if (lacking.every(({ make }) => make === 'silent')) {
+    if (lacking.every(({ make }) => make === 'silent' || make === 'unknown')) {
       return `member ${all} does not answer and may run an older version of Quorate, which cannot write to a table that uses ${what}: start or remove that member first`;
     }
     return `member ${all} runs an older version of Quorate or C dqlite, which cannot write to a table that uses ${what}: upgrade or replace that member first`;
   }
 
   #vectorIndexRefused(sql: string): string | undefined {
-    const lacking = this.#addressesOf((member) => isKnownToLack(member, VECTOR_DEFINITIONS));
+    const lacking = this.#addressesOf((member) => mayLack(member, VECTOR_DEFINITIONS));
     if (lacking.length === 0 || !isVectorDefinition(sql) || isPlainVectorIndex(sql))
       return undefined;
     return (
-      `member ${lacking.join(', ')} runs an older version of Quorate, which cannot read this definition of a vector index: upgrade that member first, ` +
+      `member ${lacking.join(', ')} runs an older version of Quorate, which cannot read this definition of a vector index, or does not answer: upgrade or start that member first, ` +
       "or define the index as ON table (libsql_vector_idx(column, 'setting')), with settings in lower case and without comments"
     );
   }
@@ -178,6 +177,8 @@ export class Members {
 
   #cNames(): string {
     const names = this.#cNodes;
+    if (this.all?.every(({ make }) => make === 'quorate' || make === 'unknown'))
+      return `until it is started or removed, member ${names.join(', ')} counts as C dqlite`;
     return `${names.join(', ')} ${names.length === 1 ? 'seems to be a C dqlite node' : 'seem to be C dqlite nodes'}`;
   }
 }
@@ -186,7 +187,8 @@ function has({ abilities }: MemberSoftware, ability: bigint): boolean {
   return (abilities & ability) === ability;
 }
 
-/** A member that was never reached may have the ability. */
-function isKnownToLack(member: MemberSoftware, ability: bigint): boolean {
-  return !has(member, ability) && member.make !== 'unknown';
+/** Whether work that needs an ability must be refused because of a member. */
+function mayLack(member: MemberSoftware, ability: bigint): boolean {
+  const { make, abilities, presumed = 0n } = member;
+  return ((make === 'unknown' ? presumed : abilities) & ability) !== ability;
 }

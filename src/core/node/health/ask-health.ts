@@ -1,22 +1,14 @@
 import {
   count,
-  DecodeError,
   flag,
   listOf,
   type NodeId,
   objectOf,
   optional,
-  readJson,
-  type Shape,
   text,
 } from '../../../common/base/index.ts';
 import { HEALTH_EVIDENCE, type HealthFacts } from '../../../common/cluster/index.ts';
-import {
-  decodeExtensionResponse,
-  EXTENSION_VERSION,
-  encodeExtensionRequest,
-} from '../../../common/wire/index.ts';
-import { askNode, type ProbeTarget } from '../peers/probe.ts';
+import { askStatus, type ProbeTarget } from '../peers/probe.ts';
 
 const REPORT = objectOf({
   health: optional(HEALTH_EVIDENCE),
@@ -52,22 +44,4 @@ export async function askWhetherHeard(
   const status = await askStatus(leader, FOLLOWERS);
   const follower = status?.followers.find(({ id }) => id === String(member));
   return follower && follower.state !== 'silent';
-}
-
-async function askStatus<T>(target: ProbeTarget, shape: Shape<T>): Promise<T | undefined> {
-  const requests = [
-    encodeExtensionRequest({ type: 'hello', version: EXTENSION_VERSION }),
-    encodeExtensionRequest({ type: 'status', request: 1 }),
-  ];
-  try {
-    const { answer, connection } = await askNode(target, requests, ({ type, body }) => {
-      const response = decodeExtensionResponse(type, body);
-      if (response.type !== 'status') return undefined;
-      return readJson(response.json, shape, (why) => new DecodeError(why));
-    });
-    connection.destroy();
-    return answer;
-  } catch {
-    return undefined;
-  }
 }

@@ -102,6 +102,8 @@ describe('the name of a cluster', () => {
     expect(cluster.node(2n).status().leader).toBeUndefined();
     expect(nameOf(2n)).toBe(old);
     await cluster.start(3n, 'resume');
+    // The first leader may step down again before the other node has reconnected to it.
+    await cluster.run(2_000);
     await cluster.when(() => leads(1n) || leads(3n));
     expect((await cluster.execute(leads(1n) ? 1n : 3n, 'SELECT a')).rows).toBe('new');
   });

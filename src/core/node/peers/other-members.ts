@@ -1,9 +1,16 @@
-import type { Member, NodeId, Timer } from '../../../common/base/index.ts';
-import type { WhoRequest, WhoResponse } from '../../../common/wire/index.ts';
+import {
+  count,
+  type Member,
+  type NodeId,
+  objectOf,
+  recordOf,
+  type Timer,
+} from '../../../common/base/index.ts';
+import { ABILITIES, type WhoRequest, type WhoResponse } from '../../../common/wire/index.ts';
 import type { MemberSoftware } from '../../machine/index.ts';
 import type { NodeContext } from '../context.ts';
 import type { MemberRecords } from './member-records.ts';
-import { type IdentityAnswer, probePeer, probeTarget } from './probe.ts';
+import { askStatus, type IdentityAnswer, probePeer, probeTarget } from './probe.ts';
 
 /** Minimum election timeout with which a voter can follow a C leader, whose heartbeats come every 500 ms (S16). */
 const TIMEOUT_WITH_C_MIN_MS = 1500;
@@ -14,6 +21,8 @@ const LONGEST_PAUSE_MS = 10_000;
 const SILENCES_OF_C = 3;
 /** A Quorate node that left this many unanswered is frozen, or has been replaced by such a C node. */
 const SILENCES_OF_FROZEN = 2;
+
+const MEMBER_ABILITIES = objectOf({ memberAbilities: recordOf(count) });
 
 interface KnownMember {
   /** 'silent' = accepts connections but never answers, like C nodes before 1.12. It is treated as a C node. */
@@ -26,6 +35,8 @@ interface KnownMember {
   readonly silences: number;
   /** For a silent member: whether it ran Quorate when it last answered. */
   readonly wasQuorate?: boolean;
+  /** For a member that this node has never reached: the abilities that it has reported to the others. */
+  readonly reported?: bigint;
 }
 
 export interface AskingNode extends NodeContext {
@@ -95,8 +106,18 @@ export class OtherMembers {
     return ['c', 'silent'].includes(this.last(id)?.make ?? 'unknown');
   }
 
+  /** What this node can tell another that cannot reach a member. */
+  get abilities(): Record<string, number> {
+    return Object.fromEntries(
+      this.#others.flatMap(({ member, known }) => {
+        const abilities = known.make === 'unknown' ? known.reported : known.abilities;
+        return abilities === undefined ? [] : [[`${member.id}`, Number(abilities)]];
+      }),
+    );
+  }
+
   get programs(): readonly MemberSoftware[] {
-    return this.#members.map(({ id, address }) => {
+    return this.#members.map(({ id, address, role }) => {
       const isSelf = id === this.#node.options.id;
       return {
         id: `${id}`,
@@ -104,6 +125,8 @@ export class OtherMembers {
         make: isSelf ? 'quorate' : (this.last(id)?.make ?? 'unknown'),
         abilities: isSelf ? this.#node.logFormat.abilities : (this.last(id)?.abilities ?? 0n),
         wasQuorate: this.last(id)?.wasQuorate,
+        // A spare gets no entries and cannot lead, so until somebody reaches it, it is like a node that has not joined.
+        presumed: this.last(id)?.reported ?? (role === 'spare' ? ABILITIES : 0n),
       };
     });
   }
@@ -118,7 +141,8 @@ export class OtherMembers {
         const before = this.#others.find((other) => other.member.id === member.id);
         if (before?.member.address === member.address) return { ...before, member };
         const known = rememberedMember(memory.recordOf(member.id)?.abilities ?? 0n);
-        const isUrgent = this.#isNeeded(member) || !oldCopyCheck.wasAskedBy(member.id);
+        const isUrgent =
+          known.make === 'unknown' || this.#isNeeded(member) || !oldCopyCheck.wasAskedBy(member.id);
         return { member, known, askAt: isUrgent ? now : now + ASK_AGAIN_MS, pauseMs: 0 };
       });
     this.#announce();
@@ -196,8 +220,8 @@ export class OtherMembers {
   }
 
   #announce(): void {
-    const text = JSON.stringify(
-      this.programs.map((member) => ({ ...member, abilities: `${member.abilities}` })),
+    const text = JSON.stringify(this.programs, (_, value) =>
+      typeof value === 'bigint' ? `${value}` : value,
     );
     if (text === this.#announced) return;
     this.#announced = text;
@@ -225,9 +249,25 @@ export class OtherMembers {
       other.known = afterAnswer(before, other.member.id, answer);
       this.#reportChange(other, before.make);
       this.#scheduleNext(other);
+      if (other.known.make === 'unknown' && !other.known.reported)
+        void this.#askAbout(other.member);
     }
     this.#announce();
     if (answer.kind === 'quorate' && answer.who) this.#node.answered(answer.who, address);
+  }
+
+  /** Asks the others what a member runs. It may have been down ever since this node joined. */
+  async #askAbout({ id, address }: Member): Promise<void> {
+    const statuses = await Promise.all(
+      this.#others
+        .filter(({ member }) => member.id !== id && !this.isC(member.id))
+        .map(({ member }) => askStatus(probeTarget(this.#node, member.address), MEMBER_ABILITIES)),
+    );
+    const reports = statuses.flatMap((status) => status?.memberAbilities[`${id}`] ?? []);
+    const other = this.#at(address);
+    if (reports.length === 0 || other?.known.make !== 'unknown' || this.#node.stopping) return;
+    other.known = { ...other.known, reported: reports.map(BigInt).reduce((a, b) => a & b) };
+    this.#announce();
   }
 
   /** Schedules the next identity request. A silent Quorate node may just hang, so is not taken for C dqlite yet. */

@@ -2,8 +2,11 @@ import {
   ByteWriter,
   type Clock,
   type Connection,
+  DecodeError,
   type Network,
   type NodeId,
+  readJson,
+  type Shape,
   withResolvers,
 } from '../../../common/base/index.ts';
 import {
@@ -135,5 +138,24 @@ export async function probePeer(
     return answer;
   } catch {
     return { kind: 'unreachable' };
+  }
+}
+
+/** Asks a Quorate node for a part of its status; undefined = it does not answer. Never rejects. */
+export async function askStatus<T>(target: ProbeTarget, shape: Shape<T>): Promise<T | undefined> {
+  const requests = [
+    encodeExtensionRequest({ type: 'hello', version: EXTENSION_VERSION }),
+    encodeExtensionRequest({ type: 'status', request: 1 }),
+  ];
+  try {
+    const { answer, connection } = await askNode(target, requests, ({ type, body }) => {
+      const response = decodeExtensionResponse(type, body);
+      if (response.type !== 'status') return undefined;
+      return readJson(response.json, shape, (why) => new DecodeError(why));
+    });
+    connection.destroy();
+    return answer;
+  } catch {
+    return undefined;
   }
 }
