@@ -25,6 +25,8 @@ it('a member gets a snapshot instead of damaged entries', async () => {
   const cluster = new Cluster();
   cluster.sql = true;
   cluster.snapshot = { checkpointBytes: 1 };
+  // Whole pages fill several segments.
+  cluster.process(1n).raftLogFormat = 1;
   const first = await cluster.start(1n, 'bootstrap');
   await cluster.start(2n, 'wait');
   await cluster.until(first.add(2n, cluster.process(2n).address));
