@@ -40,6 +40,7 @@ export type {
   BootstrapReport,
   LatencyHistogram,
   LogDowngradeState,
+  LongQueue,
   NodeProfile,
   ProfileReport,
   SpaceReport,

@@ -58,7 +58,7 @@ groups:
         annotations: { summary: '{{ $labels.instance }} is short of CPU, or one of its threads is blocked', see: 'operate/slow-node.md#frequent-leader-elections' }
       - alert: QuorateWritersWait
         expr: rate(quorate_request_failures_total{code="WRITE_QUEUE_TIMEOUT"}[5m]) > 0
-        annotations: { summary: 'writes are timing out while waiting for the write lock, probably behind a long statement', see: 'operate/blocked-writes.md' }
+        annotations: { summary: 'writes are timing out while waiting for the write lock, behind a long transaction or a long queue', see: 'operate/blocked-writes.md' }
       - alert: QuorateCertificateEnds
         expr: quorate_certificate_expiry_time_seconds - time() < 30 * 86400
         annotations: { summary: 'the TLS certificate of {{ $labels.instance }} expires within 30 days: rotate it', see: 'operate/rotate-certificate.md' }

@@ -39,7 +39,7 @@ export interface ClusterReport {
   readonly ok: boolean;
   /** Whether the cluster accepts writes; missing if the node that serves the page cannot tell. */
   readonly writes?: boolean | undefined;
-  /** Whether a transaction keeps the writes to a database waiting. */
+  /** Whether a transaction or a long queue keeps the writes to a database waiting. */
   readonly isBlocked?: boolean | undefined;
   readonly summary: string;
   /** Findings that do not make the cluster unhealthy, such as a member that alone is unencrypted. */

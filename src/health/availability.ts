@@ -35,7 +35,7 @@ export interface Availability {
   /** Whether the cluster answers reads that see every acknowledged write. */
   readonly reads: boolean;
   readonly writes: boolean;
-  /** Set if a transaction keeps the writes to a database waiting. */
+  /** Set if a transaction or a long queue keeps the writes to a database waiting. */
   readonly isBlocked?: true;
   /** Says whether reads and writes work, and how many more voter failures it tolerates. */
   readonly summary: string;

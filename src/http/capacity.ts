@@ -1,4 +1,4 @@
-import { addToCount, QuorateError } from '../common/base/index.ts';
+import { addToCount, type Limits, QuorateError } from '../common/base/index.ts';
 
 /** Who asks for a connection or stream. */
 export interface Consumer {
@@ -60,13 +60,47 @@ export class ShareExceeded extends QuorateError {
   }
 }
 
-/** Counts a stream against the limits, and returns the function that releases it. Throws TOO_MANY_STREAMS. */
-export function enterStream(streams: Capacity, { client, tenant }: Consumer): () => void {
-  const answer = streams.enter({ client, tenant });
-  if (answer === 'entered') return () => streams.leave({ client, tenant });
-  if (answer === 'share') throw new ShareExceeded('TOO_MANY_STREAMS', 'open streams');
-  const message = `too many streams are open: the limit is ${streams.max} in total, and half of that for one client IP address`;
-  throw new QuorateError('TOO_MANY_STREAMS', message, RETRY);
+/**
+ * Limits the open streams. A write keeps its stream while it waits for the write lock, so busy databases can use up the
+ * limit. A database that has only a few streams then gets further ones from a reserve.
+ */
+export class StreamCapacity {
+  readonly #shared: Capacity;
+  readonly #reserve: Capacity;
+  readonly #reservePerDatabase: number;
+  readonly #perDatabase = new Map<string, number>();
+
+  constructor({
+    streamsPerConnection,
+    connections,
+  }: Pick<Limits, 'streamsPerConnection' | 'connections'>) {
+    // All client streams are multiplexed over one connection to the node, so that connection's stream limit applies.
+    this.#shared = new Capacity(streamsPerConnection, streamsPerConnection / 2);
+    this.#reserve = new Capacity(connections, connections);
+    // This is less than the node's own reserve, since each waiting request also takes an HTTP connection.
+    this.#reservePerDatabase = Math.ceil(streamsPerConnection / 128);
+  }
+
+  /** Counts a stream against the limits, and returns the function that releases it. Throws TOO_MANY_STREAMS. */
+  enter({ client, tenant }: Consumer, database: string): () => void {
+    const consumer = { client, tenant };
+    const capacity = this.#enterEither(consumer, database);
+    addToCount(this.#perDatabase, database, 1);
+    return () => {
+      capacity.leave(consumer);
+      addToCount(this.#perDatabase, database, -1);
+    };
+  }
+
+  #enterEither(consumer: Consumer, database: string): Capacity {
+    const answer = this.#shared.enter(consumer);
+    if (answer === 'entered') return this.#shared;
+    const hasFew = (this.#perDatabase.get(database) ?? 0) < this.#reservePerDatabase;
+    if (hasFew && this.#reserve.enter(consumer) === 'entered') return this.#reserve;
+    if (answer === 'share') throw new ShareExceeded('TOO_MANY_STREAMS', 'open streams');
+    const message = `too many streams are open: the limit is ${this.#shared.max} in total, and half of that for one client IP address`;
+    throw new QuorateError('TOO_MANY_STREAMS', message, RETRY);
+  }
 }
 
 /**

@@ -8,7 +8,6 @@ import {
   type RowChange,
 } from '../client/index.ts';
 import { QuorateError } from '../common/base/index.ts';
-import { enterStream } from './capacity.ts';
 import type { Exchange } from './exchange.ts';
 import { floatJson } from './hrana/value.ts';
 import type { HttpContext } from './http-context.ts';
@@ -53,7 +52,7 @@ export function changesService(context: HttpContext): Service {
       exchange.end();
       return;
     }
-    const leave = enterStream(context.streams, exchange);
+    const leave = context.streams.enter(exchange, exchange.database || context.defaultDatabase);
     await listen(exchange).finally(leave);
   };
   return (method, path) => {

@@ -4,7 +4,7 @@ import type { NodeMeasurements } from '../common/metrics/index.ts';
 import type { AskStarting } from '../health/index.ts';
 import type { Access, OnRevoked } from './access.ts';
 import type { MemoryBudget } from './budget.ts';
-import type { Capacity, Consumer } from './capacity.ts';
+import type { Consumer, StreamCapacity } from './capacity.ts';
 import type { HttpOptions } from './options.ts';
 
 /** The parts of a node that its HTTP server uses. */
@@ -26,7 +26,7 @@ export interface NodeAccess {
 export interface HttpContext extends NodeAccess, Pick<HttpOptions, 'dashboard'> {
   readonly access: Access;
   readonly memory: MemoryBudget;
-  readonly streams: Capacity;
+  readonly streams: StreamCapacity;
   /** Calls `end` if an accepted token is revoked. The returned function stops watching. */
   whenRevoked(token: string | undefined, end: OnRevoked): () => void;
   /**

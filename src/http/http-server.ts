@@ -13,7 +13,7 @@ import {
 } from '../common/base/index.ts';
 import type { PastMeasurements } from '../dashboard/public.ts';
 import { Access, tokenOf } from './access.ts';
-import { Capacity, enterRequest, ShareExceeded } from './capacity.ts';
+import { Capacity, enterRequest, ShareExceeded, StreamCapacity } from './capacity.ts';
 import { changesService } from './changes-service.ts';
 import { dashboardService } from './dashboard/dashboard-service.ts';
 import { pageService } from './dashboard/page-files.ts';
@@ -102,8 +102,7 @@ export class HttpServer {
         };
       },
       memory: { left: MEMORY_BYTES, perTenant: new Map() },
-      // All client streams are multiplexed over one connection to the node, so that connection's stream limit applies.
-      streams: new Capacity(limits.streamsPerConnection, limits.streamsPerConnection / 2),
+      streams: new StreamCapacity(limits),
       defaultDatabase,
       database: (name, tenant = '') =>
         client().database(

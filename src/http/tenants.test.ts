@@ -133,6 +133,17 @@ test('writes that wait for their own lock, and cursors that are not read, delay 
   socket.socket.close();
 });
 
+test('writes that use up the streams while they wait leave some for the other databases of their token', async () => {
+  const [busy, quiet] = [await newTenant(), await newTenant()];
+  const begun = await busy.post('v3/pipeline', { requests: [execute('begin immediate')] }, 'root');
+  const writes = Array.from({ length: 70 }, () => busy.run('insert into t values (1)', 'root'));
+  expect(await Promise.race(writes)).toMatchObject({ json: { code: 'TOO_MANY_STREAMS' } });
+  expect((await quiet.run('insert into t values (1)', 'root')).status).toBe(200);
+  const requests = [execute('commit'), { type: 'close' }];
+  await busy.post('v3/pipeline', { baton: begun.json.baton, requests }, 'root');
+  expect((await Promise.all(writes)).some(({ status }) => status === 200)).toBe(true);
+});
+
 test('revoking rolls back a transaction that is idle between two requests', async () => {
   const tenant = await newTenant();
   const requests = [execute('begin immediate'), execute('insert into t values (1)')];

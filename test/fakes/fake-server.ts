@@ -17,7 +17,10 @@ import { type SentRequest, unpacked } from '../support/batches.ts';
 import type { TestNetwork } from './test-network.ts';
 
 export type RunRequest = Extract<SentRequest, { type: 'run' }>;
-type IdTable = Exclude<SentRequest, { type: 'hello' | 'member' | 'client' | 'progress' }>;
+type IdTable = Exclude<
+  SentRequest,
+  { type: 'hello' | 'member' | 'client' | 'progress' | 'delayed' }
+>;
 
 /** One connection as the script of a server sees it. */
 export interface Peer {
@@ -177,7 +180,7 @@ export class FakeServer {
       this.#peers.add(peer);
       return;
     }
-    if (request.type === 'client' || request.type === 'progress') {
+    if (request.type === 'client' || request.type === 'progress' || request.type === 'delayed') {
       throw new Error('this server has not announced that it shows activity');
     }
     if (request.type === 'member') {

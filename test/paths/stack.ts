@@ -28,7 +28,7 @@ import {
   type ToMachine,
   type ToReader,
 } from '../../src/core/machine/index.ts';
-import { FoundDirectory, Node } from '../../src/core/node/index.ts';
+import { FoundDirectory, Node, type NodeStatus } from '../../src/core/node/index.ts';
 import { SlotArena } from '../../src/core/pages/index.ts';
 import { Server } from '../../src/core/server/index.ts';
 
@@ -145,6 +145,10 @@ export class Stack {
 
   get entriesProposed(): number {
     return this.#nodes[0].status().counters.entriesProposed;
+  }
+
+  get leaderStatus(): NodeStatus {
+    return this.#nodes[0].status();
   }
 
   /** Breaks the connections of the application that has `clients[at]`. */
@@ -292,6 +296,7 @@ export class Stack {
       clock,
       random,
       servers: [addressOf(1n)],
+      who: `application-${id}`,
       localServer: { address, dial: () => own.dial(address, 1_000) },
       localPages: new NodePages(application),
       inProcess: new HostedNode(id, address, application),

@@ -236,6 +236,7 @@ export class FakeNode implements NodeServices {
   transfer(to: NodeId): Promise<void> {
     return this.#change(`transfer ${to}`);
   }
+  delayed(): void {}
   async activity(): Promise<[]> {
     return [];
   }

@@ -39,6 +39,7 @@ export function watchedServices(node: NodeServices, arrives: Arrival): NodeServi
     transfer: (to) => node.transfer(to),
     image: (database) => node.image(database),
     activity: () => node.activity(),
+    delayed: (database, waitedMs) => node.delayed(database, waitedMs),
     cancel: (id, caller) => node.cancel(id, caller),
     scrub: (index) => node.scrub(index),
     get failureDomain() {

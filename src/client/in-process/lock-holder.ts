@@ -1,4 +1,9 @@
-import { type ActivityEntry, holderText } from '../../common/metrics/index.ts';
+import {
+  type ActivityEntry,
+  holderText,
+  isLongHold,
+  queueText,
+} from '../../common/metrics/index.ts';
 import type { Call } from '../call.ts';
 import { ExtensionLink } from '../links/extension-link.ts';
 import type { Endpoint } from '../links/link.ts';
@@ -7,20 +12,23 @@ import { parseActivity } from '../links/status-report.ts';
 /** The unanswered question to each leader. Transactions that time out together share it. */
 const questions = new WeakMap<Endpoint, Promise<readonly ActivityEntry[]>>();
 
-/** Asks who holds a write lock, for a call that has timed out without reaching the leader's queue; '' = unknown. */
-export async function askForHolder(
+/** Says what a call was waiting for that has timed out without reaching the leader's queue; '' = unknown. */
+export async function explainWait(
   leader: Endpoint,
   database: string,
+  waitedMs: number,
   call: Call,
 ): Promise<string> {
   if (!(leader instanceof ExtensionLink) || !leader.showsActivity) return '';
   const question =
     questions.get(leader) ?? activityOf(leader, call).finally(() => questions.delete(leader));
   questions.set(leader, question);
-  const holder = (await question).find(
-    (entry) => entry.state === 'holding' && entry.database === database,
-  );
-  return holder === undefined ? '' : holderText(holder);
+  const entries = (await question).filter((entry) => entry.database === database);
+  const holder = entries.find(({ state }) => state === 'holding');
+  if (holder === undefined) return '';
+  if (isLongHold(holder.ageMs, waitedMs)) return holderText(holder);
+  const waiting = entries.filter(({ state }) => state === 'waiting').length;
+  return queueText({ waiting, waitedMs });
 }
 
 async function activityOf(

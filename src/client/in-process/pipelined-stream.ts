@@ -2,7 +2,7 @@ import { type Clock, must, type Timer, withResolvers } from '../../common/base/i
 import type { Call } from '../call.ts';
 import type { Endpoint, LinkStream, RunRequest, RunResponse } from '../links/link.ts';
 import { type BorrowingStream, endOf } from './borrowing-stream.ts';
-import { askForHolder } from './lock-holder.ts';
+import { explainWait } from './lock-holder.ts';
 import { BEGIN, REPORT_MS } from './progress-reports.ts';
 
 /** A transaction that takes longer than this, in ms, leaves its pipeline, so that the others need not wait for it. */
@@ -101,7 +101,8 @@ export class PipelinedStream implements LinkStream {
         if (this.#state !== 'waiting' || call.ended?.code !== 'TIMEOUT') throw error;
         // The others must not wait for the leader's answer.
         this.close();
-        call.waited(0, await askForHolder(this.endpoint, run.database, call));
+        const waitedMs = call.clock.now() - queuedAt;
+        call.waited(0, await explainWait(this.endpoint, run.database, waitedMs, call));
         call.check();
       } finally {
         call.waitedMs += call.clock.now() - queuedAt;

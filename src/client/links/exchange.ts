@@ -59,6 +59,7 @@ export class Exchange implements Pending, Waiter, EndListener {
   readonly sender: Sender;
   senderKind: SenderKind;
   readonly tenant: string;
+  readonly database: string;
   /** Encodes the request with the id that it is given when it is sent. */
   readonly encode: (request: number) => Uint8Array;
   readonly call: Call;
@@ -70,6 +71,7 @@ export class Exchange implements Pending, Waiter, EndListener {
   readonly #readers: ExtensionRowsReader[] = [];
   /** Saves `call.explain` (the text for a TIMEOUT error), which is replaced for as long as the request is queued. */
   #describeWaitBefore: (() => string) | undefined;
+  #queuedAt: number | undefined;
   #grace: Timer | undefined;
   /** Number of row batches that were delivered to the caller but not yet consumed. */
   #unreadBatches = 0;
@@ -90,11 +92,18 @@ export class Exchange implements Pending, Waiter, EndListener {
     this.sender = sender;
     this.senderKind = sender.kind;
     this.tenant = call.tenant;
+    this.database = run?.database ?? '';
     this.encode = encode;
     this.#port = port;
     this.call = call;
     this.#run = run;
     this.#handler = run?.rows?.();
+  }
+
+  /** Time that the call has waited so far: for a request slot, in a pipeline, or for the lock in earlier attempts. */
+  get waitedMs(): number {
+    const queuedMs = this.#queuedAt === undefined ? 0 : this.#port.clock.now() - this.#queuedAt;
+    return Math.round(this.call.waitedMs + queuedMs);
   }
 
   get until(): number {
@@ -106,6 +115,7 @@ export class Exchange implements Pending, Waiter, EndListener {
    * error.
    */
   wait(describeWait: () => string): void {
+    this.#queuedAt = this.#port.clock.now();
     this.#describeWaitBefore = this.call.describeWait;
     this.call.describeWait = describeWait;
     this.call.listeners.add(this);

@@ -2,17 +2,18 @@ import { expect, test } from 'vitest';
 import { RequestWindow, type SenderKind } from './request-window.ts';
 
 /** A window of the usual size, and a function that sends or queues requests and returns how many it has sent. */
-function newWindow() {
+function newWindow(hasReserves = true) {
   const window = new RequestWindow();
   window.size = 256;
+  window.hasReserves = hasReserves;
   let last = 0;
-  const submit = (kind: SenderKind, tenant: string, count: number): number => {
+  const submit = (kind: SenderKind, tenant: string, count: number, database = 'd'): number => {
     const send = () =>
-      window.sent(++last, { until: 0, senderKind: kind, tenant, rows() {}, end() {} });
+      window.sent(++last, { until: 0, senderKind: kind, tenant, database, rows() {}, end() {} });
     const before = last;
     for (let done = 0; done < count; done++) {
-      if (window.isFree(kind, tenant)) send();
-      else window.wait({ sender: { kind }, tenant, send });
+      if (window.isFree(kind, { tenant, database })) send();
+      else window.wait({ sender: { kind }, tenant, database, send });
     }
     return last - before;
   };
@@ -45,4 +46,26 @@ test('a tenant that waits for its share is in the way of nobody else', () => {
   expect(window.next()).toBeUndefined();
   window.answered(2);
   expect(window.next()?.tenant).toBe('a');
+});
+
+test('each database has a reserve, however many are busy, and takes nothing from reads or transactions', () => {
+  const { submit } = newWindow();
+  expect(submit('writer', '', 300, 'first')).toBe(192);
+  for (let at = 0; at < 1_000; at++) expect(submit('writer', '', 10, `d${at}`)).toBe(8);
+  expect([submit('reader', '', 300), submit('free', '', 300)]).toEqual([32, 32]);
+});
+
+test('at an older server, half of the slots for writers are kept for databases that have none', () => {
+  const { submit } = newWindow(false);
+  expect(submit('writer', '', 300, 'first')).toBe(96);
+  for (let at = 0; at < 96; at++) expect(submit('writer', '', 10, `d${at}`)).toBe(1);
+  expect(submit('writer', '', 1, 'last')).toBe(0);
+});
+
+test('an unread query is not in the way of writes that wait for their lock', () => {
+  const { window, submit } = newWindow();
+  submit('reader', '', 1);
+  submit('writer', '', 300);
+  const inTheWay = window.all().filter((pending) => window.blocksQueue(pending));
+  expect(new Set(inTheWay.map(({ senderKind }) => senderKind))).toEqual(new Set(['writer']));
 });

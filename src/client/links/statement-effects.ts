@@ -83,6 +83,13 @@ export function mayTakeWriteLock({
   });
 }
 
+/** Whether a request may have to wait for the write lock, on a connection that does not hold it. True in case of doubt. */
+export function mayWaitForLock(request: RequestStatements, inTransaction: boolean): boolean {
+  if (request.kind !== 'statement') return true;
+  const { isRead, kind, control } = classify(request.statements[0].sql);
+  return !isRead && !(inTransaction && kind !== 'begin' && control?.isAlone === true);
+}
+
 function textsOf({ kind, statements }: RequestStatements): string[] {
   return statements.flatMap(({ sql }) => (kind === 'script' ? splitStatements(sql) : [sql]));
 }

@@ -106,6 +106,7 @@ const STATUS = objectOf({
   logDowngrade: optional(oneOf('off', 'pending', 'done')),
   unreachableVoters: optional(listOf(id)),
   blockers: optional(ACTIVITY),
+  longQueues: optional(listOf(objectOf({ database: text(), waiting: count, waitedMs: count }))),
   counters: recordOf(count),
   logBytes: count,
   followers: listOf(

@@ -12,6 +12,7 @@ import type {
   ActivityEntry,
   BootstrapReport,
   LogDowngradeState,
+  LongQueue,
   ProfileReport,
   SpaceReport,
   WorkProgress,
@@ -61,6 +62,8 @@ export interface NodeStatusReport {
   readonly unreachableVoters?: readonly NodeId[] | undefined;
   /** On the leader: the transactions that have kept other writes waiting for several seconds. */
   readonly blockers?: readonly ActivityEntry[] | undefined;
+  /** On the leader: the databases whose writes wait for several seconds, or time out, behind many holders in turn. */
+  readonly longQueues?: readonly LongQueue[] | undefined;
   /** Event counters since the node started, by name: syncs, entriesWritten, transactionsProposed, readRounds, … */
   readonly counters: Readonly<Record<string, number>>;
   /** Size of the log on disk. */

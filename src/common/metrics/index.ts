@@ -1,6 +1,6 @@
 export * from './exposition.ts';
 export { nodeMetrics } from './families.ts';
-export { holderText } from './holder-text.ts';
+export { holderText, isLongHold, queueText } from './holder-text.ts';
 export { addHistograms, Latency } from './latency.ts';
 export { NodeRecorder } from './node-recorder.ts';
 export type { NodeReport } from './node-report.ts';

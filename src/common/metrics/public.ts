@@ -237,6 +237,15 @@ export interface SlowStatement {
   readonly lastAt: number;
 }
 
+/** A queue for a write lock that moves, but too slowly. */
+export interface LongQueue {
+  readonly database: string;
+  /** The number of writes that wait at the leader. More may wait in their clients. */
+  readonly waiting: number;
+  /** The longest recent wait, at the leader or in a client. */
+  readonly waitedMs: number;
+}
+
 /** A transaction or statement in progress, from `cluster.activity()`. */
 export interface ActivityEntry {
   /** What `cluster.cancel` takes. It names this transaction or statement, not its connection. */
@@ -248,7 +257,7 @@ export interface ActivityEntry {
   readonly state: 'holding' | 'waiting' | 'running';
   /** The client's process and host, as it names them, and the address of its connection. */
   readonly client: string;
-  /** Time since the transaction or the single statement began. */
+  /** Time since the transaction or the single statement began; for a holder, since it got the write lock. */
   readonly ageMs: number;
   /** Time since its last statement; 0 while one is under way. */
   readonly idleMs: number;

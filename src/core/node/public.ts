@@ -13,6 +13,7 @@ import type {
   ActivityEntry,
   BootstrapReport,
   LogDowngradeState,
+  LongQueue,
   ProfileReport,
   SpaceReport,
   WorkProgress,
@@ -72,6 +73,8 @@ export interface NodeStatus extends ProgramReport {
   readonly memberAbilities?: Readonly<Record<string, number>> | undefined;
   /** On the leader: the transactions that have kept other writes waiting for several seconds. */
   readonly blockers?: readonly ActivityEntry[] | undefined;
+  /** On the leader: the databases whose writes wait for several seconds, or time out, behind many holders in turn. */
+  readonly longQueues?: readonly LongQueue[] | undefined;
   /** Event counts since this node started. */
   readonly counters: {
     readonly entriesProposed: number;

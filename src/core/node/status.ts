@@ -39,6 +39,7 @@ export function nodeStatus(
     unreachableVoters: parts.voterReach.unreachable(),
     memberAbilities: parts.otherMembers.abilities,
     blockers: parts.router.context.activity.blockers(),
+    longQueues: parts.router.context.activity.longQueues(),
     counters: { ...parts.counters, syncs: log.syncs, entriesWritten: log.entriesWritten },
     logBytes: log.bytes,
     work: recorder.work.list(),

@@ -1,12 +1,15 @@
 import { expect, test } from 'vitest';
-import { Capacity } from '../capacity.ts';
+import { StreamCapacity } from '../capacity.ts';
 import type { HttpContext } from '../http-context.ts';
 import { SqlStream } from './stream.ts';
 
 const CALLER = { client: '127.0.0.1', tenant: '', database: 'app' };
 
 function contextWith(database: () => object): HttpContext {
-  const context: object = { streams: new Capacity(1, 1), database };
+  const context: object = {
+    streams: new StreamCapacity({ streamsPerConnection: 1, connections: 1 }),
+    database,
+  };
   return context as HttpContext;
 }
 

@@ -14,7 +14,7 @@ import {
 import { QuorateError } from '../../common/base/index.ts';
 import { classify, droppedTable, splitStatements } from '../../common/sql/index.ts';
 import type { MemoryReservation } from '../budget.ts';
-import { type Consumer, enterStream } from '../capacity.ts';
+import type { Consumer } from '../capacity.ts';
 import type { HttpContext } from '../http-context.ts';
 import { describe } from './description.ts';
 import { failureOf } from './hrana-failure.ts';
@@ -83,7 +83,7 @@ export class SqlStream {
   constructor(context: HttpContext, caller: Caller, readOnly: boolean, isResumed = false) {
     this.database = context.database(caller.database, caller.tenant);
     try {
-      this.#leave = enterStream(context.streams, caller);
+      this.#leave = context.streams.enter(caller, this.database.name);
     } catch (error) {
       // The stream was refused, so close its database handle, which would otherwise leak.
       this.close();

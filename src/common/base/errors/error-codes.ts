@@ -169,7 +169,7 @@ export type KnownErrorCode =
   | 'QUERY_STALLED'
   // The equivalent of "database is locked": the write did not get the write lock in time, or too many writes are
   // waiting for it. **Retry** (Quorate's client does not), keep transactions short, and
-  // [find the holder](docs/operate/blocked-writes.md).
+  // [find out whether one holder or a long queue is the cause](docs/operate/blocked-writes.md).
   | 'WRITE_QUEUE_TIMEOUT'
   // @see WRITE_QUEUE_TIMEOUT
   | 'WRITE_QUEUE_FULL'

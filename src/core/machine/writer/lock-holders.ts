@@ -1,3 +1,4 @@
+import { must } from '../../../common/base/index.ts';
 import type { LockHolder } from '../messages.ts';
 import { Expiry } from '../statement/expiry.ts';
 import type { MachineState } from './machine-state.ts';
@@ -8,9 +9,11 @@ const REPORT_MS = 1_000;
 /** Tells the consensus thread who holds the write locks, and who waits. That thread knows their clients and SQL. */
 export class LockHolders {
   readonly #state: MachineState;
+  readonly #queueLength: (database: string) => number;
   readonly #nextReport: Expiry;
 
-  constructor(state: MachineState) {
+  constructor(state: MachineState, queueLength: (database: string) => number) {
+    this.#queueLength = queueLength;
     this.#state = state;
     this.#nextReport = new Expiry(state.deadlines, () => this.#reportAll());
   }
@@ -33,15 +36,35 @@ export class LockHolders {
     this.#nextReport.check(this.#state.clock.now());
   }
 
-  report(database: string): void {
-    const holder = this.#holderOf(database);
-    if (holder !== undefined) this.#state.port.post({ kind: 'blocked', holder });
+  /** Reports the queue in which a request waits. */
+  report(job: WriterJob, givesUp: boolean): void {
+    const { database, request } = job.submit;
+    this.#state.port.post({
+      kind: 'blocked',
+      database,
+      holder: this.#holderOf(database),
+      grantedMs: this.#grantedMs(database),
+      waiting: this.#queueLength(database),
+      request,
+      waitedMs: this.#state.clock.now() - waitStart(job),
+      givesUp,
+    });
   }
 
   #reportAll(): void {
-    const databases = new Set(this.#waiting().map(({ submit }) => submit.database));
-    for (const database of databases) this.report(database);
-    if (databases.size > 0) this.watch();
+    const oldest = new Map<string, WriterJob>();
+    for (const job of this.#waiting()) {
+      const other = oldest.get(job.submit.database);
+      if (other === undefined || waitStart(job) < waitStart(other))
+        oldest.set(job.submit.database, job);
+    }
+    for (const job of oldest.values()) this.report(job, false);
+    if (oldest.size > 0) this.watch();
+  }
+
+  #grantedMs(database: string): number {
+    const { clock, databases } = this.#state;
+    return clock.now() - (databases.get(database)?.grantedAt ?? Number.NEGATIVE_INFINITY);
   }
 
   #waiting(): readonly WriterJob[] {
@@ -50,14 +73,21 @@ export class LockHolders {
 
   #holderOf(database: string): LockHolder | undefined {
     const { databases, guard, sessions, jobs } = this.#state;
+    const heldMs = this.#grantedMs(database);
     const owner = databases.get(database)?.owner;
     if (owner !== undefined && sessions.get(owner.id)?.lent?.store.writeLock.isIdle !== true) {
       // A script can open a transaction without a session.
       const job =
         owner.id === 0 ? jobs.values().find(({ session }) => session === owner) : undefined;
-      return { database, session: owner.id, request: job?.submit.request ?? 0 };
+      return { database, session: owner.id, request: job?.submit.request ?? 0, heldMs };
     }
     const active = guard.findActive(({ submit }) => submit.database === database);
-    return active && { database, session: active.session.id, request: active.submit.request };
+    return (
+      active && { database, session: active.session.id, request: active.submit.request, heldMs }
+    );
   }
+}
+
+function waitStart({ waitsSince, queuedAt }: WriterJob): number {
+  return waitsSince ?? must(queuedAt, 'the request does not wait');
 }

@@ -48,6 +48,8 @@ export class MachineDatabase {
   readonly #private = new WeakSet<Connection>();
   /** The session with the write lock: it has written in its transaction, or borrowed the lock for another thread. */
   owner: SqlSession | undefined;
+  /** When the write lock was last granted, to a transaction or a single statement. */
+  grantedAt = Number.NEGATIVE_INFINITY;
   /** Sequence number of the last set of page changes made for the log. Restarts at 0 when leadership ends. */
   sequence = 0;
   readonly inFlight: SealInFlight[] = [];

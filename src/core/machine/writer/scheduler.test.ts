@@ -199,7 +199,7 @@ test('several writes without end, each in a database of its own, end in time, an
 test('when the epoch ends, everything under way ends, and nothing of it is in effect', () => {
   const { world, during, at } = ready();
   const nested = during(10, ENDLESS, OTHER);
-  at(1000, () => world.port.put({ kind: 'unlead', epoch: world.epoch }));
+  at(900, () => world.port.put({ kind: 'unlead', epoch: world.epoch }));
   const endless = world.statement(ENDLESS);
   expect([endless, nested].map((request) => world.code(request))).toEqual([
     'NOT_LEADER',

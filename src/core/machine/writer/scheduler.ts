@@ -62,12 +62,14 @@ export class Scheduler {
 
   /** Accepts a request while another statement runs on the same database. The request continues after that one. */
   #hold(submit: Submit): void {
-    const { clock, limits, ready } = this.#state;
+    const { clock, limits, queue, ready } = this.#state;
     const job = this.#state.accept(submit);
     job.queuedAt = clock.now();
     // No queue timeout inside a transaction: it must not fail just because its next statement came at a bad time.
     if (!job.session.inTransaction) job.waitsSince = clock.now();
-    if (ready.length >= limits.writeQueue) this.#state.fail(job, QUEUE_FULL);
+    const isFull =
+      ready.length >= limits.writeQueue && queue.lengthOf(submit.database) >= limits.writeQueue;
+    if (isFull) this.#state.fail(job, QUEUE_FULL);
     else ready.push(job);
   }
 }

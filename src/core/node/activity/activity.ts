@@ -1,7 +1,14 @@
-import { type ActivityEntry, holderText } from '../../../common/metrics/index.ts';
-import type { LockHolder } from '../../machine/index.ts';
+import {
+  type ActivityEntry,
+  holderText,
+  isLongHold,
+  type LongQueue,
+  queueText,
+} from '../../../common/metrics/index.ts';
+import type { LockHolder, QueueReport } from '../../machine/index.ts';
 import type { NodeContext } from '../context.ts';
 import type { Caller } from '../contract.ts';
+import { LongQueues } from './long-queues.ts';
 import type { Trail } from './trail.ts';
 
 /** A query is listed once it has run for this long, in ms. */
@@ -9,10 +16,10 @@ const LONG_MS = 1_000;
 /** A holder counts as a blocker once writes have waited for it for this long, and until none has for `QUIET_MS`. */
 const BLOCKING_MS = 3_000;
 const QUIET_MS = 30_000;
-/** Shortest time between two log messages about holders. Under overload, each timeout may meet another one. */
+/** Shortest time between two log messages about holders or queues. Under overload, each timeout may meet another one. */
 const LOG_MS = 1_000;
 const ENTRIES_MAX = 1_000;
-const BLOCKERS_MAX = 10;
+const FINDINGS_MAX = 10;
 
 export interface ActiveSession {
   readonly number: number;
@@ -60,6 +67,7 @@ export class Activity {
   readonly #sessions: ReadonlyMap<number, ActiveSession>;
   readonly #startedAt: number;
   readonly #blockers = new Map<string, Blocker>();
+  readonly #longQueues = new LongQueues();
   #loggedAt = Number.NEGATIVE_INFINITY;
 
   constructor(node: NodeContext, requests: Requests, sessions: ReadonlyMap<number, ActiveSession>) {
@@ -120,20 +128,23 @@ export class Activity {
     // The session may have sent a request that the SQL thread had not yet seen.
     const request = session?.current ?? this.#requests.get(holder.request);
     const trail = (session ?? request)?.trail;
-    return trail && { state: 'holding', trail, session, request };
+    if (trail === undefined) return undefined;
+    trail.lockedAt ??= this.#node.options.clock.now() - holder.heldMs;
+    return { state: 'holding', trail, session, request };
   }
 
   #entryOf({ state, trail, request }: Found): ActivityEntry {
     const { clock, address } = this.#node.options;
     const now = clock.now();
     const { database, caller, beganAt = now, activeAt = beganAt } = trail;
+    const { lockedAt = beganAt } = trail;
     return {
       id: this.#idOf(trail),
       node: address,
       database,
       state,
       client: caller.name,
-      ageMs: Math.round(now - beganAt),
+      ageMs: Math.round(now - Math.max(beganAt, lockedAt)),
       idleMs: request === undefined ? Math.round(now - activeAt) : 0,
       sql: trail.sql(state === 'holding'),
       queued: state === 'waiting' && trail.queued > 0 ? trail.queued : undefined,
@@ -146,12 +157,40 @@ export class Activity {
     return `${prefix.toString(36)}-${number}`;
   }
 
-  // — holders that are in the way —
+  // — holders and queues that are in the way —
 
-  /** Called when the SQL thread reports that writes wait for this holder. */
-  blocked(holder: LockHolder): void {
-    const found = this.#holding(holder);
-    if (found === undefined) return;
+  /** Called when the SQL thread reports that writes wait. */
+  blocked(reported: QueueReport): void {
+    const { database, holder, waiting, givesUp } = reported;
+    const now = this.#node.options.clock.now();
+    const waitedMs = this.#longQueues.longestWait(database, reported.waitedMs, now);
+    const report = { ...reported, waitedMs };
+    const found = holder && this.#holding(holder);
+    if (holder !== undefined && found !== undefined) this.#waitsFor(holder, found);
+    const waiter = this.#requests.get(report.request)?.trail;
+    if (givesUp && waiter !== undefined) waiter.gaveUp = report;
+    if (!this.#isMoving(report, found)) return;
+    const queue = { database, waiting, waitedMs: Math.round(waitedMs) };
+    if (this.#longQueues.note(queue, givesUp, now)) {
+      this.#log(`writes are delayed: ${queueText(queue)}`, database);
+    }
+  }
+
+  /** Called when a client says how long a write has waited before it was sent. */
+  delayed(database: string, waitedMs: number): void {
+    const { clock, directory } = this.#node.options;
+    if (directory.find(database) !== undefined)
+      this.#longQueues.longestWait(database, waitedMs, clock.now());
+  }
+
+  /** Whether the lock has changed hands late in a wait. A script is granted the lock anew for each of its statements. */
+  #isMoving({ grantedMs, waitedMs }: QueueReport, holder: Found | undefined): boolean {
+    const lockedAt = holder?.trail.lockedAt;
+    const heldMs = lockedAt === undefined ? grantedMs : this.#node.options.clock.now() - lockedAt;
+    return !isLongHold(heldMs, waitedMs);
+  }
+
+  #waitsFor(holder: LockHolder, found: Found): void {
     const { trail } = found;
     const now = this.#node.options.clock.now();
     const known = this.#blockers.get(holder.database);
@@ -183,19 +222,31 @@ export class Activity {
       .flatMap(({ holder }) => this.#holding(holder) ?? []);
     return found.length === 0
       ? undefined
-      : found.slice(0, BLOCKERS_MAX).map((each) => this.#entryOf(each));
+      : found.slice(0, FINDINGS_MAX).map((each) => this.#entryOf(each));
   }
 
-  /** Names the holder to a request that has given up waiting, as far as its caller may know; '' = there is none. */
-  holderFor(own: Trail, isQueueTimeout: boolean): string {
-    const { database, caller } = own;
+  /** Returns the queues that move, but in which writes wait for long; undefined = none. */
+  longQueues(): readonly LongQueue[] | undefined {
+    const queues = this.#longQueues.list(this.#node.options.clock.now());
+    return queues.length === 0 ? undefined : queues.slice(-FINDINGS_MAX);
+  }
+
+  /** Says what a request that has given up was waiting for, as far as its caller may know; '' = unknown. */
+  explainWait(own: Trail, isQueueTimeout: boolean): string {
+    const { database, caller, gaveUp } = own;
     const blocker = this.#blockers.get(database);
-    const found = blocker && this.#holding(blocker.holder);
-    if (blocker === undefined || found?.trail !== blocker.trail || found.trail === own) return '';
+    const holding = blocker && this.#holding(blocker.holder);
+    const found = holding?.trail === blocker?.trail ? holding : undefined;
+    // A holder that the status names is named here too, however long the queue is.
+    const isBlocking =
+      found !== undefined && blocker !== undefined && blocker.lastAt - blocker.since >= BLOCKING_MS;
+    if (gaveUp !== undefined && !isBlocking && this.#isMoving(gaveUp, found))
+      return queueText(gaveUp);
+    if (blocker === undefined || found === undefined || found.trail === own) return '';
     if (isQueueTimeout) this.#logOnce(blocker, found);
     const entry = this.#entryOf(found);
     if (caller.maySeeOthers) return holderText(entry);
-    return `a transaction that began ${Math.round(entry.ageMs / 1_000)} s ago holds the write lock`;
+    return `a transaction holds the write lock, which it took ${Math.round(entry.ageMs / 1_000)} s ago`;
   }
 
   #forgetEnded(): void {
@@ -205,12 +256,18 @@ export class Activity {
   }
 
   #logOnce(blocker: Blocker, found: Found): void {
-    if (blocker.isLogged || blocker.lastAt - this.#loggedAt < LOG_MS) return;
-    blocker.isLogged = true;
-    this.#loggedAt = blocker.lastAt;
-    const { database } = found.trail;
-    this.#node.options.logger('warn', `writes are blocked: ${holderText(this.#entryOf(found))}`, {
-      database,
-    });
+    blocker.isLogged ||= this.#log(
+      `writes are blocked: ${holderText(this.#entryOf(found))}`,
+      found.trail.database,
+    );
+  }
+
+  /** Returns false if it is too soon for another message. */
+  #log(message: string, database: string): boolean {
+    const { clock, logger } = this.#node.options;
+    if (clock.now() - this.#loggedAt < LOG_MS) return false;
+    this.#loggedAt = clock.now();
+    logger('warn', message, { database });
+    return true;
   }
 }

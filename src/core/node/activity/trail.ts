@@ -1,5 +1,6 @@
 import { applicationSql, withoutValues } from '../../../common/metrics/index.ts';
 import type { TransactionProgress } from '../../../common/wire/index.ts';
+import type { QueueReport } from '../../machine/index.ts';
 import type { Caller, NodeRequest } from '../contract.ts';
 
 type Statements = readonly { readonly sql: string }[];
@@ -16,8 +17,12 @@ export class Trail {
   readonly caller: Caller;
   /** Undefined while unknown: a client that has kept the write lock begins its next transaction without a message. */
   beganAt: number | undefined;
+  /** When it got the write lock; undefined until it has been seen to hold it. */
+  lockedAt: number | undefined;
   activeAt: number | undefined;
   queued = 0;
+  /** The state of the write queue when its current request gave up waiting there. */
+  gaveUp: QueueReport | undefined;
   #last: string | Statements = '';
 
   constructor(number: number, database: string, caller: Caller = UNKNOWN) {
@@ -27,6 +32,7 @@ export class Trail {
   }
 
   started(work: NodeRequest['work'], now: number): void {
+    this.gaveUp = undefined;
     if (work.action === 'changes') return;
     this.beganAt ??= now;
     if (work.action === 'batch') this.#last = work.statements.runs;

@@ -18,6 +18,7 @@ import type {
   RunningRequest,
 } from '../../node/index.ts';
 import { OUTPUT_HIGH_BYTES, type SessionOutput } from '../session-context.ts';
+import type { Usage } from './in-flight.ts';
 
 /** Maximum number of row batches requested from the node at once, even if the client accepts more. Bounds buffering. */
 const AHEAD = 4;
@@ -46,8 +47,7 @@ export class ExtensionCall implements AnswerSink {
   readonly request: number;
   /** ID of the stream (a session on this connection) that the request belongs to; 0 = a standalone request. */
   readonly stream: number;
-  /** Length of the request's message. */
-  readonly bytes: number;
+  readonly usage: Usage;
   /** Position of the request among all that have arrived on its connection. */
   readonly arrival: number;
   readonly caller: Caller;
@@ -67,12 +67,12 @@ export class ExtensionCall implements AnswerSink {
   #done = false;
   #statement = 0;
 
-  constructor(session: CallOwner, request: number, stream: number, bytes: number, arrival: number) {
+  constructor(session: CallOwner, request: number, stream: number, usage: Usage, arrival: number) {
     this.arrival = arrival;
     this.#session = session;
     this.request = request;
     this.stream = stream;
-    this.bytes = bytes;
+    this.usage = usage;
     this.caller = session.client ?? session.output.caller;
   }
 

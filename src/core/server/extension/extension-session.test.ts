@@ -318,6 +318,14 @@ describe('Run', () => {
     expect(at.answers()).toMatchObject([{ request: 3, code: 'TOO_MANY_REQUESTS' }]);
   });
 
+  test('a database at the limit keeps out no request for another one', () => {
+    const at = SessionHarness.extension({ requestsInFlightPerConnection: 2 });
+    for (const id of [1, 2]) at.ask(run(id));
+    for (const id of [3, 4]) at.ask(run(id, { database: 'other' }));
+    expect(at.node.calls.length).toBe(3);
+    expect(at.answers()).toMatchObject([{ request: 4, code: 'TOO_MANY_REQUESTS' }]);
+  });
+
   test('an id already in use ends the connection', () => {
     const at = SessionHarness.extension();
     at.ask(run(1));

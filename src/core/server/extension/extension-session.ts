@@ -20,10 +20,12 @@ import {
   encodeExtensionResponse,
   GOODBYE_REQUEST,
   REPORTS_CHANGES,
+  RESERVES_PER_DATABASE,
   type ReceivedRequest,
   type ReceivedRun,
   SHOWS_ACTIVITY,
   TAKES_CONTEXT,
+  TAKES_DELAYS,
   WATCHES_MEMBERS,
 } from '../../../common/wire/index.ts';
 import type { Caller, NodeSession, NodeStatus } from '../../node/index.ts';
@@ -35,6 +37,8 @@ import {
 } from '../session-context.ts';
 import { ConnectedInstances } from './connected-instances.ts';
 import { ExtensionCall, STOPPING } from './extension-call.ts';
+import { InFlight, NO_DATABASE, type Usage } from './in-flight.ts';
+import { SharedLimit } from './shared-limit.ts';
 import { answerSlowly } from './slow-answers.ts';
 import { withdrawAll, withdrawUnstartedReads } from './withdrawal.ts';
 
@@ -42,7 +46,7 @@ type Request<T extends ReceivedRequest['type']> = Extract<ReceivedRequest, { rea
 /** A request that has an id and gets one final answer. */
 type Question = Exclude<
   ReceivedRequest,
-  Request<'hello' | 'credit' | 'cancel' | 'member' | 'client' | 'progress'>
+  Request<'hello' | 'credit' | 'cancel' | 'member' | 'client' | 'progress' | 'delayed'>
 >;
 
 /** One of several sessions that a client can open on a connection. Its requests run one after another. */
@@ -55,8 +59,13 @@ interface Stream {
   end: (() => void) | undefined;
 }
 
-/** Maximum total bytes of a connection's unanswered requests. A larger request is allowed if it is the only one. */
-const IN_FLIGHT_BYTES = 128 * 1024 * 1024;
+const FEATURES =
+  TAKES_CONTEXT |
+  WATCHES_MEMBERS |
+  SHOWS_ACTIVITY |
+  REPORTS_CHANGES |
+  RESERVES_PER_DATABASE |
+  TAKES_DELAYS;
 
 /** Number of databases for which a connection's declaration is remembered. */
 const DECLARATIONS_MAX = 1024;
@@ -65,12 +74,15 @@ const CLIENT_NAME_MAX = 200;
 const SAFE_TO_RETRY = { retryable: true, outcome: 'rolled-back' } as const;
 const NOT_ADMITTED = failure('TOO_MANY_CONNECTIONS', TOO_MANY_CONNECTIONS, SAFE_TO_RETRY);
 
-/** The server's side of the protocol extension on one connection (docs/spec/protocol-extension.md). */
+/**
+ * The server's side of the protocol extension on one connection (docs/spec/protocol-extension.md). Long because every
+ * type of request is admitted and started here.
+ */
 export class ExtensionSession {
   readonly #context: SessionContext;
   readonly output: SessionOutput;
-  /** Limit on requests in flight. At least 2, so a request waiting for the write lock cannot block the COMMIT. */
-  readonly #requestsMax: number;
+  readonly #inFlight: InFlight;
+  readonly #streamLimit: SharedLimit;
   readonly #unanswered = new IdTable<ExtensionCall>();
   readonly #streams = new Map<number, Stream>();
   /**
@@ -79,7 +91,6 @@ export class ExtensionSession {
    */
   readonly #declarations = new Map<string, string>();
   readonly #instances: ConnectedInstances;
-  #unansweredBytes = 0;
   #arrivals = 0;
   nodeId = 0n;
   /** The member in whose process the client runs, if it has named one. */
@@ -95,7 +106,8 @@ export class ExtensionSession {
     this.#context = context;
     this.output = output;
     this.#instances = new ConnectedInstances(context);
-    this.#requestsMax = Math.max(2, context.limits.requestsInFlightPerConnection);
+    this.#inFlight = new InFlight(context.limits.requestsInFlightPerConnection);
+    this.#streamLimit = new SharedLimit(context.limits.streamsPerConnection);
   }
 
   get idle(): boolean {
@@ -118,7 +130,7 @@ export class ExtensionSession {
     );
   }
 
-  /** Handles one extension request (message types 32 to 50). Throws DecodeError if it is malformed or not allowed. */
+  /** Handles one extension request (message types 32 to 51). Throws DecodeError if it is malformed or not allowed. */
   accept(type: number, body: Uint8Array): void {
     if (type !== EXTENSION_REQUEST.hello && this.#unsubscribe === undefined) {
       throw new DecodeError(`the client sent a message of type ${type} before its Hello message`);
@@ -145,11 +157,14 @@ export class ExtensionSession {
       case 'progress':
         this.#streams.get(request.stream)?.session.progress?.(request);
         return;
+      case 'delayed':
+        this.#context.services.delayed(request.database, request.waitedMs);
+        return;
       case 'member':
         this.member = request.id;
         return;
       default:
-        this.#start(request, body.length);
+        this.#start(request, this.#usageOf(request, body.length));
     }
   }
 
@@ -205,13 +220,10 @@ export class ExtensionSession {
       version: EXTENSION_VERSION,
       nodeId: id,
       address,
-      requestsInFlight: this.#requestsMax,
+      requestsInFlight: this.#inFlight.requestsMax,
       batchesAhead: limits.rowsBatchesAhead,
       messageBytes: asksMessageBytes ? limits.clientMessageBytes : undefined,
-      features:
-        asksMessageBytes && asksFeatures
-          ? TAKES_CONTEXT | WATCHES_MEMBERS | SHOWS_ACTIVITY | REPORTS_CHANGES
-          : undefined,
+      features: asksMessageBytes && asksFeatures ? FEATURES : undefined,
       idleMs: asksMessageBytes && asksFeatures && asksIdleMs ? limits.transactionIdleMs : undefined,
     });
     this.#leader = '';
@@ -230,18 +242,28 @@ export class ExtensionSession {
     this.#send({ type: 'leader', term, id, address });
   }
 
+  /** An open transaction has its own account of bytes, since the writes that wait for it may fill that of its database. */
+  #usageOf(request: Question, bytes: number): Usage {
+    if (request.type === 'describe') return { ...NO_DATABASE, bytes };
+    if (request.type !== 'run') return NO_DATABASE;
+    const stream = this.#streams.get(request.stream);
+    const { database } = stream ?? request;
+    return {
+      database,
+      bytes,
+      bytesAccount: stream?.session.inTransaction ? request.stream : database,
+    };
+  }
+
   /** Returns why a request cannot be admitted now; undefined = it can. */
-  #refusal(request: Question, bytes: number): RequestFailure | undefined {
+  #refusal(request: Question, usage: Usage): RequestFailure | undefined {
     if (this.#refuses !== 'nothing' && this.#isTooLate(request)) return this.#refusesFor;
     if (!this.output.isAdmitted && usesDatabase(request) && !this.output.admit())
       return NOT_ADMITTED;
-    const { size } = this.#unanswered;
-    const isTooLong = size > 0 && this.#unansweredBytes + bytes > IN_FLIGHT_BYTES;
-    if (size < this.#requestsMax && !isTooLong) return undefined;
-    const message =
-      'too many requests are in flight on this connection; ' +
-      `the limits are ${this.#requestsMax} requests and ${IN_FLIGHT_BYTES} bytes`;
-    return failure('TOO_MANY_REQUESTS', message, SAFE_TO_RETRY);
+    // This request is answered at once, and has a limit of its own.
+    if (request.type === 'open-stream') return undefined;
+    const message = this.#inFlight.refusal(usage);
+    return message === undefined ? undefined : failure('TOO_MANY_REQUESTS', message, SAFE_TO_RETRY);
   }
 
   /** Whether a stopping node refuses a request. Statements that continue a stream's work are the last to be refused. */
@@ -252,11 +274,11 @@ export class ExtensionSession {
     return !stream.session.inTransaction && stream.unanswered === 0;
   }
 
-  #start(request: Question, bytes: number): void {
+  #start(request: Question, usage: Usage): void {
     const { request: id } = request;
     if (this.#unanswered.get(id) !== undefined)
       throw new DecodeError(`request id ${id} is already in use on this connection`);
-    const refusal = this.#refusal(request, bytes);
+    const refusal = this.#refusal(request, usage);
     if (refusal !== undefined) {
       this.#refuse(request, refusal);
       return;
@@ -264,12 +286,12 @@ export class ExtensionSession {
     const { services } = this.#context;
     switch (request.type) {
       case 'run':
-        this.#run(request, bytes);
+        this.#run(request, usage);
         return;
       case 'describe': {
         // Use a linearizable read, so that a table created just before is visible.
         const work = { action: 'describe', sql: request.sql } as const;
-        const call = this.#enter(id, 0, bytes);
+        const call = this.#enter(id, 0, usage);
         const { database } = request;
         const declaration = this.#declarations.get(database);
         const asked = requestWithoutLimits(
@@ -289,7 +311,7 @@ export class ExtensionSession {
         this.#closeStream(request);
         return;
       case 'watch':
-        this.#enter(id, 0, 0).watch(services, request.after);
+        this.#enter(id).watch(services, request.after);
         return;
       case 'confirm':
         this.#send(confirmed(id, services.confirmVoter(request)));
@@ -313,7 +335,7 @@ export class ExtensionSession {
     this.#send({ ...failed(question.request, reason), outcome, inTransaction });
   }
 
-  #run(run: ReceivedRun, bytes: number): void {
+  #run(run: ReceivedRun, usage: Usage): void {
     const { request, stream: id } = run;
     const stream = this.#streams.get(id);
     if (id !== 0 && (stream === undefined || stream.end !== undefined)) {
@@ -334,7 +356,7 @@ export class ExtensionSession {
       );
       return;
     }
-    const call = this.#enter(request, id, bytes);
+    const call = this.#enter(request, id, usage);
     call.work = work;
     if (stream === undefined) call.running = this.#context.services.execute(run, call);
     else {
@@ -349,7 +371,7 @@ export class ExtensionSession {
     const { services, limits } = this.#context;
     if (this.#streams.has(id))
       throw new DecodeError(`stream ${id} is already open on this connection`);
-    if (this.#streams.size >= limits.streamsPerConnection) {
+    if (!this.#streamLimit.allows(database, 1)) {
       const message =
         `this connection has reached its limit of ${limits.streamsPerConnection} streams; ` +
         `each open transaction or dedicated connection uses one (${limitNamed('streamsPerConnection')})`;
@@ -365,6 +387,7 @@ export class ExtensionSession {
       transactionTotalMs: totalMs,
     });
     this.#streams.set(id, { database, session, readOnly, unanswered: 0, end: undefined });
+    this.#streamLimit.add(database, 1);
     this.#acknowledge(request);
   }
 
@@ -374,9 +397,10 @@ export class ExtensionSession {
       this.#acknowledge(request);
       return;
     }
-    const call = this.#enter(request, 0, 0);
+    const call = this.#enter(request);
     stream.end = () => {
       this.#streams.delete(id);
+      this.#streamLimit.add(stream.database, -1);
       stream.session.close();
       this.ended(call);
       this.#acknowledge(request);
@@ -395,7 +419,7 @@ export class ExtensionSession {
     request: number,
     work: (caller: Caller) => Promise<ExtensionResponse>,
   ): Promise<void> {
-    const call = this.#enter(request, 0, 0);
+    const call = this.#enter(request);
     const response = await work(call.caller).catch((error: unknown) => {
       if (error instanceof QuorateError) return failed(request, failureOf(error));
       return failed(request, failure('INTERNAL', messageOf(error)));
@@ -404,17 +428,17 @@ export class ExtensionSession {
     this.#send(response);
   }
 
-  #enter(request: number, stream: number, bytes: number): ExtensionCall {
-    const call = new ExtensionCall(this, request, stream, bytes, ++this.#arrivals);
+  #enter(request: number, stream = 0, usage = NO_DATABASE): ExtensionCall {
+    const call = new ExtensionCall(this, request, stream, usage, ++this.#arrivals);
     this.#unanswered.set(request, call);
-    this.#unansweredBytes += bytes;
+    this.#inFlight.count(usage, 1);
     return call;
   }
 
   /** Removes an answered request. */
-  ended({ request, bytes, stream: id }: ExtensionCall): void {
+  ended({ request, usage, stream: id }: ExtensionCall): void {
     if (!this.#unanswered.delete(request)) return;
-    this.#unansweredBytes -= bytes;
+    this.#inFlight.count(usage, -1);
     const stream = this.#streams.get(id);
     if (stream !== undefined && --stream.unanswered === 0) stream.end?.();
   }
