@@ -15,10 +15,10 @@ export interface LockHolder {
   readonly settings: { readonly owner: object };
   /** True from its request for the write lock until the application has ended it, or has been told of its end. */
   readonly blocksWrites: boolean;
-  /** Clock.now() in ms when the application last waited for one of its statements. */
-  readonly activeAt: number;
-  /** How long it may be idle while a write waits. */
-  readonly idleMs: number;
+  /** Only `Deadlocks` sets it. */
+  hasRunningCallback: boolean;
+  /** Returns the ms for which it may still be idle, given a write that has waited since `heldAt`. */
+  idleMsLeft(heldAt: number): number;
   /** Rolls it back. */
   callEnded(reason: QuorateError): void;
 }
@@ -38,29 +38,12 @@ interface Request {
   readonly call: Call;
   /** The dedicated connection or transaction on which no other request may overtake this one. */
   readonly lane: object | undefined;
-  /** If it needs the write lock: the callbacks of other transactions on its database that have made it, outermost first. */
+  /** If it needs the write lock: the callbacks that have made it, for transactions on its database, outermost first. */
   readonly callbacks: readonly Callback[];
-  /** If it asks for the write lock of a deferred transaction: the callback of that transaction. */
-  readonly own: Callback | undefined;
 }
 
-/** The callbacks in which the running code was started. */
+/** The callbacks in which the running code was started. Before Node 24, its first use slows down every promise. */
 const enclosing = new AsyncLocalStorage<readonly Callback[]>();
-
-const internalCallbacks = new WeakSet<object>();
-
-/**
- * Marks a transaction's callback as Quorate's own, so that it runs without a context. Before Node 24, the first context
- * slows down every promise of the process.
- */
-export function internalCallback<T extends object>(run: T): T {
-  internalCallbacks.add(run);
-  return run;
-}
-
-export function isInternalCallback(run: object): boolean {
-  return internalCallbacks.has(run);
-}
 
 /**
  * Holds back a write that a transaction's callback makes outside that transaction, until the transaction has ended, and
@@ -72,11 +55,7 @@ export class Deadlocks {
   readonly #held = new Map<Request, () => void>();
 
   /** Runs the callback of a transaction. Throws TX_DEADLOCK even if the callback has caught that error of its write. */
-  async runCallback<T>(
-    transaction: LockHolder,
-    clock: Clock,
-    run: () => T | PromiseLike<T>,
-  ): Promise<T> {
+  async runCallback<T>(transaction: LockHolder, clock: Clock, run: () => Promise<T>): Promise<T> {
     const callback: Callback = {
       deadlocks: this,
       transaction,
@@ -86,6 +65,7 @@ export class Deadlocks {
       deadlock: undefined,
     };
     const outer = enclosing.getStore()?.filter(isLive) ?? [];
+    transaction.hasRunningCallback = true;
     try {
       // A query builder that the callback returns starts only when it is awaited, so that must happen in the context.
       const result = await enclosing.run([...outer, callback], async () => await run());
@@ -94,6 +74,7 @@ export class Deadlocks {
     } finally {
       // The other branches of a failed `Promise.all` go on. Their writes fail for as long as a transaction can last.
       const lingersMs = callback.deadlock === undefined ? 0 : LIMITS.transactionTotalMs;
+      transaction.hasRunningCallback = false;
       callback.expiresAt = clock.now() + lingersMs;
       this.release();
     }
@@ -111,46 +92,42 @@ export class Deadlocks {
     const here = (context ?? []).filter(
       (each) => each.deadlocks === this && each.transaction.database === run.database,
     );
-    const writers = here.length > 0 && run.write && needsWriteLock(run) ? here : [];
-    const request: Request = {
-      call,
-      lane,
-      callbacks: writers.filter(({ transaction }) => transaction !== lane),
-      own: writers.find(({ transaction }) => transaction === lane),
-    };
-    const isBehind =
-      lane !== undefined && [...this.#held.keys()].some((each) => each.lane === lane);
-    return mustWait(request, isBehind) ? this.#hold(request, send) : this.#start(request, send);
+    const callbacks = here.length > 0 && run.write && needsWriteLock(run) ? here : [];
+    const request: Request = { call, lane, callbacks };
+    return this.#mustWait(request) ? this.#hold(request, send) : this.#start(request, send);
   }
 
   /** Starts the requests that need not wait any longer. It does so at once, so that no new request can overtake them. */
   release(): void {
-    if (this.#held.size === 0) return;
-    const blockedLanes = new Set<object | undefined>();
-    for (const [request, start] of this.#held) {
-      const { lane } = request;
-      if (mustWait(request, lane !== undefined && blockedLanes.has(lane))) blockedLanes.add(lane);
-      else start();
-    }
+    for (const [request, start] of this.#held) if (!this.#mustWait(request)) start();
+  }
+
+  #mustWait(request: Request): boolean {
+    const { call, lane, callbacks } = request;
+    if (call.ended !== undefined || deadlockOf(request) !== undefined) return false;
+    if (holderOf(request) !== undefined) return true;
+    // If a transaction overtook an early write of its callback, that write would wait for it at the leader.
+    if (callbacks.some((each) => each.transaction === lane && each.earlyWrites > 0)) return true;
+    if (lane === undefined) return false;
+    for (const first of this.#held.keys()) if (first.lane === lane) return first !== request;
+    return false;
   }
 
   async #hold<T>(request: Request, send: () => Promise<T>): Promise<T> {
     const { call } = request;
     const { clock, describeBlocker } = call;
-    const released = withResolvers<void>();
     const started = withResolvers<Promise<T>>();
     call.describeBlocker = () => WAITS_FOR_CALLBACK;
     this.#held.set(request, () => {
       this.#held.delete(request);
       call.describeBlocker = describeBlocker;
-      released.resolve();
       started.resolve(this.#start(request, send));
     });
     const heldAt = clock.now();
     while (this.#held.has(request)) {
       const waitMs = failIfIdle(holderOf(request), heldAt);
-      if (waitMs > 0) await call.sleep(waitMs, released.promise).catch(() => undefined);
-      if (this.#held.has(request) && !mustWait(request, false)) this.release();
+      if (waitMs > 0) await call.sleep(waitMs, started.promise).catch(() => undefined);
+      if (this.#held.has(request) && !this.#mustWait(request)) this.release();
     }
     return await started.promise;
   }
@@ -160,7 +137,8 @@ export class Deadlocks {
     if (deadlock !== undefined) throw deadlock;
     // On the transaction's own dedicated connection, a write waits for the transaction's end in any case.
     const earlyIn = request.callbacks.filter(
-      ({ transaction }) => transaction.settings.owner !== request.lane,
+      ({ transaction }) =>
+        request.lane !== transaction && request.lane !== transaction.settings.owner,
     );
     for (const callback of earlyIn) callback.earlyWrites++;
     try {
@@ -176,29 +154,24 @@ function isLive({ clock, expiresAt }: Callback): boolean {
   return clock.now() < expiresAt;
 }
 
-function holderOf({ callbacks }: Request): Callback | undefined {
-  return callbacks.find((each) => isLive(each) && each.transaction.blocksWrites);
+/** Returns the callback for whose transaction a request must wait. */
+function holderOf({ callbacks, lane }: Request): Callback | undefined {
+  return callbacks.find(
+    (each) => isLive(each) && each.transaction !== lane && each.transaction.blocksWrites,
+  );
 }
 
 function deadlockOf({ callbacks }: Request): QuorateError | undefined {
   return callbacks.find((each) => isLive(each) && each.deadlock !== undefined)?.deadlock;
 }
 
-/** `isBehind` says whether an earlier request of the same lane is held back. */
-function mustWait(request: Request, isBehind: boolean): boolean {
-  if (request.call.ended !== undefined || deadlockOf(request) !== undefined) return false;
-  // If a transaction overtook an early write of its callback, that write would wait for it at the leader.
-  return isBehind || holderOf(request) !== undefined || (request.own?.earlyWrites ?? 0) > 0;
-}
-
 /** Rolls back a transaction that has been idle for too long since `heldAt`. Returns the ms until the next check. */
 function failIfIdle(holder: Callback | undefined, heldAt: number): number {
   if (holder === undefined) return LIMITS.transactionIdleMs;
-  const { transaction, clock } = holder;
-  const leftMs = Math.max(heldAt, transaction.activeAt) + transaction.idleMs - clock.now();
+  const leftMs = holder.transaction.idleMsLeft(heldAt);
   // A timer cannot wait for as long as the largest `idleMs`.
   if (leftMs > 0) return Math.min(leftMs, LIMITS.transactionIdleMs);
   holder.deadlock = new QuorateError('TX_DEADLOCK', MISTAKE, { outcome: 'rolled-back' });
-  transaction.callEnded(holder.deadlock);
+  holder.transaction.callEnded(holder.deadlock);
   return 0;
 }

@@ -16,7 +16,17 @@ const root = mkdtempSync(join(tmpdir(), 'quorate-programs-'));
 const build = fileURLToPath(new URL('../../dist', import.meta.url));
 cpSync(fileURLToPath(new URL('programs', import.meta.url)), root, { recursive: true });
 
-const PACKAGES = ['typeorm@1.1.1', 'reflect-metadata@0.2.2', 'kysely@0.29.10'];
+const PACKAGES = [
+  'typeorm@1.1.1',
+  'reflect-metadata@0.2.2',
+  'kysely@0.29.10',
+  'sequelize@6.37.8',
+  'prisma@7.10.1',
+  '@prisma/client@7.10.1',
+  '@mikro-orm/sql@7.2.5',
+];
+/** Keeps `prisma generate` from contacting Prisma's servers. It does not run this binary. */
+const PRISMA_OFFLINE = { PRISMA_SCHEMA_ENGINE_BINARY: process.execPath, CHECKPOINT_DISABLE: '1' };
 const PIP = ['python3', '-m', 'pip', 'install', '--quiet', '--disable-pip-version-check'];
 const installed = await Promise.all([
   installPackages(root, ['--ignore-scripts', ...PACKAGES]),
@@ -43,6 +53,10 @@ describe.skipIf(missing !== undefined)(`beside a node (${missing ?? 'installed'}
     });
     await node.ready();
     url = `http://${http}`;
+    // A copy finds the installed version of Kysely, not that of the checkout.
+    const copy = join(root, 'node_modules/quorate');
+    cpSync(build, join(copy, 'dist'), { recursive: true });
+    cpSync(join(build, '../package.json'), join(copy, 'package.json'));
   });
 
   afterAll(async () => {
@@ -63,11 +77,26 @@ describe.skipIf(missing !== undefined)(`beside a node (${missing ?? 'installed'}
     expect(await runCommand(command)).toEqual(succeeded);
   });
 
+  test.concurrent.for(['prisma', 'sequelize', 'mikroorm'])(
+    'with %s, half a transfer never commits',
+    async (orm, { expect }) => {
+      if (orm === 'prisma') {
+        const prisma = join(root, 'node_modules/prisma/build/index.js');
+        const generate = [
+          process.execPath,
+          prisma,
+          'generate',
+          '--schema',
+          join(root, 'schema.prisma'),
+        ];
+        expect(await runCommand(generate, { env: PRISMA_OFFLINE })).toMatchObject({ code: 0 });
+      }
+      const command = [process.execPath, join(root, 'stray-writes.mjs'), node.address, orm];
+      expect(await runCommand(command)).toEqual(succeeded);
+    },
+  );
+
   test('Kysely 0.29 learns that an error has ended its transaction', async () => {
-    // A copy finds this version of Kysely, not that of the checkout.
-    const copy = join(root, 'node_modules/quorate');
-    cpSync(build, join(copy, 'dist'), { recursive: true });
-    cpSync(join(build, '../package.json'), join(copy, 'package.json'));
     const command = [process.execPath, join(root, 'kysely.mjs'), node.address];
     expect(await runCommand(command)).toEqual(succeeded);
   });

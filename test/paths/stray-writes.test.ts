@@ -1,7 +1,8 @@
 // Seeded programs that write outside of an open transaction, on simulated time. The oracle is a mirror of the table.
+import { AsyncLocalStorage } from 'node:async_hooks';
 import process from 'node:process';
 import { callbackify, promisify } from 'node:util';
-import { afterEach, beforeEach, expect, test } from 'vitest';
+import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import type { Database, Executor, Transaction } from '../../src/client/index.ts';
 import {
   LIMITS,
@@ -293,4 +294,15 @@ test('a timer that a deadlocked callback has left behind can write again', async
   await expect(stack.run(transfer)).rejects.toMatchObject({ code: 'TX_DEADLOCK' });
   await stack.run(later);
   expect(await names(db)).toEqual(['later']);
+});
+
+test("only an application's callback that can write gets an async context", async () => {
+  const run = vi.spyOn(AsyncLocalStorage.prototype, 'run');
+  onTestFinished(() => run.mockRestore());
+  const db = stack.clients[0].database('d');
+  await stack.run(db.batch([insert('one'), insert('two')], 'write', { key: 'both' }));
+  await stack.run(db.transaction((tx) => tx.query('select 1'), { mode: 'read' }));
+  expect(run).not.toHaveBeenCalled();
+  expect(await names(db)).toEqual(['one', 'two']);
+  expect(run).toHaveBeenCalledOnce();
 });

@@ -6,7 +6,6 @@ import {
   type Integers,
   type ResultSet,
   type Row,
-  runCallback,
   type StatementContext,
   type Transaction,
   type Transactional,
@@ -154,12 +153,6 @@ export class AdapterConnection {
   /** Changes the state, unless another call has changed it since it was `from`. */
   #move(from: State, to: State): void {
     if (this.#state === from) this.#state = to;
-  }
-
-  /** Runs the callback that the application has given its library for the open transaction. */
-  runCallback<T>(run: () => PromiseLike<T>): PromiseLike<T> {
-    const state = this.#state;
-    return 'transaction' in state ? runCallback(state.transaction.handle, run) : run();
   }
 
   /** Runs a statement, and returns each row as a plain object. */

@@ -1,7 +1,7 @@
 import {
   type BatchStatement,
+  type BeginOptions,
   databaseHandleOf,
-  internalCallback,
   isMissingInternalTable,
   isTransient,
   type ResultSet,
@@ -81,13 +81,12 @@ export async function claimWrites(
   // A child process must not need the write lock, which its parent may have.
   const own = await database.first(OWN_CLAIM, [token]).catch(() => undefined);
   if (own !== undefined) return;
+  const options: BeginOptions = { isInternal: true };
   await repeating(database, isTransient, undefined, () =>
-    database.transaction(
-      internalCallback(async (transaction) => {
-        await transaction.batch([CREATE, [CLAIM, [token]]]);
-        await confirm();
-      }),
-    ),
+    database.transaction(async (transaction) => {
+      await transaction.batch([CREATE, [CLAIM, [token]]]);
+      await confirm();
+    }, options),
   );
 }
 

@@ -1,3 +1,4 @@
+import { watchMethod } from '../../client/index.ts';
 import { quorateErrorOf } from '../../common/base/public.ts';
 import type { NestingTransaction } from '../libsql/libsql-transaction.ts';
 import { correctRawRows, type QuerySession } from './raw-rows.ts';
@@ -21,6 +22,7 @@ interface DrizzleTransaction {
 
 /** Gives the transactions of one database object the option `retries`, and nested transactions that may be concurrent. */
 export function adaptTransactions({ session }: DrizzleInternals): void {
+  watchMethod(session, 'transaction');
   const transaction = session.transaction.bind(session);
   session.transaction = async (run, config) => {
     for (let retriesLeft = config?.retries ?? 0; ; retriesLeft--) {
@@ -36,7 +38,7 @@ export function adaptTransactions({ session }: DrizzleInternals): void {
 /** Drizzle 1.0 ignores a failed ROLLBACK, by which a pipelined transaction says that what it has read was lost (M30). */
 async function runOrRollBack(tx: DrizzleTransaction, run: Callback): Promise<unknown> {
   try {
-    return await tx.session.tx.runCallback(() => run(adapted(tx)));
+    return await run(adapted(tx));
   } catch (error) {
     await tx.session.tx.rollback();
     throw error;

@@ -1,12 +1,12 @@
 import { pipeline } from 'node:stream/promises';
 import type { Knex } from 'knex';
 import Dialect, { type KnexQuery } from 'knex/lib/dialects/better-sqlite3/index.js';
+import { watchMethod } from '../../client/index.ts';
 import type { Transactional, TransactionOptions } from '../../client/public.ts';
 import type { Value } from '../../common/base/public.ts';
 import { asNumber } from '../connection/index.ts';
 import { rejectFailedCommits } from './failed-commits.ts';
 import { KnexConnection } from './knex-connection.ts';
-import { watchCallback } from './transaction-callbacks.ts';
 
 export interface QuorateClientConfig {
   /** The database to use: from `node.database(name)` or `connect(…)`, or a `Session`. `destroy()` leaves it open. */
@@ -81,7 +81,6 @@ export function quorateClient(settings: QuorateClientConfig): typeof Knex.Client
       // The requested isolation level is ignored: transactions are always serialisable, which satisfies every level.
       const begin = made.readOnly ? 'BEGIN TRANSACTION READONLY;' : 'BEGIN;';
       made.begin = (connection) => made.query(connection, begin, undefined, undefined);
-      watchCallback(made);
       return made;
     }
 
@@ -112,6 +111,7 @@ export function quorateClient(settings: QuorateClientConfig): typeof Knex.Client
   }
   // Knex makes the client of a transaction from the prototype, without calling the constructor.
   Object.assign(Client_SQLite3.prototype, { canCancelQuery: true });
+  watchMethod(Client_SQLite3.prototype, 'transaction');
   rejectFailedCommits(Client_SQLite3);
   return Client_SQLite3;
 }

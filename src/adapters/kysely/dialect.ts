@@ -11,13 +11,17 @@ import {
   SqliteIntrospector,
   SqliteQueryCompiler,
   type TableMetadata,
+  TransactionBuilder,
 } from 'kysely';
+import { watchMethod } from '../../client/index.ts';
 import type { Transaction, Transactional, TransactionOptions } from '../../client/public.ts';
 import type { AdapterTarget } from '../connection/index.ts';
 import { QuorateDriver } from './driver.ts';
 import { KyselyConnection } from './kysely-connection.ts';
 import { type MigrationLock, takeMigrationLock } from './migration-lock.ts';
-import { watchTransactionCallbacks } from './transaction-callbacks.ts';
+
+// Kysely never shows a callback to a dialect, so its own method is wrapped. Callbacks of other dialects are passed on.
+watchMethod(TransactionBuilder.prototype, 'execute');
 
 export interface QuorateDialectConfig {
   /**
@@ -55,7 +59,6 @@ export class QuorateDialect implements Dialect {
   }
 
   createDriver(): Driver {
-    watchTransactionCallbacks();
     const settings = { ...this.#config, reportsFailedRollback: true };
     return new QuorateDriver(() => new KyselyConnection(settings));
   }

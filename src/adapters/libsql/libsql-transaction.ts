@@ -1,4 +1,3 @@
-import { runCallback } from '../../client/index.ts';
 import type { PlainRow } from '../../client/public.ts';
 import {
   type AdapterDatabase,
@@ -25,8 +24,6 @@ export async function executeOn(
 export interface NestingTransaction extends Transaction {
   /** Runs a function in a savepoint. Savepoints of concurrent tasks run one after another. */
   savepoint<T>(run: () => Promise<T>): Promise<T>;
-  /** Runs the application's callback for this transaction, so that its deadlocks are found. */
-  runCallback(run: () => unknown): Promise<unknown>;
 }
 
 export function libsqlTransaction(
@@ -37,7 +34,6 @@ export function libsqlTransaction(
   const { handle } = begun;
   return {
     savepoint: (run) => handle.savepoint(run),
-    runCallback: (run) => runCallback(handle, run),
     get closed() {
       return handle.closed;
     },

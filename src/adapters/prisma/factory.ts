@@ -1,3 +1,4 @@
+import { abortCallback } from '../../client/index.ts';
 import type { InValue, ResultSet, Transactional } from '../../client/public.ts';
 import { quoteIdentifier } from '../../common/sql/index.ts';
 import { AdapterDatabase, type AdapterTransaction, executeScript } from '../connection/index.ts';
@@ -134,6 +135,8 @@ function transactionAdapter(
     },
     async rollback() {
       ended();
+      // Prisma does not tell a callback when its `timeout` expires, so the callback's other writes must not commit yet.
+      abortCallback(transaction.handle);
       await transaction.handle.rollback();
     },
     createSavepoint: (name) => onSavepoint('savepoint', name),

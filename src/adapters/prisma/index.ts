@@ -2,6 +2,7 @@
  * A driver adapter for Prisma.
  * @module quorate/prisma
  */
+export { watchTransactions } from '../connection/watch-transactions.ts';
 export { PrismaQuorate, type PrismaQuorateOptions } from './factory.ts';
 export type {
   AdapterInfo,

@@ -10,6 +10,7 @@ import { CallbackDatabase, OPEN_MODES } from './callback-database.ts';
 import { withPackageDefaults } from './package-defaults.ts';
 import type { Sqlite3Module } from './sqlite3-types.ts';
 
+export { watchTransactions } from '../connection/watch-transactions.ts';
 export type {
   Sqlite3Backup,
   Sqlite3Database,

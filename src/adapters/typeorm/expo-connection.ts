@@ -46,10 +46,6 @@ export class ExpoConnection implements ExpoDatabase {
     };
   }
 
-  runCallback<T>(run: () => Promise<T>): PromiseLike<T> {
-    return this.#connection.runCallback(run);
-  }
-
   /** Throws if that ends an open transaction, or a setting that no statement has used. */
   async reset(): Promise<void> {
     const lost = await this.#connection.release();

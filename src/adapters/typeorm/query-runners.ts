@@ -1,6 +1,6 @@
+import { watchMethod } from '../../client/index.ts';
 import { QuorateError } from '../../common/base/index.ts';
 import { ExpoConnection } from './expo-connection.ts';
-import { watchCallbacks } from './transaction-callbacks.ts';
 
 /** The internals of TypeORM's driver for `expo-sqlite` that are wrapped. */
 interface Driver {
@@ -38,7 +38,7 @@ export function isolateTransactions<T extends { readonly driver: object }>(sourc
     };
     return runner;
   };
-  watchCallbacks(source);
+  watchMethod(Reflect.get(source, 'manager') as object, 'transaction');
   return source;
 }
 

@@ -4,7 +4,6 @@ import { classify, NOW_MS } from '../../common/sql/index.ts';
 import { NO_RESULT, type StatementResult } from '../../common/wire/index.ts';
 import type { Call } from '../call.ts';
 import { errorOfAllAttempts, invalidArgument, notExecuted } from '../call-errors.ts';
-import { internalCallback } from '../deadlocks.ts';
 import type { StatementText } from '../links/link.ts';
 import { rowFactory, StatementResultSet } from '../rows/results.ts';
 import type {
@@ -101,11 +100,11 @@ export async function idempotentWrite(
   let usesBatch = texts.length === 1 && fence === undefined && returnsOnlyCounters(texts[0].sql);
   let inDoubt: QuorateError | undefined;
   for (;;) {
-    const options = { signal, timeoutMs: call.remainingMs };
+    const options = { signal, timeoutMs: call.remainingMs, isInternal: true };
     const attempt = (): Promise<WriteResults> =>
       usesBatch
         ? runAsBatch(database, key, write, texts[0], options)
-        : database.transaction(internalCallback(inTransaction), options);
+        : database.transaction(inTransaction, options);
     try {
       const { results, executedBy } = await withTables(database, TABLES, attempt);
       return { results: fence === undefined ? results : [FENCE_RESULT, ...results], executedBy };
@@ -113,8 +112,7 @@ export async function idempotentWrite(
       if (!(error instanceof QuorateError)) throw error;
       // If the key belongs to another write, no attempt of this one can commit.
       if (error.code === 'KEY_REUSED') throw error;
-      const fallsBack = usesBatch && error.code !== 'TX_DEADLOCK';
-      if (!fallsBack && !isTransient(error)) throw errorOfAllAttempts(error, inDoubt);
+      if (!usesBatch && !isTransient(error)) throw errorOfAllAttempts(error, inDoubt);
       if (error.outcome === 'unknown') inDoubt ??= error;
       if (call.ended !== undefined) throw inDoubt ?? notExecuted(error, true);
     }

@@ -63,15 +63,10 @@ export async function keepConnection(
   return databaseHandleOf(database).connectionOn(stream, idleMs ?? 0);
 }
 
-/** Runs the callback that an application has given an ORM for this transaction, so that its deadlocks are found. */
-export function runCallback<T>(
-  transaction: Transaction<object>,
-  run: () => T | PromiseLike<T>,
-): Promise<T> {
+/** Rolls back a transaction if its callback is still running. Unlike `rollback`, this releases none of its writes. */
+export function abortCallback(transaction: Transaction<object>): void {
   // An application may give an adapter its own wrapper of a database.
-  return transaction instanceof TransactionHandle
-    ? transaction.runCallback(run)
-    : Promise.resolve(run());
+  if (transaction instanceof TransactionHandle) transaction.abortCallback();
 }
 
 /** Calls `use` with a database of the same cluster as `handle`, over the same connections. */

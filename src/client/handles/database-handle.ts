@@ -10,7 +10,6 @@ import { ScheduledJob } from '../coordination/job.ts';
 import { Locks } from '../coordination/lock.ts';
 import { followRows } from '../coordination/row-changes.ts';
 import { checkChangesOptions, TableChanges } from '../coordination/table-changes.ts';
-import { internalCallback } from '../deadlocks.ts';
 import { DatabaseReader, type LocalMode, type LocalView } from '../in-process/local-reader.ts';
 import { CANCEL_ANSWER_MS } from '../links/exchange.ts';
 import type { LinkStream } from '../links/link.ts';
@@ -241,10 +240,8 @@ export class DatabaseHandle extends TransactionalHandle implements Database {
     const sql = 'select page_count as pages from pragma_page_count';
     const [found] = await this.query(sql, [], { ...options, consistency: 'linearizable' });
     if (Number(found?.pages) === 0) throw notFound(this.name);
-    await this.transaction(
-      internalCallback((transaction) => transaction.execute('PRAGMA delete_database')),
-      options,
-    );
+    const own = { ...options, isInternal: true };
+    await this.transaction((transaction) => transaction.execute('PRAGMA delete_database'), own);
   }
 
   /** Sets the schema version that this client sends with later requests, for the server to check; '' = none. */

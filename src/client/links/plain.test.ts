@@ -251,12 +251,10 @@ test('a transaction has a connection of its own', async () => {
   const db = cluster.client.database('d');
   await cluster.clock.until(db.execute(INSERT));
   const before = cluster.a.connections;
-  await cluster.clock.until(
-    db.transaction(async (tx) => {
-      await tx.execute('insert 1');
-      await db.execute('insert 2');
-    }),
-  );
+  const tx = await cluster.clock.until(db.transaction('write'));
+  await cluster.clock.until(tx.execute('insert 1'));
+  await cluster.clock.until(db.execute('insert 2'));
+  await cluster.clock.until(tx.commit());
   expect(sqlOf(cluster.a)).toEqual([INSERT, 'begin immediate', 'insert 1', 'insert 2', 'commit']);
   expect(cluster.a.connections).toBe(before + 1);
 });

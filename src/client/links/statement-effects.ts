@@ -40,18 +40,11 @@ export function isRead({ kind, statements: [{ sql }] }: RequestStatements): bool
 export type TransactionEnd = 'commit' | 'rollback';
 
 /** Whether a request commits or rolls back its transaction; undefined = neither. Doing both counts as a commit. */
-export function transactionEnd({
-  kind,
-  statements,
-}: RequestStatements): TransactionEnd | undefined {
+export function transactionEnd(request: RequestStatements): TransactionEnd | undefined {
   // The only request of kind 'schema' inside a transaction is the one that commits a migration.
-  if (kind === 'schema') return 'commit';
+  if (request.kind === 'schema') return 'commit';
   let end: TransactionEnd | undefined;
-  for (const { sql } of statements) {
-    for (const text of kind === 'script' ? splitStatements(sql) : [sql]) {
-      end = end === 'commit' ? end : (endOf(text) ?? end);
-    }
-  }
+  for (const sql of textsOf(request)) end = end === 'commit' ? end : (endOf(sql) ?? end);
   return end;
 }
 
@@ -91,7 +84,8 @@ export function mayWaitForLock(request: RequestStatements, inTransaction: boolea
 }
 
 function textsOf({ kind, statements }: RequestStatements): string[] {
-  return statements.flatMap(({ sql }) => (kind === 'script' ? splitStatements(sql) : [sql]));
+  const texts = statements.map(({ sql }) => sql);
+  return kind === 'script' ? texts.flatMap((sql) => splitStatements(sql)) : texts;
 }
 
 /**

@@ -157,10 +157,15 @@ export class TransactionHandle extends ExecutorBase implements Transaction {
   }
 
   /** Runs the application's function for this transaction. Throws TX_DEADLOCK as `Deadlocks` describes. */
-  runCallback<T>(run: () => T | PromiseLike<T>): Promise<T> {
+  runCallback<T>(run: () => Promise<T>): Promise<T> {
     const { owner, mode, limit } = this.#server.settings;
-    if (mode === 'read') return Promise.resolve(run());
+    if (mode === 'read') return run();
     return owner.context.deadlocks.runCallback(this.#server, limit.clock, run);
+  }
+
+  abortCallback(): void {
+    const server = this.#server;
+    if (server.hasRunningCallback) server.terminate('aborted');
   }
 
   /** Commits after the application's function has returned, unless the function has ended the transaction itself. */
