@@ -22,6 +22,7 @@ export {
   type ErrorCode,
   type HealthEvidence,
   type KnownErrorCode,
+  type LockReason,
   type LogIndex,
   type Member,
   type MemberCondition,

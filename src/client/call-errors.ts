@@ -4,6 +4,7 @@ import {
   type Outcome,
   QuorateError,
   type QuorateErrorOptions,
+  type RequestFailure,
 } from '../common/base/index.ts';
 import type { ExtensionFailure } from '../common/wire/index.ts';
 
@@ -50,7 +51,9 @@ export function statementErrorOf(error: QuorateError): QuorateError {
 const CODE = /^[A-Z][A-Z0-9_]{0,63}$/;
 
 /** Converts a failure from the server into the error for the caller. */
-export function failureError(failure: ExtensionFailure): QuorateError {
+export function failureError(
+  failure: RequestFailure & Pick<ExtensionFailure, 'inTransaction' | 'results'>,
+): QuorateError {
   // Newer servers may send unknown codes, which are kept. A text that does not look like a code becomes PROTOCOL.
   const code = CODE.test(failure.code) ? failure.code : 'PROTOCOL';
   const rawCode = failure.rawCode === 0 ? undefined : failure.rawCode;

@@ -1,3 +1,4 @@
+import type { LockReason } from '../common/base/index.ts';
 import {
   type Clock,
   codeOf,
@@ -35,6 +36,8 @@ export class Call implements Expiring {
   tenant = '';
   /** Time that this API call has waited for the write lock. */
   waitedMs = 0;
+  /** Why the concurrent transaction of this API call has taken the write lock during it, if it has. */
+  lockReason: LockReason | undefined;
   /** Error of the last failed attempt, which is included in the TIMEOUT message if the deadline passes. */
   lastFailure: unknown;
   /** Set while this API call waits for a leader. Returns why none was found, for the TIMEOUT message. */

@@ -7,6 +7,7 @@ import type {
   QuorateError,
   Random,
 } from '../common/base/index.ts';
+import type { Contention } from './contention.ts';
 import type { FeedStarts } from './coordination/feed-starts.ts';
 import type { LogWatcher } from './coordination/log-watcher.ts';
 import type { Deadlocks } from './deadlocks.ts';
@@ -123,6 +124,7 @@ export interface ClientContext extends Omit<ClientOptions, 'inProcess'> {
   readonly cluster: () => Cluster;
   readonly logWatcher: LogWatcher;
   readonly feedStarts: FeedStarts;
+  readonly contention: Contention;
   /** For whom the calls are made: see `Call.tenant`. */
   readonly tenant: string;
   readonly checkOptions: (options: CallOptions) => void;

@@ -6,6 +6,8 @@ import { needsWriteLock } from './links/statement-effects.ts';
 
 const MISTAKE =
   "a transaction's callback made a write outside the transaction, and the transaction went idle while that write waited for it to end: inside the callback, write through tx instead of db";
+const STRAY_WRITE =
+  "a concurrent transaction's callback cannot write outside the transaction, since that write would stay if the transaction conflicts: write through tx instead of db, or after the transaction";
 const WAITS_FOR_CALLBACK =
   "a transaction's callback made a write outside the transaction, which waits until the transaction has ended: inside a transaction, call tx.execute instead of db.execute";
 
@@ -19,6 +21,8 @@ export interface LockHolder {
   hasRunningCallback: boolean;
   /** Returns the ms for which it may still be idle, given a write that has waited since `heldAt`. */
   idleMsLeft(heldAt: number): number;
+  /** True for a concurrent transaction that the application has not ended. */
+  readonly refusesWrites: boolean;
   /** Rolls it back. */
   callEnded(reason: QuorateError): void;
 }
@@ -80,7 +84,7 @@ export class Deadlocks {
     }
   }
 
-  /** Calls `send` as soon as the request may be sent, or rejects with TX_DEADLOCK. */
+  /** Calls `send` as soon as the request may be sent, or rejects with TX_DEADLOCK or TX_STRAY_WRITE. */
   send<T>(
     run: RunRequest,
     call: Call,
@@ -93,6 +97,10 @@ export class Deadlocks {
       (each) => each.deadlocks === this && each.transaction.database === run.database,
     );
     const callbacks = here.length > 0 && run.write && needsWriteLock(run) ? here : [];
+    if (callbacks.some((each) => isLive(each) && each.transaction.refusesWrites))
+      return Promise.reject(
+        new QuorateError('TX_STRAY_WRITE', STRAY_WRITE, { outcome: 'rolled-back' }),
+      );
     const request: Request = { call, lane, callbacks };
     return this.#mustWait(request) ? this.#hold(request, send) : this.#start(request, send);
   }

@@ -1,7 +1,6 @@
 // Plain SQLite, from its own JavaScript binding, which says what each statement must do.
 import { createHash } from 'node:crypto';
 import sqlite3, { type Database } from '@sqlite.org/sqlite-wasm';
-import type { Call } from './generator.ts';
 
 const library = await sqlite3();
 library.config.warn = () => undefined;
@@ -9,6 +8,11 @@ const { capi } = library;
 
 const CONSTRAINT = 19;
 const CONSTRAINT_DATATYPE = 3091;
+
+interface Call {
+  readonly sql: string;
+  readonly args: (string | number | null)[];
+}
 
 /** What a statement has answered: its rows and the number of changed rows, or its error. */
 export type Answer =

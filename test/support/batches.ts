@@ -61,7 +61,11 @@ export function unpacked(request: ReceivedRequest): SentRequest {
   return {
     ...asked,
     deadlineMs: timeoutMs,
-    kind: action === 'changes' || action === 'restore' ? 'statement' : action,
+    kind:
+      action === 'changes' || action === 'restore' || action === 'draft' || action === 'replay'
+        ? 'statement'
+        : action,
+    ...(action === 'draft' || action === 'replay' ? { steps: work } : {}),
     ...(action === 'restore' ? { restores: true } : {}),
     ...(action === 'changes' ? { changes: work } : {}),
     mode: action === 'batch' ? work.mode : 'write',
@@ -85,6 +89,8 @@ function statementsOf(work: NodeRequest['work']): readonly StatementText[] {
     case 'script':
       return [{ sql: work.sql, parameters: work.parameters }];
     case 'changes':
+    case 'draft':
+    case 'replay':
       return [];
     case 'restore':
       return [restoreStatement(work.step)];

@@ -1,5 +1,6 @@
 import type {
   InProcessNode,
+  LocalDraft,
   LocalQuery,
   LocalResult,
   LocalTransaction,
@@ -172,6 +173,11 @@ export class HostingProgram implements InProcessNode {
   ): ReturnType<InProcessNode['readLeased']> {
     const life = this.#member.node && this.#current;
     return life?.confirmations.leased(database, () => this.read(database, declaration, query));
+  }
+
+  draft(database: string, declaration: string): LocalDraft | undefined {
+    const drafts = this.#member.node && this.#current?.forks.drafts;
+    return drafts?.isFull === false ? drafts.open(database, declaration) : undefined;
   }
 
   begin(database: string, grant: Grant): LocalTransaction | undefined {

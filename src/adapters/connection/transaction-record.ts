@@ -7,7 +7,9 @@ import {
   type Transaction,
   withContext,
 } from '../../client/index.ts';
-import { isBytes, QuorateError } from '../../common/base/index.ts';
+import { isBytes, NO_ROWID, QuorateError } from '../../common/base/index.ts';
+import { differenceOf, type Shown, shownOf } from '../../common/drafts/index.ts';
+import { ExtensionRowsWriter, NO_RESULT } from '../../common/wire/index.ts';
 import { mapParameters } from './values.ts';
 
 /** Limit of a record's estimated size, and what a statement and a value count in addition to their content. */
@@ -20,7 +22,7 @@ interface RecordedStatement {
   readonly args: Args;
   readonly options: CallOptions | undefined;
   /** Everything that the application has learned from the statement. Undefined until it is answered. */
-  answer?: readonly unknown[];
+  answer?: Shown;
 }
 
 /** The statements of a transaction, in the order in which they were sent, and their results or errors. */
@@ -41,12 +43,8 @@ export class TransactionRecord {
   }
 
   answered(statement: RecordedStatement, outcome: ResultSet | QuorateError): void {
-    const answer: unknown[] = [];
-    for (const value of valuesOf(outcome)) {
-      if (this.isTooLarge) break;
-      answer.push(this.#keep(value));
-    }
-    statement.answer = answer;
+    statement.answer = shownBy(outcome, BYTES_MAX - this.#bytes);
+    for (const batch of statement.answer.rows) this.#bytes += batch.length;
   }
 
   #keep(value: unknown): unknown {
@@ -63,22 +61,30 @@ export class TransactionRecord {
         if (transaction.closed || !(error instanceof QuorateError)) throw error;
         return error;
       });
-      const values = [...valuesOf(outcome)];
-      if (values.length !== answer.length) return false;
-      if (!values.every((value, at) => isSame(value, answer[at]))) return false;
+      if (differenceOf(answer, shownBy(outcome, BYTES_MAX)) !== undefined) return false;
     }
     return true;
   }
 }
 
-function* valuesOf(outcome: ResultSet | QuorateError): Generator<unknown> {
-  if (outcome instanceof QuorateError) return yield* [outcome.code, outcome.message];
-  const { rowsAffected, lastInsertRowid, columns, rows } = outcome;
-  yield* [rowsAffected, lastInsertRowid, columns.length, ...columns];
-  yield* Object.values(countersOf(outcome) ?? {});
-  for (const row of rows) yield* row;
-}
-
-function isSame(one: unknown, other: unknown): boolean {
-  return isBytes(one) && isBytes(other) ? Buffer.compare(one, other) === 0 : Object.is(one, other);
+/** Returns all that the application can learn from an outcome. Rows beyond `bytesMax` are left out. */
+function shownBy(outcome: ResultSet | QuorateError, bytesMax: number): Shown {
+  if (outcome instanceof QuorateError) return shownOf(NO_RESULT, [], outcome);
+  const { rowsAffected, lastInsertRowid = NO_ROWID, columns, rows } = outcome;
+  const writer = new ExtensionRowsWriter();
+  const batches: Uint8Array[] = [];
+  let bytes = 0;
+  writer.beginFirst(columns);
+  for (const row of rows) {
+    writer.beginRow();
+    for (const value of row) writer.value(value);
+    if (!writer.full) continue;
+    const batch = writer.end(true);
+    batches.push(batch);
+    bytes += batch.length;
+    writer.beginNext();
+    if (bytes > bytesMax) break;
+  }
+  batches.push(writer.end(false));
+  return shownOf({ rowsAffected, lastInsertRowid, counters: countersOf(outcome) }, batches);
 }

@@ -1,4 +1,5 @@
 import type { Clock } from '../../common/base/index.ts';
+import type { Step } from '../../common/drafts/index.ts';
 import { FastPaths } from '../../common/paths/index.ts';
 import { type Call, pause } from '../call.ts';
 import type { Endpoint, LinkStream, RunRequest, StreamOptions } from '../links/link.ts';
@@ -55,6 +56,17 @@ export class InProcessTransactions implements Borrower {
     return this.#paths.takes('application-transaction', statementOf(run), situation);
   }
 
+  /** Whether to try these steps of a concurrent transaction on this thread. */
+  takesSteps(steps: readonly Step[]): boolean {
+    return steps.every(({ sql, parameters }) =>
+      this.#paths.takes(
+        'application-transaction',
+        { action: 'statement', sql, parameters },
+        'draft',
+      ),
+    );
+  }
+
   keep(database: string, loan: KeptLoan): void {
     this.#kept.get(database)?.stream.close();
     this.#kept.set(database, loan);
@@ -70,8 +82,8 @@ export class InProcessTransactions implements Borrower {
     return loan;
   }
 
-  giveWay({ clock }: Call, last: LocalStatementResult): Promise<void> | undefined {
-    const limitMs = last.writesVirtualTable === true ? VIRTUAL_BUSY_MS : BUSY_MS;
+  giveWay({ clock }: Call, last?: LocalStatementResult): Promise<void> | undefined {
+    const limitMs = last?.writesVirtualTable === true ? VIRTUAL_BUSY_MS : BUSY_MS;
     if (clock.now() - this.#busySince < limitMs) return undefined;
     return pause(clock, 0).then(() => {
       this.#busySince = clock.now();

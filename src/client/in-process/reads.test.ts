@@ -26,6 +26,8 @@ class Neighbour implements InProcessNode {
     throw new Error('there are no transactions here');
   }
 
+  draft(): undefined {}
+
   resume(): undefined {}
 
   async follow(): Promise<undefined> {}

@@ -41,6 +41,8 @@ export interface DatabaseRequest extends Pick<ExtensionWork, 'kind' | 'mode' | '
    * gets the rows only when the request is complete.
    */
   readonly repeatable?: (() => boolean) | undefined;
+  /** Returns how many rows the caller has read, once it has given up the others. A concurrent transaction compares only those. */
+  readonly rowsRead?: (() => number | undefined) | undefined;
   /** Whether the request may change data. If undefined, this is derived from its SQL. */
   readonly write?: boolean | undefined;
 }
@@ -111,6 +113,8 @@ export interface Endpoint {
   readonly closed: boolean;
   /** How long a transaction that sets no limit may be idle here while a write waits; undefined = unknown. */
   readonly idleMs?: number | undefined;
+  /** True for a node that runs concurrent transactions. */
+  readonly runsDrafts?: boolean;
   run(run: RunRequest, call: Call): Promise<RunResponse>;
   openStream(options: StreamOptions): LinkStream;
   describe(database: string, sql: string, call: Call): Promise<StatementInfo>;

@@ -100,7 +100,11 @@ export function needsWriteLock(
     const { target, control } = classify(sql);
     const isTemporary =
       target !== undefined && target.schema !== 'main' && temporary.includes(target.name);
-    return (changesData(sql) && !isTemporary) || control?.mode === 'immediate';
+    return (
+      (changesData(sql) && !isTemporary) ||
+      control?.mode === 'immediate' ||
+      control?.mode === 'concurrent'
+    );
   });
 }
 

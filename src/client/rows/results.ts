@@ -1,4 +1,10 @@
-import { isBytes, type LogIndex, QuorateError, type Value } from '../../common/base/index.ts';
+import {
+  isBytes,
+  type LogIndex,
+  NO_ROWID,
+  QuorateError,
+  type Value,
+} from '../../common/base/index.ts';
 import {
   type IntegerReader,
   readIntegerAuto,
@@ -26,6 +32,27 @@ export function integerRange(value: Value): QuorateError {
   );
 }
 
+/** The result of a write in a concurrent transaction. Reading its row id makes the transaction depend on that id. */
+export interface DraftedResult extends StatementResult {
+  /** True if no column of the table shows the row id. */
+  readonly isRowidHidden: boolean;
+}
+
+const withHiddenRowid = new WeakSet<object>();
+
+/**
+ * Returns a result's row id for a library that reads it whether or not the application wants it. In a concurrent
+ * transaction it gets no hidden row id, which would make all inserts into that table conflict.
+ */
+export function visibleRowid(result: Pick<ResultSet, 'lastInsertRowid'>): bigint | undefined {
+  return withHiddenRowid.has(result) ? undefined : result.lastInsertRowid;
+}
+
+function rowidOf({ rowsAffected, lastInsertRowid }: StatementResult): bigint | undefined {
+  // Hide the row id if nothing changed, since the server then repeats the id of an earlier insert.
+  return rowsAffected > 0 && lastInsertRowid !== NO_ROWID ? lastInsertRowid : undefined;
+}
+
 export class StatementResultSet implements ResultSet {
   readonly columns: string[];
   readonly columnTypes: string[];
@@ -37,7 +64,7 @@ export class StatementResultSet implements ResultSet {
   readonly #form: RowForm;
 
   constructor(
-    result: StatementResult,
+    result: StatementResult | DraftedResult,
     rows: Row[],
     form: RowForm,
     { index, executedBy }: Pick<ResultSet, 'index' | 'executedBy'>,
@@ -46,8 +73,13 @@ export class StatementResultSet implements ResultSet {
     this.columnTypes = [...result.columnTypes];
     this.rows = rows;
     this.rowsAffected = result.rowsAffected;
-    // Hide the row id if nothing changed, since the server then repeats the id of an earlier insert.
-    this.lastInsertRowid = result.rowsAffected > 0 ? result.lastInsertRowid : undefined;
+    if ('isRowidHidden' in result) {
+      Object.defineProperty(this, 'lastInsertRowid', {
+        get: () => rowidOf(result),
+        enumerable: true,
+      });
+      if (result.isRowidHidden) withHiddenRowid.add(this);
+    } else this.lastInsertRowid = rowidOf(result);
     this.index = index;
     this.executedBy = executedBy;
     this.#form = form;

@@ -29,6 +29,8 @@ import { prepared } from './prepared.ts';
 import { RowStream } from './row-stream.ts';
 import { runAndPublish, STATEMENTS } from './statement-channel.ts';
 
+const ONE_ROW = (): number => 1;
+
 /** Methods that run SQL, shared by database, session and transaction. Each subclass decides where the SQL runs. */
 export abstract class ExecutorBase implements Executor {
   /** Default options of the database handle, for calls that do not set their own. */
@@ -73,6 +75,7 @@ export abstract class ExecutorBase implements Executor {
     statements: readonly StatementText[],
     options: CallOptions = NO_OPTIONS,
     mode?: TransactionMode,
+    rowsRead?: DatabaseRequest['rowsRead'],
   ): Promise<ResultSet[]> {
     if (kind !== 'script' && options.key !== undefined && this.runIdempotent !== undefined) {
       return this.runIdempotent(options.key, statements, options);
@@ -91,7 +94,7 @@ export abstract class ExecutorBase implements Executor {
           taken();
         };
       };
-      const run = this.runOf({ kind, mode, statements, rows }, options);
+      const run = this.runOf({ kind, mode, statements, rows, rowsRead }, options);
       const end = await this.runReported(run, call);
       if (kind === 'script') return [];
       const results: ResultSet[] = [];
@@ -143,7 +146,8 @@ export abstract class ExecutorBase implements Executor {
   ): Promise<R | undefined> {
     return this.trackAwait(statement, async () => {
       const texts = [toStatement(statement, args, this.datesOf(options))];
-      return rowsAs<R>((await this.collect('statement', texts, options))[0].rows)[0];
+      const [{ rows }] = await this.collect('statement', texts, options, undefined, ONE_ROW);
+      return rowsAs<R>(rows)[0];
     });
   }
 

@@ -92,6 +92,8 @@ export class RowStream<R extends object> implements AsyncIterableIterator<R> {
   #form: RowForm = 'indexed';
   #current: readonly R[] = [];
   #at = 0;
+  /** Number of rows that readers have got, and 1 more once one has been told of the end. */
+  #rowsRead = 0;
   /** The error with which the stream has failed, kept until it is thrown to a reader. */
   #error: QuorateError | undefined;
   /** Promise shared by all readers that wait for rows. */
@@ -118,7 +120,10 @@ export class RowStream<R extends object> implements AsyncIterableIterator<R> {
     const options = this.#options;
     const call = source.begin(options, options.timeoutMs ?? Math.max(STREAM_MS, this.#nextMs));
     const statements = [this.#text] as const;
-    const run = source.runOf({ kind: 'statement', statements, ...this.#buffer.request }, options);
+    const rowsRead = (): number | undefined =>
+      this.#buffer.isAbandoned ? this.#rowsRead : undefined;
+    const request = { kind: 'statement', statements, rowsRead, ...this.#buffer.request } as const;
+    const run = source.runOf(request, options);
     this.#form = run.form;
     this.#call = call;
     void source
@@ -135,7 +140,10 @@ export class RowStream<R extends object> implements AsyncIterableIterator<R> {
 
   async next(): Promise<IteratorResult<R, undefined>> {
     for (;;) {
-      if (this.#at < this.#current.length) return { done: false, value: this.#current[this.#at++] };
+      if (this.#at < this.#current.length) {
+        this.#rowsRead++;
+        return { done: false, value: this.#current[this.#at++] };
+      }
       const batch = this.#buffer.shift();
       if (batch !== undefined) {
         this.#current = rowsAs<R>(batch.rows.map(rowFactory(batch.columns, this.#form)));
@@ -143,6 +151,7 @@ export class RowStream<R extends object> implements AsyncIterableIterator<R> {
         batch.taken();
       } else if (this.#buffer.isOver) {
         this.#throwFailure();
+        if (!this.#buffer.isAbandoned) this.#rowsRead++;
         return { done: true, value: undefined };
       } else {
         this.#arrival ??= this.#call === undefined ? this.#start() : this.#nextArrival(this.#call);

@@ -35,7 +35,7 @@ export async function runAndPublish(
   }
 }
 
-/** Begins a transaction. Its BEGIN is reported only if it has waited for the write lock. */
+/** Begins a transaction. Its BEGIN is reported only if it has waited for the write lock, or has a reason to take it. */
 export async function beginAndPublish<T>(
   run: RunRequest,
   call: Call,
@@ -49,7 +49,8 @@ export async function beginAndPublish<T>(
     failure = asQuorateError(error);
     throw error;
   } finally {
-    if (call.waitedMs >= 1 && !isOwn(run)) publish(0, undefined, failure);
+    if ((call.waitedMs >= 1 || call.lockReason !== undefined) && !isOwn(run))
+      publish(0, undefined, failure);
   }
 }
 
@@ -74,6 +75,7 @@ function publisher(
       startedAt,
       durationMs: clock.now() - beganAt,
       waitedMs: call.waitedMs,
+      lockReason: call.lockReason,
       rows,
       rowsAffected: end?.results.reduce((sum, each) => sum + each.rowsAffected, 0) ?? 0,
       error,

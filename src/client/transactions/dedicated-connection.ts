@@ -1,4 +1,5 @@
 import { type Deadlines, QuorateError, withResolvers } from '../../common/base/index.ts';
+import { classify } from '../../common/sql/index.ts';
 import { Call } from '../call.ts';
 import {
   failureDetails,
@@ -103,7 +104,8 @@ export class DedicatedConnection implements Endpoint {
   async #send(run: RunRequest, call: Call): Promise<RunResponse> {
     this.#running++;
     try {
-      const end = await this.#stream.run(run, call);
+      const isKnown = this.#stream.endpoint.runsDrafts === true;
+      const end = await this.#stream.run(isKnown ? run : withoutConcurrent(run), call);
       // If the connection has closed meanwhile, the open transaction was rolled back, so the call must fail.
       if (end.inTransaction && this.closed) {
         // For a multi-statement script the outcome is unknown, since it may have committed some of its changes.
@@ -239,4 +241,12 @@ export class DedicatedConnection implements Endpoint {
   destroy(): void {
     this.#stream.close();
   }
+}
+
+/** Turns BEGIN CONCURRENT into BEGIN IMMEDIATE, for a leader that runs an older release or C dqlite. */
+function withoutConcurrent(run: RunRequest): RunRequest {
+  const [{ sql, parameters }] = run.statements;
+  const { control } = classify(sql);
+  if (run.kind === 'batch' || control?.mode !== 'concurrent' || !control.isAlone) return run;
+  return { ...run, statements: [{ sql: 'BEGIN IMMEDIATE', parameters }] };
 }

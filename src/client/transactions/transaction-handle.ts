@@ -230,7 +230,9 @@ export class TransactionHandle extends ExecutorBase implements Transaction {
       while (results.length < texts.length) {
         const first = results.length;
         // Plain dqlite has no batch request, and its emulation would begin a new transaction. Send statements singly.
-        const isAlone = this.#server.stream.endpoint.protocol === 'plain';
+        // So does a concurrent transaction on a dedicated connection, where a batch would take the write lock.
+        const { stream, settings } = this.#server;
+        const isAlone = stream.endpoint.protocol === 'plain' || settings.isDraftAtServer;
         const part = isAlone ? [texts[first]] : parts.next(first);
         const timeoutMs = options.timeoutMs === undefined ? undefined : batchCall.remainingMs;
         const began = batchCall.clock.now();

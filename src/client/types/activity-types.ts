@@ -1,4 +1,4 @@
-import type { QuorateError, Value } from '../../common/base/public.ts';
+import type { LockReason, QuorateError, Value } from '../../common/base/public.ts';
 import type { ActivityEntry } from '../../common/metrics/public.ts';
 
 /**
@@ -14,6 +14,8 @@ export interface StatementEvent {
   readonly durationMs: number;
   /** The part of `durationMs` in which the call waited for the write lock. Nodes of earlier releases do not report it. */
   readonly waitedMs: number;
+  /** Set if a concurrent transaction has taken the write lock for this call. */
+  readonly lockReason: LockReason | undefined;
   /** Number of returned rows. */
   readonly rows: number;
   readonly rowsAffected: number;

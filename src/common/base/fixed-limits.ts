@@ -9,6 +9,9 @@ export const FIXED_LIMITS = {
     'every member must be able to read every stored value; clientMessageBytes limits what clients send',
   resultRowBytes: 'a row is sent as one message',
   likePatternBytes: 'a longer pattern could overflow the stack',
+  concurrentTransactions:
+    'each keeps a version of its database readable, and the number of those is fixed',
+  concurrentBytes: 'it is part of the client protocol',
   schemaStallMs: 'set stallMs on the migration instead',
   schemaLeaseMs: 'clients renew their leases at a fixed rate',
   addressBytes: PROTOCOL,

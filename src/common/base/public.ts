@@ -15,6 +15,7 @@ export { sizeText } from './text/size-text.ts';
 export type {
   BackupReport,
   HealthEvidence,
+  LockReason,
   LogIndex,
   Member,
   MemberCondition,

@@ -113,3 +113,24 @@ export type MemberCondition =
   | 'disk-stalled'
   | 'cut-off'
   | 'behind';
+
+/** Stands for "no row was inserted" where 0 would be ambiguous. SQLite itself never chooses this row id. */
+export const NO_ROWID: bigint = -(2n ** 63n);
+
+/**
+ * Why a concurrent transaction has taken the write lock (docs/build/concurrent-transactions.md).
+ * - `schema`: it changes the schema, or its database does not exist yet;
+ * - `connection-state`: it uses settings, temporary tables or earlier counters of its connection;
+ * - `script`: a script has transaction control, or parameters for several statements;
+ * - `size`: it exceeds `concurrentBytes`;
+ * - `last-retry`, `contention`: it may be repeated, and this is its last retry, or most of its kind have conflicted lately;
+ * - `older-leader`: the leader runs an older release or C dqlite.
+ */
+export type LockReason =
+  | 'schema'
+  | 'connection-state'
+  | 'script'
+  | 'size'
+  | 'last-retry'
+  | 'contention'
+  | 'older-leader';

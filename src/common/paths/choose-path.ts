@@ -45,15 +45,16 @@ export type PathWork =
     }
   | { readonly action: 'describe'; readonly sql: string }
   | { readonly action: 'batch'; readonly mode: 'write' | 'read' | 'deferred' }
-  | { readonly action: 'schema' | 'dry-run' | 'restore' };
+  | { readonly action: 'schema' | 'dry-run' | 'restore' | 'draft' | 'replay' };
 
 /**
  * Where the request's session stands.
  * - `leader`, `follower`: it has no transaction and no settings, on a node that may write or may only read;
  * - `borrowed`: its transaction runs on the thread that asks (`borrowed-transaction.ts`);
+ * - `draft`: it has a concurrent transaction, whose statements are steps (module `drafts`);
  * - `connection`: its transaction or its settings are in a connection on the SQL thread.
  */
-export type Situation = 'leader' | 'follower' | 'borrowed' | 'connection';
+export type Situation = 'leader' | 'follower' | 'borrowed' | 'draft' | 'connection';
 
 /**
  * Chooses how a request runs. Each thread on the request's way asks in turn, and offers the fast path that it has
@@ -64,6 +65,10 @@ export function choosePath(work: PathWork, situation: Situation, offered?: FastP
   switch (work.action) {
     case 'schema':
       return 'migration';
+    case 'draft':
+      return 'reader';
+    case 'replay':
+      return 'batch';
     case 'dry-run':
     case 'restore':
       return work.action;
@@ -72,6 +77,7 @@ export function choosePath(work: PathWork, situation: Situation, offered?: FastP
       return reads && !hasState(situation) ? 'reader' : 'batch';
     }
   }
+  if (situation === 'draft') return 'reader';
   if (hasState(situation)) return 'session';
   if (work.action === 'describe') return 'reader';
   const placement = placementOf(classify(work.sql));
@@ -104,6 +110,7 @@ function takes(path: FastPath, statement: Classification, situation: Situation):
       return situation !== 'borrowed' && kind === 'select' && !statement.readsCounters();
     case 'application-transaction':
     case 'consensus-transaction':
+      if (situation === 'draft') return true;
       if (situation === 'borrowed') {
         if (isDml || kind === 'select') return true;
         return path === 'application-transaction' && savepointOf(statement) !== undefined;
@@ -121,9 +128,9 @@ export function savepointOf({ kind, control }: Classification): string | undefin
   return hasName && control?.isAlone === true ? control.name : undefined;
 }
 
-/** Whether a statement is BEGIN IMMEDIATE or BEGIN EXCLUSIVE. */
+/** Whether a statement is a BEGIN that takes the write lock. BEGIN CONCURRENT does so where it begins no draft. */
 export function takesWriteLock({ control }: Classification): boolean {
-  return control?.mode === 'immediate' || control?.mode === 'exclusive';
+  return control?.mode !== undefined && control.mode !== 'deferred';
 }
 
 function fits(parameters: ExtensionParameters | undefined, valueLength: number): boolean {

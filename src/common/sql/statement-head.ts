@@ -33,7 +33,7 @@ export type StatementKind =
 /** The details of BEGIN, COMMIT, ROLLBACK, SAVEPOINT, RELEASE or ROLLBACK TO. */
 export interface TransactionControl {
   /** The mode of BEGIN; undefined if the statement names none. */
-  readonly mode: 'deferred' | 'immediate' | 'exclusive' | undefined;
+  readonly mode: 'deferred' | 'immediate' | 'exclusive' | 'concurrent' | undefined;
   /**
    * The savepoint, or else the name after TRANSACTION, which SQLite ignores. It is 'readonly' for libSQL's `BEGIN
    * [TRANSACTION] READONLY`.
@@ -153,8 +153,11 @@ function otherStatementAt(cursor: TokenCursor): StatementHead {
   }
 }
 
+/** CONCURRENT is not SQLite's, but Quorate's. */
+const BEGIN_MODES = ['deferred', 'immediate', 'exclusive', 'concurrent'] as const;
+
 function beginAt(cursor: TokenCursor): TransactionControl {
-  const mode = (['deferred', 'immediate', 'exclusive'] as const).find((word) => cursor.take(word));
+  const mode = BEGIN_MODES.find((word) => cursor.take(word));
   const name = cursor.take('readonly') ? 'readonly' : transactionNameAt(cursor);
   return { mode, name, isAlone: cursor.isAtEndOfText() };
 }

@@ -11,7 +11,12 @@ export * from './dqlite/row-set.ts';
 export * from './dqlite/tuple.ts';
 export type { ChangesEnd, CommitEnd, StagedPart, TransactionChanges } from './extension/changes.ts';
 export type { ConfirmRequest, ConfirmResponse } from './extension/confirm.ts';
-export type { ConnectionCounters } from './extension/counters.ts';
+export * from './extension/counters.ts';
+export {
+  type DraftWork,
+  LOCK_REASONS,
+  type ReplayWork,
+} from './extension/draft-work.ts';
 export * from './extension/grant.ts';
 export * from './extension/node-request.ts';
 export * from './extension/request.ts';

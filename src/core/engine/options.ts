@@ -54,7 +54,7 @@ export interface ConnectionOptions {
    */
   readonly functions?: Pick<ReadonlySet<string>, 'has'>;
   /**
-   * Refuses pragmas (SQLITE_AUTH), also behind table-valued functions and virtual tables, unless they describe a table.
+   * Refuses pragmas (SQLITE_AUTH), also behind table-valued functions and virtual tables, unless they describe the schema.
    * For connections with lowered limits, whose errors an integrity check would report as damage (M22). Default false.
    */
   readonly refusesPragmas?: boolean;

@@ -1,5 +1,11 @@
 import type { RowsHandler, StatementResult } from '../../client/index.ts';
-import { LIMITS, type Outcome, QuorateError, type Value } from '../../common/base/index.ts';
+import {
+  LIMITS,
+  NO_ROWID,
+  type Outcome,
+  QuorateError,
+  type Value,
+} from '../../common/base/index.ts';
 import type { MemoryReservation } from '../budget.ts';
 import { valueJson } from './value.ts';
 
@@ -77,5 +83,6 @@ export function columnsJson(names: readonly string[], types: readonly string[]):
 }
 
 export function countersJson({ rowsAffected, lastInsertRowid }: StatementResult): string {
-  return `"affected_row_count":${rowsAffected},"last_insert_rowid":"${lastInsertRowid}"`;
+  const rowid = lastInsertRowid === NO_ROWID ? 'null' : `"${lastInsertRowid}"`;
+  return `"affected_row_count":${rowsAffected},"last_insert_rowid":${rowid}`;
 }

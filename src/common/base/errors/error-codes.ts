@@ -147,6 +147,9 @@ export type KnownErrorCode =
   // A transaction's callback made a write outside the transaction, and the transaction went idle while that write waited
   // for it. Both have failed. Inside the callback, write through `tx` instead of `db`.
   | 'TX_DEADLOCK'
+  // The callback of a concurrent transaction made a write outside the transaction. The write was not executed. Write
+  // through `tx` instead of `db`, or after the transaction.
+  | 'TX_STRAY_WRITE'
   // A script or a BEGIN statement left a transaction open. End it with COMMIT or ROLLBACK, or use the `transaction`
   // function.
   | 'TRANSACTION_OPEN'

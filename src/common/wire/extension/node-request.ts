@@ -1,5 +1,6 @@
 import type { LogIndex } from '../../base/index.ts';
 import type { ChangesEnd, TransactionChanges } from './changes.ts';
+import type { DraftWork, ReplayWork } from './draft-work.ts';
 import type { RestoreStep } from './restore-step.ts';
 import type { StatementBatch } from './statement-batch.ts';
 import type { StatementText } from './value.ts';
@@ -41,6 +42,8 @@ export type Work =
    * tests migrations on a reader thread, against a copy of the committed database (`DryRunRequest`).
    */
   | { readonly action: 'schema' | 'dry-run'; readonly json: string }
+  | DraftWork
+  | ReplayWork
   /** A step of a restore or copy into the database. The answer is one row with one JSON text. */
   | { readonly action: 'restore'; readonly step: RestoreStep };
 

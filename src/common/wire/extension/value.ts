@@ -6,6 +6,7 @@ import {
   DecodeError,
   fromUtf8,
   hexadecimal,
+  isBytes,
   pad8,
   type Value,
 } from '../../base/index.ts';
@@ -178,20 +179,41 @@ function readValue(reader: ByteReader): Value {
   }
 }
 
-/** Appends the protocol's *parameters* field. */
-export function writeParameters(writer: ByteWriter, parameters: ExtensionParameters): void {
+/** Appends the protocol's *parameters* field. With `exact`, every number is a float, as after `readParameters`. */
+export function writeParameters(
+  writer: ByteWriter,
+  parameters: ExtensionParameters,
+  exact: boolean | undefined = parameters.kind === 'positional' && parameters.exact,
+): void {
   writer.u32(parameters.values.length);
   const flags = parameters.kind === 'named' ? NAMED : 0;
   if (parameters.context === undefined) writer.u32(flags);
   else writeContext(writer, flags, parameters.context);
   if (parameters.kind === 'positional') {
-    for (const value of parameters.values) writeValue(writer, value, parameters.exact);
+    for (const value of parameters.values) writeValue(writer, value, exact);
     return;
   }
   for (const [name, value] of parameters.values) {
     writeString(writer, name);
-    writeValue(writer, value);
+    writeValue(writer, value, exact);
   }
+}
+
+/** Returns a client's parameters as a server would read them. They share no memory with the given ones. */
+export function asReceived(parameters: ExtensionParameters): ExtensionParameters {
+  const { context } = parameters;
+  if (parameters.kind === 'named') {
+    const values = parameters.values.map(([name, value]) => [name, received(value)] as const);
+    return { kind: 'named', values, context };
+  }
+  const values = parameters.values.map((value) => received(value, parameters.exact));
+  return { kind: 'positional', values, context };
+}
+
+function received(value: Value, exact = false): Value {
+  if (typeof value !== 'number') return isBytes(value) ? new Uint8Array(value) : value;
+  if (Number.isNaN(value)) return null;
+  return !exact && isInteger(value) ? BigInt(value) : value;
 }
 
 /** Reads the protocol's *parameters* field. */

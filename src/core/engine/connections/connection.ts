@@ -24,10 +24,12 @@ import {
 import type { Share } from '../budgets/shared-limit.ts';
 import { Execution, type FileHandle, type RunningStatement } from '../execution.ts';
 import type { ConnectionOptions, PinPolicy, PragmaResult } from '../options.ts';
+import type { RandomRecord } from '../random-record.ts';
 import { CallerNames } from '../renames/caller-names.ts';
 import type { RowHooks } from '../row-log/row-hooks.ts';
 import { RowLog } from '../row-log/row-log.ts';
 import { isTriggerWork } from '../row-log/row-triggers.ts';
+import { replaceConcurrent } from '../statements/begin-concurrent.ts';
 import { prepareDescription } from '../statements/description.ts';
 import { type DoubleQuotes, quotedNames } from '../statements/exact-names.ts';
 import { asMissingName, missingInDefinition } from '../statements/missing-names.ts';
@@ -38,11 +40,12 @@ import { dropsVectorCheck } from '../vectors/vector-checks.ts';
 import type { Quota } from '../vfs/size-limits.ts';
 import { HeapSql } from '../wasm/heap-sql.ts';
 import type { Pointer } from '../wasm/sqlite-exports.ts';
-import { type SqliteLibrary, sqliteError } from '../wasm/sqlite-library.ts';
+import { type SqlFunction, type SqliteLibrary, sqliteError } from '../wasm/sqlite-library.ts';
 import { KeptMemory } from './kept-memory.ts';
 import { TemporaryTables } from './temporary-tables.ts';
 
 const CACHED_STATEMENTS = 64;
+const NO_FUNCTIONS: readonly SqlFunction[] = [];
 /** Functions whose results depend on the earlier statements of a connection (M11). */
 const COUNTER_FUNCTIONS = new Set(['last_insert_rowid', 'changes', 'total_changes']);
 /** Position of the authorizer's argument that names the trigger or view which causes an action. */
@@ -63,6 +66,8 @@ interface ConnectionSetup extends ConnectionOptions {
   readonly quota: Quota;
   readonly keptShare: Share;
   readonly engineBytes: number;
+  /** The versions of random() and randomblob() for `recordRandom`. */
+  readonly randomFunctions: readonly SqlFunction[];
   onClose(): void;
 }
 
@@ -85,6 +90,10 @@ export class Connection extends Execution {
   readonly names: CallerNames = new CallerNames(this);
   readonly openHelper: ConnectionSetup['openHelper'];
   readonly rowLog: RowLog;
+  /** Only `recordRandom` changes it. */
+  randomRecord: RandomRecord | undefined;
+  /** Empty once they are added. Until then the connection has SQLite's own, which are faster. */
+  #randomFunctions: readonly SqlFunction[];
   readonly #mainName: Pointer;
   readonly #shared: boolean;
   readonly #functions: ConnectionOptions['functions'];
@@ -116,6 +125,7 @@ export class Connection extends Execution {
     this.#allowsFullText = options.allowsFullText ?? false;
     this.#ignoresProbes = options.ignoresProbes ?? false;
     this.#engineBytes = options.engineBytes;
+    this.#randomFunctions = options.randomFunctions;
     this.openHelper = options.openHelper;
     this.#onClose = options.onClose;
     this.rowLog = new RowLog(this, options.rowHooks, this.names);
@@ -190,6 +200,13 @@ export class Connection extends Execution {
     } finally {
       if (areOn && !this.closed) this.setForeignKeys(1);
     }
+  }
+
+  /** Passes the bytes of random() and randomblob() through `record`. Call this only between statements. */
+  recordRandom(record: RandomRecord | undefined): void {
+    for (const each of this.#randomFunctions) this.library.addFunction(this.#open(), each);
+    this.#randomFunctions = NO_FUNCTIONS;
+    this.randomRecord = record;
   }
 
   // ---- compiling ----
@@ -303,7 +320,12 @@ export class Connection extends Execution {
     this.#compiling = compiling;
     this.file.answer = undefined;
     const { exports, out } = library;
-    const code = this.prepareText(at);
+    let code = this.prepareText(at);
+    if (code === SQLITE.ERROR) {
+      const copy = library.bytes.subarray(at, at + text.length - offset);
+      if (replaceConcurrent(copy, exports.sqlite3_error_offset(this.db)))
+        code = this.prepareText(at);
+    }
     this.#compiling = outer;
     if (code !== SQLITE.OK) {
       const error = this.#compileError(code, compiling, offset);
@@ -399,7 +421,7 @@ export class Connection extends Execution {
     if (action === ACTION.PRAGMA && this.#refusesPragmas) {
       // FTS5 names a schema, which the table-valued function `pragma_data_version` cannot do.
       if (first === 'data_version') return this.#allowsFullText && schema !== undefined;
-      return describesTables(first ?? '');
+      return describesTables(first ?? '') || (first === 'schema_version' && second === undefined);
     }
     const request = { action, first, second, schema, source };
     this.onAccess?.(request);

@@ -1,5 +1,12 @@
-import { COLUMN_TYPE, fromUtf8, pad8, SQLITE, type Value } from '../../../common/base/index.ts';
-import { type Execution, NO_ROWID } from '../execution.ts';
+import {
+  COLUMN_TYPE,
+  fromUtf8,
+  NO_ROWID,
+  pad8,
+  SQLITE,
+  type Value,
+} from '../../../common/base/index.ts';
+import type { Execution } from '../execution.ts';
 import type { Pointer } from '../wasm/sqlite-exports.ts';
 import type { SqliteLibrary } from '../wasm/sqlite-library.ts';
 

@@ -9,8 +9,9 @@ import {
 } from '../../../common/base/index.ts';
 import { classify } from '../../../common/sql/index.ts';
 import { type TimeZone, timeZoneNamed } from '../../../common/time-zones/index.ts';
-import type { Execution, SessionCounters } from '../execution.ts';
+import type { Execution } from '../execution.ts';
 import type { LoggedRun, RowLog } from '../row-log/row-log.ts';
+import type { SessionCounters } from '../session-counters.ts';
 import {
   type Pointer,
   type SqliteExports,
@@ -79,6 +80,7 @@ export class Statement {
   changesLoggedRows: boolean;
   /** The table of the main database that the statement drops, if any. */
   readonly droppedTable: string | undefined;
+  readonly insertedTable: Traits['insertedTable'];
   /** sqlite3_stmt_readonly: true if the statement does not change the database, as with BEGIN and COMMIT. */
   readonly readonly: boolean;
   readonly parameterCount: number;
@@ -131,6 +133,7 @@ export class Statement {
     this.usesSequences = traits.usesSequences;
     this.changesLoggedRows = traits.changesLoggedRows;
     this.droppedTable = traits.droppedTable;
+    this.insertedTable = traits.insertedTable;
     this.mayWriteSeveralRows = traits.mayWriteSeveralRows;
     this.#checksIntegrity = traits.checksIntegrity;
     this.readonly = this.#exports.sqlite3_stmt_readonly(at) !== 0;

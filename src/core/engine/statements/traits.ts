@@ -21,7 +21,8 @@ export const NO_TRAITS = {
   hasEffects: false,
   checksIntegrity: false,
   optimizes: false,
-  hasInsert: false,
+  /** The table or view of the first INSERT, which is the statement's own if it has one. */
+  insertedTable: undefined as string | undefined,
   usesSequences: false,
   mayWriteSeveralRows: false,
 };
@@ -36,8 +37,8 @@ export function noteTraits(
   library: SqliteLibrary,
 ): void {
   if (action === ACTION.INSERT) {
-    traits.mayWriteSeveralRows ||= traits.hasInsert;
-    traits.hasInsert = true;
+    traits.mayWriteSeveralRows ||= traits.insertedTable !== undefined;
+    traits.insertedTable ??= library.text(first);
   } else if (action === ACTION.SELECT || action === ACTION.UPDATE || action === ACTION.DELETE) {
     traits.mayWriteSeveralRows = true;
   } else if (

@@ -27,6 +27,7 @@ export interface SqliteExports {
   sqlite3_vfs_register(vfs: Pointer, makeDefault: number): number;
   sqlite3_malloc(bytes: number): Pointer;
   sqlite3_free(at: Pointer): void;
+  sqlite3_randomness(bytes: number, at: Pointer): void;
   sqlite3_status(counter: number, current: Pointer, highest: Pointer, reset: number): number;
 
   sqlite3_open_v2(name: Pointer, out: Pointer, flags: number, vfs: Pointer): number;

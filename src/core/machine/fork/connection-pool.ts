@@ -1,6 +1,7 @@
 import { type Clock, DamagedPage, must, QuorateError } from '../../../common/base/index.ts';
 import {
   type Connection,
+  type ConnectionHooks,
   type ConnectionOptions,
   Engine,
   type EngineOptions,
@@ -23,6 +24,9 @@ const CONNECTION_BYTES_MIN = 16 * 1024 * 1024;
 /** Their greatest share of `engineBytes`, so that idle connections alone do not get the instance replaced. */
 const ENGINE_SHARE_MAX = 0.6;
 
+/** Used in place of a leadership period (epoch) for connections that read only committed, never reverted versions. */
+export const PUBLISHED = -1;
+
 /** An SQLITE_LIMIT_* and its value. */
 export type EngineLimit = readonly [id: number, value: number];
 
@@ -40,15 +44,23 @@ export interface ReadEnvironment
   readonly clock: Clock;
 }
 
-export interface ForksOptions extends ReadEnvironment {
+export interface ForksOptions
+  extends ReadEnvironment,
+    Pick<EngineOptions, 'cacheBytes' | 'limits'> {
   /** Time limit for statements that may take long. */
   readonly run: DirectRun;
   /** True if this thread must not wait for the disk. A statement that needs a page from disk is then aborted. */
   readonly mustNotWaitForDisk: boolean;
   /** Restrictions that connections enforce when they compile a statement. */
-  readonly restrictions?: Pick<ConnectionOptions, 'functions' | 'readOnly' | 'allowsFullText'>;
+  readonly restrictions?:
+    | Pick<ConnectionOptions, 'functions' | 'readOnly' | 'allowsFullText'>
+    | undefined;
   /** Values for sqlite3_limit that are lower than those which connections get by default. */
   readonly engineLimits?: readonly EngineLimit[];
+  /** If set, the connections call these hooks in place of those of `run`. */
+  readonly hooks?: ConnectionHooks;
+  /** The most pages that a transaction may change, in bytes. Default: no limit. */
+  readonly transactionBytes?: number;
 }
 
 /** A pooled SQLite connection on the caller's thread, which runs one transaction or query at a time. */
@@ -87,6 +99,11 @@ export class ForkConnectionPool {
 
   get busy(): number {
     return this.#busy.size;
+  }
+
+  /** Memory that SQLite has allocated for all connections. */
+  get usedBytes(): number {
+    return this.#engine?.usedBytes ?? 0;
   }
 
   /** Runs code that calls SQLite. Any exception other than a QuorateError leaves the SQLite instance unusable. */
@@ -167,16 +184,15 @@ export class ForkConnectionPool {
   }
 
   #open(database: string, source: ReadableStore, epoch: number): ForkConnection {
-    const { run, module, restrictions, engineBytes, engineLimits = [] } = this.options;
-    const engine =
-      this.#engine ?? new Engine(module(), { ...this.options, limits: { engineBytes } });
-    this.#engine = engine;
+    const { run, hooks = run.hooks, restrictions, engineLimits = [] } = this.options;
+    this.#engine ??= this.#newEngine();
+    const engine = this.#engine;
     // Open the connection on an empty store: opening makes SQLite read the schema, which could need a disk read.
     const store = new ForkStore(source.memory);
     const connection = engine.open(store, {
       cachePages: CACHE_PAGES,
       shared: true,
-      hooks: run.hooks,
+      hooks,
       refusesPragmas: engineLimits.length > 0,
       ...restrictions,
     });
@@ -184,6 +200,13 @@ export class ForkConnectionPool {
     for (const [id, value] of engineLimits) connection.limit(id, value);
     const known = { runModes: new RunModeCache(), pin: undefined, schema: undefined };
     return { engine, database, source, epoch, store, connection, ...known };
+  }
+
+  #newEngine(): Engine {
+    const { module, limits, engineBytes, transactionBytes } = this.options;
+    const engine = new Engine(module(), { ...this.options, limits: { ...limits, engineBytes } });
+    if (transactionBytes !== undefined) engine.transactionBytes = transactionBytes;
+    return engine;
   }
 
   /** Whether the connection is usable: it is not closed, and no exception has unwound through its SQLite instance. */

@@ -1,4 +1,5 @@
 import { failure, type Limits, limitNamed, SQLITE } from '../../../common/base/index.ts';
+import type { Draft } from '../fork/drafts.ts';
 import type { RequestFailure, SessionState, Submit } from '../messages.ts';
 import type { Expiry } from '../statement/expiry.ts';
 import { TOO_LONG } from '../statement/failure.ts';
@@ -9,6 +10,8 @@ import type { PooledConnection } from './pool.ts';
 /** A client session that is served by a reader, and so can only run queries. */
 export class ReaderSession extends SqlSession {
   pooled: PooledConnection | undefined;
+  /** Set in the session of a concurrent transaction, which has no other requests. */
+  draft: Draft | undefined;
   current: ReaderJob | undefined;
   aborted: RequestFailure | undefined;
 
@@ -29,6 +32,12 @@ export class ReaderSession extends SqlSession {
     const idle = `it was idle for ${this.idleMs} ms (${limitNamed('transactionIdleMs')})`;
     this.idleTimer = timer('TRANSACTION_IDLE', idle, SQLITE.BUSY_SNAPSHOT);
     this.limitTotal(this.totalMs, timer('TRANSACTION_TOO_LONG', `it ${TOO_LONG}`, SQLITE.ABORT));
+  }
+
+  override endTransaction(): void {
+    super.endTransaction();
+    this.draft?.end();
+    this.draft = undefined;
   }
 
   /** Restarts the transaction's idle timer. Call this whenever the session begins to wait for its client. */

@@ -1,4 +1,10 @@
-import { assert, LIMITS, type Limits, QuorateError } from '../../../common/base/index.ts';
+import {
+  assert,
+  LIMITS,
+  type Limits,
+  type LogIndex,
+  QuorateError,
+} from '../../../common/base/index.ts';
 import type { MigrationClaim } from '../../../common/migration-rules/index.ts';
 import {
   type Connection,
@@ -33,6 +39,7 @@ export interface DatabaseHost {
   readonly engine: Engine;
   readonly limits: Limits;
   readonly hooks: ConnectionHooks;
+  readonly applied: LogIndex;
   /** Called when a database uses a connection that may stay open. */
   connected(database: MachineDatabase): void;
 }
@@ -42,6 +49,8 @@ export class MachineDatabase {
   readonly #host: DatabaseHost;
   readonly name: string;
   readonly store: PageStore;
+  /** The applied index when this node got the database. An earlier version may be of a deleted one with this name. */
+  readonly createdAt: LogIndex;
   /** The connections for autocommit writes, by `Naming.schemaKey`: one more for each release with older names. */
   readonly #writers = new Map<string, Connection>();
   readonly #idleSessionConnections: Connection[] = [];
@@ -76,6 +85,7 @@ export class MachineDatabase {
     this.#host = host;
     this.name = name;
     this.store = store;
+    this.createdAt = host.applied;
   }
 
   /** Returns the connection for a session's autocommit writes. Sessions share it, so its page cache stays valid. */

@@ -36,6 +36,7 @@ export class Trail {
     if (work.action === 'changes') return;
     this.beganAt ??= now;
     if (work.action === 'batch') this.#last = work.statements.runs;
+    else if ('label' in work) this.#last = work.label;
     else if (work.action === 'restore') this.#last = '(restore or copy)';
     else this.#last = 'sql' in work ? work.sql : MIGRATION;
   }

@@ -66,6 +66,9 @@ export class RequestContext {
   /** Requests that wait until this node may execute as leader. */
   readonly awaitingEpoch = new Set<StartedRequest>();
   readonly activity: Activity;
+  /** The number of drafts on this node's threads, and the size of the scripts that it keeps for BEGIN CONCURRENT. */
+  openDrafts = 0;
+  scriptBytes = 0;
 
   constructor(node: RequestNode, sessions: ReadonlyMap<number, ActiveSession>) {
     const { clock, machine, readers, shortReader, forcedPaths } = node.options;

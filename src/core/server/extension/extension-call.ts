@@ -78,7 +78,7 @@ export class ExtensionCall implements AnswerSink {
 
   get mayWrite(): boolean {
     const { work } = this;
-    if (work === undefined) return false;
+    if (work === undefined || work.action === 'draft') return false;
     if (work.action === 'statement') return !classify(work.sql).isRead;
     return work.action !== 'batch' || work.mode !== 'read';
   }

@@ -23,12 +23,13 @@ import {
   RESERVES_PER_DATABASE,
   type ReceivedRequest,
   type ReceivedRun,
+  RUNS_DRAFTS,
   SHOWS_ACTIVITY,
   TAKES_CONTEXT,
   TAKES_DELAYS,
   WATCHES_MEMBERS,
 } from '../../../common/wire/index.ts';
-import type { Caller, NodeSession, NodeStatus } from '../../node/index.ts';
+import type { Caller, NodeSession } from '../../node/index.ts';
 import {
   requestWithoutLimits,
   type SessionContext,
@@ -40,6 +41,7 @@ import { ExtensionCall, STOPPING } from './extension-call.ts';
 import { InFlight, NO_DATABASE, type Usage } from './in-flight.ts';
 import { SharedLimit } from './shared-limit.ts';
 import { answerSlowly } from './slow-answers.ts';
+import { statusJson } from './status-json.ts';
 import { withdrawAll, withdrawUnstartedReads } from './withdrawal.ts';
 
 type Request<T extends ReceivedRequest['type']> = Extract<ReceivedRequest, { readonly type: T }>;
@@ -65,7 +67,8 @@ const FEATURES =
   SHOWS_ACTIVITY |
   REPORTS_CHANGES |
   RESERVES_PER_DATABASE |
-  TAKES_DELAYS;
+  TAKES_DELAYS |
+  RUNS_DRAFTS;
 
 /** Number of databases for which a connection's declaration is remembered. */
 const DECLARATIONS_MAX = 1024;
@@ -356,6 +359,10 @@ export class ExtensionSession {
       );
       return;
     }
+    if (work.action === 'draft' && stream?.readOnly !== true) {
+      this.#refuse(run, failure('PROTOCOL', 'a draft needs a read-only stream'));
+      return;
+    }
     const call = this.#enter(request, id, usage);
     call.work = work;
     if (stream === undefined) call.running = this.#context.services.execute(run, call);
@@ -459,13 +466,4 @@ function usesDatabase({ type }: ReceivedRequest): boolean {
 /** Returns the failure response for a request that was not executed at all. */
 function failed(request: number, reason: RequestFailure): ExtensionFailure {
   return { type: 'failure', request, inTransaction: false, results: [], ...reason };
-}
-
-/** Returns the status as JSON. Integers above 2^53 become decimal strings. */
-function statusJson(status: NodeStatus): string {
-  return JSON.stringify({ ...status, canScrub: true }, (_key, value: unknown) => {
-    if (typeof value !== 'bigint') return value;
-    const number = Number(value);
-    return Number.isSafeInteger(number) ? number : value.toString();
-  });
 }

@@ -3,6 +3,7 @@ import {
   isBytes,
   isNewNameAllowed,
   LIMITS,
+  NO_ROWID,
   utf8,
   type Value,
 } from '../../../common/base/index.ts';
@@ -176,12 +177,15 @@ export class PlainDatabase {
   /** Remembers rows affected and last rowid (§8.6). A query's zeroes are ignored: reader threads do not know these. */
   #remember(request: SqlRequest, { results }: Exclude<RequestResult, { kind: 'described' }>): void {
     // `results` is a byte array only for batch requests, which dqlite's protocol does not have.
-    const last = isBytes(results) ? undefined : results.at(-1);
+    if (isBytes(results)) return;
+    const last = results.at(-1);
     if (last === undefined) return;
+    // A draft does not know the connection's earlier row id.
+    const inserted = results.findLast((each) => each.lastInsertRowid !== NO_ROWID);
     const { rowsAffected, lastInsertRowid } = last;
     if (isQuery(request) && rowsAffected === 0 && lastInsertRowid === 0n) return;
     this.#rowsAffected = rowsAffected;
-    this.#lastInsertRowid = lastInsertRowid;
+    if (inserted !== undefined) this.#lastInsertRowid = inserted.lastInsertRowid;
   }
 }
 

@@ -1,0 +1,238 @@
+import { type LockReason, QuorateError, withResolvers } from '../../common/base/index.ts';
+import {
+  DraftScript,
+  isDraftConflict,
+  type RecordedStep,
+  type Step,
+} from '../../common/drafts/index.ts';
+import { plainEnd } from '../../common/paths/index.ts';
+import { NO_RESULT, type StatementResult } from '../../common/wire/index.ts';
+import type { Call } from '../call.ts';
+import { asQuorateError, NotAnswered, withoutTransaction } from '../call-errors.ts';
+import type { ClientContext } from '../client-context.ts';
+import type { ConflictRate } from '../contention.ts';
+import type {
+  Endpoint,
+  LinkStream,
+  RunRequest,
+  RunResponse,
+  StreamOptions,
+} from '../links/link.ts';
+import { isRead } from '../links/statement-effects.ts';
+import { beginStream } from '../transactions/begin-stream.ts';
+import { ClientDraft } from './client-draft.ts';
+import { dispatchSteps, stepsOf, stepsRequest } from './step-requests.ts';
+import { deliver } from './step-results.ts';
+
+const AT_LEADER = { write: false, readFrom: 'leader' } as const;
+const COMMIT = { write: true, readFrom: 'leader' } as const;
+
+/** Which run of a callback a transaction is: its only one, one that may be repeated, or the last of several. */
+export type AttemptKind = 'only' | 'repeatable' | 'last';
+
+/** A request that has been served, or sent under the write lock. The next one may follow it. */
+interface Served {
+  readonly done: RunResponse | Promise<RunResponse>;
+}
+
+/** Begins a concurrent transaction. `begin` is the BEGIN IMMEDIATE of an ordinary one, in case it must be that. */
+export async function beginConcurrent(
+  context: ClientContext,
+  options: StreamOptions,
+  begin: RunRequest,
+  attempt: AttemptKind,
+  call: Call,
+): Promise<LinkStream> {
+  if (attempt === 'last') return beginLocked(context, options, begin, 'last-retry', call);
+  const leader = await context.dispatcher.run(AT_LEADER, call, async (endpoint) => endpoint);
+  if (leader.runsDrafts !== true) return beginLocked(context, options, begin, 'older-leader', call);
+  return new ConcurrentStream(context, leader, options, begin, attempt === 'repeatable');
+}
+
+function beginLocked(
+  context: ClientContext,
+  options: StreamOptions,
+  begin: RunRequest,
+  reason: LockReason,
+  call: Call,
+): Promise<LinkStream> {
+  call.lockReason = reason;
+  return beginStream(context, options, begin, call);
+}
+
+/**
+ * The stream of a concurrent transaction. Its statements run in a draft, and COMMIT sends their script to the leader.
+ * From a statement that needs the write lock on, it is an ordinary stream.
+ */
+class ConcurrentStream implements LinkStream {
+  readonly #context: ClientContext;
+  readonly #leader: Endpoint;
+  readonly #options: StreamOptions;
+  readonly #begin: RunRequest;
+  readonly #mayRepeat: boolean;
+  readonly #script: DraftScript;
+  readonly #draft: ClientDraft;
+  #locked: LinkStream | undefined;
+  /** Set if the transaction can be repeated, and so may take the write lock to avoid a likely conflict. */
+  #rate: ConflictRate | undefined;
+  /** Resolves when all earlier requests have been served; undefined = they have. */
+  #earlier: Promise<void> | undefined;
+  #isClosed = false;
+
+  constructor(
+    context: ClientContext,
+    leader: Endpoint,
+    options: StreamOptions,
+    begin: RunRequest,
+    mayRepeat: boolean,
+  ) {
+    this.#context = context;
+    this.#leader = leader;
+    this.#options = options;
+    this.#begin = begin;
+    this.#mayRepeat = mayRepeat;
+    this.#script = new DraftScript(context.clock);
+    this.#draft = new ClientDraft(context, this.#script);
+  }
+
+  get endpoint(): Endpoint {
+    return (
+      this.#locked?.endpoint ??
+      (this.#leader.closed ? this.#context.tracker.leading : undefined) ??
+      this.#leader
+    );
+  }
+
+  get closed(): boolean {
+    return this.#isClosed || this.#locked?.closed === true;
+  }
+
+  async run(run: RunRequest, call: Call): Promise<RunResponse> {
+    const earlier = this.#earlier;
+    const end = run.kind === 'statement' ? plainEnd(run.statements[0].sql) : undefined;
+    if (this.#locked !== undefined && earlier === undefined) return this.#locked.run(run, call);
+    if (this.#locked === undefined && end === 'rollback') return this.#end();
+    const { promise, resolve } = withResolvers<void>();
+    const own = earlier === undefined ? promise : earlier.then(() => promise);
+    this.#earlier = own;
+    let isTurn = earlier === undefined;
+    let served: Served;
+    try {
+      if (earlier !== undefined) await call.race(earlier);
+      isTurn = true;
+      served = await this.#serve(run, end === 'commit', call);
+    } finally {
+      if (isTurn && this.#earlier === own) this.#earlier = undefined;
+      resolve();
+    }
+    return served.done;
+  }
+
+  async #serve(run: RunRequest, commits: boolean, call: Call): Promise<Served> {
+    call.check();
+    if (this.#locked !== undefined) return { done: this.#locked.run(run, call) };
+    let recorded: readonly RecordedStep[] | LockReason;
+    try {
+      this.#checkOpen();
+      if (commits) return { done: await this.#commit(run, call) };
+      const steps = stepsOf(run);
+      recorded = this.#lockReason(steps, call) ?? (await this.#draft.run(steps, run, call));
+      this.#checkOpen();
+      if (typeof recorded === 'string') {
+        const locked = await this.#takeLock(recorded, run, call);
+        return { done: locked.run(run, call) };
+      }
+    } catch (error) {
+      throw this.#failed(error, run, call);
+    }
+    const results = deliver(run, recorded);
+    const pause = this.#context.transactions?.giveWay(call);
+    if (pause !== undefined) await pause;
+    return { done: this.#response(results, true) };
+  }
+
+  #lockReason(steps: readonly Step[], call: Call): LockReason | undefined {
+    if (this.#mayRepeat && this.#script.isEmpty && steps.length > 0) {
+      this.#rate = this.#context.contention.rateOf(this.#options.database, steps[0].sql);
+      if (this.#rate.isHigh(call.clock.now())) return 'contention';
+    }
+    return this.#script.lockReason(steps);
+  }
+
+  async #commit(run: RunRequest, call: Call): Promise<RunResponse> {
+    if (!this.#script.hasWritten) return this.#end();
+    this.#draft.close();
+    // Like a batch, the replay goes to the next leader if it has certainly had no effect.
+    const done = await dispatchSteps(this.#context, COMMIT, call, (leader) =>
+      leader.run(stepsRequest(run, this.#script.replayWork()), call),
+    );
+    this.close();
+    this.#script.replayed(rowidsOf(done));
+    this.#rate?.record(false, call.clock.now());
+    return {
+      index: done.index,
+      executedBy: done.executedBy,
+      inTransaction: false,
+      results: [NO_RESULT],
+    };
+  }
+
+  /** Continues as an ordinary transaction, in which the leader first replays what has run so far. */
+  async #takeLock(reason: LockReason, run: RunRequest, call: Call): Promise<LinkStream> {
+    const context = this.#context;
+    this.#draft.close();
+    call.lockReason = reason;
+    const stream = this.#script.isEmpty
+      ? await beginLocked(context, this.#options, this.#begin, reason, call)
+      : await dispatchSteps(context, AT_LEADER, call, async (leader) => {
+          const opened = leader.openStream(this.#options);
+          try {
+            const done = await opened.run(stepsRequest(run, this.#script.replayWork(reason)), call);
+            this.#script.replayed(rowidsOf(done));
+            return opened;
+          } catch (error) {
+            opened.close();
+            throw error;
+          }
+        });
+    this.#locked = stream;
+    this.#checkOpen();
+    return stream;
+  }
+
+  /** Returns the error for the application. Only a query that its caller has given up leaves the transaction open. */
+  #failed(error: unknown, run: RunRequest, call: Call): unknown {
+    const { ended } = call;
+    if (ended !== undefined && isRead(run) && this.#draft.isOpen)
+      return new NotAnswered(ended.message, false, ended);
+    this.close();
+    if (!(error instanceof QuorateError || error instanceof NotAnswered)) return error;
+    const reported = asQuorateError(error);
+    if (isDraftConflict(reported)) this.#rate?.record(true, call.clock.now());
+    return withoutTransaction(reported);
+  }
+
+  #checkOpen(): void {
+    if (this.#isClosed) throw new QuorateError('TX_CLOSED', 'the transaction is closed');
+  }
+
+  #end(): RunResponse {
+    this.close();
+    return this.#response([NO_RESULT], false);
+  }
+
+  #response(results: readonly StatementResult[], inTransaction: boolean): RunResponse {
+    const { index, executedBy = { id: 0n, address: this.#leader.address } } = this.#draft;
+    return { index, executedBy, inTransaction, results };
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#draft.close();
+    this.#locked?.close();
+  }
+}
+
+function rowidsOf({ results }: RunResponse): bigint[] {
+  return results.map(({ lastInsertRowid }) => lastInsertRowid);
+}

@@ -1,0 +1,91 @@
+import { QuorateError } from '../../common/base/index.ts';
+import { conflict, isDraftConflict, type Step } from '../../common/drafts/index.ts';
+import { classify, splitStatements } from '../../common/sql/index.ts';
+import { asReceived, type DraftWork, type ReplayWork } from '../../common/wire/index.ts';
+import type { Call } from '../call.ts';
+import type { ClientContext } from '../client-context.ts';
+import type { Attempt, Task } from '../links/dispatcher.ts';
+import type { DatabaseRequest, RunRequest } from '../links/link.ts';
+import { INTEGER_READERS } from '../rows/results.ts';
+import { withoutParameters } from '../rows/values.ts';
+
+/** Returns the steps of a request. They share no memory with the application's parameters. */
+export function stepsOf({ kind, statements, rowsRead }: RunRequest): readonly Step[] {
+  const format = 'extension';
+  if (kind === 'script') {
+    const parameters = asReceived(statements[0].parameters);
+    return splitStatements(statements[0].sql).map((sql) => ({
+      sql,
+      parameters,
+      rows: 'drop',
+      format,
+    }));
+  }
+  return statements.map(({ sql, parameters: given }) => {
+    const received = asReceived(given);
+    const needsOneRow = rowsRead?.() === 1 && classify(sql).kind === 'select';
+    const context = { ...received.context, firstRowOnly: true };
+    return {
+      sql,
+      parameters: needsOneRow ? { ...received, context } : received,
+      rows: 'send',
+      format,
+    };
+  });
+}
+
+/** What the link sees in place of the steps, so that it knows whether the request waits for the write lock. */
+const LABELS = {
+  draft: [withoutParameters('select')],
+  replay: [withoutParameters('begin immediate')],
+} as const;
+
+/** Returns the request for a draft or replay, with the database and declaration of the application's request. */
+export function stepsRequest(
+  run: RunRequest,
+  steps: DraftWork | ReplayWork,
+  rows?: DatabaseRequest['rows'],
+): RunRequest {
+  const write = steps.action === 'replay';
+  return {
+    kind: 'statement',
+    statements: LABELS[steps.action],
+    steps,
+    write,
+    rows,
+    consistency: 'linearizable',
+    minimumIndex: run.minimumIndex,
+    maxStalenessMs: undefined,
+    maxStalenessEntries: undefined,
+    declaration: run.declaration,
+    inTransaction: false,
+    database: run.database,
+    readFrom: write ? 'leader' : undefined,
+    integers: INTEGER_READERS.auto,
+    form: 'indexed',
+  };
+}
+
+/** Sends steps to a node, and to another one after a passing failure. A conflict is final for these steps. */
+export function dispatchSteps<T>(
+  { dispatcher }: ClientContext,
+  { write, readFrom }: Task,
+  call: Call,
+  attempt: Attempt<T>,
+): Promise<T> {
+  let hasConflict = false;
+  return dispatcher.run(
+    { write, readFrom, repeatable: () => !hasConflict },
+    call,
+    async (endpoint) => {
+      try {
+        if (endpoint.runsDrafts !== true)
+          throw conflict('a node that runs an older release or C dqlite has become the leader');
+        return await attempt(endpoint);
+      } catch (error) {
+        hasConflict = error instanceof QuorateError && isDraftConflict(error);
+        throw error;
+      }
+    },
+  );
+}

@@ -1,0 +1,41 @@
+/** How much the latest attempt counts in the share of conflicts. */
+const WEIGHT = 1 / 16;
+/** Above this share, attempts are mostly wasted, and waiting for the write lock is faster. */
+const CONFLICTS_MAX = 0.8;
+const LOCKED_MS = 1_000;
+const KINDS_MAX = 1_000;
+
+/** How often the transactions of one kind conflict. */
+export class ConflictRate {
+  #share = 0;
+  #lockedUntil = Number.NEGATIVE_INFINITY;
+
+  /** Whether these transactions take the write lock for now. */
+  isHigh(nowMs: number): boolean {
+    return nowMs < this.#lockedUntil;
+  }
+
+  record(isConflict: boolean, nowMs: number): void {
+    if (this.isHigh(nowMs)) return;
+    this.#share += ((isConflict ? 1 : 0) - this.#share) * WEIGHT;
+    if (this.#share <= CONFLICTS_MAX) return;
+    this.#lockedUntil = nowMs + LOCKED_MS;
+    // The first drafts afterwards conflict with those that still wait for the lock. They alone must not renew it.
+    this.#share = 0;
+  }
+}
+
+/** A client's rates of conflict. Transactions are of one kind if they begin with the same SQL in the same database. */
+export class Contention {
+  readonly #rates = new Map<string, ConflictRate>();
+
+  rateOf(database: string, firstSql: string): ConflictRate {
+    const key = `${database} ${firstSql.slice(0, 500)}`;
+    const known = this.#rates.get(key);
+    if (known !== undefined) return known;
+    if (this.#rates.size >= KINDS_MAX) this.#rates.clear();
+    const rate = new ConflictRate();
+    this.#rates.set(key, rate);
+    return rate;
+  }
+}

@@ -1,0 +1,47 @@
+import { QuorateError, SQLITE } from '../base/index.ts';
+import type { Difference } from './same-result.ts';
+import { SCHEMA_STEP } from './step.ts';
+
+const SQL_LENGTH_MAX = 200;
+
+const DIFFERENCES: Readonly<Record<Difference, string>> = {
+  error: 'now fails or succeeds differently',
+  rows: 'now returns other rows',
+  'rows-affected': 'now changes another number of rows',
+  'row-id':
+    'now gets another row id (to avoid that, let the application choose the key, in an INTEGER PRIMARY KEY or a table WITHOUT ROWID)',
+};
+
+/**
+ * The error of a concurrent transaction that cannot commit. Its message avoids SQLite's "database is locked", after
+ * which some libraries send COMMIT again.
+ */
+export function conflict(reason: string): QuorateError {
+  return new QuorateError(
+    'SQLITE_BUSY',
+    `the concurrent transaction was rolled back, because ${reason}; run the transaction again`,
+    {
+      rawCode: SQLITE.BUSY_SNAPSHOT,
+      extendedCode: 'SQLITE_BUSY_SNAPSHOT',
+      retryable: true,
+      outcome: 'rolled-back',
+    },
+  );
+}
+
+/** The conflict of a statement whose result has changed. */
+export function conflictAt(sql: string, difference: Difference): QuorateError {
+  if (sql === SCHEMA_STEP.sql)
+    return conflict('the schema was changed or the database restored after it began');
+  const words = sql
+    .slice(0, 2 * SQL_LENGTH_MAX)
+    .replace(/\s+/g, ' ')
+    .trim();
+  const shown = words.length > SQL_LENGTH_MAX ? `${words.slice(0, SQL_LENGTH_MAX)}…` : words;
+  return conflict(`it conflicts with another write: "${shown}" ${DIFFERENCES[difference]}`);
+}
+
+/** Whether the error of a draft or a replay is a conflict. */
+export function isDraftConflict(error: { readonly rawCode?: number | undefined }): boolean {
+  return error.rawCode === SQLITE.BUSY_SNAPSHOT;
+}

@@ -1,0 +1,146 @@
+import type { LockReason } from '../base/index.ts';
+import { type Clock, DecodeError, LIMITS } from '../base/index.ts';
+import type { DraftWork, ReplayWork } from '../wire/index.ts';
+import { conflictAt } from './conflict.ts';
+import type { DraftAnswer, StepResult } from './draft-answer.ts';
+import { type Shown, shownOf } from './same-result.ts';
+import { bytesOf, encodeSteps, lockReasonOf, SCHEMA_STEP, type Step } from './step.ts';
+
+const LABEL_LENGTH_MAX = 512;
+
+/** A step that has run. Its row id counts as seen only once `readRowid` has returned it. */
+export class RecordedStep implements Step {
+  readonly sql: string;
+  readonly parameters: Step['parameters'];
+  readonly rows: Step['rows'];
+  readonly format: Step['format'];
+  readonly random: Uint8Array;
+  readonly shown: Shown;
+  readonly first: StepResult;
+  /** The row id of the latest run; undefined while that is not known, as during the commit. */
+  rowid: bigint | undefined;
+  /** Returns how many rows the application has read, once it has given up the others. */
+  rowsRead: (() => number | undefined) | undefined;
+
+  constructor({ sql, parameters, rows, format }: Step, first: StepResult) {
+    this.sql = sql;
+    this.parameters = parameters;
+    this.rows = rows;
+    this.format = format;
+    this.random = first.random;
+    this.first = first;
+    this.shown = shownOf(first.result, first.rows, first.failure);
+    this.shown.lastInsertRowid = undefined;
+    this.rowid = first.result.lastInsertRowid;
+  }
+
+  readRowid(): bigint | undefined {
+    this.shown.lastInsertRowid ??= this.rowid;
+    return this.shown.lastInsertRowid;
+  }
+}
+
+/**
+ * All that a concurrent transaction is until it commits: its statements, and what they have shown. The pages of its
+ * draft are only a cache, which any thread of any node can build again from this script.
+ */
+export class DraftScript {
+  readonly #clock: Pick<Clock, 'now'>;
+  readonly #beganAt: number;
+  readonly #steps: RecordedStep[] = [];
+  #baseIndex = 0;
+  /** About how much memory the script takes. */
+  bytes = 0;
+  hasWritten = false;
+
+  constructor(clock: Pick<Clock, 'now'>) {
+    this.#clock = clock;
+    this.#beganAt = clock.now();
+  }
+
+  get isEmpty(): boolean {
+    return this.#steps.length === 0;
+  }
+
+  /** Returns why these statements cannot run in the draft; undefined = they may. */
+  lockReason(steps: readonly Step[]): LockReason | undefined {
+    let { bytes } = this;
+    for (const step of steps) {
+      const reason = lockReasonOf(step.sql);
+      if (reason !== undefined) return reason;
+      bytes += bytesOf(step);
+    }
+    return bytes > LIMITS.concurrentBytes ? 'size' : undefined;
+  }
+
+  /** Returns what a new draft must run in order to continue with `steps`. */
+  withEarlier(steps: readonly Step[]): readonly Step[] {
+    return [...(this.isEmpty ? [SCHEMA_STEP] : this.#seenSteps()), ...steps];
+  }
+
+  draftWork(steps: readonly Step[], begins: boolean): DraftWork {
+    const encoded = encodeSteps(begins ? this.withEarlier(steps) : steps);
+    return { action: 'draft', steps: encoded, label: labelOf(steps), ageMs: this.#ageMs(), begins };
+  }
+
+  /** Without a `lockReason`, the request commits. Row ids that were not read are unknown from then on, until `replayed`. */
+  replayWork(lockReason?: LockReason): ReplayWork {
+    if (lockReason === undefined) for (const step of this.#steps) step.rowid = undefined;
+    return {
+      action: 'replay',
+      steps: encodeSteps(this.#seenSteps()),
+      label: labelOf(this.#steps),
+      ageMs: this.#ageMs(),
+      baseIndex: this.#baseIndex,
+      lockReason,
+    };
+  }
+
+  #ageMs(): number {
+    return Math.max(0, Math.floor(this.#clock.now() - this.#beganAt));
+  }
+
+  #seenSteps(): readonly Step[] {
+    for (const step of this.#steps) step.shown.rowsRead = step.rowsRead?.();
+    return this.#steps;
+  }
+
+  /**
+   * Adds the steps that have run on the version at `index`, and returns them. The last one may have failed. Throws the
+   * conflict of `replayed`.
+   */
+  record(
+    steps: readonly Step[],
+    { rowids, results }: Extract<DraftAnswer, { readonly kind: 'ran' }>,
+    index: number,
+  ): readonly RecordedStep[] {
+    if (rowids.length > 0) this.replayed(rowids);
+    const isFirst = this.isEmpty;
+    if (isFirst) this.#baseIndex = index;
+    const sent = isFirst ? [SCHEMA_STEP, ...steps] : steps;
+    const hasFailed = results.at(-1)?.failure !== undefined;
+    if (results.length > sent.length || (results.length < sent.length && !hasFailed))
+      throw new DecodeError(`the server sent ${results.length} results for ${sent.length} steps`);
+    const recorded = results.map((result, at) => new RecordedStep(sent[at], result));
+    for (const step of recorded) {
+      this.#steps.push(step);
+      this.hasWritten ||= step.first.writes;
+      this.bytes += bytesOf(step) + step.random.length;
+      for (const batch of step.shown.rows) this.bytes += batch.length;
+    }
+    return isFirst ? recorded.slice(1) : recorded;
+  }
+
+  /** Takes the row ids of another run. Throws a conflict if the application has read a different one meanwhile. */
+  replayed(rowids: readonly bigint[]): void {
+    for (const [at, step] of this.#steps.entries()) {
+      step.rowid = rowids[at];
+      const seen = step.shown.lastInsertRowid;
+      if (seen !== undefined && seen !== step.rowid) throw conflictAt(step.sql, 'row-id');
+    }
+  }
+}
+
+function labelOf(steps: readonly Step[]): string {
+  return steps.at(-1)?.sql.slice(0, LABEL_LENGTH_MAX) ?? '';
+}

@@ -1,0 +1,5 @@
+export * from './conflict.ts';
+export * from './draft-answer.ts';
+export * from './draft-script.ts';
+export * from './same-result.ts';
+export * from './step.ts';

@@ -1,0 +1,137 @@
+import {
+  assert,
+  isBytes,
+  LIMITS,
+  type LockReason,
+  type LogIndex,
+  logIndex,
+  NO_ROWID,
+} from '../../../../common/base/index.ts';
+import {
+  type DraftAnswer,
+  DraftScript,
+  decodeDraftAnswer,
+  GONE,
+  type RecordedStep,
+  type Step,
+} from '../../../../common/drafts/index.ts';
+import { classify, splitStatements } from '../../../../common/sql/index.ts';
+import {
+  ExtensionRowsReader,
+  type StatementResult,
+  type TextWork,
+} from '../../../../common/wire/index.ts';
+import { errorOf, TOO_MANY_DRAFTS } from '../../../machine/index.ts';
+import type { NodeSession } from '../../contract.ts';
+import type { RequestContext } from '../request-context.ts';
+import type { Turn } from './turn.ts';
+
+/** How long a transaction waits before it asks again for a place among the node's drafts. */
+const FULL_WAIT_MS = 20;
+/** The most that the scripts of all such transactions on a node may take together. */
+const ALL_SCRIPTS_BYTES = 32 * LIMITS.concurrentBytes;
+
+/** A transaction that a client has begun with the SQL BEGIN CONCURRENT. The node keeps its script for the client. */
+export class SqlTransaction {
+  readonly #context: RequestContext;
+  /** The read-only session that has the draft. */
+  readonly #session: NodeSession;
+  readonly script: DraftScript;
+  /** True while last_insert_rowid() would give a value from before the transaction, which only the SQL thread has. */
+  #hasEarlierCounters: boolean;
+  #hasDraft = false;
+  #chargedBytes = 0;
+  index: LogIndex = logIndex(0);
+
+  constructor(context: RequestContext, session: NodeSession, hasEarlierCounters: boolean) {
+    this.#context = context;
+    this.#session = session;
+    this.script = new DraftScript(context.clock);
+    this.#hasEarlierCounters = hasEarlierCounters;
+  }
+
+  /** Runs a request in the draft and answers it, or returns why it needs the write lock. An error ends the transaction. */
+  async run(turn: Turn): Promise<LockReason | undefined> {
+    const { work, format } = turn.request;
+    if (work.action !== 'statement' && work.action !== 'script') return 'script';
+    const texts = work.action === 'script' ? splitStatements(work.sql) : [work.sql];
+    // The statements of a script share one list of parameters, which only running them can divide.
+    if (texts.length > 1 && work.parameters.values.length > 0) return 'script';
+    const steps = texts.map(
+      (sql): Step => ({ sql, parameters: work.parameters, rows: work.rows, format }),
+    );
+    const reason = this.#lockReason(steps);
+    if (reason !== undefined) return reason;
+    let answer = this.#hasDraft ? await this.#ask(turn, steps, false) : GONE;
+    if (answer.kind === 'gone') answer = await this.#ask(turn, steps, true);
+    if (answer.kind !== 'ran') return answer.kind === 'needs-lock' ? answer.reason : 'size';
+    this.#hasDraft = true;
+    const recorded = this.script.record(steps, answer, this.index);
+    this.#charge(this.script.bytes);
+    this.#answer(turn, work, recorded);
+    return undefined;
+  }
+
+  #lockReason(steps: readonly Step[]): LockReason | undefined {
+    const needsCounters = ({ sql, parameters }: Step): boolean =>
+      parameters.context?.counters === undefined && classify(sql).readsCounters();
+    if (this.#hasEarlierCounters && steps.some(needsCounters)) return 'connection-state';
+    if (this.#context.scriptBytes > ALL_SCRIPTS_BYTES) return 'size';
+    return this.script.lockReason(steps);
+  }
+
+  async #ask(turn: Turn, steps: readonly Step[], begins: boolean): Promise<DraftAnswer> {
+    const { clock } = this.#context;
+    for (;;) {
+      const { result, rows } = await turn.ask(this.#session, this.script.draftWork(steps, begins));
+      if (result.kind === 'done') {
+        this.index = result.index;
+        const [[blob]] = new ExtensionRowsReader().batch(rows[0]);
+        assert(isBytes(blob), 'a draft has answered without a blob');
+        return decodeDraftAnswer(blob);
+      }
+      if (result.failure.code !== TOO_MANY_DRAFTS.code) throw errorOf(result.failure);
+      await new Promise<void>((resolve) => clock.after(FULL_WAIT_MS, resolve));
+    }
+  }
+
+  #answer(turn: Turn, work: TextWork, steps: readonly RecordedStep[]): void {
+    const results: StatementResult[] = [];
+    for (const [statementIndex, step] of steps.entries()) {
+      const { failure: failed, result, rows, writes } = step.first;
+      if (failed !== undefined) {
+        const reason = work.action === 'script' ? { ...failed, statementIndex } : failed;
+        turn.end({ kind: 'failed', failure: reason, results, inTransaction: true });
+        return;
+      }
+      for (const batch of rows) turn.sink.rows(batch);
+      this.#hasEarlierCounters &&= result.lastInsertRowid === NO_ROWID;
+      // A dqlite client gets its connection's counters, which only a write changes.
+      if (writes || step.format !== 'dqlite')
+        results.push({ ...result, lastInsertRowid: reportedRowid(step) });
+    }
+    turn.end({ kind: 'done', index: this.index, results, inTransaction: true });
+  }
+
+  #charge(bytes: number): void {
+    this.#context.scriptBytes += bytes - this.#chargedBytes;
+    this.#chargedBytes = bytes;
+  }
+
+  /** Drops the draft. The script can still be replayed. */
+  end(): void {
+    this.#session.close();
+    this.#charge(0);
+  }
+}
+
+/**
+ * Nobody knows whether the client looks at a row id, so all that it gets count as seen. Hidden ones would make all
+ * inserts into their table conflict, and are left out where the protocol can say so.
+ */
+function reportedRowid(step: RecordedStep): bigint {
+  const isExtension = step.format === 'extension';
+  if (isExtension && step.first.isRowidHidden) return NO_ROWID;
+  const rowid = step.readRowid() ?? NO_ROWID;
+  return isExtension && rowid === NO_ROWID ? 0n : rowid;
+}

@@ -1,0 +1,53 @@
+import { subscribe, unsubscribe } from 'node:diagnostics_channel';
+import process from 'node:process';
+import { expect, test } from 'vitest';
+import type { StatementEvent } from '../../../src/client/index.ts';
+import { SeededRandom } from '../../../src/common/base/index.ts';
+import type { FastPath } from '../../../src/common/paths/index.ts';
+import { Stack } from '../stack.ts';
+import { History } from './history.ts';
+import { generateSchema } from './programs.ts';
+
+const FIRST = Number(process.env.FIRST_SEED ?? 1);
+const SEEDS = Array.from({ length: Number(process.env.SEEDS ?? 9) }, (_, i) => FIRST + i);
+
+/** Where drafts run: on the application's thread, on the consensus thread, or only on readers. */
+const PATHS: FastPath[][] = [
+  ['application-transaction', 'consensus-transaction'],
+  ['consensus-transaction'],
+  [],
+];
+
+test.each(SEEDS)('M35: plain SQLite explains overlapping transactions, seed %i', async (seed) => {
+  const random = new SeededRandom(seed);
+  const schema = generateSchema(random);
+  const stack = await Stack.start(seed, seed % 2 === 0);
+  stack.force(PATHS[seed % PATHS.length]);
+  const history = new History(random, schema, (ms) => stack.sleep(ms));
+  const locked: string[] = [];
+  const noteLock = (event: unknown): void => {
+    const { lockReason, sql } = event as StatementEvent;
+    if (lockReason !== undefined && !sql.startsWith('create index'))
+      locked.push(`${lockReason}: ${sql}`);
+  };
+  subscribe('quorate:statement', noteLock);
+  const work = async (): Promise<void> => {
+    const db = stack.clients[0].database('app');
+    for (const sql of schema.statements) await db.execute(sql);
+    const runMany = async (at: number): Promise<void> => {
+      for (let i = 0; i < 15; i++) await history.run(stack.clients[at % 2]);
+    };
+    await Promise.all([0, 1, 2, 3, 4, 5].map(runMany));
+    await history.check(db);
+  };
+  try {
+    await stack.run(work());
+  } finally {
+    unsubscribe('quorate:statement', noteLock);
+  }
+  await stack.close();
+  expect(locked).toEqual([]);
+  const drafts = history.attempts.filter(({ kind }) => kind === 'concurrent' || kind === 'sql');
+  expect(drafts.filter(({ isCommitted }) => isCommitted).length).toBeGreaterThan(5);
+  expect(drafts.some(({ isConflict }) => isConflict)).toBe(true);
+});
