@@ -82,6 +82,23 @@ test.each([false, true])(
   },
 );
 
+test('the waiting commits of BEGIN CONCURRENT leave room for the holder and for another database', async () => {
+  const [db, quiet] = [await open('shop'), await open('quiet')];
+  const holder = await stack.run(db.transaction('write', PATIENT));
+  const connections = await stack.run(Promise.all(times(270, () => db.connection())));
+  for (const sql of ['begin concurrent', INSERT]) {
+    await stack.run(Promise.all(connections.map((connection) => connection.execute(sql))));
+  }
+  const commits = Promise.all(connections.map((connection) => connection.execute('commit')));
+  await stack.run(stack.sleep(10));
+  expect(
+    await stack.run(quiet.query('pragma user_version', [], { timeoutMs: 1_000 })),
+  ).toHaveLength(1);
+  await stack.run(holder.commit());
+  await stack.run(commits);
+  expect(await stack.run(db.query('select * from t'))).toHaveLength(270);
+});
+
 test('the wait in the client counts, and a hasty write does not blame a short holder', async () => {
   const db = await open('shop');
   // The 192 that are at the leader pass in two seconds.

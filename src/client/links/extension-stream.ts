@@ -16,7 +16,7 @@ import {
   type StreamOptions,
 } from './link.ts';
 import type { FinalResponse, Sender, SenderKind } from './request-window.ts';
-import { mayTakeWriteLock, mayWaitForLock } from './statement-effects.ts';
+import { mayTakeWriteLock, mayWaitForLock, mayWaitInDraft } from './statement-effects.ts';
 
 /** What a stream needs of its `ExtensionLink`. */
 interface StreamLink extends Link {
@@ -39,6 +39,8 @@ export class ExtensionStream implements LinkStream {
   #kind: SenderKind;
   /** The unfinished requests that may wait for the write lock. Later requests wait behind them at the server. */
   readonly #mayWait = new Set<Exchange>();
+  /** True while the server says that the transaction is a concurrent one without the write lock. */
+  #isDraft = false;
   #opening: Promise<QuorateError | undefined> | undefined;
   #closed = false;
   /** The request that was sent last on this stream, until it is answered. */
@@ -56,7 +58,10 @@ export class ExtensionStream implements LinkStream {
 
   /** Called before a request is sent or queued. */
   submitting(exchange: Exchange, run: RunRequest): void {
-    if (mayWaitForLock(run, this.#kind === 'begun')) this.#mayWait.add(exchange);
+    const mayWait = this.#isDraft
+      ? mayWaitInDraft(run)
+      : mayWaitForLock(run, this.#kind === 'begun');
+    if (mayWait) this.#mayWait.add(exchange);
     this.#classify();
   }
 
@@ -65,7 +70,11 @@ export class ExtensionStream implements LinkStream {
     const mayHaveLocked = this.#mayWait.delete(exchange) && mayTakeWriteLock(run);
     if (response !== undefined && this.#last === exchange) this.#last = undefined;
     if (response !== undefined && 'inTransaction' in response) {
-      const isFree = this.#options.readOnly || this.#kind === 'free' || mayHaveLocked;
+      const wasDraft = this.#isDraft;
+      this.#isDraft =
+        response.type === 'end' ? response.isDraft === true : wasDraft && response.inTransaction;
+      const holdsLock = !this.#isDraft && (wasDraft || this.#kind === 'free' || mayHaveLocked);
+      const isFree = this.#options.readOnly || holdsLock;
       if (!response.inTransaction) this.#kind = this.#idleKind;
       else this.#kind = isFree ? 'free' : 'begun';
     }

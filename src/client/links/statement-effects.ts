@@ -83,6 +83,13 @@ export function mayWaitForLock(request: RequestStatements, inTransaction: boolea
   return !isRead && !(inTransaction && kind !== 'begin' && control?.isAlone === true);
 }
 
+/** The same in a transaction begun with BEGIN CONCURRENT, where it is the COMMIT that waits, and not the writes. */
+export function mayWaitInDraft(request: RequestStatements): boolean {
+  if (request.kind !== 'statement') return true;
+  const { isDml, kind } = classify(request.statements[0].sql);
+  return kind === 'commit' || (!isDml && mayWaitForLock(request, true));
+}
+
 function textsOf({ kind, statements }: RequestStatements): string[] {
   const texts = statements.map(({ sql }) => sql);
   return kind === 'script' ? texts.flatMap((sql) => splitStatements(sql)) : texts;

@@ -38,6 +38,7 @@ interface CallOwner {
   readonly output: SessionOutput;
   /** Called after rows were sent, to bound what waits for a client that does not read. */
   limitOutput(): void;
+  isDraft(stream: number): boolean;
   /** Called once, after the last message was sent. */
   ended(call: ExtensionCall): void;
 }
@@ -143,7 +144,8 @@ export class ExtensionCall implements AnswerSink {
     if (result.kind === 'done') {
       const { index, results, inTransaction, grant } = result;
       if (grant !== undefined) this.#sendRows(encodeGrant(grant));
-      response = { type: 'end', request, index, nodeId, inTransaction, results };
+      const isDraft = (inTransaction && this.#session.isDraft(this.stream)) || undefined;
+      response = { type: 'end', request, index, nodeId, inTransaction, isDraft, results };
     } else if (result.kind === 'described') {
       response = { ...result, type: 'description', request };
     } else response = { ...result, ...this.#explained(result.failure), type: 'failure', request };

@@ -183,6 +183,10 @@ export class ExtensionSession {
     withdrawAll(this.#unanswered.values(), reason);
   }
 
+  isDraft(stream: number): boolean {
+    return this.#streams.get(stream)?.session.isDraft === true;
+  }
+
   limitOutput(): void {
     const bytes = this.#context.limits.statementMemoryBytes;
     if (this.output.bufferedBytes > bytes) withdrawUnstartedReads(this.#unanswered.values(), bytes);

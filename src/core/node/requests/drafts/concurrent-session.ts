@@ -49,6 +49,10 @@ export class ConcurrentSession implements NodeSession {
     return this.#transaction !== undefined || this.#inner.inTransaction;
   }
 
+  get isDraft(): boolean {
+    return this.#transaction !== undefined;
+  }
+
   submit(request: NodeRequest, sink: AnswerSink): RunningRequest {
     const isOrdinary = this.#transaction === undefined && this.#aborted === undefined;
     if (isOrdinary && this.#turns.length === 0 && !beginsConcurrent(request)) {
