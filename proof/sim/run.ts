@@ -8,6 +8,7 @@ import { runTrial } from './signals/run-trial.ts';
 import { Client, type History, type Lie, lying, observed, PlainClient } from './workloads/index.ts';
 import type { Workload } from './workloads/workload.ts';
 import { Faults } from './world/faults.ts';
+import { checkNoDraftIsLeft } from './world/left-drafts.ts';
 import { OldDisks } from './world/old-disks.ts';
 import { SecondCluster } from './world/second-cluster.ts';
 import { BeyondAtlas } from './world/too-many-faults.ts';
@@ -231,6 +232,7 @@ class Run {
         database,
         mix: this.#options.workload ?? this.#world.mix,
         pipelined,
+        isConcurrent: this.#world.profile.isConcurrent,
         random: this.#world.stream(`client ${number}`),
         clock: this.#world.scheduler,
         number,
@@ -254,6 +256,7 @@ class Run {
     await this.#world.persist(() => database.execute(last));
     await (this.#options.workload ?? mix).check(database, () => scheduler.now());
     await this.#world.agree();
+    if (this.#world.profile.isConcurrent) await checkNoDraftIsLeft(this.#world);
   }
 
   #report(faults: number): RunReport {

@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { backups } from './backups.js';
 import { bootstrap } from './bootstrap.js';
+import { concurrent } from './concurrent.js';
 import { coordination } from './coordination.js';
 import { log } from './log.js';
 import { logFormat } from './log-format.js';
@@ -43,6 +44,7 @@ export const MUTANTS = [
   ...pages,
   ...transactions,
   ...pipelines,
+  ...concurrent,
   ...schema,
   ...coordination,
   ...backups,

@@ -43,6 +43,8 @@ export interface Profile {
   readonly thinkMs: number;
   /** Name of the only workload. Default: the seed draws a mix. */
   readonly only?: string | undefined;
+  /** Whether clients also run concurrent transactions. */
+  readonly isConcurrent?: boolean | undefined;
   /** Mean time between two membership changes; 0 = none. */
   readonly churnEveryMs: number;
   /** Share of these changes that begin with a damaged or emptied disk. */
@@ -94,6 +96,7 @@ export const PROFILE_NAMES = [
   'pipelines',
   'signals',
   'formats',
+  'concurrent',
 ] as const;
 export type ProfileName = (typeof PROFILE_NAMES)[number];
 
@@ -273,6 +276,26 @@ export function drawProfile(random: Random, name: ProfileName = 'mixed'): Profil
         downMs: pick(100, 1000),
         partitionMs: pick(300, 1500),
       };
+    case 'concurrent': {
+      const only = pick('upgrades', 'cancellations', ...Array<string>(6).fill('concurrent'));
+      return {
+        ...profile,
+        ...still,
+        only,
+        isConcurrent: true,
+        clockSkew: only === 'upgrades' ? 0 : profile.clockSkew,
+        nodes: pick(3, 3, 3, 3, 1),
+        addresses: 3,
+        clients: 5,
+        thinkMs: pick(300, 600),
+        ...timersOf({ electionTimeoutMs: profile.electionTimeoutMs }),
+        entryPages: pick(6, 64, 64),
+        faultEveryMs: pick(1000, 2500),
+        downMs: pick(100, 1000),
+        partitionMs: pick(300, 1500),
+        faultWeights: { ...profile.faultWeights, 'isolate-leader': 1 },
+      };
+    }
     case 'signals': {
       const trial = drawTrial(pick);
       const nodes = pick(3, 3, 5);

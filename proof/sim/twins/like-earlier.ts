@@ -1,4 +1,12 @@
-import { OLD_NAMES, READS_FORMAT_2 } from '../../../src/common/wire/index.ts';
+import { assert, type Connection } from '../../../src/common/base/index.ts';
+import {
+  decodeExtensionResponse,
+  EXTENSION_RESPONSE,
+  encodeExtensionResponse,
+  OLD_NAMES,
+  READS_FORMAT_2,
+  RUNS_DRAFTS,
+} from '../../../src/common/wire/index.ts';
 import type { NodeRequest, NodeServices, NodeSession } from '../../../src/core/node/index.ts';
 
 /**
@@ -31,6 +39,32 @@ export function lacking(
   });
 }
 
+/** Returns a server's connection, whose answer to Hello does not announce drafts. */
+export function withoutDrafts(connection: Connection): Connection {
+  let isFirst = true;
+  const changed = (bytes: Uint8Array): Uint8Array => {
+    const isHello = isFirst && bytes[4] === EXTENSION_RESPONSE.hello;
+    isFirst = false;
+    if (!isHello) return bytes;
+    const end = 8 + 8 * new DataView(bytes.buffer, bytes.byteOffset).getUint32(0, true);
+    const hello = decodeExtensionResponse(bytes[4], bytes.subarray(8, end));
+    if (hello.type !== 'hello' || hello.features === undefined) return bytes;
+    const copy = new Uint8Array(bytes);
+    copy.set(encodeExtensionResponse({ ...hello, features: hello.features & ~RUNS_DRAFTS }));
+    return copy;
+  };
+  const own: Partial<Connection> = {
+    write: (bytes) => connection.write(changed(bytes)),
+    writeAll: (chunks) => connection.writeAll(chunks.map(changed)),
+  };
+  return new Proxy(connection, {
+    get: (target, name) => {
+      const value: unknown = Reflect.get(own, name) ?? Reflect.get(target, name, target);
+      return typeof value === 'function' ? value.bind(target) : value;
+    },
+  });
+}
+
 function earlierSession(session: NodeSession): NodeSession {
   return {
     get inTransaction() {
@@ -43,6 +77,8 @@ function earlierSession(session: NodeSession): NodeSession {
 
 function asEarlier(request: NodeRequest): NodeRequest {
   const { work } = request;
+  const hasSteps = work.action === 'draft' || work.action === 'replay';
+  assert(!hasSteps, 'steps are sent to a node that has not announced drafts');
   if (work.action !== 'schema') return request;
   const { op, renames: _, auto: __, ...rest } = JSON.parse(work.json);
   const json = JSON.stringify({ op: op === 'change' ? 'unknown' : op, ...rest });

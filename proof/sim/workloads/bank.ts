@@ -1,9 +1,9 @@
-import type { Database, ResultSet, Transaction } from '../../../src/client/index.ts';
+import type { Database, ResultSet } from '../../../src/client/index.ts';
 import { randomBelow } from '../../../src/common/base/index.ts';
 import { checkBank, checkOutcomes, type Outcome, type Transfer } from '../checkers/index.ts';
 import { expectLocalError, expectQuorateError, outcomeOf, refuse } from './expected-errors.ts';
-import { drawWayIn } from './ways-in.ts';
-import { type Actor, CALL_MS, type TransactionalWorkload } from './workload.ts';
+import { drawMode, drawWayIn } from './ways-in.ts';
+import { type Actor, CALL_MS, type Statements, type TransactionalWorkload } from './workload.ts';
 
 const ACCOUNTS = 8;
 const OPENING = 100;
@@ -64,7 +64,7 @@ export class Bank implements TransactionalWorkload {
     const transfer = this.#draw(actor);
     let committing = false;
     try {
-      const mode = actor.random.float() < 0.5 ? 'write' : 'deferred';
+      const mode = drawMode(actor, actor.random.float() < 0.5 ? 'write' : 'deferred');
       const { handle, options } = await drawWayIn(actor);
       const transaction = await handle.transaction(mode, options);
       try {
@@ -114,7 +114,7 @@ export class Bank implements TransactionalWorkload {
   }
 }
 
-async function move(transaction: Transaction, transfer: Transfer): Promise<void> {
+async function move(transaction: Statements, transfer: Transfer): Promise<void> {
   const { id, source, target, amount } = transfer;
   for (const [account, change] of [
     [source, -amount],

@@ -3,6 +3,7 @@ import { QuorateError, randomBelow } from '../../../src/common/base/index.ts';
 import { checkOutcomes, type Outcome } from '../checkers/index.ts';
 import { Violation } from '../invariants/violation.ts';
 import { expectQuorateError, refuse } from './expected-errors.ts';
+import { drawMode } from './ways-in.ts';
 import { type Actor, CALL_MS, type Workload } from './workload.ts';
 
 /** Pauses last up to this long, halved up to `HALVINGS` times. */
@@ -52,14 +53,18 @@ export class Cancellations implements Workload {
     const done =
       way === 0
         ? database.batch([first, second], 'write', OPTIONS)
-        : (way === 1 ? database : pipelined).transaction(async (transaction) => {
-            await transaction.execute(first);
-            if (random.float() < 0.5) await pause(actor);
-            // A savepoint moves the transaction to the SQL thread.
-            if (random.float() < 0.2) await transaction.savepoint((inner) => inner.execute(second));
-            else await transaction.execute(second);
-            if (random.float() < 0.3) await pause(actor);
-          }, OPTIONS);
+        : (way === 1 ? database : pipelined).transaction(
+            async (transaction) => {
+              await transaction.execute(first);
+              if (random.float() < 0.5) await pause(actor);
+              // A savepoint moves the transaction to the SQL thread.
+              if (random.float() < 0.2)
+                await transaction.savepoint((inner) => inner.execute(second));
+              else await transaction.execute(second);
+              if (random.float() < 0.3) await pause(actor);
+            },
+            { ...OPTIONS, mode: drawMode(actor, undefined) },
+          );
     this.#told.set(id, await done.then((): Outcome => 'ok', claimOf));
   }
 

@@ -13,6 +13,7 @@ export class Client implements Actor {
   readonly number: number;
   readonly database: Database;
   readonly pipelined: Database | undefined;
+  readonly isConcurrent: boolean | undefined;
   readonly random: Random;
   readonly plainSession: () => Promise<PlainClient | undefined>;
   readonly participants: ParticipantHost | undefined;
@@ -31,6 +32,7 @@ export class Client implements Actor {
     readonly number: number;
     readonly database: Database;
     readonly pipelined?: Database | undefined;
+    readonly isConcurrent?: boolean | undefined;
     readonly random: Random;
     readonly mix: Pick<Mix, 'step'>;
     readonly clock: Pick<Clock, 'now' | 'after'>;
@@ -42,6 +44,7 @@ export class Client implements Actor {
     this.number = parts.number;
     this.database = parts.database;
     this.pipelined = parts.pipelined;
+    this.isConcurrent = parts.isConcurrent;
     this.random = parts.random;
     this.#mix = parts.mix;
     this.#clock = parts.clock;

@@ -1,6 +1,7 @@
 import type { Database } from '../../../src/client/index.ts';
 import { Violation } from '../invariants/violation.ts';
 import { outcomeOf } from './expected-errors.ts';
+import { drawMode } from './ways-in.ts';
 import { type Actor, CALL_MS, type Workload } from './workload.ts';
 
 /** BEGIN; SELECT; UPDATE; COMMIT: no increment may be lost or counted twice. */
@@ -15,7 +16,9 @@ export class Counter implements Workload {
   async step(actor: Actor): Promise<void> {
     let committing = false;
     try {
-      const tx = await actor.database.transaction('deferred', { timeoutMs: CALL_MS });
+      const tx = await actor.database.transaction(drawMode(actor, 'deferred'), {
+        timeoutMs: CALL_MS,
+      });
       try {
         const row = await tx.first<{ n: number }>('SELECT n FROM counter WHERE id = 1');
         if (actor.random.float() < 0.3) await actor.pause();

@@ -3,6 +3,7 @@ import { checkSet, type Outcome, type SetAdd, type SetRead } from '../checkers/i
 import { Violation } from '../invariants/violation.ts';
 import { refuse } from './expected-errors.ts';
 import type { PlainClient } from './plain-client.ts';
+import { drawsConcurrent } from './ways-in.ts';
 import { type Actor, CALL_MS, span, type Workload } from './workload.ts';
 
 /** All values in one text. */
@@ -55,7 +56,7 @@ export class Foreign implements Workload {
       this.#added(actor, invokedAt, value, outcome);
       return outcome === 'ok';
     }
-    if ((await session.execute('BEGIN', CALL_MS)) !== 'ok') return false;
+    if (!(await begin(actor, session))) return false;
     const isWhole = await this.#inside(actor, session, value);
     const commits = isWhole && actor.random.float() < 0.7;
     const end = await session.execute(commits ? 'COMMIT' : 'ROLLBACK', CALL_MS);
@@ -117,7 +118,7 @@ export class Foreign implements Workload {
   async #read(actor: Actor, session: PlainClient): Promise<boolean> {
     const invokedAt = actor.now();
     const inTransaction = ++this.#reads % 2 === 0;
-    if (inTransaction && (await session.execute('BEGIN', CALL_MS)) !== 'ok') return false;
+    if (inTransaction && !(await begin(actor, session))) return false;
     const count = inTransaction ? await session.value(COUNT, CALL_MS) : undefined;
     if (inTransaction && count === undefined) return false;
     // Others write meanwhile.
@@ -169,6 +170,11 @@ export class Foreign implements Workload {
     } as const;
     refuse(this.name, checkSet([...this.#history, { ...last, values }]));
   }
+}
+
+async function begin(actor: Actor, session: PlainClient): Promise<boolean> {
+  const sql = drawsConcurrent(actor) ? 'BEGIN CONCURRENT' : 'BEGIN';
+  return (await session.execute(sql, CALL_MS)) === 'ok';
 }
 
 function valuesOf(shown: unknown): number[] {

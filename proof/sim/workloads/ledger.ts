@@ -3,6 +3,7 @@ import { randomBelow } from '../../../src/common/base/index.ts';
 import { checkOutcomes, type Outcome } from '../checkers/index.ts';
 import { Violation } from '../invariants/violation.ts';
 import { outcomeOf, refuse } from './expected-errors.ts';
+import { drawMode } from './ways-in.ts';
 import { type Actor, CALL_MS, type Workload } from './workload.ts';
 
 const LAST = 'SELECT count(*) AS entries, max(id) AS last, sum(size) AS size FROM ledger';
@@ -49,7 +50,7 @@ export class Ledger implements Workload {
     let committing = false;
     let outcome: Outcome = 'failed';
     try {
-      const tx = await database.transaction('write', { timeoutMs: CALL_MS });
+      const tx = await database.transaction(drawMode(actor, 'write'), { timeoutMs: CALL_MS });
       try {
         await this.#add(tx, tokens, actor);
         committing = isKept;

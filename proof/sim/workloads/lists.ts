@@ -7,8 +7,8 @@ import {
   type Step,
 } from '../checkers/index.ts';
 import { outcomeOf, refuse } from './expected-errors.ts';
-import { drawWayIn } from './ways-in.ts';
-import { type Actor, span, type TransactionalWorkload } from './workload.ts';
+import { drawMode, drawWayIn } from './ways-in.ts';
+import { type Actor, type Statements, span, type TransactionalWorkload } from './workload.ts';
 
 const KEYS = 4;
 /** A list with this many values is full, and another key replaces it. */
@@ -73,7 +73,7 @@ export class Lists implements TransactionalWorkload {
     let outcome: Outcome = 'failed';
     let committing = false;
     try {
-      const mode = actor.random.float() < 0.5 ? 'write' : 'deferred';
+      const mode = drawMode(actor, actor.random.float() < 0.5 ? 'write' : 'deferred');
       const { handle, options } = await drawWayIn(actor);
       const transaction = await handle.transaction(mode, options);
       try {
@@ -129,7 +129,7 @@ export class Lists implements TransactionalWorkload {
   }
 }
 
-async function run(transaction: Transaction, step: Planned): Promise<Step> {
+async function run(transaction: Statements, step: Planned): Promise<Step> {
   const [sql, args] = statement(step);
   return answered(step, await transaction.first(sql, args));
 }

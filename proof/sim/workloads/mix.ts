@@ -11,6 +11,7 @@ import { Aborts } from './aborts.ts';
 import { Bank } from './bank.ts';
 import { Cancellations } from './cancellations.ts';
 import { Claims } from './claims.ts';
+import { Concurrent } from './concurrent.ts';
 import { Connections } from './connections.ts';
 import { Coordination } from './coordination.ts';
 import { Copies } from './copies.ts';
@@ -23,6 +24,7 @@ import { Listeners } from './listeners.ts';
 import { Lists } from './lists.ts';
 import { Pipelines } from './pipelines.ts';
 import { Registers } from './registers.ts';
+import { Replacements } from './replacements.ts';
 import { Rows } from './rows.ts';
 import { SchemaUpgrades } from './schema-upgrades.ts';
 import { Schemas } from './schemas.ts';
@@ -46,24 +48,38 @@ export class Mix {
    */
   constructor(random: Random, drift: number, only?: readonly string[]) {
     const [lists, bank] = [new Lists(), new Bank()];
+    const [rows, counter, schemas] = [new Rows(this.history), new Counter(), new Schemas()];
+    const [foreign, ledger, gauges] = [new Foreign(), new Ledger(), new Gauges()];
+    const replacements = new Replacements();
+    const besideConcurrent = [
+      rows,
+      counter,
+      schemas,
+      foreign,
+      ledger,
+      gauges,
+      replacements,
+      lists,
+      bank,
+    ];
     const weighted: readonly (readonly [Workload, readonly number[]])[] = [
-      [new Rows(this.history), [0.3, 0.5, 0.7]],
-      [new Counter(), [0, 0.1]],
+      [rows, [0.3, 0.5, 0.7]],
+      [counter, [0, 0.1]],
       [new InTwoDatabases(bank, new Bank()), [0, 0.2]],
       [new InTwoDatabases(lists, new Lists()), [0, 0.2, 0.4]],
       [new InTwoDatabases(new Registers(), new Registers()), [0, 0.2, 0.4]],
       [new Versions(drift), [0, 0.2]],
       [new Claims(), [0, 0.1]],
-      [new Schemas(), [0, 0.05]],
+      [schemas, [0, 0.05]],
       [new Sizes(), [0, 0.02]],
       [new InTwoDatabases(new Elements(), new Elements()), [0, 0, 0.2]],
-      [new Foreign(), [0, 0, 0.2]],
+      [foreign, [0, 0, 0.2]],
       // Never beside the other workloads, which know nothing of migrations and policies: profile `migrations`.
       [new SchemaUpgrades(), [0]],
       [new Connections(), [0, 0, 0.1]],
       [new Coordination(), [0, 0, 0.2]],
-      [new Ledger(), [0, 0.2, 0.5]],
-      [new InTwoDatabases(new Gauges(), new Gauges()), [0, 0.2]],
+      [ledger, [0, 0.2, 0.5]],
+      [new InTwoDatabases(gauges, new Gauges()), [0, 0.2]],
       // It writes to other databases, which the checks of the others know nothing of: `--only copies`.
       [new Copies(), [0]],
       [new Pipelines([lists, bank]), [0, 0.1]],
@@ -71,6 +87,9 @@ export class Mix {
       // It would cancel the statements of the others, which do not expect that: `--only cancellations`.
       [new Cancellations(), [0]],
       [new Listeners(), [0, 0.1]],
+      // Only in the profile `concurrent`.
+      [new Concurrent([lists, bank], besideConcurrent), [0]],
+      [replacements, [0]],
     ];
     this.#drift = drift;
     this.workloads = weighted.map(([workload]) => workload);
@@ -147,5 +166,10 @@ export async function createTables(
   database: Database,
   workloads: readonly Workload[],
 ): Promise<void> {
-  await database.executeMultiple(workloads.map(({ tables }) => tables).join('\n'));
+  await database.executeMultiple(
+    workloads
+      .map(({ tables }) => tables)
+      .join('\n')
+      .trimEnd(),
+  );
 }

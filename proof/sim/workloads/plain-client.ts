@@ -1,4 +1,9 @@
-import type { Clock, Connection, Network } from '../../../src/common/base/index.ts';
+import {
+  type Clock,
+  type Connection,
+  type Network,
+  SQLITE,
+} from '../../../src/common/base/index.ts';
 import {
   type ClientRequest,
   type ClientResponse,
@@ -87,6 +92,8 @@ export class PlainClient {
     if (answer === undefined) return 'unknown';
     if (answer.type === 'result') return 'ok';
     if (answer.type !== 'failure') throw new Error(`an answer ${answer.type} to a write`);
+    const isCommit = request.type === 'exec-sql' && request.sql === 'COMMIT';
+    if (isCommit && answer.code === SQLITE.BUSY_SNAPSHOT) return 'failed';
     return NO_EFFECT.has(answer.code) ? 'failed' : 'unknown';
   }
 

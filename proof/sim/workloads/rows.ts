@@ -3,7 +3,7 @@ import { randomBelow } from '../../../src/common/base/index.ts';
 import { checkOutcomes } from '../checkers/index.ts';
 import { Violation } from '../invariants/violation.ts';
 import { expectQuorateError, outcomeOf, refuse } from './expected-errors.ts';
-import { readAnyWay } from './ways-in.ts';
+import { drawMode, readAnyWay } from './ways-in.ts';
 import { type Actor, CALL_MS, type Workload } from './workload.ts';
 import type { History } from './write-history.ts';
 
@@ -93,7 +93,9 @@ export class Rows implements Workload {
     const id = this.#history.nextId();
     this.#history.tell(id, 'failed');
     try {
-      const transaction = await actor.database.transaction('write', { timeoutMs: CALL_MS });
+      const transaction = await actor.database.transaction(drawMode(actor, 'write'), {
+        timeoutMs: CALL_MS,
+      });
       try {
         await transaction.execute('INSERT INTO t VALUES (?, ?, NULL)', [id, actor.number]);
         await actor.pause();

@@ -6,6 +6,7 @@ import { Violation } from '../invariants/violation.ts';
 import { expectLocalError, outcomeOf } from './expected-errors.ts';
 import { isClosed, isFenced } from './schema-copy.ts';
 import { HISTORY_SEEN, orphanOf, PRODUCTS, type Release, STATE_SEEN } from './schema-releases.ts';
+import { drawMode } from './ways-in.ts';
 import { CALL_MS } from './workload.ts';
 
 const TRAIL = 'insert into trail (release, number) values (?, ?)';
@@ -14,6 +15,7 @@ const TRAIL = 'insert into trail (release, number) values (?, ?)';
 export interface TrafficSource {
   readonly database: Database;
   readonly random: Random;
+  readonly isConcurrent?: boolean | undefined;
   /** Name of the release. */
   readonly release: string;
   readonly writes: readonly string[];
@@ -36,11 +38,13 @@ export async function write(source: TrafficSource, number: number): Promise<Outc
   if (raisePrice !== undefined) statements.push([raisePrice, [product]]);
   let committing = true;
   try {
-    if (random.float() < 0.6) {
+    if (random.float() < (source.isConcurrent ? 0.2 : 0.6)) {
       await database.batch(statements, 'write', { timeoutMs: CALL_MS });
     } else {
       committing = false;
-      const transaction = await database.transaction('write', { timeoutMs: CALL_MS });
+      const transaction = await database.transaction(drawMode(source, 'write'), {
+        timeoutMs: CALL_MS,
+      });
       try {
         await transaction.execute(TRAIL, [release, number]);
         if (random.float() < 0.3) await source.pause();

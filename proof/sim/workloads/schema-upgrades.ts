@@ -216,7 +216,7 @@ export class SchemaUpgrades implements Workload {
     }
     const number = ++this.#writes;
     this.#told.set(number, 'unknown');
-    const outcome = await write(source, number);
+    const outcome = await write({ ...source, isConcurrent: actor.isConcurrent }, number);
     this.#told.set(number, outcome);
     if (outcome === 'ok') this.acknowledged++;
   }

@@ -37,9 +37,16 @@ export class InTwoDatabases implements Workload {
     if (actor.random.float() >= SECOND_SHARE) return this.#first.step(actor);
     const database = secondOf(actor.database);
     if (!this.#hasTables) return this.#createTables(database);
-    const { number, random } = actor;
+    const { number, random, isConcurrent } = actor;
     const now = (): number => actor.now();
-    return this.#second.step({ number, random, database, now, pause: () => actor.pause() });
+    return this.#second.step({
+      number,
+      random,
+      isConcurrent,
+      database,
+      now,
+      pause: () => actor.pause(),
+    });
   }
 
   async #createTables(database: Database): Promise<void> {

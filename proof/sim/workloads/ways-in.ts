@@ -14,12 +14,26 @@ import { type Actor, CALL_MS } from './workload.ts';
 const CONNECTION_SHARES = [0.05, 0.05, 0.8];
 const LEASE_SHARE = 0.3;
 const TRANSACTION_SHARE = 0.25;
+const CONCURRENT_SHARE = 0.6;
 const MODES = ['deferred', 'deferred', 'read', 'write'] as const;
 
 /** One of the ways in which an application reaches its database. Each must give the same, linearizable answers. */
 export interface WayIn {
   readonly handle: Transactional;
   readonly options: CallOptions;
+}
+
+/** Draws whether a transaction is a concurrent one. Only actors that run those use up a random number for it. */
+export function drawsConcurrent(actor: Pick<Actor, 'isConcurrent' | 'random'>): boolean {
+  return actor.isConcurrent === true && actor.random.float() < CONCURRENT_SHARE;
+}
+
+/** Returns the usual mode of a transaction, or else 'concurrent'. */
+export function drawMode<M>(
+  actor: Pick<Actor, 'isConcurrent' | 'random'>,
+  usual: M,
+): M | 'concurrent' {
+  return drawsConcurrent(actor) ? 'concurrent' : usual;
 }
 
 /** The dedicated connection of each client's database. It is kept, so that it can outlast its leader. */
@@ -69,7 +83,8 @@ export async function readAnyWay(
   if (random.float() >= TRANSACTION_SHARE) {
     return handle.query(sql, args, handle === database ? { ...options, readFrom } : options);
   }
-  const transaction = await handle.transaction(MODES[randomBelow(random, MODES.length)], options);
+  const mode = drawMode(actor, MODES[randomBelow(random, MODES.length)]);
+  const transaction = await handle.transaction(mode, options);
   try {
     return await transaction.query(sql, args);
   } finally {

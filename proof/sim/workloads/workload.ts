@@ -10,6 +10,8 @@ export interface Actor {
   readonly database: Database;
   /** The same database with the option `pipelined`. Missing: the client has no such handle. */
   readonly pipelined?: Database | undefined;
+  /** Whether it also runs concurrent transactions. */
+  readonly isConcurrent?: boolean | undefined;
   readonly random: Random;
   /** Returns the time in milliseconds by a clock that all actors share. */
   now(): number;
@@ -40,11 +42,14 @@ export interface Workload {
   check(database: Database, now: () => number): Promise<void>;
 }
 
+/** A transaction, or a connection on which one was begun in SQL. */
+export type Statements = Pick<Transaction, 'execute' | 'first'>;
+
 /** A workload whose work can also be a part of somebody else's write transaction. */
 export interface TransactionalWorkload extends Workload {
   /** Draws the work of one transaction, before that begins. */
   part(actor: Actor): {
-    run(transaction: Transaction): Promise<void>;
+    run(transaction: Statements): Promise<void>;
     /** `isConfirmed`: the client was told that it can rely on what the transaction has read. */
     end(outcome: Outcome, isConfirmed: boolean): void;
   };

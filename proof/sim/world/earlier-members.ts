@@ -1,6 +1,6 @@
 import { type NodeId, type Random, randomBelow } from '../../../src/common/base/index.ts';
 
-/** Share of the runs with migrations in which some members begin with an earlier version. */
+/** Share of the runs with migrations or concurrent transactions in which some members begin with an earlier version. */
 const SHARE_OF_RUNS = 0.4;
 
 /** A machine that can be restarted with another version. */

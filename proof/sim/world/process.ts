@@ -30,6 +30,7 @@ import type { Recovered } from '../../../src/core/log/index.ts';
 import type {
   FromMachine,
   FromReader,
+  Machine,
   ReadEnvironment,
   ToMachine,
   ToReader,
@@ -46,7 +47,7 @@ import { Witness } from '../invariants/witness.ts';
 import { routesOf } from '../twins/bottlenecks.ts';
 import { type DiskCall, type DiskFault, type DiskView, SimulatedDisk } from '../twins/disk.ts';
 import { likeC } from '../twins/like-c.ts';
-import { lacking, likeEarlier } from '../twins/like-earlier.ts';
+import { lacking, likeEarlier, withoutDrafts } from '../twins/like-earlier.ts';
 import type { SimulatedNetwork } from '../twins/network.ts';
 import { type PortDelays, simulatedPorts } from '../twins/ports.ts';
 import { ProcessClock, type Scheduler } from '../twins/scheduler.ts';
@@ -131,6 +132,8 @@ export class SimulatedProcess {
   #node: Node | undefined;
   /** Database pages that programs in the process see, also after the node has died. */
   published: (ReadEnvironment & { readonly reads: SharedReadState }) | undefined;
+  /** The databases of the node; undefined if it runs a released version. */
+  stores: Machine['directory'] | undefined;
   /** At the last crash: highest index that a leader of this node's term had counted as stored here. */
   #counted: LogIndex = logIndex(0);
   /** Whether the machine was removed with its disk, so that it never starts again. */
@@ -403,6 +406,7 @@ export class SimulatedProcess {
     const reads = new SharedReadState(clock, readMemory);
     // Today's programs cannot read the memory of another version. They use the network then.
     this.published = released ? undefined : { ...published, reads };
+    this.stores = released ? undefined : directory;
     const grantsLeases = !released && this.#environment.clockSkew <= LEASE_SKEW;
     if (grantsLeases)
       this.#environment.invariants.leases.started(this.id, () => reads.leased()?.index);
@@ -472,7 +476,8 @@ export class SimulatedProcess {
       await network.at(this.address).listen(this.address, (connection) => {
         const asks = network.isServer(connection.remoteAddress);
         const reticent = asks && this.#environment.isReticent(this.id);
-        server.accept(reticent ? likeC(connection) : connection);
+        const own = isEarlier && !released ? withoutDrafts(connection) : connection;
+        server.accept(reticent ? likeC(own) : own);
       });
       this.started = { node, disk, clock, log, random: own, network: network.at(this.address) };
       this.onStarted?.(this.started);

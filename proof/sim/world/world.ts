@@ -44,6 +44,8 @@ const CALL_MS = 30_000;
 const RETRY_MS = 100;
 /** Time limit for migrations once faults have ended. */
 const MIGRATIONS_MS = 45_000;
+/** When one earlier member is upgraded, in a run with concurrent transactions. */
+const UPGRADE_MS = 8_000;
 /** Pages per entry. With few, nearly every transaction takes several entries. */
 const ENTRY_PAGES = [1, 2, 5, LIMITS.entryPages] as const;
 /** How long a wall clock keeps one offset. */
@@ -58,7 +60,7 @@ export interface Platform {
   readonly turn: () => Promise<void>;
   /** Creates encrypted disks; missing = no disk is encrypted. */
   readonly encryptedDisk?: (seed: number) => DiskView;
-  /** The code of an earlier release. With it, every run with migrations begins with members that run it. */
+  /** The code of an earlier release. With it, every run with migrations or concurrent transactions begins with members that run it. */
   readonly earlierCode?: NodeCode | undefined;
 }
 
@@ -112,13 +114,14 @@ export class World {
     this.network = new SimulatedNetwork(scheduler, this.stream('network'), profile.network, trace);
     this.network.calm();
     invariants.wholePages.checksTimes = profile.formats === 'timed';
-    const mayBeEarlier = only === 'upgrades' ? profile.nodes : 0;
+    const mayBeEarlier = only === 'upgrades' || only === 'concurrent' ? profile.nodes : 0;
     this.#earlier = new EarlierMembers(
       this.stream('earlier members'),
       mayBeEarlier,
       () => this.fleet.processes,
       platform.earlierCode !== undefined,
     );
+    if (only === 'concurrent') scheduler.after(UPGRADE_MS, () => this.#earlier.upgradeOne());
     const environment: Environment = {
       scheduler,
       network: this.network,

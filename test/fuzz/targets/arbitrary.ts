@@ -1,10 +1,13 @@
 import fc from 'fast-check';
 import { logIndex, type Value } from '../../../src/common/base/index.ts';
-import type {
-  ClientRequest,
-  ClientResponse,
-  ExtensionParameters,
-  ExtensionResponse,
+import {
+  type ClientRequest,
+  type ClientResponse,
+  type DraftWork,
+  type ExtensionParameters,
+  type ExtensionResponse,
+  LOCK_REASONS,
+  type ReplayWork,
 } from '../../../src/common/wire/index.ts';
 import type { SentRequest } from '../../support/batches.ts';
 
@@ -88,6 +91,17 @@ const run = {
   database: fc.constantFrom('test', 'other', ''),
 };
 
+const steps = { steps: blob, label: text, ageMs: count };
+const stepsWork: fc.Arbitrary<DraftWork | ReplayWork> = fc.oneof(
+  fc.record({ ...steps, action: fc.constant('draft' as const), begins: fc.boolean() }),
+  fc.record({
+    ...steps,
+    action: fc.constant('replay' as const),
+    baseIndex: count,
+    lockReason: fc.constantFrom(undefined, ...LOCK_REASONS),
+  }),
+);
+
 const start = fc.option(
   fc.record({ birth: fc.bigInt({ min: 1n, max: 2n ** 64n - 1n }), starts: count, mark: u64 }),
   { nil: undefined },
@@ -104,6 +118,12 @@ export const extensionRequests: fc.Arbitrary<SentRequest> = fc.oneof(
     ...run,
     kind: fc.constant('batch' as const),
     statements: fc.array(statement, { maxLength: 4 }),
+  }),
+  fc.record({
+    ...run,
+    kind: fc.constant('statement' as const),
+    statements: fc.constant([]),
+    steps: stepsWork,
   }),
   fc.record({ type: fc.constant('credit' as const), request: small, batches: count }),
   fc.record({ type: fc.constant('cancel' as const), request: small }),

@@ -19,6 +19,7 @@ import { raftStreamTarget } from './raft-stream.ts';
 import { segmentsTarget } from './segments.ts';
 import { sessionTarget } from './session.ts';
 import { snapshotContentTarget } from './snapshot-content.ts';
+import { stepsTarget } from './steps.ts';
 
 /** Everything that is fuzzed. */
 export const TARGETS: readonly Target[] = [
@@ -41,4 +42,5 @@ export const TARGETS: readonly Target[] = [
   clientLinkTarget,
   raftCoreTarget,
   deltaTarget,
+  stepsTarget,
 ];

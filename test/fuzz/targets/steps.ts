@@ -1,0 +1,162 @@
+import { isBytes, logIndex, type Value } from '../../../src/common/base/index.ts';
+import {
+  DraftScript,
+  decodeDraftAnswer,
+  decodeSteps,
+  encodeSteps,
+  type Step,
+} from '../../../src/common/drafts/index.ts';
+import {
+  type DraftWork,
+  ExtensionRowsReader,
+  type ReplayWork,
+} from '../../../src/common/wire/index.ts';
+import type { NodeSession, RequestResult } from '../../../src/core/node/index.ts';
+import { Cluster, request } from '../../support/node/cluster.ts';
+import type { Target } from '../target.ts';
+import { decoded, demand, randomOf } from './check.ts';
+
+const TABLE = 'CREATE TABLE t (a INTEGER PRIMARY KEY, b UNIQUE)';
+const RESET = ['DELETE FROM t', "INSERT INTO t VALUES (1, 'one'), (2, x'02'), (3, 3.5)"];
+const LIMITS_OF_SESSION = { transactionIdleMs: 0, transactionTotalMs: 0 };
+
+function step(
+  sql: string,
+  values: readonly Value[] = [],
+  format: Step['format'] = 'extension',
+): Step {
+  return { sql, parameters: { kind: 'positional', values }, rows: 'send', format };
+}
+
+const TRANSACTIONS: readonly (readonly Step[])[] = [
+  [step('SELECT * FROM t'), step('UPDATE t SET b = ? WHERE a = ?', ['new', 1n])],
+  [step('SELECT * FROM t', [], 'dqlite'), step('DELETE FROM t WHERE a = 2', [], 'dqlite')],
+  [step('INSERT INTO t (b) VALUES (randomblob(8)), (random()) RETURNING a, b')],
+  [
+    step('SAVEPOINT s'),
+    step('INSERT INTO t (b) VALUES (?)', [Uint8Array.of(1)]),
+    step('ROLLBACK TO s'),
+  ],
+  [step('SELECT last_insert_rowid(), changes()'), step("INSERT INTO t VALUES (4, 'one')")],
+  [step('PRAGMA table_info(t)'), step('SELECT json_array(?, ?)', [1.5, null]), step('SELEC')],
+];
+/** No draft runs these, but a client can send them all the same. */
+const FORBIDDEN = [
+  'COMMIT',
+  'ROLLBACK',
+  'RELEASE s',
+  'DROP TABLE t',
+  'PRAGMA delete_database',
+  'VACUUM',
+  '',
+];
+
+/** A node with SQLite. It serves one input after another, unless one has failed. */
+let idle: Cluster | undefined;
+
+async function take(): Promise<Cluster> {
+  const known = idle;
+  idle = undefined;
+  if (known !== undefined) return known;
+  const cluster = new Cluster();
+  cluster.sql = true;
+  cluster.readsHere = true;
+  const node = await cluster.start(1n, 'bootstrap');
+  await cluster.when(() => node.isLeader());
+  await execute(cluster, [TABLE, ...RESET]);
+  return cluster;
+}
+
+async function execute(cluster: Cluster, statements: readonly string[]): Promise<void> {
+  for (const sql of statements) {
+    const { result } = await cluster.execute(1n, sql);
+    demand(result.kind === 'done', `${sql} fails`);
+  }
+}
+
+interface Answer {
+  readonly result: RequestResult;
+  readonly rows: readonly Uint8Array[];
+}
+
+function ask(
+  cluster: Cluster,
+  session: NodeSession,
+  work: DraftWork | ReplayWork,
+): Promise<Answer> {
+  const rows: Uint8Array[] = [];
+  return cluster.until(
+    new Promise<Answer>((resolve) => {
+      session.submit(request('', { work }), {
+        rows: (batch) => rows.push(batch),
+        end: (result) => resolve({ result, rows }),
+      });
+    }),
+  );
+}
+
+/** Returns the steps of a transaction with what they have shown in a draft. */
+async function recorded(cluster: Cluster, steps: readonly Step[]): Promise<Uint8Array> {
+  const session = cluster.node(1n).openSession({ ...LIMITS_OF_SESSION, readOnly: true });
+  const script = new DraftScript(cluster.scheduler);
+  const { rows } = await ask(cluster, session, script.draftWork(steps, true));
+  session.close();
+  const [[blob]] = new ExtensionRowsReader().batch(rows[0]);
+  const answer = isBytes(blob) ? decodeDraftAnswer(blob) : undefined;
+  if (answer?.kind !== 'ran') throw new Error(`a draft does not run ${steps[0].sql}`);
+  const [first] = script.record(steps, answer, logIndex(0));
+  first.rowsRead = () => (first.format === 'extension' ? 1 : undefined);
+  return script.replayWork().steps.slice();
+}
+
+async function goodInputs(): Promise<readonly Uint8Array[]> {
+  const cluster = await take();
+  const scripts: Uint8Array[] = [];
+  for (const steps of TRANSACTIONS) scripts.push(await recorded(cluster, steps));
+  idle = cluster;
+  const [schema, read, write] = decodeSteps(scripts[0]);
+  const others = [
+    ...TRANSACTIONS,
+    ...TRANSACTIONS.map((steps) => [schema, read, ...steps]),
+    ...FORBIDDEN.map((sql) => [schema, write, { ...write, ...step(sql) }]),
+  ];
+  return [...scripts, ...others.map((steps) => encodeSteps(steps).slice())];
+}
+
+const CORPUS = await goodInputs();
+
+/**
+ * The steps of a concurrent transaction, sent to a real node as a new draft, as more of a draft, and as a replay. The
+ * node answers each without an internal error, keeps no draft, and can write afterwards.
+ */
+export const stepsTarget: Target = {
+  name: 'steps',
+  quickInputs: 150,
+  corpus: () => CORPUS,
+  memory: (length) => ({ atOnce: 64 * 1024 * 1024, total: 512 * 1024 * 1024 + 64 * length }),
+  async run(steps) {
+    decoded(() => decodeDraftAnswer(steps));
+    const cluster = await take();
+    const node = cluster.node(1n);
+    const common = { steps, label: '', ageMs: 0 };
+    const lockReason = randomOf(steps).float() < 0.5 ? 'schema' : undefined;
+    const works: readonly (DraftWork | ReplayWork)[] = [
+      { ...common, action: 'draft', begins: true },
+      { ...common, action: 'draft', begins: false },
+      { ...common, action: 'replay', baseIndex: 0, lockReason },
+    ];
+    const reading = node.openSession({ ...LIMITS_OF_SESSION, readOnly: true });
+    const writing = node.openSession({ ...LIMITS_OF_SESSION, readOnly: false });
+    for (const work of works) {
+      const { result } = await ask(cluster, work.action === 'draft' ? reading : writing, work);
+      cluster.expectNoneStopped();
+      if (result.kind === 'failed')
+        demand(result.failure.code !== 'INTERNAL', `${work.action}: ${result.failure.message}`);
+    }
+    reading.close();
+    writing.close();
+    await execute(cluster, RESET);
+    demand(node.drafts.open === 0, 'a draft stays open');
+    idle = cluster;
+  },
+};
