@@ -1,4 +1,4 @@
-import { type LockReason, QuorateError, withResolvers } from '../../common/base/index.ts';
+import { codeOf, type LockReason, QuorateError, withResolvers } from '../../common/base/index.ts';
 import {
   DraftScript,
   isDraftConflict,
@@ -203,7 +203,9 @@ class ConcurrentStream implements LinkStream {
   /** Returns the error for the application. Only a query that its caller has given up leaves the transaction open. */
   #failed(error: unknown, run: RunRequest, call: Call): unknown {
     const { ended } = call;
-    if (ended !== undefined && isRead(run) && this.#draft.isOpen)
+    // A timeout or an abort closes this stream, perhaps just as the draft answers.
+    const isClosedByEnd = codeOf(error) === 'TX_CLOSED';
+    if (ended !== undefined && (isClosedByEnd || (isRead(run) && this.#draft.isOpen)))
       return new NotAnswered(ended.message, false, ended);
     this.close();
     if (!(error instanceof QuorateError || error instanceof NotAnswered)) return error;
