@@ -15,6 +15,7 @@ const TRANSACTIONS_MAX = 4;
 const OPTIONS = { timeoutMs: CALL_MS };
 /** Created on first use, since most runs leave this workload out. */
 const TABLE = 'CREATE TABLE IF NOT EXISTS drafted (id INTEGER PRIMARY KEY, token UNIQUE, drawn)';
+const COUNTING_TABLE = TABLE.replace('KEY', 'KEY AUTOINCREMENT');
 const ADD = 'INSERT INTO drafted (token, drawn) VALUES (?, random() % 1000000) RETURNING drawn';
 /** Too long for a fast path, so the draft is built again on a reader. */
 const LARGE_BYTES = 70_000;
@@ -73,7 +74,8 @@ export class Concurrent implements Workload {
   async step(actor: Actor): Promise<void> {
     const { random, database } = actor;
     if (!this.#hasTable) {
-      const outcome = await database.execute(TABLE, [], OPTIONS).then(() => 'ok', outcomeOf);
+      const sql = random.float() < 0.5 ? TABLE : COUNTING_TABLE;
+      const outcome = await database.execute(sql, [], OPTIONS).then(() => 'ok', outcomeOf);
       this.#hasTable ||= outcome === 'ok';
     } else if (random.float() < 0.6) {
       await this.#others[randomBelow(random, this.#others.length)].step(actor);
