@@ -1,5 +1,6 @@
 import {
   type Args,
+  type BeginOptions,
   type CallOptions,
   changesData,
   countersOf,
@@ -9,8 +10,8 @@ import {
   type StatementContext,
   type Transaction,
   type Transactional,
-  type TransactionMode,
   type TransactionOptions,
+  visibleRowid,
   withContext,
 } from '../../client/index.ts';
 import { QuorateError, quorateErrorOf, type Value } from '../../common/base/index.ts';
@@ -21,7 +22,7 @@ import {
   type TransactionControl,
   withQuotedStrings,
 } from '../../common/sql/index.ts';
-import { AdapterDatabase, type Route } from './adapter-database.ts';
+import { AdapterDatabase, type BeginMode, type Route } from './adapter-database.ts';
 import { type AdapterTransaction, openSavepoint } from './adapter-transaction.ts';
 import { CallOrder } from './call-order.ts';
 import { copiedTable, droppedTable } from './copied-table.ts';
@@ -45,7 +46,10 @@ export type AdapterTarget = Transactional | Transaction;
 
 export interface ConnectionSettings {
   readonly database: AdapterTarget;
+  /** Its `mode` is that of a plain BEGIN. */
   readonly transaction?: TransactionOptions | undefined;
+  /** Whether BEGIN CONCURRENT takes the write lock. Write checks need it, and exact drivers report hidden row ids. */
+  readonly alwaysLocks?: boolean | undefined;
   readonly settleOutcomes?: boolean | undefined;
   /** Whether transactions are `ReplayingTransaction`s, which always settle their outcomes. */
   readonly replaysTransactions?: boolean | undefined;
@@ -80,11 +84,13 @@ interface Begun {
   readonly transaction: AdapterTransaction;
   /** Names of the open savepoints, if the first of them began the transaction; empty if BEGIN did. */
   readonly savepoints: string[];
+  readonly isConcurrent: boolean;
 }
 
 /** DESIGN.md has the transitions. 'failed' is like 'idle' after a failed BEGIN or COMMIT, but accepts one ROLLBACK. */
 type State =
-  | { readonly name: 'idle' | 'failed' }
+  | { readonly name: 'idle' }
+  | { readonly name: 'failed'; readonly concurrentCommitError?: unknown }
   | Begun
   | { readonly name: 'closed'; readonly by: string };
 
@@ -125,6 +131,11 @@ export class AdapterConnection {
 
   get inTransaction(): boolean {
     return 'transaction' in this.#state;
+  }
+
+  /** Whether the open transaction was begun without the write lock. */
+  get isConcurrent(): boolean {
+    return 'transaction' in this.#state && this.#state.isConcurrent;
   }
 
   /** Whether the open transaction has been rolled back, and an error has said so. */
@@ -171,12 +182,12 @@ export class AdapterConnection {
     how?: ExecuteOptions,
   ): Promise<AdapterResult<Value[]>> {
     const result = await this.#execute(sql, values, how);
-    const { columns, rows, rowsAffected, lastInsertRowid } = result;
+    const { columns, rows, rowsAffected } = result;
     return {
       columns,
       rows: rowArrays(rows, columns),
       rowsAffected,
-      lastInsertRowid,
+      lastInsertRowid: visibleRowid(result),
       counters: countersOf(result),
       totalChanges: result.totalChanges,
       index: result.index,
@@ -290,7 +301,7 @@ export class AdapterConnection {
     // If further statements follow, the SQL is passed on to Quorate's client, which refuses it.
     if (control?.isAlone !== true) return undefined;
     const begun = this.#begun();
-    if (kind === 'begin') return this.#begin(modeOf(control), []);
+    if (kind === 'begin') return this.#begin(modeOf(control, this.#settings), []);
     if (kind === 'commit') return this.#commit(begun);
     if (kind === 'rollback') return this.#rollback(begun);
     const { name } = control;
@@ -299,31 +310,40 @@ export class AdapterConnection {
     return kind === 'savepoint' ? this.#beginWith(name) : undefined;
   }
 
-  async #begin(mode: TransactionMode, savepoints: string[]): Promise<undefined> {
+  async #begin(mode: BeginMode, savepoints: string[]): Promise<undefined> {
     const before = this.#begun();
     if (before !== undefined && before.name !== 'aborted') {
       throw new QuorateError('TRANSACTION_OPEN', 'cannot start a transaction within a transaction');
     }
     this.#state = FAILED;
     await before?.transaction.abandon();
-    const transaction = await this.#open(mode);
-    this.#move(FAILED, { name: 'open', transaction, savepoints });
+    // A draft has no settings or temporary objects.
+    const mayDraft = this.#settings.alwaysLocks !== true && this.#session?.isEmpty !== false;
+    const isConcurrent = mode === 'concurrent' && mayDraft;
+    const transaction = await (mode === 'concurrent' && !mayDraft
+      ? this.#open('write', 'connection-state')
+      : this.#open(mode));
+    this.#move(FAILED, { name: 'open', transaction, savepoints, isConcurrent });
     // The connection may have been closed meanwhile.
     if (!this.inTransaction) await transaction.handle.rollback();
     this.#isUnfinished = this.#begun() !== undefined;
   }
 
   /** Opens a transaction of the client, or a savepoint if one is open already. */
-  #open(mode: TransactionMode): Promise<AdapterTransaction> {
+  #open(mode: BeginMode, lockReason?: BeginOptions['lockReason']): Promise<AdapterTransaction> {
     this.#begun()?.transaction.forgoReplay();
     const outside = this.#begun()?.transaction.handle ?? this.#outside;
     if ('savepoint' in outside) return openSavepoint(outside);
     const { database, transaction = {}, isReadOnly, replaysTransactions } = this.#settings;
     const replays =
       replaysTransactions === true && isDatabase(database) && !outside.session.hasUnrepeatableState;
-    const begin = async (as: TransactionMode): Promise<AdapterTransaction> => {
+    const begin = async (as: BeginMode): Promise<AdapterTransaction> => {
       const attempt = () =>
-        outside.database.begin(as, transaction, routeOf(outside.session, 'BEGIN'));
+        outside.database.begin(
+          as,
+          { ...transaction, lockReason },
+          routeOf(outside.session, 'BEGIN'),
+        );
       const first = await attempt();
       return replays ? new ReplayingTransaction(first.handle, database, attempt) : first;
     };
@@ -369,6 +389,9 @@ export class AdapterConnection {
   }
 
   async #commit(begun: Begun | undefined): Promise<undefined> {
+    // Sequelize sends COMMIT again after SQLITE_BUSY, and reports only the last error.
+    if (this.#state.name === 'failed' && this.#state.concurrentCommitError !== undefined)
+      throw this.#state.concurrentCommitError;
     if (begun === undefined) throw noTransaction('commit');
     const committing: State = { ...begun, name: 'committing' };
     this.#state = committing;
@@ -378,8 +401,11 @@ export class AdapterConnection {
       await (this.#session?.commit(begun.transaction) ?? begun.transaction.commit());
       this.#move(committing, IDLE);
     } catch (error) {
+      const failed: State = begun.isConcurrent
+        ? { name: 'failed', concurrentCommitError: error }
+        : FAILED;
       // As in SQLite, a violated deferred constraint leaves the transaction open.
-      this.#move(committing, begun.transaction.handle.closed ? FAILED : begun);
+      this.#move(committing, begun.transaction.handle.closed ? failed : begun);
       throw error;
     }
   }
@@ -517,10 +543,14 @@ function unfinished(): QuorateError {
 }
 
 /**
- * Returns the transaction mode for a BEGIN statement (READONLY is libSQL's keyword). A plain BEGIN gets 'write', since
- * a transaction that starts as a reader fails at its first write if another transaction has written meanwhile.
+ * Returns the transaction mode for a BEGIN statement (READONLY is libSQL's keyword). By default a plain BEGIN gets 'write',
+ * since a transaction that starts as a reader fails at its first write if another transaction has written meanwhile.
  */
-function modeOf({ mode, name }: TransactionControl): TransactionMode {
+function modeOf(
+  { mode, name }: TransactionControl,
+  { transaction }: ConnectionSettings,
+): BeginMode {
   if (name === 'readonly') return 'read';
-  return mode === 'deferred' ? 'deferred' : 'write';
+  if (mode === 'deferred' || mode === 'concurrent') return mode;
+  return mode === undefined && transaction?.mode === 'concurrent' ? 'concurrent' : 'write';
 }

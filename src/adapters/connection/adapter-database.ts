@@ -21,10 +21,12 @@ import {
   repeating,
   withDetails,
 } from './failover.ts';
-import { Marker } from './marker.ts';
+import { createMarkerTable, Marker } from './marker.ts';
 import { checkOf } from './write-check.ts';
 
 const CONTROL: ReadonlySet<StatementKind> = new Set(['begin', 'commit', 'rollback']);
+
+export type BeginMode = NonNullable<TransactionOptions['mode']>;
 
 /** Chooses where one attempt runs: on the database, or on a dedicated connection with the caller's settings. */
 export type Route<D extends object = Row> = <T>(
@@ -87,20 +89,21 @@ export class AdapterDatabase<D extends object = Row> {
     );
   }
 
-  begin(
-    mode: TransactionMode,
-    options: TransactionOptions,
+  async begin(
+    mode: BeginMode,
+    options: BeginOptions,
     route?: Route<D>,
   ): Promise<AdapterTransaction<D>> {
-    return this.repeat(options, route, (on) =>
+    if (mode === 'concurrent' && this.#settles) await createMarkerTable(this.#database);
+    return await this.repeat(options, route, (on) =>
       this.#begin(on, mode, options).catch(harmlessToRepeat),
     );
   }
 
   async #begin(
     on: Transactional<D>,
-    mode: TransactionMode,
-    options: TransactionOptions,
+    mode: BeginMode,
+    options: BeginOptions,
   ): Promise<AdapterTransaction<D>> {
     const settlesOn = this.#settles ? this.#database : undefined;
     const begin: BeginOptions = { ...options, pipelined: this.#reportsFailedRollback };

@@ -56,6 +56,24 @@ export async function hasUnversionedMarkers(database: Transactional): Promise<bo
   return found !== undefined;
 }
 
+const tableCreations = new WeakMap<object, Promise<unknown>>();
+
+/**
+ * Called before a concurrent transaction. If its commit created the table, that change of the schema would make all
+ * others conflict. After an error, as for a client that may only read, the table is left to the first recorded write.
+ */
+export function createMarkerTable(database: Transactional<object>): Promise<unknown> {
+  const handle = databaseHandleOf(database);
+  const creation =
+    tableCreations.get(handle) ??
+    handle
+      .first('select 1 from sqlite_schema where name = ?', [TABLE])
+      .then((found) => (found ? undefined : handle.execute(CREATE)))
+      .catch(() => undefined);
+  tableCreations.set(handle, creation);
+  return creation;
+}
+
 /** The markers of each database that no write is using. All adapters of a process share them. */
 const idle = new WeakMap<object, Marker[]>();
 
@@ -152,7 +170,8 @@ export class Marker {
       await this.#checkClaim(transaction);
       return false;
     }
-    if (!this.isEstablished) await transaction.execute(EXPIRE);
+    // A script does not show how many rows it has deleted, so concurrent transactions do not conflict over them.
+    if (!this.isEstablished) await transaction.executeMultiple(EXPIRE);
     this.isEstablished = true;
     return true;
   }

@@ -1,4 +1,10 @@
-import type { Args, ConnectionCounters, InValue, Row } from '../../client/index.ts';
+import {
+  type Args,
+  type ConnectionCounters,
+  type InValue,
+  type Row,
+  visibleRowid,
+} from '../../client/index.ts';
 import { isBytes, type Value } from '../../common/base/index.ts';
 
 /** Positional parameters, or named ones. */
@@ -36,9 +42,9 @@ export function mapParameters<T>(
 }
 
 export function adapterResult<R>(result: AdapterResult<Row>): AdapterResult<R> {
-  const { columns, rowsAffected, lastInsertRowid } = result;
+  const { columns, rowsAffected } = result;
   const rows = result.rows.map((row) => plainRow(row, columns) as R);
-  return { columns, rows, rowsAffected, lastInsertRowid };
+  return { columns, rows, rowsAffected, lastInsertRowid: visibleRowid(result) };
 }
 
 /** Returns a rowid as a number, or as a bigint if a number would lose precision. */

@@ -21,15 +21,25 @@ const READ = 'SELECT last_insert_rowid(), changes(), total_changes()';
 /**
  * The values of `last_insert_rowid()`, `changes()` and `total_changes()` on one emulated connection. No SQLite connection
  * keeps them, since each statement or transaction may run on another one. So they are sent with each statement.
+ *
+ * A concurrent transaction gets them only at its beginning, and keeps them itself. If they came back with each write, it
+ * would depend on every row id, even a hidden one, and its replay would be given those of the draft.
  */
 export class Counters {
   current: ConnectionCounters = { lastInsertRowid: 0n, changes: 0n, totalChanges: 0n };
   readonly #connection: AdapterConnection;
   /** Whether the open transaction has inserted a row, so that even an older server has the first two values. */
   #hasInserted = false;
+  /** Whether the latest insert was one of a concurrent transaction that has not reported its hidden row id. */
+  #lacksRowid = false;
 
   constructor(connection: AdapterConnection) {
     this.#connection = connection;
+  }
+
+  /** The counters to send with a statement. */
+  get toSend(): ConnectionCounters | undefined {
+    return this.#connection.isConcurrent ? undefined : this.current;
   }
 
   /** Runs a statement with the counters. Pass its result to `note`. */
@@ -37,13 +47,29 @@ export class Counters {
     const statement = classify(sql);
     if (!this.#connection.inTransaction || statement.kind === 'begin') this.#hasInserted = false;
     if (callsInDefinition(sql)) return await this.#connection.arrays(sql, values, how);
+    if (this.#lacksRowid && !this.#hasInserted && statement.readsCounters()) throw rowidHidden();
     try {
-      return await this.#connection.arrays(sql, values, { ...how, counters: this.current });
+      const result = await this.#connection.arrays(sql, values, { ...how, counters: this.toSend });
+      if (statement.kind === 'begin' && this.#connection.isConcurrent) await this.#handOver();
+      return result;
     } catch (error) {
       if (!(error instanceof QuorateError)) throw error;
       if (error.code === 'SESSION_STATE' && statement.readsCounters())
         return await this.#runOnOlderServer(sql, values, how);
       if (statement.isDml && (await this.#hasRun(sql, error))) await this.#noteFailure(error);
+      throw error;
+    }
+  }
+
+  /** Gives a concurrent transaction the counters, unless they are those of a new connection. */
+  async #handOver(): Promise<void> {
+    if (this.current.totalChanges === 0n && this.current.lastInsertRowid === 0n) return;
+    try {
+      await this.#connection.arrays('SELECT changes()', [], { counters: this.current });
+    } catch (error) {
+      // An older server takes no counters.
+      if (error instanceof QuorateError && error.code === 'SESSION_STATE') return;
+      await this.#connection.arrays('ROLLBACK', []);
       throw error;
     }
   }
@@ -64,14 +90,22 @@ export class Counters {
   note(sql: string, { rowsAffected, lastInsertRowid, counters, totalChanges = 0n }: Result): void {
     const { isDml, kind } = classify(sql);
     const inserted = kind === 'insert' ? lastInsertRowid : undefined;
-    if (inserted) this.#hasInserted = true;
+    const isHidden =
+      this.#connection.isConcurrent &&
+      kind === 'insert' &&
+      rowsAffected > 0 &&
+      inserted === undefined;
+    if (inserted || isHidden) {
+      this.#hasInserted = true;
+      this.#lacksRowid = isHidden;
+    }
     if (counters !== undefined) this.current = counters;
     else if (isDml) {
       // The server is older, or its answer was lost and the marker has told the result.
       const changes = BigInt(rowsAffected);
       const least = this.current.totalChanges + changes;
       this.current = {
-        lastInsertRowid: inserted || this.current.lastInsertRowid,
+        lastInsertRowid: isHidden ? 0n : inserted || this.current.lastInsertRowid,
         changes,
         totalChanges: totalChanges > least ? totalChanges : least,
       };
@@ -95,6 +129,14 @@ export class Counters {
     const [lastInsertRowid, changes, totalChanges] = rows[0].map((each) => BigInt(String(each)));
     this.current = { lastInsertRowid, changes, totalChanges };
   }
+}
+
+function rowidHidden(): QuorateError {
+  return new QuorateError(
+    'SESSION_STATE',
+    'last_insert_rowid(), changes() and total_changes() are not kept after a concurrent transaction has inserted into a table without an INTEGER PRIMARY KEY: call them inside that transaction',
+    { outcome: 'rolled-back' },
+  );
 }
 
 /**

@@ -123,7 +123,7 @@ export class DriverConnection {
         withoutInternalTables(sql),
         values,
         undefined,
-        this.#counters.current,
+        this.#counters.toSend,
       );
     } finally {
       this.#opened.reportBusy?.(this.inTransaction);

@@ -27,7 +27,7 @@ export async function keepingPart<T>(
   connection: AdapterConnection,
   write: () => Promise<T>,
 ): Promise<T> {
-  await connection.arrays('BEGIN', []);
+  await connection.arrays('BEGIN IMMEDIATE', []);
   try {
     const result = await write().catch(async (error: unknown) => {
       if (isConflict(error) && !connection.isAborted) await connection.arrays('COMMIT', []);

@@ -33,8 +33,13 @@ export interface Config<T extends Tables = Record<string, never>> extends Drizzl
 
 export interface TransactionConfig extends SQLiteTransactionConfig {
   /**
-   * How many times the callback may be run again after a transient error, such as a leader change, has rolled the
-   * transaction back. The callback must then have no side effects outside the transaction. Default 0.
+   * A 'concurrent' transaction runs without the write lock, and fails with SQLITE_BUSY_SNAPSHOT if another write has
+   * changed one of its results by the time it commits. Its last retry takes the lock. Default 'write'.
+   */
+  readonly mode?: 'write' | 'concurrent' | undefined;
+  /**
+   * How many times the callback may be run again after a transient error, such as a leader change or a conflict, has
+   * rolled the transaction back. The callback must then have no side effects outside the transaction. Default 0.
    */
   readonly retries?: number | undefined;
 }
@@ -87,7 +92,7 @@ export function drizzle<T extends Tables = Record<string, never>>({
   const db = construct<T>(client, config);
   correctRawRows(db.session);
   correctBatches(db.session);
-  adaptTransactions(db);
+  adaptTransactions(db, client);
   return Object.assign(db, { $client: database });
 }
 

@@ -1,5 +1,6 @@
 import { watchMethod } from '../../client/index.ts';
 import { quorateErrorOf } from '../../common/base/public.ts';
+import type { LibraryClient } from '../libsql/libsql-client.ts';
 import type { NestingTransaction } from '../libsql/libsql-transaction.ts';
 import { correctRawRows, type QuerySession } from './raw-rows.ts';
 
@@ -10,7 +11,7 @@ export interface DrizzleInternals {
   readonly session: QuerySession & {
     transaction(
       run: Callback,
-      config?: { readonly retries?: number | undefined },
+      config?: { readonly mode?: string | undefined; readonly retries?: number | undefined },
     ): Promise<unknown>;
   };
 }
@@ -20,14 +21,24 @@ interface DrizzleTransaction {
   transaction(run: Callback): Promise<unknown>;
 }
 
-/** Gives the transactions of one database object the option `retries`, and nested transactions that may be concurrent. */
-export function adaptTransactions({ session }: DrizzleInternals): void {
+/** Gives the transactions of one database object the options `mode` and `retries`, and nested transactions that may overlap. */
+export function adaptTransactions({ session }: DrizzleInternals, client: LibraryClient): void {
   watchMethod(session, 'transaction');
-  const transaction = session.transaction.bind(session);
+  const { transaction } = session;
+  // Drizzle passes no mode to its client, which a transaction uses only to begin.
+  const beginningWith = (...args: Parameters<LibraryClient['transaction']>): typeof session =>
+    Object.create(session, {
+      client: { value: { transaction: () => client.transaction(...args) } },
+    });
+  const concurrent = beginningWith('concurrent');
+  const lastRetry = beginningWith('write', 'last-retry');
   session.transaction = async (run, config) => {
-    for (let retriesLeft = config?.retries ?? 0; ; retriesLeft--) {
+    const retries = config?.retries ?? 0;
+    for (let retriesLeft = retries; ; retriesLeft--) {
+      const attempt = retries > 0 && retriesLeft <= 0 ? lastRetry : concurrent;
+      const on = config?.mode === 'concurrent' ? attempt : session;
       try {
-        return await transaction((tx) => runOrRollBack(tx, run), config);
+        return await transaction.call(on, (tx) => runOrRollBack(tx, run), config);
       } catch (error) {
         if (!(retriesLeft > 0 && mayRunAgain(error))) throw error;
       }

@@ -14,7 +14,6 @@ declare module 'knex/lib/dialects/better-sqlite3/index.js' {
   // biome-ignore lint/style/noDefaultExport: the module of Knex has one
   export default class Client extends Knex.Client {
     transaction(...args: unknown[]): Transaction & {
-      readonly readOnly?: boolean;
       begin: (connection: object) => PromiseLike<unknown>;
     };
     _driver(): unknown;

@@ -3,5 +3,6 @@
  * @module quorate/knex
  */
 
+export type { OrmTransactionOptions } from '../connection/transaction-options.ts';
 export { rejectFailedCommits } from './failed-commits.ts';
 export { type QuorateClientConfig, quorateClient } from './knex-client.ts';

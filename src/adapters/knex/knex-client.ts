@@ -2,17 +2,27 @@ import { pipeline } from 'node:stream/promises';
 import type { Knex } from 'knex';
 import Dialect, { type KnexQuery } from 'knex/lib/dialects/better-sqlite3/index.js';
 import { watchMethod } from '../../client/index.ts';
-import type { Transactional, TransactionOptions } from '../../client/public.ts';
+import type { Transactional } from '../../client/public.ts';
 import type { Value } from '../../common/base/public.ts';
 import { asNumber } from '../connection/index.ts';
+import type { OrmTransactionOptions } from '../connection/transaction-options.ts';
 import { rejectFailedCommits } from './failed-commits.ts';
 import { KnexConnection } from './knex-connection.ts';
+
+declare module 'knex' {
+  namespace Knex {
+    interface TransactionConfig {
+      /** Only for `quorate/knex`: the mode of this transaction, in place of the client's. */
+      mode?: OrmTransactionOptions['mode'];
+    }
+  }
+}
 
 export interface QuorateClientConfig {
   /** The database to use: from `node.database(name)` or `connect(…)`, or a `Session`. `destroy()` leaves it open. */
   readonly database: Transactional;
-  /** Time limits for every transaction that Knex begins, such as the maximum idle time (`idleMs`). */
-  readonly transaction?: Pick<TransactionOptions, 'idleMs' | 'timeoutMs'> | undefined;
+  /** Time limits and mode of every transaction that Knex begins. */
+  readonly transaction?: OrmTransactionOptions | undefined;
   /**
    * Whether a write whose answer is lost in a failover finds out what became of it, instead of failing with an unknown
    * outcome. Each commit then also updates a row of an internal table. Default false.
@@ -79,7 +89,7 @@ export function quorateClient(settings: QuorateClientConfig): typeof Knex.Client
     override transaction(...args: unknown[]): ReturnType<Dialect['transaction']> {
       const made = super.transaction(...args);
       // The requested isolation level is ignored: transactions are always serialisable, which satisfies every level.
-      const begin = made.readOnly ? 'BEGIN TRANSACTION READONLY;' : 'BEGIN;';
+      const begin = beginOf(args[1] as Knex.TransactionConfig | undefined);
       made.begin = (connection) => made.query(connection, begin, undefined, undefined);
       return made;
     }
@@ -114,4 +124,10 @@ export function quorateClient(settings: QuorateClientConfig): typeof Knex.Client
   watchMethod(Client_SQLite3.prototype, 'transaction');
   rejectFailedCommits(Client_SQLite3);
   return Client_SQLite3;
+}
+
+function beginOf({ readOnly, mode }: Knex.TransactionConfig = {}): string {
+  if (readOnly) return 'BEGIN TRANSACTION READONLY;';
+  if (mode === 'concurrent') return 'BEGIN CONCURRENT;';
+  return mode === 'write' ? 'BEGIN IMMEDIATE;' : 'BEGIN;';
 }

@@ -14,8 +14,9 @@ import {
   TransactionBuilder,
 } from 'kysely';
 import { watchMethod } from '../../client/index.ts';
-import type { Transaction, Transactional, TransactionOptions } from '../../client/public.ts';
-import type { AdapterTarget } from '../connection/index.ts';
+import type { Transaction, Transactional } from '../../client/public.ts';
+import { QuorateError } from '../../common/base/index.ts';
+import type { OrmTransactionOptions } from '../connection/transaction-options.ts';
 import { QuorateDriver } from './driver.ts';
 import { KyselyConnection } from './kysely-connection.ts';
 import { type MigrationLock, takeMigrationLock } from './migration-lock.ts';
@@ -29,8 +30,8 @@ export interface QuorateDialectConfig {
    * `Transaction` (Kysely's transactions then become savepoints). Kysely's `destroy()` leaves it open.
    */
   readonly database: Transactional | Transaction;
-  /** Time limits for every transaction that Kysely begins, such as the maximum idle time (`idleMs`). */
-  readonly transaction?: Pick<TransactionOptions, 'idleMs' | 'timeoutMs'> | undefined;
+  /** Time limits and mode of every transaction that Kysely begins. */
+  readonly transaction?: OrmTransactionOptions | undefined;
   /**
    * Whether a write whose answer is lost in a failover finds out what became of it, instead of failing with an unknown
    * outcome. Each commit then also updates a row of an internal table. Default false.
@@ -55,7 +56,7 @@ export class QuorateDialect implements Dialect {
   }
 
   createAdapter(): DialectAdapter {
-    return new QuorateAdapter(this.#config.database);
+    return new QuorateAdapter(this.#config);
   }
 
   createDriver(): Driver {
@@ -74,12 +75,12 @@ export class QuorateDialect implements Dialect {
 }
 
 class QuorateAdapter extends SqliteAdapter {
-  readonly #database: AdapterTarget;
+  readonly #config: QuorateDialectConfig;
   #lock: MigrationLock | undefined;
 
-  constructor(database: AdapterTarget) {
+  constructor(config: QuorateDialectConfig) {
     super();
-    this.#database = database;
+    this.#config = config;
   }
 
   // Kysely reads this property since version 0.29. If it were false, Kysely would assume a single connection and run
@@ -101,8 +102,14 @@ class QuorateAdapter extends SqliteAdapter {
     db: Kysely<unknown>,
     options: MigrationLockOptions,
   ): Promise<void> {
-    if (db.isTransaction || 'savepoint' in this.#database) return;
-    this.#lock = await takeMigrationLock(this.#database, options);
+    const { database, transaction } = this.#config;
+    if (transaction?.mode === 'concurrent') {
+      const text =
+        "concurrent transactions do not make instances take turns at migrating: give the Migrator a Kysely whose dialect has no mode 'concurrent'";
+      throw new QuorateError('INVALID_ARGUMENT', text);
+    }
+    if (db.isTransaction || 'savepoint' in database) return;
+    this.#lock = await takeMigrationLock(database, options);
     await guard(db, this.#lock.check);
   }
 

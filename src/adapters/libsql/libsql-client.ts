@@ -1,4 +1,5 @@
 import type { AnyDatabase, PlainRow } from '../../client/public.ts';
+import type { LockReason } from '../../common/base/public.ts';
 import {
   AdapterDatabase,
   executeScript,
@@ -42,6 +43,11 @@ interface LibrarySettings {
   readonly reportsFailedRollback: boolean;
 }
 
+/** libSQL's client, and what Drizzle needs for its retries. */
+export interface LibraryClient extends Client {
+  transaction(mode?: TransactionMode | 'concurrent', lockReason?: LockReason): Promise<Transaction>;
+}
+
 const INT_MODES: readonly unknown[] = ['number', 'bigint', 'string'];
 
 /**
@@ -59,7 +65,7 @@ export function createClient(config: Config): Client {
 export function openClient(
   config: Config,
   { reportsFailedRollback, checkArguments }: LibrarySettings,
-): Client {
+): LibraryClient {
   if (typeof config?.database?.execute !== 'function') {
     throw new TypeError(
       'createClient takes { database }, not a URL: pass the result of node.database() or connect()',
@@ -77,7 +83,7 @@ export function openClient(
   );
 }
 
-class LibsqlClient implements Client {
+class LibsqlClient implements LibraryClient {
   readonly #database: AnyDatabase;
   readonly #statements: AdapterDatabase<PlainRow>;
   readonly #rules: ValueRules;
@@ -143,9 +149,12 @@ class LibsqlClient implements Client {
     return results.map((result) => new Result(result, this.#rules.intMode));
   }
 
-  async transaction(mode: TransactionMode = 'write'): Promise<Transaction> {
+  async transaction(
+    mode: TransactionMode | 'concurrent' = 'write',
+    lockReason?: LockReason,
+  ): Promise<Transaction> {
     this.#checkOpen();
-    const begun = await translated(this.#statements.begin(mode, { rows: 'plain' }));
+    const begun = await translated(this.#statements.begin(mode, { rows: 'plain', lockReason }));
     const transaction = libsqlTransaction(begun, this.#rules);
     for (const other of this.#transactions) if (other.closed) this.#transactions.delete(other);
     this.#transactions.add(transaction);

@@ -51,8 +51,8 @@ export interface Client {
   ): Promise<ResultSet[]>;
   /** Runs all statements as one transaction, with foreign keys switched off. */
   migrate(statements: InStatement[]): Promise<ResultSet[]>;
-  /** Begins an interactive transaction. `mode` defaults to 'write'. */
-  transaction(mode?: TransactionMode): Promise<Transaction>;
+  /** Begins an interactive transaction. `mode` defaults to 'write'. A 'concurrent' one runs without the write lock. */
+  transaction(mode?: TransactionMode | 'concurrent'): Promise<Transaction>;
   executeMultiple(sql: string): Promise<void>;
   /** Resolves when the replica in this process has applied all writes that were committed before this call. */
   sync(): Promise<undefined>;

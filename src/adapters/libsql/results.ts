@@ -25,7 +25,11 @@ export class Result implements ResultSet {
     this.columnTypes = source.columnTypes;
     this.rows = source.rows.map(rowFactory(source.columns, intMode));
     this.rowsAffected = source.rowsAffected;
-    this.lastInsertRowid = source.lastInsertRowid;
+    // A concurrent transaction depends on a row id only if the application reads it.
+    const { get } = Object.getOwnPropertyDescriptor(source, 'lastInsertRowid') ?? {};
+    if (get === undefined) this.lastInsertRowid = source.lastInsertRowid;
+    else
+      Object.defineProperty(this, 'lastInsertRowid', { get: get.bind(source), enumerable: true });
   }
 
   toJSON(): unknown {

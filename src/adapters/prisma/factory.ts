@@ -2,6 +2,7 @@ import { abortCallback } from '../../client/index.ts';
 import type { InValue, ResultSet, Transactional } from '../../client/public.ts';
 import { quoteIdentifier } from '../../common/sql/index.ts';
 import { AdapterDatabase, type AdapterTransaction, executeScript } from '../connection/index.ts';
+import type { OrmTransactionOptions } from '../connection/transaction-options.ts';
 import { DriverAdapterError, prismaError } from './prisma-errors.ts';
 import type {
   AdapterInfo,
@@ -26,6 +27,8 @@ const ISOLATION_LEVELS: ReadonlySet<string> = new Set([
 export interface PrismaQuorateOptions {
   /** The database: from `node.database(name)` or `connect(…)`, or a `Session`. `$disconnect()` leaves it open. */
   readonly database: Transactional;
+  /** Time limits and mode of every transaction that Prisma begins. */
+  readonly transaction?: OrmTransactionOptions | undefined;
   /** How dates are stored. Default 'iso8601'. Use 'unixepoch-ms' for numbers, as Prisma wrote before version 7. */
   readonly timestampFormat?: TimestampFormat | undefined;
   /**
@@ -99,7 +102,8 @@ function databaseAdapter(options: PrismaQuorateOptions): SqlDriverAdapter {
       if (!ISOLATION_LEVELS.has(level)) {
         throw new DriverAdapterError({ kind: 'InvalidIsolationLevel', level });
       }
-      const transaction = await mapped(false, () => database.begin('write', {}));
+      const { mode = 'write', ...limits } = options.transaction ?? {};
+      const transaction = await mapped(false, () => database.begin(mode, limits));
       open.add(transaction);
       return transactionAdapter(transaction, options, () => open.delete(transaction));
     },

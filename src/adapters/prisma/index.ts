@@ -2,6 +2,8 @@
  * A driver adapter for Prisma.
  * @module quorate/prisma
  */
+
+export type { OrmTransactionOptions } from '../connection/transaction-options.ts';
 export { watchTransactions } from '../connection/watch-transactions.ts';
 export { PrismaQuorate, type PrismaQuorateOptions } from './factory.ts';
 export type {

@@ -1,4 +1,4 @@
-import { ExactValues } from '../../client/index.ts';
+import { ExactValues, visibleRowid } from '../../client/index.ts';
 import type { ResultSet } from '../../client/public.ts';
 import { isDate } from '../../common/base/index.ts';
 import type { Value } from '../../common/base/public.ts';
@@ -40,7 +40,8 @@ const DECLARED: Readonly<Record<string, ColumnType>> = {
 const SQL_TIMESTAMP = /^\d{4}-\d\d-\d\d \d\d:\d\d:\d\d(?:\.\d+)?$/;
 
 export function toPrismaResult(result: ResultSet): SqlResultSet {
-  const { columns, columnTypes: declared, lastInsertRowid } = result;
+  const { columns, columnTypes: declared } = result;
+  const lastInsertRowid = visibleRowid(result);
   const values = result.rows.map((row) => [...row]);
   const columnTypes = declared.map(
     (type, index) => DECLARED[type.toUpperCase()] ?? typeOf(values, index),

@@ -35,6 +35,7 @@ export async function asRegistered(opened: OpenedDatabase): Promise<Sqlite3Setti
       ...withPackageDefaults(opened),
       hasPackageNumbers: !hasEarlierNumbers,
       hasEarlierNumbers,
+      alwaysLocks: true,
     };
   } catch (error) {
     await opened.close?.();

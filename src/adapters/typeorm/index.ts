@@ -4,9 +4,11 @@
  */
 
 import type { Transactional } from '../../client/public.ts';
+import type { OrmTransactionOptions } from '../connection/transaction-options.ts';
 import { ExpoConnection } from './expo-connection.ts';
 import type { ExpoDatabase } from './expo-types.ts';
 
+export type { OrmTransactionOptions } from '../connection/transaction-options.ts';
 export type { ExpoDatabase, ExpoResult, ExpoStatement } from './expo-types.ts';
 export { isolateTransactions } from './query-runners.ts';
 
@@ -18,6 +20,8 @@ export interface TypeormDriver {
 export interface TypeormDriverConfig {
   /** The database to use, from `node.database(name)` or `connect(…)`. */
   readonly database: Transactional;
+  /** Time limits and mode of every transaction that TypeORM begins. */
+  readonly transaction?: OrmTransactionOptions | undefined;
   /**
    * Whether a write whose answer is lost in a failover finds out what became of it, instead of failing with an unknown
    * outcome. Each commit then also updates a row of an internal table. Default false.

@@ -1,4 +1,11 @@
-import { findOutside, isAt, partsOf, wordsOf } from '../../common/sql/index.ts';
+import {
+  findOutside,
+  insertTarget,
+  isAt,
+  partsOf,
+  ROWID_COLUMN,
+  wordsOf,
+} from '../../common/sql/index.ts';
 import type { AdapterConnection, AdapterResult } from '../connection/index.ts';
 
 const IDS = 'RETURNING rowid AS "id"';
@@ -34,7 +41,7 @@ async function upserted(
   values: readonly unknown[],
 ): Promise<ResultWithIds | undefined> {
   const found = upsertOf(sql);
-  if (found === undefined) return undefined;
+  if (found === undefined || (await wouldShowHiddenRowids(connection, sql))) return undefined;
   let result: AdapterResult<{ readonly id: number }>;
   try {
     result = await connection.execute<{ readonly id: number }>(`${sql} ${IDS}`, values);
@@ -53,6 +60,13 @@ async function upserted(
   }
   const ids = rows.length === found.rows ? lastIds(rows.map(({ id }) => id)) : undefined;
   return { rows: [], rowsAffected: result.rowsAffected, ids };
+}
+
+/** TypeORM has no use for hidden row ids, and reading them would make all concurrent inserts into their table conflict. */
+async function wouldShowHiddenRowids(connection: AdapterConnection, sql: string): Promise<boolean> {
+  if (!connection.isConcurrent) return false;
+  const { rows } = await connection.execute(ROWID_COLUMN, [insertTarget(sql)?.table]);
+  return rows.length === 0;
 }
 
 /** Returns an upsert's SQL before ON CONFLICT, and its number of VALUES rows; undefined if it lacks either. */

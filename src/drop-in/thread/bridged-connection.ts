@@ -94,6 +94,7 @@ export class BridgedConnection {
       reportBusy: 'path' in source ? new Activity(source.instance.activity).reporter() : undefined,
       settleOutcomes,
       replaysTransactions: settleOutcomes,
+      alwaysLocks: true,
       isReadOnly,
       allowsQuotedStrings,
       isExact: true,

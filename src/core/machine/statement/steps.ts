@@ -17,7 +17,7 @@ import {
   type StepResult,
   shownOf,
 } from '../../../common/drafts/index.ts';
-import { classify } from '../../../common/sql/index.ts';
+import { classify, ROWID_COLUMN } from '../../../common/sql/index.ts';
 import { NO_RESULT } from '../../../common/wire/index.ts';
 import {
   type Connection,
@@ -69,9 +69,6 @@ function isRepeatable(error: unknown): error is QuorateError {
 }
 
 const NOTHING_DONE = { ...NO_RESULT, lastInsertRowid: NO_ROWID };
-/** Finds the column that is a table's row id. SQLite makes an index for every other primary key. */
-const ROWID_COLUMN = `SELECT 1 FROM pragma_table_info(?1) WHERE pk > 0
-  AND NOT EXISTS (SELECT 1 FROM pragma_index_list(?1) WHERE origin = 'pk')`;
 const hiddenRowids = new WeakMap<Statement, boolean>();
 
 /**
