@@ -7,6 +7,7 @@ import type {
   QuorateError,
   Random,
 } from '../common/base/index.ts';
+import type { IdUses } from '../common/drafts/index.ts';
 import type { Contention } from './contention.ts';
 import type { FeedStarts } from './coordination/feed-starts.ts';
 import type { LogWatcher } from './coordination/log-watcher.ts';
@@ -125,6 +126,7 @@ export interface ClientContext extends Omit<ClientOptions, 'inProcess'> {
   readonly logWatcher: LogWatcher;
   readonly feedStarts: FeedStarts;
   readonly contention: Contention;
+  readonly idUses: IdUses;
   /** For whom the calls are made: see `Call.tenant`. */
   readonly tenant: string;
   readonly checkOptions: (options: CallOptions) => void;

@@ -61,6 +61,12 @@ export class Oracle {
     this.#totalBefore = this.#database.changes(true);
   }
 
+  /** Leaves a gap in the ids of an AUTOINCREMENT table, up to `last`. No id can come again that way. */
+  skipIds(table: string, last: number): void {
+    const sql = 'update sqlite_sequence set seq = ?2 where name = ?1 and seq < ?2';
+    this.#database.exec({ sql, bind: [table, last] });
+  }
+
   control(sql: string): Answer {
     return this.#run({ sql, args: [] });
   }

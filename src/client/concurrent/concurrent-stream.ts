@@ -23,6 +23,7 @@ import { beginStream } from '../transactions/begin-stream.ts';
 import { ClientDraft } from './client-draft.ts';
 import { dispatchSteps, stepsOf, stepsRequest } from './step-requests.ts';
 import { deliver } from './step-results.ts';
+import { returnTicket, takeTicket } from './tickets.ts';
 
 const AT_LEADER = { write: false, readFrom: 'leader' } as const;
 const COMMIT = { write: true, readFrom: 'leader' } as const;
@@ -91,7 +92,7 @@ class ConcurrentStream implements LinkStream {
     this.#options = options;
     this.#begin = begin;
     this.#mayRepeat = mayRepeat;
-    this.#script = new DraftScript(context.clock);
+    this.#script = new DraftScript(context.clock, options.database, context.idUses);
     this.#draft = new ClientDraft(context, this.#script);
   }
 
@@ -136,7 +137,7 @@ class ConcurrentStream implements LinkStream {
       this.#checkOpen();
       if (commits) return { done: await this.#commit(run, call) };
       const steps = stepsOf(run);
-      recorded = this.#lockReason(steps, call) ?? (await this.#draft.run(steps, run, call));
+      recorded = this.#lockReason(steps, call) ?? (await this.#runInDraft(steps, run, call));
       this.#checkOpen();
       if (typeof recorded === 'string') {
         const locked = await this.#takeLock(recorded, run, call);
@@ -159,6 +160,26 @@ class ConcurrentStream implements LinkStream {
     return this.#script.lockReason(steps);
   }
 
+  async #runInDraft(
+    given: readonly Step[],
+    run: RunRequest,
+    call: Call,
+  ): Promise<readonly RecordedStep[] | LockReason> {
+    const wanted = this.#script.wantedIds(given);
+    const ticket = wanted && (await takeTicket(this.#context, this.#begin, wanted, call));
+    return this.#draft.run(
+      ticket === undefined ? given : this.#script.withTicket(given, ticket),
+      run,
+      call,
+    );
+  }
+
+  /** Lets later transactions learn from this one. */
+  #record(isConflict: boolean, call: Call): void {
+    this.#rate?.record(isConflict, call.clock.now());
+    this.#script.noteIdUse(isConflict);
+  }
+
   async #commit(run: RunRequest, call: Call): Promise<RunResponse> {
     if (!this.#script.hasWritten) return this.#end();
     this.#draft.close();
@@ -168,7 +189,7 @@ class ConcurrentStream implements LinkStream {
     );
     this.close();
     this.#script.replayed(rowidsOf(done));
-    this.#rate?.record(false, call.clock.now());
+    this.#record(false, call);
     return {
       index: done.index,
       executedBy: done.executedBy,
@@ -210,7 +231,7 @@ class ConcurrentStream implements LinkStream {
     this.close();
     if (!(error instanceof QuorateError || error instanceof NotAnswered)) return error;
     const reported = asQuorateError(error);
-    if (isDraftConflict(reported)) this.#rate?.record(true, call.clock.now());
+    if (isDraftConflict(reported)) this.#record(true, call);
     return withoutTransaction(reported);
   }
 
@@ -230,6 +251,9 @@ class ConcurrentStream implements LinkStream {
 
   close(): void {
     this.#isClosed = true;
+    const { ticket } = this.#script;
+    // The draft is closed earlier only for a replay, which uses the ticket.
+    if (ticket !== 0 && this.#draft.isOpen) returnTicket(this.#context, this.#begin, ticket);
     this.#draft.close();
     this.#locked?.close();
   }

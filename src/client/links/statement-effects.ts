@@ -90,6 +90,12 @@ export function mayWaitInDraft(request: RequestStatements): boolean {
   return kind === 'commit' || (!isDml && mayWaitForLock(request, true));
 }
 
+/** Whether a request is nothing but BEGIN CONCURRENT. */
+export function beginsConcurrent({ kind, statements }: RequestStatements): boolean {
+  const { control } = classify(kind === 'batch' ? '' : statements[0].sql);
+  return control?.mode === 'concurrent' && control.isAlone;
+}
+
 function textsOf({ kind, statements }: RequestStatements): string[] {
   const texts = statements.map(({ sql }) => sql);
   return kind === 'script' ? texts.flatMap((sql) => splitStatements(sql)) : texts;

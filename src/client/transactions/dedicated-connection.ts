@@ -1,5 +1,4 @@
 import { type Deadlines, QuorateError, withResolvers } from '../../common/base/index.ts';
-import { classify } from '../../common/sql/index.ts';
 import { Call } from '../call.ts';
 import {
   failureDetails,
@@ -17,7 +16,12 @@ import type {
   RunResponse,
   StreamOptions,
 } from '../links/link.ts';
-import { mayBegin, refuseWrites, transactionEnd } from '../links/statement-effects.ts';
+import {
+  beginsConcurrent,
+  mayBegin,
+  refuseWrites,
+  transactionEnd,
+} from '../links/statement-effects.ts';
 import type { StatementInfo } from '../types/index.ts';
 
 const LOST =
@@ -245,8 +249,7 @@ export class DedicatedConnection implements Endpoint {
 
 /** Turns BEGIN CONCURRENT into BEGIN IMMEDIATE, for a leader that runs an older release or C dqlite. */
 function withoutConcurrent(run: RunRequest): RunRequest {
-  const [{ sql, parameters }] = run.statements;
-  const { control } = classify(sql);
-  if (run.kind === 'batch' || control?.mode !== 'concurrent' || !control.isAlone) return run;
+  if (!beginsConcurrent(run)) return run;
+  const [{ parameters }] = run.statements;
   return { ...run, statements: [{ sql: 'BEGIN IMMEDIATE', parameters }] };
 }

@@ -15,6 +15,7 @@ import {
   POSITION,
   RESULT,
   readBytes,
+  readName,
   readString,
   type StatementResult,
   writeBytes,
@@ -31,7 +32,9 @@ export interface StepResult {
   readonly rows: readonly Uint8Array[];
   readonly random: Uint8Array;
   readonly writes: boolean;
-  /** True if no column of the table shows the row id that the statement has inserted. */
+  /** The table in which the statement has inserted a row with a row id; '' = none, or not known. */
+  readonly table: string;
+  /** True if no column of that table shows the row id. */
   readonly isRowidHidden: boolean;
 }
 
@@ -73,7 +76,7 @@ const FAILURE: Field<RequestFailure> = {
 const FLAG = { failed: 1, writes: 2, hiddenRowid: 4 } as const;
 
 const RESULTS = listOf<StepResult>({
-  write: (writer, { failure: failed, result, rows, random, writes, isRowidHidden }) => {
+  write: (writer, { failure: failed, result, rows, random, writes, table, isRowidHidden }) => {
     writer.safe(
       (failed ? FLAG.failed : 0) |
         (writes ? FLAG.writes : 0) |
@@ -83,6 +86,7 @@ const RESULTS = listOf<StepResult>({
     RESULT.write(writer, result);
     BATCHES.write(writer, rows);
     writeBytes(writer, random);
+    writeString(writer, table);
   },
   read: (reader) => {
     const flags = reader.safe();
@@ -91,6 +95,7 @@ const RESULTS = listOf<StepResult>({
       result: RESULT.read(reader),
       rows: BATCHES.read(reader),
       random: readBytes(reader),
+      table: readName(reader),
       writes: (flags & FLAG.writes) !== 0,
       isRowidHidden: (flags & FLAG.hiddenRowid) !== 0,
     };

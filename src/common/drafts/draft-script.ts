@@ -1,10 +1,10 @@
-import type { LockReason } from '../base/index.ts';
-import { type Clock, DecodeError, LIMITS } from '../base/index.ts';
+import { addToCount, type Clock, DecodeError, LIMITS, type LockReason } from '../base/index.ts';
 import type { DraftWork, ReplayWork } from '../wire/index.ts';
 import { conflictAt } from './conflict.ts';
 import type { DraftAnswer, StepResult } from './draft-answer.ts';
 import { type Shown, shownOf } from './same-result.ts';
 import { bytesOf, encodeSteps, lockReasonOf, SCHEMA_STEP, type Step } from './step.ts';
+import type { IdUses, Ticket, WantedIds } from './ticket.ts';
 
 const LABEL_LENGTH_MAX = 512;
 
@@ -14,6 +14,7 @@ export class RecordedStep implements Step {
   readonly parameters: Step['parameters'];
   readonly rows: Step['rows'];
   readonly format: Step['format'];
+  readonly sequences: Step['sequences'];
   readonly random: Uint8Array;
   readonly shown: Shown;
   readonly first: StepResult;
@@ -22,11 +23,12 @@ export class RecordedStep implements Step {
   /** Returns how many rows the application has read, once it has given up the others. */
   rowsRead: (() => number | undefined) | undefined;
 
-  constructor({ sql, parameters, rows, format }: Step, first: StepResult) {
+  constructor({ sql, parameters, rows, format, sequences }: Step, first: StepResult) {
     this.sql = sql;
     this.parameters = parameters;
     this.rows = rows;
     this.format = format;
+    this.sequences = sequences;
     this.random = first.random;
     this.first = first;
     this.shown = shownOf(first.result, first.rows, first.failure);
@@ -47,13 +49,19 @@ export class RecordedStep implements Step {
 export class DraftScript {
   readonly #clock: Pick<Clock, 'now'>;
   readonly #beganAt: number;
+  readonly #database: string;
+  readonly #idUses: IdUses;
   readonly #steps: RecordedStep[] = [];
   #baseIndex = 0;
   /** About how much memory the script takes. */
   bytes = 0;
   hasWritten = false;
+  /** Number of the transaction's ticket; 0 = it has none. */
+  ticket = 0;
 
-  constructor(clock: Pick<Clock, 'now'>) {
+  constructor(clock: Pick<Clock, 'now'>, database: string, idUses: IdUses) {
+    this.#database = database;
+    this.#idUses = idUses;
     this.#clock = clock;
     this.#beganAt = clock.now();
   }
@@ -71,6 +79,36 @@ export class DraftScript {
       bytes += bytesOf(step);
     }
     return bytes > LIMITS.concurrentBytes ? 'size' : undefined;
+  }
+
+  /** Returns the ids for which the transaction should take a ticket before these steps; undefined = none. */
+  wantedIds(steps: readonly Step[]): WantedIds | undefined {
+    if (this.ticket !== 0 || steps.length === 0) return undefined;
+    return this.#idUses.wanted(this.#database, steps[0].sql);
+  }
+
+  /** Returns the steps, of which the first makes SQLite go on with the ticket's ids. */
+  withTicket(steps: readonly Step[], { number, sequences }: Ticket): readonly Step[] {
+    const [first, ...others] = steps;
+    if (sequences.length === 0) {
+      this.#idUses.forget(this.#database, first.sql);
+      return steps;
+    }
+    this.ticket = number;
+    return [{ ...first, sequences }, ...others];
+  }
+
+  /** Call this after a commit or a conflict, so that later transactions get tickets for the ids that this one has read. */
+  noteIdUse(isConflict: boolean): void {
+    if (!isConflict && this.ticket === 0) return;
+    const inserts = this.#steps.filter(({ first }) => first.table !== '' && !first.isRowidHidden);
+    const seen = inserts.filter(
+      ({ shown }) => shown.lastInsertRowid !== undefined || shown.rows.length > 0,
+    );
+    const rows = new Map(seen.map(({ first }) => [first.table, 0]));
+    const counted = inserts.filter(({ first }) => rows.has(first.table));
+    for (const { first } of counted) addToCount(rows, first.table, first.result.rowsAffected);
+    if (counted.length > 0) this.#idUses.record(this.#database, counted[0].sql, rows);
   }
 
   /** Returns what a new draft must run in order to continue with `steps`. */
@@ -92,6 +130,7 @@ export class DraftScript {
       label: labelOf(this.#steps),
       ageMs: this.#ageMs(),
       baseIndex: this.#baseIndex,
+      ticket: this.ticket,
       lockReason,
     };
   }

@@ -3,3 +3,4 @@ export * from './draft-answer.ts';
 export * from './draft-script.ts';
 export * from './same-result.ts';
 export * from './step.ts';
+export * from './ticket.ts';

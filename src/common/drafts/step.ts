@@ -12,23 +12,29 @@ import {
   COUNTERS,
   expectEnd,
   type Field,
+  INTEGER,
   listOf,
   type RowFormat,
   type RowMode,
   readBytes,
   readName,
   readParameters,
+  STRING,
   type StatementText,
+  struct,
   writeBytes,
   writeParameters,
   writeString,
 } from '../wire/index.ts';
 import type { Shown } from './same-result.ts';
+import type { Ticket } from './ticket.ts';
 
 /** One statement of a concurrent transaction. Integers in its parameters are bigints, and numbers are floats. */
 export interface Step extends StatementText {
   readonly rows: RowMode;
   readonly format: RowFormat;
+  /** Set if the transaction has got a ticket for this statement and the later ones. */
+  readonly sequences?: Ticket['sequences'] | undefined;
   /** Set if the statement has run before. It must then show the same again. */
   readonly shown?: Shown | undefined;
   /** The bytes that random() and randomblob() gave it then. */
@@ -113,12 +119,18 @@ const SHOWN: Field<Shown> = {
   },
 };
 
+const SEQUENCES = listOf(struct({ table: STRING, seq: INTEGER }));
+
 const STEPS = listOf<Step>({
-  write: (writer, { sql, parameters, rows, format, shown, random = NO_BYTES }) => {
+  write: (writer, { sql, parameters, rows, format, sequences, shown, random = NO_BYTES }) => {
     writer.u8(ROW_MODES.indexOf(rows)).u8(FORMATS.indexOf(format));
-    writer.u8(shown === undefined ? 0 : 1).zeros(5);
+    writer
+      .u8(shown === undefined ? 0 : 1)
+      .u8(sequences === undefined ? 0 : 1)
+      .zeros(4);
     writeString(writer, sql);
     writeParameters(writer, parameters, true);
+    if (sequences !== undefined) SEQUENCES.write(writer, sequences);
     if (shown === undefined) return;
     writeBytes(writer, random);
     SHOWN.write(writer, shown);
@@ -129,15 +141,18 @@ const STEPS = listOf<Step>({
     if (rows === undefined || format === undefined)
       throw new DecodeError('a step has an unknown mode or format of rows');
     const hasRun = reader.u8() !== 0;
-    reader.skip(5);
+    const hasTicket = reader.u8() !== 0;
+    reader.skip(4);
     const sql = readName(reader);
     const parameters = readParameters(reader);
+    const sequences = hasTicket ? SEQUENCES.read(reader) : undefined;
     const random = hasRun ? readBytes(reader) : undefined;
     return {
       sql,
       parameters,
       rows,
       format,
+      sequences,
       random,
       shown: hasRun ? SHOWN.read(reader) : undefined,
     };

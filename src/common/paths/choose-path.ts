@@ -45,7 +45,7 @@ export type PathWork =
     }
   | { readonly action: 'describe'; readonly sql: string }
   | { readonly action: 'batch'; readonly mode: 'write' | 'read' | 'deferred' }
-  | { readonly action: 'schema' | 'dry-run' | 'restore' | 'draft' | 'replay' };
+  | { readonly action: 'schema' | 'dry-run' | 'restore' | 'draft' | 'replay' | 'ticket' };
 
 /**
  * Where the request's session stands.
@@ -67,6 +67,8 @@ export function choosePath(work: PathWork, situation: Situation, offered?: FastP
       return 'migration';
     case 'draft':
       return 'reader';
+    case 'ticket':
+      return 'writer';
     case 'replay':
       return 'batch';
     case 'dry-run':

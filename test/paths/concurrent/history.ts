@@ -8,6 +8,8 @@ import { generateOperation, type Operation, pick, type Schema } from './programs
 /** What the application has seen of one statement. */
 interface Seen {
   readonly operation: Operation;
+  /** Read only after the transaction, to learn of gaps in AUTOINCREMENT ids. */
+  result?: ResultSet;
   answer: { rows: string; changes?: number; rowid?: string } | { code: number };
 }
 
@@ -174,6 +176,7 @@ async function read(on: Executor, seen: Seen, later: (() => void)[]): Promise<un
     for await (const row of on.stream(sql, args)) if (rows.push(row) === reading) break;
   } else {
     result = await on.execute(sql, args);
+    seen.result = result;
     rows.push(...result.rows);
   }
   const answer: Seen['answer'] = { rows: describeRows(rows) };
@@ -197,7 +200,12 @@ function differenceIn(
   oracle.beginSession();
   oracle.control('begin');
   let difference: string | undefined;
-  for (const { operation, answer } of seen) {
+  for (const { operation, answer, result } of seen) {
+    if (operation.sequence !== undefined && result !== undefined) {
+      // A transaction whose commit has failed no longer tells the ids of its draft.
+      if (result.lastInsertRowid === undefined && end === 'rollback') break;
+      oracle.skipIds(operation.sequence, Number(result.lastInsertRowid) - 1);
+    }
     const { reading } = operation;
     const rowsMax = reading === 'first' ? 1 : typeof reading === 'number' ? reading : undefined;
     const plain = oracle.run(operation);

@@ -12,11 +12,14 @@ export interface Operation {
   readonly reading: Reading;
   /** True if a concurrent transaction may take the write lock for it. */
   readonly needsLock?: boolean;
+  /** The AUTOINCREMENT table in which it generates an id, if it does. */
+  readonly sequence?: string;
 }
 
 interface Table {
   readonly name: string;
   readonly hasTextKey: boolean;
+  readonly isAutoincrement: boolean;
 }
 
 export interface Schema {
@@ -67,7 +70,7 @@ export function generateSchema(random: Random): Schema {
       `insert into ${name} (id, n) with recursive s(i) as (select 1 union all select i + 1 from s where i < 12) select ${id}, i from s`,
     );
     dump.push(`select ${suffix === '' ? 'rowid, ' : ''}* from ${name} order by id`);
-    tables.push({ name, hasTextKey });
+    tables.push({ name, hasTextKey, isAutoincrement: key.endsWith('autoincrement') });
   }
   return { statements, dump, tables };
 }
@@ -77,7 +80,7 @@ let names = 0;
 /** Returns the next statement of a transaction. `last` is a number that the application has got from an earlier one. */
 export function generateOperation(random: Random, { tables }: Schema, last: number): Operation {
   const at = randomBelow(random, tables.length);
-  const { name: t, hasTextKey } = tables[at];
+  const { name: t, hasTextKey, isAutoincrement } = tables[at];
   const keyOf = (isText: boolean): Argument => {
     const number = 1 + randomBelow(random, 14);
     return isText ? `k${number}` : number;
@@ -106,7 +109,7 @@ export function generateOperation(random: Random, { tables }: Schema, last: numb
       'later row id',
     ),
     of(`insert or replace into ${t} (id, n) values (?, ?)`, [key, last], 'row id'),
-    of(`insert or fail into ${t} (id, n) values (?, 1), (?, 2)`, [fresh, key]),
+    of(`insert or fail into ${t} (id, n) values (?, 1), (?, 2)`, [fresh ?? -++names, key]),
     of(`insert or ignore into ${t} (id, n) values (?, 1)`, [key]),
     of(`insert or rollback into ${t} (id, n) values (?, 1)`, [key]),
     of(`update ${t} set n = n - 25 where n < ?`, [last % 9]),
@@ -138,5 +141,8 @@ export function generateOperation(random: Random, { tables }: Schema, last: numb
   ];
   if (random.float() < 0.01)
     return { ...of(`create index ${t}_${++names} on ${t} (parent)`), needsLock: true };
-  return pick(random, random.float() < 0.55 ? common : rare);
+  const operation = pick(random, random.float() < 0.55 ? common : rare);
+  const generatesId =
+    isAutoincrement && operation.sql.startsWith('insert') && operation.args[0] === null;
+  return generatesId ? { ...operation, sequence: t } : operation;
 }

@@ -43,6 +43,8 @@ export interface ReplayWork extends Steps {
   readonly action: 'replay';
   /** Log index of the version on which the draft began; 0 = it has read nothing. */
   readonly baseIndex: number;
+  /** Number of the transaction's ticket; 0 = it has none. */
+  readonly ticket: number;
   /** If set, the transaction stays open in the request's session. Otherwise it commits. */
   readonly lockReason: LockReason | undefined;
 }
@@ -51,10 +53,11 @@ export function writeDraftWork(writer: ByteWriter, work: DraftWork | ReplayWork)
   writer.safe(work.ageMs);
   if (work.action === 'draft') writer.safe(work.begins ? 1 : 0);
   else {
-    const { lockReason, baseIndex } = work;
+    const { lockReason, baseIndex, ticket } = work;
     writer
       .safe(lockReason === undefined ? 0 : LOCK_REASONS.indexOf(lockReason) + 1)
-      .safe(baseIndex);
+      .safe(baseIndex)
+      .safe(ticket);
   }
   writeString(writer, work.label);
   writeBytes(writer, work.steps);
@@ -70,6 +73,7 @@ export function readDraftWork(
   if (purpose > (action === 'draft' ? 1 : LOCK_REASONS.length))
     throw new DecodeError(`the request has the unknown purpose ${purpose}`);
   const baseIndex = action === 'replay' ? reader.safe() : 0;
+  const ticket = action === 'replay' ? reader.safe() : 0;
   const label = readName(reader);
   const bytes = readBytes(reader);
   if (bytes.length > STEPS_BYTES_MAX)
@@ -77,5 +81,5 @@ export function readDraftWork(
   const steps = new Uint8Array(bytes);
   if (action === 'draft') return { action, steps, label, ageMs, begins: purpose === 1 };
   const lockReason = purpose === 0 ? undefined : LOCK_REASONS[purpose - 1];
-  return { action, steps, label, ageMs, baseIndex, lockReason };
+  return { action, steps, label, ageMs, baseIndex, ticket, lockReason };
 }

@@ -44,6 +44,8 @@ export type Work =
   | { readonly action: 'schema' | 'dry-run'; readonly json: string }
   | DraftWork
   | ReplayWork
+  /** Asks for ids of AUTOINCREMENT tables (`TicketRequest` of module `drafts`). The answer is one row with JSON. */
+  | { readonly action: 'ticket'; readonly json: string }
   /** A step of a restore or copy into the database. The answer is one row with one JSON text. */
   | { readonly action: 'restore'; readonly step: RestoreStep };
 

@@ -69,6 +69,8 @@ function isRepeatable(error: unknown): error is QuorateError {
 }
 
 const NOTHING_DONE = { ...NO_RESULT, lastInsertRowid: NO_ROWID };
+/** Makes AUTOINCREMENT skip ids, as SQLite allows. It does not count for changes(). */
+const RAISE = 'UPDATE sqlite_sequence SET seq = ?2 WHERE name = ?1 AND seq < ?2';
 const hiddenRowids = new WeakMap<Statement, boolean>();
 
 /**
@@ -81,6 +83,8 @@ const hiddenRowids = new WeakMap<Statement, boolean>();
 export function runStep(connection: Connection, step: Step, mayFail: boolean): StepResult {
   const reason = lockReasonOf(step.sql);
   if (reason !== undefined) throw new NeedsLock(reason);
+  for (const { table, seq } of step.sequences ?? [])
+    new InternalSql(connection).rows(RAISE, table, seq);
   const { sql, parameters, rows, format } = step;
   const cursor = new TextCursor({ action: 'statement', sql, parameters, rows }, format);
   const random = new RandomRecord(step.random ?? NO_BYTES);
@@ -100,7 +104,15 @@ export function runStep(connection: Connection, step: Step, mayFail: boolean): S
 }
 
 function failed(failure: StepResult['failure'], random: Uint8Array, writes: boolean): StepResult {
-  return { failure, result: NOTHING_DONE, rows: [], random, writes, isRowidHidden: false };
+  return {
+    failure,
+    result: NOTHING_DONE,
+    rows: [],
+    random,
+    writes,
+    table: '',
+    isRowidHidden: false,
+  };
 }
 
 function execute(
@@ -136,13 +148,16 @@ function execute(
   if (hasSavepoint) connection.savepoint.release();
   const { result, rows } = ran;
   const isNewRowid = step.shown === undefined && result.lastInsertRowid !== NO_ROWID;
-  const isRowidHidden = isNewRowid && hasHiddenRowid(connection, statement);
+  // A release with old names may mean another table by this name.
+  const table = isNewRowid && connection.names.areStored ? (statement.insertedTable ?? '') : '';
+  const isRowidHidden = table !== '' && hasHiddenRowid(connection, statement, table);
   return {
     failure: undefined,
     result,
     rows,
     random: random.drawn ?? NO_BYTES,
     writes,
+    table,
     isRowidHidden,
   };
 }
@@ -180,12 +195,9 @@ function settle(connection: Connection, error: QuorateError, hasSavepoint: boole
   return false;
 }
 
-function hasHiddenRowid(connection: Connection, statement: Statement): boolean {
-  // A release with old names may mean another table by this name.
-  if (!connection.names.areStored) return false;
+function hasHiddenRowid(connection: Connection, statement: Statement, table: string): boolean {
   const isHidden =
-    hiddenRowids.get(statement) ??
-    !new InternalSql(connection).has(ROWID_COLUMN, statement.insertedTable ?? '');
+    hiddenRowids.get(statement) ?? !new InternalSql(connection).has(ROWID_COLUMN, table);
   hiddenRowids.set(statement, isHidden);
   return isHidden;
 }

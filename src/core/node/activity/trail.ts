@@ -33,7 +33,7 @@ export class Trail {
 
   started(work: NodeRequest['work'], now: number): void {
     this.gaveUp = undefined;
-    if (work.action === 'changes') return;
+    if (work.action === 'changes' || work.action === 'ticket') return;
     this.beganAt ??= now;
     if (work.action === 'batch') this.#last = work.statements.runs;
     else if ('label' in work) this.#last = work.label;

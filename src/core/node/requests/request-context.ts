@@ -6,6 +6,7 @@ import {
   type Port,
   type Term,
 } from '../../../common/base/index.ts';
+import { IdUses } from '../../../common/drafts/index.ts';
 import type { Installation, SessionMessage, SqlAnswer } from '../../machine/index.ts';
 import { type ActiveRequest, type ActiveSession, Activity } from '../activity/activity.ts';
 import type { Act } from '../activity/audit.ts';
@@ -69,6 +70,7 @@ export class RequestContext {
   /** The number of drafts on this node's threads, and the size of the scripts that it keeps for BEGIN CONCURRENT. */
   openDrafts = 0;
   scriptBytes = 0;
+  readonly idUses = new IdUses();
 
   constructor(node: RequestNode, sessions: ReadonlyMap<number, ActiveSession>) {
     const { clock, machine, readers, shortReader, forcedPaths } = node.options;

@@ -20,7 +20,7 @@ import type {
 } from '../../contract.ts';
 import type { RequestContext } from '../request-context.ts';
 import type { RequestSession } from '../request-session.ts';
-import { SqlTransaction } from './sql-transaction.ts';
+import { type DraftServices, SqlTransaction } from './sql-transaction.ts';
 import { Turn } from './turn.ts';
 
 /**
@@ -30,7 +30,7 @@ import { Turn } from './turn.ts';
 export class ConcurrentSession implements NodeSession {
   readonly #context: RequestContext;
   readonly #inner: RequestSession;
-  readonly #openReadOnly: () => NodeSession;
+  readonly #services: DraftServices;
   /** The requests that are not answered or passed on yet. The first one is being served. */
   readonly #turns: Turn[] = [];
   #transaction: SqlTransaction | undefined;
@@ -39,10 +39,10 @@ export class ConcurrentSession implements NodeSession {
   /** Whether the SQL thread may have values of last_insert_rowid() and the like for this session. */
   #hasCounters = false;
 
-  constructor(context: RequestContext, inner: RequestSession, openReadOnly: () => NodeSession) {
+  constructor(context: RequestContext, inner: RequestSession, services: DraftServices) {
     this.#context = context;
     this.#inner = inner;
-    this.#openReadOnly = openReadOnly;
+    this.#services = services;
   }
 
   get inTransaction(): boolean {
@@ -56,7 +56,7 @@ export class ConcurrentSession implements NodeSession {
   submit(request: NodeRequest, sink: AnswerSink): RunningRequest {
     const isOrdinary = this.#transaction === undefined && this.#aborted === undefined;
     if (isOrdinary && this.#turns.length === 0 && !beginsConcurrent(request)) {
-      this.#hasCounters ||= request.work.action !== 'describe';
+      this.#hasCounters ||= mayChangeCounters(request);
       return this.#inner.submit(request, sink);
     }
     const turn = new Turn(request, sink, () => this.#context.clock.now());
@@ -81,7 +81,7 @@ export class ConcurrentSession implements NodeSession {
   }
 
   #passOn(turn: Turn): void {
-    this.#hasCounters = true;
+    this.#hasCounters ||= mayChangeCounters(turn.request);
     turn.passOn(this.#inner);
   }
 
@@ -94,7 +94,8 @@ export class ConcurrentSession implements NodeSession {
     else {
       this.#transaction = new SqlTransaction(
         this.#context,
-        this.#openReadOnly(),
+        this.#services,
+        turn.request,
         this.#hasCounters,
       );
       controlDone(turn, logIndex(0), true);
@@ -112,12 +113,13 @@ export class ConcurrentSession implements NodeSession {
       } else {
         const commits = end === 'commit' && transaction.script.hasWritten;
         const index = commits ? await this.#replay(turn, transaction) : transaction.index;
-        this.#forget(transaction);
+        if (!commits) this.#rollBack(transaction);
         controlDone(turn, index, false);
       }
     } catch (error) {
       const reason = failureOf(error);
-      this.#forget(transaction);
+      if (isDraftConflict(reason)) transaction.script.noteIdUse(true);
+      this.#rollBack(transaction);
       if (end === undefined) this.#aborted = abortedBy(reason);
       fail(turn, { ...reason, outcome: reason.outcome ?? 'rolled-back' });
     }
@@ -137,12 +139,14 @@ export class ConcurrentSession implements NodeSession {
       if (result.inTransaction) this.#inner.giveUp(true);
       throw errorOf(result.failure);
     }
-    this.#forget(transaction);
+    transaction.script.noteIdUse(false);
+    this.#transaction = undefined;
     return result.index;
   }
 
-  #forget(transaction: SqlTransaction): void {
+  #rollBack(transaction: SqlTransaction): void {
     transaction.end();
+    transaction.returnTicket();
     this.#transaction = undefined;
   }
 
@@ -159,13 +163,17 @@ export class ConcurrentSession implements NodeSession {
 
   close(): void {
     for (const turn of this.#turns) turn.isAbandoned = true;
-    if (this.#transaction !== undefined) this.#forget(this.#transaction);
+    if (this.#transaction !== undefined) this.#rollBack(this.#transaction);
     this.#inner.close();
   }
 }
 
 function sqlOf({ work }: NodeRequest): string {
   return work.action === 'statement' || work.action === 'script' ? work.sql : '';
+}
+
+function mayChangeCounters({ work }: NodeRequest): boolean {
+  return work.action === 'statement' ? !classify(work.sql).isRead : work.action !== 'describe';
 }
 
 function beginsConcurrent(request: NodeRequest): boolean {

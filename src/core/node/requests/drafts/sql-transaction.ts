@@ -6,14 +6,17 @@ import {
   type LogIndex,
   logIndex,
   NO_ROWID,
+  type Value,
 } from '../../../../common/base/index.ts';
 import {
   type DraftAnswer,
   DraftScript,
   decodeDraftAnswer,
   GONE,
+  parseTicket,
   type RecordedStep,
   type Step,
+  type TicketRequest,
 } from '../../../../common/drafts/index.ts';
 import { classify, splitStatements } from '../../../../common/sql/index.ts';
 import {
@@ -22,18 +25,29 @@ import {
   type TextWork,
 } from '../../../../common/wire/index.ts';
 import { errorOf, TOO_MANY_DRAFTS } from '../../../machine/index.ts';
-import type { NodeSession } from '../../contract.ts';
+import type { AnswerSink, NodeRequest, NodeSession } from '../../contract.ts';
 import type { RequestContext } from '../request-context.ts';
-import type { Turn } from './turn.ts';
+import { requestWith, type Turn } from './turn.ts';
 
 /** How long a transaction waits before it asks again for a place among the node's drafts. */
 const FULL_WAIT_MS = 20;
 /** The most that the scripts of all such transactions on a node may take together. */
 const ALL_SCRIPTS_BYTES = 32 * LIMITS.concurrentBytes;
 
+const IGNORED: AnswerSink = { rows: () => undefined, end: () => undefined };
+
+/** How a transaction reaches the rest of its node. */
+export interface DraftServices {
+  openReadOnly(): NodeSession;
+  /** Runs a request without a session. */
+  readonly submit: NodeSession['submit'];
+}
+
 /** A transaction that a client has begun with the SQL BEGIN CONCURRENT. The node keeps its script for the client. */
 export class SqlTransaction {
   readonly #context: RequestContext;
+  readonly #services: DraftServices;
+  readonly #begin: NodeRequest;
   /** The read-only session that has the draft. */
   readonly #session: NodeSession;
   readonly script: DraftScript;
@@ -43,10 +57,17 @@ export class SqlTransaction {
   #chargedBytes = 0;
   index: LogIndex = logIndex(0);
 
-  constructor(context: RequestContext, session: NodeSession, hasEarlierCounters: boolean) {
+  constructor(
+    context: RequestContext,
+    services: DraftServices,
+    begin: NodeRequest,
+    hasEarlierCounters: boolean,
+  ) {
     this.#context = context;
-    this.#session = session;
-    this.script = new DraftScript(context.clock);
+    this.#services = services;
+    this.#begin = begin;
+    this.#session = services.openReadOnly();
+    this.script = new DraftScript(context.clock, begin.database, context.idUses);
     this.#hasEarlierCounters = hasEarlierCounters;
   }
 
@@ -57,11 +78,12 @@ export class SqlTransaction {
     const texts = work.action === 'script' ? splitStatements(work.sql) : [work.sql];
     // The statements of a script share one list of parameters, which only running them can divide.
     if (texts.length > 1 && work.parameters.values.length > 0) return 'script';
-    const steps = texts.map(
+    const given = texts.map(
       (sql): Step => ({ sql, parameters: work.parameters, rows: work.rows, format }),
     );
-    const reason = this.#lockReason(steps);
+    const reason = this.#lockReason(given);
     if (reason !== undefined) return reason;
+    const steps = await this.#withTicket(turn, given);
     let answer = this.#hasDraft ? await this.#ask(turn, steps, false) : GONE;
     if (answer.kind === 'gone') answer = await this.#ask(turn, steps, true);
     if (answer.kind !== 'ran') return answer.kind === 'needs-lock' ? answer.reason : 'size';
@@ -80,13 +102,28 @@ export class SqlTransaction {
     return this.script.lockReason(steps);
   }
 
+  async #withTicket(turn: Turn, steps: readonly Step[]): Promise<readonly Step[]> {
+    const wanted = this.script.wantedIds(steps);
+    if (wanted === undefined) return steps;
+    const { result, rows } = await turn.ask(this.#services, ticketWork({ wanted, returned: 0 }));
+    if (result.kind === 'failed') throw errorOf(result.failure);
+    return this.script.withTicket(steps, parseTicket(String(valueIn(rows))));
+  }
+
+  /** Lets later replays go on without this one. */
+  returnTicket(): void {
+    const returned = this.script.ticket;
+    if (returned === 0) return;
+    this.#services.submit(requestWith(this.#begin, ticketWork({ wanted: [], returned })), IGNORED);
+  }
+
   async #ask(turn: Turn, steps: readonly Step[], begins: boolean): Promise<DraftAnswer> {
     const { clock } = this.#context;
     for (;;) {
       const { result, rows } = await turn.ask(this.#session, this.script.draftWork(steps, begins));
       if (result.kind === 'done') {
         this.index = result.index;
-        const [[blob]] = new ExtensionRowsReader().batch(rows[0]);
+        const blob = valueIn(rows);
         assert(isBytes(blob), 'a draft has answered without a blob');
         return decodeDraftAnswer(blob);
       }
@@ -123,6 +160,15 @@ export class SqlTransaction {
     this.#session.close();
     this.#charge(0);
   }
+}
+
+function ticketWork(request: TicketRequest): NodeRequest['work'] {
+  return { action: 'ticket', json: JSON.stringify(request) };
+}
+
+/** Returns the only value of an answer. */
+function valueIn([batch]: readonly Uint8Array[]): Value {
+  return new ExtensionRowsReader().batch(batch)[0][0];
 }
 
 /**

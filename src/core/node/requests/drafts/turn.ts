@@ -31,17 +31,17 @@ export class Turn implements RunningRequest {
     this.#deadline = now() + request.timeoutMs;
   }
 
-  /** Returns the request with the time that is left, and optionally with other work, which begins a transaction. */
+  /** Returns the request with the time that is left, and optionally with other work. */
   #requestFor(work?: NodeRequest['work']): NodeRequest {
     const { request } = this;
     const timeoutMs =
       request.timeoutMs === 0 ? 0 : Math.max(1, Math.ceil(this.#deadline - this.#now()));
     if (work === undefined) return { ...request, timeoutMs };
-    return { ...request, work, timeoutMs, consistency: 'linearizable', inTransaction: false };
+    return { ...requestWith(request, work), timeoutMs };
   }
 
   /** Runs other work on behalf of this request. Never resolves if the session closes meanwhile. */
-  ask(session: NodeSession, work: NodeRequest['work']): Promise<Answer> {
+  ask(session: Pick<NodeSession, 'submit'>, work: NodeRequest['work']): Promise<Answer> {
     const rows: Uint8Array[] = [];
     if (this.#isInterrupted || this.isAbandoned) {
       const result = {
@@ -83,4 +83,10 @@ export class Turn implements RunningRequest {
     this.#isInterrupted = true;
     this.#running?.interrupt();
   }
+}
+
+/** Returns a request of the node's own, for the database of a client's request. A ticket needs no proof of leadership. */
+export function requestWith(request: NodeRequest, work: NodeRequest['work']): NodeRequest {
+  const consistency = work.action === 'ticket' ? 'local' : 'linearizable';
+  return { ...request, work, consistency, format: 'extension', inTransaction: false };
 }

@@ -1,0 +1,417 @@
+// What can go wrong in a concurrent transaction, one example each.
+import { subscribe, unsubscribe } from 'node:diagnostics_channel';
+import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import type { Database, Executor, StatementEvent, Transaction } from '../../../src/client/index.ts';
+import { LIMITS } from '../../../src/common/base/index.ts';
+import type { FastPath } from '../../../src/common/paths/index.ts';
+import { Stack } from '../stack.ts';
+
+const CONCURRENT = { mode: 'concurrent' } as const;
+const CONFLICT = {
+  code: 'SQLITE_BUSY',
+  extendedCode: 'SQLITE_BUSY_SNAPSHOT',
+  retryable: true,
+  outcome: 'rolled-back',
+};
+const SCHEMA = `
+  create table account (id integer primary key, balance integer not null check (balance >= 0));
+  insert into account values (1, 100), (2, 100);
+  create table ledger (id integer primary key, balance integer);
+  insert into ledger (balance) values (100);
+  create table seat (id text primary key, who text);
+  create table orders (id integer primary key autoincrement, who text);
+  create table line (id integer primary key autoincrement, parent references orders, who text);
+  insert into orders (who) values ('first');
+  insert into line (parent, who) values (1, 'first');
+  create virtual table words using fts5(body)`;
+
+let stack: Stack;
+let db: Database;
+let other: Database;
+let locks: string[];
+
+function noteLock(event: unknown): void {
+  const { lockReason } = event as StatementEvent;
+  if (lockReason !== undefined) locks.push(lockReason);
+}
+
+beforeEach(async () => {
+  stack = await Stack.start(1, false);
+  db = stack.clients[1].database('app');
+  other = stack.clients[0].database('app');
+  await stack.run(other.executeMultiple(SCHEMA));
+  locks = [];
+  subscribe('quorate:statement', noteLock);
+});
+
+afterEach(async () => {
+  unsubscribe('quorate:statement', noteLock);
+  await stack.close();
+});
+
+/** A test on simulated time. */
+function scenario(name: string, work: () => Promise<void>): void {
+  test(name, () => stack.run(work()));
+}
+
+const column = async (on: Executor, sql: string): Promise<unknown[]> =>
+  (await on.query(sql)).map((row) => row[0]);
+const times = <T>(count: number, each: (i: number) => Promise<T>): Promise<T[]> =>
+  Promise.all(Array.from({ length: count }, (_, i) => each(i)));
+
+const PLACES: [string, FastPath[]][] = [
+  ["the application's thread", ['application-transaction']],
+  ['the consensus thread', ['consensus-transaction']],
+  ['a reader', []],
+];
+
+describe.each(PLACES)('a draft on %s', (_name, paths) => {
+  beforeEach(() => stack.force(paths));
+
+  scenario('M35: conflicts at a result that has changed, and names its statement', async () => {
+    const tx = await db.transaction('concurrent');
+    const [balance] = await column(tx, 'select balance from account where id = 1');
+    await tx.execute('update account set balance = ? where id = 1', [Number(balance) + 10]);
+    expect(await column(other, 'select balance from account')).toEqual([100, 100]);
+    await other.execute('update account set balance = 105 where id = 1');
+    const message = expect.stringContaining(
+      '"select balance from account where id = 1" now returns other rows',
+    );
+    await expect(tx.commit()).rejects.toMatchObject({ ...CONFLICT, message });
+    expect(await column(other, 'select balance from account')).toEqual([105, 100]);
+  });
+
+  scenario('appends after the newest row, and gets its id from the replay', async () => {
+    const append =
+      'insert into ledger (balance) select balance + ? from ledger order by id desc limit 1';
+    const [one, two] = await times(2, () => db.transaction('concurrent'));
+    const results = [await one.execute(append, [5]), await two.execute(append, [7])];
+    await two.commit();
+    await one.commit();
+    expect(await column(db, 'select balance from ledger')).toEqual([100, 107, 112]);
+    expect(results.map(({ lastInsertRowid }) => lastInsertRowid)).toEqual([3n, 2n]);
+  });
+
+  scenario('depends on a row id that it has read', async () => {
+    const tx = await db.transaction('concurrent');
+    expect((await tx.execute('insert into ledger (balance) values (1)')).lastInsertRowid).toBe(2n);
+    await other.execute('insert into ledger (balance) values (2)');
+    await expect(tx.commit()).rejects.toMatchObject(CONFLICT);
+  });
+
+  scenario('gets the time of its replay, and the random bytes of its draft', async () => {
+    const now = "cast(unixepoch('subsec') * 1000 as integer)";
+    const [closesAt] = await column(db, `select ${now} + 2000`);
+    const late = await db.transaction('concurrent');
+    await late.execute(`insert into seat select 'bid', 'late' where ${now} < ?`, [
+      Number(closesAt),
+    ]);
+    const lucky = await db.transaction('concurrent');
+    const drawn = await lucky.query(
+      'insert into seat values (hex(randomblob(16)), random()) returning *',
+    );
+    await stack.sleep(3_000);
+    await expect(late.commit()).rejects.toMatchObject(CONFLICT);
+    await lucky.commit();
+    expect(await db.query('select * from seat')).toEqual(drawn);
+  });
+
+  scenario('lets fifty checkouts with keys of their own wait at the same time', async () => {
+    let [open, most] = [0, 0];
+    const checkOut = async (tx: Transaction, i: number): Promise<void> => {
+      expect(await tx.first('select 1 from seat where id = ?', [`seat ${i}`])).toBeUndefined();
+      await tx.execute('insert into seat values (?, ?)', [`seat ${i}`, 'me']);
+      most = Math.max(most, ++open);
+      await stack.sleep(300);
+      open--;
+    };
+    await times(50, (i) => db.transaction((tx) => checkOut(tx, i), CONCURRENT));
+    expect([most, locks, await column(db, 'select count(*) from seat')]).toEqual([50, [], [50]]);
+  });
+
+  scenario(
+    'takes no lock for caught errors, long work, JSON, full text or change capture',
+    async () => {
+      const feed = db.changes({ rows: ['account'] });
+      const change = feed.next();
+      await db.transaction(async (tx) => {
+        await tx.execute('update account set balance = 1 where id = 2');
+        await expect(tx.execute('update account set balance = balance - 50')).rejects.toThrow(
+          'CHECK',
+        );
+        await expect(tx.execute("select json('{')")).rejects.toThrow('malformed JSON');
+        await tx.execute(
+          'with recursive s(i) as (select 1 union all select i + 1 from s where i < 5000) insert into seat select i, i from s',
+        );
+        expect(await tx.query("select * from seat where who like '%1%'")).toHaveLength(2084);
+        await tx.execute("insert into words values (json_object('a', 'needle'))");
+        expect(await tx.query("select * from words('needle')")).toHaveLength(1);
+        await tx.savepoint((inner) =>
+          inner.batch([
+            ['delete from seat where id = ?', ['1']],
+            ['delete from seat where id = ?', ['2']],
+          ]),
+        );
+      }, CONCURRENT);
+      expect([locks, await column(db, 'select count(*) from seat')]).toEqual([[], [4998]]);
+      expect(JSON.stringify((await change).value)).toContain('"balance":1}');
+      await feed.return?.();
+    },
+  );
+
+  scenario('does not depend on rows that nobody has read', async () => {
+    const tx = await db.transaction('concurrent');
+    await tx.first('select * from account order by id');
+    for await (const _ of tx.stream('select * from account order by id')) break;
+    await tx.first('update account set balance = balance + 1 returning balance');
+    await other.execute('update account set balance = 7 where id = 2');
+    await tx.commit();
+    expect(await column(db, 'select balance from account')).toEqual([101, 8]);
+  });
+
+  scenario('depends on the end of a stream that it has seen', async () => {
+    const tx = await db.transaction('concurrent');
+    const stream = tx.stream('select * from account order by id');
+    while (!(await stream.next()).done);
+    await stream.return?.();
+    await tx.execute("insert into seat values ('a', 'b')");
+    await other.execute('insert into account values (3, 0)');
+    await expect(tx.commit()).rejects.toMatchObject(CONFLICT);
+  });
+
+  scenario(
+    'commits neither into a restored database nor into a new one with the same name',
+    async () => {
+      await other.copyTo('copy');
+      const replacements = [
+        () => stack.clients[0].database('copy').copyTo('app', { replace: true }),
+        () => other.deleteDatabase().then(() => other.executeMultiple(SCHEMA)),
+        // This one has the schema version of its predecessor.
+        () => other.deleteDatabase().then(() => other.executeMultiple(SCHEMA)),
+      ];
+      for (const replace of replacements) {
+        const tx = await db.transaction('concurrent');
+        await tx.execute("insert into seat values ('a', 'b')");
+        await replace();
+        await expect(tx.commit()).rejects.toMatchObject(CONFLICT);
+        expect(await db.query('select * from seat')).toEqual([]);
+      }
+    },
+  );
+
+  scenario('has a time limit', async () => {
+    const [writing, reading] = await times(2, () => db.transaction('concurrent'));
+    await writing.execute("insert into seat values ('a', 'b')");
+    await reading.execute('select 1');
+    await stack.sleep(LIMITS.transactionTotalMs + 100);
+    await expect(reading.execute('select 2')).rejects.toMatchObject({
+      code: 'TRANSACTION_TOO_LONG',
+    });
+    await expect(writing.commit()).rejects.toMatchObject({
+      code: 'TRANSACTION_TOO_LONG',
+      outcome: 'rolled-back',
+    });
+  });
+
+  scenario('goes on under the write lock after a schema change or above its size', async () => {
+    for (const sql of [
+      'create table extra (a)',
+      `select zeroblob(${LIMITS.concurrentBytes + 1})`,
+    ]) {
+      const tx = await db.transaction('concurrent');
+      const result = await tx.execute('insert into ledger (balance) values (-1)');
+      await tx.execute('savepoint kept');
+      await tx.execute('delete from account');
+      await other.execute('insert into ledger (balance) values (0)');
+      await tx.execute(sql);
+      await tx.execute('rollback to kept');
+      expect([result.lastInsertRowid]).toEqual(
+        (await column(tx, 'select max(id) from ledger')).map((id) => BigInt(Number(id))),
+      );
+      await tx.commit();
+    }
+    expect([locks, await column(db, 'select count(*) from account')]).toEqual([
+      ['schema', 'size'],
+      [2],
+    ]);
+  });
+
+  scenario('outlasts a lost connection', async () => {
+    const tx = await db.transaction('concurrent');
+    await tx.execute('update account set balance = balance + 1');
+    stack.resetConnection(1);
+    expect(await column(tx, 'select balance from account')).toEqual([101, 101]);
+    await tx.commit();
+    expect(await column(other, 'select balance from account')).toEqual([101, 101]);
+  });
+});
+
+describe('a callback', () => {
+  beforeEach(() => stack.force(['application-transaction', 'consensus-transaction']));
+  const increment = async (tx: Transaction): Promise<void> => {
+    const [balance] = await column(tx, 'select balance from account where id = 1');
+    await tx.execute('update account set balance = ? where id = 1', [Number(balance) + 1]);
+  };
+
+  scenario('runs once without retries, and under the write lock in its last retry', async () => {
+    let runs = 0;
+    const disturbed = async (tx: Transaction): Promise<void> => {
+      runs++;
+      await increment(tx);
+      if (locks.length === 0) await disturb();
+    };
+    const writes: (() => void)[] = [];
+    const disturb = (): Promise<void> => new Promise((resolve) => writes.push(resolve));
+    let isOver = false;
+    const writer = (async () => {
+      for (; !isOver; await stack.sleep(1)) {
+        const done = writes.shift();
+        if (done !== undefined)
+          await other.execute('update account set balance = balance + 10').then(done);
+      }
+    })();
+    await expect(db.transaction(disturbed, CONCURRENT)).rejects.toMatchObject(CONFLICT);
+    expect(runs).toBe(1);
+    await db.transaction(disturbed, { ...CONCURRENT, retries: 2 });
+    isOver = true;
+    await writer;
+    expect([runs, locks, await column(db, 'select balance from account')]).toEqual([
+      4,
+      ['last-retry'],
+      [131, 130],
+    ]);
+  });
+
+  scenario('cannot write beside its transaction', async () => {
+    const stray = db.transaction(() => db.execute("insert into seat values ('a', 'b')"), {
+      ...CONCURRENT,
+      retries: 3,
+    });
+    await expect(stray).rejects.toMatchObject({ code: 'TX_STRAY_WRITE', outcome: 'rolled-back' });
+    const reading = () =>
+      Promise.all([
+        db.query('select * from seat'),
+        stack.clients[1].database('log').execute('create table t (a)'),
+      ]);
+    expect((await db.transaction(reading, CONCURRENT))[0]).toEqual([]);
+  });
+
+  scenario('takes the write lock for a while if most of its kind conflict', async () => {
+    await times(16, async () => {
+      for (let i = 0; i < 4; i++) await db.transaction(increment, { ...CONCURRENT, retries: 20 });
+    });
+    expect(locks).toContain('contention');
+    await stack.sleep(1_100);
+    locks = [];
+    await db.transaction(increment, { ...CONCURRENT, retries: 20 });
+    expect([locks, await column(db, 'select balance from account')]).toEqual([[], [165, 100]]);
+  });
+
+  scenario('waits if too many are open', async () => {
+    stack.force(['consensus-transaction']);
+    let [open, most] = [0, 0];
+    const count = LIMITS.concurrentTransactions + 10;
+    const work = async (tx: Transaction): Promise<void> => {
+      await tx.execute('update account set balance = balance + 1 where id = 1');
+      most = Math.max(most, ++open);
+      await stack.sleep(500);
+      open--;
+    };
+    await times(count, () => other.transaction(work, CONCURRENT));
+    expect([most, locks]).toEqual([LIMITS.concurrentTransactions, []]);
+    expect(await column(db, 'select balance from account')).toEqual([100 + count, 100]);
+  });
+});
+
+describe.each(['mode', 'SQL'])('tickets with the %s', (way) => {
+  beforeEach(() => stack.force(['application-transaction', 'consensus-transaction']));
+
+  /** Returns whether the order has committed. */
+  async function order(who: string, waitMs: number, commits = true): Promise<boolean> {
+    const on = way === 'SQL' ? await db.connection() : await db.transaction('concurrent');
+    try {
+      if (way === 'SQL') await on.execute('begin concurrent');
+      await on.execute('update account set balance = balance + 1');
+      const [id] = await column(on, 'insert into orders (who) select changes() returning id');
+      await stack.sleep(waitMs);
+      await on.query('insert into line (parent, who) values (?1, ?2), (?1, ?2) returning id', [
+        Number(id),
+        who,
+      ]);
+      await on.execute(commits ? 'commit' : 'rollback');
+      return commits;
+    } catch (error) {
+      expect(error).toMatchObject(CONFLICT);
+      return false;
+    } finally {
+      await on.close();
+    }
+  }
+
+  scenario(
+    'let transactions that read AUTOINCREMENT ids overlap, in the order of their ids',
+    async () => {
+      expect((await times(2, (i) => order(`early ${i}`, 5))).toSorted()).toEqual([false, true]);
+      expect(await times(12, (i) => order(`order ${i}`, 12 - i, i !== 4))).toEqual(
+        Array.from({ length: 12 }, (_, i) => i !== 4),
+      );
+      expect(await column(db, 'select count(distinct who) from line group by parent')).toEqual(
+        Array(13).fill(1),
+      );
+      const parents = await column(db, 'select parent from line order by id');
+      expect(parents).toEqual(parents.toSorted((a, b) => Number(a) - Number(b)));
+      expect(await column(db, 'select distinct who from orders')).toEqual(['first', '2']);
+      const slow = order('slow', 5_000);
+      await stack.sleep(50);
+      expect([await order('quick', 1), await slow]).toEqual([true, false]);
+    },
+  );
+});
+
+describe('BEGIN CONCURRENT', () => {
+  scenario(
+    'refuses statements after a conflict until the client ends the transaction (M12)',
+    async () => {
+      const connection = await db.connection();
+      await connection.execute('BEGIN CONCURRENT TRANSACTION');
+      await connection.execute('select * from account');
+      await other.execute('delete from account');
+      await expect(connection.execute('create table extra (a)')).rejects.toMatchObject(CONFLICT);
+      await expect(connection.execute("insert into seat values ('a', 'b')")).rejects.toMatchObject({
+        code: 'TX_ABORTED',
+      });
+      await connection.execute('ROLLBACK');
+      expect(await connection.query('select * from seat')).toEqual([]);
+    },
+  );
+
+  scenario('reports no hidden row id, and so lets such inserts overlap', async () => {
+    const connections = await times(2, () => db.connection());
+    for (const [i, connection] of connections.entries()) {
+      await connection.execute('begin concurrent');
+      expect(
+        (await connection.execute('insert into seat values (?, 1)', [`${i}`])).lastInsertRowid,
+      ).toBeUndefined();
+    }
+    for (const connection of connections) await connection.execute('commit');
+    expect(await column(db, 'select count(*) from seat')).toEqual([2]);
+  });
+
+  scenario("is an ordinary transaction in a script, and with a connection's state", async () => {
+    await db.executeMultiple(
+      "select 1; begin /* é */ concurrent; insert into seat values ('a', 'b'); commit",
+    );
+    await expect(db.executeMultiple('begin concurrently; commit')).rejects.toThrow('syntax error');
+    const connection = await db.connection();
+    await connection.execute('insert into ledger values (77, 0)');
+    await connection.execute('begin concurrent');
+    expect(await column(connection, 'select last_insert_rowid()')).toEqual([77]);
+    await connection.execute('commit');
+    await connection.execute('create temp table notes (a)');
+    await connection.transaction(
+      (tx) => tx.execute('insert into notes select who from seat'),
+      CONCURRENT,
+    );
+    expect(await column(connection, 'select * from notes')).toEqual(['b']);
+  });
+});
