@@ -39,6 +39,8 @@ export {
 export type {
   ActivityEntry,
   BootstrapReport,
+  ConcurrentMeasurements,
+  ConflictEntry,
   LatencyHistogram,
   LogDowngradeState,
   LongQueue,

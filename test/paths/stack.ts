@@ -15,7 +15,11 @@ import {
   SeededRandom,
   silent,
 } from '../../src/common/base/index.ts';
-import { NodeRecorder } from '../../src/common/metrics/index.ts';
+import {
+  NodeRecorder,
+  type NodeReport,
+  type SlowStatement,
+} from '../../src/common/metrics/index.ts';
 import type { FastPath } from '../../src/common/paths/index.ts';
 import type { FaultPoint, Faults } from '../../src/core/engine/index.ts';
 import {
@@ -107,6 +111,7 @@ export class Stack {
   readonly #transactionBytes: number;
   readonly #forced: FastPath[] = [];
   readonly #nodes: Node[] = [];
+  readonly #hosted: HostedNode[] = [];
   /** The connection to another host that each application has opened last. */
   readonly #connections: Connection[] = [];
   #stopped: string | undefined;
@@ -149,6 +154,19 @@ export class Stack {
 
   get leaderStatus(): NodeStatus {
     return this.#nodes[0].status();
+  }
+
+  leaderReport(): Promise<NodeReport> {
+    return this.#nodes[0].report();
+  }
+
+  /** Returns the statistics of statements of both nodes and both applications. */
+  async statements(): Promise<readonly SlowStatement[]> {
+    const reports = await Promise.all(this.#nodes.map((node) => node.report()));
+    return [
+      ...reports.flatMap(({ slowStatements }) => slowStatements),
+      ...this.#hosted.flatMap(({ statements }) => statements.list()),
+    ];
   }
 
   /** Breaks the connections of the application that has `clients[at]`. */
@@ -291,6 +309,7 @@ export class Stack {
       this.#connections[at] = await own.dial(...args);
       return this.#connections[at];
     };
+    this.#hosted.push(new HostedNode(id, address, application));
     const client = createClient({
       network: { ...own, dial },
       clock,
@@ -299,7 +318,7 @@ export class Stack {
       who: `application-${id}`,
       localServer: { address, dial: () => own.dial(address, 1_000) },
       localPages: new NodePages(application),
-      inProcess: new HostedNode(id, address, application),
+      inProcess: this.#hosted[at],
     });
     this.clients.push(client);
     this.#nodes.push(node);

@@ -237,8 +237,8 @@ export class FakeNode implements NodeServices {
     return this.#change(`transfer ${to}`);
   }
   delayed(): void {}
-  async activity(): Promise<[]> {
-    return [];
+  async activity(): ReturnType<NodeServices['activity']> {
+    return { entries: [], conflicts: [] };
   }
   async cancel(): Promise<boolean> {
     return false;

@@ -2,12 +2,12 @@ import { formatAddress, type LogRecord, parseAddress } from '../../common/base/i
 import {
   addHistograms,
   Latency,
+  NO_LOCKS,
   type NodeMeasurements,
   type NodeProfile,
   type NodeReport,
   RecentEvents,
   SharedRequest,
-  type StatementRecorder,
   type WorkProgress,
 } from '../../common/metrics/index.ts';
 import { Credentials, parseFileKeys, systemClock } from '../../common/platform/index.ts';
@@ -23,7 +23,13 @@ const ANSWER_MS = 500;
 const NOTHING = new Latency().histogram();
 /** Measurements of a node that has not answered yet. */
 const UNKNOWN: Omit<NodeReport, 'at'> = {
-  requests: { commits: NOTHING, reads: NOTHING, failures: {}, waitingWriters: 0 },
+  requests: {
+    commits: NOTHING,
+    reads: NOTHING,
+    failures: {},
+    waitingWriters: 0,
+    concurrent: { open: 0, commits: 0, conflicts: 0, locks: NO_LOCKS },
+  },
   timerDelay: NOTHING,
   memory: { pageBytes: 0, pageBytesFree: 0, pagesRead: 0, sqliteBytes: 0 },
   databases: [],
@@ -39,9 +45,8 @@ export class Measurements {
   #reportRequest: SharedRequest<NodeReport> | undefined;
   #work: readonly WorkProgress[] = [];
   #hasStopped = false;
-  /** Latencies of the reads that the application ran directly on its own thread, without a request to the node. */
-  #ownReads = new Latency();
-  #ownStatements: StatementRecorder | undefined;
+  /** Measures what the application runs directly on its own thread, without a request to the node. */
+  #own: NodeServerHandle['inProcess'] | undefined;
 
   constructor(options: StartOptions) {
     const certificate = options.tls && new Credentials(options.tls);
@@ -84,8 +89,7 @@ export class Measurements {
   /** Starts taking measurements from the node. Call this once the node has started. */
   serve(node: NodeServerHandle): void {
     this.#address = node.address;
-    this.#ownReads = node.inProcess.reads;
-    this.#ownStatements = node.inProcess.statements;
+    this.#own = node.inProcess;
     this.#reportRequest = new SharedRequest(systemClock, ANSWER_MS, () => node.report());
   }
 
@@ -97,7 +101,9 @@ export class Measurements {
   async read(): Promise<NodeMeasurements> {
     const { value, isCurrent } = (await this.#reportRequest?.latest()) ?? {};
     const report = value ?? { at: Date.now(), ...UNKNOWN };
-    const reads = addHistograms(report.requests.reads, this.#ownReads.histogram());
+    const reads = addHistograms(report.requests.reads, this.#own?.reads.histogram() ?? NOTHING);
+    const { concurrent } = report.requests;
+    const open = concurrent.open + (this.#own?.openDrafts ?? 0);
     const { rss, heapUsed } = process.memoryUsage();
     return {
       ...report,
@@ -110,8 +116,8 @@ export class Measurements {
       encryptionKeyId: this.profile.encryptionKeyId,
       events: this.#events.list(),
       logged: this.#events.counts,
-      requests: { ...report.requests, reads },
-      slowStatements: this.#ownStatements?.list(report.slowStatements) ?? report.slowStatements,
+      requests: { ...report.requests, reads, concurrent: { ...concurrent, open } },
+      slowStatements: this.#own?.statements.list(report.slowStatements) ?? report.slowStatements,
       memory: { residentBytes: rss, heapBytes: heapUsed, ...report.memory },
     };
   }

@@ -1,6 +1,6 @@
 import type { Cluster } from '../../client/index.ts';
 import { printable } from '../../common/base/index.ts';
-import type { ActivityEntry } from '../../common/metrics/index.ts';
+import type { ActivityEntry, ConflictEntry } from '../../common/metrics/index.ts';
 import { type CommandInput, UsageError } from '../../settings/index.ts';
 import { commandLine } from '../backups/replacement.ts';
 import type { Command } from '../command.ts';
@@ -11,31 +11,36 @@ import { withWaitingNotice } from '../terminal/waiting-notice.ts';
 
 /** More waiting writes than this would push their holder off the screen. */
 const WAITING_MAX = 10;
+const CONFLICTS_MAX = 10;
 const SQL_LENGTH_MAX = 100;
 const HEADERS = ['id', 'database', 'state', 'age', 'idle', 'client', 'last SQL'];
+const CONFLICT_HEADERS = ['database', 'conflicts', 'latest', 'client', 'what had changed'];
 
 export const activityCommand: Command = {
   name: 'activity',
-  summary: 'show who holds or waits for a write lock, and long queries',
+  summary: 'show who holds or waits for a write lock, long queries, and conflicts',
   usage: 'quorate activity [-s HOST:PORT,…] [--json]',
   description:
     'Asks every member for the transactions that hold a write lock, the writes that wait for one, and the queries ' +
-    'that have run for a second or more. SQL is shown without its values.\n\n' +
+    'that have run for a second or more. It also lists the statements at which concurrent transactions have ' +
+    'conflicted in the last five minutes. SQL is shown without its values.\n\n' +
     'The exit code is 1 if a member could not be asked.',
   options: {
     ...CONNECTION_OPTIONS,
-    '--json': 'print JSON, with all waiting writes and longer SQL',
+    '--json': 'print JSON, with all waiting writes and conflicts, and longer SQL',
   },
   examples: ['quorate activity -s 127.0.0.1:9001'],
   maxArguments: 0,
   run: async (input) => {
     const activity = await withCluster(input, (cluster) => cluster.activity());
-    const { entries, unknown } = activity;
+    const { entries, conflicts, unknown } = activity;
     const where = unknown.length === 0 ? '' : ' on the members that answered';
-    printResult(input, activity, () =>
+    const inProgress =
       entries.length === 0
         ? `No write lock is held, and no long query is running${where}.`
-        : `${textOf(entries)}\n\nTo end one of them, run: ${commandLine(input, 'cancel', ['ID'])}`,
+        : `${textOf(entries)}\n\nTo end one of them, run: ${commandLine(input, 'cancel', ['ID'])}`;
+    printResult(input, activity, () =>
+      conflicts.length === 0 ? inProgress : `${inProgress}\n\n${conflictsText(conflicts)}`,
     );
     for (const { address, reason } of unknown)
       console.error(printable(`The activity of ${address} is unknown: ${reason}`));
@@ -80,23 +85,46 @@ function textOf(entries: readonly ActivityEntry[]): string {
     ...entries.filter(({ state }) => state !== 'waiting'),
     ...waiting.slice(0, WAITING_MAX),
   ];
-  const rows = shown.map(({ id, database, state, ageMs, idleMs, client, sql, queued }) => [
-    id,
-    database,
-    queued === undefined ? state : `${state} (+${queued})`,
-    secondsText(ageMs),
-    idleMs === 0 ? '' : secondsText(idleMs),
-    client,
-    sql.length > SQL_LENGTH_MAX ? `${sql.slice(0, SQL_LENGTH_MAX)}…` : sql,
-  ]);
-  const table = formatTable(
-    HEADERS,
-    rows.map((row) => row.map(printable)),
-    { mode: 'column' },
-  ).trimEnd();
+  const rows = shown.map(
+    ({ id, database, state, ageMs, idleMs, client, sql, queued, lockReason }) => [
+      id,
+      database,
+      [state, lockReason && `(${lockReason})`, queued && `(+${queued})`].filter(Boolean).join(' '),
+      secondsText(ageMs),
+      idleMs === 0 ? '' : secondsText(idleMs),
+      client,
+      shortened(sql),
+    ],
+  );
   const more =
     waiting.length > WAITING_MAX ? `\n… and ${waiting.length - WAITING_MAX} more waiting` : '';
-  return `${table}${more}`;
+  return `${tableOf(HEADERS, rows)}${more}`;
+}
+
+function conflictsText(conflicts: readonly ConflictEntry[]): string {
+  const rows = conflicts
+    .slice(0, CONFLICTS_MAX)
+    .map(({ database, count, agoMs, client, sql }) => [
+      database,
+      `${count}`,
+      `${secondsText(agoMs)} ago`,
+      client,
+      sql === '' ? '(the schema, or the whole database)' : shortened(sql),
+    ]);
+  const more =
+    conflicts.length > CONFLICTS_MAX
+      ? `\n… and ${conflicts.length - CONFLICTS_MAX} more statements`
+      : '';
+  return `Recent conflicts of concurrent transactions:\n${tableOf(CONFLICT_HEADERS, rows)}${more}`;
+}
+
+function tableOf(headers: readonly string[], rows: readonly (readonly string[])[]): string {
+  const cells = rows.map((row) => row.map(printable));
+  return formatTable(headers, cells, { mode: 'column' }).trimEnd();
+}
+
+function shortened(sql: string): string {
+  return sql.length > SQL_LENGTH_MAX ? `${sql.slice(0, SQL_LENGTH_MAX)}…` : sql;
 }
 
 function secondsText(ms: number): string {

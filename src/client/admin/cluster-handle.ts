@@ -229,11 +229,16 @@ export class ClusterHandle implements Cluster {
         (error: unknown) => {
           if (options.signal?.aborted) throw error;
           unknown.push({ address, reason: messageOf(error) });
-          return [];
+          return { entries: [], conflicts: [] };
         },
       ),
     );
-    return { entries: (await Promise.all(lists)).flat(), unknown };
+    const nodes = await Promise.all(lists);
+    return {
+      entries: nodes.flatMap(({ entries }) => entries),
+      conflicts: nodes.flatMap(({ conflicts }) => conflicts).sort((a, b) => a.agoMs - b.agoMs),
+      unknown,
+    };
   }
 
   async cancel(id: string, options: CallOptions = {}): Promise<boolean> {

@@ -62,7 +62,7 @@ export class ClientDraft implements Expiring {
   ): Promise<readonly RecordedStep[] | LockReason> {
     const isFirst = this.#script.isEmpty;
     if (isFirst && this.#context.transactions?.takesSteps(steps)) await this.#beginHere(run, call);
-    let answer = this.#runHere(steps, isFirst);
+    let answer = this.#runHere(steps, isFirst, run.database);
     if (answer.kind === 'gone') answer = await this.#continueAtNode(steps, run, call);
     if (answer.kind === 'gone') answer = await this.#beginAtNode(steps, run, call);
     if (answer.kind === 'ran') return this.#script.record(steps, answer, this.index);
@@ -84,14 +84,20 @@ export class ClientDraft implements Expiring {
     this.#context.deadlines.add(this);
   }
 
-  #runHere(steps: readonly Step[], isFirst: boolean): DraftAnswer {
+  #runHere(steps: readonly Step[], isFirst: boolean, database: string): DraftAnswer {
     const local = this.#local;
     if (local === undefined) return GONE;
     requireStack();
     const isShort = isFirst || this.#context.transactions?.takesSteps(steps) === true;
+    const { clock, transactions } = this.#context;
+    const recorder = transactions?.node.statements;
+    const weight = recorder?.draw() ?? 0;
+    const beganAt = weight > 0 ? clock.now() : 0;
     const answer = isShort ? local.run(isFirst ? this.#script.withEarlier(steps) : steps) : GONE;
     if (answer.kind === 'ran') this.index = logIndex(Math.max(this.index, local.index));
     else this.drop();
+    if (weight > 0 && answer.kind === 'ran')
+      recorder?.record({ database, statements: steps, weight, ranMs: clock.now() - beganAt });
     return answer;
   }
 

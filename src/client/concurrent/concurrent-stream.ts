@@ -58,7 +58,7 @@ function beginLocked(
   call: Call,
 ): Promise<LinkStream> {
   call.lockReason = reason;
-  return beginStream(context, options, begin, call);
+  return beginStream(context, options, { ...begin, lockReason: reason }, call);
 }
 
 /**

@@ -263,20 +263,26 @@ export class BorrowingStream implements LinkStream {
       this.#transaction = await this.#beginOn(grant, done.index, run, call);
     }
     const isHere = this.#transaction !== undefined;
-    if (isHere) this.#progress = this.#borrower.reports.begin(this.#stream, call.clock.now());
+    if (isHere)
+      this.#progress = this.#borrower.reports.begin(
+        this.#stream,
+        call.clock.now(),
+        run.lockReason !== undefined,
+      );
     this.#state = nextStep(this.#state, isHere ? 'granted' : 'declined').state;
     // Without a grant the leader runs the transaction already, as for an empty database or in an older release.
     if (grant !== undefined && !isHere) await this.#send(noChanges(grant), 'go on', run, call);
     return { ...done, results: NO_RESULTS };
   }
 
-  /** Begins the transaction with the write lock that the previous one has kept, if there is one. */
-  #resumes({ database, declaration }: RunRequest): boolean {
+  /** Begins with the write lock that the previous transaction has kept, unless the leader must be told a `lockReason`. */
+  #resumes({ database, declaration, lockReason }: RunRequest): boolean {
     const kept =
       this.#isStateless && this.#isLeaderLocal ? this.#borrower.take(database) : undefined;
     if (kept === undefined) return false;
     const isSame = kept.declaration === declaration && kept.idleMs === this.#options.idleMs;
-    this.#transaction = isSame ? this.#borrower.node.resume(database, kept.grant) : undefined;
+    const mayResume = isSame && lockReason === undefined;
+    this.#transaction = mayResume ? this.#borrower.node.resume(database, kept.grant) : undefined;
     if (this.#transaction === undefined) {
       kept.stream.close();
       return false;

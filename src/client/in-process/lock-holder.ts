@@ -38,7 +38,7 @@ async function activityOf(
   // After its deadline, a request is still awaited for as long as a write that has timed out at the leader.
   const call = timedOut.detached(0);
   try {
-    return parseActivity(await leader.activity(call));
+    return parseActivity(await leader.activity(call)).entries;
   } catch {
     return [];
   } finally {

@@ -12,6 +12,7 @@ export interface OpenTransaction {
   readonly beganAt: number;
   /** The last statement since the last report, if any. */
   unreported: string | undefined;
+  /** Whether the leader has been told anything that is true of this transaction only. */
   isReported: boolean;
 }
 
@@ -25,8 +26,8 @@ export class ProgressReports {
     this.#clock = clock;
   }
 
-  begin(stream: LinkStream, beganAt: number): OpenTransaction {
-    const transaction = { stream, beganAt, unreported: BEGIN, isReported: false };
+  begin(stream: LinkStream, beganAt: number, isReported = false): OpenTransaction {
+    const transaction = { stream, beganAt, unreported: BEGIN, isReported };
     this.#open.push(transaction);
     if (!this.#isDue) this.#schedule();
     return transaction;

@@ -18,7 +18,8 @@ import {
   text,
 } from '../../common/base/index.ts';
 import { HEALTH_EVIDENCE } from '../../common/cluster/index.ts';
-import type { ActivityEntry, WorkProgress } from '../../common/metrics/index.ts';
+import type { NodeActivity, WorkProgress } from '../../common/metrics/index.ts';
+import { LOCK_REASONS } from '../../common/wire/index.ts';
 import type { NodeStatusReport } from '../types/index.ts';
 
 const ROLES: readonly Role[] = ['voter', 'stand-by', 'spare'];
@@ -75,8 +76,23 @@ const ACTIVITY = listOf(
     idleMs: count,
     sql: text(),
     queued: optional(count),
+    // A later release may have more reasons.
+    lockReason: optional((value) => LOCK_REASONS.find((reason) => reason === value)),
   }),
 );
+
+const ACTIVITY_WITH_CONFLICTS = objectOf({
+  entries: ACTIVITY,
+  conflicts: listOf(
+    objectOf({ node: text(), database: text(), sql: text(), client: text(), count, agoMs: count }),
+  ),
+});
+
+/** A node of an older release sends only the entries. It runs no concurrent transactions, so it has no conflicts. */
+const NODE_ACTIVITY: Shape<NodeActivity> = (value, name) =>
+  Array.isArray(value)
+    ? { entries: ACTIVITY(value, name), conflicts: [] }
+    : ACTIVITY_WITH_CONFLICTS(value, name);
 
 const STATUS = objectOf({
   id,
@@ -152,8 +168,8 @@ export function parseWork(json: string): readonly WorkProgress[] {
 }
 
 /** Parses a node's answer to Activity. Throws QuorateError PROTOCOL. */
-export function parseActivity(json: string): readonly ActivityEntry[] {
-  return readJson(json, ACTIVITY, refusal);
+export function parseActivity(json: string): NodeActivity {
+  return readJson(json, NODE_ACTIVITY, refusal);
 }
 
 function refusal(why: string, cause: unknown): QuorateError {

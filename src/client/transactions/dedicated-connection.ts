@@ -109,7 +109,7 @@ export class DedicatedConnection implements Endpoint {
     this.#running++;
     try {
       const isKnown = this.#stream.endpoint.runsDrafts === true;
-      const end = await this.#stream.run(isKnown ? run : withoutConcurrent(run), call);
+      const end = await this.#stream.run(isKnown ? run : withoutConcurrent(run, call), call);
       // If the connection has closed meanwhile, the open transaction was rolled back, so the call must fail.
       if (end.inTransaction && this.closed) {
         // For a multi-statement script the outcome is unknown, since it may have committed some of its changes.
@@ -248,8 +248,9 @@ export class DedicatedConnection implements Endpoint {
 }
 
 /** Turns BEGIN CONCURRENT into BEGIN IMMEDIATE, for a leader that runs an older release or C dqlite. */
-function withoutConcurrent(run: RunRequest): RunRequest {
+function withoutConcurrent(run: RunRequest, call: Call): RunRequest {
   if (!beginsConcurrent(run)) return run;
   const [{ parameters }] = run.statements;
+  call.lockReason = 'older-leader';
   return { ...run, statements: [{ sql: 'BEGIN IMMEDIATE', parameters }] };
 }

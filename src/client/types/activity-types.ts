@@ -1,5 +1,5 @@
 import type { LockReason, QuorateError, Value } from '../../common/base/public.ts';
-import type { ActivityEntry } from '../../common/metrics/public.ts';
+import type { ActivityEntry, ConflictEntry } from '../../common/metrics/public.ts';
 
 /**
  * Message on the `node:diagnostics_channel` named `quorate:statement`, sent when a call that ran SQL has ended. Reads
@@ -29,6 +29,8 @@ export interface StatementEvent {
 export interface ClusterActivity {
   /** At most 1,000 of each node: first the holders of write locks, then long queries, then waiting writes. */
   readonly entries: readonly ActivityEntry[];
+  /** Statements at which concurrent transactions have conflicted in the last five minutes: at most 100 of each node, the latest first. */
+  readonly conflicts: readonly ConflictEntry[];
   /** The members whose activity is missing, because they did not answer or run an older release. */
   readonly unknown: readonly { readonly address: string; readonly reason: string }[];
 }

@@ -38,7 +38,8 @@ export function conflictAt(sql: string, difference: Difference): QuorateError {
     .replace(/\s+/g, ' ')
     .trim();
   const shown = words.length > SQL_LENGTH_MAX ? `${words.slice(0, SQL_LENGTH_MAX)}…` : words;
-  return conflict(`it conflicts with another write: "${shown}" ${DIFFERENCES[difference]}`);
+  const error = conflict(`it conflicts with another write: "${shown}" ${DIFFERENCES[difference]}`);
+  return Object.assign(error, { conflictingSql: sql });
 }
 
 /** Whether the error of a draft or a replay is a conflict. */

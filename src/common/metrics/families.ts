@@ -15,7 +15,17 @@ const STATES = ['running', 'starting', 'busy', 'stopped'] as const;
 
 /** Returns a node's measurements as Prometheus metrics. */
 export function nodeMetrics(measured: NodeMeasurements): Metrics {
-  const parts = [ofNode, ofRaft, ofHealth, ofRequests, ofLog, ofData, ofBackups, ofWork];
+  const parts = [
+    ofNode,
+    ofRaft,
+    ofHealth,
+    ofRequests,
+    ofConcurrent,
+    ofLog,
+    ofData,
+    ofBackups,
+    ofWork,
+  ];
   return Object.fromEntries(parts.flatMap((part) => Object.entries(part(measured))));
 }
 
@@ -153,6 +163,27 @@ function ofRequests({ requests }: NodeMeasurements): Metrics {
     quorate_waiting_writers: [
       'Number of writers that are waiting for the write lock of a database.',
       requests.waitingWriters,
+    ],
+  };
+}
+
+function ofConcurrent({ requests: { concurrent } }: NodeMeasurements): Metrics {
+  return {
+    quorate_concurrent_open: [
+      'Number of concurrent transactions that are running on this node without the write lock.',
+      concurrent.open,
+    ],
+    quorate_concurrent_commits_total: [
+      'Number of concurrent transactions that have written, and have committed without taking the write lock first. Counted by the leader.',
+      concurrent.commits,
+    ],
+    quorate_concurrent_conflicts_total: [
+      'Number of concurrent transactions that this node has rolled back because of a conflict.',
+      concurrent.conflicts,
+    ],
+    quorate_concurrent_locks_total: [
+      'Number of concurrent transactions that have taken the write lock and gone on as ordinary ones, by reason. Counted by the leader.',
+      Object.entries(concurrent.locks).map(([reason, value]) => ({ labels: { reason }, value })),
     ],
   };
 }

@@ -18,7 +18,7 @@ test('an endless number of texts and codes uses no further memory', () => {
   expect(slow).toHaveLength(50);
   expect(slow[0]).toMatchObject({ maxMs: 5_099, count: 1 });
   expect(slow[0].sql.length).toBeLessThan(2_010);
-  const { failures } = recorder.measurements();
+  const { failures } = recorder.measurements(0, 0);
   expect(Object.keys(failures)).toHaveLength(101);
   expect(failures.OTHER).toBe(4_900);
 });

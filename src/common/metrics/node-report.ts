@@ -1,4 +1,15 @@
-import type { MemoryMeasurements, NodeMeasurements } from './public.ts';
+import type {
+  ActivityEntry,
+  ConflictEntry,
+  MemoryMeasurements,
+  NodeMeasurements,
+} from './public.ts';
+
+/** One node's part of `cluster.activity()`. */
+export interface NodeActivity {
+  readonly entries: readonly ActivityEntry[];
+  readonly conflicts: readonly ConflictEntry[];
+}
 
 /** The part of `NodeMeasurements` from the consensus thread. The thread that started the node adds the rest. */
 export interface NodeReport

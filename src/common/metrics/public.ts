@@ -2,6 +2,7 @@
 import type {
   BackupReport,
   HealthEvidence,
+  LockReason,
   LogRecord,
   MemberCondition,
   NodeId,
@@ -187,6 +188,18 @@ export interface RequestMeasurements {
   readonly failures: Readonly<Record<string, number>>;
   /** Number of writers that are waiting for the write lock of a database. */
   readonly waitingWriters: number;
+  readonly concurrent: ConcurrentMeasurements;
+}
+
+/** What this node has seen of concurrent transactions. */
+export interface ConcurrentMeasurements {
+  /** Number of those that now have private pages on this node, on its own threads or on the application's. */
+  readonly open: number;
+  /** Number of those that have written, and have committed without taking the write lock first. Counted by the leader. */
+  readonly commits: number;
+  readonly conflicts: number;
+  /** Number of those that have taken the write lock and gone on as ordinary transactions. Counted by the leader. */
+  readonly locks: Readonly<Record<LockReason, number>>;
 }
 
 /** Durations, counted in buckets. */
@@ -265,4 +278,21 @@ export interface ActivityEntry {
   readonly sql: string;
   /** The number of pipelined transactions that wait behind this waiting one in its process, if there are any. */
   readonly queued?: number | undefined;
+  /** Set if this is a concurrent transaction that holds the write lock before its commit, or waits to do so. */
+  readonly lockReason?: LockReason | undefined;
+}
+
+/** The recent conflicts of concurrent transactions at one statement, from `cluster.activity()`. */
+export interface ConflictEntry {
+  /** Address of the node that has found them. */
+  readonly node: string;
+  readonly database: string;
+  /** The statement whose result had changed, with `?` for the values; '' = the schema or the whole database had. */
+  readonly sql: string;
+  /** The client that had the latest conflict, as in `ActivityEntry`. */
+  readonly client: string;
+  /** Number of conflicts since the statement last went without one for five minutes. */
+  readonly count: number;
+  /** Time since the latest conflict. */
+  readonly agoMs: number;
 }

@@ -15,6 +15,8 @@ export * from './extension/counters.ts';
 export {
   type DraftWork,
   LOCK_REASONS,
+  lockReasonAt,
+  lockReasonNumber,
   type ReplayWork,
 } from './extension/draft-work.ts';
 export * from './extension/grant.ts';

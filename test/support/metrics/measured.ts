@@ -1,3 +1,4 @@
+import { NO_LOCKS } from '../../../src/common/metrics/index.ts';
 import { Latency } from '../../../src/common/metrics/latency.ts';
 import type { NodeMeasurements } from '../../../src/common/metrics/public.ts';
 
@@ -70,6 +71,7 @@ export function measured(more: Partial<NodeMeasurements> = {}): NodeMeasurements
       reads: histogram,
       failures: { SQLITE_ERROR: 2 },
       waitingWriters: 0,
+      concurrent: { open: 2, commits: 40, conflicts: 3, locks: { ...NO_LOCKS, 'last-retry': 1 } },
     },
     timerDelay: histogram,
     memory: {

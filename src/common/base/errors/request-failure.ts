@@ -7,6 +7,8 @@ export interface RequestFailure extends Omit<QuorateErrorOptions, 'cause'> {
   /** SQLite's extended result code; 0 = the error is not from SQLite. */
   readonly rawCode: number;
   readonly retryable: boolean;
+  /** The statement at which a concurrent transaction has conflicted, with its literals. It stays in the node. */
+  readonly conflictingSql?: string | undefined;
 }
 
 export function failure(
@@ -32,5 +34,6 @@ export function failureOf(error: unknown): RequestFailure {
     retryable,
     outcome,
     leader,
+    ...('conflictingSql' in error && { conflictingSql: `${error.conflictingSql}` }),
   };
 }

@@ -19,6 +19,16 @@ export const LOCK_REASONS: readonly LockReason[] = [
   'older-leader',
 ];
 
+/** Returns the number of a reason in the protocol; 0 = none. */
+export function lockReasonNumber(reason: LockReason | undefined): number {
+  return reason === undefined ? 0 : LOCK_REASONS.indexOf(reason) + 1;
+}
+
+/** Returns undefined for 0, and for a reason that only a later release knows. */
+export function lockReasonAt(number: number): LockReason | undefined {
+  return number === 0 ? undefined : LOCK_REASONS.at(number - 1);
+}
+
 /** Long values make a draft's last step exceed its limit, which shows only when that step has run. */
 const STEPS_BYTES_MAX = 4 * LIMITS.concurrentBytes;
 
@@ -52,13 +62,7 @@ export interface ReplayWork extends Steps {
 export function writeDraftWork(writer: ByteWriter, work: DraftWork | ReplayWork): void {
   writer.safe(work.ageMs);
   if (work.action === 'draft') writer.safe(work.begins ? 1 : 0);
-  else {
-    const { lockReason, baseIndex, ticket } = work;
-    writer
-      .safe(lockReason === undefined ? 0 : LOCK_REASONS.indexOf(lockReason) + 1)
-      .safe(baseIndex)
-      .safe(ticket);
-  }
+  else writer.safe(lockReasonNumber(work.lockReason)).safe(work.baseIndex).safe(work.ticket);
   writeString(writer, work.label);
   writeBytes(writer, work.steps);
 }
@@ -80,6 +84,5 @@ export function readDraftWork(
     throw new DecodeError(`the steps of a transaction exceed ${STEPS_BYTES_MAX} bytes`);
   const steps = new Uint8Array(bytes);
   if (action === 'draft') return { action, steps, label, ageMs, begins: purpose === 1 };
-  const lockReason = purpose === 0 ? undefined : LOCK_REASONS[purpose - 1];
-  return { action, steps, label, ageMs, baseIndex, ticket, lockReason };
+  return { action, steps, label, ageMs, baseIndex, ticket, lockReason: lockReasonAt(purpose) };
 }

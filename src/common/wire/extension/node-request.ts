@@ -1,4 +1,4 @@
-import type { LogIndex } from '../../base/index.ts';
+import type { LockReason, LogIndex } from '../../base/index.ts';
 import type { ChangesEnd, TransactionChanges } from './changes.ts';
 import type { DraftWork, ReplayWork } from './draft-work.ts';
 import type { RestoreStep } from './restore-step.ts';
@@ -75,4 +75,6 @@ export interface NodeRequest {
   readonly declaration: string;
   /** True if the client expects an open transaction. If there is none, the request fails instead of autocommitting. */
   readonly inTransaction: boolean;
+  /** Set on a BEGIN IMMEDIATE that stands for a concurrent transaction. It is only shown and counted. */
+  readonly lockReason?: LockReason | undefined;
 }

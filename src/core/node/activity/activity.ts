@@ -1,14 +1,17 @@
+import { isDraftConflict } from '../../../common/drafts/index.ts';
 import {
   type ActivityEntry,
   holderText,
   isLongHold,
   type LongQueue,
+  type NodeActivity,
   queueText,
 } from '../../../common/metrics/index.ts';
 import type { LockHolder, QueueReport } from '../../machine/index.ts';
 import type { NodeContext } from '../context.ts';
-import type { Caller } from '../contract.ts';
+import type { Caller, RequestFailure } from '../contract.ts';
 import { LongQueues } from './long-queues.ts';
+import { RecentConflicts } from './recent-conflicts.ts';
 import type { Trail } from './trail.ts';
 
 /** A query is listed once it has run for this long, in ms. */
@@ -68,6 +71,7 @@ export class Activity {
   readonly #startedAt: number;
   readonly #blockers = new Map<string, Blocker>();
   readonly #longQueues = new LongQueues();
+  readonly #conflicts = new RecentConflicts();
   #loggedAt = Number.NEGATIVE_INFINITY;
 
   constructor(node: NodeContext, requests: Requests, sessions: ReadonlyMap<number, ActiveSession>) {
@@ -77,11 +81,21 @@ export class Activity {
     this.#startedAt = Math.floor(node.options.clock.wallMs());
   }
 
-  async list(): Promise<readonly ActivityEntry[]> {
+  async list(): Promise<NodeActivity> {
+    const { address, clock } = this.#node.options;
     const found = (await this.#find()).slice(0, ENTRIES_MAX);
-    return found
+    const entries = found
       .map((each) => this.#entryOf(each))
       .filter(({ state, sql }) => state === 'holding' || sql !== '');
+    return { entries, conflicts: this.#conflicts.list(address, clock.now()) };
+  }
+
+  /** Called when the steps of a concurrent transaction have failed, in its draft or its replay. */
+  stepsFailed(trail: Trail, failure: RequestFailure): void {
+    if (!isDraftConflict(failure)) return;
+    const { recorder, clock } = this.#node.options;
+    recorder.requests.concurrent.conflicts++;
+    this.#conflicts.note(trail, failure.conflictingSql ?? '', clock.now());
   }
 
   async cancel(id: string, caller: Caller): Promise<boolean> {
@@ -148,6 +162,7 @@ export class Activity {
       idleMs: request === undefined ? Math.round(now - activeAt) : 0,
       sql: trail.sql(state === 'holding'),
       queued: state === 'waiting' && trail.queued > 0 ? trail.queued : undefined,
+      lockReason: trail.lockReason,
     };
   }
 

@@ -1,4 +1,6 @@
+import type { LockReason } from '../../../common/base/index.ts';
 import { applicationSql, withoutValues } from '../../../common/metrics/index.ts';
+import { classify } from '../../../common/sql/index.ts';
 import type { TransactionProgress } from '../../../common/wire/index.ts';
 import type { QueueReport } from '../../machine/index.ts';
 import type { Caller, NodeRequest } from '../contract.ts';
@@ -21,6 +23,8 @@ export class Trail {
   lockedAt: number | undefined;
   activeAt: number | undefined;
   queued = 0;
+  /** Set if its first request takes the write lock for a concurrent transaction. */
+  lockReason: LockReason | undefined;
   /** The state of the write queue when its current request gave up waiting there. */
   gaveUp: QueueReport | undefined;
   #last: string | Statements = '';
@@ -31,9 +35,11 @@ export class Trail {
     this.caller = caller;
   }
 
-  started(work: NodeRequest['work'], now: number): void {
+  started(number: number, request: NodeRequest, now: number): void {
+    const { work } = request;
     this.gaveUp = undefined;
     if (work.action === 'changes' || work.action === 'ticket') return;
+    if (number === this.number) this.lockReason = lockReasonOf(request);
     this.beganAt ??= now;
     if (work.action === 'batch') this.#last = work.statements.runs;
     else if ('label' in work) this.#last = work.label;
@@ -55,4 +61,13 @@ export class Trail {
     const shown = applicationSql(this.database, statements);
     return shown === '' && withOwn ? withoutValues(statements.at(-1)?.sql ?? '') : shown;
   }
+}
+
+function lockReasonOf({ work, lockReason }: NodeRequest): LockReason | undefined {
+  if (work.action === 'replay') return work.lockReason;
+  if (work.action !== 'statement' && work.action !== 'script') return undefined;
+  const { control } = classify(work.sql);
+  if (control?.mode !== 'concurrent') return lockReason;
+  // A BEGIN CONCURRENT that could begin a draft is answered by its `ConcurrentSession`, and does not get here.
+  return control.isAlone ? 'connection-state' : 'script';
 }

@@ -1,4 +1,10 @@
-import { assert, ByteWriter, failure, type RequestFailure } from '../../../common/base/index.ts';
+import {
+  assert,
+  ByteWriter,
+  failure,
+  type LockReason,
+  type RequestFailure,
+} from '../../../common/base/index.ts';
 import { classify } from '../../../common/sql/index.ts';
 import {
   EXTENSION_RESPONSE,
@@ -6,6 +12,7 @@ import {
   encodeExtensionResponse,
   encodeGrant,
   encodeMessageHeader,
+  lockReasonNumber,
   type ReceivedRun,
   ROWS_END,
   type SentEnd,
@@ -35,6 +42,8 @@ interface CallOwner {
   readonly nodeId: bigint;
   /** The client as it has named itself; undefined = it has not, and does not know the message Waited. */
   readonly client: Caller | undefined;
+  /** Whether the client knows the message Locked. */
+  readonly asksConcurrency: boolean;
   readonly output: SessionOutput;
   /** Called after rows were sent, to bound what waits for a client that does not read. */
   limitOutput(): void;
@@ -98,6 +107,16 @@ export class ExtensionCall implements AnswerSink {
     if (ms < 1 || this.#session.client === undefined) return;
     const waited = { type: 'waited', request: this.request, ms: Math.round(ms), holder } as const;
     this.#session.output.send([encodeExtensionResponse(waited)]);
+  }
+
+  locked(reason: LockReason): void {
+    if (!this.#session.asksConcurrency) return;
+    const locked = {
+      type: 'locked',
+      request: this.request,
+      reason: lockReasonNumber(reason),
+    } as const;
+    this.#session.output.send([encodeExtensionResponse(locked)]);
   }
 
   credit(batches: number): void {

@@ -65,6 +65,24 @@ describe('Hello', () => {
     ]);
   });
 
+  test.each([
+    [undefined, '[]', []],
+    [true, '{"entries":[],"conflicts":[]}', [{ type: 'locked', request: 2, reason: 5 }]],
+  ])(
+    'only a client that asks hears of concurrent transactions: %s',
+    async (asksConcurrency, json, locked) => {
+      const at = SessionHarness.open({}, '');
+      at.ask({ type: 'hello', version: 1, asksConcurrency });
+      at.take();
+      at.ask({ type: 'activity', request: 1 });
+      await settle();
+      expect(at.answers()).toEqual([{ type: 'activity', request: 1, json }]);
+      at.ask(run(2));
+      at.node.calls[0].sink.locked?.('last-retry');
+      expect(at.answers()).toEqual(locked);
+    },
+  );
+
   test('no request of the extension works before it', () => {
     const at = SessionHarness.open({}, '');
     at.ask(run(1));

@@ -99,6 +99,7 @@ export class ExtensionSession {
   /** The member in whose process the client runs, if it has named one. */
   member: NodeId | undefined;
   client: Caller | undefined;
+  asksConcurrency = false;
   #unsubscribe: (() => void) | undefined;
   #leader = '';
   /** What a stopping node refuses: first new work, and later the statements of open transactions too. */
@@ -216,12 +217,19 @@ export class ExtensionSession {
     this.output.send([encodeExtensionResponse(response)]);
   }
 
-  #hello({ version, asksMessageBytes, asksFeatures, asksIdleMs }: Request<'hello'>): void {
+  #hello({
+    version,
+    asksMessageBytes,
+    asksFeatures,
+    asksIdleMs,
+    asksConcurrency,
+  }: Request<'hello'>): void {
     if (version !== EXTENSION_VERSION)
       throw new DecodeError(`unsupported version ${version} of the protocol extension`);
     const { services, limits } = this.#context;
     const { id, address } = services.status();
     this.nodeId = id;
+    this.asksConcurrency = asksConcurrency === true;
     this.#send({
       type: 'hello',
       version: EXTENSION_VERSION,
@@ -330,7 +338,9 @@ export class ExtensionSession {
         this.#send({ ...services.who(request), type: 'who', request: id });
         return;
       default:
-        void this.#answerLater(id, (caller) => answerSlowly(this.#context, request, caller));
+        void this.#answerLater(id, (caller) =>
+          answerSlowly(this.#context, request, caller, this.asksConcurrency),
+        );
     }
   }
 

@@ -16,6 +16,7 @@ export async function answerSlowly(
   context: SessionContext,
   question: SlowQuestion,
   caller: Caller,
+  asksConcurrency: boolean,
 ): Promise<ExtensionResponse> {
   const { services } = context;
   const { type, request } = question;
@@ -28,8 +29,10 @@ export async function answerSlowly(
       };
     case 'scrub':
       return { type, request, obstacle: await services.scrub(question.index) };
-    case 'activity':
-      return { type, request, json: JSON.stringify(await services.activity()) };
+    case 'activity': {
+      const activity = await services.activity();
+      return { type, request, json: JSON.stringify(asksConcurrency ? activity : activity.entries) };
+    }
     case 'terminate':
       return { type, request, isCancelled: await services.cancel(question.id, caller) };
     case 'digest': {

@@ -21,6 +21,7 @@ import type { AnswerSink, NodeRequest, RequestFailure, RequestResult } from '../
 import * as failures from '../failures.ts';
 import type { RequestContext, SqlThread, StartedRequest } from '../request-context.ts';
 import type { RequestSession } from '../request-session.ts';
+import { recordSteps } from './draft-metrics.ts';
 import { OpenDraft } from './open-draft.ts';
 
 /** Longer requests go to a reader without being decoded here. */
@@ -67,7 +68,7 @@ export class DraftRequest implements StartedRequest, Expiring {
     const now = clock.now();
     this.number = started.add(this);
     this.trail = this.session.trailOf(this.number, this.request);
-    this.trail.started(this.#work, now);
+    this.trail.started(this.number, this.request, now);
     this.deadline = now + (this.request.timeoutMs || LIMITS.transactionTotalMs);
     const { draft } = this.session;
     if (this.#work.begins) this.#begin();
@@ -101,10 +102,13 @@ export class DraftRequest implements StartedRequest, Expiring {
   }
 
   #run(draft: OpenDraft): void {
+    const since = this.#context.clock.now();
     const answer = draft.reader === undefined ? this.#runHere(draft) : GONE;
     if (this.done) return;
-    if (answer.kind === 'ran') this.#complete(draftAnswerRows(answer), draft.here?.index);
-    else if (this.#work.begins || draft.reader !== undefined) this.#sendToReader(draft);
+    if (answer.kind === 'ran') {
+      this.#record(since);
+      this.#complete(draftAnswerRows(answer), draft.here?.index);
+    } else if (this.#work.begins || draft.reader !== undefined) this.#sendToReader(draft);
     else {
       // A reader needs the earlier steps too, which only the caller has.
       draft.end();
@@ -161,8 +165,21 @@ export class DraftRequest implements StartedRequest, Expiring {
     if (end?.kind === 'failed') this.fail(end.failure);
     else {
       if (state.transaction === 'none') this.#draft?.end();
+      else this.#record(this.runningSince);
       this.#complete(rows[0], observed.kind === 'published' ? observed.index : 0);
     }
+  }
+
+  /** Adds the new steps to the statistics of statements, unless they have not run. */
+  #record(since: number | undefined): void {
+    if (since === undefined) return;
+    const { node, clock } = this.#context;
+    recordSteps(
+      node.options.recorder.requests,
+      this.request.database,
+      this.#work,
+      clock.now() - since,
+    );
   }
 
   #complete(rows: Uint8Array, versionIndex = 0): void {
@@ -178,6 +195,8 @@ export class DraftRequest implements StartedRequest, Expiring {
     this.#draft?.end();
     // A caller that must wait for a free place asks again and again.
     if (reason.code !== TOO_MANY_DRAFTS.code) node.options.recorder.requests.failed(reason.code);
+    if (this.trail !== undefined) this.#context.activity.stepsFailed(this.trail, reason);
+    this.#record(this.runningSince);
     const leader = reason.code === 'NOT_LEADER' ? node.leader?.address : undefined;
     this.#finish({
       kind: 'failed',

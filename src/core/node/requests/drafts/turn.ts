@@ -56,6 +56,7 @@ export class Turn implements RunningRequest {
       this.#running = session.submit(this.#requestFor(work), {
         rows: (batch) => rows.push(batch),
         waited: (ms, holder) => this.sink.waited?.(ms, holder),
+        locked: (reason) => this.sink.locked?.(reason),
         end: (result) => {
           assert(result.kind !== 'described', 'the answer to steps is a description');
           resolve({ result, rows });
