@@ -23,6 +23,12 @@ const SETS = new Map<string, readonly string[]>([
   ['calls', CALLS],
   ['hosts', HOSTS_ROWS.map(({ id }) => id)],
   [
+    'concurrent',
+    'transfer-16 transfer-64 transfer-remote wait-16 generated-id-16 hot-16 order-entry-16'
+      .split(' ')
+      .map((id) => `hosts-${id}`),
+  ],
+  [
     'peers',
     `insert-1 insert-8 insert-64 batch-1000 select-8-lease select-64-lease select-local
     select-linearizable-1 select-linearizable-8 select-linearizable-64 select-local-1 select-local-8 select-local-64
@@ -48,7 +54,8 @@ const USAGE = `usage: npm run bench -- [options]
 Measures a cluster of three nodes as processes on this machine beside its peers, in turn, and prints tables of medians: rates, then
 what is no rate, then how each contestant was set up.
   --rows ID,ID      only these rows; calls: the single awaited calls; hosts: those with a delay between the hosts
-                    and a slow disk; peers: those that compare with all peers. Of:
+                    and a slow disk; concurrent: those of them that show the mode of that name; peers: those that
+                    compare with all peers. Of:
                     ${inLines(IDS)}
   --compare P,P     peers that may take part (default ${PEERS.join(',')}; none for none)
   --with NAME=PATH  who takes part too; may be given several times:

@@ -9,19 +9,21 @@ import {
   withBlock,
 } from './publish.ts';
 import type { Collected } from './save.ts';
-import { CALL_ROWS, CONCURRENT_ROWS, PIPELINED } from './table/postgres-rows.ts';
+import { CALL_ROWS, CONCURRENT, CONCURRENT_ROWS, PIPELINED } from './table/postgres-rows.ts';
 
-/** Returns a run with the rates of leader, follower, PostgreSQL and pipelined transactions in the first rows. */
+/** Returns a run with the rates of leader, follower, PostgreSQL, and pipelined and concurrent transactions in the first rows. */
 function runOf(rates: number[][], absent: string[] = [], rows = CALL_ROWS): Collected {
   const rest = { seconds: 1, p50: 1, p90: 1, p99: 1, p999: 1, max: 1, busy: 0, failures: 0 };
   const use = { cpuSeconds: 1, writtenBytes: 0, deviceWrites: 0, deviceBytes: 0, logBytes: 0 };
   const outcomes = rows.slice(0, rates.length).map((row, i) => ({
     row,
     absent,
-    results: ['quorate', 'quorate, follower', 'PostgreSQL', PIPELINED].map((name, who) => ({
-      name,
-      runs: [{ figures: { operations: rates[i]?.[who] ?? 0, ...rest }, use }],
-    })),
+    results: ['quorate', 'quorate, follower', 'PostgreSQL', PIPELINED, CONCURRENT].map(
+      (name, who) => ({
+        name,
+        runs: [{ figures: { operations: rates[i]?.[who] ?? 0, ...rest }, use }],
+      }),
+    ),
   }));
   return { outcomes, findings: [], settings: [] };
 }
@@ -42,15 +44,15 @@ test('a ratio between 0.95 and 1.05 is called level', () => {
   expect(table.match(/\(.*?\)/g)).toEqual(['(level)', '(level)', '(0.94×)', '(1.1×)']);
 });
 
-test('concurrent transactions are shown with and without the option', () => {
-  expect(concurrentTable(runOf([[135, 0, 821, 1_348]], [], CONCURRENT_ROWS))).toContain(
-    '| 16 transactions on three instances | 821 | 135 (0.16×) | 1,350 (1.6×) |',
+test('transactions are shown in the default mode, pipelined and concurrent', () => {
+  expect(concurrentTable(runOf([[135, 0, 821, 1_348, 985]], [], CONCURRENT_ROWS))).toContain(
+    '| 16 transactions on three instances | 821 | 135 (0.16×) | 1,350 (1.6×) | 985 (1.2×) |',
   );
 });
 
 test('the headline ends with the row in which Quorate is furthest behind', () => {
   const rates = [
-    [200, 0, 1_000, 700],
+    [200, 0, 1_000, 700, 1_200],
     [100, 0, 1_000, 1_500],
     [150, 0, 1_000, 1_400],
   ];
@@ -61,6 +63,7 @@ test('the headline ends with the row in which Quorate is furthest behind', () =>
       .slice(2),
   ).toEqual([
     '| 16 transactions at once, with `pipelined` | 1,000 | 700 (0.70×) |',
+    '| the same with `concurrent` | 1,000 | 1,200 (1.2×) |',
     '| 64 transactions on three instances (our worst row) | 1,000 | 100 (0.10×) |',
   ]);
 });

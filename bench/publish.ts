@@ -6,6 +6,7 @@ import { POSTGRES } from './servers/postgres-cluster.ts';
 import { medianOf, medianRate, type Result } from './table/contest.ts';
 import {
   CALL_ROWS,
+  CONCURRENT,
   CONCURRENT_ROWS,
   HOSTS_CALL_ROWS,
   HOSTS_ROWS,
@@ -158,13 +159,22 @@ export function callsTable(run: Collected, rows = CALL_ROWS): string {
   );
 }
 
-/** Returns the rates of concurrent clients, with and without the option `pipelined`. */
+/** Returns the rates of concurrent clients, with each kind of transaction. */
 export function concurrentTable(run: Collected): string {
   const lines = outcomesOf(run, CONCURRENT_ROWS).map((outcome) => [
     outcome.row.title,
-    ...[POSTGRES, QUORATE, PIPELINED].map((name) => compared(outcome, name, rounded)),
+    ...[POSTGRES, QUORATE, PIPELINED, CONCURRENT].map((name) => compared(outcome, name, rounded)),
   ]);
-  return markdown(['at once, per second', POSTGRES, 'Quorate', 'Quorate with `pipelined`'], lines);
+  return markdown(
+    [
+      'at once, per second',
+      POSTGRES,
+      'Quorate',
+      'Quorate with `pipelined`',
+      'Quorate with `concurrent`',
+    ],
+    lines,
+  );
 }
 
 /** The README's rows: the id, the contestant, and a title. The worst row of the run follows them. */
@@ -174,6 +184,8 @@ const HEADLINE: readonly (readonly [string, string, string])[] = [
   ['hosts-orm', onFollower(QUORATE), 'ORM transactions, one after another'],
   ['hosts-insert-64', QUORATE, '64 single INSERTs at once'],
   ['hosts-transfer-16', PIPELINED, '16 transactions at once, with `pipelined`'],
+  ['hosts-transfer-16', CONCURRENT, 'the same with `concurrent`'],
+  ['hosts-transfer-remote', CONCURRENT, 'the same with `concurrent`, through `connect()`'],
 ];
 
 /** Returns the rates of a few typical rows, and of the row in which Quorate is furthest behind PostgreSQL. */
@@ -235,9 +247,11 @@ function latencies(outcome: Outcome, name: string): string {
 function hostsTable({ outcomes }: Collected): string {
   const lines = outcomes.map((outcome) => [
     `${outcome.row.title} (\`${outcome.row.id}\`)`,
-    ...[POSTGRES, QUORATE, onFollower(QUORATE), PIPELINED].map((name) => latencies(outcome, name)),
+    ...[POSTGRES, QUORATE, onFollower(QUORATE), PIPELINED, CONCURRENT].map((name) =>
+      latencies(outcome, name),
+    ),
   ]);
-  const head = [POSTGRES, 'Quorate', 'on a follower', 'with `pipelined`'];
+  const head = [POSTGRES, 'Quorate', 'on a follower', 'with `pipelined`', 'with `concurrent`'];
   return markdown(['median, p99', ...head], lines);
 }
 

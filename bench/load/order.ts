@@ -13,6 +13,8 @@ export interface Load {
   readonly perSecond?: number;
   readonly consistency?: 'linearizable' | 'lease' | 'local';
   readonly pipelined?: true;
+  /** Transactions run in the mode `concurrent`. */
+  readonly concurrent?: true;
   /** The clients use `connect()` instead of the node in their process. */
   readonly remote?: true;
 }
@@ -22,6 +24,7 @@ export type Order =
   | ({ readonly order: 'load' } & Load)
   | ({ readonly order: 'transactions' } & Transactions)
   | { readonly order: 'run'; readonly sql: readonly string[] }
+  | { readonly order: 'query'; readonly sql: string }
   /** Takes the write lock and never gives it back, with further transactions in the queue. */
   | { readonly order: 'hold' }
   | { readonly order: 'usage' }
@@ -39,5 +42,6 @@ export type Answer =
   | { readonly answer: 'usage'; readonly usage: Usage }
   | { readonly answer: 'leads'; readonly leads: boolean }
   | { readonly answer: 'version'; readonly version: string }
+  | { readonly answer: 'rows'; readonly rows: readonly object[] }
   | { readonly answer: 'done' }
   | { readonly answer: 'failed'; readonly message: string };

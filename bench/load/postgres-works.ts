@@ -1,4 +1,5 @@
-import { type Query, transfer } from './transfers.ts';
+import { isOverlapping, OVERLAPPING, type OverlappingConnection } from './overlapping.ts';
+import type { Query } from './transfers.ts';
 import {
   BODY,
   INSERT,
@@ -24,12 +25,34 @@ export function isPostgresWork(work: WorkName): boolean {
   return postgresWork(work, () => Promise.resolve()) !== undefined;
 }
 
+/** Without bitmap scans, orders lock their products in the order of the ids, and so cannot deadlock. */
+const BEGIN_ORDER = 'BEGIN; SET LOCAL enable_bitmapscan = off';
+const BEGIN_DELIVERY = 'BEGIN; SELECT pg_advisory_xact_lock(1)';
+
+/** What order entry needs to be correct at the default isolation level is sent with BEGIN, to cost no round trip. */
+function overlappingOn(query: Query, work: WorkName): OverlappingConnection {
+  const begin = work === 'order-entry' ? BEGIN_ORDER : 'BEGIN';
+  return {
+    query,
+    forUpdate: ' FOR UPDATE',
+    transaction: async (run, isDelivery) => {
+      await query(isDelivery ? BEGIN_DELIVERY : begin);
+      await run(query);
+      await query('COMMIT');
+    },
+  };
+}
+
 /** Returns the operation of a work, or undefined if PostgreSQL is not measured with it. */
 export function postgresWork(
   work: WorkName,
   query: Query,
   client = 0,
 ): (() => Promise<unknown>) | undefined {
+  if (isOverlapping(work)) {
+    const connection = overlappingOn(query, work);
+    return () => OVERLAPPING[work].run(connection, client);
+  }
   let sequence = 0;
   const key = (): number => 1 + Math.floor(Math.random() * ROWS);
   const select = (): Promise<unknown> => query(SELECT, [key()]);
@@ -40,12 +63,6 @@ export function postgresWork(
       return () => query(INSERT, [++sequence, BODY]);
     case 'page':
       return pageOf(select, () => query(INSERT_VISIT, [++sequence, BODY]));
-    case 'transfer':
-      return async () => {
-        await query('BEGIN');
-        await transfer(query, client);
-        await query('COMMIT');
-      };
     case 'transaction-inserts':
     case 'transaction-selects':
     case 'transaction-orm':

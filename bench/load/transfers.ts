@@ -2,7 +2,7 @@
 export type Query = (sql: string, values?: readonly (number | string)[]) => Promise<unknown>;
 
 /** The most clients that a load of transfers can have. Each has its own teller and accounts. */
-const CLIENTS_MAX = 64;
+export const CLIENTS_MAX = 64;
 const ACCOUNTS_EACH = 1_500;
 const FILLER = 'x'.repeat(84);
 
@@ -21,12 +21,17 @@ export function bankSchema(serial: string): string[] {
 }
 
 /** Runs the statements of one transaction. No two clients touch the same row, so PostgreSQL waits for no row lock. */
-export async function transfer(query: Query, client: number): Promise<void> {
+export async function transfer(
+  query: Query,
+  client: number,
+  midway?: () => Promise<void>,
+): Promise<void> {
   const teller = 1 + client;
   const account = teller + CLIENTS_MAX * Math.floor(Math.random() * ACCOUNTS_EACH);
   const delta = 1 + Math.floor(Math.random() * 100);
   await query('UPDATE account SET balance = balance + ? WHERE id = ?', [delta, account]);
   await query('SELECT balance FROM account WHERE id = ?', [account]);
+  if (midway !== undefined) await midway();
   await query('UPDATE teller SET balance = balance + ? WHERE id = ?', [delta, teller]);
   await query('INSERT INTO history(teller, account, delta) VALUES (?, ?, ?)', [
     teller,

@@ -1,5 +1,5 @@
 import { type ConnectOptions, connect, type Database } from 'quorate';
-import { transfer } from './transfers.ts';
+import { isOverlapping, OVERLAPPING, type OverlappingConnection } from './overlapping.ts';
 
 /** Tables of every load, on every server. */
 export const TABLES = [
@@ -95,7 +95,7 @@ export type WorkName =
   | 'page'
   | 'select-local'
   | 'batch-1000'
-  | 'transfer'
+  | keyof typeof OVERLAPPING
   | keyof typeof TRANSACTIONS
   | keyof typeof LARGE
   | 'aggregate'
@@ -105,8 +105,30 @@ export type WorkName =
 /** Loads for peers with a protocol of their own. `select` is linearizable, `select-local` is their cheapest read. */
 export type PeerWork = 'insert' | 'select' | 'select-local' | 'batch-1000';
 
+const CONCURRENT = { mode: 'concurrent', retries: 4 } as const;
+
+export function connectionTo(database: Database, isConcurrent = false): OverlappingConnection {
+  return {
+    forUpdate: '',
+    query: (sql, values) => database.execute(sql, values),
+    transaction: (run) =>
+      database.transaction(
+        (tx) => run((sql, values) => tx.execute(sql, values)),
+        isConcurrent ? CONCURRENT : undefined,
+      ),
+  };
+}
+
 /** Returns an operation that uses the programming interface, in the process of a node. */
-export function workOn(database: Database, work: WorkName): (client?: number) => Promise<void> {
+export function workOn(
+  database: Database,
+  work: WorkName,
+  isConcurrent = false,
+): (client?: number) => Promise<void> {
+  if (isOverlapping(work)) {
+    const connection = connectionTo(database, isConcurrent);
+    return (client = 0) => OVERLAPPING[work].run(connection, client);
+  }
   let sequence = 0;
   const key = (): number => 1 + Math.floor(Math.random() * ROWS);
   switch (work) {
@@ -142,11 +164,6 @@ export function workOn(database: Database, work: WorkName): (client?: number) =>
           Array.from({ length: 1_000 }, () => ({ sql: INSERT, args: [++sequence, BODY] })),
         );
       };
-    case 'transfer':
-      return (client = 0) =>
-        database.transaction((transaction) =>
-          transfer((sql, values) => transaction.execute(sql, values), client),
-        );
     case 'transaction-inserts':
     case 'transaction-selects':
     case 'transaction-orm':

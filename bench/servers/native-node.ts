@@ -62,7 +62,8 @@ function main(text: string): void {
       case 'usage':
         return ownUsage();
       case 'transactions':
-        throw new Error('order entry is measured only on clusters');
+      case 'query':
+        throw new Error('overlapping transactions and order entry are measured only on clusters');
       case 'hold':
         throw new Error('only a node of Quorate can be told to hold the write lock');
       case 'leads':
@@ -135,8 +136,8 @@ function operationOn(native: Native, work: WorkName): () => void {
       const scan = native.prepare(SCANS[work]);
       return () => scan.all();
     }
-    case 'transfer':
-      throw new Error('transfers are measured only between hosts');
+    default:
+      throw new Error('overlapping transactions are measured only between hosts');
   }
 }
 

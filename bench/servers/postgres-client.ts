@@ -84,6 +84,10 @@ function main(installed: string): void {
       case 'run':
         for (const text of order.sql) await (await connection(0)).query({ text });
         return { answer: 'done' };
+      case 'query': {
+        const { rows } = await (await connection(0)).query({ text: order.sql });
+        return { answer: 'rows', rows };
+      }
       case 'usage':
         return ownUsage();
       case 'hold':

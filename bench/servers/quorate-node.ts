@@ -4,7 +4,7 @@ import { answerOrders, ownUsage } from '../load/answering.ts';
 import { closedLoop, openLoop, tightLoop } from '../load/closed-loop.ts';
 import type { Answer, Load } from '../load/order.ts';
 import { runTransactions, type SqlConnection } from '../load/order-entry.ts';
-import { SELECT, workOn } from '../load/works.ts';
+import { connectionTo, SELECT, workOn } from '../load/works.ts';
 
 const HOLDING_TRANSACTIONS = 4;
 
@@ -13,14 +13,6 @@ async function holdWriteLock(database: Database): Promise<void> {
   await Promise.any(
     Array.from({ length: HOLDING_TRANSACTIONS }, () => database.transaction('write')),
   );
-}
-
-function connectionTo(database: Database): SqlConnection {
-  return {
-    query: (sql, values) => database.execute(sql, values),
-    transaction: (run) =>
-      database.transaction((tx) => run((sql, values) => tx.execute(sql, values))),
-  };
 }
 
 /**
@@ -45,7 +37,7 @@ async function main(module: string, text: string): Promise<void> {
       ...(pipelined && { pipelined }),
     });
     if (order.remote) client ??= connect({ servers: [node.address], database: 'bench', timeoutMs });
-    const operation = workOn((order.remote && client) || database, work);
+    const operation = workOn((order.remote && client) || database, work, order.concurrent);
     if (work === 'select-local') {
       const reader = database.local;
       if (reader === undefined) throw new Error('a node has a local reader');
@@ -76,6 +68,10 @@ async function main(module: string, text: string): Promise<void> {
           await node.database('bench', { timeoutMs: 120_000 }).execute(sql);
         }
         return { answer: 'done' };
+      case 'query': {
+        const rows = await node.database('bench', { timeoutMs: 120_000 }).query(order.sql);
+        return { answer: 'rows', rows: rows.map((row) => ({ ...row })) };
+      }
       case 'hold':
         await holdWriteLock(node.database('bench'));
         return { answer: 'done' };

@@ -11,6 +11,8 @@ export interface Contestant {
   readonly directories: readonly string[];
   /** Creates load for this many seconds. The figures include all requests to the servers. */
   run(seconds: number): Promise<Figures>;
+  /** Reads the state of the tables. The returned function throws unless this many operations explain their change. */
+  readonly audit?: (() => Promise<(operations: number) => Promise<void>>) | undefined;
 }
 
 export interface Plan {
@@ -63,10 +65,12 @@ export async function contest(
       const own = runs.get(name);
       if (own === undefined) continue;
       try {
-        await contestant.run(seconds / 2);
+        const check = await contestant.audit?.();
+        const warmUp = await contestant.run(seconds / 2);
         const used = meter(contestant, disk);
         const figures = await contestant.run(seconds);
         const run = { figures, use: used() };
+        await check?.(warmUp.operations + figures.operations);
         own.push(run);
         told(name, run);
       } catch (error) {

@@ -8,6 +8,7 @@ import type { CCluster } from '../servers/c-cluster.ts';
 import type { PackageName } from '../servers/peer-packages.ts';
 import { POSTGRES } from '../servers/postgres-cluster.ts';
 import type { QuorateCluster } from '../servers/quorate-cluster.ts';
+import { auditOf } from './audit.ts';
 import type { Contestant } from './contest.ts';
 import type { Stage } from './stage.ts';
 
@@ -40,7 +41,10 @@ export function inProcess(
     const node = on === 'leader' ? await cluster.leader() : await cluster.follower();
     return await node.load({ ...load, seconds });
   };
-  return { name, pids: cluster.pids, directories: cluster.directories, run };
+  const audit = auditOf(load.work, async (sql) =>
+    (await cluster.leader()).ask({ order: 'query', sql }),
+  );
+  return { name, pids: cluster.pids, directories: cluster.directories, run, audit };
 }
 
 /** Servers with the dqlite protocol, measured with the light client or the go-dqlite driver. */
@@ -96,6 +100,7 @@ export async function postgres(
       },
       directories: [],
       run: (seconds) => cluster.client.load({ work, clients, seconds }),
+      audit: auditOf(work, (sql) => cluster.client.ask({ order: 'query', sql })),
     },
   ];
 }

@@ -1,3 +1,4 @@
+import { isOverlapping, overlappingSchema } from '../load/overlapping.ts';
 import { OWN_BUILD } from '../servers/build.ts';
 import { POSTGRES } from '../servers/postgres-cluster.ts';
 import type { QuorateCluster } from '../servers/quorate-cluster.ts';
@@ -8,6 +9,7 @@ import { HOSTS, type Stage } from './stage.ts';
 
 const QUORATE = OWN_BUILD.name;
 export const PIPELINED = `${QUORATE}, pipelined`;
+export const CONCURRENT = `${QUORATE}, concurrent`;
 
 /** Name of a build's contestant when the application runs in a follower's process. */
 export function onFollower(name: string): string {
@@ -79,18 +81,33 @@ function callRow(setting: Setting, [id, title, call]: Call): Row {
   };
 }
 
-/** Many clients at once. Transactions in the process of a node run both with and without the option `pipelined`. */
+/** Adds the tables that only the last rows need, so that the others run on a small database. */
+function addTables(stage: Stage): Promise<void> {
+  return stage.once('the tables of overlapping transactions', async () => {
+    for (const cluster of await ON_HOSTS.quorate(stage)) {
+      const sql = overlappingSchema('integer primary key autoincrement');
+      await (await cluster.leader()).ask({ order: 'run', sql });
+    }
+    const sql = [...overlappingSchema('serial primary key'), 'vacuum analyze'];
+    await (await stage.postgresOnHosts())?.client.ask({ order: 'run', sql });
+  });
+}
+
+/** Many clients at once. Transactions also run in the mode `concurrent`, and in the process of a node with `pipelined`. */
 function concurrentRow(id: string, title: string, how: InProcess): Row {
-  const mayPipeline = how.work === 'transfer' && !how.remote;
+  const isTransaction = isOverlapping(how.work);
+  const mayPipeline = isTransaction && !how.remote;
   return {
     id: `${HOSTS}-${id}`,
     title,
     who: [QUORATE, POSTGRES],
     contestants: async (stage) => {
       const own = await stage.quorateOnHosts(OWN_BUILD);
+      if (isTransaction && how.work !== 'transfer') await addTables(stage);
       return [
         ...(await ON_HOSTS.quorate(stage)).map((cluster) => inProcess(cluster, how)),
         ...(mayPipeline ? [inProcess(own, { ...how, pipelined: true }, PIPELINED)] : []),
+        ...(isTransaction ? [inProcess(own, { ...how, concurrent: true }, CONCURRENT)] : []),
         ...(await ON_HOSTS.postgres(stage, how)),
       ];
     },
@@ -105,6 +122,7 @@ export const HOSTS_CALL_ROWS: readonly Row[] = [...CALLS, ...TRANSACTIONS].map((
 );
 
 const TRANSFERS = { work: 'transfer', clients: 16 } as const;
+const EVERYWHERE = { clients: 16, on: 'all' } as const;
 
 export const CONCURRENT_ROWS: readonly Row[] = [
   concurrentRow('transfer-16', '16 transactions on three instances', { ...TRANSFERS, on: 'all' }),
@@ -127,6 +145,22 @@ export const CONCURRENT_ROWS: readonly Row[] = [
     work: 'insert',
     clients: 64,
     on: 'all',
+  }),
+  concurrentRow('wait-16', '16 transactions that each await 5 ms', {
+    ...EVERYWHERE,
+    work: 'transfer-wait',
+  }),
+  concurrentRow('generated-id-16', '16 orders that read their generated id', {
+    ...EVERYWHERE,
+    work: 'generated-id',
+  }),
+  concurrentRow('hot-16', '16 transactions that read and write one row', {
+    ...EVERYWHERE,
+    work: 'hot-row',
+  }),
+  concurrentRow('order-entry-16', 'order entry with 16 clients', {
+    ...EVERYWHERE,
+    work: 'order-entry',
   }),
 ];
 
