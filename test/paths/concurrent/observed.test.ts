@@ -132,6 +132,18 @@ testEverywhere('a transaction that waits for the lock midway has its reason', as
   await tx.commit();
 });
 
+testEverywhere('the metrics and the traces of a hot row agree', async ({ stack, db, traced }) => {
+  const add = (): Promise<unknown> =>
+    db.transaction((tx) => tx.batch([READ, WRITE]), { ...CONCURRENT, retries: 4 });
+  await Promise.all(Array.from({ length: 16 }, add));
+  const { commits, conflicts, locks } = await countsOf(stack);
+  const tracedAs = (what: string): number => traced.filter((each) => each.startsWith(what)).length;
+  expect(locks.contention).toBeGreaterThan(0);
+  expect(locks.contention).toBe(tracedAs('contention'));
+  expect(conflicts).toBe(tracedAs('SQLITE_BUSY_SNAPSHOT'));
+  expect(commits + locks.contention + locks['last-retry']).toBe(16);
+});
+
 testEverywhere('BEGIN CONCURRENT on a connection is shown too', async (scene) => {
   const { stack, db, other, traced, listed } = scene;
   const connection = await db.connection();

@@ -106,6 +106,27 @@ test.each(['commit', 'rollback'] as const)(
   },
 );
 
+test('the command and the metrics show a conflict, and why the write lock was taken', async () => {
+  const db = leader.database('app');
+  const counted = async () => (await leader.measurements()).requests.concurrent;
+  let runs = 0;
+  const shown = await db.transaction(
+    async (tx) => {
+      await tx.query("SELECT count(*) FROM victim WHERE x = 'secret'");
+      await tx.execute('INSERT INTO victim VALUES (3)');
+      if (++runs > 1) return (await command('activity')).stdout;
+      expect((await counted()).open).toBe(1);
+      await remote.execute("INSERT INTO victim VALUES ('secret')");
+      return '';
+    },
+    { ...PATIENT, mode: 'concurrent', retries: 1 },
+  );
+  expect(shown).toContain('holding (last-retry)');
+  expect(shown).toMatch(/\napp +1 .* ago .* SELECT count\(\*\) FROM victim WHERE x = \?/);
+  expect(shown).not.toContain('secret');
+  expect(await counted()).toMatchObject({ open: 0, conflicts: 1, locks: { 'last-retry': 1 } });
+});
+
 test.each<[string, ActivityEntry['state'], () => Promise<unknown>]>([
   ['a query on a follower', 'running', () => follower.database('app').query(ENDLESS)],
   ['a write', 'holding', () => remote.execute(`INSERT INTO culprit ${ENDLESS}`)],
