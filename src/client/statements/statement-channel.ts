@@ -35,7 +35,7 @@ export async function runAndPublish(
   }
 }
 
-/** Begins a transaction. Its BEGIN is reported only if it has waited for the write lock, or has a reason to take it. */
+/** Begins a transaction or a savepoint. That is reported only if it has waited for the write lock, or has a reason to take it. */
 export async function beginAndPublish<T>(
   run: RunRequest,
   call: Call,

@@ -12,6 +12,7 @@ import { transactionEnd } from '../links/statement-effects.ts';
 import { NO_OPTIONS } from '../options.ts';
 import { toStatements } from '../rows/values.ts';
 import { ExecutorBase } from '../statements/executor.ts';
+import { beginAndPublish, STATEMENTS } from '../statements/statement-channel.ts';
 import type {
   Args,
   BatchStatement,
@@ -281,7 +282,10 @@ export class TransactionHandle extends ExecutorBase implements Transaction {
     const savepoint = `quorate_${++server.savepoints}`;
     const send = (sql: string): Promise<RunResponse> => {
       const control = this.runOf(controlRequest(sql), NO_OPTIONS);
-      return this.within(NO_OPTIONS, (call) => server.run(control, call));
+      return this.within(NO_OPTIONS, (call) => {
+        const sent = (): Promise<RunResponse> => server.run(control, call);
+        return STATEMENTS.hasSubscribers ? beginAndPublish(control, call, sent) : sent();
+      });
     };
     const undo = async (): Promise<void> => {
       try {
