@@ -127,6 +127,8 @@ export class Concurrent implements Workload {
       for (const each of attempts) this.#end(each, each === committing ? outcome : 'failed');
       await connection?.close();
     }
+    if (outcome === 'ok' && committing !== undefined && random.float() < 0.5)
+      await readBack(database, committing.token).catch(expectQuorateError);
   }
 
   async #work(
@@ -183,6 +185,15 @@ async function inSql(
   await connection.execute('BEGIN CONCURRENT', [], OPTIONS);
   await run(connection);
   await connection.execute('COMMIT', [], OPTIONS);
+}
+
+/** A draft must see the commit that has just been acknowledged, although the replica in its process may not have it yet. */
+async function readBack(database: Database, token: number): Promise<void> {
+  const row = await database.transaction(
+    (transaction) => transaction.first('SELECT 1 FROM drafted WHERE token = ?', [token]),
+    { ...OPTIONS, mode: 'concurrent' },
+  );
+  if (row === undefined) throw new Violation('LIN', `concurrent: a draft lacks row ${token}`);
 }
 
 async function addAgain(transaction: Statements, token: number): Promise<void> {
