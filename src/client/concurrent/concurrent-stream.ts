@@ -223,10 +223,10 @@ class ConcurrentStream implements LinkStream {
 
   /** Returns the error for the application. Only a query that its caller has given up leaves the transaction open. */
   #failed(error: unknown, run: RunRequest, call: Call): unknown {
+    // Only the transaction knows why it has closed this stream.
+    if (this.#isClosed && codeOf(error) === 'TX_CLOSED') return error;
     const { ended } = call;
-    // A timeout or an abort closes this stream, perhaps just as the draft answers.
-    const isClosedByEnd = codeOf(error) === 'TX_CLOSED';
-    if (ended !== undefined && (isClosedByEnd || (isRead(run) && this.#draft.isOpen)))
+    if (ended !== undefined && isRead(run) && this.#draft.isOpen)
       return new NotAnswered(ended.message, false, ended);
     this.close();
     if (!(error instanceof QuorateError || error instanceof NotAnswered)) return error;
