@@ -98,6 +98,7 @@ const stepsWork: fc.Arbitrary<DraftWork | ReplayWork> = fc.oneof(
     ...steps,
     action: fc.constant('replay' as const),
     baseIndex: count,
+    ticket: count,
     lockReason: fc.constantFrom(undefined, ...LOCK_REASONS),
   }),
 );

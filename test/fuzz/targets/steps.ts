@@ -4,6 +4,7 @@ import {
   decodeDraftAnswer,
   decodeSteps,
   encodeSteps,
+  IdUses,
   type Step,
 } from '../../../src/common/drafts/index.ts';
 import {
@@ -16,8 +17,12 @@ import { Cluster, request } from '../../support/node/cluster.ts';
 import type { Target } from '../target.ts';
 import { decoded, demand, randomOf } from './check.ts';
 
-const TABLE = 'CREATE TABLE t (a INTEGER PRIMARY KEY, b UNIQUE)';
-const RESET = ['DELETE FROM t', "INSERT INTO t VALUES (1, 'one'), (2, x'02'), (3, 3.5)"];
+const TABLE = 'CREATE TABLE t (a INTEGER PRIMARY KEY AUTOINCREMENT, b UNIQUE)';
+const RESET = [
+  'DELETE FROM sqlite_sequence',
+  'DELETE FROM t',
+  "INSERT INTO t VALUES (1, 'one'), (2, x'02'), (3, 3.5)",
+];
 const LIMITS_OF_SESSION = { transactionIdleMs: 0, transactionTotalMs: 0 };
 
 function step(
@@ -38,6 +43,7 @@ const TRANSACTIONS: readonly (readonly Step[])[] = [
     step('ROLLBACK TO s'),
   ],
   [step('SELECT last_insert_rowid(), changes()'), step("INSERT INTO t VALUES (4, 'one')")],
+  [{ ...step('INSERT INTO t (b) VALUES (5) RETURNING a'), sequences: [{ table: 't', seq: 9 }] }],
   [step('PRAGMA table_info(t)'), step('SELECT json_array(?, ?)', [1.5, null]), step('SELEC')],
 ];
 /** No draft runs these, but a client can send them all the same. */
@@ -98,7 +104,7 @@ function ask(
 /** Returns the steps of a transaction with what they have shown in a draft. */
 async function recorded(cluster: Cluster, steps: readonly Step[]): Promise<Uint8Array> {
   const session = cluster.node(1n).openSession({ ...LIMITS_OF_SESSION, readOnly: true });
-  const script = new DraftScript(cluster.scheduler);
+  const script = new DraftScript(cluster.scheduler, 'main', new IdUses());
   const { rows } = await ask(cluster, session, script.draftWork(steps, true));
   session.close();
   const [[blob]] = new ExtensionRowsReader().batch(rows[0]);
@@ -143,7 +149,7 @@ export const stepsTarget: Target = {
     const works: readonly (DraftWork | ReplayWork)[] = [
       { ...common, action: 'draft', begins: true },
       { ...common, action: 'draft', begins: false },
-      { ...common, action: 'replay', baseIndex: 0, lockReason },
+      { ...common, action: 'replay', baseIndex: 0, ticket: 0, lockReason },
     ];
     const reading = node.openSession({ ...LIMITS_OF_SESSION, readOnly: true });
     const writing = node.openSession({ ...LIMITS_OF_SESSION, readOnly: false });
