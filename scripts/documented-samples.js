@@ -144,6 +144,7 @@ const SURROUNDINGS = {
   },
   queries: { after: "if (recent.length !== 1) throw new Error('the new item is missing');" },
   transactions: TRANSFER,
+  'concurrent-transactions': TRANSFER,
   'transactions-several-statements-in-one-round-trip': TRANSFER,
   consistency: { before: ITEMS },
   'live-queries-change-notifications': {

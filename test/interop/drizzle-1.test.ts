@@ -34,6 +34,12 @@ const refuse = (tx) => {
   throw 'already paid';
 };
 await db.transaction(refuse).catch(console.log);
+const stray = await db.transaction(async (tx) => {
+  await tx.insert(item).values({ name: (await tx.select().from(item))[0].name + ' 2' });
+  // Only a concurrent transaction refuses this write at once.
+  return await db.delete(item).catch(({ cause }) => cause.code);
+}, { mode: 'concurrent' });
+console.log(stray, (await db.select().from(item)).length);
 await node.close();`;
 
 test.skipIf(installed.code !== 0 && !interoperabilityRequired)(
@@ -54,7 +60,7 @@ test.skipIf(installed.code !== 0 && !interoperabilityRequired)(
     const batch = JSON.stringify([[hidden], hidden, [[7, 8]], { length: 7 }]);
     expect(await runCommand([process.execPath, join(root, 'sample.mjs')])).toEqual({
       code: 0,
-      output: `${rows}${rows}undefined\n[ { length: 7 } ] { length: 7 }\n${batch}\nTypeError\nunconfirmed reads\n`,
+      output: `${rows}${rows}undefined\n[ { length: 7 } ] { length: 7 }\n${batch}\nTypeError\nunconfirmed reads\nTX_STRAY_WRITE 2\n`,
     });
   },
 );

@@ -3,10 +3,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { startNode } from '../../src/index.ts';
+import { expectOrdinaryTransactions } from './concurrent-fallback.ts';
 import { buildRelease, RELEASE_2 } from './earlier-releases.ts';
 import { freePort, NodeProcess } from './processes.ts';
 
-it('a transaction moves from the thread of an application to a leader of an earlier version', async () => {
+it('a transaction moves from the thread of an application to a leader of an earlier version, and a concurrent one takes the lock', async () => {
   const root = mkdtempSync(join(tmpdir(), 'quorate-earlier-leader-'));
   onTestFinished(() => rmSync(root, { recursive: true, force: true }));
   await buildRelease(RELEASE_2, join(root, 'earlier'));
@@ -36,4 +37,6 @@ it('a transaction moves from the thread of an application to a leader of an earl
   });
   expect(rows).toEqual([{ length: 100_000 }]);
   expect(await db.query('select * from note')).toEqual([{ text: 'short' }]);
+
+  await expectOrdinaryTransactions(node.database('app'));
 });

@@ -7,6 +7,7 @@ import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { connect } from '../../src/app/index.ts';
 import { defineMigrations, sqlMigration } from '../../src/migrations/public.ts';
 import { answerOf } from '../process/program.ts';
+import { expectOrdinaryTransactions } from './concurrent-fallback.ts';
 import { convertToFormat1, FORMAT_1, formatsIn } from './log-formats.ts';
 import { type ListedMember, listMembers, votersAmong } from './members.ts';
 import { buildPeers, interoperabilityRequired, type Peers } from './peers.ts';
@@ -134,7 +135,7 @@ describe.skipIf(typeof built === 'string')(
         await Promise.all(nodes.map((node) => node.stop('SIGKILL')));
       });
 
-      it.each(['types', 'transactions', 'large', 'prepared'])(
+      it.each(['types', 'transactions', 'large', 'prepared', 'concurrent'])(
         'go-dqlite database/sql: %s',
         async (test) => {
           const result = await goDriver(nodes, test);
@@ -294,6 +295,8 @@ describe.skipIf(typeof built === 'string')(
       );
       expect(await shell(everybody, 'mixed.db', 'SELECT count(*) AS n FROM t')).toContain('80');
       await shell(everybody, 'mixed.db', "INSERT INTO t (v) VALUES ('written under C')");
+      const db = connect({ servers: [c.address], database: 'mixed.db' });
+      await expectOrdinaryTransactions(db).finally(() => db.close());
       await cluster(everybody, 'transfer', '1');
       await eventually('Quorate to lead again', async () =>
         (await leaderAmong(everybody)) === first ? true : undefined,

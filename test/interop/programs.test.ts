@@ -24,6 +24,7 @@ const PACKAGES = [
   'prisma@7.10.1',
   '@prisma/client@7.10.1',
   '@mikro-orm/sql@7.2.5',
+  '@libsql/client@0.18.0',
 ];
 /** Keeps `prisma generate` from contacting Prisma's servers. It does not run this binary. */
 const PRISMA_OFFLINE = { PRISMA_SCHEMA_ENGINE_BINARY: process.execPath, CHECKPOINT_DISABLE: '1' };
@@ -33,6 +34,15 @@ const installed = await Promise.all([
   runCommand([...PIP, '--target', join(root, 'python'), 'turso-serverless==0.1.0'], INSTALLING),
 ]);
 const missing = installed.find(({ code }) => code !== 0)?.output.trim();
+
+let generated: Promise<CommandResult> | undefined;
+
+function generatePrisma(): Promise<CommandResult> {
+  const prisma = join(root, 'node_modules/prisma/build/index.js');
+  const command = [process.execPath, prisma, 'generate', '--schema', join(root, 'schema.prisma')];
+  generated ??= runCommand(command, { env: PRISMA_OFFLINE });
+  return generated;
+}
 
 test('their packages can be installed where they are required', () => {
   if (interoperabilityRequired) expect(missing).toBe(undefined);
@@ -80,21 +90,25 @@ describe.skipIf(missing !== undefined)(`beside a node (${missing ?? 'installed'}
   test.concurrent.for(['prisma', 'sequelize', 'mikroorm'])(
     'with %s, half a transfer never commits',
     async (orm, { expect }) => {
-      if (orm === 'prisma') {
-        const prisma = join(root, 'node_modules/prisma/build/index.js');
-        const generate = [
-          process.execPath,
-          prisma,
-          'generate',
-          '--schema',
-          join(root, 'schema.prisma'),
-        ];
-        expect(await runCommand(generate, { env: PRISMA_OFFLINE })).toMatchObject({ code: 0 });
-      }
+      if (orm === 'prisma') expect(await generatePrisma()).toMatchObject({ code: 0 });
       const command = [process.execPath, join(root, 'stray-writes.mjs'), node.address, orm];
       expect(await runCommand(command)).toEqual(succeeded);
     },
   );
+
+  test.concurrent.for(['prisma', 'sequelize', 'sequelize-defaults', 'typeorm'])(
+    'with %s, concurrent transactions overlap and report their conflicts',
+    async (orm, { expect }) => {
+      if (orm === 'prisma') expect(await generatePrisma()).toMatchObject({ code: 0 });
+      const command = [process.execPath, join(root, 'concurrent.mjs'), node.address, orm];
+      expect(await runCommand(command)).toEqual(succeeded);
+    },
+  );
+
+  test.for(['http', 'ws'])("BEGIN CONCURRENT with libSQL's clients over %s", async (scheme) => {
+    const command = [process.execPath, join(root, 'hrana.mjs'), new URL(url).host, scheme];
+    expect(await runCommand(command)).toEqual(succeeded);
+  });
 
   test('Kysely 0.29 learns that an error has ended its transaction', async () => {
     const command = [process.execPath, join(root, 'kysely.mjs'), node.address];

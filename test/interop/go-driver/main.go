@@ -5,6 +5,7 @@ package main
 import (
 	"context"
 	"database/sql"
+	"errors"
 	"fmt"
 	"os"
 	"strings"
@@ -34,7 +35,7 @@ func main() {
 
 	tests := map[string]func(*sql.DB){
 		"types": types, "transactions": transactions, "large": large, "prepared": prepared, "failover": failover,
-		"migrations": migrations,
+		"migrations": migrations, "concurrent": concurrent,
 	}
 	test, found := tests[os.Args[3]]
 	if !found {
@@ -107,6 +108,77 @@ func increment(db *sql.DB) error {
 		return err
 	}
 	return tx.Commit()
+}
+
+// concurrent runs BEGIN CONCURRENT on several connections in turn, so one that took the write lock would stop the next.
+func concurrent(db *sql.DB) {
+	ctx := context.Background()
+	exec(db, "CREATE TABLE item (id TEXT PRIMARY KEY) WITHOUT ROWID")
+	exec(db, "CREATE TABLE line (id INTEGER PRIMARY KEY)")
+	exec(db, "CREATE TABLE counter AS SELECT 0 AS n")
+	conns := make([]*sql.Conn, 4)
+	for i := range conns {
+		conn, err := db.Conn(ctx)
+		check(err)
+		defer conn.Close()
+		conns[i] = conn
+	}
+	run := func(conn *sql.Conn, text string) sql.Result {
+		result, err := conn.ExecContext(ctx, text)
+		check(err)
+		return result
+	}
+	for i, conn := range conns {
+		id := int64(100 + i)
+		expectResult(run(conn, fmt.Sprintf("INSERT INTO line VALUES (%d)", id)), 1, id)
+	}
+	for i, conn := range conns {
+		run(conn, "BEGIN CONCURRENT")
+		insert, err := conn.PrepareContext(ctx, "INSERT INTO item VALUES (?)")
+		check(err)
+		for _, key := range []string{"a", "b"} {
+			result, err := insert.Exec(fmt.Sprint(key, i))
+			check(err)
+			// As in SQLite, the id is that of the connection's last row that has one.
+			expectResult(result, 1, int64(100+i))
+		}
+		check(insert.Close())
+		id := int64(10 * (i + 1))
+		expectResult(run(conn, fmt.Sprintf("INSERT INTO line VALUES (%d), (%d); UPDATE counter SET n = n + 1", id-1, id)), 1, id)
+		expectResult(run(conn, "DELETE FROM item WHERE id = 'missing'"), 0, id)
+		var own int
+		check(conn.QueryRowContext(ctx, "SELECT count(*) FROM item WHERE id LIKE ?", fmt.Sprint("_", i)).Scan(&own))
+		expect(own == 2, "own rows", own)
+	}
+	for i, conn := range conns {
+		run(conn, "COMMIT")
+		var id int
+		check(conn.QueryRowContext(ctx, "SELECT last_insert_rowid()").Scan(&id))
+		expect(id == 10*(i+1), "last_insert_rowid() after the commit", id)
+	}
+
+	var n, items int
+	for _, conn := range conns[:2] {
+		run(conn, "BEGIN CONCURRENT")
+		check(conn.QueryRowContext(ctx, "SELECT n FROM counter").Scan(&n))
+		run(conn, fmt.Sprintf("UPDATE counter SET n = %d", n+1))
+	}
+	run(conns[0], "COMMIT")
+	_, err := conns[1].ExecContext(ctx, "COMMIT")
+	var conflict driver.Error
+	expect(errors.As(err, &conflict) && conflict.Code == 517, "SQLITE_BUSY_SNAPSHOT", err)
+	expect(strings.Contains(conflict.Message, "SELECT n FROM counter"), "the statement", err)
+	run(conns[1], "BEGIN CONCURRENT; UPDATE counter SET n = n + 1; COMMIT")
+	check(db.QueryRow("SELECT n, (SELECT count(*) FROM item) FROM counter").Scan(&n, &items))
+	expect(n == 6 && items == 8, "committed rows", n, items)
+}
+
+func expectResult(result sql.Result, rows, id int64) {
+	gotRows, err := result.RowsAffected()
+	check(err)
+	gotID, err := result.LastInsertId()
+	check(err)
+	expect(gotRows == rows && gotID == id, "rows affected and last insert id", gotRows, gotID, rows, id)
 }
 
 // large reads a result of many batches, and closes another one early.

@@ -197,3 +197,19 @@ test('data_version changes with each write of another connection, and stays with
   expect(printed.flat()).toHaveLength(4);
   expect(new Set(printed.flat()).size).toBe(4);
 });
+
+test('BEGIN CONCURRENT runs an ordinary transaction, which reports hidden row ids', async () => {
+  const printed = await run(`
+    const INSERT = 'INSERT INTO t VALUES (hex(randomblob(8)))';
+    new Database('concurrent.db').exec('CREATE TABLE t (id TEXT PRIMARY KEY)');
+    const ids = [new Database('concurrent.db'), new sqlite.DatabaseSync('concurrent.db')].map((db) => {
+      db.prepare('BEGIN CONCURRENT').run();
+      const { lastInsertRowid } = db.prepare(INSERT).run();
+      db.exec('COMMIT; BEGIN CONCURRENT; DELETE FROM t; ROLLBACK');
+      return lastInsertRowid;
+    });
+    const all = queriesOn('concurrent.db');
+    for (const sql of ['PRAGMA foreign_keys = ON', 'BEGIN CONCURRENT', INSERT, 'COMMIT']) await all(sql);
+    print(...ids, ...await all('SELECT last_insert_rowid() AS id, count(*) AS count FROM t'));`);
+  expect(printed).toEqual([1, 2, { id: 3, count: 3 }]);
+});
