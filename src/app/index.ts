@@ -17,7 +17,7 @@ export { importModule } from './files/import-module.ts';
 export { migrationFiles, migrationsFromFolder } from './files/migration-files.ts';
 export { type ColumnOrigin, columnOrigins, DEFINITIONS } from './in-process/column-origins.ts';
 export { LeasedReader, type SharedReplica } from './in-process/leased-reader.ts';
-export { recordText } from './logging.ts';
+export { checkStandardError, recordText } from './logging.ts';
 export { RoleManager } from './members/role-manager.ts';
 export type { LogRecord, NodeCredentials, NodeOptions, QuorateNode, S3Options } from './options.ts';
 export { READY_MS, startWatchingNode } from './running-node.ts';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { recordingLogger, recordText } from './logging.ts';
+import { logOrDrop, recordingLogger, recordText } from './logging.ts';
 import type { LogRecord } from './options.ts';
 
 function lineOf(
@@ -26,4 +26,12 @@ test('a long message keeps its beginning and its end, and so does a field', () =
   const line = lineOf(long, { reason: long, peer: 2n });
   expect(line).toMatch(/^begin x+ \[… 4010 characters …\] x+ end reason="begin x.*x end" peer=2$/);
   expect(line.length).toBeLessThan(2_200);
+});
+
+test('a record is dropped and counted if the sink throws or rejects', async () => {
+  const record: LogRecord = { level: 'warn', message: 'm', time: 0, fields: {} };
+  let dropped = 0;
+  const sinks = [() => expect.unreachable(), () => Promise.reject(new Error('full')), () => true];
+  for (const sink of sinks) logOrDrop(sink, record, () => dropped++);
+  await expect.poll(() => dropped).toBe(2);
 });

@@ -1,3 +1,4 @@
+import process from 'node:process';
 import { type Logger, printable } from '../common/base/index.ts';
 import type { LogRecord, LogSink } from './options.ts';
 
@@ -16,6 +17,22 @@ export function recordingLogger(sink: LogSink): Logger {
 export function standardErrorSink(record: LogRecord): void {
   if (record.level !== 'warn' && record.level !== 'error') return;
   console.error(`quorate ${record.level}: ${recordText(record)}`);
+  checkStandardError();
+}
+
+/** Throws if the last write to standard error has failed, which neither the stream nor the console does. */
+export function checkStandardError(): void {
+  if (process.stderr.errored) throw process.stderr.errored;
+}
+
+/** Passes a record to a sink. A sink that throws or rejects, as on a full disk, must not end the process. */
+export function logOrDrop(sink: LogSink, record: LogRecord, dropped: () => void): void {
+  try {
+    const result: unknown = sink(record);
+    if (result !== undefined) Promise.resolve(result).catch(dropped);
+  } catch {
+    dropped();
+  }
 }
 
 /** Maximum length of a logged message or field. Longer ones lose their middle, since the end often has advice. */

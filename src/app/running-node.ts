@@ -23,7 +23,7 @@ import { encryptDirectory } from './directories/encrypt-directory.ts';
 import { backupDestination } from './files/backup-destination.ts';
 import { HttpPort } from './http-port.ts';
 import type { SharedReplica } from './in-process/leased-reader.ts';
-import { recordingLogger, standardErrorSink } from './logging.ts';
+import { logOrDrop, recordingLogger, standardErrorSink } from './logging.ts';
 import { InstanceReadiness } from './monitoring/instance-readiness.ts';
 import { Measurements } from './monitoring/measurements.ts';
 import { SCHEMA_PLATFORM } from './monitoring/schema-channel.ts';
@@ -42,6 +42,7 @@ import type {
   TemporaryNodeOptions,
 } from './options.ts';
 import type { PreparedBackups, StartBackups } from './scheduled-backups.ts';
+import { checkAddressSpace } from './start/address-space.ts';
 import { listeningAddress } from './start/own-address.ts';
 import { useDirectory } from './start/used-directories.ts';
 import { resourcesOf } from './threads/page-memory.ts';
@@ -68,10 +69,11 @@ export async function startWatchingNode(
   // The connections of a temporary node must not keep the process alive.
   const network = options.temporary ? new TcpNetwork(undefined, false) : openNetwork(tls);
   signal?.throwIfAborted();
+  checkAddressSpace(options.threads !== false);
   const measurements = new Measurements(options);
   const sink: LogSink = (record) => {
     measurements.logged(record);
-    log(record);
+    logOrDrop(log, record, () => measurements.logDropped());
   };
   const logger = recordingLogger(sink);
   // The path is resolved now, since the application may change its working directory.

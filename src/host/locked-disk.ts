@@ -5,19 +5,13 @@ import {
   type DiskLock,
   isDiskFull,
   type Logger,
-  messageOf,
   QuorateError,
   silent,
+  withAdvice,
   withResolvers,
 } from '../common/base/index.ts';
 import { type DirectoryOptions, openDisk } from '../common/platform/index.ts';
 import { writeIgnoreFile } from './ignore-file.ts';
-
-const ADVICE: Readonly<Record<string, string>> = {
-  EROFS:
-    '. A node must be able to write to its data directory: mount the volume read-write, or choose another directory',
-  EACCES: '. Give the user that runs this process read and write permission for the directory',
-};
 
 /**
  * A data directory that is locked before anything is read from it. So its content cannot change between planning the
@@ -80,8 +74,7 @@ export async function openDirectory(
 }
 
 function directoryUnusable(cause: unknown): QuorateError {
-  const advice = cause instanceof DiskError ? (ADVICE[cause.code] ?? '') : '';
-  const message = `the data directory cannot be used: ${messageOf(cause)}${advice}`;
+  const message = `the data directory cannot be used: ${withAdvice(cause)}`;
   return new QuorateError('DIRECTORY_UNUSABLE', message, { cause });
 }
 
@@ -92,5 +85,5 @@ function directoryUnusable(cause: unknown): QuorateError {
 export function diskFailure(error: unknown, doing: string): unknown {
   if (!(error instanceof DiskError)) return error;
   const code = isDiskFull(error) ? 'DISK_FULL' : 'DISK_FAILED';
-  return new QuorateError(code, `cannot ${doing}: ${error.message}`, { cause: error });
+  return new QuorateError(code, `cannot ${doing}: ${withAdvice(error)}`, { cause: error });
 }

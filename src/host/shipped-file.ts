@@ -3,7 +3,7 @@ import nodeModule from 'node:module';
 import process from 'node:process';
 import { Worker, type WorkerOptions, workerData } from 'node:worker_threads';
 import { QuorateError } from '../common/base/index.ts';
-import { threadOptions } from '../common/platform/index.ts';
+import { CODE_RANGE_MB, requireSpaceForThread, threadOptions } from '../common/platform/index.ts';
 
 type ThreadFile = 'consensus-thread.js' | 'sql-thread.js' | 'check-thread.js';
 
@@ -75,7 +75,7 @@ export function shippedFile(name: ShippedFile): Buffer {
  * Caps a worker's V8 young generation at an eighth of Node 20's default, which frees unused buffers sooner at the same
  * throughput. Its minimum size is not set, since that needs a V8 flag that makes each thread recompile Node's code.
  */
-const resourceLimits = { maxYoungGenerationSizeMb: 6 };
+const resourceLimits = { maxYoungGenerationSizeMb: 6, codeRangeSizeMb: CODE_RANGE_MB };
 
 /**
  * Reads a worker thread's source now, for starting it later. By then an upgrade may have replaced the package, and a
@@ -90,6 +90,7 @@ export function startThread(
   from: ThreadFile | { readonly code: string },
   options: WorkerOptions,
 ): Worker {
+  requireSpaceForThread();
   const all = { resourceLimits, ...threadOptions(), ...options };
   if (typeof from !== 'string') return new Worker(from.code, { ...all, eval: true });
   // With Yarn's Plug'n'Play, only a preloaded module can read the package's files, and our threads preload nothing.

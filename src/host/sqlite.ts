@@ -1,6 +1,7 @@
 import type { Clock } from '../common/base/index.ts';
 import {
   type DirectoryOptions,
+  diskSpaceSync,
   openTemporaryFile,
   SystemRandom,
   systemClock,
@@ -12,18 +13,24 @@ import { shippedFile } from './shipped-file.ts';
 export interface SqliteSettings {
   readonly module: WebAssembly.Module;
   /** The directory for temporary files, with its key; undefined = temporary data stays in memory. */
-  readonly temporaryFiles: DirectoryOptions | undefined;
+  readonly temporaryFiles: TemporaryFileOptions | undefined;
+}
+
+interface TemporaryFileOptions extends DirectoryOptions {
+  /** Whether they may exceed `limits.temporaryBytes` while the disk has plenty of space. Default false. */
+  readonly usesFreeSpace?: boolean | undefined;
 }
 
 let compiled: WebAssembly.Module | undefined;
 
 /** Returns the settings for the SQLite that ships with the package. A thread compiles it on its first call. */
-export function sqliteSettings(directory?: DirectoryOptions): SqliteSettings {
+export function sqliteSettings(directory?: TemporaryFileOptions): SqliteSettings {
   compiled ??= compileSqlite(shippedFile('sqlite3.wasm'));
-  // Copy the two fields, since the caller's object may have others that cannot be posted.
+  // Copy the fields, since the caller's object may have others that cannot be posted.
   const temporaryFiles = directory && {
     dir: directory.dir,
     encryptionKey: directory.encryptionKey,
+    usesFreeSpace: directory.usesFreeSpace,
   };
   return { module: compiled, temporaryFiles };
 }
@@ -34,7 +41,19 @@ export function engineOptions({
   temporaryFiles,
 }: SqliteSettings): EngineOptions & { readonly module: WebAssembly.Module; readonly clock: Clock } {
   const temporaryFile = temporaryFiles && (() => openTemporaryFile(temporaryFiles));
-  return { module, clock: systemClock, random: new SystemRandom(), temporaryFile };
+  const freeDiskBytes = temporaryFiles?.usesFreeSpace
+    ? () => freeBytesIn(temporaryFiles)
+    : undefined;
+  return { module, clock: systemClock, random: new SystemRandom(), temporaryFile, freeDiskBytes };
+}
+
+/** A disk that cannot be measured has nothing to spare. */
+function freeBytesIn({ dir }: DirectoryOptions): number {
+  try {
+    return diskSpaceSync(dir).freeBytes;
+  } catch {
+    return 0;
+  }
 }
 
 /** Creates a SQLite instance for work outside of a node. It accepts the same SQL as those of a node. */

@@ -115,6 +115,10 @@ export class Program {
     return this.#child.pid ?? 0;
   }
 
+  get hasEnded(): boolean {
+    return !Program.#running.has(this);
+  }
+
   /** Waits for its end; kills it after `limitMs`. */
   async finish(limitMs = 60_000): Promise<Finished> {
     const late = setTimeout(() => this.#child.kill('SIGKILL'), limitMs);

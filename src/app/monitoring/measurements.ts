@@ -45,6 +45,7 @@ export class Measurements {
   #reportRequest: SharedRequest<NodeReport> | undefined;
   #work: readonly WorkProgress[] = [];
   #hasStopped = false;
+  #droppedLogMessages = 0;
   /** Measures what the application runs directly on its own thread, without a request to the node. */
   #own: NodeServerHandle['inProcess'] | undefined;
 
@@ -70,6 +71,10 @@ export class Measurements {
 
   logged(record: LogRecord): void {
     this.#events.add(record);
+  }
+
+  logDropped(): void {
+    this.#droppedLogMessages++;
   }
 
   recordEvent(event: NodeEvent): void {
@@ -116,6 +121,7 @@ export class Measurements {
       encryptionKeyId: this.profile.encryptionKeyId,
       events: this.#events.list(),
       logged: this.#events.counts,
+      droppedLogMessages: this.#droppedLogMessages,
       requests: { ...report.requests, reads, concurrent: { ...concurrent, open } },
       slowStatements: this.#own?.statements.list(report.slowStatements) ?? report.slowStatements,
       memory: { residentBytes: rss, heapBytes: heapUsed, ...report.memory },

@@ -1,7 +1,8 @@
 import process from 'node:process';
 import { withResolvers } from '../../common/base/index.ts';
-import { systemClock } from '../../common/platform/index.ts';
+import { sleep, systemClock } from '../../common/platform/index.ts';
 import type { QuorateNode } from '../options.ts';
+import { drainable } from './draining-server.ts';
 
 /** Time for the application's requests in progress. The node's own shutdown follows. */
 const REQUESTS_MS = 10_000;
@@ -13,8 +14,9 @@ export interface ApplicationServer {
 
 /**
  * Ends the process gracefully on SIGTERM or SIGINT. `server` stops accepting connections, and its requests get 10 s to
- * finish. Then the node closes and hands over its leadership, and the process exits with code 0. A second signal ends
- * the process at once.
+ * finish. Keep-alive connections close after their next response, or after a second without one. Event streams
+ * (`text/event-stream`) are ended, so that their clients connect to another instance. Then the node closes and hands
+ * over its leadership, and the process exits with code 0. A second signal ends the process at once.
  *
  * If the node stops by itself, as after a disk failure, the process exits with code 1, so that it gets restarted. An
  * application with further things to close should handle the signals itself, and call `node.close()` last.
@@ -26,6 +28,7 @@ export function shutDownOnSignal(
   server?: ApplicationServer,
 ): void {
   let exitCode = 0;
+  const drain = server && drainable(server);
   const begin = withResolvers<void>();
   const onSignal = (): void => begin.resolve();
   process.on('SIGTERM', onSignal).on('SIGINT', onSignal);
@@ -36,15 +39,8 @@ export function shutDownOnSignal(
   void begin.promise.then(async () => {
     process.off('SIGTERM', onSignal).off('SIGINT', onSignal);
     // The node closes after the last response, since writes in progress could otherwise end with an unknown outcome.
-    if (server !== undefined) await untilClosed(server);
+    if (drain !== undefined) await Promise.race([drain(), sleep(systemClock, REQUESTS_MS)]);
     await node.close({ handover: exitCode === 0 });
     process.exit(exitCode);
-  });
-}
-
-function untilClosed(server: ApplicationServer): Promise<void> {
-  return new Promise((resolve) => {
-    systemClock.after(REQUESTS_MS, resolve);
-    server.close(() => resolve());
   });
 }

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { MessageChannel, type MessagePort, parentPort, workerData } from 'node:worker_threads';
 import { isError, type LogIndex, must, withResolvers } from '../../common/base/index.ts';
-import { setTimeout } from '../../common/platform/index.ts';
+import { setTimeout, startFileThread } from '../../common/platform/index.ts';
 import type { NodeEvent, ReadQuestion } from '../../core/node/index.ts';
 import type { Identity } from '../../host/index.ts';
 import { type SqliteSettings, sqliteSettings } from '../../host/index.ts';
@@ -74,6 +74,7 @@ async function askVeto(): Promise<string | undefined> {
 
 async function start(data: ConsensusThreadData): Promise<ConsensusCalls> {
   const { options, hostDirectories, freshness } = data;
+  if (!options.temporary) await startFileThread();
   const loaded = withResolvers<void>();
   const death = withResolvers<never>();
   const starting = startNodeServer(

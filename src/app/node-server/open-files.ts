@@ -15,7 +15,7 @@ export interface ConnectionLimits {
 
 /**
  * Lowers the connection limit to fit the process's limit on open files, since a node that cannot open its log files
- * must stop. The limit is read only on Linux. On Windows and macOS, Node.js already uses the highest one allowed.
+ * cannot commit. The limit is read only on Linux. On Windows and macOS, Node.js already uses the highest one allowed.
  */
 export async function connectionLimits(asked: Limits, log: Logger): Promise<ConnectionLimits> {
   const processLimits = await readFile('/proc/self/limits', 'utf8').catch(() => '');

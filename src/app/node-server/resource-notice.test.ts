@@ -11,7 +11,10 @@ test('a disk that fills up is reported before it is full, while it is full, and 
   const said: string[] = [];
   let freeMegabytes = 500;
   let diskFull = false;
-  const measureDisk = async () => ({ bsize: MEGABYTE, blocks: 1_000, bavail: freeMegabytes });
+  const measureDisk = async () => ({
+    diskBytes: 1_000 * MEGABYTE,
+    freeBytes: freeMegabytes * MEGABYTE,
+  });
   let tell: (event: NodeEvent) => void = () => undefined;
   const commits = { count: 0, totalMs: 0, boundsMs: [], counts: [] };
   const databases = [{ name: 'a', bytes: 8 * MEGABYTE, transactions: 1 }];

@@ -1,6 +1,6 @@
-import type { StatsFs } from 'node:fs';
 import { type Clock, type Logger, Notice, type Timer } from '../../common/base/index.ts';
 import type { NodeProfile, NodeReport } from '../../common/metrics/index.ts';
+import type { DiskSpace } from '../../common/platform/index.ts';
 import type { Node } from '../../core/node/index.ts';
 import { resourceWarnings } from '../../health/index.ts';
 
@@ -9,8 +9,6 @@ const DAY_MS = 86_400_000;
 /** Free space at which a full disk counts as usable again: enough for two more segment files of the Raft log. */
 const USABLE_BYTES = 2 ** 24;
 
-/** Disk space as `statfs` reports it. */
-type DiskSpace = Pick<StatsFs, 'bsize' | 'blocks' | 'bavail'>;
 type Watched = Pick<Node, 'on' | 'profile' | 'report' | 'status'>;
 
 /**
@@ -40,9 +38,8 @@ export function watchResources(
     const data = await node.report().then(dataOf, () => undefined);
     if (isStopped) return;
     if (disk !== undefined && node.profile !== undefined) {
-      const [freeBytes, diskBytes] = [disk.bavail, disk.blocks].map((count) => count * disk.bsize);
       const residentBytes = process.memoryUsage.rss();
-      node.profile = { ...node.profile, freeBytes, diskBytes, residentBytes, ...data };
+      node.profile = { ...node.profile, ...disk, residentBytes, ...data };
     }
     const status = node.status();
     const { freeBytes = 0 } = status.profile ?? {};

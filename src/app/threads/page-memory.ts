@@ -19,6 +19,8 @@ export interface Resources {
   readonly memoryBytes: number;
   readonly readers: number;
   readonly limits: Limits;
+  /** Whether sorts may exceed `limits.temporaryBytes` while the disk has plenty of space: only if that is the default. */
+  readonly usesFreeSpace: boolean;
 }
 
 /** Returns the memory limits of each pool of connections that run on their caller's thread. */
@@ -42,6 +44,7 @@ export function resourcesOf(options: StartOptions, log: Logger): Resources {
     memoryBytes,
     readers: readers ?? (isLittle ? 1 : 2),
     limits: { ...LIMITS, ...lower, ...limits },
+    usesFreeSpace: options.limits?.temporaryBytes === undefined,
   };
 }
 

@@ -1,25 +1,58 @@
-import { workerData } from 'node:worker_threads';
+import {
+  type MessagePort,
+  parentPort,
+  receiveMessageOnPort,
+  workerData,
+} from 'node:worker_threads';
 import { must } from '../../common/base/index.ts';
 import { lowerThreadPriority, PageFileReader, ThreadPort } from '../../common/platform/index.ts';
 import { type DirectoryMessage, Reader, SharedDirectory } from '../../core/machine/index.ts';
 import { engineOptions } from '../../host/index.ts';
 import { SHARE } from './page-memory.ts';
+import type { FromReaderThread, ToReaderThread } from './reader-on-demand.ts';
 import { requestPort } from './request-port.ts';
 import type { SqlThreadData } from './sql-threads.ts';
 
 // A reader thread runs long queries on committed pages, in memory shared with the thread that writes. It has a low
 // priority, so that it delays neither writes nor short queries, which run on the consensus thread.
 lowerThreadPriority();
+const parent = must(parentPort, 'not a worker thread');
 const data = workerData as SqlThreadData;
-const { sqlite, limits, memoryBytes, files, directoryPorts } = data;
-const directory = must(directoryPorts[0], 'a reader needs a directory');
-new Reader({
+const { sqlite, limits, memoryBytes, files } = data;
+const pageFile = new PageFileReader(files);
+let lent: { readonly directory: SharedDirectory; readonly port: MessagePort } | undefined;
+
+function tell(message: FromReaderThread, transfer: MessagePort[] = []): void {
+  parent.postMessage(message, transfer);
+}
+
+function receive(message: ToReaderThread): void {
+  if (message.kind === 'knowledge') {
+    const { known, port } = message.knowledge;
+    const messages = new ThreadPort<never, DirectoryMessage>(port);
+    lent = { directory: new SharedDirectory(messages, pageFile.read, known), port };
+  } else if (message.kind === 'is-idle') {
+    reader.port.drain();
+    if (reader.isIdle) tell({ kind: 'idle', posted: message.posted });
+  } else {
+    reader.close();
+    const { directory, port } = must(lent);
+    tell({ kind: 'ended', knowledge: { known: directory.known(), port } }, [port]);
+  }
+}
+
+/** The knowledge is sent before the first request, but on another port, whose event may come later. */
+function directory(): SharedDirectory {
+  if (lent === undefined) receive(must(receiveMessageOnPort(parent)).message);
+  return must(lent).directory;
+}
+
+const reader = new Reader({
   ...engineOptions(sqlite),
   port: requestPort(data),
-  directory: new SharedDirectory(
-    new ThreadPort<never, DirectoryMessage>(directory),
-    new PageFileReader(files).read,
-  ),
+  directory: { find: (name) => directory().find(name) },
   limits,
   cacheBytes: memoryBytes * SHARE.readerCaches,
 });
+parent.on('message', receive);
+tell({ kind: 'ready' });

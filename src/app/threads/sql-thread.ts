@@ -6,12 +6,10 @@ import { SlotArena } from '../../core/pages/index.ts';
 import { engineOptions } from '../../host/index.ts';
 import { SHARE } from './page-memory.ts';
 import { requestPort } from './request-port.ts';
-import type { SqlThreadData } from './sql-threads.ts';
+import type { WriterThreadData } from './sql-threads.ts';
 
-// This is the SQL thread, the only one that changes database pages. First it reports that its code is loaded. The
-// node's start waits for this message, but not for the initialisation of SQLite below.
-must(parentPort, 'not a worker thread').postMessage('loaded');
-const data = workerData as SqlThreadData;
+// This is the SQL thread, the only one that changes database pages.
+const data = workerData as WriterThreadData;
 const { sqlite, limits, memoryBytes, directoryPorts, files } = data;
 new Machine({
   ...engineOptions(sqlite),
@@ -20,5 +18,7 @@ new Machine({
   limits,
   arena: new SlotArena({ memoryBytes }),
   cacheBytes: memoryBytes * SHARE.writerCaches,
-  readPlace: new PageFileReader(files).read,
+  readPlace: new PageFileReader(files, { waits: true }).read,
 });
+// The node's start waits for this message, and fails if SQLite could not start.
+must(parentPort, 'not a worker thread').postMessage('loaded');

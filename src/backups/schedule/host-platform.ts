@@ -1,9 +1,9 @@
-import { stat, statfs } from 'node:fs/promises';
+import { stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { constants, gunzip, gzip } from 'node:zlib';
 import { QuorateError } from '../../common/base/index.ts';
-import { openDisk, systemClock } from '../../common/platform/index.ts';
+import { diskSpace, openDisk, systemClock } from '../../common/platform/index.ts';
 import { checkFiles } from '../files/check-files.ts';
 import { writeLogFile } from '../storage/directory-storage.ts';
 import type { BackupStorage } from '../storage/storage.ts';
@@ -40,9 +40,9 @@ async function requireFreeSpace(
   const [{ dev: here }, { dev: data }] = await Promise.all([stat(staged), stat(dataDirectory)]);
   // If the backup shares a disk with the data directory, leave room for the node's next snapshot and its Raft log.
   const needed = here === data ? 2 * bytes + LOG_BYTES : bytes;
-  const { bavail, bsize } = await statfs(staged);
-  if (bavail * bsize >= needed) return;
-  const [needs, free] = [needed, bavail * bsize].map((each) => Math.ceil(each / MEGABYTE));
+  const { freeBytes } = await diskSpace(staged);
+  if (freeBytes >= needed) return;
+  const [needs, free] = [needed, freeBytes].map((each) => Math.ceil(each / MEGABYTE));
   const reserve =
     here === data
       ? ', including a reserve for the node, whose data directory is on the same disk'

@@ -93,7 +93,7 @@ test('the mount point of a disk is found even before the directory is created', 
 
 test('the backup log leaves some free space on the disk', () => {
   const disk = (gigabytes: number, free: number) => {
-    return { bsize: 4_096, blocks: gigabytes * 2 ** 18, bavail: free * 2 ** 18 };
+    return { diskBytes: gigabytes * 2 ** 30, freeBytes: free * 2 ** 30 };
   };
   expect(leavesFreeSpace(disk(40, 4.1), 2 ** 20)).toBe(true);
   expect(leavesFreeSpace(disk(40, 4), 2 ** 20)).toBe(false);

@@ -1,10 +1,16 @@
 import { randomBytes } from 'node:crypto';
-import { createReadStream, type StatsFs } from 'node:fs';
+import { createReadStream } from 'node:fs';
 import * as fs from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import process from 'node:process';
 import { codeOf, ignore, isDiskFull, QuorateError } from '../../common/base/index.ts';
-import { removeFile, removeFolder, renamePath } from '../../common/platform/index.ts';
+import {
+  type DiskSpace,
+  diskSpace,
+  removeFile,
+  removeFolder,
+  renamePath,
+} from '../../common/platform/index.ts';
 import { encryptedBytes } from './encrypted-files.ts';
 import { isLogFile } from './log-files.ts';
 import { backupName, MANIFEST, type Manifest, parseBackupName } from './manifest.ts';
@@ -230,11 +236,8 @@ const REMEDIES: Readonly<Record<string, string>> = {
 };
 
 /** Whether a disk still has enough free space after a log file of `bytes` is written to it. */
-export function leavesFreeSpace(
-  { blocks, bavail, bsize }: Pick<StatsFs, 'blocks' | 'bavail' | 'bsize'>,
-  bytes: number,
-): boolean {
-  return bavail * bsize - bytes >= Math.min(FREE_BYTES, blocks * bsize * FREE_FRACTION);
+export function leavesFreeSpace({ freeBytes, diskBytes }: DiskSpace, bytes: number): boolean {
+  return freeBytes - bytes >= Math.min(FREE_BYTES, diskBytes * FREE_FRACTION);
 }
 
 /** Writes a file of Raft entries into a backup: under a temporary name first, then renamed once it is durable. */
@@ -243,7 +246,7 @@ export async function writeLogFile(
   name: string,
   bytes: Uint8Array,
 ): Promise<void> {
-  if (!leavesFreeSpace(await fs.statfs(directory), bytes.length)) {
+  if (!leavesFreeSpace(await diskSpace(directory), bytes.length)) {
     throw new QuorateError(
       'DISK_FULL',
       `log archiving to ${directory} is paused, because the disk is nearly full and the remaining space is reserved for other data; free some space, keep fewer backups, or turn log archiving off (--backup-log off)`,

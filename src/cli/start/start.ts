@@ -3,6 +3,7 @@ import { resolve } from 'node:path';
 import process from 'node:process';
 import {
   type CredentialSource,
+  checkStandardError,
   directoryAddress,
   type LogRecord,
   type NodeOptions,
@@ -148,6 +149,9 @@ export const startCommand: Command = {
 };
 
 async function runStart(input: CommandInput): Promise<number> {
+  // Other commands end when their output cannot be written. A node goes on.
+  for (const output of [process.stdout, process.stderr])
+    output.removeAllListeners('error').on('error', () => undefined);
   const abort = new AbortController();
   const stopSignal = nextStopSignal(abort);
   const options = nodeOptions(input, await locationOf(input));
@@ -337,6 +341,7 @@ function logSink(input: CommandInput): (record: LogRecord) => void {
       ? JSON.stringify({ time, level: record.level, message: record.message, ...record.fields })
       : `${time} ${record.level.padEnd(5)} ${recordText(record)}`;
     process.stderr.write(`${line}\n`);
+    checkStandardError();
   };
 }
 

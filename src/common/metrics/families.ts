@@ -65,6 +65,10 @@ function ofNode(measured: NodeMeasurements): Metrics {
       'Number of messages that the node has logged, by level.',
       Object.entries(logged).map(([level, value]) => ({ labels: { level }, value })),
     ],
+    quorate_log_messages_dropped_total: [
+      'Number of messages that could not be written to the log, as when its disk is full.',
+      measured.droppedLogMessages,
+    ],
     quorate_timer_delay_seconds: [
       'How late timers fire on the Raft thread. High values mean that the node is short of CPU or the thread is blocked.',
       measured.timerDelay,

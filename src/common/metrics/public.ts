@@ -44,6 +44,8 @@ export interface NodeMeasurements {
   readonly events: readonly LogRecord[];
   /** Number of messages that the node has logged, by level. */
   readonly logged: { readonly info: number; readonly warn: number; readonly error: number };
+  /** Number of messages that could not be written to the log. Earlier releases do not report it. */
+  readonly droppedLogMessages?: number | undefined;
 }
 
 /** Facts that a node reports to the other members about its process, such as version, memory and disk space. */

@@ -1,4 +1,4 @@
-import { assert, must } from '../base/index.ts';
+import { assert, must, tooLittleAddressSpace } from '../base/index.ts';
 import * as wasm from './wasm-module.ts';
 
 /*
@@ -119,6 +119,15 @@ function assemble({ parameters, locals, source }: WasmFunction): WebAssembly.Mod
   });
 }
 
+/** Sizes are in pages. Throws SQLITE_NOMEM: the runtime reserves 10 GB of address space, however little is used. */
+export function reserveMemory(initial: number, maximum: number): WebAssembly.Memory {
+  try {
+    return new WebAssembly.Memory({ initial, maximum });
+  } catch (cause) {
+    throw tooLittleAddressSpace('SQLite', cause);
+  }
+}
+
 /** An instance of a `WasmFunction`, with its own memory. */
 export interface WasmProgram {
   readonly memory: ArrayBuffer;
@@ -130,7 +139,7 @@ export function wasmProgram(definition: WasmFunction): (bytes: number) => WasmPr
   let compiled: WebAssembly.Module | undefined;
   return (bytes) => {
     const pages = Math.ceil(bytes / wasm.PAGE_BYTES);
-    const memory = new WebAssembly.Memory({ initial: pages, maximum: pages });
+    const memory = reserveMemory(pages, pages);
     compiled ??= assemble(definition);
     const { exports } = new WebAssembly.Instance(compiled, { env: { memory } });
     return { memory: memory.buffer, run: exports.run as WasmProgram['run'] };

@@ -16,6 +16,8 @@ export interface EngineOptions {
   readonly random: Random;
   /** Creates a file for SQLite's journals and temporary data when they outgrow memory. Default: keep all in memory. */
   readonly temporaryFile?: (() => TemporaryFile) | undefined;
+  /** Measures the disk of those files. If given, they may exceed `limits.temporaryBytes` while it has plenty of space. */
+  readonly freeDiskBytes?: (() => number) | undefined;
   /**
    * Total memory, in bytes, at which SQLite's caches of databases, sorts and temporary tables stop growing. Default: no
    * total limit, only one per cache, which is 16 MiB for a temporary table.

@@ -1,4 +1,10 @@
-import { DecodeError, DiskError, isDiskFull, QuorateError } from '../../common/base/index.ts';
+import {
+  DecodeError,
+  DiskError,
+  isDiskFull,
+  QuorateError,
+  withAdvice,
+} from '../../common/base/index.ts';
 import { REPLACEMENT_ADVICE } from '../../common/cluster/index.ts';
 
 const ADVICE =
@@ -6,6 +12,9 @@ const ADVICE =
   'If the cluster has only this node, restore its newest backup into a new data directory (quorate restore), ' +
   'or continue with the intact part of this one (quorate recover). ' +
   'Do not use an old copy of the data directory, because the cluster could lose acknowledged writes';
+
+const BROKEN_DISK =
+  "Check the disk and the kernel's log, then restart the node or replace it (docs/operate/disk-lost.md)";
 
 export interface DamageLocation {
   readonly directory: string;
@@ -70,9 +79,8 @@ export function diskFailure(error: unknown, doing: string): unknown {
   if (error.code === 'ELOCKED') {
     return new QuorateError('DIRECTORY_LOCKED', error.message, { cause: error });
   }
-  return new QuorateError('DISK_FAILED', `the disk failed while ${doing}: ${error.message}`, {
-    cause: error,
-  });
+  const text = `the disk failed while ${doing}: ${withAdvice(error, BROKEN_DISK)}`;
+  return new QuorateError('DISK_FAILED', text, { cause: error });
 }
 
 /** Awaits a disk operation, and converts its error with `diskFailure`. */

@@ -9,13 +9,29 @@ export class SharedDirectory implements ReaderDirectory {
   readonly #memory = new SlotMemory();
   readonly #stores = new Map<string, SharedPageReader>();
 
-  /** `readPlace` reads pages that are only in the page file (see `SlotMemory`). */
-  constructor(port: Port<never, DirectoryMessage>, readPlace?: ReadStoredPage) {
+  /**
+   * `readPlace` reads pages that are only in the page file (see `SlotMemory`). `known` comes from the directory that
+   * read `port` before.
+   */
+  constructor(
+    port: Port<never, DirectoryMessage>,
+    readPlace?: ReadStoredPage,
+    known: readonly DirectoryMessage[] = [],
+  ) {
     this.#port = port;
     if (readPlace !== undefined) this.#memory.readPlace = readPlace;
     // If a page lies in an unknown block of shared memory, read the pending messages: one of them delivers that block.
     this.#memory.onMissingPart = () => port.drain();
+    for (const message of known) this.#take(message);
     port.onMessage((message) => this.#take(message));
+  }
+
+  /** Returns messages that amount to all that were read so far, so that another thread can take the port over. */
+  known(): DirectoryMessage[] {
+    const stores = [...this.#stores].map(
+      ([name, { shared }]): DirectoryMessage => ({ kind: 'store', name, store: shared }),
+    );
+    return [...this.#memory.parts, ...stores];
   }
 
   #take(message: DirectoryMessage): void {

@@ -17,9 +17,9 @@ function runInline(program: string): string {
 
 test('the thread for files starts in a program that is given on the command line', () => {
   const program = `
-    import { FileThread } from './dist/common/platform/file-thread.js';
+    import { FileThread } from './dist/common/platform/files/file-thread.js';
     const thread = new FileThread();
-    thread.run(['syncDirectory', '.'], (error) => console.log(error ?? 'done'));`;
+    thread.run(['readdir', '.'], (error) => console.log(error ?? 'done'));`;
   expect(runInline(program)).toBe('done\n');
 });
 

@@ -86,6 +86,7 @@ export function measured(more: Partial<NodeMeasurements> = {}): NodeMeasurements
     slowStatements: [],
     events: [],
     logged: { info: 1, warn: 0, error: 0 },
+    droppedLogMessages: 1,
     ...more,
   };
 }

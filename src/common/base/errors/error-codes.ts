@@ -38,7 +38,8 @@ export type KnownErrorCode =
   // The node discarded the version of the data that you were reading in order to free memory, or the call stack
   // overflowed inside `db.local.snapshot`. **Retry** with shorter reads.
   | 'SNAPSHOT_TOO_OLD'
-  // Too many requests are waiting. **Retry** later, with fewer concurrent requests.
+  // Too many requests are waiting, or the node's process is short of file descriptors, threads or memory. **Retry**
+  // later, with fewer concurrent requests.
   | 'OVERLOADED'
   // The leader's disk or the backup destination is full. Free some disk space, then **retry**.
   | 'DISK_FULL'
@@ -167,8 +168,8 @@ export type KnownErrorCode =
   // `timeoutMs`. This code is also reported for a slow `db.local` query, and for a slow statement on a node that was
   // started with `threads: false`.
   | 'STATEMENT_TOO_LONG'
-  // The application read no rows of a stream for `transactionIdleMs` while other requests were waiting. Call `return()`
-  // on a stream that you abandon.
+  // The application read no rows of a stream for `transactionIdleMs` while other requests needed its connection,
+  // memory or temporary files. Call `return()` on a stream that you abandon.
   | 'QUERY_STALLED'
   // The equivalent of "database is locked": the write did not get the write lock in time, or too many writes are
   // waiting for it. **Retry** (Quorate's client does not), keep transactions short, and

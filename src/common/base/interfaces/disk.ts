@@ -1,4 +1,4 @@
-import { codeOf } from '../errors/caught.ts';
+import { codeOf } from '../errors/system-errors.ts';
 
 /** A failed disk operation. `code` is the operating system's name: ENOSPC, EIO, EACCES, ENOENT, … */
 export class DiskError extends Error {

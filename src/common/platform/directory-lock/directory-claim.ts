@@ -1,9 +1,10 @@
 import { randomBytes } from 'node:crypto';
+import { constants } from 'node:fs';
 import { open, readdir, readFile, unlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { codeOf, DiskError, type Logger } from '../../base/index.ts';
-import { diskError, urgentCall } from '../files/file-call.ts';
+import { codeOf, DiskError, type Logger, utf8 } from '../../base/index.ts';
+import { closeFile, diskError, openFile, urgentCall } from '../files/file-call.ts';
 import { processName } from '../process-name.ts';
 import { clearInterval, performance, setInterval } from '../timers/real-timers.ts';
 import { holdSocket, isHeld } from './live-socket.ts';
@@ -19,7 +20,7 @@ const SOCKET_SUFFIX = '.live';
 const BOOT_ID = '/proc/sys/kernel/random/boot_id';
 const UNKNOWN_BOOT = '00000000';
 
-const FIRST_BYTE = 'p';
+const FIRST_BYTE = utf8('p');
 
 /** Interval at which the process that uses a directory touches its claim (lock) file, to show that it is alive. */
 const RENEWAL_MS = 1_000;
@@ -221,8 +222,10 @@ async function renew(path: string): Promise<void> {
     if (isGone(error)) throw error;
     // Some volumes refuse to set file times, for example if all files belong to another user. A write also updates the
     // times, and rewriting the first byte needs no disk space.
-    const file = await open(path, 'r+');
-    await file.write(FIRST_BYTE, 0).finally(() => file.close());
+    const file = await openFile(path, constants.O_RDWR);
+    await urgentCall(`renew ${path}`, ['writev', file, [FIRST_BYTE], 0]).finally(() =>
+      closeFile(path, file),
+    );
   }
 }
 

@@ -1,5 +1,5 @@
 import * as fs from 'node:fs';
-import { mkdir } from 'node:fs/promises';
+import { mkdir, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import process from 'node:process';
 import {
@@ -18,16 +18,17 @@ import {
 import type { DirectoryClaim } from '../directory-lock/directory-claim.ts';
 import { lockDirectory } from '../directory-lock/directory-lock.ts';
 import { withKeys } from '../encryption/encrypted-disk.ts';
-import { call, diskError, openFile, urgentCall } from '../files/file-call.ts';
+import { closeFile, diskError, fileCall, openFile } from '../files/file-call.ts';
 import { RetryingDisk } from '../files/retrying-disk.ts';
+import { Shortages } from '../files/shortages.ts';
 import { systemClock } from '../timers/clock.ts';
 import { RealDiskFile } from './real-disk-file.ts';
 
-const { O_CREAT, O_EXCL, O_RDONLY, O_RDWR } = fs.constants;
+const { O_CREAT, O_EXCL, O_RDONLY, O_RDWR, S_IFDIR, S_IFMT, S_IFREG } = fs.constants;
 const FLAGS = { read: O_RDONLY, write: O_RDWR, create: O_RDWR | O_CREAT | O_EXCL };
 
 export interface DiskOptions {
-  /** Receives warnings, such as about a lock that C dqlite does not see, or a file that another process holds. */
+  /** Receives warnings, such as about a lock that C dqlite does not see, or a call that has to wait. */
   readonly log?: Logger;
   /**
    * Set by tools that open a node's existing directory. A missing directory is then not created, and the files are not
@@ -65,11 +66,13 @@ async function makeDirectory(path: string): Promise<void> {
     if ((await statPath(path).catch(() => undefined))?.isDirectory()) return;
     throw diskError(error, `create the directory ${path}`);
   }
-  await syncDirectoryAt(parent);
+  await new RealDisk(parent, silent).syncDirectory();
 }
 
 function statPath(path: string): Promise<fs.Stats> {
-  return call(`stat ${path}`, (done) => fs.stat(path, done));
+  return stat(path).catch((error: unknown) => {
+    throw diskError(error, `stat ${path}`);
+  });
 }
 
 class RealDisk implements Disk {
@@ -77,51 +80,73 @@ class RealDisk implements Disk {
   readonly #log: Logger;
   /** The file that names this process as the directory's owner while it holds the lock. Checked before each write. */
   claim: DirectoryClaim | undefined;
+  readonly shortages: Shortages;
 
   constructor(path: string, log: Logger) {
     this.path = path;
     this.#log = log;
+    this.shortages = new Shortages(systemClock, log);
   }
 
-  #entries(): Promise<fs.Dirent[]> {
-    return call(`list ${this.path}`, (done) =>
-      fs.readdir(this.path, { withFileTypes: true }, done),
+  /** Returns the entries of one type, such as S_IFREG. */
+  async #entries(type: number): Promise<FileInfo[]> {
+    const { path, shortages } = this;
+    const names = await shortages.outlast(() =>
+      fileCall<string[]>(`list ${path}`, ['readdir', path]),
     );
+    const entries: FileInfo[] = [];
+    for (const name of names) {
+      const at = this.#at(name);
+      const info = await shortages
+        .outlast(() => fileCall<Pick<fs.Stats, 'mode' | 'size'>>(`stat ${at}`, ['lstat', at]))
+        .catch(ignoreMissing);
+      if (info !== undefined && (info.mode & S_IFMT) === type)
+        entries.push({ name, sizeBytes: info.size });
+    }
+    return entries;
   }
 
   async folders(): Promise<string[]> {
-    return (await this.#entries()).filter((entry) => entry.isDirectory()).map(({ name }) => name);
+    return (await this.#entries(S_IFDIR)).map(({ name }) => name);
   }
 
-  async list(): Promise<FileInfo[]> {
-    const files: FileInfo[] = [];
-    for (const entry of await this.#entries()) {
-      if (!entry.isFile()) continue;
-      const info = await statPath(this.#at(entry.name)).catch(ignoreMissing);
-      if (info !== undefined) files.push({ name: entry.name, sizeBytes: info.size });
-    }
-    return files;
+  list(): Promise<FileInfo[]> {
+    return this.#entries(S_IFREG);
   }
 
   async open(name: string, mode: OpenMode): Promise<DiskFile> {
     const path = this.#at(name);
-    if (mode === 'create') await this.claim?.check();
-    return new RealDiskFile(path, await openFile(path, FLAGS[mode]), this);
+    const descriptor = await this.shortages.outlast(async () => {
+      if (mode === 'create') await this.claim?.check();
+      return await openFile(path, FLAGS[mode]);
+    });
+    return new RealDiskFile(path, descriptor, this);
   }
 
-  async rename(from: string, to: string): Promise<void> {
-    await this.claim?.check();
-    const task = ['rename', this.#at(from), this.#at(to)] as const;
-    await urgentCall(`rename ${this.#at(from)} to ${to}`, task);
+  rename(from: string, to: string): Promise<void> {
+    return this.shortages.outlast(async () => {
+      await this.claim?.check();
+      const task = ['rename', this.#at(from), this.#at(to)] as const;
+      await fileCall(`rename ${this.#at(from)} to ${to}`, task);
+    });
   }
 
-  async remove(name: string): Promise<void> {
-    await this.claim?.check();
-    await urgentCall(`remove ${this.#at(name)}`, ['unlink', this.#at(name)]).catch(ignoreMissing);
+  remove(name: string): Promise<void> {
+    return this.shortages.outlast(async () => {
+      await this.claim?.check();
+      await fileCall(`remove ${this.#at(name)}`, ['unlink', this.#at(name)]).catch(ignoreMissing);
+    });
   }
 
-  syncDirectory(): Promise<void> {
-    return syncDirectoryAt(this.path);
+  async syncDirectory(): Promise<void> {
+    // Windows has no way to sync a directory: NTFS journals its changes in order by itself.
+    if (process.platform === 'win32') return;
+    const { path } = this;
+    const descriptor = await this.shortages.outlast(() => openFile(path, O_RDONLY));
+    await fileCall(`sync the directory ${path}`, ['fsync', descriptor])
+      // Some network file systems refuse to sync a directory, because they do not cache its entries.
+      .catch(ignore('EINVAL'))
+      .finally(() => closeFile(path, descriptor).catch(() => undefined));
   }
 
   /** Syncing the directory instead could commit the file system's journal, with the changes of all other files. */
@@ -135,9 +160,11 @@ class RealDisk implements Disk {
   async lock(lost: (error: DiskError) => void = () => undefined): Promise<DiskLock> {
     const lock = await lockDirectory(this.path, this.#log, lost);
     this.claim = lock.claim;
+    this.shortages.isEndless = true;
     return {
       release: () => {
         this.claim = undefined;
+        this.shortages.isEndless = false;
         return lock.release();
       },
     };
@@ -147,11 +174,4 @@ class RealDisk implements Disk {
     assert(!name.includes('/') && name !== '' && name !== '..', () => `not a file name: ${name}`);
     return join(this.path, name);
   }
-}
-
-async function syncDirectoryAt(path: string): Promise<void> {
-  // Windows has no way to sync a directory: NTFS journals its changes in order by itself.
-  if (process.platform === 'win32') return;
-  // Ignore EINVAL: some network file systems refuse to sync a directory, because they do not cache its entries.
-  await urgentCall(`sync the directory ${path}`, ['syncDirectory', path]).catch(ignore('EINVAL'));
 }

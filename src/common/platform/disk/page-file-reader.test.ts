@@ -37,7 +37,7 @@ it('a damaged page makes the whole checkpoint unusable', () => {
 
 it('running out of file descriptors fails the read, but is not reported as a damaged page', () => {
   const spy = vi.spyOn(fs, 'openSync').mockImplementation(() => {
-    throw new Error('EMFILE: too many open files');
+    throw Object.assign(new Error('EMFILE: too many open files'), { code: 'EMFILE' });
   });
   syncBuiltinESMExports();
   try {

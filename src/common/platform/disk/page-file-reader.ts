@@ -1,10 +1,19 @@
 import * as fs from 'node:fs';
 import { join } from 'node:path';
-import { DamagedPage, messageOf, PAGE_SIZE_BYTES, QuorateError } from '../../base/index.ts';
+import {
+  DamagedPage,
+  isShortage,
+  messageOf,
+  PAGE_SIZE_BYTES,
+  QuorateError,
+  withAdvice,
+} from '../../base/index.ts';
 import { CHECKPOINT_NAME, PAGES_NAME, type ReadStoredPage } from '../../cluster/index.ts';
 import { crc32 } from '../../wire/index.ts';
 import { type DirectoryOptions, StoredFile } from './stored-file.ts';
 import { readShared } from './temporary-file.ts';
+
+const PAUSE_MS = 20;
 
 /**
  * Synchronously reads database pages from the node's page file or a temporary file. A damaged page stops the node and
@@ -16,9 +25,15 @@ import { readShared } from './temporary-file.ts';
 export class PageFileReader {
   readonly #directory: DirectoryOptions;
   readonly #path: string;
+  readonly #waits: boolean;
   #file: StoredFile | undefined;
 
-  constructor(directory: DirectoryOptions) {
+  /**
+   * During a shortage, as of file descriptors, a read throws OVERLOADED. With `waits` it blocks instead, which suits a
+   * thread that must apply each entry, and that does not run the code that could end the shortage.
+   */
+  constructor(directory: DirectoryOptions, { waits = false } = {}) {
+    this.#waits = waits;
     this.#directory = directory;
     this.#path = join(directory.dir, PAGES_NAME);
     try {
@@ -29,6 +44,19 @@ export class PageFileReader {
   }
 
   readonly read: ReadStoredPage = (place, checksum, target, offset, file) => {
+    for (;;) {
+      try {
+        return this.#readOnce(place, checksum, target, offset, file);
+      } catch (cause) {
+        if (!isShortage(cause)) throw cause;
+        const message = `a page of the database cannot be read at the moment: ${withAdvice(cause)}`;
+        if (!this.#waits) throw new QuorateError('OVERLOADED', message, { retryable: true, cause });
+        Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, PAUSE_MS);
+      }
+    }
+  };
+
+  readonly #readOnce: ReadStoredPage = (place, checksum, target, offset, file) => {
     const image = target.subarray(offset, offset + PAGE_SIZE_BYTES);
     if (file !== undefined) {
       readShared(file, place * PAGE_SIZE_BYTES, image);
@@ -42,10 +70,9 @@ export class PageFileReader {
       this.close();
       if (this.#readChecked(place, checksum, image)) return;
     } catch (error) {
+      // A shortage does not mean that the page is damaged.
+      if (isShortage(error)) throw error;
       reason = messageOf(error);
-      // Running out of file descriptors does not mean that the page is damaged.
-      if (/^E[MN]FILE/.test(reason))
-        throw new QuorateError('DISK_FAILED', reason, { cause: error });
     }
     const checkpoint = join(this.#directory.dir, CHECKPOINT_NAME);
     let remedy = 'Restart the node';

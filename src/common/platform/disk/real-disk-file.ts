@@ -2,7 +2,8 @@ import * as fs from 'node:fs';
 import process from 'node:process';
 import { assert, DiskError, type DiskFile } from '../../base/index.ts';
 import type { DirectoryClaim } from '../directory-lock/directory-claim.ts';
-import { call, closeFile, openFile, urgentCall } from '../files/file-call.ts';
+import { closeFile, fileCall, openFile, urgentCall } from '../files/file-call.ts';
+import type { Shortages } from '../files/shortages.ts';
 
 /**
  * Maximum number of zero bytes per write when preallocating a file. Linux may cache the bytes of one write as a single
@@ -15,7 +16,10 @@ const ZEROS = new Uint8Array(ZERO_BYTES);
 /** A file's directory. Before each write, `claim` is used to check that this process still owns the directory. */
 interface Claimed {
   readonly claim: DirectoryClaim | undefined;
+  readonly shortages: Shortages;
 }
+
+type Call = typeof fileCall;
 
 /**
  * A file of the real file system. Calls are queued and run in order. Durable writes use a second descriptor opened with
@@ -40,10 +44,9 @@ export class RealDiskFile implements DiskFile {
     return this.#inOrder(async () => {
       let done = 0;
       while (done < target.length) {
-        const at = done;
-        const count = await call<number>(`read ${this.#path}`, (callback) =>
-          fs.read(this.#descriptor, target, at, target.length - at, offset + at, callback),
-        );
+        const rest = target.subarray(done);
+        const task = ['read', this.#descriptor, rest, 0, rest.length, offset + done] as const;
+        const count = await this.#outlast(() => fileCall<number>(`read ${this.#path}`, task));
         if (count === 0) break;
         done += count;
       }
@@ -52,27 +55,27 @@ export class RealDiskFile implements DiskFile {
   }
 
   write(offset: number, chunks: readonly Uint8Array[]): Promise<void> {
-    return this.#inOrder(() => this.#writeAll(this.#descriptor, offset, chunks));
+    return this.#inOrder(() => this.#writeAll(fileCall, this.#descriptor, offset, chunks));
   }
 
   writeDurable(offset: number, chunks: readonly Uint8Array[]): Promise<void> {
     if (this.#durable !== undefined) {
       const descriptor = this.#durable;
-      return this.#inOrder(() => this.#writeAll(descriptor, offset, chunks));
+      return this.#inOrder(() => this.#writeAll(urgentCall, descriptor, offset, chunks));
     }
     return this.#inOrder(async () => {
       if (process.platform === 'linux') {
         this.#durable ??= await this.#openDurable();
-        await this.#writeAll(this.#durable, offset, chunks);
+        await this.#writeAll(urgentCall, this.#durable, offset, chunks);
       } else {
-        await this.#writeAll(this.#descriptor, offset, chunks);
-        await this.#sync();
+        await this.#writeAll(urgentCall, this.#descriptor, offset, chunks);
+        await this.#sync(urgentCall);
       }
     });
   }
 
   sync(): Promise<void> {
-    return this.#inOrder(() => this.#sync());
+    return this.#inOrder(() => this.#sync(fileCall));
   }
 
   allocate(sizeBytes: number): Promise<void> {
@@ -81,16 +84,14 @@ export class RealDiskFile implements DiskFile {
       // Write actual zeroes. Later writes then change neither the size nor the extents of the file, and cannot fail
       // because the file system is full.
       for (let at = Number(size); at < sizeBytes; at += ZERO_BYTES) {
-        await this.#writeAll(this.#descriptor, at, [ZEROS.subarray(0, sizeBytes - at)]);
+        await this.#writeAll(fileCall, this.#descriptor, at, [ZEROS.subarray(0, sizeBytes - at)]);
       }
     });
   }
 
   truncate(sizeBytes: number): Promise<void> {
-    return this.#inOrder(async () => {
-      await this.#directory.claim?.check();
-      await urgentCall(`truncate ${this.#path}`, ['ftruncate', this.#descriptor, sizeBytes]);
-    });
+    const task = ['ftruncate', this.#descriptor, sizeBytes] as const;
+    return this.#inOrder(() => this.#change(() => fileCall(`truncate ${this.#path}`, task)));
   }
 
   close(): Promise<void> {
@@ -109,25 +110,40 @@ export class RealDiskFile implements DiskFile {
     return result;
   }
 
-  #sync(): Promise<void> {
-    return urgentCall(`sync ${this.#path}`, ['fdatasync', this.#descriptor]);
+  #outlast<T>(call: () => Promise<T>): Promise<T> {
+    return this.#directory.shortages.outlast(call);
   }
 
-  #stat(descriptor: number): Promise<fs.BigIntStats> {
-    return call(`stat ${this.#path}`, (done) => fs.fstat(descriptor, { bigint: true }, done));
+  /** Checks the claim before each attempt, since another process may take the directory over during a long wait. */
+  #change<T>(call: () => Promise<T>): Promise<T> {
+    return this.#outlast(() => this.#directory.claim?.check()?.then(call) ?? call());
+  }
+
+  #sync(call: Call): Promise<void> {
+    return call(`sync ${this.#path}`, ['fdatasync', this.#descriptor]);
+  }
+
+  #stat(descriptor: number): Promise<Pick<fs.BigIntStats, 'size' | 'ino' | 'dev'>> {
+    const task = ['fstat', descriptor, { bigint: true }] as const;
+    return this.#outlast(() => urgentCall(`stat ${this.#path}`, task));
   }
 
   /** Opens the O_DSYNC descriptor on first use. It is opened by name, so the file must not have been renamed. */
   async #openDurable(): Promise<number> {
-    const descriptor = await openFile(this.#path, fs.constants.O_WRONLY | fs.constants.O_DSYNC);
+    const flags = fs.constants.O_WRONLY | fs.constants.O_DSYNC;
+    const descriptor = await this.#outlast(() => openFile(this.#path, flags));
     const [mine, other] = await Promise.all([this.#stat(this.#descriptor), this.#stat(descriptor)]);
     const isSame = mine.ino === other.ino && mine.dev === other.dev;
     assert(isSame, () => `${this.#path} was renamed before its first durable write`);
     return descriptor;
   }
 
-  /** Writes all chunks, in a loop because one system call may write only a part and stop in the middle of a chunk. */
+  /**
+   * Writes all chunks, in a loop because one system call may write only a part and stop in the middle of a chunk. Unlike
+   * a sync, a durable write may be repeated, since it hands its bytes to the system again.
+   */
   async #writeAll(
+    call: Call,
     descriptor: number,
     offset: number,
     chunks: readonly Uint8Array[],
@@ -137,10 +153,8 @@ export class RealDiskFile implements DiskFile {
     let rest = chunks;
     let at = offset;
     while (left > 0) {
-      const claimCheck = this.#directory.claim?.check();
-      if (claimCheck !== undefined) await claimCheck;
       const task = ['writev', descriptor, rest, at] as const;
-      const count = await urgentCall<number>(`write ${this.#path}`, task);
+      const count = await this.#change(() => call<number>(`write ${this.#path}`, task));
       if (count === 0)
         throw new DiskError('EIO', `cannot write ${this.#path}: the system wrote 0 bytes`);
       left -= count;

@@ -1,84 +1,105 @@
 import * as fs from 'node:fs';
-import { DiskError } from '../../base/index.ts';
+import { codeOf, DiskError, messageOf } from '../../base/index.ts';
 import { isNode } from '../runtime.ts';
-import { performance } from '../timers/real-timers.ts';
-import { type FileTask, FileThread } from './file-thread.ts';
+import { clearTimeout, performance, setImmediate, setTimeout } from '../timers/real-timers.ts';
+import { type Done, type FileTask, FileThread } from './file-thread.ts';
 
-type Done<T> = (error: NodeJS.ErrnoException | null, value?: T) => void;
+/** Node's I/O thread pool counts as busy if it has not answered a trivial call within this time. */
+const BUSY_MS = 20;
+/** After the file thread has failed to start, this much time passes before the next attempt. */
+const RESTART_MS = 1_000;
+/** Interval at which the file thread is ended if it is not in use. */
+const UNUSED_MS = 30_000;
 
-const { writev, fdatasync, ftruncate, rename, unlink, utimes } = fs;
-const CALLS = { fdatasync, ftruncate, rename, unlink, utimes, syncDirectory };
-
-function syncDirectory(path: string, done: Done<void>): void {
-  fs.open(path, 'r', (error, descriptor) => {
-    if (error) done(error);
-    else fs.fsync(descriptor, (failed) => fs.close(descriptor, () => done(failed)));
-  });
-}
-
-/** A file call slower than this triggers a check of whether Node's I/O thread pool is busy. */
-const SLOW_MS = 20;
-/** An idle I/O thread answers a trivial call within this time. */
-const IDLE_MS = 5;
-/** How often a busy I/O thread pool is checked. Once idle, the pool is preferred to the costlier `FileThread`. */
-const POOL_CHECK_MS = 1_000;
-
-/** Thread for file calls while Node's I/O pool is busy. Started on demand, as it costs memory and time per call. */
+/** The file thread, once it runs. */
 let thread: FileThread | undefined;
-let isCheckingPool = false;
-let isPoolBusy = false;
-let poolCheckedAt = 0;
+let starting: Promise<void> | undefined;
+let mayStartAt = 0;
+/** The unanswered trivial call: resolves to whether the pool has answered it in time. */
+let poolCheck: Promise<boolean> | undefined;
 
-function checkPool(): void {
-  if (isCheckingPool) return;
-  isCheckingPool = true;
-  const begun = performance.now();
-  fs.stat('/', () => {
-    isCheckingPool = false;
-    poolCheckedAt = performance.now();
-    isPoolBusy = poolCheckedAt - begun > IDLE_MS;
-    if (isPoolBusy && isNode) thread ??= new FileThread();
-  });
+/** Starts the file thread, unless it runs. Never rejects: without the thread, all calls use the pool. */
+export function startFileThread(): Promise<void> {
+  if (thread !== undefined || !isNode || performance.now() < mayStartAt) return Promise.resolve();
+  const start = async (): Promise<void> => {
+    const fresh = new FileThread();
+    if (!(await fresh.started)) return;
+    thread = fresh;
+    endWhenUnused(fresh);
+  };
+  starting ??= start()
+    .catch(() => undefined)
+    .then(() => {
+      starting = undefined;
+      mayStartAt = performance.now() + RESTART_MS;
+    });
+  return starting;
 }
 
-/** Runs one call of `node:fs` with a callback. A failure becomes a DiskError that says `what` has failed. */
-export function call<T>(what: string, run: (done: Done<T>) => void): Promise<T> {
-  return new Promise((resolve, reject) => {
-    try {
-      run((error, value) => {
-        if (error) reject(diskError(error, what));
-        else resolve(value as T);
-      });
-    } catch (error) {
-      reject(diskError(error, what));
+/** The thread takes about 12 MB. That of a node stays, since it has the directory's lock file open. */
+function endWhenUnused(running: FileThread): void {
+  setTimeout(() => {
+    if (running.isUsed) endWhenUnused(running);
+    else {
+      thread = undefined;
+      running.end();
     }
+  }, UNUSED_MS).unref();
+}
+
+/** A call that waits in the pool cannot be taken back, so a trivial one finds out first whether it would wait. */
+function isPoolFree(): Promise<boolean> {
+  poolCheck ??= new Promise((resolve) => {
+    // If this thread was busy itself, the answer is already there, and is read before the immediate runs.
+    const timer = setTimeout(() => setImmediate(() => resolve(false)), BUSY_MS);
+    fs.access('/', () => {
+      clearTimeout(timer);
+      poolCheck = undefined;
+      resolve(true);
+    });
   });
+  return poolCheck;
+}
+
+/**
+ * Runs a call that may take long, such as the sync of a snapshot. It uses Node's I/O thread pool if that is free, so
+ * that the file thread stays free for commits. A failure becomes a DiskError that says `what` has failed.
+ */
+export async function fileCall<T = void>(what: string, task: FileTask): Promise<T> {
+  if (!isNode || (await isPoolFree())) return await runOn(undefined, what, task);
+  await startFileThread();
+  return await runOn(thread, what, task);
+}
+
+/** Like `fileCall`, for a call that a commit or a vote waits for. It stays out of the pool if the file thread runs. */
+export function urgentCall<T = void>(what: string, task: FileTask): Promise<T> {
+  return thread === undefined ? fileCall(what, task) : runOn(thread, what, task);
 }
 
 /** Opens a file and returns its descriptor. A new file is accessible only to its owner. */
 export function openFile(path: string, flags: number): Promise<number> {
-  return call(`open ${path}`, (done) => fs.open(path, flags, 0o600, done));
+  return urgentCall(`open ${path}`, ['open', path, flags, 0o600]);
 }
 
 export function closeFile(path: string, descriptor: number): Promise<void> {
-  return call(`close ${path}`, (done) => fs.close(descriptor, done));
+  const opener = thread?.descriptors.has(descriptor) === true ? thread : undefined;
+  return runOn(opener, `close ${path}`, ['close', descriptor]);
 }
 
-/** Runs a latency-critical file system call, on a dedicated thread if Node's I/O thread pool is busy. */
-export function urgentCall<T = void>(what: string, task: FileTask): Promise<T> {
-  const begun = performance.now();
-  if (isPoolBusy && begun - poolCheckedAt > POOL_CHECK_MS) checkPool();
-  return call<T>(what, (done) => {
-    const timed: Done<unknown> = (error, value) => {
-      if (performance.now() - begun > SLOW_MS) checkPool();
-      done(error, value as T);
+/** `runner` undefined = the pool. */
+function runOn<T>(runner: FileThread | undefined, what: string, task: FileTask): Promise<T> {
+  return new Promise((resolve, reject) => {
+    const done: Done = (error, value) => {
+      if (error) reject(diskError(error, what));
+      else resolve(value as T);
     };
-    if (isPoolBusy && thread?.isReady) thread.run(task, timed);
-    // Every commit writes, so that call is spelled out: spreading its arguments takes several times as long.
-    else if (task[0] === 'writev') writev(task[1], task[2], task[3] ?? null, timed);
-    else {
-      const [name, ...args] = task;
-      (CALLS[name] as (...args: unknown[]) => void)(...args, timed);
+    try {
+      // The descriptors of a file thread that has died are closed, and their numbers may belong to other files by now.
+      if (thread?.failure !== undefined) throw thread.failure;
+      if (runner !== undefined) runner.run(task, done);
+      else Reflect.apply(Reflect.get(fs, task[0]), undefined, [...task.slice(1), done]);
+    } catch (error) {
+      reject(diskError(error, what));
     }
   });
 }
@@ -86,6 +107,7 @@ export function urgentCall<T = void>(what: string, task: FileTask): Promise<T> {
 /** Returns a DiskError with the operating system's code. `what` completes the sentence "cannot …". */
 export function diskError(error: unknown, what: string): DiskError {
   if (error instanceof DiskError) return error;
-  const { code, message } = error as NodeJS.ErrnoException;
-  return new DiskError(code ?? 'EIO', `cannot ${what}: ${message}`, error);
+  const code = codeOf(error) || 'EIO';
+  const message = messageOf(error).replace(/^unknown[^,]*/i, code);
+  return new DiskError(code, `cannot ${what}: ${message}`, error);
 }

@@ -1,42 +1,47 @@
 import type * as FileSystem from 'node:fs';
 import { MessageChannel, type MessagePort, Worker } from 'node:worker_threads';
+import { withResolvers } from '../../base/index.ts';
+import { CODE_RANGE_MB, requireSpaceForThread } from '../threads/address-space.ts';
 import { threadOptions } from '../threads/threads.ts';
 
-/** Maximum number of bytes that the file thread writes in one call. Enough for a log entry of 512 pages. */
+/** Maximum number of bytes that the file thread moves in one call. Enough for a log entry of 512 pages. */
 const COPY_BYTES = 2.25 * 1024 * 1024;
 
-type Name = 'writev' | 'fdatasync' | 'ftruncate' | 'rename' | 'unlink' | 'utimes';
-
-/** A call of `node:fs`: its name and arguments. A write may write less than it was given. */
+/** A call of `node:fs`: its name and arguments. A read or write may move less than it was given. */
 export type FileTask =
-  | { [N in Name]: readonly [name: N, ...args: Parameters<(typeof FileSystem)[`${N}Sync`]>] }[Name]
-  /** Opens, syncs and closes a directory in one task, because a descriptor belongs to the thread that opened it. */
-  | readonly ['syncDirectory', path: string];
+  | readonly ['open', path: string, flags: number, mode: number]
+  | readonly ['close' | 'fsync' | 'fdatasync', descriptor: number]
+  | readonly ['fstat', descriptor: number, options: { readonly bigint: true }]
+  | readonly ['ftruncate', descriptor: number, sizeBytes: number]
+  | readonly ['writev', descriptor: number, chunks: readonly Uint8Array[], position: number]
+  | readonly ['read', descriptor: number, into: Uint8Array, at: 0, bytes: number, position: number]
+  | readonly ['readdir' | 'lstat' | 'unlink', path: string]
+  | readonly ['rename', from: string, to: string]
+  | readonly ['utimes', path: string, accessed: Date | number, modified: Date | number];
 
-type Done = (error: NodeJS.ErrnoException | null, value?: unknown) => void;
-type FileTaskResult = readonly [error: { code?: string; message: string } | null, value?: unknown];
+export type Done = (error: Error | null, value?: unknown) => void;
+type Failure = { readonly failure: Pick<NodeJS.ErrnoException, 'code' | 'errno' | 'message'> };
+type FileTaskResult = Failure | readonly [value: unknown];
+
+interface FileThreadData {
+  readonly port: MessagePort;
+  /** Holds the bytes of the running read or write. */
+  readonly memory: Uint8Array;
+}
 
 /** Main function of the worker thread. It is sent as source text, so it must not refer to anything outside itself. */
-function serve(port: MessagePort, fs: typeof FileSystem): void {
-  const syncDirectorySync = (path: string): void => {
-    const descriptor = fs.openSync(path, 'r');
-    try {
-      fs.fsyncSync(descriptor);
-    } finally {
-      fs.closeSync(descriptor);
-    }
+function serve({ port, memory }: FileThreadData, fs: typeof FileSystem): void {
+  const run = (name: string, args: [number, number, number]): unknown => {
+    if (name === 'writev') return fs.writeSync(args[0], memory, 0, args[1], args[2]);
+    if (name === 'read') return fs.readSync(args[0], memory, 0, args[1], args[2]);
+    return Reflect.get(fs, `${name}Sync`)(...args);
   };
-  const calls = { ...fs, syncDirectorySync };
-  port.on('message', ([name, ...args]: FileTask) => {
+  port.on('message', ([name, ...args]: [string, number, number, number]) => {
     try {
-      // The cast is safe because `FileTask` pairs each function name with that function's arguments.
-      const run = calls[`${name}Sync`] as (...args: unknown[]) => unknown;
-      port.postMessage([null, run(...args)] satisfies FileTaskResult);
+      port.postMessage([run(name, args)] satisfies FileTaskResult);
     } catch (error) {
-      const { code, message } = error as NodeJS.ErrnoException;
-      port.postMessage([
-        code === undefined ? { message } : { code, message },
-      ] satisfies FileTaskResult);
+      const { code, errno, message } = error as Required<NodeJS.ErrnoException>;
+      port.postMessage({ failure: { code, errno, message } } satisfies FileTaskResult);
     }
   });
 }
@@ -48,32 +53,52 @@ const SOURCE = `(${serve.toString()})(require('node:worker_threads').workerData,
  * the application. Without this thread, each commit would wait behind that work.
  */
 export class FileThread {
-  /** Whether the thread accepts tasks. Only this class changes the field. */
-  isReady = false;
-  /** Queue of tasks; the first is running. Only one runs at a time, so all writes can share one buffer. */
+  /** Resolves to whether the thread has started. */
+  readonly started: Promise<boolean>;
+  /** The descriptors that this thread has opened. It must close them too, since the runtime does so when it ends. */
+  readonly descriptors = new Set<unknown>();
+  /** Queue of tasks; the first is running. Only one runs at a time, so all can share one buffer. */
   readonly #waiting: (readonly [task: FileTask, done: Done])[] = [];
   readonly #memory = new Uint8Array(new SharedArrayBuffer(COPY_BYTES));
   readonly #port: MessagePort;
+  readonly #worker: Worker;
+  /** Why the thread has ended. Only this class changes the field. */
+  failure: Error | undefined;
 
+  /** Throws if the system refuses another thread. */
   constructor() {
+    requireSpaceForThread();
     const { port1, port2 } = new MessageChannel();
     this.#port = port1;
     const worker = new Worker(SOURCE, {
       eval: true,
       ...threadOptions(),
-      workerData: port2,
+      resourceLimits: { maxYoungGenerationSizeMb: 1, codeRangeSizeMb: CODE_RANGE_MB },
+      workerData: { port: port2, memory: this.#memory } satisfies FileThreadData,
       transferList: [port2],
     });
-    worker.unref();
+    this.#worker = worker;
+    const started = withResolvers<boolean>();
+    this.started = started.promise;
     worker.on('online', () => {
-      this.isReady = true;
+      worker.unref();
+      started.resolve(true);
     });
-    worker.on('error', (error) => this.#end(error));
-    worker.on('exit', () => this.#end(new Error('the file I/O thread has exited')));
-    port1.on('message', ([error, value]: FileTaskResult) => {
-      this.#finish(error === null ? null : Object.assign(new Error(error.message), error), value);
+    worker.on('error', (error) => this.#fail(error));
+    worker.on('exit', () => {
+      this.#fail(new Error('the file I/O thread has exited'));
+      started.resolve(false);
     });
+    port1.on('message', (result: FileTaskResult) => this.#finish(result));
     port1.unref();
+  }
+
+  get isUsed(): boolean {
+    return this.#waiting.length + this.descriptors.size > 0;
+  }
+
+  end(): void {
+    void this.#worker.terminate();
   }
 
   run(task: FileTask, done: Done): void {
@@ -82,33 +107,40 @@ export class FileThread {
     this.#post(task);
   }
 
-  /** Sends a task to the thread. For a write, sends only as many bytes as fit into the shared memory. */
+  /** Sends a task to the thread. A read or write moves only as many bytes as fit into the shared memory. */
   #post(task: FileTask): void {
-    if (task[0] !== 'writev') {
-      this.#port.postMessage(task);
-      return;
-    }
-    const [name, descriptor, chunks, position] = task;
-    let length = 0;
-    for (const { buffer, byteOffset, byteLength } of chunks) {
-      const chunk = new Uint8Array(buffer, byteOffset, Math.min(byteLength, COPY_BYTES - length));
-      this.#memory.set(chunk, length);
-      length += chunk.length;
-    }
-    this.#port.postMessage([name, descriptor, [this.#memory.subarray(0, length)], position]);
+    if (task[0] === 'writev') {
+      let length = 0;
+      for (const chunk of task[2]) {
+        const fitting = chunk.subarray(0, COPY_BYTES - length);
+        this.#memory.set(fitting, length);
+        length += fitting.length;
+      }
+      this.#port.postMessage([task[0], task[1], length, task[3]]);
+    } else if (task[0] === 'read') {
+      this.#port.postMessage([task[0], task[1], Math.min(task[4], COPY_BYTES), task[5]]);
+    } else this.#port.postMessage(task);
   }
 
   /** Ends the running task, and starts the next one. */
-  #finish(error: Error | null, value?: unknown): void {
-    const [, done] = this.#waiting.shift() ?? [];
+  #finish(result: FileTaskResult): void {
+    const running = this.#waiting.shift();
+    if (running === undefined) return;
+    const [task, done] = running;
+    if (task[0] === 'close') this.descriptors.delete(task[1]);
+    if (!('failure' in result)) {
+      if (task[0] === 'open') this.descriptors.add(result[0]);
+      if (task[0] === 'read') task[2].set(this.#memory.subarray(0, Number(result[0])));
+    }
     // An idle file thread must not keep the process alive.
     if (this.#waiting.length === 0) this.#port.unref();
     else this.#post(this.#waiting[0][0]);
-    done?.(error, value);
+    if ('failure' in result) done(Object.assign(new Error(result.failure.message), result.failure));
+    else done(null, result[0]);
   }
 
-  #end(error: Error): void {
-    this.isReady = false;
+  #fail(error: Error): void {
+    this.failure ??= error;
     this.#port.unref();
     for (const [, done] of this.#waiting.splice(0)) done(error);
   }

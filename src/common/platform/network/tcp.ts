@@ -10,6 +10,7 @@ import {
   QuorateError,
 } from '../../base/index.ts';
 import { clearTimeout, setImmediate, setTimeout } from '../timers/real-timers.ts';
+import { LOOKUP } from './name-lookup.ts';
 import { SocketReading, TcpConnection } from './tcp-connection.ts';
 import { isTlsHandshake, isWrongProtocolAlert, WRONG_PROTOCOL_ALERT } from './tls-alert.ts';
 
@@ -101,7 +102,7 @@ export class TcpNetwork implements Network {
   async dial(address: string, timeoutMs: number): Promise<Connection> {
     const { host, port } = parseAddress(address);
     const reading = new SocketReading();
-    reading.socket.connect({ host, port });
+    reading.socket.connect({ host, port, ...LOOKUP });
     return dialled(reading.socket, address, timeoutMs, 'connect', () => {
       if (!this.#keepsAlive) reading.socket.unref();
       return new TcpConnection(reading, (first) => {

@@ -62,6 +62,17 @@ test('garbage is collected once when a thread becomes idle, but not while it is 
   expect(collectionsAfter(70, 30)).toBe(2);
 });
 
+test('under light work, a little garbage is collected within a minute', () => {
+  const { state } = limited(1000 * MB);
+  state.buffers = 5 * MB;
+  vi.advanceTimersByTime(57_000);
+  expect(state.collections).toBe(0);
+  vi.advanceTimersByTime(3_000);
+  expect(state.collections).toBe(1);
+  vi.advanceTimersByTime(600_000);
+  expect(state.collections).toBe(1);
+});
+
 test('garbage of a busy thread is collected when memory has grown by the limit, or by a quarter of a large heap', () => {
   const { state, used } = limited(8 * MB);
   const collectionsAfter = (megabytes: number) => {

@@ -9,6 +9,12 @@ const IDLE_FRACTION = 0.1;
 /** An idle thread collects garbage above this size. Less is not worth the tens of milliseconds that it takes. */
 const IDLE_BYTES = 24 * 1024 * 1024;
 /**
+ * After a minute of idleness, much less is worth it. Light work would otherwise take each thread up to its limit in
+ * turn, and the allocator keeps most of what a thread's buffers have ever taken.
+ */
+const QUIET_CHECKS = 20;
+const QUIET_BYTES = 2 * 1024 * 1024;
+/**
  * A memory check takes as long as a message between threads. So a busy thread checks only when it can have allocated its
  * limit since the last check, at this rate, and within these bounds.
  */
@@ -48,9 +54,14 @@ export function limitGarbage(workingBytes: number, thread = THIS_THREAD): () => 
   if (process.versions.bun !== undefined) return () => undefined;
   const whileWorking = collector(workingBytes, thread);
   const whileIdle = collector(IDLE_BYTES, thread);
+  const whileQuiet = collector(QUIET_BYTES, thread);
   let workedMs = thread.workedMs();
+  let idleChecks = 0;
   setInterval(() => {
-    if (thread.workedMs() - workedMs < IDLE_FRACTION * IDLE_MS) whileIdle();
+    if (thread.workedMs() - workedMs < IDLE_FRACTION * IDLE_MS) {
+      if (++idleChecks % QUIET_CHECKS === 0) whileQuiet();
+      else whileIdle();
+    }
     workedMs = thread.workedMs();
   }, IDLE_MS).unref();
   const checkMs = Math.min(Math.max(workingBytes / BYTES_PER_MS, CHECK_MS_MIN), CHECK_MS_MAX);

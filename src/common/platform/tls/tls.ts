@@ -11,6 +11,7 @@ import {
   parseAddress,
   QuorateError,
 } from '../../base/index.ts';
+import { LOOKUP } from '../network/name-lookup.ts';
 import { dialled, listenOn, type Refused, TcpNetwork } from '../network/tcp.ts';
 import { addressOf, SocketReading, TcpConnection } from '../network/tcp-connection.ts';
 import { WRONG_PROTOCOL_ALERT } from '../network/tls-alert.ts';
@@ -104,6 +105,7 @@ class TlsNetwork implements Network {
       secureContext: credentials.context,
       host,
       port,
+      ...LOOKUP,
       ...(isIP(host) === 0 ? { servername: host } : {}),
       // Set explicitly, so that NODE_TLS_REJECT_UNAUTHORIZED cannot turn off the check of the server's certificate.
       rejectUnauthorized: true,

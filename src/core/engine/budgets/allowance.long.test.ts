@@ -11,10 +11,15 @@ const exceeds = (code: string, limit: string) =>
   expect.objectContaining({ code, message: expect.stringContaining(limit) });
 
 /** A database of 3 MB, with next to no allowance beyond what its size earns it. */
-function limited() {
+function limited(freeDiskBytes?: (disk: TemporaryDisk) => number) {
   const disk = new TemporaryDisk();
   const limits = { temporaryBytes: 100_000, statementMemoryBytes: 16 * MIB };
-  const options = { temporaryFile: () => disk.file(), limits, cacheBytes: MIB };
+  const options = {
+    temporaryFile: () => disk.file(),
+    limits,
+    cacheBytes: MIB,
+    freeDiskBytes: freeDiskBytes && (() => freeDiskBytes(disk)),
+  };
   const pair = new EnginePair(options, { cachePages: 16 });
   pair.write('create table t (a integer primary key, b)');
   pair.write(`with recursive n(x) as (select 1 union all select x + 1 from n where x < 6000)
@@ -31,6 +36,17 @@ test('a sorted join without its condition fails early, each time, and leaves no 
     expect(disk.open).toBe(0);
     expect(one(pair.writer, 'select count(distinct b) from t')).toBe(6000);
   }
+});
+
+test('a sort may exceed the limit by a third of the free disk space, if that is measured (E12)', () => {
+  const diskBytes = 120 * MIB;
+  const { pair, disk } = limited(({ written }) => diskBytes - written);
+  expect(() => one(pair.writer, SORTED_JOIN)).toThrow(exceeds('SQLITE_FULL', 'the disk can spare'));
+  expect(disk.written).toBeGreaterThan(diskBytes / 4);
+  expect(disk.written).toBeLessThan(diskBytes / 2);
+  const sortsTwentyMegabytes = 'select t.a from t, t as u where u.a <= 4 order by t.b || u.b';
+  expect(() => one(limited().pair.writer, sortsTwentyMegabytes)).toThrow('temporaryBytes');
+  expect(one(limited(() => diskBytes).pair.writer, sortsTwentyMegabytes)).toBeGreaterThan(0);
 });
 
 test('work on the whole database fits, also on what its transaction has just added (E12)', () => {

@@ -5,6 +5,7 @@ import {
   type QuorateError,
   SQLITE,
   type TemporaryFile,
+  withAdvice,
 } from '../../../common/base/index.ts';
 import { type Allowance, TemporaryLimitError } from '../budgets/allowance.ts';
 import type { Pointer } from '../wasm/sqlite-exports.ts';
@@ -22,7 +23,7 @@ export type CreateFile = (() => TemporaryFile) | undefined;
 /** Returns SQLite's error for a temporary file that the disk has refused, with a message that names the cause. */
 export function temporaryFileError(error: DiskError): QuorateError {
   if (!isDiskFull(error)) {
-    return sqliteError(SQLITE.IOERR, `disk I/O error in a temporary file: ${error.message}`);
+    return sqliteError(SQLITE.IOERR, `disk I/O error in a temporary file: ${withAdvice(error)}`);
   }
   return sqliteError(
     SQLITE.FULL,

@@ -1,6 +1,6 @@
 import { QuorateError } from '../../../common/base/index.ts';
 import type { TimeZone } from '../../../common/time-zones/index.ts';
-import { wasm } from '../../../common/wasm/index.ts';
+import { reserveMemory, wasm } from '../../../common/wasm/index.ts';
 import type { EngineOptions } from '../options.ts';
 
 const ENOSYS = 52;
@@ -52,7 +52,7 @@ export function sqliteImports(
   heap: { mayGrowTo(bytes: number): boolean; grown(): void },
   timeZone: () => TimeZone | undefined,
 ): { readonly imports: Imports; readonly memory: WebAssembly.Memory } {
-  const memory = reserveMemory();
+  const memory = reserveMemory(MEMORY_PAGES_INITIAL, MEMORY_PAGES_MAX);
   const env: Record<string, unknown> = { memory };
   const wasi: Record<string, unknown> = {};
   for (const { module: from, name } of importedFunctions(module)) {
@@ -84,19 +84,6 @@ export function sqliteImports(
   };
   wasi.environ_get = () => 0;
   return { imports: { env, wasi_snapshot_preview1: wasi }, memory };
-}
-
-function reserveMemory(): WebAssembly.Memory {
-  try {
-    return new WebAssembly.Memory({ initial: MEMORY_PAGES_INITIAL, maximum: MEMORY_PAGES_MAX });
-  } catch (cause) {
-    // The runtime reserves 10 GB of address space for each instance, however little memory is used.
-    throw new QuorateError(
-      'SQLITE_NOMEM',
-      'SQLite cannot start: the system gives this process too little virtual memory. Remove the limit before you start the process: ulimit -v unlimited',
-      { cause },
-    );
-  }
 }
 
 function grow(memory: WebAssembly.Memory, wanted: number): boolean {

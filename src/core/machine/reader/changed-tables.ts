@@ -26,6 +26,10 @@ export class ChangedTables {
     this.#clock = clock;
   }
 
+  get isTracking(): boolean {
+    return this.#watched.size > 0;
+  }
+
   /** Answers `quorate_changes()`: the tables changed after log index `after`, as JSON; undefined = no answer now. */
   changedAfter(
     store: ReadableStore,

@@ -8,6 +8,7 @@ import {
   useSqlite,
   World,
 } from '../../../../test/support/machine/world.ts';
+import { TemporaryDisk } from '../../../../test/support/temporary-disk.ts';
 import { LIMITS } from '../../../common/base/index.ts';
 
 useSqlite(
@@ -91,4 +92,29 @@ test('after a large row, a queued query that was interrupted produces no rows', 
     reader.answers.get(request)?.some(({ rows }) => rows.length > 0);
   expect([1, 2, 3].map(hasRows)).toEqual([true, false, true]);
   expect(reader.code(2)).toBe('SQLITE_INTERRUPT');
+});
+
+/** Sorts 20 MB, of which all but the cache goes to a temporary file. */
+const SORTED =
+  "with recursive c(n) as (select 1 union all select n + 1 from c where n < 20000) select printf('%01000d', n) from c order by -n";
+
+test('abandoned sorts give their files to a live one, but only after the idle limit, and only they (S2)', () => {
+  const world = new World();
+  world.lead();
+  const limits = { temporaryBytes: 25_000_000 };
+  const disk = new TemporaryDisk();
+  const reader = new ReaderWorld(world.machine.directory, world.clock, 0, limits, () =>
+    disk.file(),
+  );
+  const codeOf = (request: number) => {
+    const end = reader.answers.get(request)?.at(-1)?.end;
+    return end?.kind === 'failed' ? end.failure.code : end?.kind;
+  };
+  const [unsorted, abandoned] = [reader.statement(MANY), reader.statement(SORTED)];
+  expect(codeOf(reader.statement(SORTED))).toBe('SQLITE_FULL');
+  world.clock.advance(LIMITS.transactionIdleMs);
+  const live = reader.statement(SORTED);
+  expect([unsorted, abandoned, live].map(codeOf)).toEqual([undefined, 'QUERY_STALLED', undefined]);
+  reader.send({ kind: 'credit', request: live, batches: 100_000 });
+  expect(codeOf(live)).toBe('done');
 });

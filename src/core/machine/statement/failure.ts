@@ -74,7 +74,7 @@ export const idleFor = (idleMs: number): RequestFailure =>
 
 export const STALLED: RequestFailure = failure(
   'QUERY_STALLED',
-  'the query was aborted because the client stopped reading its rows while other requests were waiting for a connection: read each stream to its end, or close it',
+  'the query was aborted because the client stopped reading its rows while other requests needed its connection, memory or temporary files: read each stream to its end, or close it',
   { rawCode: SQLITE.ABORT },
 );
 

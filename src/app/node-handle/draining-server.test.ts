@@ -1,0 +1,82 @@
+import { once } from 'node:events';
+import { Agent, createServer, get, type IncomingMessage, type ServerResponse } from 'node:http';
+import * as http2 from 'node:http2';
+import type { AddressInfo, Server } from 'node:net';
+import { expect, test } from 'vitest';
+import { drainable } from './draining-server.ts';
+
+async function urlOf(server: Server): Promise<string> {
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  return `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+}
+
+/** A server whose requests the test answers, and a client with one keep-alive connection. */
+async function served() {
+  const server = createServer(() => undefined);
+  // Only the draining may end a connection.
+  server.keepAliveTimeout = 0;
+  const drain = drainable(server);
+  const url = await urlOf(server);
+  const agent = new Agent({ keepAlive: true, maxSockets: 1 });
+  const ask = async () => {
+    const answered = once(get(url, { agent }), 'response');
+    const [, response] = (await once(server, 'request')) as [unknown, ServerResponse];
+    const answer = answered.then(async ([message]: IncomingMessage[]) => ({
+      body: (await message.toArray()).join(''),
+      connection: message.headers.connection,
+    }));
+    return { response, answer };
+  };
+  return { drain, ask };
+}
+
+test('a running request is answered, and its connection is closed', async () => {
+  const { drain, ask } = await served();
+  const { response, answer } = await ask();
+  const drained = drain();
+  response.end('a');
+  expect(await answer).toEqual({ body: 'a', connection: 'close' });
+  await drained;
+});
+
+test('a request that is on its way on an idle connection is answered too', async () => {
+  const { drain, ask } = await served();
+  const first = await ask();
+  first.response.end('a');
+  expect(await first.answer).toEqual({ body: 'a', connection: 'keep-alive' });
+  const [second, drained] = [ask(), drain()];
+  (await second).response.end('b');
+  expect(await (await second).answer).toEqual({ body: 'b', connection: 'close' });
+  await drained;
+});
+
+test('an event stream is ended, and a late write to it does no harm', async () => {
+  const { drain, ask } = await served();
+  const { response, answer } = await ask();
+  response.writeHead(200, { 'Content-Type': 'text/event-stream' }).write('data: 1\n\n');
+  const drained = drain();
+  response.write('data: 2\n\n');
+  expect((await answer).body).toBe('data: 1\n\n');
+  await drained;
+});
+
+test('a download that has begun is finished', async () => {
+  const { drain, ask } = await served();
+  const { response, answer } = await ask();
+  response.writeHead(200, { 'Content-Type': 'text/csv' }).write('a');
+  const drained = drain();
+  response.end('b');
+  expect((await answer).body).toBe('ab');
+  await drained;
+});
+
+test('a session of HTTP/2 ends after its running request', async () => {
+  const server = http2.createServer(() => undefined);
+  const drain = drainable(server);
+  const request = http2.connect(await urlOf(server)).request();
+  const [, response] = await once(server, 'request');
+  const drained = drain();
+  response.end('a');
+  expect((await request.toArray()).join('')).toBe('a');
+  await drained;
+});

@@ -1,0 +1,77 @@
+import type { IncomingMessage, ServerResponse } from 'node:http';
+import type { Http2Session } from 'node:http2';
+import { Server } from 'node:net';
+import { systemClock } from '../../common/platform/index.ts';
+
+/**
+ * A connection between two requests stays open this long, since its next request may be on its way and would fail.
+ * That request is answered with `Connection: close`.
+ */
+const IDLE_MS = 1_000;
+/** Interval at which connections that have become idle since, and new event streams, are ended. */
+const SWEEP_MS = 100;
+
+/**
+ * Follows the requests of a server from now on. Returns a function that closes the server without failing any of them,
+ * and resolves when its last connection has ended. `close` alone would serve a busy keep-alive connection for ever.
+ */
+export function drainable(server: { close(done: () => void): unknown }): () => Promise<void> {
+  const close = (): Promise<void> => new Promise((resolve) => server.close(() => resolve()));
+  if (!(server instanceof Server)) return close;
+  const responses = new Set<ServerResponse>();
+  const sessions = new Set<Http2Session>();
+  let isDraining = false;
+  // A first listener for 'request' would change how an HTTP/2 server treats its streams.
+  if (server.listenerCount('request') > 0) {
+    server.prependListener('request', (_: IncomingMessage, response: ServerResponse) => {
+      keepUntilClosed(responses, response);
+      if (isDraining) closeConnectionAfter(response);
+    });
+  }
+  server.on('session', (session: Http2Session) => keepUntilClosed(sessions, session));
+  const endLongLived = (): void => {
+    for (const response of responses) if (isEventStream(response)) endStream(response);
+    for (const session of sessions) session.close();
+  };
+  const sweep = (): void => {
+    endLongLived();
+    Reflect.get(server, 'closeIdleConnections')?.call(server);
+    systemClock.after(SWEEP_MS, sweep).unref?.();
+  };
+  return async () => {
+    isDraining = true;
+    for (const response of responses) closeConnectionAfter(response);
+    endLongLived();
+    await new Promise<void>((resolve) => {
+      // The `close` of an HTTP server would also end the idle connections.
+      Server.prototype.close.call(server, () => resolve());
+      systemClock.after(IDLE_MS, resolve);
+    });
+    sweep();
+    await close();
+  };
+}
+
+function keepUntilClosed<T extends NodeJS.EventEmitter>(all: Set<T>, one: T): void {
+  all.add(one);
+  one.once('close', () => all.delete(one));
+}
+
+function closeConnectionAfter(response: ServerResponse): void {
+  if (response.req.httpVersionMajor === 1 && !response.headersSent)
+    response.setHeader('Connection', 'close');
+}
+
+/** A stream that answers another method than GET is the result of a request, which its client cannot ask for again. */
+function isEventStream(response: ServerResponse): boolean {
+  if (response.req.method !== 'GET' || !response.headersSent) return false;
+  // Headers that were given to `writeHead` may be only in `_header`, an undocumented field.
+  const type = response.getHeader('content-type');
+  const head = type === undefined ? Reflect.get(response, '_header') : `content-type: ${type}`;
+  return /^content-type: *text\/event-stream/im.test(String(head));
+}
+
+/** Its client then connects to another instance. The application may write once more before it learns of the end. */
+function endStream(response: ServerResponse): void {
+  if (!response.writableEnded) response.on('error', () => undefined).end();
+}
