@@ -20,7 +20,7 @@ import type { TermChange } from '../segments/term-history.ts';
 import { type CommittedPosition, POSITION_FIELDS } from '../state-files/commit-file.ts';
 import { decodeRecord } from '../state-files/record-file.ts';
 
-/** The file's header. It is followed by each database's page positions and checksums, then the file's checksum. */
+/** The file's header. It is followed by each database's page positions and checksums, `TAIL`, and the file's checksum. */
 const HEAD = struct({
   format: format('checkpoint', 1),
   index: INDEX,
@@ -30,6 +30,13 @@ const HEAD = struct({
   terms: listOf(struct({ index: INTEGER, term: INTEGER })),
   sizes: listOf(struct({ name: TEXT, pages: INTEGER })),
 });
+
+/**
+ * Holds the term of the committed entry, which is 0 in the header. Releases up to c983f073 have no tail, and so take
+ * the checkpoint for that of another log: they leave its pages alone and read the log, where they meet any entry in a
+ * format that they must refuse (M32). With a new format in the header, they would overwrite the pages.
+ */
+const TAIL = struct({ format: format('checkpoint tail', 1), term: INTEGER });
 
 /** Describes the state of all databases that the page file holds, so that startup can skip the log up to that state. */
 export interface Checkpoint {
@@ -47,10 +54,12 @@ export async function writeCheckpoint(disk: Disk, checkpoint: Checkpoint): Promi
   const { state, committed, terms, databases } = checkpoint;
   const members = encodeSnapshotMeta(state);
   const sizes = databases.map(({ name, places }) => ({ name, pages: places.length }));
-  const chunks = [encodeField(HEAD, { ...state, members, committed, terms, sizes })];
+  const head = { ...state, members, committed: { ...committed, term: 0 }, terms, sizes };
+  const chunks = [encodeField(HEAD, head)];
   for (const { places, checksums } of databases) {
     chunks.push(new Uint8Array(places.buffer), new Uint8Array(checksums.buffer));
   }
+  chunks.push(encodeField(TAIL, { term: committed.term }));
   chunks.push(new ByteWriter(8).safe(crc32All(chunks)).finish());
   await writeTemporary(disk, CHECKPOINT_NAME, chunks);
 }
@@ -72,5 +81,7 @@ function read(reader: ByteReader): Checkpoint {
     places: new Int32Array(reader.take(4 * pages).slice().buffer),
     checksums: new Uint32Array(reader.take(4 * pages).slice().buffer),
   }));
-  return { state: { ...decodeSnapshotMeta(members), index, term }, committed, terms, databases };
+  const state = { ...decodeSnapshotMeta(members), index, term };
+  const committedTerm = committed.term === 0 ? TAIL.read(reader).term : committed.term;
+  return { state, committed: { ...committed, term: committedTerm }, terms, databases };
 }
