@@ -3,7 +3,8 @@ groups:
   - name: quorate
     rules:
       - alert: QuorateNodeDown
-        expr: up{job="quorate"} == 0 or quorate_state{state=~"busy|stopped"} == 1
+        # A target counts as a node if its job is named quorate, or if it has served Quorate's metrics within a week.
+        expr: up{job="quorate"} == 0 or (up == 0 and on (job, instance) last_over_time(quorate_state[7d])) or quorate_state{state=~"busy|stopped"} == 1
         for: 1m
         annotations: { summary: '{{ $labels.instance }} is down or not responding', see: 'operate/host-down.md' }
       - alert: QuorateMemberSilent
