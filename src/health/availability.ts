@@ -97,7 +97,7 @@ export function availabilityOf(
     );
   }
   if (context.leader.state?.space?.refusesWrites === true) {
-    const summary = `WRITES THAT ADD DATA ARE REFUSED, because the disks are too full: delete some data, or enlarge the disks. Reads, DELETE and DROP still work; ${storing} of ${voters.length} voters are healthy`;
+    const summary = `WRITES THAT ADD DATA ARE REFUSED, because the disks are too full: delete some data and run VACUUM, or enlarge the disks. Reads, DELETE and DROP still work; ${storing} of ${voters.length} voters are healthy`;
     return { ...nothingWorks(summary), reads: true };
   }
   const works = { reads: true, writes: true, ok: storing === voters.length };

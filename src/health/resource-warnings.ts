@@ -35,7 +35,7 @@ export function resourceWarnings({
     space !== undefined && space.availableBytes < space.limitBytes * AVAILABLE_FRACTION;
   if (!isShort && !isNearLimit) return certificate;
   const text =
-    'is low on disk space: delete some data, free some space outside its data directory, or enlarge its volume';
+    'is low on disk space: delete some data and run VACUUM, free some space outside its data directory, or enlarge its volume';
   const amount = space && `space for ${sizeText(space.availableBytes)} of further data`;
   return [{ level: 'warn', text, amount }, ...certificate];
 }

@@ -88,7 +88,7 @@ export interface SpaceReport {
   /** The largest total size of the databases, and the space that is then left for the log. */
   readonly limitBytes: number;
   readonly workingBytes: number;
-  /** How much more data fits, including the free pages inside the databases. */
+  /** How much more data fits into any one database. Free pages count only as far as every database has them. */
   readonly availableBytes: number;
   /** True on a leader that refuses writes which add data, because they would not fit on a majority of the voters. */
   readonly refusesWrites: boolean;

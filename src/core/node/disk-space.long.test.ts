@@ -123,3 +123,57 @@ it('more data fits if it compresses, also after a restart', async () => {
   await cluster.run(1_500);
   await write(insert);
 });
+
+it('free pages count as available only if every database has some, on every member', async () => {
+  await start(16, 16, 16);
+  const other = (sql: string) => cluster.execute(1n, sql, { database: 'other' });
+  const available = () =>
+    [1n, 2n, 3n].map((id) => cluster.node(id).status().space?.availableBytes ?? 0);
+  await other('create table t (x)');
+  await fill();
+  await write('delete from t where rowid % 3 > 0');
+  await cluster.run(35_000);
+  expect(Math.max(...available())).toBeLessThan(MIB / 2);
+  expect(space()?.refusesWrites).toBe(true);
+  expect(failureOf(await other('insert into t values (randomblob(600000))'))).toMatchObject(FULL);
+  await write('vacuum');
+  await cluster.run(1_500);
+  expect(Math.min(...available())).toBeGreaterThan(MIB);
+  expect(space()?.refusesWrites).toBe(false);
+  expect((await other('insert into t values (randomblob(600000))')).result.kind).toBe('done');
+});
+
+it('after other files have taken the space, deleting data and VACUUM end the refusal', async () => {
+  await start(32);
+  await write('create table old (x)');
+  for (let i = 0; i < 30; i++) await write(INSERT);
+  for (let i = 0; i < 115; i++) await write(INSERT.replace('into t', 'into old'));
+  await cluster.run(10_000);
+  resize(1n, 14.5);
+  await cluster.run(5_000);
+  expect(await fill()).toBe(0);
+  await write('delete from old where rowid < 20');
+  const tooEarly = failureOf(await cluster.execute(1n, 'vacuum'));
+  expect(tooEarly).toMatchObject({ ...FULL, message: expect.stringContaining('delete more data') });
+  await write('drop table old');
+  await write('vacuum');
+  await cluster.run(15_000);
+  expect(await fill()).toBeGreaterThan(20);
+});
+
+it('a member catches up by snapshot with as much compressible data as its limit allows', async () => {
+  cluster.memoryBytes = 2 * MIB;
+  await start(16, 16, 16);
+  const insert = `insert into t values (zeroblob(${5 * ROW_BYTES}))`;
+  while ((await fill(insert)) > 0) await cluster.run(11_000);
+  await cluster.crash(3n);
+  const { lastIndex } = cluster.node(1n).status();
+  const rewrite = `update t set x = randomblob(${5 * ROW_BYTES}) where rowid = 1`;
+  while (cluster.node(1n).status().snapshotIndex < lastIndex + 100) await write(rewrite);
+  await cluster.start(3n, 'resume');
+  await cluster.when(() => cluster.node(3n).status().counters.snapshotsInstalled > 0, 30_000);
+  for (let i = 0; i < 20; i++) await write(rewrite);
+  await cluster.run(5_000);
+  expect(cluster.node(3n).status().applied).toBe(cluster.node(1n).status().commit);
+  expect(cluster.process(3n).warnings).toEqual([]);
+});

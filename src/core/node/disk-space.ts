@@ -74,7 +74,7 @@ export class DiskSpace {
       available: availablePages(this.#enforced, storage.usage),
     };
     notice.log(
-      'a write was refused, because the disks are too full for its data: delete some data, or enlarge the disks',
+      'a write was refused, because the disks are too full for its data: delete some data and run VACUUM, or enlarge the disks',
     );
   }
 
@@ -107,7 +107,7 @@ export class DiskSpace {
     if (!Number.isFinite(free)) return;
     this.#samples = [...this.#samples, free + Math.min(before, this.#ownBytes())].slice(-SAMPLES);
     storage.capacityBytes = Math.max(...this.#samples);
-    this.#own = dataLimit(storage.facts(), this.#saved.bytes);
+    this.#own = dataLimit(storage.facts(), this.#saved.bytes, this.#node.members.length <= 1);
   }
 
   #ownBytes(): number {

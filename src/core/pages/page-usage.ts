@@ -16,7 +16,8 @@ export class PageUsage {
 export class StoreUsage {
   readonly #all: PageUsage;
   #pages = 0;
-  #freePages = 0;
+  /** Length of this database's free list. Only this class changes it. */
+  freePages = 0;
   /** Generation of the version with which the last checkpoint began. */
   checkpointGeneration = 0;
   #dirtied = 0;
@@ -28,9 +29,9 @@ export class StoreUsage {
   resized(pages: number, pageOne?: Uint8Array): void {
     const freePages = pageOne === undefined ? 0 : headerFreePages(pageOne);
     this.#all.dataPages += pages - this.#pages;
-    this.#all.freePages += freePages - this.#freePages;
+    this.#all.freePages += freePages - this.freePages;
     this.#pages = pages;
-    this.#freePages = freePages;
+    this.freePages = freePages;
   }
 
   /** Notes that a page of generation `born` was replaced; 0 = the page is new, or was in the page file. */

@@ -1,7 +1,7 @@
 import { isInternalDatabase, PAGE_SIZE_BYTES, sizeText } from '../../../common/base/index.ts';
 import type { SizeChange } from '../../engine/index.ts';
 import type { PageUsage } from '../../pages/index.ts';
-import type { DataLimit } from '../messages.ts';
+import type { DataLimit, UsageReport } from '../messages.ts';
 
 export const NO_DATA_LIMIT: DataLimit = { dataPages: Number.POSITIVE_INFINITY, workingPages: 0 };
 /** With less space than this, all transactions run on the SQL thread, which alone knows the exact rules. */
@@ -60,17 +60,19 @@ export class SpaceLimit {
       : added > Math.max(0, left) || (reused > 0 && isOverdrawn(limit, this.#usage));
     if (isFull) {
       this.#onFull();
-      return `${FULL} for this write: they can hold ${textOf(limit.dataPages)} of data, and the databases have ${textOf(this.#usage.dataPages)}. Delete some data, or enlarge the disks`;
+      return `${FULL} for this write: they can hold ${textOf(limit.dataPages)} of data, and the databases have ${textOf(this.#usage.dataPages)}. Delete some data and run VACUUM, or enlarge the disks`;
     }
     // Each page of data counts three times. The log has to hold the transaction until a snapshot has replaced it.
-    const writable = Math.max(3 * left - added + limit.workingPages / 2, limit.workingPages / 4);
+    // One that shrinks the data may take all of the working space, since it is the remedy.
+    const working = limit.workingPages / 2 + Math.min(Math.max(0, -added), limit.workingPages / 2);
+    const writable = Math.max(3 * left - added + working, limit.workingPages / 4);
     if (written <= writable) return undefined;
     const rows = Math.ceil(writable / PAGES_PER_ROW);
     return (
       `${FULL} for a transaction that changes ${textOf(written)}: there is space for ${textOf(writable)}. ` +
       'Enlarge the disks, or change or delete rows in smaller steps, each in its own transaction. For example, repeat ' +
       `"DELETE FROM t WHERE rowid IN (SELECT rowid FROM t WHERE … LIMIT ${rows})" until it deletes nothing, ` +
-      'and halve the LIMIT if that is refused too'
+      'and halve the LIMIT if that is refused too. VACUUM writes all remaining rows again, so delete more data before it'
     );
   }
 }
@@ -83,10 +85,10 @@ function isOverdrawn(limit: DataLimit, usage: Readonly<PageUsage>): boolean {
   return usage.dataPages > limit.dataPages + limit.workingPages / 6;
 }
 
-/** Pages for new rows: those by which the databases may grow, and their free ones. */
-export function availablePages(limit: DataLimit, usage: Readonly<PageUsage>): number {
+/** Pages that any one database has for new rows: those by which the data may grow, and its own free ones. */
+export function availablePages(limit: DataLimit, usage: UsageReport): number {
   if (isOverdrawn(limit, usage)) return 0;
-  return Math.max(0, limit.dataPages - usage.dataPages) + usage.freePages;
+  return Math.max(0, limit.dataPages - usage.dataPages) + usage.fewestFreePages;
 }
 
 function textOf(pages: number): string {

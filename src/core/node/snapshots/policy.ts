@@ -58,14 +58,16 @@ function budgetBytes(facts: StorageFacts): number {
 
 /**
  * The most data for which the disk has the whole budget (N10). `savedBytes` is what compression has saved in the last
- * snapshot; further data is assumed not to compress.
+ * snapshot; further data is assumed not to compress. Two of the three copies are compressed on a node that `isAlone`.
+ * Any other may receive a snapshot, and then has the old and the new pages in its page file.
  */
-export function dataLimit(facts: StorageFacts, savedBytes: number): DataLimit {
+export function dataLimit(facts: StorageFacts, savedBytes: number, isAlone = false): DataLimit {
   const { capacityBytes, files, dataBytes, snapshotDataBytes } = facts;
   const working = workingBytes(facts, capacityBytes / 3.25);
   // The data that was deleted since may be the part that compressed well.
   const saved = Math.max(0, savedBytes - Math.max(0, snapshotDataBytes - dataBytes));
-  const forCopies = capacityBytes - working - FIXED_SEGMENTS * files.segmentBytes + 2 * saved;
+  const fixed = working + FIXED_SEGMENTS * files.segmentBytes;
+  const forCopies = capacityBytes - fixed + (isAlone ? 2 : 1) * saved;
   // On a tiny disk, a snapshot borrows the space of the prepared segments.
   const limit = Math.max(forCopies / 3, capacityBytes / 16);
   return {

@@ -19,6 +19,7 @@ export class StorageMeter {
   usage: UsageReport = {
     dataPages: 0,
     freePages: 0,
+    fewestFreePages: 0,
     changedPages: 0,
     dirtiedPages: 0,
     dirtyPagesMax: Number.POSITIVE_INFINITY,
