@@ -18,6 +18,8 @@ export {
 } from './app/files/migration-files.ts';
 export type * from './client/public.ts';
 export {
+  type ArchiveEnd,
+  type ArchiveReport,
   type BackupReport,
   type ErrorCode,
   type HealthEvidence,
@@ -44,6 +46,7 @@ export type {
   LatencyHistogram,
   LogDowngradeState,
   LongQueue,
+  MismatchReport,
   NodeProfile,
   ProfileReport,
   SpaceReport,

@@ -25,6 +25,8 @@ async function random(options: ChaosOptions): Promise<boolean> {
     ...options,
     roles: seed % 2 === 0 || options.pipelinedClients ? 'auto' : 'manual',
     diskMegabytes: withDisks ? options.diskMegabytes : undefined,
+    // The drill reads the status of each member, which a C node does not have.
+    hasBackups: cNodes === 0,
   });
   say(`seed ${seed}, ${nodes} nodes${cNodes > 0 ? ` (${cNodes} of C)` : ''}, in ${stage.root}`);
   let good = false;

@@ -1,6 +1,7 @@
 import { SeededRandom } from '../../src/common/base/index.ts';
 import type { Fleet } from './cluster/fleet.ts';
 import { ProcessUses } from './cluster/process-uses.ts';
+import { Drill } from './drill.ts';
 import type { FaultContext } from './faults/fault.ts';
 import { FAULT_GROUPS } from './faults/faults.ts';
 import { Nemesis, type Rhythm } from './faults/nemesis.ts';
@@ -54,7 +55,7 @@ export interface RunReport {
   readonly anomalies: readonly string[];
 }
 
-/** A run with load and random faults, followed by healing and a final check. */
+/** A run with load and random faults, followed by healing, a final check and the drill. */
 export class RandomRun {
   readonly #fleet: Fleet;
   readonly #options: ChaosOptions;
@@ -131,6 +132,9 @@ export class RandomRun {
       await Promise.all(pulses.map((pulse) => pulse.stop()));
     });
     await this.#attempt('the proof', () => this.#prove());
+    const { backups } = this.#fleet;
+    if (backups !== undefined)
+      await this.#attempt('the drill', () => new Drill(this.#fleet, backups, this.#note).run());
     return this.#report(nemeses);
   }
 

@@ -1,5 +1,4 @@
 import { resolve } from 'node:path';
-import type { BackupTask } from '../backups/index.ts';
 import { lazyRestore } from '../backups/index.ts';
 import { type Client, createClient, graceOf, type RowForm } from '../client/index.ts';
 import type { Cluster, Database, DatabaseOptions } from '../client/public.ts';
@@ -162,7 +161,7 @@ class RunningNode implements QuorateNode {
   readonly #readiness = new InstanceReadiness();
   /** Resolves with the reason if the node has stopped by itself, so that nobody waits for it any longer. */
   readonly #ended: Promise<QuorateError>;
-  readonly #backups: BackupTask | undefined;
+  readonly #backups: ReturnType<StartBackups> | undefined;
   #closing: Promise<void> | undefined;
 
   constructor(parts: NodeParts, network: Network, options: StartOptions) {

@@ -3,10 +3,12 @@ import {
   backupTakenBy,
   type EarlierBackup,
   hostPlatform,
+  ignoredProxyNote,
   openStorage,
   S3_URL,
   s3Settings,
   temporaryRoot,
+  watchArchive,
 } from '../backups/index.ts';
 import type { Client } from '../client/index.ts';
 import { type Logger, messageOf, shellCommand } from '../common/base/index.ts';
@@ -17,7 +19,7 @@ import type { BackupSchedule, StartOptions } from './options.ts';
 import type { BootstrapVeto } from './start/peers.ts';
 
 /** Starts a node's scheduled backups. They get their own `client`, so as not to use up the application's limits. */
-export type StartBackups = (client: Client, node: RunningServer) => BackupTask;
+export type StartBackups = (client: Client, node: RunningServer) => Pick<BackupTask, 'close'>;
 
 export interface PreparedBackups {
   readonly start: StartBackups;
@@ -36,11 +38,27 @@ export async function prepareBackups(
 ): Promise<PreparedBackups> {
   const { dir: dataDirectory, insecure, address, join = [] } = options;
   const { to, s3 } = schedule;
-  if (S3_URL.test(to)) refuseCleartext(s3Settings(to, s3).bucketUrl, insecure);
+  if (S3_URL.test(to)) {
+    const { bucketUrl } = s3Settings(to, s3);
+    refuseCleartext(bucketUrl, insecure);
+    const note = ignoredProxyNote(bucketUrl);
+    if (note !== undefined) log('warn', note);
+  }
   const storage = await openStorage(schedule, temporaryRoot(dataDirectory));
   const platform = hostPlatform(dataDirectory, storage);
   return {
-    start: (client, node) => new BackupTask({ schedule, storage, platform, client, node, log }),
+    start: (client, node) => {
+      const context = { schedule, storage, platform, client, node, log };
+      const task = new BackupTask(context);
+      const watching = new AbortController();
+      void watchArchive(context, watching.signal);
+      return {
+        close: () => {
+          watching.abort();
+          return task.close();
+        },
+      };
+    },
     veto: async () => {
       const signal = timeLimit(SEARCH_MS);
       try {

@@ -1,10 +1,13 @@
 export { checkFiles } from './files/check-files.ts';
 export { fileKind } from './files/file-kind.ts';
 export type { BackupSchedule } from './options.ts';
+export { findArchiveEnd } from './restore/archive-end.ts';
+export { watchArchive } from './restore/archive-watch.ts';
 export { type ClusterBackups, clusterBackups } from './restore/backup-reports.ts';
 export { lazyRestore } from './restore/lazy-restore.ts';
 export { moveFile } from './restore/move-file.ts';
 export { fillNewDirectory } from './restore/new-directory.ts';
+export { type RecordedBackups, recordedBackups } from './restore/recorded-destination.ts';
 export { restoreBackup } from './restore/restore-backup.ts';
 export { restoreDatabases } from './restore/restore-databases.ts';
 export { restoreFromSource } from './restore/restore-running.ts';
@@ -31,6 +34,7 @@ export {
   type S3Transport,
 } from './storage/s3-client.ts';
 export { S3_URL, s3Settings } from './storage/s3-options.ts';
+export { ignoredProxyNote } from './storage/s3-proxy.ts';
 export { S3Storage } from './storage/s3-storage.ts';
 export type { Staging } from './storage/staging.ts';
 export { temporaryFailure, temporaryRoot } from './storage/temporary-directory.ts';

@@ -1,11 +1,12 @@
 import { readFileSync } from 'node:fs';
 import { inspect } from 'node:util';
 import { printable, printableLines, QuorateError } from '../common/base/index.ts';
-import { UsageError } from '../settings/index.ts';
+import { type CommandInput, UsageError } from '../settings/index.ts';
 import { type Command, parseCommand } from './command.ts';
 import { commandHelp, mainHelp } from './help.ts';
 import { selectSubcommand } from './subcommand.ts';
 import { wrapUsage } from './terminal/line-wrapping.ts';
+import { withTlsOptions } from './terminal/suggested-commands.ts';
 
 /** Commands are imported on first use, so that a long-running `quorate start` does not keep the others in memory. */
 export const COMMANDS: ReadonlyMap<string, () => Promise<Command>> = new Map([
@@ -45,6 +46,7 @@ export async function main(args: readonly string[]): Promise<number> {
     return name === undefined ? 2 : 0;
   }
   let command: Command | undefined;
+  let input: CommandInput | undefined;
   try {
     command = await COMMANDS.get(name)?.();
     if (command === undefined) {
@@ -52,7 +54,7 @@ export async function main(args: readonly string[]): Promise<number> {
     }
     const [found, own] = selectSubcommand(command, rest);
     command = found;
-    const input = parseCommand(command, own);
+    input = parseCommand(command, own);
     if (input.has('help') || input.has('help-all')) {
       console.log(commandHelp(command, input.has('help-all')));
       return 0;
@@ -60,14 +62,18 @@ export async function main(args: readonly string[]): Promise<number> {
     if (command.maxArguments !== undefined) input.checkMaxArguments(command.maxArguments);
     return await command.run(input);
   } catch (error) {
-    return reportFailure(error, command);
+    return reportFailure(error, command, input);
   }
 }
 
 /** Error codes that count as usage errors (exit code 2). Some come from the node, which checks options too. */
 const USAGE_ERROR_CODES: ReadonlySet<string> = new Set(['USAGE', 'OPTIONS', 'BAD_ADDRESS']);
 
-function reportFailure(error: unknown, command: Command | undefined): number {
+function reportFailure(
+  error: unknown,
+  command: Command | undefined,
+  input: CommandInput | undefined,
+): number {
   if (!(error instanceof QuorateError)) {
     console.error(printableLines(`quorate: ${inspect(error)}`));
     return 1;
@@ -78,7 +84,9 @@ function reportFailure(error: unknown, command: Command | undefined): number {
     return 2;
   }
   const hint = error.leader ? ` (leader: ${error.leader})` : '';
-  console.error(printable(`quorate: ${error.code}: ${error.message}${hint}`));
+  console.error(
+    printable(`quorate: ${error.code}: ${withTlsOptions(error.message, input)}${hint}`),
+  );
   return 1;
 }
 

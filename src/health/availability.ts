@@ -1,5 +1,6 @@
 import { type NodeId, type Role, shellCommand } from '../common/base/index.ts';
 import type { WorkProgress } from '../common/metrics/index.ts';
+import { lostMajorityAdvice } from './lost-majority.ts';
 import { memberFacts } from './member-facts.ts';
 import { canQuery } from './node-readiness.ts';
 import type { HealthContext } from './replication-problem.ts';
@@ -71,7 +72,7 @@ export function availabilityOf(
   }
   if (answering < majority) {
     return nothingWorks(
-      `NO MAJORITY: ${count}, but a majority is ${majority}. Nothing can be written. Restart the other voters with their data directories. If they are permanently lost, stop a surviving node and run on its host: quorate recover DIRECTORY`,
+      `NO MAJORITY: ${count}, but a majority is ${majority}. Nothing can be written. Restart the other voters with their data directories. If they are permanently lost, ${lostMajorityAdvice(context.states)}`,
     );
   }
   if (context.leader === undefined) {

@@ -1,5 +1,5 @@
 import type { NodeStatusReport } from '../client/index.ts';
-import type { BackupReport, Member } from '../common/base/index.ts';
+import { type BackupReport, type Member, roughDuration } from '../common/base/index.ts';
 import { type Availability, availabilityOf, type MemberHealth } from './availability.ts';
 import { backupWarnings, lacksNewestKey } from './backup-findings.ts';
 import { withBlockedWrites } from './blocked-writes.ts';
@@ -7,6 +7,7 @@ import { withBrokenLinks } from './broken-links.ts';
 import { encryptionWarnings } from './encryption.ts';
 import { missingEvidenceWarnings } from './evidence-up-to-86e31e1d.ts';
 import { type DowngradeProgress, downgradeProgress } from './log-downgrade.ts';
+import { contradictionProblems, mismatchWarnings } from './mismatches.ts';
 import { pendingRoleProblem, wantedRolesOf } from './pending-role.ts';
 import { replacementFlags } from './replacement.ts';
 import {
@@ -53,6 +54,7 @@ export function assessCluster({ members, answers }: ClusterReplies): ClusterHeal
   const context: HealthContext = {
     members,
     leader,
+    states: states.filter(({ id }) => members.some((member) => member.id === id)),
     hasMajority: hasMajority(members, answers),
     hasMajorityContact: leader?.state !== undefined && hasMajorityContact(leader.state),
     options: replacementFlags(states),
@@ -80,6 +82,7 @@ export function assessCluster({ members, answers }: ClusterReplies): ClusterHeal
     ...missingEvidenceWarnings(answering, states),
     ...encryptionWarnings(known),
     ...backupWarnings(states, context.lastBackup),
+    ...mismatchWarnings(context.states),
   ];
   const logDowngrade = downgradeProgress(known, states);
   return { ...verdict, ok, members: all, backup, logDowngrade, warnings };
@@ -189,7 +192,9 @@ function minorProblems(state: NodeStatusReport, context: HealthContext): string 
     ...resourceWarnings(state).map(({ text, amount }) =>
       amount === undefined ? text : `${text}. It has ${amount}`,
     ),
+    ...contradictionProblems(state, context.states),
     ...clockSkewProblem(state, context.leader?.state),
+    ...commitTimeProblem(state, context.states),
     ...(state.bootstrap?.held ? [`is waiting for its peers: ${state.bootstrap.held}`] : []),
     ...readinessProblem(state),
     ...(problem === '' || isSuperseded ? [] : [`reports a backup problem: ${problem}`]),
@@ -208,6 +213,17 @@ function clockSkewProblem(
   const side = aheadMs > 0 ? 'ahead of' : 'behind';
   return [
     `has a clock that is ${seconds} s ${side} the leader's: synchronize the clocks of both hosts, because CURRENT_TIMESTAMP uses the clock of whichever node is the leader`,
+  ];
+}
+
+/** Commit times never decrease, so they stand still after a clock was ahead. Only a restore to a time needs them. */
+function commitTimeProblem(
+  { commitAheadMs = 0 }: NodeStatusReport,
+  states: readonly NodeStatusReport[],
+): readonly string[] {
+  if (commitAheadMs < CLOCK_SKEW_MS || !states.some(({ backup }) => backup?.keepsLog)) return [];
+  return [
+    `gives new writes a commit time that is ${roughDuration(commitAheadMs)} ahead of its clock, because a clock was ahead or its own is behind. Until its clock has caught up, a restore with --at refuses the times of these writes; --at-index and a restore of the latest state work. Check the clocks of all hosts, and wait. If that takes too long, restart the nodes one at a time with --raft-log-format 1, and then without it`,
   ];
 }
 

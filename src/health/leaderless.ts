@@ -1,5 +1,5 @@
 import type { NodeStatusReport } from '../client/index.ts';
-import { type Member, sameAddress } from '../common/base/index.ts';
+import { type Member, sameAddress, shellCommand } from '../common/base/index.ts';
 import { conditionOf } from '../common/cluster/index.ts';
 import { assessCluster } from './health.ts';
 import { rejoinAdvice, tlsRefusalAdvice } from './replication-problem.ts';
@@ -92,7 +92,7 @@ function whyNotReached(
     }
     return (
       `${text}, because it expects the node at ${me.address}, not at ${own}. Restart the node at its old address. Or, to move the node, stop it, ` +
-      `remove it from the cluster (quorate cluster remove ${id}), ${rejoin}`
+      `remove it from the cluster (${shellCommand`quorate cluster remove ${String(id)} -s ${others.join()}`}), ${rejoin}`
     );
   }
   const isSame = listed.some(({ id: one, address }) =>

@@ -16,7 +16,7 @@ test('a downgrade is done only when each member says so, or runs an earlier rele
   expect(progress('pending', 'off')).toEqual({
     done: false,
     waitingFor: [
-      '127.0.0.1:9001 is converting its log',
+      '127.0.0.1:9001 is converting its log, or waits for the backup that follows',
       '127.0.0.1:9002 runs without --raft-log-format 1',
       '127.0.0.1:9003 does not answer',
     ],

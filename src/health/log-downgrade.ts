@@ -16,17 +16,22 @@ export function downgradeProgress(
 ): DowngradeProgress | undefined {
   const stateOf = ({ id }: MemberHealth) => states.find((each) => each.id === id)?.logDowngrade;
   if (members.every((member) => (stateOf(member) ?? 'off') === 'off')) return undefined;
-  const waitingFor = members.flatMap((member) => obstacleOf(member, stateOf(member)) ?? []);
+  const servers = members.map(({ address }) => address).join();
+  const waitingFor = members.flatMap(
+    (member) => obstacleOf(member, stateOf(member), servers) ?? [],
+  );
   return { done: waitingFor.length === 0, waitingFor };
 }
 
 function obstacleOf(
   { address, role, answers }: MemberHealth,
   state: NodeStatusReport['logDowngrade'],
+  servers: string,
 ): string | undefined {
   if (!answers) return `${address} does not answer`;
   if (state === 'off') return `${address} runs without --raft-log-format 1`;
   if (state !== 'pending') return undefined;
-  if (role !== 'spare') return `${address} is converting its log`;
-  return `${address} is a spare, and may need the leader's log to finish. If this lasts, run: ${shellCommand`quorate cluster assign ${address} stand-by`}`;
+  if (role !== 'spare')
+    return `${address} is converting its log, or waits for the backup that follows`;
+  return `${address} is a spare, and may need the leader's log to finish. If this lasts, run: ${shellCommand`quorate cluster assign ${address} stand-by -s ${servers}`}`;
 }

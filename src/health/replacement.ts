@@ -18,6 +18,18 @@ export function replacementFlags(states: readonly NodeStatusReport[]): readonly 
   return [...byName.values()];
 }
 
+/** The flags of a node that a restore needs to read its backups. */
+export const RESTORE_FLAGS: readonly string[] = [
+  '--backup-key-file',
+  '--s3-endpoint',
+  '--s3-region',
+];
+
+/** Returns those of the `replacementFlags` that have one of these names. */
+export function flagsAmong(flags: readonly string[], names: readonly string[]): readonly string[] {
+  return flags.filter((flag) => names.includes(flag.split(' ')[0]));
+}
+
 /** Returns the command that starts a replacement for a lost member. `others` are the addresses of the other members. */
 export function replacementCommand(
   address: string,

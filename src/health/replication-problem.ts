@@ -10,6 +10,8 @@ import type { Leader, MemberReply } from './status-reply.ts';
 export interface HealthContext {
   readonly members: readonly Member[];
   readonly leader: Leader | undefined;
+  /** The status of each member that reports one. */
+  readonly states: readonly NodeStatusReport[];
   /** Whether a majority of the voters is up, counting nodes that are still starting. */
   readonly hasMajority: boolean;
   /** Whether the leader has heard from a majority of the voters. */

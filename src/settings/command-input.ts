@@ -71,6 +71,11 @@ export class CommandInput {
     return typeof value === 'string' ? value : undefined;
   }
 
+  /** Returns those of some options that were given, as words for another command. */
+  words(names: readonly string[]): string[] {
+    return names.flatMap((name) => this.parsed(name, (value, option) => [option, value]) ?? []);
+  }
+
   /** Returns all values of an option that may be repeated. */
   list(name: string): readonly string[] | undefined {
     const value = this.#values[name];

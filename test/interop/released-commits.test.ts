@@ -259,7 +259,12 @@ describe.each(RELEASES)('commit $commit', ({ commit, hasScheduledBackups, hasEnc
       const client = connect({ servers: [first.address], ...PATIENT });
       for (const statement of SCHEMA) await client.execute(statement);
       await addItems(client, 1, 5);
-      await first.stop('SIGKILL');
+      // After so many page changes, a planned stop writes a checkpoint that covers all entries.
+      await client.execute('create table ballast as select 0 as n, zeroblob(2000000) as b');
+      for (let i = 0; i < 12; i++)
+        await client.execute('update ballast set b = randomblob(2000000)');
+      await first.stop();
+      expect(existsSync(join(dir, 'quorate-checkpoint'))).toBe(true);
       expect(await formatsIn(dir)).toEqual([2]);
       const refused = await runCommand([
         process.execPath,

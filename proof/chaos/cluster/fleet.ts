@@ -56,6 +56,11 @@ export class Fleet {
     return this.#style.roles === 'manual';
   }
 
+  /** Directory of the scheduled backups; undefined: none are made. */
+  get backups(): string | undefined {
+    return this.#style.backups;
+  }
+
   get clients(): readonly string[] {
     return [...this.#clients];
   }

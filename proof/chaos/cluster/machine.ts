@@ -8,15 +8,21 @@ import { NodeProcess } from './node-process.ts';
 import { SmallDisk } from './small-disk.ts';
 import { StallingDisk } from './stalling-disk.ts';
 
-const PROGRAM = fileURLToPath(new URL('../../../../bin/quorate.js', import.meta.url));
+export const PROGRAM: string = fileURLToPath(
+  new URL('../../../../bin/quorate.js', import.meta.url),
+);
 const APPLICATION = fileURLToPath(new URL('application.js', import.meta.url));
 /** Small, so that snapshots are taken and sent all the time. One that holds a large database takes longer. */
 const SNAPSHOT_ENTRIES = 200;
 const SNAPSHOT_ENTRIES_PER_MEGABYTE = 2;
-const SNAPSHOT_TRAILING = 50;
+export const SNAPSHOT_TRAILING = 50;
 
 /** Far more than the usual clients need, and few enough to find out quickly who has them. */
 export const CONNECTIONS_PER_ADDRESS = 150;
+
+/** Short enough for a run of some minutes to see old backups removed. */
+const BACKUP_MS = 120_000;
+const BACKUPS_KEPT = 2;
 
 const RESTART_MS = 500;
 
@@ -33,6 +39,8 @@ export interface MachineStyle {
   readonly cProgram: string | undefined;
   readonly diskMegabytes: number | undefined;
   readonly hasStallingDisks: boolean;
+  /** Directory for scheduled backups; undefined: none are made. */
+  readonly backups: string | undefined;
   readonly electionTimeoutMs: number;
   readonly heartbeatMs: number;
   readonly report: (finding: string) => void;
@@ -143,7 +151,7 @@ export class Machine {
   }
 
   #application(join: readonly string[]): string[] {
-    const { threads, electionTimeoutMs, heartbeatMs } = this.#style;
+    const { threads, electionTimeoutMs, heartbeatMs, backups } = this.#style;
     const node: ApplicationOptions['node'] = {
       dir: this.process.directory,
       address: this.address,
@@ -153,6 +161,7 @@ export class Machine {
       electionTimeoutMs,
       heartbeatMs,
       snapshot: { threshold: this.#snapshotEntries, trailing: SNAPSHOT_TRAILING },
+      ...(backups && { backup: { everyMs: BACKUP_MS, to: backups, keep: BACKUPS_KEPT } }),
       ...(join.length === 0 ? { start: 'bootstrap' } : { join }),
     };
     const options: ApplicationOptions = { node, listen: parseAddress(this.applicationAddress) };
@@ -195,6 +204,16 @@ export class Machine {
       String(this.#snapshotEntries),
       '--snapshot-trailing',
       String(SNAPSHOT_TRAILING),
+      ...(style.backups === undefined
+        ? []
+        : [
+            '--backup-to',
+            style.backups,
+            '--backup-every',
+            `${BACKUP_MS}ms`,
+            '--keep',
+            String(BACKUPS_KEPT),
+          ]),
       ...(style.roles === 'manual' ? this.#manual(join) : this.#automatic(join)),
     ];
   }

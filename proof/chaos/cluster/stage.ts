@@ -26,6 +26,8 @@ export interface StageOptions {
   readonly diskMegabytes: number | undefined;
   /** Whether the disks can be made slow, or hang. Needs gcc. */
   readonly hasStallingDisks?: boolean;
+  /** Whether the nodes make scheduled backups. */
+  readonly hasBackups?: boolean;
   readonly electionTimeoutMs?: number;
 }
 
@@ -73,6 +75,7 @@ export class Stage {
       cProgram,
       diskMegabytes: canMount() ? options.diskMegabytes : undefined,
       hasStallingDisks: options.hasStallingDisks === true,
+      backups: options.hasBackups === true ? join(root, 'backups') : undefined,
       electionTimeoutMs,
       heartbeatMs: 100,
     };

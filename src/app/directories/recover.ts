@@ -12,6 +12,7 @@ import {
 import { clearFlag, LockedDisk, restoreOwnership, writeIdentity } from '../../host/index.ts';
 import { writeMembers } from '../start/membership-file.ts';
 import { whyUnreachable } from '../start/unreachable-servers.ts';
+import { type BackupChoices, compareWithArchive } from './compare-archive.ts';
 import { type InspectedDirectory, inspectDirectory } from './inspect.ts';
 import { withScratchSpace } from './scratch-space.ts';
 import type { ReadProgress } from './stored-directory.ts';
@@ -24,6 +25,8 @@ export interface RecoveryChoices {
   readonly isOffline: boolean;
   /** Accepts that the entries after a damaged part of the log are lost. */
   readonly untilDamage: boolean;
+  /** The backups to compare with; undefined = accepts that writes which only they have are lost. */
+  readonly backups?: BackupChoices | undefined;
 }
 
 export interface RecoveryPlan {
@@ -34,17 +37,19 @@ export interface RecoveryPlan {
   readonly member: Omit<Member, 'role'>;
   /** Members that are no longer in the cluster. */
   readonly outside: readonly Member[];
+  /** The result of the comparison with the backups; undefined = they were ignored. */
+  readonly comparison: string | undefined;
   readonly encryptionKey: string | undefined;
 }
 
 /**
  * Plans the recovery of a cluster that has lost a majority of its voters: compares the surviving members and selects
- * the one with the newest log. Changes nothing. Throws
+ * the one with the newest log, unless the backups reach further. Changes nothing. Throws
  * RECOVERY_REFUSED with the reason, and the errors of `inspectDirectory`.
  */
 export async function planRecovery(
   named: readonly string[],
-  { isOffline, untilDamage }: RecoveryChoices,
+  { isOffline, untilDamage, backups }: RecoveryChoices,
   progress?: ReadProgress,
   encryptionKey?: string,
 ): Promise<RecoveryPlan> {
@@ -66,7 +71,8 @@ export async function planRecovery(
   const outside = members.filter(({ id }) => id !== owner.id);
   if (!isOffline) await checkNoMemberListens(name, owner.address, outside);
   const member = { id: owner.id, address: owner.address };
-  return { survivors, chosen, member, outside, encryptionKey };
+  const comparison = backups && (await compareWithArchive(chosen, member, backups, encryptionKey));
+  return { survivors, chosen, member, outside, comparison, encryptionKey };
 }
 
 /** A recovery removes the damaged files, so it gives up their entries only if the operator has asked for that. */

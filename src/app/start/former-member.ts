@@ -62,7 +62,7 @@ export class FormerMember {
         evidence: 'unclear',
         text:
           'no node answers there. A new node can replace a member only if it is reachable at the same address: correct the address, ' +
-          `or, if the member is permanently gone, remove it: quorate cluster remove ${member.id}`,
+          `or, if the member is permanently gone, remove it: quorate cluster remove ${member.id} -s OTHER-MEMBER`,
       };
     }
     const answering = there.kind === 'state' ? `node ${there.state.id}` : 'another node';

@@ -127,7 +127,7 @@ function ofOnlyVoter(disk: Disk, known: Identity, options: StartOptions): Quorat
 function ofAnotherAddress(disk: Disk, known: Identity, options: StartOptions): QuorateError {
   return ofAnotherNode(
     `${disk.path} belongs to the node at ${known.address}, not ${options.address}, and the other members know the node by that address. To move the node, while the cluster has a ` +
-      `leader: remove the old member (${shellCommand`quorate cluster remove ${known.address}`}), rename ${disk.path}, and start the node with --join or --peers. Keep the old directory ` +
+      `leader: remove the old member (${shellCommand`quorate cluster remove ${known.address} -s OTHER-MEMBER`}), rename ${disk.path}, and start the node with --join or --peers. Keep the old directory ` +
       'until the node has rejoined the cluster and copied its data',
   );
 }

@@ -148,10 +148,11 @@ export function damaged(
   { folder, manifest }: LoggedBackup,
   what: string,
   done: LogPoint,
+  latest = `time that can be restored is --at ${isoOf(done.time)}`,
 ): QuorateError {
   const remedy =
     done.last < manifest.index
       ? 'To restore the backup without its archived log, pass the path of its folder and omit --at'
-      : `The latest time that can be restored is --at ${isoOf(done.time)}`;
+      : `The latest ${latest}`;
   return new QuorateError('BACKUP_DAMAGED', `${folder.name}: ${what}. ${remedy}`);
 }

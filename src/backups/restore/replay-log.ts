@@ -47,11 +47,9 @@ export async function replayLog(
       if (entries.length === 0) continue;
       await replay.apply({ first: done.last + 1, entries }).catch((error: unknown) => {
         if (!(error instanceof DecodeError)) throw error;
-        throw damaged(
-          backup,
-          `the archived log cannot be decoded at or after entry ${run.first}: ${error.message}`,
-          done,
-        );
+        const what = `the archived log cannot be decoded at or after entry ${run.first}: ${error.message}`;
+        // The entry may have a commit time before `done.time`, so only an index is sure to leave it out.
+        throw damaged(backup, what, done, `state that can be restored is --at-index ${done.last}`);
       });
       term = entries.at(-1)?.term ?? term;
       const last = done.last + entries.length;

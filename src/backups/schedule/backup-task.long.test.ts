@@ -6,7 +6,7 @@ import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import type { QuorateNode } from '../../app/options.ts';
 import { startNode } from '../../app/start-node.ts';
 import type { Client } from '../../client/index.ts';
-import { CLAIMS_DATABASE } from '../../common/base/index.ts';
+import { type BackupReport, CLAIMS_DATABASE } from '../../common/base/index.ts';
 import { systemClock } from '../../common/platform/index.ts';
 import type { NodeStatus } from '../../core/node/index.ts';
 import { DirectoryStorage } from '../storage/directory-storage.ts';
@@ -35,6 +35,8 @@ interface Given {
   readonly isProblem?: boolean;
   /** Whether to wait for the log, too. */
   readonly log?: boolean;
+  /** Replaces the usual condition for the end. */
+  isEnd?(report: BackupReport): boolean;
 }
 
 /** Runs a task until it tells the backup of the current period, or a problem. */
@@ -44,6 +46,7 @@ async function outcomeOf({
   status,
   isProblem = false,
   log = false,
+  isEnd,
 }: Given): Promise<string> {
   const claims = new Claims(node.database(CLAIMS_DATABASE), String(node.id), node.address);
   const before = await claims.state(new AbortController().signal);
@@ -68,9 +71,11 @@ async function outcomeOf({
       status: status ?? (() => node.status()),
       readLog: () => Promise.reject(new Error('no log is wanted')),
       report: () => node.measurements(),
-      updateReport: ({ backup: { last, problem } = { last: '', problem: '' } }) => {
+      updateReport: ({ backup = { last: '', problem: '' } }) => {
+        const { last, problem } = backup;
         const isOfPeriod = last !== before.last?.name || before.last.period >= since;
-        if (problem !== '' || (last !== '' && isOfPeriod && !isProblem)) told(problem || last);
+        const isUsualEnd = problem !== '' || (last !== '' && isOfPeriod && !isProblem);
+        if (isEnd?.(backup) ?? isUsualEnd) told(problem || last);
       },
     },
     log: () => undefined,
@@ -157,6 +162,21 @@ test('nothing is written into the empty directory of an unmounted disk', async (
   // The old backups were brought to another disk on purpose.
   point = root;
   expect(await outcome()).not.toContain('mount');
+});
+
+test('a replica that has differed is a backup problem until a later backup exists', async () => {
+  const storage = new DirectoryStorage(join(root, 'mismatch'));
+  await delay(1_000 - (Date.now() % 1_000));
+  const before = await outcomeOf({ storage, everyMs: 1_000 });
+  const { index } = await node.database('app').execute('create table after_mismatch (x)');
+  const problems: string[] = [];
+  const after = await outcomeOf({
+    storage,
+    status: async () => ({ ...(await node.status()), mismatchIndex: index }),
+    isEnd: ({ problem, takenAfter }) => problems.push(problem) > 0 && takenAfter === index,
+  });
+  expect(problems).toContainEqual(expect.stringContaining('a replica differed'));
+  expect(readdirSync(storage.url)).toEqual([before, after]);
 });
 
 test('a missing disk is reported before the next backup is due', async () => {

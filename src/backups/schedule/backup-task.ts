@@ -68,6 +68,8 @@ const DAMAGED =
   'some databases in the backup fail pragma integrity_check. They were backed up as they are, and the other databases are not affected';
 const KEY_CHANGED =
   'the backup encryption key has changed, so a new backup is being made. Keep the old key until that backup is finished';
+const MISMATCH =
+  'a replica differed from the leader, so later writes may be impossible to restore from the newest backup. A new backup is being made';
 const UNENCRYPTED =
   'this member writes unencrypted backups to a destination that holds encrypted ones: start it with the same --backup-key-file as the other members. If you no longer want to encrypt backups, move the encrypted ones elsewhere';
 
@@ -87,6 +89,9 @@ export class BackupTask {
    * restart, so one check is enough, and members with different keys do not answer each other's backups for ever.
    */
   #unconfirmedKey: string | undefined;
+  /** The newest value of `#unreplayable` for which no backup is outstanding any more. */
+  #takenAfter = 0;
+  #isDestinationRecorded = false;
   readonly #abort = new AbortController();
   readonly #running: Promise<void>;
   /** Why the backup that is due has not been made; '' = no problem. */
@@ -186,7 +191,8 @@ export class BackupTask {
     const { node, storage, schedule } = this.#options;
     const { everyMs } = schedule;
     const isDone = this.#donePeriod === Math.floor(this.#clock.wallMs() / everyMs) * everyMs;
-    if (isDone && this.#toReplace === undefined && this.#unconfirmedKey === undefined) {
+    const isInDoubt = this.#unconfirmedKey !== undefined || this.#unreplayable > this.#takenAfter;
+    if (isDone && this.#toReplace === undefined && !isInDoubt) {
       this.#setProblem('');
       return this.#untilNext();
     }
@@ -204,6 +210,9 @@ export class BackupTask {
       const rank = (status.role === 'leader' ? 2 : 0) + (this.#isLastOurs ? 0 : 1);
       await sleep(this.#clock, rank * STAGGER_MS, signal);
     }
+    if (!this.#isDestinationRecorded)
+      await this.#claims.recordDestination(storage.url, schedule.s3, signal);
+    this.#isDestinationRecorded = true;
     const askedAt = this.#clock.wallMs();
     const { began: period, now } = await this.#claims.period(everyMs, signal);
     this.#compareClocks(askedAt, now);
@@ -221,7 +230,7 @@ export class BackupTask {
       if (await this.#hasOtherKey(last.name, signal)) {
         this.#setProblem(KEY_CHANGED);
         taken = await this.#claims.take(extra, this.#staleClaim(status), signal);
-      } else if (this.#toReplace === last.name) {
+      } else if (this.#toReplace === last.name || (await this.#isOutdated(last.name, signal))) {
         isExtra = true;
         taken = await this.#claims.take(extra, this.#staleClaim(status), signal, last.name);
       }
@@ -253,6 +262,27 @@ export class BackupTask {
     if (isOther !== false) return true;
     this.#unconfirmedKey = undefined;
     return false;
+  }
+
+  /** The last log entry that a restore may be unable to replay, with this release or after a downgrade; 0 = none. */
+  get #unreplayable(): number {
+    const { mismatchIndex = 0, convertedIndex = 0 } = this.#status ?? {};
+    return Math.max(mismatchIndex, this.#log === undefined ? 0 : convertedIndex);
+  }
+
+  /** Whether the newest backup may have begun before the entry `#unreplayable`, so that this member should make one now. */
+  async #isOutdated(newest: string, signal: AbortSignal): Promise<boolean> {
+    const index = this.#unreplayable;
+    // A replica that an entry does not fit stays before that entry until it is repaired.
+    if (index <= this.#takenAfter || (this.#status?.applied ?? 0) < index) return false;
+    const manifest = await this.#manifestOf(newest, signal).catch(ignore('BACKUP_DAMAGED'));
+    if (manifest === undefined || firstIndexOf(manifest) < index) return true;
+    this.#takenAfter = index;
+    return false;
+  }
+
+  get #hasMismatch(): boolean {
+    return (this.#status?.mismatchIndex ?? 0) > this.#takenAfter;
   }
 
   /** Runs on a spare, which has no data. Checks that another member makes the backups, and warns if none does. */
@@ -291,6 +321,8 @@ export class BackupTask {
     this.#status = status;
     const hasAnything = hasData(status) && savedDatabases(status).length > 0;
     this.#log?.noteApplied(hasAnything ? status.applied : undefined, at);
+    // No backup can be expected of a member that has nothing to back up.
+    if (!hasAnything) this.#takenAfter = this.#unreplayable;
     this.#publishReport();
   }
 
@@ -579,7 +611,7 @@ export class BackupTask {
   /** How far writes are saved. A damaged backup vouches for none, so the lag then counts from when it was made. */
   get #progress(): Pick<BackupReport, 'loggedTo' | 'lagMs'> {
     const { archivedUntil, lagMs } = this.#log ?? {};
-    if (!this.#verifier.isDamaged) return { loggedTo: archivedUntil, lagMs };
+    if (!this.#verifier.isDamaged && !this.#hasMismatch) return { loggedTo: archivedUntil, lagMs };
     const ageMs = this.#clock.wallMs() - timeOf(this.#lastName);
     return { lagMs: lagMs === undefined ? undefined : Math.max(lagMs, ageMs) };
   }
@@ -588,7 +620,9 @@ export class BackupTask {
   #publishReport(): void {
     const last = this.#lastName;
     const { loggedTo, lagMs } = this.#progress;
-    const logProblem = this.#missingMount || this.#log?.problem || this.#verifier.problem;
+    const mismatch = this.#hasMismatch ? MISMATCH : '';
+    const logProblem =
+      this.#missingMount || this.#log?.problem || this.#verifier.problem || mismatch;
     const removal = this.#retention.name === last ? this.#retention.problem : '';
     const report = {
       last,
@@ -596,6 +630,7 @@ export class BackupTask {
       ...(loggedTo && { loggedTo: Math.floor(loggedTo) }),
       ...(lagMs !== undefined && { lagMs: Math.ceil(lagMs) }),
       keepsLog: this.#log !== undefined,
+      ...(this.#takenAfter > 0 && { takenAfter: this.#takenAfter }),
       ...this.#survey.findings,
     };
     if (isDeepStrictEqual(report, this.#published) || this.#abort.signal.aborted) return;
@@ -609,6 +644,11 @@ export class BackupTask {
 
 function hasData({ memberRole, quarantined }: NodeStatus): boolean {
   return (memberRole === 'voter' || memberRole === 'stand-by') && !quarantined;
+}
+
+/** Returns the last log entry that all databases of a backup contain, and that a restore does not read. */
+function firstIndexOf({ logAfter, databases }: Manifest): number {
+  return logAfter ?? databases.reduce((first, { index = 0 }) => Math.min(first, index), Infinity);
 }
 
 /** Whether no other member has the data. */

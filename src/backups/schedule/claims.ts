@@ -1,5 +1,6 @@
 import type { BatchStatement, Database, ResultSet } from '../../client/index.ts';
 import { NOW_MS } from '../../common/sql/index.ts';
+import type { S3Options } from '../options.ts';
 
 const CALL_MS = 10_000;
 /** Number of rows kept in the table `backup`. Rows are pruned by order, not by age, because clocks can jump. */
@@ -20,6 +21,8 @@ const TABLES = [
   )`,
   // This table records for each member where the disk with its backups is mounted.
   'create table if not exists mount (node text primary key, place text not null, point text not null)',
+  // `quorate recover` finds the backups by this table.
+  'create table if not exists destination (node text primary key, place text not null, endpoint text, region text)',
   'insert or ignore into cluster values (1, lower(hex(randomblob(5))))',
 ];
 /** SQL that reopens future backup times, which a clock running ahead has marked as done, so they are not skipped. */
@@ -54,6 +57,10 @@ const CLAIM = `
   select node, address, beat, state from backup
   order by period_ms = ?1 desc, state = 'running' desc, number desc limit 1`;
 const LAST = `select name, node, address, period_ms from backup where state = 'done' order by number desc limit 1`;
+const RECORD_DESTINATION = `
+  insert into destination values (?1, ?2, ?3, ?4) on conflict (node) do update set place = ?2, endpoint = ?3, region = ?4
+  where (place, endpoint, region) is not (?2, ?3, ?4)`;
+export const CLUSTER_NAME = 'select name from cluster';
 const PRUNE = `delete from backup where number <= (select max(number) from backup) - ${KEPT}`;
 
 /** A member's claim to make a backup: a row of the table `backup`. */
@@ -141,7 +148,7 @@ export class Claims {
       [TAKE_OVER, [periodMs, this.#node]],
       PRUNE,
       [CLAIM, [periodMs]],
-      'select name from cluster',
+      CLUSTER_NAME,
       LAST,
     ];
     const results = await this.#batch(statements, signal);
@@ -170,6 +177,15 @@ export class Claims {
     const results = await this.#batch([...tables, LAST], signal);
     this.#hasTables = true;
     return { last: lastOf(results[tables.length]), index: indexOf(results) };
+  }
+
+  async recordDestination(
+    place: string,
+    s3: S3Options | undefined,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const values = [this.#node, place, s3?.endpoint ?? null, s3?.region ?? null];
+    await this.#batch([...TABLES, [RECORD_DESTINATION, values]], signal);
   }
 
   /** Returns the mount point that this node last recorded for the backup directory `place`; undefined = none. */

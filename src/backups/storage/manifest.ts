@@ -54,7 +54,7 @@ export interface Manifest extends BackupName {
   readonly deleted?: readonly string[] | undefined;
   /** Id of the key that encrypts the files and the log. Undefined if there is none, or an older release wrote them. */
   readonly keyId?: string | undefined;
-  /** True if the backup was made outside the schedule, because the previous one was damaged or its log had a gap. */
+  /** True if the backup was made outside the schedule, because the previous one was damaged, or its log had a gap or could not be replayed. */
   readonly isExtra?: boolean | undefined;
 }
 

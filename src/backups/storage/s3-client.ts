@@ -48,6 +48,8 @@ export interface S3Response extends S3Answer {
 export interface S3Transport {
   /** Name of the server, for messages. */
   readonly host: string;
+  /** What may be the reason if the server cannot be reached. */
+  readonly hint?: string | undefined;
   /** Makes one attempt. Rejects if no response arrives in time, or its body is shorter than announced. */
   send(request: S3Request): Promise<S3Response>;
 }
@@ -280,7 +282,8 @@ export class S3Client {
     if (error instanceof QuorateError) return error;
     const cause = isError(error) && isError(error.cause) ? error.cause : error;
     const why = isError(cause) ? cause.message || cause.name : String(cause);
-    return this.#failed(`the request to ${this.#options.transport.host} failed: ${why}`);
+    const { host, hint } = this.#options.transport;
+    return this.#failed(`the request to ${host} failed: ${why}${hint ? `. ${hint}` : ''}`);
   }
 
   #failed(why: string): QuorateError {

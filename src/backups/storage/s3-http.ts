@@ -5,18 +5,21 @@ import { timeLimit } from '../../common/platform/index.ts';
 import type { S3Request, S3Response, S3Transport } from './s3-client.ts';
 import { S3CredentialCache } from './s3-credentials.ts';
 import type { S3Settings } from './s3-options.ts';
+import { ignoredProxyNote } from './s3-proxy.ts';
 
 const MEGABYTE = 1024 * 1024;
 
 /** Signs S3 requests, and sends them over HTTP. */
 export class S3Http implements S3Transport {
   readonly host: string;
+  readonly hint: string | undefined;
   readonly #settings: S3Settings;
   readonly #credentials: S3CredentialCache;
   readonly #signingKeys = new Map<string, ArrayBuffer>();
 
   constructor(settings: S3Settings) {
     this.host = settings.bucketUrl.host;
+    this.hint = ignoredProxyNote(settings.bucketUrl);
     this.#settings = settings;
     this.#credentials = new S3CredentialCache(settings.credentials);
   }

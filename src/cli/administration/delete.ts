@@ -15,6 +15,7 @@ import {
 } from '../connection-options.ts';
 import { answerTo } from '../terminal/confirm.ts';
 import { stoppable } from '../terminal/interrupt.ts';
+import { withTlsOptions } from '../terminal/suggested-commands.ts';
 import { withWaitingNotice } from '../terminal/waiting-notice.ts';
 import { runPurge } from './purge.ts';
 
@@ -89,7 +90,7 @@ function purge(
   const run = async (interrupt: AbortSignal): Promise<number> => {
     const late = timeoutMs === undefined ? undefined : AbortSignal.timeout(timeoutMs);
     const signal = late === undefined ? interrupt : AbortSignal.any([interrupt, late]);
-    const settings = { backups: input.text('backups'), s3: s3Of(input), signal, onWaiting };
+    const settings = { backups: input.text('backups'), s3: s3Of(input), signal, onWaiting, input };
     try {
       await withDatabase({ ...connection, database: name }, (database) =>
         runPurge(database, settings),
@@ -97,7 +98,8 @@ function purge(
       return 0;
     } catch (error) {
       if (late?.aborted !== true) throw error;
-      for (const reason of reasons) console.error(printable(`quorate: ${reason}`));
+      for (const reason of reasons)
+        console.error(printable(`quorate: ${withTlsOptions(reason, input)}`));
       console.error(`quorate: --timeout has expired, and ${UNFINISHED}`);
       return 1;
     }

@@ -8,6 +8,8 @@ import {
 import { type Cluster, type PurgeResult, purgeDatabase } from '../../client/index.ts';
 import { messageOf, namesText, printable } from '../../common/base/index.ts';
 import type { ClusterDatabase } from '../../migrations/index.ts';
+import type { CommandInput } from '../../settings/index.ts';
+import { withTlsOptions } from '../terminal/suggested-commands.ts';
 
 /** A reason for waiting is printed once it has lasted this long, and again after `REPEAT_MS`. */
 const NOTICE_DELAY_MS = 2_000;
@@ -20,6 +22,7 @@ const HOLDS: Readonly<Record<HoldingBackup['holds'], string>> = {
 };
 
 export interface PurgeSettings {
+  readonly input: CommandInput;
   /** Where this machine finds the backups; undefined = where the members say that they write them. */
   readonly backups: string | undefined;
   readonly s3: S3Options;
@@ -42,7 +45,7 @@ export async function runPurge(database: ClusterDatabase, settings: PurgeSetting
     },
     onWaiting: (reasons) => {
       settings.onWaiting(reasons);
-      report(reasons);
+      report(reasons.map((reason) => withTlsOptions(reason, settings.input)));
     },
   });
   if (!isDeleted)

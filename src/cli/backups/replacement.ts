@@ -73,21 +73,14 @@ export async function confirmReplacement(
       '--at-index',
       String(index - 1),
       ...(archiver?.keyIds?.length ? ['--backup-key-file', keyFile] : []),
-      ...optionsGiven(input, ['s3-endpoint', 's3-region']),
+      ...input.words(['s3-endpoint', 's3-region']),
       archiver?.place ?? 'BACKUPS',
     ]);
 }
 
 /** Returns another command that reaches the same cluster. */
 export function commandLine(input: CommandInput, name: string, args: readonly string[]): string {
-  return shellCommand`quorate ${name} ${optionsGiven(input, CONNECTION)} ${args}`;
-}
-
-function optionsGiven(input: CommandInput, options: readonly string[]): string[] {
-  return options.flatMap((name) => {
-    const value = input.text(name);
-    return value === undefined ? [] : [`--${name}`, value];
-  });
+  return shellCommand`quorate ${name} ${input.words(CONNECTION)} ${args}`;
 }
 
 /** Returns why the archived log cannot bring back the present state; undefined = it can. */

@@ -1,6 +1,14 @@
 import { missingText, planRecovery, type RecoveryPlan, recoverCluster } from '../../app/index.ts';
 import { namesText, printableLines, shellCommand } from '../../common/base/index.ts';
-import { type CommandInput, KEY_FILE_OPTION, keyFileOf, UsageError } from '../../settings/index.ts';
+import {
+  BACKUP_KEY_OPTION,
+  type CommandInput,
+  KEY_FILE_OPTION,
+  keyFileOf,
+  S3_OPTIONS,
+  s3Of,
+  UsageError,
+} from '../../settings/index.ts';
 import type { Command } from '../command.ts';
 import { formatTable } from '../tables/format-table.ts';
 import { copyPages } from '../terminal/page-progress.ts';
@@ -10,13 +18,15 @@ export const recoverCommand: Command = {
   name: 'recover',
   summary:
     'rebuild a cluster from a surviving node after a majority of the voters is permanently lost',
-  usage: 'quorate recover SURVIVOR … [--dry-run] [--offline] [--until-damage]',
+  usage: 'quorate recover SURVIVOR … [--dry-run] [--offline] [--until-damage] [--ignore-backups]',
   description:
     'Turns the surviving data directory that has the newest log into a new single-node cluster, which the other ' +
     'nodes then join. Stop all surviving nodes first, and name every one of them as a SURVIVOR.\n\n' +
     'For a node on this host, name its data directory. For a node on another host, name a file with the output of ' +
     '"quorate inspect DIR --json" from that host, or give the end of its log as NAME=TERM:ENTRY. If another host ' +
     'has the newest log, the command says so and changes nothing.\n\n' +
+    'If the backups have writes that the survivors lack, it also changes nothing, and prints the command that restores ' +
+    'them. If it cannot read the backups, it says so and goes on.\n\n' +
     'If the command is interrupted, you can run it again: the directory is either unchanged or fully recovered. ' +
     'Afterwards, never start a member with its old data directory.',
   options: {
@@ -26,6 +36,11 @@ export const recoverCommand: Command = {
       'if the log is damaged, keep everything before the damage and give up the rest',
     '--offline':
       'do not check whether the other members are still running; use this if other servers now have their addresses',
+    '--ignore-backups': 'recover even if the backups have later writes',
+    '--backup-to DIR|s3://BUCKET/PREFIX':
+      'backup destination to compare with; default: the one that the cluster has used',
+    ...BACKUP_KEY_OPTION,
+    ...S3_OPTIONS,
   },
   examples: [
     'quorate recover data --dry-run',
@@ -39,23 +54,37 @@ async function runRecover(input: CommandInput): Promise<number> {
   const { positionals } = input;
   if (positionals.length === 0)
     throw new UsageError('specify the data directories of the surviving nodes');
-  const choices = { isOffline: input.has('offline'), untilDamage: input.has('until-damage') };
+  const backups = {
+    to: input.text('backup-to'),
+    s3: s3Of(input),
+    encryptionKey: keyFileOf(input, 'backup-key-file'),
+    keyFlags: input.words(['key-file', 'backup-key-file']),
+  };
+  const choices = {
+    isOffline: input.has('offline'),
+    untilDamage: input.has('until-damage'),
+    backups: input.has('ignore-backups') ? undefined : backups,
+  };
+  const key = input.words(['key-file']);
   const plan = await withProgress(
     (done, total) => `read ${Math.floor((100 * done) / Math.max(1, total))} %`,
     (progress) => planRecovery(positionals, choices, progress, keyFileOf(input)),
   );
-  console.log(printableLines(describe(plan)));
+  console.log(printableLines(describe(plan, key)));
   if (input.has('dry-run')) {
     console.log('\nNothing was changed (--dry-run).');
     return 0;
   }
   return await copyPages(async (signal, progress) => {
     await recoverCluster(plan, signal, progress);
-    return printableLines(nextSteps(plan));
+    return printableLines(nextSteps(plan, key));
   });
 }
 
-function describe({ survivors, chosen, member, outside }: RecoveryPlan): string {
+function describe(
+  { survivors, chosen, member, outside, comparison }: RecoveryPlan,
+  key: readonly string[],
+): string {
   const rows = survivors.map(({ name, id, lastTerm, lastIndex, ok }) => [
     name,
     id?.toString() ?? '',
@@ -71,6 +100,7 @@ function describe({ survivors, chosen, member, outside }: RecoveryPlan): string 
     `   The new cluster keeps all data up to log entry ${chosen.lastIndex}. Databases: ${names}.`,
     '   Writes that were stored only on the lost members are lost, even if they were acknowledged.',
   ];
+  if (comparison !== undefined) lines.push(`   ${comparison}`);
   if (chosen.missing !== undefined)
     lines.push(`   Lost from this directory: ${missingText(chosen.missing)}.`);
   if (chosen.doubt !== undefined) lines.push(`   Warning: ${chosen.doubt}.`);
@@ -91,13 +121,13 @@ function describe({ survivors, chosen, member, outside }: RecoveryPlan): string 
   for (const problem of chosen.problems) lines.push('', `Note: ${problem}`);
   if (!chosen.ok) {
     lines.push(
-      `Before you recover, check that the databases in this directory are intact: ${shellCommand`quorate dump ${chosen.directory} DATABASE FILE --until-damage`}`,
+      `Before you recover, check that the databases in this directory are intact: ${shellCommand`quorate dump ${chosen.directory} DATABASE FILE --until-damage ${key}`}`,
     );
   }
   return lines.join('\n');
 }
 
-function nextSteps({ chosen, member, outside }: RecoveryPlan): string {
+function nextSteps({ chosen, member, outside }: RecoveryPlan, key: readonly string[]): string {
   const lines = [
     '',
     'Done. Next steps:',
@@ -110,7 +140,7 @@ function nextSteps({ chosen, member, outside }: RecoveryPlan): string {
     );
   }
   lines.push(
-    `To see what ${chosen.directory} contains now, run: ${shellCommand`quorate inspect ${chosen.directory}`}`,
+    `To see what ${chosen.directory} contains now, run: ${shellCommand`quorate inspect ${chosen.directory} ${key}`}`,
   );
   return lines.join('\n');
 }

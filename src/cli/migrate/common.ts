@@ -41,9 +41,7 @@ export function timeoutOf(input: CommandInput): number | undefined {
 
 /** Returns the connection options that the user gave, to append them to the commands that the output suggests. */
 export function targetOf(input: CommandInput): CommandTarget {
-  const tls = ['cert', 'key', 'ca'].flatMap(
-    (name) => input.parsed(name, (file, option) => [option, file]) ?? [],
-  );
+  const tls = input.words(['cert', 'key', 'ca']);
   const option = (name: string): string => input.text(name) ?? '';
   const source = input.text('migrations');
   return { servers: option('servers'), database: option('database'), tls, source };

@@ -9,6 +9,7 @@ import { hintAtMissingDatabase, whyNoLeader } from '../database-hints.ts';
 import { TABLE_MODES } from '../tables/table-options.ts';
 import { interruptible } from '../terminal/interrupt.ts';
 import { writeData } from '../terminal/output.ts';
+import { withTlsOptions } from '../terminal/suggested-commands.ts';
 import { runCommand } from './commands/commands.ts';
 import { encodingOf } from './input/encoding.ts';
 import { groupArguments } from './input/words.ts';
@@ -96,7 +97,7 @@ async function runShell(input: CommandInput): Promise<number> {
   const session = new ShellSession(database, output, encoding);
   try {
     if (rest.length === 0 && process.stdin.isTTY) {
-      await interact(session, process.stdin, process.stdout);
+      await interact(session, process.stdin, process.stdout, input);
       return session.exitCode ?? 0;
     }
     // Warn if no leader answers. Stay silent in scripts that pass --servers: they may parse stderr along with stdout.
@@ -111,7 +112,7 @@ async function runShell(input: CommandInput): Promise<number> {
       signal.addEventListener('abort', () => process.stdin.destroy());
       try {
         if (rest.length > 0) await runArguments(session, rest);
-        else if (!(await runInput(session))) return 1;
+        else if (!(await runInput(session, input))) return 1;
       } catch (error) {
         if (!signal.aborted) throw error;
         reportInterruption(session, error);
@@ -141,14 +142,14 @@ async function runArguments(session: ShellSession, args: readonly string[]): Pro
 }
 
 /** Runs the statements on standard input. Prints the first error and returns false. Throws after Ctrl-C. */
-async function runInput(session: ShellSession): Promise<boolean> {
+async function runInput(session: ShellSession, input: CommandInput): Promise<boolean> {
   let failure: unknown;
   try {
     await new Script(undefined, session, runCommand).read(process.stdin);
   } catch (error) {
     if (session.signal?.aborted === true) throw error;
     failure = error;
-    console.error(`Error: ${describeError(error)}`);
+    console.error(`Error: ${withTlsOptions(describeError(error), input)}`);
     await hintAtMissingDatabase(causeOf(error), session.database);
   }
   if (session.inTransaction) {

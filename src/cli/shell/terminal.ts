@@ -4,7 +4,9 @@ import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { foldCase } from '../../common/sql/index.ts';
+import type { CommandInput } from '../../settings/index.ts';
 import { missingDatabaseHint, whyNoLeader } from '../database-hints.ts';
+import { withTlsOptions } from '../terminal/suggested-commands.ts';
 import { runCommand } from './commands/commands.ts';
 import { onOneLine } from './input/lines.ts';
 import { Script, TYPED } from './script.ts';
@@ -20,6 +22,7 @@ export async function interact(
   session: ShellSession,
   input: NodeJS.ReadStream,
   output: NodeJS.WriteStream,
+  commandLine?: CommandInput,
 ): Promise<void> {
   const { name } = session.database;
   // Check the cluster before readline starts, because input that is typed during the check would otherwise be lost.
@@ -72,7 +75,7 @@ export async function interact(
       await script.add([bare === undefined ? line : `.${foldCase(bare)}`], typed.length);
     } catch (error) {
       script = new Script(TYPED, session, runCommand);
-      console.error(`Error: ${describeError(error)}`);
+      console.error(`Error: ${withTlsOptions(describeError(error), commandLine)}`);
       const step = nextStep(error, session.inTransaction);
       if (step !== '') console.error(step);
     }

@@ -31,6 +31,7 @@ import {
 } from '../../settings/index.ts';
 import { type Command, groupedOptions } from '../command.ts';
 import { DEFAULT_ADDRESS, TLS_OPTIONS, tlsOf } from '../connection-options.ts';
+import { withTlsOptions } from '../terminal/suggested-commands.ts';
 import { LIMIT_OPTIONS, limitsOf } from './limit-options.ts';
 
 /** Longest wait for a newly joined node to receive the cluster's data before the command reports it as ready. */
@@ -334,8 +335,9 @@ function startMode(input: CommandInput, roles: string, id?: bigint): NodeOptions
 function logSink(input: CommandInput): (record: LogRecord) => void {
   const json = input.choice('log-format', ['text', 'json']) === 'json';
   const lowest = LEVELS.indexOf(input.choice('log-level', LEVELS) ?? 'info');
-  return (record) => {
-    if (LEVELS.indexOf(record.level) < lowest) return;
+  return (logged) => {
+    if (LEVELS.indexOf(logged.level) < lowest) return;
+    const record = { ...logged, message: withTlsOptions(logged.message, input) };
     const time = new Date(record.time).toISOString();
     const line = json
       ? JSON.stringify({ time, level: record.level, message: record.message, ...record.fields })

@@ -22,6 +22,7 @@ import {
 } from '../connection-options.ts';
 import { formatTable } from '../tables/format-table.ts';
 import { printResult } from '../terminal/output.ts';
+import { withTlsOptions } from '../terminal/suggested-commands.ts';
 
 const WATCH_MS = 2_000;
 /** The columns of the table of members, by their headers. */
@@ -76,7 +77,7 @@ async function runStatus(input: CommandInput): Promise<number> {
       const found = await Promise.all(
         [...names].slice(0, DATABASES_MAX).map((name) => locksIn(connection, name)),
       );
-      const status = { ...assessCluster(asked), locks: found.flat() };
+      const status = { ...withCompleteCommands(assessCluster(asked), input), locks: found.flat() };
       if (input.has('watch') && process.stdout.isTTY) process.stdout.write(CLEAR_SCREEN);
       printResult(input, plain(status), () => textOf(status));
       if (!input.has('servers') && !status.members.some(({ answers }) => answers)) {
@@ -86,6 +87,21 @@ async function runStatus(input: CommandInput): Promise<number> {
       await delay(WATCH_MS);
     }
   });
+}
+
+function withCompleteCommands(health: ClusterHealth, input: CommandInput): ClusterHealth {
+  const complete = (text: string): string => withTlsOptions(text, input);
+  const { summary, members, warnings, logDowngrade } = health;
+  return {
+    ...health,
+    summary: complete(summary),
+    members: members.map((each) => ({ ...each, problem: each.problem && complete(each.problem) })),
+    warnings: warnings.map(complete),
+    logDowngrade: logDowngrade && {
+      ...logDowngrade,
+      waitingFor: logDowngrade.waitingFor.map(complete),
+    },
+  };
 }
 
 interface Status extends ClusterHealth {

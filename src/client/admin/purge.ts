@@ -4,6 +4,7 @@ import {
   matchesDatabase,
   messageOf,
   QuorateError,
+  shellCommand,
 } from '../../common/base/index.ts';
 import { pause } from '../call.ts';
 import { errorOfAllAttempts, invalidArgument } from '../call-errors.ts';
@@ -166,13 +167,14 @@ class Purge {
     state: string,
     ask: (member: Member, call: CallOptions) => Promise<string>,
   ): Promise<string[]> {
+    const servers = members.map(({ address }) => address).join();
     const reasonOf = async (member: Member): Promise<string[]> => {
       const { id, address, role } = member;
       try {
         const obstacle = await ask(member, { ...this.#call, timeoutMs: MEMBER_MS });
         const remedy =
           role === 'spare'
-            ? `. This member is a spare, so it receives no new data: run quorate cluster assign ${id} stand-by, or remove the member and destroy its data directory`
+            ? `. This member is a spare, so it receives no new data: run ${shellCommand`quorate cluster assign ${String(id)} stand-by -s ${servers}`}, or remove the member and destroy its data directory`
             : '';
         return obstacle === '' ? [] : [`${address} ${obstacle}${remedy}`];
       } catch (error) {

@@ -107,6 +107,7 @@ const STATUS = objectOf({
   commit: index,
   applied: index,
   snapshotIndex: index,
+  lastTerm: optional(count),
   databases: listOf(text()),
   quarantined: flag,
   diskFull: optional(flag, false),
@@ -120,6 +121,10 @@ const STATUS = objectOf({
   ),
   health: optional(HEALTH_EVIDENCE),
   logDowngrade: optional(oneOf('off', 'pending', 'done')),
+  mismatch: optional(
+    objectOf({ index: count, database: text(), ageMs: count, writer: optional(text()) }),
+  ),
+  commitAheadMs: optional(count),
   unreachableVoters: optional(listOf(id)),
   blockers: optional(ACTIVITY),
   longQueues: optional(listOf(objectOf({ database: text(), waiting: count, waitedMs: count }))),
@@ -140,6 +145,16 @@ const STATUS = objectOf({
       keyIds: optional(listOf(text())),
       locked: optional(listOf(objectOf({ name: text(), keyId: text() }))),
       damaged: optional(listOf(text())),
+      takenAfter: optional(count),
+    }),
+  ),
+  archive: optional(
+    objectOf({
+      place: text(),
+      end: optional(
+        objectOf({ index: count, term: optional(count), time: count, cluster: text() }),
+      ),
+      problem: optional(text()),
     }),
   ),
   readiness: optional(

@@ -1,4 +1,5 @@
 import type {
+  ArchiveReport,
   BackupReport,
   HealthEvidence,
   LogIndex,
@@ -13,6 +14,7 @@ import type {
   BootstrapReport,
   LogDowngradeState,
   LongQueue,
+  MismatchReport,
   ProfileReport,
   SpaceReport,
   WorkProgress,
@@ -47,6 +49,8 @@ export interface NodeStatusReport {
   readonly commit: LogIndex;
   readonly applied: LogIndex;
   readonly snapshotIndex: LogIndex;
+  /** Term of the last log entry. Missing in earlier releases. */
+  readonly lastTerm?: number | undefined;
   readonly databases: readonly string[];
   /** True if the node may have lost data that it had acknowledged, so that it neither votes nor acknowledges. */
   readonly quarantined: boolean;
@@ -56,6 +60,10 @@ export interface NodeStatusReport {
   readonly space?: SpaceReport | undefined;
   /** Missing in earlier releases, which know only format 1. */
   readonly logDowngrade?: LogDowngradeState | undefined;
+  /** The last log entry since the start that did not fit this node's replica. */
+  readonly mismatch?: MismatchReport | undefined;
+  /** On a leader: how far the commit time of new writes is ahead of its clock, if it is. */
+  readonly commitAheadMs?: number | undefined;
   /** Recent evidence that the node makes progress. Nodes of earlier releases do not report it. */
   readonly health?: HealthEvidence | undefined;
   /** On a follower: the voters that answer the leader but not this node, which would hinder an election. */
@@ -72,6 +80,8 @@ export interface NodeStatusReport {
   readonly followers: readonly FollowerReport[];
   /** State of the scheduled backups; undefined if the node does not make any. */
   readonly backup?: BackupReport | undefined;
+  /** While the node has no leader: how far the backups reach. */
+  readonly archive?: ArchiveReport | undefined;
   /** Whether the application that embeds the node can take over in a rolling upgrade. Set if it uses migrations. */
   readonly readiness?: Readiness | undefined;
   /** Set while the node is bootstrapping a cluster with its peers. */

@@ -13,6 +13,8 @@ export type { Readiness } from './readiness.ts';
 // Not exported by the package, but the dashboard's page may import only this entry point, which runs in browsers.
 export { sizeText } from './text/size-text.ts';
 export type {
+  ArchiveEnd,
+  ArchiveReport,
   BackupReport,
   HealthEvidence,
   LockReason,

@@ -59,6 +59,26 @@ export interface BackupReport {
   readonly locked?: readonly { readonly name: string; readonly keyId: string }[] | undefined;
   /** The databases that have failed their integrity check in the newest backup. */
   readonly damaged?: readonly string[] | undefined;
+  /** No backup is outstanding because of a log entry up to this index (see `NodeStatus.mismatchIndex`). */
+  readonly takenAfter?: number | undefined;
+}
+
+/** The last log entry that a restore of a cluster's backups would have. */
+export interface ArchiveEnd {
+  readonly index: number;
+  /** Missing if the entry is in no log file that could be read. */
+  readonly term?: number | undefined;
+  /** In ms since 1970. */
+  readonly time: number;
+  /** The cluster's name in the names of its backups. */
+  readonly cluster: string;
+}
+
+/** What a look at the backup destination has found: the `end` of the archive, or else a `problem`. */
+export interface ArchiveReport {
+  readonly place: string;
+  readonly end?: ArchiveEnd | undefined;
+  readonly problem?: string | undefined;
 }
 
 /** Kinds of log entries: a command for the state machine, a no-op (barrier), or a complete new list of members. */

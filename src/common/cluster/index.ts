@@ -1,3 +1,4 @@
+export * from './archive-comparison.ts';
 export * from './changed-databases.ts';
 export * from './member-health.ts';
 export * from './raft-configuration-codec.ts';

@@ -94,7 +94,17 @@ export interface SpaceReport {
   readonly refusesWrites: boolean;
 }
 
-/** Whether a node has converted its Raft log to format 1; 'off' = it runs without `raftLogFormat: 1`. */
+/** A log entry that did not fit a node's replica, so that the node or the entry's writer had wrong data. */
+export interface MismatchReport {
+  readonly index: number;
+  readonly database: string;
+  /** Time since the node found it. */
+  readonly ageMs: number;
+  /** Address of the leader that wrote the entry; missing if that was in an earlier term. */
+  readonly writer?: string | undefined;
+}
+
+/** Whether a node has converted its Raft log to format 1, and the newest backup is from after that; 'off' = it runs without `raftLogFormat: 1`. */
 export type LogDowngradeState = 'off' | 'pending' | 'done';
 
 /** What a node with the option `peers` tells the others while they bootstrap their cluster. */

@@ -1,5 +1,6 @@
 // The types of this folder that the package exports.
 import type {
+  ArchiveReport,
   BackupReport,
   HealthEvidence,
   LogIndex,
@@ -14,6 +15,7 @@ import type {
   BootstrapReport,
   LogDowngradeState,
   LongQueue,
+  MismatchReport,
   ProfileReport,
   SpaceReport,
   WorkProgress,
@@ -33,6 +35,8 @@ export interface ProgramReport {
   readonly otherClusters?: readonly string[] | undefined;
   /** The state of this node's backups; undefined if it makes none. */
   readonly backup?: BackupReport | undefined;
+  /** While the node has no leader: how far the backups reach. */
+  readonly archive?: ArchiveReport | undefined;
   /** Whether the databases for which the application declares a schema are ready; undefined if it declares none. */
   readonly readiness?: Readiness | undefined;
 }
@@ -49,6 +53,8 @@ export interface NodeStatus extends ProgramReport {
   readonly members: readonly Member[];
   /** Index of the last entry in this node's log. */
   readonly lastIndex: LogIndex;
+  /** Term of that entry. */
+  readonly lastTerm?: number | undefined;
   /** Index of the last log entry that is on this node's disk. */
   readonly stored: LogIndex;
   /** Index of the last log entry that this node knows to be committed. */
@@ -65,6 +71,14 @@ export interface NodeStatus extends ProgramReport {
   readonly space?: SpaceReport | undefined;
   /** Missing in earlier releases, which know only format 1. */
   readonly logDowngrade?: LogDowngradeState | undefined;
+  /** The last log entry since the start that did not fit this node's replica. */
+  readonly mismatch?: MismatchReport | undefined;
+  /** On a leader: how far the commit time of new writes is ahead of its clock, if it is. */
+  readonly commitAheadMs?: number | undefined;
+  /** The last entry that did not fit this replica, or that of a follower. No earlier backup can be replayed beyond it. */
+  readonly mismatchIndex?: number | undefined;
+  /** After a conversion to log format 1: no entry after this one has format 2, which older releases cannot replay. */
+  readonly convertedIndex?: number | undefined;
   /** Recent evidence that this node makes progress, from which its health is judged. */
   readonly health: HealthEvidence;
   /** On a follower: the voters that answer the leader but not this node, which would hinder an election. */

@@ -16,6 +16,7 @@ export function nodeStatus(
   const log = parts.log.statistics();
   const { members } = raft.configurations.current;
   const role = members.find((member) => member.id === raft.id)?.role;
+  const mismatch = parts.repair.report();
   return {
     id: raft.id,
     address: options.address,
@@ -26,6 +27,7 @@ export function nodeStatus(
     leader: parts.changes.isTransferring ? undefined : parts.leader,
     members,
     lastIndex: raft.log.lastIndex,
+    lastTerm: raft.log.termOf(raft.log.lastIndex),
     stored: raft.durability.stored,
     commit: raft.commit,
     applied: parts.replica.applied.index,
@@ -34,7 +36,11 @@ export function nodeStatus(
     quarantined: raft.quarantined,
     diskFull: parts.consensus.isDiskFull,
     space: parts.space.report(),
-    logDowngrade: parts.downgrade?.state ?? 'off',
+    logDowngrade: parts.downgrade?.state(program.backup) ?? 'off',
+    convertedIndex: parts.downgrade?.convertedIndex,
+    mismatch,
+    mismatchIndex: Math.max(mismatch?.index ?? 0, parts.snapshots.repairedIndex) || undefined,
+    commitAheadMs: parts.logFormat.aheadMs,
     health: parts.health.own(),
     unreachableVoters: parts.voterReach.unreachable(),
     memberAbilities: parts.otherMembers.abilities,

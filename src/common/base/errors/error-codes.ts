@@ -517,7 +517,7 @@ export type KnownErrorCode =
   // Nodes also refuse to create an empty cluster if they have taken backups before: see
   // [disaster recovery](docs/operate/restore-a-cluster.md#if-all-disks-are-lost).
   | 'ALREADY_BOOTSTRAPPED'
-  // `quorate recover` would lose data that another directory has, or would create a second cluster. See
+  // `quorate recover` would lose data that another directory or a backup has, or would create a second cluster. See
   // [recovering from the loss of a majority](docs/operate/lost-majority.md).
   | 'RECOVERY_REFUSED'
   // `info.yaml` is unreadable. Write a new one with the node's ID and Address from the member list.

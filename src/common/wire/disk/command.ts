@@ -251,8 +251,7 @@ function decodeDelta(reader: ByteReader, copyOld: CopyOldPage | undefined): Fram
   const database = readDatabaseName(reader);
   const body = readDeltaBody(reader.bytes, reader.offset);
   const images = applyDeltaBody(body, (number, target) => copyOld(database, number, target));
-  if (images === undefined)
-    throw new DeltaMismatch(`a log entry does not fit the pages of the database ${database}`);
+  if (images === undefined) throw new DeltaMismatch(database);
   const { pageNumbers } = body;
   return { kind: 'frames', database, pageNumbers, images, before: 0, isLast: true };
 }

@@ -18,6 +18,13 @@ export type CopyPage = (pageNumber: number, target: Uint8Array) => void;
 
 /** A delta gave other pages than its writer had, so it was applied to other pages than it was made from. */
 export class DeltaMismatch extends DecodeError {
+  readonly database: string;
+
+  constructor(database: string) {
+    super(`a log entry does not fit the pages of the database ${database}`);
+    this.database = database;
+  }
+
   /** The inherited `instanceof` check would accept every DecodeError. */
   static override [Symbol.hasInstance](value: unknown): boolean {
     return Function.prototype[Symbol.hasInstance].call(DeltaMismatch, value);

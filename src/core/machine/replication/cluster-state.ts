@@ -180,7 +180,7 @@ export class ClusterState {
     } catch (error) {
       if (!(error instanceof DeltaMismatch)) throw error;
       this.#hasDiverged = true;
-      this.#state.port.post({ kind: 'diverged', index, reason: error.message });
+      this.#state.port.post({ kind: 'diverged', index, database: error.database });
       return undefined;
     }
   }

@@ -1,4 +1,4 @@
-import type { Entry, LogIndex } from '../../../common/base/index.ts';
+import type { BackupReport, Entry, LogIndex } from '../../../common/base/index.ts';
 import type { LogDowngradeState } from '../../../common/metrics/index.ts';
 import { isFormat2, isPartOfTransaction } from '../../../common/wire/index.ts';
 import type { NodeContext } from '../context.ts';
@@ -28,6 +28,8 @@ export class LogDowngrade {
   #unreadable = 0;
   #isDone = false;
   #isRunning = false;
+  /** No later entry has format 2; 0 = this node knows of none that had. Only this class changes it. */
+  convertedIndex = 0;
 
   constructor(node: DowngradingNode) {
     this.#node = node;
@@ -41,8 +43,10 @@ export class LogDowngrade {
     this.#isDone = false;
   }
 
-  get state(): LogDowngradeState {
-    return this.#isDone ? 'done' : 'pending';
+  /** An older release could not restore an archived log that has entries in format 2, so a new backup is part of the work. */
+  state(backup: BackupReport | undefined): LogDowngradeState {
+    const isArchived = backup?.keepsLog === true && (backup.takenAfter ?? 0) < this.convertedIndex;
+    return this.#isDone && !isArchived ? 'done' : 'pending';
   }
 
   /** Call this regularly while the node has a leader, or knows that it is a spare. */
@@ -58,7 +62,7 @@ export class LogDowngrade {
     // No snapshot can replace entries that may be uncommitted. A spare that has some waits for another role.
     if (Math.min(applied, log.lastIndex) < end) return;
     this.#isRunning = true;
-    this.#compact(Math.min(this.#last, end))
+    this.#compact(end)
       .catch((error: unknown) =>
         reportFailure(this.#node, 'the Raft log could not be converted to format 1', error),
       )
@@ -67,9 +71,9 @@ export class LogDowngrade {
       });
   }
 
-  async #compact(last: number): Promise<void> {
+  async #compact(end: number): Promise<void> {
     const { snapshots, notice, logFormat, options } = this.#node;
-    await this.#search(last);
+    await this.#search(Math.min(this.#last, end));
     const index = this.#unreadable;
     const obstacle =
       index === 0 || this.#node.stopping ? '' : await snapshots.scrubber.scrub(index);
@@ -79,6 +83,7 @@ export class LogDowngrade {
       return;
     }
     this.#isDone = true;
+    if (logFormat.commitMs > 0) this.convertedIndex = Math.max(end, index);
     await logFormat.forgetTime();
     options.logger('info', DONE);
   }

@@ -163,6 +163,7 @@ test('commit times never decrease: after a step of the clock, an election, a sna
   await lead(4n);
   expect(commitTimeOf(await cluster.written())).toBeGreaterThanOrEqual(aheadMs);
   expect(cluster.process(4n).warnings.join()).toContain('clock is behind');
+  expect(cluster.node(4n).status().commitAheadMs).toBeGreaterThan(HOUR_MS / 2);
 });
 
 test.each([1_500, HOUR_MS])(

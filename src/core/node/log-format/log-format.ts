@@ -57,6 +57,13 @@ export class LogFormat {
     return ABILITIES | origin | (raftLogFormat === 2 ? ALLOWS_FORMAT_2 : 0n);
   }
 
+  /** On a leader that writes commit times: how far the newest one is ahead of its clock; undefined = it is not. */
+  get aheadMs(): number | undefined {
+    const { raft, options } = this.#node;
+    const aheadMs = Math.floor(this.commitMs - options.clock.wallMs());
+    return raft.role === 'leader' && this.writesFormat2 && aheadMs > 0 ? aheadMs : undefined;
+  }
+
   /** Call this when the members have changed, or what is known about them. */
   membersChanged(): void {
     const { otherMembers, stopping } = this.#node;

@@ -24,6 +24,11 @@ test('followers that a delta does not fit publish nothing, go on storing, and ge
   expect(cluster.node(2n).status()).toMatchObject({ applied, stored: applied + 5 });
   expect(cluster.process(2n).warnings.join()).toContain('replica differs');
   await cluster.agree();
+  const index = applied + 1;
+  const states = [1n, 2n, 3n].map((id) => cluster.node(id).status());
+  expect(states.map(({ mismatchIndex }) => mismatchIndex)).toEqual([index, index, index]);
+  const mismatch = { index, database: 'main', writer: states[0].address };
+  expect(states.map((state) => state.mismatch)).toMatchObject([undefined, mismatch, mismatch]);
   // The snapshot is older than entries that this node has acknowledged, and those have stayed.
   expect(cluster.node(2n).status().snapshotIndex).toBeLessThan(applied + 5);
   expect(await cluster.commands(2n)).toEqual(await cluster.commands(1n));

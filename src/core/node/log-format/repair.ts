@@ -4,6 +4,7 @@ import {
   QuorateError,
   type Timer,
 } from '../../../common/base/index.ts';
+import type { MismatchReport } from '../../../common/metrics/index.ts';
 import { READS_FORMAT_2 } from '../../../common/wire/index.ts';
 import type { NodeContext } from '../context.ts';
 import { noticeMessage } from '../peers/notices.ts';
@@ -14,7 +15,7 @@ const ASK_MS = 1_000;
 
 const REPAIRING =
   "this node's replica differs from the one on which a log entry was made. The node applies no more entries " +
-  "until the leader has sent it a snapshot. If this happens again, check this host's memory and disk";
+  'until the leader has sent it a snapshot. Run quorate status, which says whose memory and disk to check';
 const NO_OTHER_VOTER =
   'No other voter can repair this replica. Save the data with quorate dump --until-damage, or restore a backup';
 
@@ -31,16 +32,27 @@ interface RepairedNode extends NodeContext {
 export class ReplicaRepair {
   readonly #node: RepairedNode;
   #timer: Timer | undefined;
+  #last: (Omit<MismatchReport, 'ageMs'> & { readonly at: number }) | undefined;
 
   constructor(node: RepairedNode) {
     this.#node = node;
   }
 
   /** Called when the state machine has stopped before the entry at `index`. */
-  begin(index: LogIndex, reason: string): void {
+  begin(index: LogIndex, database: string): void {
+    const { raft, leader, consensus, options } = this.#node;
     this.stop();
-    this.#node.consensus.step({ kind: 'diverged', index });
-    this.#timer = this.#node.options.clock.after(0, () => this.#ask(reason));
+    const writer = raft.log.termOf(index) === raft.term ? leader?.address : undefined;
+    this.#last = { index, database, writer, at: options.clock.now() };
+    consensus.step({ kind: 'diverged', index });
+    const reason = `a log entry does not fit the pages of the database ${database}`;
+    this.#timer = options.clock.after(0, () => this.#ask(reason));
+  }
+
+  report(): MismatchReport | undefined {
+    if (this.#last === undefined) return undefined;
+    const { at, ...mismatch } = this.#last;
+    return { ...mismatch, ageMs: Math.floor(this.#node.options.clock.now() - at) };
   }
 
   stop(): void {

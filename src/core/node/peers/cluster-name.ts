@@ -1,4 +1,10 @@
-import { ByteWriter, hexadecimal, type NodeId, randomId } from '../../../common/base/index.ts';
+import {
+  ByteWriter,
+  hexadecimal,
+  type NodeId,
+  randomId,
+  shellCommand,
+} from '../../../common/base/index.ts';
 import { CLUSTER_NAMES, type WhoResponse } from '../../../common/wire/index.ts';
 import { storeClusterName } from '../../log/index.ts';
 import type { NodeContext } from '../context.ts';
@@ -100,10 +106,10 @@ export class ClusterName {
   }
 }
 
-export function foreignMember({ id, cluster }: WhoResponse, address: string): string {
+export function foreignMember({ id, cluster }: WhoResponse, address: string, own: string): string {
   return (
     `the node at ${address} has the id of member ${id} but belongs to another cluster (${cluster}), ` +
     'so this node exchanges no data with it. If it is meant to replace that member, ' +
-    `start it with an empty data directory and --join. Otherwise remove the member: quorate cluster remove ${id}`
+    `start it with an empty data directory and --join. Otherwise remove the member: ${shellCommand`quorate cluster remove ${String(id)} -s ${own}`}`
   );
 }

@@ -1,4 +1,4 @@
-import type { Connection, NodeId } from '../../../common/base/index.ts';
+import { type Connection, type NodeId, shellCommand } from '../../../common/base/index.ts';
 import { encodeClientRequest, encodeRaftConnect } from '../../../common/wire/index.ts';
 import type { ClusterName } from './cluster-name.ts';
 import type { AskingNode, OtherMembers } from './other-members.ts';
@@ -83,7 +83,7 @@ export class PeerDialler {
       `node ${found} answers at ${address}, the address of member ${id}, so this node sends nothing there. ` +
         'If that member lost its data directory and the new node was started with --join or --peers, ' +
         'the new node replaces it automatically. If the address now belongs to another cluster, remove the member: ' +
-        `quorate cluster remove ${id}`,
+        shellCommand`quorate cluster remove ${String(id)} -s ${this.#node.options.address}`,
     );
   }
 

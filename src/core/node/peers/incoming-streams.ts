@@ -22,7 +22,7 @@ const NON_MEMBER_IGNORED =
   'ignoring Raft messages from a node that is not a member of this cluster. ' +
   'If that node was removed from this cluster, stop it. ' +
   "If it belongs to another cluster that still lists this node's address as a member, " +
-  'remove that member there: quorate cluster remove ID';
+  'remove that member there: quorate cluster remove ID -s ADDRESS';
 
 const VOTER_WITHOUT_LOG =
   'this node is quarantined: it is a voter but has no log, so it has lost data that it had acknowledged. ' +

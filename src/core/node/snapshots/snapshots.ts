@@ -42,6 +42,8 @@ export class Snapshots {
   #receiver: SnapshotReceiver | undefined;
   /** True if the last snapshot from the leader did not fit on disk. The next is loaded without using the page file. */
   #didNotFit = false;
+  /** The last entry that did not fit a follower while this node led; 0 = none. Only this class changes it. */
+  repairedIndex = 0;
 
   constructor(node: SnapshotNode) {
     this.#node = node;
@@ -124,6 +126,7 @@ export class Snapshots {
     const { members, isLeader, replica, log } = this.#node;
     const member = members.find((each) => each.id === id);
     if (member === undefined || !isLeader || replica.applied.index < index) return;
+    this.repairedIndex = Math.max(this.repairedIndex, index);
     if ((log.snapshot?.index ?? 0) < index) this.#taker.makeDue();
     else void this.send(id, member.address);
   }

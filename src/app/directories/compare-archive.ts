@@ -1,0 +1,92 @@
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import {
+  type BackupSchedule,
+  findArchiveEnd,
+  type RecordedBackups,
+  recordedBackups,
+} from '../../backups/index.ts';
+import { CLAIMS_DATABASE, type Member, messageOf, shellCommand } from '../../common/base/index.ts';
+import { furtherOf, unknownArchiveText } from '../../common/cluster/index.ts';
+import { timeLimit } from '../../common/platform/index.ts';
+import { refused } from '../../core/offline/index.ts';
+import { dumpDatabase } from './dump-database.ts';
+import type { InspectedDirectory } from './inspect.ts';
+
+const SEARCH_MS = 60_000;
+const NAME_DESTINATION = 'To compare them, pass --backup-to';
+
+/** Where a recovery looks for backups. Whatever is missing comes from the survivor's data. */
+export interface BackupChoices extends Pick<BackupSchedule, 's3' | 'encryptionKey'> {
+  readonly to: string | undefined;
+  /** The flags that name the key files, for the suggested restore. */
+  readonly keyFlags: readonly string[];
+}
+
+/**
+ * Compares a survivor with the backups of its cluster, and returns a sentence with the result. Throws RECOVERY_REFUSED
+ * if the backups have more.
+ */
+export async function compareWithArchive(
+  survivor: InspectedDirectory,
+  member: Omit<Member, 'role'>,
+  given: BackupChoices,
+  encryptionKey: string | undefined,
+): Promise<string> {
+  const { directory, lastIndex, lastTerm, committed } = survivor;
+  let recorded: RecordedBackups | undefined;
+  try {
+    recorded = await readRecorded(survivor, member.id, encryptionKey);
+  } catch (error) {
+    if (given.to === undefined)
+      return `Warning: it is UNKNOWN whether the backups have later writes (${messageOf(error)}). ${NAME_DESTINATION}.`;
+  }
+  const { cluster, destination } = recorded ?? {};
+  const to = given.to ?? destination?.to;
+  if (to === undefined) {
+    return recorded === undefined
+      ? `This node knows of no scheduled backups. If there are any, they may have later writes. ${NAME_DESTINATION}.`
+      : `Warning: it is UNKNOWN whether the backups have later writes, because ${directory} does not say where they are. ${NAME_DESTINATION}.`;
+  }
+  const known = to === destination?.to ? destination.s3 : undefined;
+  const endpoint = given.s3?.endpoint ?? known?.endpoint;
+  const region = given.s3?.region ?? known?.region;
+  const source = { ...given, to, s3: { endpoint, region } };
+  const archive = await findArchiveEnd(source, cluster, timeLimit(SEARCH_MS));
+  const further = furtherOf(archive, { lastIndex, lastTerm, commit: committed });
+  if (archive.end === undefined || further === 'unknown')
+    return `Warning: ${unknownArchiveText(archive)}.`;
+  const { index, time } = archive.end;
+  if (further === 'survivor')
+    return `The backups in ${to} end at log entry ${index}, and have nothing that this node lacks.`;
+  const flags = Object.entries({
+    '--address': member.address,
+    '--cluster': archive.end.cluster,
+    '--s3-endpoint': endpoint,
+    '--s3-region': region,
+  }).flatMap(([flag, value]) => (value === undefined ? [] : [flag, value]));
+  const dir = `${directory}-restored`;
+  throw refused(
+    `the backups have writes that ${directory} lacks: they reach log entry ${index} (${new Date(time).toISOString()}), and its log ends at ${lastTerm}:${lastIndex}. ` +
+      'To give up those writes, add --ignore-backups. To keep them, restore the backups instead, and then start this node with the new directory, and the others with empty ones: ' +
+      shellCommand`"quorate restore --dir ${dir} ${flags} ${given.keyFlags} ${to}"`,
+  );
+}
+
+/** Returns undefined if no member had scheduled backups, as far as the survivor knows. */
+async function readRecorded(
+  { directory: dir, databases }: InspectedDirectory,
+  id: bigint,
+  encryptionKey: string | undefined,
+): Promise<RecordedBackups | undefined> {
+  if (!databases.some(({ name }) => name === CLAIMS_DATABASE)) return undefined;
+  const temporary = await mkdtemp(join(tmpdir(), 'quorate-recover-'));
+  try {
+    const file = join(temporary, 'claims.sqlite');
+    await dumpDatabase({ dir, encryptionKey, database: CLAIMS_DATABASE, file, untilDamage: true });
+    return await recordedBackups(file, id);
+  } finally {
+    await rm(temporary, { recursive: true, force: true });
+  }
+}

@@ -1,0 +1,102 @@
+import { cpSync, mkdtempSync, readdirSync, renameSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, expect, test } from 'vitest';
+import { connect } from '../../../dist/index.js';
+import { eventually, freePort } from '../../interop/processes.ts';
+import { quorateInProcess, startProgram, stopAll } from '../program.ts';
+
+const root = mkdtempSync(join(tmpdir(), 'quorate-remedies-'));
+const at = (name: string): string => join(root, name);
+
+afterAll(async () => {
+  await stopAll();
+  rmSync(root, { recursive: true, force: true });
+});
+
+async function rowsAfter(address: string, sql: string): Promise<number> {
+  const database = connect({ servers: [address], database: 'app' });
+  await database.executeMultiple(sql);
+  const row = await database.first('select count(*) as n from t');
+  await database.close();
+  return Number(row?.n);
+}
+
+async function untilArchived(address: string): Promise<void> {
+  const now = Date.now();
+  await eventually('the log to be archived', async () => {
+    const { stdout } = await quorateInProcess(['status', '-s', address, '--json']);
+    return JSON.parse(stdout).backup?.loggedTo > now || undefined;
+  });
+}
+
+test('status and recover lead to the backups if they have more, and say so if they cannot read them', async () => {
+  const [lost, address] = [`127.0.0.1:${await freePort()}`, `127.0.0.1:${await freePort()}`];
+  const flags = ['--roles', 'manual', '--backup-every', '365d', '--backup-to', at('backups')];
+  const survivor = (dir: string) =>
+    startProgram(at(dir), [...flags, '--id', '2', '--start', 'wait'], address);
+  await startProgram(at('lost'), [...flags, '--start', 'bootstrap'], lost);
+  const { program } = await survivor('newer');
+  await quorateInProcess(['cluster', 'add', '-s', lost, '2', address]);
+  await quorateInProcess(['cluster', 'assign', '-s', lost, '2', 'voter']);
+  await rowsAfter(lost, 'create table t (x); insert into t values (1)');
+  await untilArchived(lost);
+  await program.stop('SIGTERM');
+  cpSync(at('newer'), at('older'), { recursive: true });
+  await survivor('newer');
+  await rowsAfter(lost, 'insert into t values (2)');
+  await untilArchived(lost);
+  await stopAll();
+
+  const { program: older } = await survivor('older');
+  await eventually('the advice to restore', async () => {
+    const { stdout } = await quorateInProcess(['status', '-s', address]);
+    return stdout.includes('quorate restore --dir NEW-DIRECTORY') || undefined;
+  });
+  await older.stop('SIGTERM');
+
+  const recover = (dir: string, ...more: string[]) =>
+    quorateInProcess(['recover', at(dir), '--dry-run', ...more]);
+  expect(await recover('newer')).toMatchObject({
+    code: 0,
+    stdout: expect.stringContaining('have nothing that this node lacks'),
+  });
+  expect(await recover('older', '--ignore-backups')).toMatchObject({ code: 0 });
+  renameSync(at('backups'), at('moved'));
+  expect(await recover('older')).toMatchObject({
+    code: 0,
+    stdout: expect.stringContaining('UNKNOWN whether the backups'),
+  });
+  expect(await recover('older', '--backup-to', at('moved'))).toMatchObject({ code: 1 });
+  renameSync(at('moved'), at('backups'));
+
+  const refused = await recover('older');
+  expect(refused).toMatchObject({ code: 1, stderr: expect.stringContaining('RECOVERY_REFUSED') });
+  const [, printed = ''] = /"quorate (restore .*)"/.exec(refused.stderr) ?? [];
+  expect(await quorateInProcess(printed.split(' '))).toMatchObject({ code: 0 });
+  await startProgram(at('older-restored'), [], address);
+  expect(await rowsAfter(address, 'select 1')).toBe(2);
+});
+
+test('a downgrade is done only once it has taken a backup, and a further restart takes none', async () => {
+  const address = `127.0.0.1:${await freePort()}`;
+  const flags = ['--backup-every', '365d', '--backup-to', at('downgraded')];
+  const backups = (): string[] => readdirSync(at('downgraded')).filter((name) => /^\d/.test(name));
+  const { program: first } = await startProgram(at('node'), flags, address);
+  await rowsAfter(address, 'create table t (x)');
+  await untilArchived(address);
+  await first.stop('SIGTERM');
+  for (let restarts = 0; restarts < 2; restarts++) {
+    const { program } = await startProgram(
+      at('node'),
+      [...flags, '--raft-log-format', '1'],
+      address,
+    );
+    await eventually('format 1', async () => {
+      const { stdout } = await quorateInProcess(['status', '-s', address]);
+      return stdout.includes('format 1 on all members') || undefined;
+    });
+    expect(backups()).toHaveLength(2);
+    await program.stop('SIGTERM');
+  }
+});
