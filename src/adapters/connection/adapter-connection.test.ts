@@ -99,6 +99,28 @@ test.for([false, true])(
   },
 );
 
+test.for([true, false])(
+  'a concurrent commit without an answer is settled (arrived: %s)',
+  async (arrives) => {
+    const { database, run, names } = await open();
+    const transaction = await database.transaction('concurrent');
+    const commit = transaction.commit.bind(transaction);
+    vi.spyOn(database, 'transaction').mockResolvedValueOnce(transaction);
+    vi.spyOn(transaction, 'commit').mockImplementationOnce(async () => {
+      if (arrives) await commit();
+      throw unknown();
+    });
+    await run('begin concurrent');
+    await run("insert into item values (1, 'a')");
+    if (arrives) await run('commit');
+    else {
+      await expect(run('commit')).rejects.toMatchObject({ outcome: 'rolled-back' });
+      await expect(commit()).rejects.toMatchObject({ extendedCode: 'SQLITE_BUSY_SNAPSHOT' });
+    }
+    expect(await names()).toEqual(arrives ? ['a'] : []);
+  },
+);
+
 test('an outcome stays unknown if no leader can be asked', async () => {
   const database = node.database('unreachable', { timeoutMs: 2_000 });
   const connection = new AdapterConnection({ database, settleOutcomes: true });

@@ -51,6 +51,7 @@ export class CheckedConnection {
       database: actor.database,
       settleOutcomes,
       replaysTransactions: settleOutcomes && actor.number % 2 === 0,
+      transaction: { mode: actor.number % 4 === 1 ? 'concurrent' : 'write' },
     });
   }
 
