@@ -6,6 +6,7 @@ import {
   type Step,
 } from '../../common/drafts/index.ts';
 import { plainEnd } from '../../common/paths/index.ts';
+import { classify } from '../../common/sql/index.ts';
 import { NO_RESULT, type StatementResult } from '../../common/wire/index.ts';
 import type { Call } from '../call.ts';
 import { asQuorateError, NotAnswered, withoutTransaction } from '../call-errors.ts';
@@ -153,8 +154,11 @@ class ConcurrentStream implements LinkStream {
   }
 
   #lockReason(steps: readonly Step[], call: Call): LockReason | undefined {
-    if (this.#mayRepeat && this.#script.isEmpty && steps.length > 0) {
-      this.#rate = this.#context.contention.rateOf(this.#options.database, steps[0].sql);
+    const needsRate = this.#mayRepeat && this.#rate === undefined;
+    // A savepoint, with which every batch begins, says nothing about the kind of transaction.
+    const first = needsRate && steps.find(({ sql }) => classify(sql).kind !== 'savepoint');
+    if (first) {
+      this.#rate = this.#context.contention.rateOf(this.#options.database, first.sql);
       if (this.#rate.isHigh(call.clock.now())) return 'contention';
     }
     return this.#script.lockReason(steps);

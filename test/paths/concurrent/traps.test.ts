@@ -307,6 +307,17 @@ describe('a callback', () => {
     expect([locks, await column(db, 'select balance from account')]).toEqual([[], [165, 100]]);
   });
 
+  scenario('is not of one kind with all others that begin with a savepoint', async () => {
+    const options = { ...CONCURRENT, retries: 20 };
+    await times(16, async () => {
+      for (let i = 0; i < 4; i++) await db.transaction((tx) => tx.savepoint(increment), options);
+    });
+    expect(locks).toContain('contention');
+    locks = [];
+    await db.transaction((tx) => tx.batch(["insert into seat values ('a', 'b')"]), options);
+    expect(locks).toEqual([]);
+  });
+
   scenario('waits if too many are open', async () => {
     stack.force(['consensus-transaction']);
     let [open, most] = [0, 0];
