@@ -134,7 +134,7 @@ export class Counters {
 function rowidHidden(): QuorateError {
   return new QuorateError(
     'SESSION_STATE',
-    'last_insert_rowid(), changes() and total_changes() are not kept after a concurrent transaction has inserted into a table without an INTEGER PRIMARY KEY: call them inside that transaction',
+    'last_insert_rowid(), changes() and total_changes() are not kept after a concurrent transaction has inserted into a table whose primary key is not its row id: call them inside that transaction',
     { outcome: 'rolled-back' },
   );
 }

@@ -1,9 +1,9 @@
 import {
   findOutside,
+  HIDES_ROWID,
   insertTarget,
   isAt,
   partsOf,
-  ROWID_COLUMN,
   wordsOf,
 } from '../../common/sql/index.ts';
 import type { AdapterConnection, AdapterResult } from '../connection/index.ts';
@@ -65,8 +65,8 @@ async function upserted(
 /** TypeORM has no use for hidden row ids, and reading them would make all concurrent inserts into their table conflict. */
 async function wouldShowHiddenRowids(connection: AdapterConnection, sql: string): Promise<boolean> {
   if (!connection.isConcurrent) return false;
-  const { rows } = await connection.execute(ROWID_COLUMN, [insertTarget(sql)?.table]);
-  return rows.length === 0;
+  const { rows } = await connection.execute(HIDES_ROWID, [insertTarget(sql)?.table]);
+  return rows.length > 0;
 }
 
 /** Returns an upsert's SQL before ON CONFLICT, and its number of VALUES rows; undefined if it lacks either. */

@@ -180,8 +180,8 @@ class ConcurrentStream implements LinkStream {
 
   /** Lets later transactions learn from this one. */
   #record(isConflict: boolean, call: Call): void {
-    this.#rate?.record(isConflict, call.clock.now());
-    this.#script.noteIdUse(isConflict);
+    const mayHaveLackedTicket = this.#script.noteIdUse(isConflict);
+    if (!mayHaveLackedTicket) this.#rate?.record(isConflict, call.clock.now());
   }
 
   async #commit(run: RunRequest, call: Call): Promise<RunResponse> {

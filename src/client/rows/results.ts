@@ -34,7 +34,7 @@ export function integerRange(value: Value): QuorateError {
 
 /** The result of a write in a concurrent transaction. Reading its row id makes the transaction depend on that id. */
 export interface DraftedResult extends StatementResult {
-  /** True if no column of the table shows the row id. */
+  /** True if the table's primary key is not the row id. */
   readonly isRowidHidden: boolean;
 }
 

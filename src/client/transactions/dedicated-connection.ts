@@ -1,4 +1,5 @@
 import { type Deadlines, QuorateError, withResolvers } from '../../common/base/index.ts';
+import { isDraftConflict } from '../../common/drafts/index.ts';
 import { Call } from '../call.ts';
 import {
   failureDetails,
@@ -153,12 +154,14 @@ export class DedicatedConnection implements Endpoint {
   }
 
   #isLoss(error: QuorateError, run: RunRequest): boolean {
-    const { code, retryable } = statementErrorOf(error);
+    const failure = statementErrorOf(error);
+    const { code, retryable } = failure;
     if (code !== 'TX_ABORTED') return code === 'NOT_LEADER' || code === 'STREAM_NOT_FOUND';
     // TX_ABORTED outside a transaction means that the connection is lost. Inside a transaction it means that only if it
     // is the answer to the application's COMMIT or ROLLBACK and is retryable, which shows that the node lost
-    // leadership.
-    return !this.#begun || (retryable && transactionEnd(run) !== undefined);
+    // leadership. But the conflict of a concurrent transaction is retryable too.
+    if (!this.#begun) return true;
+    return retryable && !isDraftConflict(failure) && transactionEnd(run) !== undefined;
   }
 
   /** Returns CONNECTION_LOST. It is not retryable, because a new connection would lack the settings of this one. */

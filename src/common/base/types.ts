@@ -140,7 +140,7 @@ export const NO_ROWID: bigint = -(2n ** 63n);
 /**
  * Why a concurrent transaction has taken the write lock (docs/build/concurrent-transactions.md).
  * - `schema`: it changes the schema, or its database does not exist yet;
- * - `connection-state`: it uses settings, temporary tables or earlier counters of its connection;
+ * - `connection-state`: it uses settings or temporary tables of its connection;
  * - `script`: a script has transaction control, or parameters for several statements;
  * - `size`: it exceeds `concurrentBytes`;
  * - `last-retry`, `contention`: it may be repeated, and this is its last retry, or most of its kind have conflicted lately;

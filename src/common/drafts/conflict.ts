@@ -6,7 +6,7 @@ const SQL_LENGTH_MAX = 200;
 
 const DIFFERENCES: Readonly<Record<Difference, string>> = {
   error: 'now fails or succeeds differently',
-  rows: 'now returns other rows',
+  rows: 'now returns other rows (after another write, or because it shows the time)',
   'rows-affected': 'now changes another number of rows',
   'row-id':
     'now gets another row id (to avoid that, let the application choose the key, in an INTEGER PRIMARY KEY or a table WITHOUT ROWID)',
@@ -38,7 +38,7 @@ export function conflictAt(sql: string, difference: Difference): QuorateError {
     .replace(/\s+/g, ' ')
     .trim();
   const shown = words.length > SQL_LENGTH_MAX ? `${words.slice(0, SQL_LENGTH_MAX)}…` : words;
-  const error = conflict(`it conflicts with another write: "${shown}" ${DIFFERENCES[difference]}`);
+  const error = conflict(`it has a conflict: "${shown}" ${DIFFERENCES[difference]}`);
   return Object.assign(error, { conflictingSql: sql });
 }
 

@@ -53,6 +53,7 @@ export class DraftScript {
   readonly #idUses: IdUses;
   readonly #steps: RecordedStep[] = [];
   #baseIndex = 0;
+  #hasAskedForTicket = false;
   /** About how much memory the script takes. */
   bytes = 0;
   hasWritten = false;
@@ -90,6 +91,7 @@ export class DraftScript {
   /** Returns the steps, of which the first makes SQLite go on with the ticket's ids. */
   withTicket(steps: readonly Step[], { number, sequences }: Ticket): readonly Step[] {
     const [first, ...others] = steps;
+    this.#hasAskedForTicket = true;
     if (sequences.length === 0) {
       this.#idUses.forget(this.#database, first.sql);
       return steps;
@@ -98,9 +100,12 @@ export class DraftScript {
     return [{ ...first, sequences }, ...others];
   }
 
-  /** Call this after a commit or a conflict, so that later transactions get tickets for the ids that this one has read. */
-  noteIdUse(isConflict: boolean): void {
-    if (!isConflict && this.ticket === 0) return;
+  /**
+   * Call this after a commit or a conflict, so that later transactions get tickets for the ids that this one has read.
+   * Returns true if they will ask for one, and this one has not.
+   */
+  noteIdUse(isConflict: boolean): boolean {
+    if (!isConflict && this.ticket === 0) return false;
     const inserts = this.#steps.filter(({ first }) => first.table !== '' && !first.isRowidHidden);
     const seen = inserts.filter(
       ({ shown }) => shown.lastInsertRowid !== undefined || shown.rows.length > 0,
@@ -108,7 +113,9 @@ export class DraftScript {
     const rows = new Map(seen.map(({ first }) => [first.table, 0]));
     const counted = inserts.filter(({ first }) => rows.has(first.table));
     for (const { first } of counted) addToCount(rows, first.table, first.result.rowsAffected);
-    if (counted.length > 0) this.#idUses.record(this.#database, counted[0].sql, rows);
+    if (counted.length === 0) return false;
+    this.#idUses.record(this.#database, counted[0].sql, rows);
+    return !this.#hasAskedForTicket;
   }
 
   /** Returns what a new draft must run in order to continue with `steps`. */

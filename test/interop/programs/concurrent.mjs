@@ -58,7 +58,18 @@ const ORMS = {
     });
     return {
       ...callsOn(undefined),
-      transaction: (run) => db.transaction({ type: 'CONCURRENT' }, (tx) => run(callsOn(tx))),
+      transaction: async (run) => {
+        let hasHookRun = false;
+        const hooked = (tx) => {
+          tx.afterCommit(() => {
+            hasHookRun = true;
+          });
+          return run(callsOn(tx));
+        };
+        const [end] = await Promise.allSettled([db.transaction({ type: 'CONCURRENT' }, hooked)]);
+        deepStrictEqual(hasHookRun, end.status === 'fulfilled');
+        if (end.status === 'rejected') throw end.reason;
+      },
     };
   },
   'sequelize-defaults': () => ORMS.sequelize(true),

@@ -379,7 +379,70 @@ describe.each(['mode', 'SQL'])('tickets with the %s', (way) => {
   );
 });
 
+scenario('the first conflicts over AUTOINCREMENT ids do not count as contention', async () => {
+  const order = async (tx: Transaction): Promise<void> => {
+    await tx.first("insert into orders (who) values ('a') returning id");
+    await stack.sleep(300);
+  };
+  await times(50, () => db.transaction(order, { ...CONCURRENT, retries: 3 }));
+  expect([locks, await column(db, 'select count(*) from orders')]).toEqual([[], [51]]);
+});
+
 describe('BEGIN CONCURRENT', () => {
+  scenario('keeps its connection if the client commits after a conflict', async () => {
+    const connection = await db.connection();
+    await connection.execute('begin concurrent');
+    await connection.execute('select * from account');
+    await other.execute('delete from account');
+    await expect(connection.execute('create table extra (a)')).rejects.toMatchObject(CONFLICT);
+    await expect(connection.execute('commit')).rejects.toMatchObject({
+      code: 'TX_ABORTED',
+      retryable: true,
+    });
+    expect(await connection.query('select * from account')).toEqual([]);
+  });
+
+  scenario('goes on after a query that its client has given up', async () => {
+    const connection = await db.connection();
+    await connection.transaction(async (tx) => {
+      await tx.execute("insert into seat values ('a', 'b')");
+      const controller = new AbortController();
+      const query = tx.query(
+        'with recursive n (i) as (select 1 union all select i + 1 from n limit 3e5) select count(*) from n',
+        [],
+        { signal: controller.signal },
+      );
+      await stack.sleep(0);
+      controller.abort();
+      await expect(query).rejects.toMatchObject({ code: 'ABORTED' });
+      expect(await column(tx, 'select who from seat')).toEqual(['b']);
+    }, CONCURRENT);
+    expect(await column(db, 'select who from seat')).toEqual(['b']);
+  });
+
+  scenario("sees its connection's counters, also through a view, without the lock", async () => {
+    await db.execute('create view latest as select last_insert_rowid(), changes()');
+    const connection = await db.connection();
+    await connection.execute('insert into ledger values (76, 0), (77, 0)');
+    await connection.execute('begin concurrent');
+    expect([...(await connection.query('select * from latest'))[0]]).toEqual([77, 2]);
+    await connection.execute('insert into ledger values (78, 0)');
+    expect(await column(connection, 'select total_changes()')).toEqual([3]);
+    await connection.execute('commit');
+    expect([locks, await column(connection, 'select total_changes()')]).toEqual([[], [3]]);
+  });
+
+  scenario('reports the row id of a table that has no other key', async () => {
+    await db.execute('create table keyless (a)');
+    const connection = await db.connection();
+    await connection.execute('begin concurrent');
+    for (const table of ['words', 'keyless']) {
+      const { lastInsertRowid } = await connection.execute(`insert into ${table} values ('a')`);
+      expect(lastInsertRowid).toBe(1n);
+    }
+    await connection.execute('commit');
+  });
+
   scenario(
     'refuses statements after a conflict until the client ends the transaction (M12)',
     async () => {
@@ -414,10 +477,6 @@ describe('BEGIN CONCURRENT', () => {
     );
     await expect(db.executeMultiple('begin concurrently; commit')).rejects.toThrow('syntax error');
     const connection = await db.connection();
-    await connection.execute('insert into ledger values (77, 0)');
-    await connection.execute('begin concurrent');
-    expect(await column(connection, 'select last_insert_rowid()')).toEqual([77]);
-    await connection.execute('commit');
     await connection.execute('create temp table notes (a)');
     await connection.transaction(
       (tx) => tx.execute('insert into notes select who from seat'),

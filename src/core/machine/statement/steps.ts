@@ -17,7 +17,7 @@ import {
   type StepResult,
   shownOf,
 } from '../../../common/drafts/index.ts';
-import { classify, ROWID_COLUMN } from '../../../common/sql/index.ts';
+import { classify, HIDES_ROWID } from '../../../common/sql/index.ts';
 import { NO_RESULT } from '../../../common/wire/index.ts';
 import {
   type Connection,
@@ -197,7 +197,7 @@ function settle(connection: Connection, error: QuorateError, hasSavepoint: boole
 
 function hasHiddenRowid(connection: Connection, statement: Statement, table: string): boolean {
   const isHidden =
-    hiddenRowids.get(statement) ?? !new InternalSql(connection).has(ROWID_COLUMN, table);
+    hiddenRowids.get(statement) ?? new InternalSql(connection).has(HIDES_ROWID, table);
   hiddenRowids.set(statement, isHidden);
   return isHidden;
 }

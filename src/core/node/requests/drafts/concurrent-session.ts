@@ -96,7 +96,7 @@ export class ConcurrentSession implements NodeSession {
         this.#context,
         this.#services,
         turn.request,
-        this.#hasCounters,
+        this.#hasCounters ? this.#inner : undefined,
       );
       controlDone(turn, logIndex(0), true);
     }
@@ -120,7 +120,7 @@ export class ConcurrentSession implements NodeSession {
       const reason = failureOf(error);
       if (isDraftConflict(reason)) transaction.script.noteIdUse(true);
       this.#rollBack(transaction);
-      if (end === undefined) this.#aborted = abortedBy(reason);
+      if (end === undefined) this.#aborted = abortedBy(reason, this.#context.node.isLeader);
       fail(turn, { ...reason, outcome: reason.outcome ?? 'rolled-back' });
     }
   }
@@ -194,9 +194,11 @@ function fail(turn: Turn, reason: RequestFailure): void {
   turn.end({ kind: 'failed', failure: reason, results: [], inTransaction: false });
 }
 
-function abortedBy(reason: RequestFailure): RequestFailure {
+/** Unless it is a conflict, a retryable TX_ABORTED tells a client that its connection is lost with the leadership. */
+function abortedBy(reason: RequestFailure, isLeader: boolean): RequestFailure {
+  const isConflict = isDraftConflict(reason);
   return failure('TX_ABORTED', `the transaction was rolled back by the server: ${reason.message}`, {
-    rawCode: isDraftConflict(reason) ? reason.rawCode : SQLITE.ABORT,
-    retryable: reason.retryable,
+    rawCode: isConflict ? reason.rawCode : SQLITE.ABORT,
+    retryable: isConflict || (reason.retryable && !isLeader),
   });
 }

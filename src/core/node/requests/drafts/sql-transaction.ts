@@ -1,5 +1,6 @@
 import {
   assert,
+  failureOf,
   isBytes,
   LIMITS,
   type LockReason,
@@ -13,6 +14,7 @@ import {
   DraftScript,
   decodeDraftAnswer,
   GONE,
+  isDraftConflict,
   parseTicket,
   type RecordedStep,
   type Step,
@@ -34,6 +36,13 @@ const FULL_WAIT_MS = 20;
 /** The most that the scripts of all such transactions on a node may take together. */
 const ALL_SCRIPTS_BYTES = 32 * LIMITS.concurrentBytes;
 
+const READ_COUNTERS = {
+  action: 'statement',
+  sql: 'SELECT last_insert_rowid(), changes(), total_changes()',
+  parameters: { kind: 'positional', values: [] },
+  rows: 'send',
+} as const;
+
 const IGNORED: AnswerSink = { rows: () => undefined, end: () => undefined };
 
 /** How a transaction reaches the rest of its node. */
@@ -51,8 +60,8 @@ export class SqlTransaction {
   /** The read-only session that has the draft. */
   readonly #session: NodeSession;
   readonly script: DraftScript;
-  /** True while last_insert_rowid() would give a value from before the transaction, which only the SQL thread has. */
-  #hasEarlierCounters: boolean;
+  /** The client's session, if it may have values of last_insert_rowid() and the like from before the transaction. */
+  readonly #withCounters: NodeSession | undefined;
   #hasDraft = false;
   #chargedBytes = 0;
   index: LogIndex = logIndex(0);
@@ -61,17 +70,17 @@ export class SqlTransaction {
     context: RequestContext,
     services: DraftServices,
     begin: NodeRequest,
-    hasEarlierCounters: boolean,
+    withCounters: NodeSession | undefined,
   ) {
     this.#context = context;
     this.#services = services;
     this.#begin = begin;
     this.#session = services.openReadOnly();
     this.script = new DraftScript(context.clock, begin.database, context.idUses);
-    this.#hasEarlierCounters = hasEarlierCounters;
+    this.#withCounters = withCounters;
   }
 
-  /** Runs a request in the draft and answers it, or returns why it needs the write lock. An error ends the transaction. */
+  /** Runs a request in the draft and answers it, or returns why it needs the write lock. What it throws ends the transaction. */
   async run(turn: Turn): Promise<LockReason | undefined> {
     const { work, format } = turn.request;
     if (work.action !== 'statement' && work.action !== 'script') return 'script';
@@ -81,25 +90,48 @@ export class SqlTransaction {
     const given = texts.map(
       (sql): Step => ({ sql, parameters: work.parameters, rows: work.rows, format }),
     );
-    const reason = this.#lockReason(given);
+    const isFull = this.#context.scriptBytes > ALL_SCRIPTS_BYTES;
+    const reason = isFull ? 'size' : this.script.lockReason(given);
     if (reason !== undefined) return reason;
-    const steps = await this.#withTicket(turn, given);
-    let answer = this.#hasDraft ? await this.#ask(turn, steps, false) : GONE;
+    try {
+      const recorded = await this.#runInDraft(turn, given);
+      if (typeof recorded === 'string') return recorded;
+      this.#answer(turn, work, recorded);
+    } catch (error) {
+      const failure = failureOf(error);
+      if (isDraftConflict(failure) || !texts.every((sql) => classify(sql).isRead)) throw error;
+      turn.end({ kind: 'failed', failure, results: [], inTransaction: true });
+    }
+    return undefined;
+  }
+
+  async #runInDraft(
+    turn: Turn,
+    given: readonly Step[],
+  ): Promise<readonly RecordedStep[] | LockReason> {
+    const before = await this.#counterSteps(turn);
+    const steps = [...before, ...(await this.#withTicket(turn, given))];
+    const hasDraft = this.#hasDraft;
+    // After a failure, the pages must be built again.
+    this.#hasDraft = false;
+    let answer = hasDraft ? await this.#ask(turn, steps, false) : GONE;
     if (answer.kind === 'gone') answer = await this.#ask(turn, steps, true);
     if (answer.kind !== 'ran') return answer.kind === 'needs-lock' ? answer.reason : 'size';
     this.#hasDraft = true;
     const recorded = this.script.record(steps, answer, this.index);
     this.#charge(this.script.bytes);
-    this.#answer(turn, work, recorded);
-    return undefined;
+    return recorded.slice(before.length);
   }
 
-  #lockReason(steps: readonly Step[]): LockReason | undefined {
-    const needsCounters = ({ sql, parameters }: Step): boolean =>
-      parameters.context?.counters === undefined && classify(sql).readsCounters();
-    if (this.#hasEarlierCounters && steps.some(needsCounters)) return 'connection-state';
-    if (this.#context.scriptBytes > ALL_SCRIPTS_BYTES) return 'size';
-    return this.script.lockReason(steps);
+  /** Returns what must run before the first statement, so that it sees the counters of the client's session. */
+  async #counterSteps(turn: Turn): Promise<readonly Step[]> {
+    if (this.#withCounters === undefined || !this.script.isEmpty) return [];
+    const { result, rows } = await turn.ask(this.#withCounters, READ_COUNTERS);
+    if (result.kind === 'failed') throw errorOf(result.failure);
+    const [lastInsertRowid, changes, totalChanges] = rowIn(rows).map((each) => BigInt(`${each}`));
+    const context = { counters: { lastInsertRowid, changes, totalChanges } };
+    const parameters = { ...READ_COUNTERS.parameters, context };
+    return [{ sql: READ_COUNTERS.sql, parameters, rows: 'drop', format: 'extension' }];
   }
 
   async #withTicket(turn: Turn, steps: readonly Step[]): Promise<readonly Step[]> {
@@ -107,7 +139,7 @@ export class SqlTransaction {
     if (wanted === undefined) return steps;
     const { result, rows } = await turn.ask(this.#services, ticketWork({ wanted, returned: 0 }));
     if (result.kind === 'failed') throw errorOf(result.failure);
-    return this.script.withTicket(steps, parseTicket(String(valueIn(rows))));
+    return this.script.withTicket(steps, parseTicket(String(rowIn(rows)[0])));
   }
 
   /** Lets later replays go on without this one. */
@@ -123,7 +155,7 @@ export class SqlTransaction {
       const { result, rows } = await turn.ask(this.#session, this.script.draftWork(steps, begins));
       if (result.kind === 'done') {
         this.index = result.index;
-        const blob = valueIn(rows);
+        const [blob] = rowIn(rows);
         assert(isBytes(blob), 'a draft has answered without a blob');
         return decodeDraftAnswer(blob);
       }
@@ -142,7 +174,6 @@ export class SqlTransaction {
         return;
       }
       for (const batch of rows) turn.sink.rows(batch);
-      this.#hasEarlierCounters &&= result.lastInsertRowid === NO_ROWID;
       // A dqlite client gets its connection's counters, which only a write changes.
       if (writes || step.format !== 'dqlite')
         results.push({ ...result, lastInsertRowid: reportedRowid(step) });
@@ -166,9 +197,9 @@ function ticketWork(request: TicketRequest): NodeRequest['work'] {
   return { action: 'ticket', json: JSON.stringify(request) };
 }
 
-/** Returns the only value of an answer. */
-function valueIn([batch]: readonly Uint8Array[]): Value {
-  return new ExtensionRowsReader().batch(batch)[0][0];
+/** Returns the only row of an answer. */
+function rowIn([batch]: readonly Uint8Array[]): readonly Value[] {
+  return new ExtensionRowsReader().batch(batch)[0];
 }
 
 /**

@@ -86,8 +86,9 @@ export class Turn implements RunningRequest {
   }
 }
 
-/** Returns a request of the node's own, for the database of a client's request. A ticket needs no proof of leadership. */
+/** Returns a request of the node's own, for the database of a client's request. Only steps need a proof of leadership. */
 export function requestWith(request: NodeRequest, work: NodeRequest['work']): NodeRequest {
-  const consistency = work.action === 'ticket' ? 'local' : 'linearizable';
+  const consistency =
+    work.action === 'draft' || work.action === 'replay' ? 'linearizable' : 'local';
   return { ...request, work, consistency, format: 'extension', inTransaction: false };
 }
