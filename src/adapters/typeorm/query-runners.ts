@@ -10,6 +10,12 @@ interface Driver {
   createQueryRunner(): QueryRunner;
 }
 
+/** The members of a `DataSource` that give out an `EntityManager`. */
+interface Managers {
+  readonly manager: object;
+  createEntityManager(runner?: QueryRunner): object;
+}
+
 interface QueryRunner {
   connect(): Promise<unknown>;
   release(): Promise<void>;
@@ -38,8 +44,19 @@ export function isolateTransactions<T extends { readonly driver: object }>(sourc
     };
     return runner;
   };
-  watchMethod(Reflect.get(source, 'manager') as object, 'transaction');
+  watchManagers(source as T & Managers);
   return source;
+}
+
+/** Each `QueryRunner` has a manager of its own, which can also run a callback in a transaction. */
+function watchManagers(source: Managers): void {
+  watchMethod(source.manager, 'transaction');
+  const createEntityManager = source.createEntityManager.bind(source);
+  source.createEntityManager = (runner) => {
+    const manager = createEntityManager(runner);
+    watchMethod(manager, 'transaction');
+    return manager;
+  };
 }
 
 function firstConnection({ databaseConnection }: Driver): ExpoConnection {

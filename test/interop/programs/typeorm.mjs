@@ -67,13 +67,19 @@ await database.close();
 async function writesOutsideTransaction(source) {
   const shops = source.getRepository('Shop');
   const before = await shops.count();
-  for (const method of ['insert', 'save']) {
-    const mistaken = source.transaction(async (manager) => {
+  const runner = source.createQueryRunner();
+  for (const [owner, method] of [
+    [source, 'insert'],
+    [source, 'save'],
+    [runner.manager, 'insert'],
+  ]) {
+    const mistaken = owner.transaction(async (manager) => {
       await manager.insert('Shop', { name: 'inside' });
       await shops[method]({ name: 'outside' });
     });
     await rejects(mistaken, { code: 'TX_DEADLOCK' });
   }
+  await runner.release();
   deepStrictEqual(await shops.count(), before);
 }
 
