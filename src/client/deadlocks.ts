@@ -1,11 +1,13 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { type Clock, LIMITS, QuorateError, withResolvers } from '../common/base/index.ts';
-import type { Call } from './call.ts';
+import type { Call, EndListener } from './call.ts';
 import type { RunRequest } from './links/link.ts';
 import { needsWriteLock } from './links/statement-effects.ts';
 
-const MISTAKE =
-  "a transaction's callback made a write outside the transaction, and the transaction went idle while that write waited for it to end: inside the callback, write through tx instead of db";
+const REMEDY =
+  'inside the callback, write through tx instead of db. A timer or pool that the callback has started counts as part of it until a minute after its end, so start shared ones outside of callbacks';
+const WENT_IDLE = `a transaction's callback made a write outside the transaction, and the transaction went idle while that write waited for it to end: ${REMEDY}`;
+const GIVEN_UP = `a transaction's callback made several writes outside the transaction, and another of them timed out or was cancelled while it waited for the transaction to end: ${REMEDY}`;
 const STRAY_WRITE =
   "a concurrent transaction's callback cannot write outside the transaction, since that write would stay if the transaction conflicts: write through tx instead of db, or after the transaction";
 const WAITS_FOR_CALLBACK =
@@ -35,7 +37,10 @@ interface Callback {
   expiresAt: number;
   /** Number of unanswered writes that it sent before its deferred transaction asked for the write lock. */
   earlyWrites: number;
+  /** Set if its transaction went idle while a write was held back. */
   deadlock: QuorateError | undefined;
+  /** Set once one of its held writes has failed. The others fail with this, since they would commit without that one. */
+  refusal: QuorateError | undefined;
 }
 
 interface Request {
@@ -67,6 +72,7 @@ export class Deadlocks {
       expiresAt: Number.POSITIVE_INFINITY,
       earlyWrites: 0,
       deadlock: undefined,
+      refusal: undefined,
     };
     const outer = enclosing.getStore()?.filter(isLive) ?? [];
     transaction.hasRunningCallback = true;
@@ -77,7 +83,7 @@ export class Deadlocks {
       return result;
     } finally {
       // The other branches of a failed `Promise.all` go on. Their writes fail for as long as a transaction can last.
-      const lingersMs = callback.deadlock === undefined ? 0 : LIMITS.transactionTotalMs;
+      const lingersMs = callback.refusal === undefined ? 0 : LIMITS.transactionTotalMs;
       transaction.hasRunningCallback = false;
       callback.expiresAt = clock.now() + lingersMs;
       this.release();
@@ -112,7 +118,7 @@ export class Deadlocks {
 
   #mustWait(request: Request): boolean {
     const { call, lane, callbacks } = request;
-    if (call.ended !== undefined || deadlockOf(request) !== undefined) return false;
+    if (call.ended !== undefined || refusalOf(request) !== undefined) return false;
     if (holderOf(request) !== undefined) return true;
     // If a transaction overtook an early write of its callback, that write would wait for it at the leader.
     if (callbacks.some((each) => each.transaction === lane && each.earlyWrites > 0)) return true;
@@ -126,8 +132,12 @@ export class Deadlocks {
     const { clock, describeBlocker } = call;
     const started = withResolvers<Promise<T>>();
     call.describeBlocker = () => WAITS_FOR_CALLBACK;
+    // A listener runs at once, and so before anything can release the callback's other writes.
+    const listener: EndListener = { callEnded: () => refuseOtherWrites(holderOf(request)) };
+    call.listen(listener);
     this.#held.set(request, () => {
       this.#held.delete(request);
+      call.listeners.delete(listener);
       call.describeBlocker = describeBlocker;
       started.resolve(this.#start(request, send));
     });
@@ -141,8 +151,9 @@ export class Deadlocks {
   }
 
   async #start<T>(request: Request, send: () => Promise<T>): Promise<T> {
-    const deadlock = deadlockOf(request);
-    if (deadlock !== undefined) throw deadlock;
+    const refusal = refusalOf(request);
+    // A call that has ended is not sent either, and keeps its own error.
+    if (refusal !== undefined && request.call.ended === undefined) throw refusal;
     // On the transaction's own dedicated connection, a write waits for the transaction's end in any case.
     const earlyIn = request.callbacks.filter(
       ({ transaction }) =>
@@ -169,8 +180,14 @@ function holderOf({ callbacks, lane }: Request): Callback | undefined {
   );
 }
 
-function deadlockOf({ callbacks }: Request): QuorateError | undefined {
-  return callbacks.find((each) => isLive(each) && each.deadlock !== undefined)?.deadlock;
+function refusalOf({ callbacks }: Request): QuorateError | undefined {
+  return callbacks.find((each) => isLive(each) && each.refusal !== undefined)?.refusal;
+}
+
+/** Called when a held write is given up. The transaction stays open, since the callback may do without that write. */
+function refuseOtherWrites(holder: Callback | undefined): void {
+  if (holder === undefined) return;
+  holder.refusal ??= new QuorateError('TX_DEADLOCK', GIVEN_UP, { outcome: 'rolled-back' });
 }
 
 /** Rolls back a transaction that has been idle for too long since `heldAt`. Returns the ms until the next check. */
@@ -179,7 +196,8 @@ function failIfIdle(holder: Callback | undefined, heldAt: number): number {
   const leftMs = holder.transaction.idleMsLeft(heldAt);
   // A timer cannot wait for as long as the largest `idleMs`.
   if (leftMs > 0) return Math.min(leftMs, LIMITS.transactionIdleMs);
-  holder.deadlock = new QuorateError('TX_DEADLOCK', MISTAKE, { outcome: 'rolled-back' });
+  holder.deadlock = new QuorateError('TX_DEADLOCK', WENT_IDLE, { outcome: 'rolled-back' });
+  holder.refusal = holder.deadlock;
   holder.transaction.callEnded(holder.deadlock);
   return 0;
 }

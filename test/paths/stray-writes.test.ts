@@ -3,7 +3,7 @@ import { AsyncLocalStorage } from 'node:async_hooks';
 import process from 'node:process';
 import { callbackify, promisify } from 'node:util';
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
-import type { Database, Executor, Transaction } from '../../src/client/index.ts';
+import type { CallOptions, Database, Executor, Transaction } from '../../src/client/index.ts';
 import {
   LIMITS,
   quorateErrorOf,
@@ -44,17 +44,22 @@ const TRANSACTIONS: Record<string, (db: Database, run: Callback) => Promise<unkn
     db.transaction((tx) => run((sql) => tx.execute(sql)), { mode: 'deferred' }),
 };
 
-const WRITES: Record<string, (db: Database, sql: string) => Promise<unknown>> = {
-  execute: (db, sql) => db.execute(sql),
-  batch: (db, sql) => db.session().batch([sql]),
-  key: (db, sql) => db.execute(sql, [], { key: sql }),
-  transaction: (db, sql) => db.transaction((tx) => tx.execute(sql)),
-  async stream(db, sql) {
-    for await (const row of db.stream(`${sql} returning 1 as one`)) expect(row.one).toBe(1);
+const WRITES: Record<
+  string,
+  (db: Database, sql: string, options: CallOptions) => Promise<unknown>
+> = {
+  execute: (db, sql, options) => db.execute(sql, [], options),
+  batch: (db, sql, options) => db.session().batch([sql], undefined, options),
+  key: (db, sql, options) => db.execute(sql, [], { ...options, key: sql }),
+  transaction: (db, sql, options) => db.transaction((tx) => tx.execute(sql), options),
+  async stream(db, sql, options) {
+    for await (const row of db.stream(`${sql} returning 1 as one`, [], options))
+      expect(row.one).toBe(1);
   },
-  script: (db, sql) => db.executeMultiple(sql),
-  connection: async (db, sql) => (await db.connection()).execute(sql),
-  deferred: (db, sql) => db.transaction((tx) => tx.execute(sql), { mode: 'deferred' }),
+  script: (db, sql, options) => db.executeMultiple(sql, options),
+  connection: async (db, sql, options) => (await db.connection()).execute(sql, [], options),
+  deferred: (db, sql, options) =>
+    db.transaction((tx) => tx.execute(sql), { ...options, mode: 'deferred' }),
 };
 
 const HELPERS: Record<string, (write: () => Promise<unknown>) => Promise<unknown>> = {
@@ -78,6 +83,16 @@ const HELPERS: Record<string, (write: () => Promise<unknown>) => Promise<unknown
   },
 };
 
+/** Options that give up a write after a second, by the code with which it then fails. */
+const GIVING_UP: Record<string, () => CallOptions> = {
+  TIMEOUT: () => ({ timeoutMs: 1_000 }),
+  ABORTED() {
+    const controller = new AbortController();
+    void stack.sleep(1_000).then(() => controller.abort());
+    return { signal: controller.signal };
+  },
+};
+
 test.each(Array.from({ length: SEEDS }, (_, seed) => seed))('program %i', async (seed) => {
   const random = new SeededRandom(seed);
   const pick = <T>(values: readonly T[]): T => values[randomBelow(random, values.length)];
@@ -89,19 +104,25 @@ test.each(Array.from({ length: SEEDS }, (_, seed) => seed))('program %i', async 
   const isMistaken = pick([true, false]);
   const startsWrite = pick([true, false]);
   const isIdle = idleMs > LIMITS.transactionIdleMs;
-  const isDeadlocked = isMistaken || (startsWrite && isIdle);
+  const givesUp = pick([undefined, pick(Object.keys(GIVING_UP))]);
+  const goesOn = givesUp === undefined || pick([true, false]);
+  const mustFail = isMistaken || !goesOn || (startsWrite && isIdle && givesUp === undefined);
   const mirror: string[] = [];
   const failed: string[] = [];
-  const write = async (role: string): Promise<void> => {
+  const write = async (
+    role: string,
+    options: CallOptions = {},
+    code = 'TX_DEADLOCK',
+  ): Promise<void> => {
     const way = pick(Object.keys(WRITES));
     const helper = pick(Object.keys(HELPERS));
     const name = `${role} ${way} ${helper}`;
     try {
-      await HELPERS[helper](() => WRITES[way](db, insert(name)));
+      await HELPERS[helper](() => WRITES[way](db, insert(name), options));
       mirror.push(name);
     } catch (error) {
       failed.push(name);
-      expect.soft(quorateErrorOf(error)?.code, name).toBe('TX_DEADLOCK');
+      expect.soft(quorateErrorOf(error)?.code, name).toBe(code);
       throw error;
     }
   };
@@ -132,6 +153,10 @@ test.each(Array.from({ length: SEEDS }, (_, seed) => seed))('program %i', async 
         .then(() => write('late'))
         .catch(() => undefined),
     );
+    if (givesUp !== undefined) {
+      const result = write('impatient', GIVING_UP[givesUp](), givesUp);
+      await (goesOn ? result.catch(() => undefined) : result);
+    }
     await stack.sleep(idleMs);
     if (isMistaken) await write('awaited');
   });
@@ -143,13 +168,18 @@ test.each(Array.from({ length: SEEDS }, (_, seed) => seed))('program %i', async 
   );
   if (hasCommitted) mirror.push('inside');
   await stack.run(Promise.all(others));
-  const program = JSON.stringify({ kind, idleMs, hasRival, mirror, failed });
+  const program = JSON.stringify({ kind, idleMs, hasRival, givesUp, goesOn, mirror, failed });
   expect((await names(db)).sort(), program).toEqual(mirror.sort());
-  const strays = [isMistaken && 'awaited', 'late', startsWrite && 'unawaited'].filter(Boolean);
+  const strays = [
+    isMistaken && goesOn && 'awaited',
+    givesUp && 'impatient',
+    'late',
+    startsWrite && 'unawaited',
+  ].filter(Boolean);
   const roles = failed.map((name) => name.split(' ')[0]).sort();
-  expect(roles, program).toEqual(isDeadlocked ? strays : []);
+  expect(roles, program).toEqual(mustFail || givesUp !== undefined ? strays : []);
   // The leader may roll back a correct transaction that is idle for longer than its limit.
-  if (isDeadlocked || !isIdle) expect(hasCommitted, program).toBe(!isDeadlocked);
+  if (mustFail || !isIdle) expect(hasCommitted, program).toBe(!mustFail);
 });
 
 test.each(Object.keys(HELPERS))(
@@ -284,14 +314,46 @@ test('a write that times out while it is held back names the cause, and is never
   expect(await names(db)).toEqual([]);
 });
 
-test('a timer that a deadlocked callback has left behind can write again', async () => {
+test.each(Object.keys(GIVING_UP))(
+  'after one write of Promise.all has failed with %s, the other does not commit alone',
+  async (code) => {
+    const db = stack.clients[0].database('d');
+    let credit: Promise<unknown> = Promise.resolve();
+    const transfer = db.transaction(() => {
+      credit = db.execute(insert('credit')).catch((error: unknown) => error);
+      return Promise.all([db.execute(insert('debit'), [], GIVING_UP[code]()), credit]);
+    });
+    await expect(stack.run(transfer)).rejects.toMatchObject({ code });
+    expect(await stack.run(credit)).toMatchObject({
+      code: 'TX_DEADLOCK',
+      outcome: 'rolled-back',
+      message: expect.stringContaining('timed out or was cancelled'),
+    });
+    expect(await names(db)).toEqual([]);
+  },
+);
+
+test('a deferred transaction is retried after a write that its callback has made before its own', async () => {
+  const db = stack.clients[0].database('d');
+  const createIfMissing = async (tx: Transaction): Promise<void> => {
+    if ((await tx.query('select * from log')).length === 0) await db.execute(insert('created'));
+    await tx.execute(insert('inside'));
+  };
+  await stack.run(db.transaction(createIfMissing, { mode: 'deferred', retries: 1 }));
+  expect(await names(db)).toEqual(['created', 'inside']);
+});
+
+test('a timer that a deadlocked callback has left behind is told why it fails, and can write again', async () => {
   const db = stack.clients[0].database('d');
   let later: Promise<unknown> = Promise.resolve();
+  let soon: Promise<unknown> = Promise.resolve();
   const transfer = db.transaction(() => {
+    soon = stack.sleep(2 * LIMITS.transactionIdleMs).then(() => db.execute(insert('soon')));
     later = stack.sleep(2 * LIMITS.transactionTotalMs).then(() => db.execute(insert('later')));
     return db.execute(insert('stray'));
   });
   await expect(stack.run(transfer)).rejects.toMatchObject({ code: 'TX_DEADLOCK' });
+  await expect(stack.run(soon)).rejects.toThrow('start shared ones outside of callbacks');
   await stack.run(later);
   expect(await names(db)).toEqual(['later']);
 });

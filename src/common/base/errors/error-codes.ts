@@ -146,7 +146,8 @@ export type KnownErrorCode =
   // @see TX_CLOSED
   | 'TX_UNFINISHED'
   // A transaction's callback made a write outside the transaction, and the transaction went idle while that write waited
-  // for it. Both have failed. Inside the callback, write through `tx` instead of `db`.
+  // for it, so both have failed. Or another such write of the callback timed out or was cancelled while it waited. Inside
+  // the callback, write through `tx` instead of `db`.
   | 'TX_DEADLOCK'
   // The callback of a concurrent transaction made a write outside the transaction. The write was not executed. Write
   // through `tx` instead of `db`, or after the transaction.
