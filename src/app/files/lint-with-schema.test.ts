@@ -1,5 +1,7 @@
+import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { lintMigrations } from '../../client-entry.ts';
+import { scratchFailure } from '../../host/index.ts';
 import {
   batchMigration,
   codeMigration,
@@ -82,6 +84,48 @@ function history(...texts: readonly string[]): string[] {
   const found = check(defineMigrations({ entries }));
   return found.map(({ code, table, line }) => `${code} ${table} ${line}`);
 }
+
+describe('C2', () => {
+  const STRICT = 'create table t(id integer primary key) strict';
+  const VALID_IF_STRICT = "add c any default '007' check (length(c) = 3)";
+  const INVALID_IF_STRICT = "add c integer not null default ''";
+
+  it('is reported exactly if the real table refuses the column once it has a row', () =>
+    fc.assert(
+      fc.property(
+        fc.constantFrom('', 'strict', 'without rowid', 'strict, without rowid'),
+        fc.constantFrom('any', 'integer', 'text', 'real not null', 'blob'),
+        fc.constantFrom('default null', "default ''", "default '007'", 'default 0.5', 'as (1)'),
+        fc.constantFrom('1', 'length(c) = 3', "typeof(c) = 'text'"),
+        (options, type, value, condition) => {
+          const create = `create table t(id integer primary key) ${options}`;
+          const alter = `alter table t add c ${type} ${value} check (${condition})`;
+          const failure = scratchFailure(`${create}; insert into t values (7)`, alter);
+          expect(history(create, alter)).toEqual(failure === undefined ? [] : ['C2 t 1']);
+        },
+      ),
+      { seed: 1, numRuns: 30 },
+    ));
+
+  it('knows that a renamed table is STRICT', () => {
+    const renamed = 'alter table t rename to u; alter table u';
+    expect(history(STRICT, `${renamed} ${VALID_IF_STRICT}`)).toEqual([]);
+    expect(history(STRICT, `${renamed} ${INVALID_IF_STRICT}`)).toEqual(['C2 u 1']);
+  });
+
+  it('is not reported for a constraint that depends on the rowid', () => {
+    expect(history(STRICT, 'alter table t add c int check (rowid >= 7)')).toEqual([]);
+  });
+
+  it.each([
+    [VALID_IF_STRICT, []],
+    [INVALID_IF_STRICT, []],
+    ['add c integer not null', ['C2']],
+  ])('is reported for an unknown table only if STRICT makes no difference: %s', (add, codes) => {
+    const entries = [sqlMigration('1_x', `alter table t ${add}`, { kind: 'expand' })];
+    expect(lintMigrations(defineMigrations({ entries })).map(({ code }) => code)).toEqual(codes);
+  });
+});
 
 describe('the effect of earlier migrations', () => {
   const made =

@@ -19,6 +19,8 @@ export interface DryRunReport {
 export interface TableFacts {
   readonly name: string;
   readonly hasTrigger: boolean;
+  /** Whether the table is STRICT. Earlier versions of Quorate do not say. */
+  readonly isStrict?: boolean | undefined;
   /** The other tables whose rows are deleted or updated when a row of this one is deleted. */
   readonly dependents: readonly string[];
   /** The indexes and triggers that are gone after the migration, although it does not name them. */

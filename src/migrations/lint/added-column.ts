@@ -4,18 +4,25 @@ import { scratchFailure } from '../../host/index.ts';
 
 /**
  * Returns SQLite's error if ALTER TABLE ADD COLUMN fails on a table that has rows, whatever these rows are. SQLite accepts
- * some of these statements if the table is empty, so a replay does not show the problem.
+ * some of these statements if the table is empty, so a replay does not show the problem. If `isStrict` is unknown, the
+ * statement must fail on both kinds of table.
  */
 export function whyCannotAdd(
   table: string,
+  isStrict: boolean | undefined,
   statement: string,
   foreignKeysOff: boolean,
 ): string | undefined {
-  const failure = scratchFailure(
-    `PRAGMA foreign_keys = ${foreignKeysOff ? 'OFF' : 'ON'};
-    CREATE TABLE ${quoteIdentifier(table)} AS SELECT 1 AS ${RESERVED_PREFIX}scratch`,
-    statement,
-  );
-  // The scratch table lacks the other columns. A constraint that reads them depends on the rows, and needs a dry run.
-  return failure?.includes('no such column') ? undefined : failure;
+  const name = quoteIdentifier(table);
+  const failureOn = (strict: boolean): string | undefined => {
+    const failure = scratchFailure(
+      `PRAGMA foreign_keys = ${foreignKeysOff ? 'OFF' : 'ON'};
+      CREATE TABLE ${name} (${RESERVED_PREFIX}scratch INT PRIMARY KEY) WITHOUT ROWID${strict ? ', STRICT' : ''};
+      INSERT INTO ${name} VALUES (1)`,
+      statement,
+    );
+    // The scratch table lacks the other columns and the rowid. A constraint that reads them depends on the rows, and needs a dry run.
+    return failure?.includes('no such column') ? undefined : failure;
+  };
+  return isStrict === undefined ? failureOn(true) && failureOn(false) : failureOn(isStrict);
 }

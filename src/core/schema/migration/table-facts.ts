@@ -22,6 +22,7 @@ export function tableFacts(
       return {
         name,
         hasTrigger: objects.some(({ type }) => type === 'trigger'),
+        isStrict: before.tables.get(name)?.isStrict,
         dependents: [...new Set(keys.map(({ child }) => child))],
         lost: objects.flatMap((each) =>
           !names.has(each.name) && isMissed(each, after) ? each.name : [],
