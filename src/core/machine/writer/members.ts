@@ -82,9 +82,9 @@ export class Members {
     return isSmall ? Math.min(LIMITS.smallDatabasePages, databasePages) : databasePages;
   }
 
-  /** Whether all members run Quorate. Deleting a database requires this: C nodes before 1.18.3 cannot do it (S11). */
+  /** Whether no member counts as a C node. Deleting a database requires this: C nodes before 1.18.3 cannot do it (S11). */
   get allQuorate(): boolean {
-    return this.all?.every(({ make }) => make === 'quorate') !== false;
+    return this.#cNodes.length === 0;
   }
 
   /**

@@ -1,6 +1,7 @@
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { Cluster } from '../../../../test/support/node/cluster.ts';
+import { Cluster, request } from '../../../../test/support/node/cluster.ts';
 import type { NodeId } from '../../../common/base/index.ts';
+import type { RequestResult } from '../contract.ts';
 
 let cluster = new Cluster();
 let attempts = 0;
@@ -13,7 +14,7 @@ beforeEach(async () => {
 });
 afterEach(() => cluster.expectNoneStopped());
 
-/** Tries a name that C dqlite would confuse, syntax that it cannot read, and a function that it lacks. */
+/** Tries a name that C dqlite would confuse, syntax that it cannot read, a function that it lacks, and a deletion. */
 async function refusals(leader: NodeId): Promise<number> {
   const name = `n${attempts++}`;
   const outcomes = await cluster.until(
@@ -27,7 +28,23 @@ async function refusals(leader: NodeId): Promise<number> {
     result.kind === 'failed' ? result.failure.message : [],
   );
   for (const message of messages) expect(message).toContain('10.0.0.4:9000');
-  return messages.length;
+  return messages.length + Number(await refusesDeletion(leader));
+}
+
+async function refusesDeletion(leader: NodeId): Promise<boolean> {
+  const limits = { transactionIdleMs: 0, transactionTotalMs: 0 };
+  const session = cluster.node(leader).openSession({ readOnly: false, ...limits });
+  const run = (sql: string) =>
+    cluster.until(
+      new Promise<RequestResult>((end) => {
+        session.submit(request(sql, {}), { rows: () => undefined, end });
+      }),
+    );
+  await run('BEGIN IMMEDIATE');
+  const result = await run('PRAGMA delete_database');
+  session.close();
+  if (result.kind === 'failed') expect(result.failure.message).toContain('known to run Quorate');
+  return result.kind === 'failed';
 }
 
 async function start(id: NodeId, software: string): Promise<void> {
@@ -47,8 +64,8 @@ async function join(id: NodeId, software: string, role: 'voter' | 'stand-by'): P
 
 const SOFTWARE = [
   ['Quorate', 0],
-  ['C', 3],
-  ['silent C', 3],
+  ['C', 4],
+  ['silent C', 4],
 ] as const;
 
 test.each(SOFTWARE)('right after a %s node was added, %i are refused', async (software, count) => {
