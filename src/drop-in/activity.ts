@@ -7,7 +7,9 @@ const WROTE_LATE = 3;
 export const IN_TURN = 1;
 /** Still starting, but other instances may start too. */
 export const OUT_OF_TURN = 2;
-export const STARTED = 3;
+/** Out of turn, and listening since before it opened a database. That port may serve requests, or only health checks. */
+export const MAY_SERVE = 3;
+export const STARTED = 4;
 
 /** How a starting program uses its databases. The caller's thread and the bridge's thread share the counters. */
 export class Activity {
@@ -43,7 +45,8 @@ export class Activity {
   }
 
   noteWrite(): void {
-    if (this.phase === OUT_OF_TURN) Atomics.store(this.counters, WROTE_LATE, 1);
+    const { phase } = this;
+    if (phase >= OUT_OF_TURN && phase < STARTED) Atomics.store(this.counters, WROTE_LATE, 1);
   }
 
   noteCompleted(): void {

@@ -7,7 +7,7 @@ import { formed, story } from '../../test/support/migrations/copies.ts';
 import { checkWrites, DriverConnection } from '../adapters/index.ts';
 import { createClient, type Database } from '../client/index.ts';
 import { type QuorateError, randomBelow } from '../common/base/index.ts';
-import { Activity, IN_TURN, OUT_OF_TURN, STARTED } from './activity.ts';
+import { Activity, IN_TURN, MAY_SERVE, OUT_OF_TURN, STARTED } from './activity.ts';
 import { MigrationFence } from './guards/migration-fence.ts';
 import type { Databases } from './thread/instance-lock.ts';
 import { reasonToExit, Standby } from './thread/standby.ts';
@@ -51,7 +51,7 @@ function instanceOn(world: World, host: string) {
   const activity = new Activity();
   const warnings: string[] = [];
   const warn = (text: string) => warnings.push(text);
-  const fence = new MigrationFence(clock, activity);
+  const fence = new MigrationFence(clock, activity, warn);
   checkWrites(database, fence.checkFor(database));
   const connection = new DriverConnection({
     database,
@@ -200,6 +200,70 @@ test.each([
     await world.sleep(ms);
     await worker.run(SALE);
     expect([await ask('SELECT sold FROM item'), worker.warnings]).toEqual([2, []]);
+  }),
+);
+
+const ATOMIC = (record: string) => ['BEGIN', MIGRATION, record, 'COMMIT'];
+const SEPARATE = (record: string) => [MIGRATION, record];
+
+/** Two instances read the history, and then run the same script one after the other. Returns how the second fares. */
+async function repeat(world: World, phases: number[], read: string, script: string[]) {
+  const ask = await shop(world);
+  const [a, b] = phases.map((phase, at) => {
+    const instance = instanceOn(world, HOSTS[at]);
+    instance.activity.enter(phase);
+    return instance;
+  });
+  for (const { run } of [a, b]) await run(read);
+  for (const sql of script) await a.run(sql);
+  let error: string | undefined;
+  try {
+    for (const sql of script) await b.run(sql);
+  } catch (thrown) {
+    onlyLostLock(thrown as QuorateError);
+    error = String(thrown);
+  }
+  const warnings = [...a.warnings, ...b.warnings];
+  return { price: await ask('SELECT price FROM item'), error, warnings };
+}
+
+const REFUSED = {
+  price: 500,
+  error: expect.stringMatching(/restart this instance$/),
+  warnings: [],
+};
+const CHECK_THE_DATA = expect.stringContaining('check the data');
+
+test.each(
+  HISTORIES.flatMap(([read, record]) =>
+    [ATOMIC, SEPARATE].map((of) => [of(record), read] as const),
+  ),
+)('a starting instance cannot repeat %j after one that has started', (script, read) =>
+  story(1, async (world) => {
+    expect(await repeat(world, [STARTED, OUT_OF_TURN], read, script)).toEqual(REFUSED);
+  }),
+);
+
+test.each([
+  [MAY_SERVE, ATOMIC, REFUSED],
+  [MAY_SERVE, SEPARATE, { price: 50_000, error: CHECK_THE_DATA, warnings: [] }],
+  [STARTED, ATOMIC, { price: 50_000, warnings: [CHECK_THE_DATA] }],
+  [STARTED, SEPARATE, { price: 50_000, warnings: [CHECK_THE_DATA] }],
+])('in phase %i, a repeated migration is refused or reported (%#)', (phase, scriptOf, outcome) =>
+  story(1, async (world) => {
+    const [[read, record]] = HISTORIES;
+    expect(await repeat(world, [IN_TURN, phase], read, scriptOf(record))).toEqual(outcome);
+  }),
+);
+
+test.each([
+  ['PRAGMA user_version', ['CREATE TABLE IF NOT EXISTS t (a)', 'PRAGMA user_version = 1']],
+  ['PRAGMA user_version', [SALE, 'PRAGMA user_version = 0']],
+  [HISTORIES[1][0], [SALE, HISTORIES[1][1]]],
+])('started workers that run %s and then %j are told nothing', (read, script) =>
+  story(1, async (world) => {
+    const outcome = await repeat(world, [STARTED, STARTED], read, script);
+    expect(outcome).toEqual({ price: 5, warnings: [] });
   }),
 );
 

@@ -3,6 +3,7 @@ import type { Database } from '../../client/index.ts';
 import { placeholderOf, systemClock } from '../../common/platform/index.ts';
 import { Activity } from '../activity.ts';
 import type { ReplicatedFile } from '../protocol.ts';
+import { report } from '../standard-error.ts';
 import { MigrationFence } from './migration-fence.ts';
 import { OldRows } from './old-rows.ts';
 
@@ -20,7 +21,10 @@ export class DatabaseGuard implements StatementGuard {
     const { name } = database;
     this.#database = database;
     this.#fence =
-      fences.get(name) ?? new MigrationFence(systemClock, new Activity(file.instance.activity));
+      fences.get(name) ??
+      new MigrationFence(systemClock, new Activity(file.instance.activity), (message) =>
+        report('warn', message),
+      );
     fences.set(name, this.#fence);
     checkWrites(database, this.#fence.checkFor(database));
     const deletion = placeholderOf(file.realPath)?.deletion;

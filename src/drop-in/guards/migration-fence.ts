@@ -3,7 +3,7 @@ import { mayWrite, type TransactionCheck, type WriteCheck } from '../../adapters
 import type { Args, Database, Transaction } from '../../client/index.ts';
 import { type Clock, QuorateError } from '../../common/base/index.ts';
 import { sleep } from '../../common/platform/index.ts';
-import { type Activity, IN_TURN, STARTED } from '../activity.ts';
+import { type Activity, IN_TURN, MAY_SERVE, STARTED } from '../activity.ts';
 import {
   historyReadBy,
   historyWrittenBy,
@@ -27,6 +27,8 @@ interface Writes {
   readonly histories: Set<string>;
   /** For the keys of both, the latest record that the program can have known of when it wrote. */
   readonly since: Map<string, number>;
+  /** Whether the commit ends a migration that another instance has applied too. */
+  isRepeated?: boolean;
 }
 
 /** Rolls back a write that is run again after `waitMs`. */
@@ -39,10 +41,14 @@ class Postponed extends QuorateError {
   }
 }
 
-/** Keeps a thread that is still starting from repeating a migration that another has applied to a database. DESIGN.md has the rules. */
+/**
+ * Records the migrations that a thread applies to a database, and keeps the thread from repeating those of another while it is
+ * still starting. DESIGN.md has the rules.
+ */
 export class MigrationFence {
   readonly #clock: Clock;
   readonly #activity: Activity;
+  readonly #warn: (message: string) => void;
   readonly #author = randomUUID();
   /** The latest record before the program's first query of a history. */
   #firstRead = 0;
@@ -53,12 +59,19 @@ export class MigrationFence {
   /** The keys of the first statements that this thread has committed. Running one again is its routine. */
   readonly #routine = new Set<string>();
   #awaitsFirstWrite = false;
+  #hasWarned = false;
   /** The write that `run` is ready to run again. */
   #postponable: string | undefined;
 
-  constructor(clock: Clock, activity: Activity) {
+  constructor(clock: Clock, activity: Activity, warn: (message: string) => void) {
     this.#clock = clock;
     this.#activity = activity;
+    this.#warn = warn;
+  }
+
+  /** A statement of a program that may be serving requests is not held against it, unless it writes to a history. */
+  get #checksStatements(): boolean {
+    return this.#activity.phase < MAY_SERVE;
   }
 
   /** Runs a statement of the program. */
@@ -68,12 +81,11 @@ export class MigrationFence {
     inTransaction: boolean,
     execute: () => Promise<T>,
   ): Promise<T> {
-    if (this.#activity.phase === STARTED) return await execute();
     const query = sql.startsWith(COMPILING) ? sql.slice(COMPILING.length) : sql;
     const history = this.#asHistory(historyReadBy(query));
     if (history !== undefined) this.#noteRead(query, history, await latestRecord(database));
     try {
-      return await (inTransaction || !this.#awaitsFirstWrite
+      return await (inTransaction || !this.#awaitsFirstWrite || !this.#checksStatements
         ? execute()
         : this.#runPostponable(sql, execute));
     } finally {
@@ -118,7 +130,6 @@ export class MigrationFence {
   }
 
   #selects(sql: string): boolean {
-    if (this.#activity.phase === STARTED) return false;
     const isNew =
       this.#reads.size > 0 && this.#statements.size < STATEMENTS_MAX && !this.#statements.has(sql);
     return isNew || this.#awaitsFirstWrite
@@ -138,6 +149,9 @@ export class MigrationFence {
           if (this.#routine.size < STATEMENTS_MAX) this.#routine.add(key);
         }
         if (writes.histories.size > 0) this.#statements.clear();
+        if (writes.isRepeated !== true || this.#hasWarned) return;
+        this.#hasWarned = true;
+        this.#warn(repeated(database.name));
       },
     };
   }
@@ -154,6 +168,7 @@ export class MigrationFence {
     const key = history ?? keyOf(sql, args);
     if (history === undefined) statements.set(sql, key);
     else if (rowsAffected > 0 || history === USER_VERSION) histories.add(history);
+    if (history === undefined && !this.#checksStatements) return;
     const reads = [...this.#reads.values()].filter(
       (read) => history === undefined || read.history === history,
     );
@@ -162,14 +177,20 @@ export class MigrationFence {
   }
 
   async #check(
-    { statements, histories, since }: Writes,
+    writes: Writes,
     transaction: Transaction<object>,
     database: Database,
   ): Promise<void> {
-    if (since.size > 0 && (await foreignRecords(transaction, since, this.#author)).length > 0)
+    const { statements, histories, since } = writes;
+    const foreign = since.size > 0 ? await foreignRecords(transaction, since, this.#author) : [];
+    if (foreign.length > 0 && this.#activity.phase !== STARTED)
       throw outdated(database.name, histories.size > 0 && this.#statements.size > 0);
-    if (histories.has(USER_VERSION) && !(await changesUserVersion(transaction, database)))
-      histories.delete(USER_VERSION);
+    if (histories.has(USER_VERSION)) {
+      const increase = await increaseOfUserVersion(transaction, database);
+      if (increase === 0) histories.delete(USER_VERSION);
+      const isOutdated = increase <= 0 && foreign.some(({ key }) => key === USER_VERSION);
+      writes.isRepeated = isOutdated && statements.size + this.#statements.size > 0;
+    }
     // A statement that commits together with its history needs no record: the history's refuses a repetition.
     const keys = histories.size === 0 ? [] : [...histories, ...this.#statements.values()];
     const [first] = statements;
@@ -190,18 +211,22 @@ export class MigrationFence {
   }
 }
 
-/** Many programs set their version at every start. */
-async function changesUserVersion(
+/** Returns by how much a transaction raises the version; NaN if that is unknown. Many programs set the same one at every start. */
+async function increaseOfUserVersion(
   transaction: Transaction<object>,
   database: Database,
-): Promise<boolean> {
+): Promise<number> {
   const query = `PRAGMA ${USER_VERSION}`;
   const own = await transaction.first<{ user_version: number }>(query);
   // If the leader is lost, the transaction's next statement says so.
   const committed = await database
     .first(query, [], { consistency: 'linearizable' })
     .catch(() => undefined);
-  return own?.user_version !== committed?.user_version;
+  return Number(own?.user_version) - Number(committed?.user_version);
+}
+
+function repeated(name: string): string {
+  return `this instance has written to "${name}" and set a user_version that another instance had reached since this one read it, so a migration may have run twice: check the data, and use QUORATE_STANDBY=1 to prevent that`;
 }
 
 /** `isPartlyRun`: the program records a migration, and has already committed statements that may belong to it. */

@@ -118,6 +118,26 @@ describe('starting in turn', () => {
     expect(await serving.finish()).toMatchObject({ code: 0, stderr });
   });
 
+  test('an instance that listens first may run a statement of a later migration, but not record it', async () => {
+    const serving = start(`const server = (await import('node:net')).createServer();
+      await new Promise((done) => server.listen(0, '127.0.0.1', done));
+      const db = new Database('lazy.db').exec('CREATE TABLE cache (html)');
+      db.pragma('user_version');
+      console.log('opened');
+      while (!existsSync('upgraded')) await new Promise((done) => setTimeout(done, 10));
+      db.exec('DELETE FROM cache');
+      console.log('cleared');
+      db.pragma('user_version = 2');
+      process.exit();`);
+    await serving.says('opened');
+    const migration = 'PRAGMA user_version; DELETE FROM cache; PRAGMA user_version = 2';
+    await start(`new Database('lazy.db').exec('${migration}');`).finish();
+    allow('upgraded');
+    // On a busy machine the instance may have started by now, and then warns instead of failing.
+    const stderr = expect.stringContaining('check the data');
+    expect(await serving.finish()).toMatchObject({ stdout: 'opened\ncleared\n', stderr });
+  });
+
   test('a process does not wait for its ancestors', async () => {
     const parent = start(`new Database('family.db');
       const [node, args] = child("require('better-sqlite3')('family.db')");
