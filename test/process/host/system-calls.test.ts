@@ -192,6 +192,8 @@ describe.runIf(process.platform === 'linux').concurrent('system calls', () => {
     async (call, errors) => {
       const node = await LoneNode.start();
       for (const error of `slow ${errors}${ARGUMENT_ERRORS}`.split(' ')) {
+        // libuv takes this for a kernel without statx, and then uses an older call for good.
+        if (call === 'stat' && error === 'EINVAL') continue;
         const what = `${call} with ${error}`;
         await node.suffer(call, error);
         const lastWords = await node.outcome();
