@@ -70,6 +70,21 @@ test('a download that has begun is finished', async () => {
   await drained;
 });
 
+test('a response that has ended is sent whole to a slow client, and the server closes once', async () => {
+  const server = createServer(() => undefined);
+  const drain = drainable(server);
+  let closes = 0;
+  server.on('close', () => closes++);
+  const answered = once(get(await urlOf(server)), 'response');
+  const [, response] = await once(server, 'request');
+  response.end(Buffer.alloc(30e6));
+  const [[message], drained] = [await answered, drain()];
+  await new Promise((resolve) => setTimeout(resolve, 1_300));
+  expect(Buffer.concat(await message.toArray()).length).toBe(30e6);
+  await drained;
+  expect(closes).toBe(1);
+});
+
 test('a session of HTTP/2 ends after its running request', async () => {
   const server = http2.createServer(() => undefined);
   const drain = drainable(server);

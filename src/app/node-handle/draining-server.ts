@@ -33,21 +33,21 @@ export function drainable(server: { close(done: () => void): unknown }): () => P
     for (const response of responses) if (isEventStream(response)) endStream(response);
     for (const session of sessions) session.close();
   };
+  const closeIdle = Reflect.get(server, 'closeIdleConnections');
   const sweep = (): void => {
     endLongLived();
-    Reflect.get(server, 'closeIdleConnections')?.call(server);
+    // Node takes a connection for idle once its response has ended, even if some of that is still to be sent.
+    const isSending = [...responses].some(({ writableEnded }) => writableEnded);
+    if (!isSending) closeIdle?.call(server);
     systemClock.after(SWEEP_MS, sweep).unref?.();
   };
   return async () => {
     isDraining = true;
     for (const response of responses) closeConnectionAfter(response);
     endLongLived();
-    await new Promise<void>((resolve) => {
-      // The `close` of an HTTP server would also end the idle connections.
-      Server.prototype.close.call(server, () => resolve());
-      systemClock.after(IDLE_MS, resolve);
-    });
-    sweep();
+    // The `close` of an HTTP server would end the idle connections at once.
+    Reflect.set(server, 'closeIdleConnections', () => undefined);
+    systemClock.after(IDLE_MS, sweep).unref?.();
     await close();
   };
 }
