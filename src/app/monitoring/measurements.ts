@@ -1,3 +1,4 @@
+import { getHeapStatistics } from 'node:v8';
 import { formatAddress, type LogRecord, parseAddress } from '../../common/base/index.ts';
 import {
   addHistograms,
@@ -10,7 +11,12 @@ import {
   SharedRequest,
   type WorkProgress,
 } from '../../common/metrics/index.ts';
-import { Credentials, parseFileKeys, systemClock } from '../../common/platform/index.ts';
+import {
+  Credentials,
+  parseFileKeys,
+  residentBytes,
+  systemClock,
+} from '../../common/platform/index.ts';
 import type { NodeEvent } from '../../core/node/index.ts';
 import { wantedRoles } from '../members/wanted-roles.ts';
 import type { NodeServerHandle } from '../node-server/node-server-handle.ts';
@@ -109,7 +115,7 @@ export class Measurements {
     const reads = addHistograms(report.requests.reads, this.#own?.reads.histogram() ?? NOTHING);
     const { concurrent } = report.requests;
     const open = concurrent.open + (this.#own?.openDrafts ?? 0);
-    const { rss, heapUsed } = process.memoryUsage();
+    const heapBytes = getHeapStatistics().used_heap_size;
     return {
       ...report,
       startedAt: this.profile.startedAt,
@@ -124,7 +130,7 @@ export class Measurements {
       droppedLogMessages: this.#droppedLogMessages,
       requests: { ...report.requests, reads, concurrent: { ...concurrent, open } },
       slowStatements: this.#own?.statements.list(report.slowStatements) ?? report.slowStatements,
-      memory: { residentBytes: rss, heapBytes: heapUsed, ...report.memory },
+      memory: { residentBytes: residentBytes(), heapBytes, ...report.memory },
     };
   }
 

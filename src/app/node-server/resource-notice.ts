@@ -1,6 +1,6 @@
 import { type Clock, type Logger, Notice, type Timer } from '../../common/base/index.ts';
 import type { NodeProfile, NodeReport } from '../../common/metrics/index.ts';
-import type { DiskSpace } from '../../common/platform/index.ts';
+import { type DiskSpace, residentBytes } from '../../common/platform/index.ts';
 import type { Node } from '../../core/node/index.ts';
 import { resourceWarnings } from '../../health/index.ts';
 
@@ -38,8 +38,7 @@ export function watchResources(
     const data = await node.report().then(dataOf, () => undefined);
     if (isStopped) return;
     if (disk !== undefined && node.profile !== undefined) {
-      const residentBytes = process.memoryUsage.rss();
-      node.profile = { ...node.profile, ...disk, residentBytes, ...data };
+      node.profile = { ...node.profile, ...disk, residentBytes: residentBytes(), ...data };
     }
     const status = node.status();
     const { freeBytes = 0 } = status.profile ?? {};

@@ -26,6 +26,7 @@ export * from './sqlite-files/replace-file.ts';
 export * from './sqlite-files/sqlite-file.ts';
 export * from './threads/address-space.ts';
 export * from './threads/garbage.ts';
+export * from './threads/resident-memory.ts';
 export * from './threads/thread-priority.ts';
 export * from './threads/threads.ts';
 export { checkAborted, sleep, timeLimit, unlessAborted } from './timers/abort.ts';

@@ -3,6 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { closeSync, openSync, read, writeSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
+import { setTimeout } from 'node:timers/promises';
 import { startNode } from '../../../dist/app/quorate.js';
 
 /** Its result is so large that only a reader thread runs it. */
@@ -37,6 +38,10 @@ const TROUBLES = {
     await outcomeOf(db.query(LONG_QUERY, [], { timeoutMs: 1_000 }));
     for (let i = 0; i < 40 && warnings.every((text) => !text.includes('short of')); i++)
       await outcomeOf(write({ timeoutMs: 300 }));
+    // Measuring the memory needs a descriptor, and the node does that every 10 s.
+    takeAll();
+    await node.measurements();
+    await setTimeout(11_000);
     clearInterval(taking);
     for (const descriptor of held) closeSync(descriptor);
     return [await outcomeOf(write()), await outcomeOf(db.query(LONG_QUERY)), ...warnings];
