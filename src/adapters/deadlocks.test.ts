@@ -187,7 +187,7 @@ test('the writes of other tasks outlast a deadlock, even if a transaction on ano
     Promise.all([
       db.execute(CREDIT),
       other.transaction(() => db.execute(CREDIT)),
-      db.transaction(() => db.execute(CREDIT), { mode: 'read' }),
+      db.transaction(() => db.execute(CREDIT), { mode: 'read', idleMs: 30_000 }),
     ]),
   );
   const transfer = db.transaction(async (tx) => {
