@@ -85,6 +85,6 @@ test('the replacement command has the flags of all members, and nothing that a s
     ['127.0.0.1:9003', { kind: 'none', reason: 'ECONNREFUSED' }],
   ]);
   expect(assessCluster({ members: MEMBERS, answers }).members[2]?.problem).toMatch(
-    / --join \S+ --voters 5 --key-file FILE$/,
+    / --join \S+ --voters 5 --key-file KEY-FILE$/,
   );
 });

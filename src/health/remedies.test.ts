@@ -34,6 +34,14 @@ test('after a lost majority, the status leads to whichever has more, or says tha
   expect(advice(undefined)).toContain('no node has found out yet');
 });
 
+test('the advice to restore has a placeholder of its own for each key', () => {
+  const profile = { at: 0, startFlags: ['--key-file FILE', '--backup-key-file FILE'] } as never;
+  const archive = { place: '/backups', end: { index: 99, time: 0, cluster: 'abc' } };
+  expect(
+    assess({ leader: undefined, role: 'follower', backup, archive, profile }).summary,
+  ).toContain('--key-file KEY-FILE --backup-key-file BACKUP-KEY-FILE /backups');
+});
+
 const mismatch = { index: 17, database: 'app', ageMs: 5_000, writer: '127.0.0.1:9001' };
 const runningFor = (ms: number): State => ({ profile: { startedAt: 0, at: ms } as never, backup });
 

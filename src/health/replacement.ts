@@ -5,6 +5,16 @@ import { inferredFlags } from './flags-up-to-1076d65c.ts';
 /** A flag with at most one plain value. Operators paste the command into a shell, so anything else is left out. */
 const PLAIN_FLAG = /^--[a-z0-9-]+( [\w:]+)?$/;
 
+/** Nodes report every path as FILE. One command may need several files, so each gets a placeholder of its own. */
+const FILE_PLACEHOLDERS: Readonly<Record<string, string>> = {
+  '--cert': 'CERT-FILE',
+  '--key': 'TLS-KEY-FILE',
+  '--ca': 'CA-FILE',
+  '--key-file': 'KEY-FILE',
+  '--backup-key-file': 'BACKUP-KEY-FILE',
+  '--http-token-file': 'TOKEN-FILE',
+};
+
 /**
  * Returns the flags that a new member needs to match the others. A flag of any member is included, so that a cluster
  * that is only partly encrypted gets no further unencrypted member.
@@ -13,7 +23,8 @@ export function replacementFlags(states: readonly NodeStatusReport[]): readonly 
   const byName = new Map<string, string>();
   for (const flag of states.flatMap(flagsOf).filter((each) => PLAIN_FLAG.test(each))) {
     const [name] = flag.split(' ');
-    if (!byName.has(name)) byName.set(name, flag);
+    const file = FILE_PLACEHOLDERS[name];
+    if (!byName.has(name)) byName.set(name, file === undefined ? flag : `${name} ${file}`);
   }
   return [...byName.values()];
 }

@@ -60,9 +60,11 @@ export async function compareWithArchive(
   const { index, time } = archive.end;
   if (further === 'survivor')
     return `The backups in ${to} end at log entry ${index}, and have nothing that this node lacks.`;
+  const lacksKey = archive.end.isEncrypted === true && given.encryptionKey === undefined;
   const flags = Object.entries({
     '--address': member.address,
     '--cluster': archive.end.cluster,
+    '--backup-key-file': lacksKey ? 'BACKUP-KEY-FILE' : undefined,
     '--s3-endpoint': endpoint,
     '--s3-region': region,
   }).flatMap(([flag, value]) => (value === undefined ? [] : [flag, value]));

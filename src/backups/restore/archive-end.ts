@@ -46,10 +46,11 @@ async function endOf(
   const missing = missingFile(must(folders.find((folder) => folder.name === name)), manifest);
   if (missing !== undefined) throw new QuorateError('BACKUP_DAMAGED', `${name} ${missing}`);
   const file = logOf(foldersOfCluster(folders, manifest.cluster), manifest).chain.at(-1);
-  const { index, time } = manifest;
-  if (file === undefined || file.last < index) return { index, time, cluster: manifest.cluster };
+  const { index, time, keyId } = manifest;
+  const backup = { cluster: manifest.cluster, isEncrypted: keyId !== undefined };
+  if (file === undefined || file.last < index) return { ...backup, index, time };
   const term = await lastTermIn(storage, file, signal).catch(() => undefined);
-  return { index: file.last, term, time: file.time, cluster: manifest.cluster };
+  return { ...backup, index: file.last, term, time: file.time };
 }
 
 /** Returns undefined without the file's key. Throws if the file cannot be read. */

@@ -152,7 +152,13 @@ const STATUS = objectOf({
     objectOf({
       place: text(),
       end: optional(
-        objectOf({ index: count, term: optional(count), time: count, cluster: text() }),
+        objectOf({
+          index: count,
+          term: optional(count),
+          time: count,
+          cluster: text(),
+          isEncrypted: optional(flag),
+        }),
       ),
       problem: optional(text()),
     }),

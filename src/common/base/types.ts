@@ -72,6 +72,8 @@ export interface ArchiveEnd {
   readonly time: number;
   /** The cluster's name in the names of its backups. */
   readonly cluster: string;
+  /** Whether a restore needs a backup key. */
+  readonly isEncrypted?: boolean | undefined;
 }
 
 /** What a look at the backup destination has found: the `end` of the archive, or else a `problem`. */

@@ -1,4 +1,4 @@
-import { cpSync, mkdtempSync, readdirSync, renameSync, rmSync } from 'node:fs';
+import { cpSync, mkdtempSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
@@ -33,6 +33,9 @@ async function untilArchived(address: string): Promise<void> {
 test('status and recover lead to the backups if they have more, and say so if they cannot read them', async () => {
   const [lost, address] = [`127.0.0.1:${await freePort()}`, `127.0.0.1:${await freePort()}`];
   const flags = ['--roles', 'manual', '--backup-every', '365d', '--backup-to', at('backups')];
+  writeFileSync(at('key'), 'ab'.repeat(32), { mode: 0o600 });
+  const key = ['--backup-key-file', at('key')];
+  flags.push(...key);
   const survivor = (dir: string) =>
     startProgram(at(dir), [...flags, '--id', '2', '--start', 'wait'], address);
   await startProgram(at('lost'), [...flags, '--start', 'bootstrap'], lost);
@@ -57,7 +60,7 @@ test('status and recover lead to the backups if they have more, and say so if th
 
   const recover = (dir: string, ...more: string[]) =>
     quorateInProcess(['recover', at(dir), '--dry-run', ...more]);
-  expect(await recover('newer')).toMatchObject({
+  expect(await recover('newer', ...key)).toMatchObject({
     code: 0,
     stdout: expect.stringContaining('have nothing that this node lacks'),
   });
@@ -73,7 +76,10 @@ test('status and recover lead to the backups if they have more, and say so if th
   const refused = await recover('older');
   expect(refused).toMatchObject({ code: 1, stderr: expect.stringContaining('RECOVERY_REFUSED') });
   const [, printed = ''] = /"quorate (restore .*)"/.exec(refused.stderr) ?? [];
-  expect(await quorateInProcess(printed.split(' '))).toMatchObject({ code: 0 });
+  expect(printed).toContain('--backup-key-file BACKUP-KEY-FILE');
+  const complete = printed.replace('BACKUP-KEY-FILE', at('key'));
+  expect((await recover('older', ...key)).stderr).toContain(`"quorate ${complete}"`);
+  expect(await quorateInProcess(complete.split(' '))).toMatchObject({ code: 0 });
   await startProgram(at('older-restored'), [], address);
   expect(await rowsAfter(address, 'select 1')).toBe(2);
 });

@@ -28,7 +28,7 @@ export class LogDowngrade {
   #unreadable = 0;
   #isDone = false;
   #isRunning = false;
-  /** No later entry has format 2; 0 = this node knows of none that had. Only this class changes it. */
+  /** No later entry has format 2; 0 = none has, or the conversion is not done. Only this class changes it. */
   convertedIndex = 0;
 
   constructor(node: DowngradingNode) {
@@ -83,7 +83,8 @@ export class LogDowngrade {
       return;
     }
     this.#isDone = true;
-    if (logFormat.commitMs > 0) this.convertedIndex = Math.max(end, index);
+    // Entries that have left the log may have had format 2, and an earlier start may have ended before its backup.
+    this.convertedIndex = Math.max(index, this.#node.raft.log.firstIndex - 1);
     await logFormat.forgetTime();
     options.logger('info', DONE);
   }

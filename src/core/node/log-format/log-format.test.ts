@@ -88,6 +88,20 @@ test('format 1 removes the other entries from a directory, also those that arriv
   await cluster.agree();
 });
 
+test('a conversion asks for a backup after its entries, also after a further restart', async () => {
+  await cluster.form();
+  await cluster.write();
+  await cluster.agree();
+  const { commit } = cluster.node(1n).status();
+  cluster.process(3n).raftLogFormat = 1;
+  for (let restarts = 0; restarts < 2; restarts++) {
+    await cluster.crash(3n);
+    await cluster.start(3n, 'resume');
+    await cluster.when(() => cluster.node(3n).status().logDowngrade === 'done');
+    expect(cluster.node(3n).status().convertedIndex).toBeGreaterThanOrEqual(commit);
+  }
+});
+
 test.each([true, false])(
   'a spare converts its log if it knows all of it to be committed: %s',
   async (isKnown) => {

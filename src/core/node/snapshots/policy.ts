@@ -59,7 +59,8 @@ function budgetBytes(facts: StorageFacts): number {
 /**
  * The most data for which the disk has the whole budget (N10). `savedBytes` is what compression has saved in the last
  * snapshot; further data is assumed not to compress. Two of the three copies are compressed on a node that `isAlone`.
- * Any other may receive a snapshot, and then has the old and the new pages in its page file.
+ * Any other may receive a snapshot, and then has the old and the new pages in its page file. It needs the working
+ * space at the same time, because the leader's log arrives before a checkpoint has freed the old pages.
  */
 export function dataLimit(facts: StorageFacts, savedBytes: number, isAlone = false): DataLimit {
   const { capacityBytes, files, dataBytes, snapshotDataBytes } = facts;
