@@ -1,7 +1,6 @@
 import { foldCase } from './names.ts';
 import { firstKeyword } from './statements.ts';
 import { piecesOf, type TokenKind } from './tokenizer.ts';
-import { wordsOf } from './words.ts';
 
 /** First words of statements that read or write rows. */
 const ABOUT_ROWS = new Set(['SELECT', 'VALUES', 'WITH', 'INSERT', 'REPLACE', 'UPDATE', 'DELETE']);
@@ -38,11 +37,4 @@ export function statementShape(sql: string): string | undefined {
     before = kind === 'text' || before === 'distinct' ? '' : foldCase(text);
   }
   return shape.replace(SAME_ROWS, '$1').replace(SAME_ELEMENTS, '$1$2)');
-}
-
-/** Returns all names and keywords of a text, in lower case and without quotes. */
-export function wordsIn(sql: string): ReadonlySet<string> {
-  return new Set(
-    wordsOf(sql).flatMap(({ kind, text }) => (kind === 'word' || kind === 'quoted' ? text : [])),
-  );
 }
