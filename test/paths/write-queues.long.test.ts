@@ -3,7 +3,7 @@ import { afterEach, beforeEach, expect, test } from 'vitest';
 import type { Database } from '../../src/client/index.ts';
 import { Stack } from './stack.ts';
 
-const INSERT = 'insert into t values (1)';
+const INSERT = 'insert into t (x) values (1)';
 const PATIENT = { idleMs: 60_000 };
 let stack: Stack;
 
@@ -15,7 +15,9 @@ afterEach(() => stack.close());
 
 async function open(name: string, pipelined = false): Promise<Database> {
   const db = stack.clients[0].database(name, { pipelined });
-  await stack.run(db.execute('create table t (x)'));
+  await stack.run(
+    db.execute('create table t (x, id text primary key default (hex(randomblob(8))))'),
+  );
   return db;
 }
 
