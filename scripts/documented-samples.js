@@ -126,6 +126,14 @@ const SURROUNDINGS = {
     after: `await node.close();
       if (user?.name !== 'Grace') throw new Error('another user');`,
   },
+  'capacity-compressible-data-on-several-members': {
+    before: `import { startNode } from 'quorate';
+      const node = await startNode({ dir: 'data', address: '127.0.0.1:9001' });
+      await node.ready();
+      const db = node.database('app');`,
+    after: `await node.close();
+      if (space?.limitBytes === undefined) throw new Error('no limit');`,
+  },
   idempotency: {
     before: `${START}await db.execute('CREATE TABLE payment (id INTEGER PRIMARY KEY, order_id TEXT, amount INTEGER)');`,
     after: "if (payment.id !== 1) throw new Error('another payment');",
