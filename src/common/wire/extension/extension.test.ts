@@ -86,6 +86,7 @@ const whoQuestion = {
 const requests: fc.Arbitrary<SentRequest> = fc.oneof(
   run,
   fc.record({ type: fc.constant('hello' as const), version: fc.nat() }),
+  fc.record({ type: fc.constant('hello' as const), version: fc.nat(), token: text }),
   fc.record({ type: fc.constant('credit' as const), request: id, batches: fc.nat() }),
   fc.record({ type: fc.constant('cancel' as const), request: id }),
   fc.record({ type: fc.constant('member' as const), id: u64 }),
