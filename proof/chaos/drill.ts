@@ -9,6 +9,7 @@ import { DirectoryView, databaseImages, readDirectory } from '../../src/core/off
 import { askMembers, assessCluster, type ClusterHealth } from '../../src/health/index.ts';
 import type { Fleet } from './cluster/fleet.ts';
 import { type Machine, PROGRAM, SNAPSHOT_TRAILING } from './cluster/machine.ts';
+import { BALLAST_DATABASE } from './faults/outgrow.ts';
 import { WORKLOADS_DATABASE } from './load/workloads.ts';
 import { eventually } from './waiting.ts';
 
@@ -16,6 +17,8 @@ const LIMIT_MS = 120_000;
 /** Data is deleted only if the status has had time to notice the other remedies. */
 const DELETE_AFTER_MS = 15_000;
 const DATABASE = 'drill';
+/** The checkers of the workloads have finished before the drill, so nobody needs their data. */
+const UNNEEDED = [BALLAST_DATABASE, WORKLOADS_DATABASE];
 /** A backup may have another header than its database. */
 const HEADER_BYTES = 100;
 
@@ -35,8 +38,8 @@ export class Drill {
 
   /** Throws at the first finding. Nothing else may write meanwhile. */
   async run(): Promise<void> {
-    await this.#write('CREATE TABLE IF NOT EXISTS step (n)');
     await this.#followStatus();
+    await this.#write('CREATE TABLE IF NOT EXISTS step (n)');
     await this.#fillDisk(await this.#follower());
     await this.#returnBySnapshot(await this.#follower());
     await this.#restoreArchive();
@@ -78,10 +81,11 @@ export class Drill {
   }
 
   async #deleteData(): Promise<void> {
-    // The checkers of the workloads have finished, so nobody needs their data.
-    await this.#fleet.admin.database(WORKLOADS_DATABASE).deleteDatabase();
-    for (const name of await this.#fleet.admin.cluster.databases())
-      await this.#fleet.admin.database(name).execute('VACUUM');
+    const { admin } = this.#fleet;
+    for (const name of await admin.cluster.databases())
+      if (UNNEEDED.includes(name)) await admin.database(name).deleteDatabase();
+    for (const name of await admin.cluster.databases())
+      await admin.database(name).execute('VACUUM');
     this.#lastWriteAt = Date.now();
   }
 
@@ -109,6 +113,8 @@ export class Drill {
     await machine.process.stop('SIGKILL');
     this.#note(`drill: ${machine.name} is killed, and the log moves on`);
     const missed = await this.#write();
+    // The time limit is for the snapshot, and not for the many writes that make it due.
+    for (let i = 0; i < machine.snapshotEntries; i++) await this.#write();
     await eventually('a snapshot beyond its log', LIMIT_MS, async () => {
       for (let i = 0; i < SNAPSHOT_TRAILING; i++) await this.#write();
       const states = await Promise.all(fleet.machines.map((each) => fleet.status(each)));

@@ -113,9 +113,7 @@ export class RandomRun {
     await new Promise((resolve) => setTimeout(resolve, this.#options.milliseconds));
     await this.#attempt('bad clients', () => this.#waitForHabits());
     this.#note('the faults end');
-    await this.#attempt('the faults', async () => {
-      await Promise.all(nemeses.map((nemesis) => nemesis.stop()));
-    });
+    await Promise.all(nemeses.map((nemesis) => this.#attempt('the faults', () => nemesis.stop())));
     await restore(this.#fleet);
     const healedMs = performance.now();
     await this.#attempt('liveness', () =>

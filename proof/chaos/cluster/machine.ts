@@ -145,7 +145,8 @@ export class Machine {
     ];
   }
 
-  get #snapshotEntries(): number {
+  /** Number of log entries after which its node takes a snapshot. */
+  get snapshotEntries(): number {
     const { diskMegabytes = 0 } = this.#style;
     return Math.max(SNAPSHOT_ENTRIES, SNAPSHOT_ENTRIES_PER_MEGABYTE * diskMegabytes);
   }
@@ -160,7 +161,7 @@ export class Machine {
       threads,
       electionTimeoutMs,
       heartbeatMs,
-      snapshot: { threshold: this.#snapshotEntries, trailing: SNAPSHOT_TRAILING },
+      snapshot: { threshold: this.snapshotEntries, trailing: SNAPSHOT_TRAILING },
       ...(backups && { backup: { everyMs: BACKUP_MS, to: backups, keep: BACKUPS_KEPT } }),
       ...(join.length === 0 ? { start: 'bootstrap' } : { join }),
     };
@@ -201,7 +202,7 @@ export class Machine {
       '--connections-per-address',
       String(CONNECTIONS_PER_ADDRESS),
       '--snapshot-threshold',
-      String(this.#snapshotEntries),
+      String(this.snapshotEntries),
       '--snapshot-trailing',
       String(SNAPSHOT_TRAILING),
       ...(style.backups === undefined
