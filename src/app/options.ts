@@ -140,6 +140,11 @@ export interface NodeOptions {
    * members and clients use TLS, or none does. Without it, a node listens on loopback only.
    */
   readonly tls?: TlsOptions | undefined;
+  /**
+   * Also accepts clients without a certificate, if they have an access token (docs/operate/tokens.md). Set it on all
+   * members. Default: false.
+   */
+  readonly acceptTokens?: boolean | undefined;
   /** Permits a non-loopback address without `tls`. Anyone who can connect can then read and write all data. */
   readonly insecure?: boolean | undefined;
   /** Cancels the start of the node and closes everything that was opened. */

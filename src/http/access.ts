@@ -1,35 +1,21 @@
 import { createHash, timingSafeEqual } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
 import { isIP } from 'node:net';
-import { isClusterToken, type StoredToken, type TokenStore } from '../client/index.ts';
-import { matchesDatabase } from '../common/base/index.ts';
+import { isClusterToken, type TokenStore } from '../client/index.ts';
+import {
+  ALL_RIGHTS,
+  type HttpRequestType,
+  REQUIRED_RIGHTS,
+  type Rights,
+  rightsOfToken,
+  type StoredToken,
+  TOKEN_INVALID,
+  TOKEN_MISSING,
+  whyForbidden,
+} from '../common/rights/index.ts';
 import { HttpError } from './http-error.ts';
 
 const BEARER = /^bearer +(\S+)$/i;
-
-/** What a request to the HTTP port is allowed to do. */
-export interface Rights {
-  /** Whether the request may access all databases, and also the endpoints about the node and its cluster. */
-  readonly isClusterWide: boolean;
-  readonly readOnly: boolean;
-  /** Name of the stored token whose share of the port the request uses; '' = the request is not limited to a share. */
-  readonly tenant: string;
-  allows(database: string): boolean;
-}
-
-export const ALL_RIGHTS: Rights = {
-  isClusterWide: true,
-  readOnly: false,
-  tenant: '',
-  allows: () => true,
-};
-/** Rights of a request before its token is checked. */
-export const NO_RIGHTS: Rights = {
-  isClusterWide: false,
-  readOnly: true,
-  tenant: '',
-  allows: () => false,
-};
 
 /** Ends something that a token has open, because the token was revoked. */
 export type OnRevoked = (reason: HttpError) => void;
@@ -73,38 +59,30 @@ export class Access {
   }
 
   async #rightsOf(token: string | undefined, find: Lookup): Promise<Rights> {
-    const given = digest(token ?? '');
-    if (this.#isOwn(given)) return ALL_RIGHTS;
+    if (this.#isOwn(digest(token ?? ''))) return ALL_RIGHTS;
     // A token stored in the cluster restricts access even if the port requires no token, so that users can test it.
     if (token !== undefined && isClusterToken(token)) {
-      const found = await find(token);
-      if (found !== undefined && timingSafeEqual(Buffer.from(found.digest, 'hex'), given)) {
-        const { name: tenant, databases, readOnly } = found;
-        const allows = (name: string): boolean => matchesDatabase(databases, name);
-        return { isClusterWide: databases === '*', readOnly, tenant, allows };
-      }
+      const rights = rightsOfToken(token, await find(token));
+      if (rights !== undefined) return rights;
     } else if (this.#digests === undefined) return ALL_RIGHTS;
-    const message =
-      token === undefined
-        ? 'an access token is required'
-        : 'the access token is invalid or has been revoked';
-    throw new HttpError(401, 'UNAUTHORIZED', message);
+    throw new HttpError(401, 'UNAUTHORIZED', token === undefined ? TOKEN_MISSING : TOKEN_INVALID);
   }
 
   /**
-   * Returns the rights of a token. Throws HttpError unless it grants `database` (undefined = the whole node), and
-   * QuorateError when the cluster cannot be asked about it.
+   * Returns the rights of a token. Throws HttpError unless they allow this type of request, and QuorateError when the
+   * cluster cannot be asked about the token.
    */
-  async authorize(token: string | undefined, database: string | undefined): Promise<Rights> {
-    const rights = await this.#rightsOf(token, (text) => this.#stored().find(text));
-    requireRight(rights, database);
-    return rights;
-  }
-
-  /** Like `authorize` for the whole node, but needs no majority: monitoring matters most during an outage. */
-  async authorizeMonitoring(token: string | undefined): Promise<Rights> {
-    const rights = await this.#rightsOf(token, (text) => this.#findForMonitoring(text));
-    requireRight(rights, undefined);
+  async authorize(
+    token: string | undefined,
+    type: HttpRequestType,
+    database: string,
+  ): Promise<Rights> {
+    // Monitoring matters most during an outage, so it needs no majority.
+    const isMonitoring = REQUIRED_RIGHTS.http[type] === 'monitor';
+    const rights = await this.#rightsOf(token, (text) =>
+      isMonitoring ? this.#findForMonitoring(text) : this.#stored().find(text),
+    );
+    requireRight(rights, type, database);
     return rights;
   }
 
@@ -169,14 +147,15 @@ export class Access {
   }
 }
 
-/** Throws HttpError unless the rights cover `database` (undefined = the whole node). */
-export function requireRight(rights: Rights, database: string | undefined): void {
-  if (database === undefined ? rights.isClusterWide : rights.allows(database)) return;
-  const what =
-    database === undefined
-      ? "this path, which needs a token for all databases ('*')"
-      : `the database ${database}`;
-  throw new HttpError(403, 'FORBIDDEN', `the token does not give access to ${what}`);
+/** Throws HttpError unless the rights allow this type of request. `advice` says what to do instead. */
+export function requireRight(
+  rights: Rights,
+  type: HttpRequestType,
+  database: string,
+  advice = '',
+): void {
+  const why = whyForbidden(rights, REQUIRED_RIGHTS.http[type], database);
+  if (why !== undefined) throw new HttpError(403, 'FORBIDDEN', advice ? `${why}: ${advice}` : why);
 }
 
 function hostOf(address: string): string {

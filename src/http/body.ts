@@ -1,6 +1,6 @@
 import type { IncomingMessage } from 'node:http';
 import { type Clock, type Limits, withResolvers } from '../common/base/index.ts';
-import type { MemoryReservation } from './budget.ts';
+import type { MemoryReservation } from '../common/rights/index.ts';
 import { BUFFERS_FULL, HttpError } from './http-error.ts';
 
 /** A request body times out unless it ends, or this many more bytes arrive, within each period of `messageMs`. */

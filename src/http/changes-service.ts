@@ -8,6 +8,7 @@ import {
   type RowChange,
 } from '../client/index.ts';
 import { QuorateError } from '../common/base/index.ts';
+import { requireRight } from './access.ts';
 import type { Exchange } from './exchange.ts';
 import { floatJson } from './hrana/value.ts';
 import type { HttpContext } from './http-context.ts';
@@ -24,7 +25,7 @@ const EVENT_STREAM = 'text/event-stream';
 const UNBUFFERED = { 'x-accel-buffering': 'no' } as const;
 
 const ROWS_WRITE =
-  'the token is read-only, but subscribing to row changes writes a change log to the database: subscribe to table changes instead, or use a token that can write';
+  'subscribing to row changes writes a change log to the database, so subscribe to table changes instead, or use a token that can write';
 
 /** `GET /quorate/changes`: the changes of a database as server-sent events. */
 export function changesService(context: HttpContext): Service {
@@ -58,7 +59,7 @@ export function changesService(context: HttpContext): Service {
   return (method, path) => {
     const [isHere, database = ''] = PATH.exec(path) ?? [];
     if (method !== 'GET' || isHere === undefined) return undefined;
-    return { needs: { database }, answer, recover: askToRetry };
+    return { type: 'table-changes', database, answer, recover: askToRetry };
   };
 }
 
@@ -92,9 +93,7 @@ async function streamChanges(
   const { searchParams } = new URL(exchange.request.url ?? '', 'http://localhost');
   const tables = searchParams.getAll('table');
   const rows = searchParams.getAll('rows');
-  if (rows.length > 0 && exchange.rights.readOnly) {
-    throw new HttpError(403, 'FORBIDDEN', ROWS_WRITE);
-  }
+  if (rows.length > 0) requireRight(exchange.rights, 'row-changes', database.name, ROWS_WRITE);
   // After a reconnection, `Last-Event-ID` takes precedence over `after` in the original URL.
   const given = exchange.request.headers['last-event-id'] ?? searchParams.get('after');
   try {

@@ -1,8 +1,8 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
-import { NO_RIGHTS, type Rights, tokenOf } from './access.ts';
+import { MemoryReservation, NO_RIGHTS, type Rights } from '../common/rights/index.ts';
+import { tokenOf } from './access.ts';
 import { readBody } from './body.ts';
-import { MemoryReservation } from './budget.ts';
 import type { HttpContext } from './http-context.ts';
 import { HttpError } from './http-error.ts';
 import { piecesOf } from './pieces.ts';

@@ -1,10 +1,9 @@
 import type { Client, Database } from '../client/index.ts';
 import type { Clock, Limits, Logger, Readiness } from '../common/base/index.ts';
 import type { NodeMeasurements } from '../common/metrics/index.ts';
+import type { Consumer, MemoryBudget, StreamCapacity } from '../common/rights/index.ts';
 import type { AskStarting } from '../health/index.ts';
 import type { Access, OnRevoked } from './access.ts';
-import type { MemoryBudget } from './budget.ts';
-import type { Consumer, StreamCapacity } from './capacity.ts';
 import type { HttpOptions } from './options.ts';
 
 /** The parts of a node that its HTTP server uses. */

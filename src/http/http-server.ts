@@ -11,9 +11,18 @@ import {
   parseAddress,
   QuorateError,
 } from '../common/base/index.ts';
+import {
+  Capacity,
+  enterRequest,
+  memoryBudget,
+  REQUIRED_RIGHTS,
+  Revocations,
+  ShareExceeded,
+  StreamCapacity,
+  TOKEN_REVOKED,
+} from '../common/rights/index.ts';
 import type { PastMeasurements } from '../dashboard/public.ts';
 import { Access, tokenOf } from './access.ts';
-import { Capacity, enterRequest, ShareExceeded, StreamCapacity } from './capacity.ts';
 import { changesService } from './changes-service.ts';
 import { dashboardService } from './dashboard/dashboard-service.ts';
 import { pageService } from './dashboard/page-files.ts';
@@ -28,7 +37,6 @@ import { IdleConnections } from './idle-connections.ts';
 import { locksService } from './locks.ts';
 import { nodeStateService } from './node-state.ts';
 import type { HttpOptions } from './options.ts';
-import { Revocations } from './revocations.ts';
 import type { Endpoint, Service } from './service.ts';
 
 /**
@@ -39,8 +47,6 @@ const KEEP_ALIVE_MS = 620_000;
 const TIMEOUT_CHECK_MS = 1_000;
 /** Time limit of a shutdown for sending the last answers, and again for the clients to close their connections. */
 const DRAIN_MS = 1_000;
-/** Maximum memory for all requests and answers in progress. */
-const MEMORY_BYTES = 256 * 1024 * 1024;
 const DEFAULT_DATABASE = 'app';
 /** WebSocket subprotocols that the server accepts (versions of libSQL's Hrana), in order of preference. */
 const PROTOCOLS = ['hrana3', 'hrana2', 'hrana1'];
@@ -88,20 +94,22 @@ export class HttpServer {
     const defaultDatabase = options.database ?? DEFAULT_DATABASE;
     const access = new Access(tokens, () => client().cluster.tokens, names);
     const revocations = new Revocations(access, options.clock);
+    const whenRevoked: HttpContext['whenRevoked'] = (token, end) =>
+      revocations.watch(token, () => end(new HttpError(401, 'UNAUTHORIZED', TOKEN_REVOKED)));
     const requests = new Capacity(limits.connections, limits.connectionsPerAddress);
     this.#context = {
       ...options,
       access,
-      whenRevoked: (token, end) => revocations.watch(token, end),
+      whenRevoked,
       admit: (consumer, token, end) => {
         const leave = enterRequest(requests, consumer);
-        const stopWatching = revocations.watch(token, end);
+        const stopWatching = whenRevoked(token, end);
         return () => {
           leave();
           stopWatching();
         };
       },
-      memory: { left: MEMORY_BYTES, perTenant: new Map() },
+      memory: memoryBudget(limits),
       streams: new StreamCapacity(limits),
       defaultDatabase,
       database: (name, tenant = '') =>
@@ -228,14 +236,11 @@ export class HttpServer {
   /** Checks the token, unless the endpoint is public, and lets the endpoint answer. */
   async #serve(endpoint: Endpoint, exchange: Exchange, method: string): Promise<void> {
     const { access, defaultDatabase } = this.#context;
-    const { needs } = endpoint;
-    if (needs === 'public') return await endpoint.answer(exchange);
-    if (typeof needs === 'object') exchange.database = databaseName(needs.database);
-    const opened = needs === 'node' ? undefined : exchange.database || defaultDatabase;
+    const { type, database = '' } = endpoint;
+    if (REQUIRED_RIGHTS.http[type] === 'public') return await endpoint.answer(exchange);
+    exchange.database = databaseName(database);
     const { token, request } = exchange;
-    const rights = await (needs === 'monitoring'
-      ? access.authorizeMonitoring(token)
-      : access.authorize(token, opened));
+    const rights = await access.authorize(token, type, exchange.database || defaultDatabase);
     if (method === 'GET') access.checkHost(request);
     await exchange.withRights(rights, () => endpoint.answer(exchange));
   }

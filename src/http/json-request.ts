@@ -1,4 +1,5 @@
-import { type Rights, requireRight } from './access.ts';
+import type { Rights } from '../common/rights/index.ts';
+import { requireRight } from './access.ts';
 import type { Exchange } from './exchange.ts';
 import { HttpError } from './http-error.ts';
 
@@ -23,7 +24,7 @@ export class JsonRequest {
   /** The database that the request names. Throws HttpError unless the token grants access to it. */
   get database(): string {
     const name = this.text('database');
-    requireRight(this.rights, name);
+    requireRight(this.rights, 'sql', name);
     return name;
   }
 

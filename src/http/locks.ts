@@ -7,9 +7,6 @@ import type { Service } from './service.ts';
 
 const PATH = /^(?:\/([^/]+))?\/quorate\/locks(?:\/(\d{1,15}))?$/;
 
-const READ_ONLY =
-  'the token is read-only, but taking, renewing or releasing a lock writes to the database';
-
 type LockHandler = (database: Database, token: number, exchange: Exchange) => Promise<object>;
 
 /** Handlers by HTTP method. Keys such as 'PUT token' are for URLs that end in the token returned with a lock. */
@@ -28,10 +25,9 @@ export function locksService(context: HttpContext): Service {
     const answer = HANDLERS[token === undefined ? method : `${method} token`];
     if (isHere === undefined || answer === undefined) return undefined;
     return {
-      needs: { database: name },
+      type: method === 'GET' ? 'list-locks' : 'change-lock',
+      database: name,
       answer: async (exchange) => {
-        const isRefused = method !== 'GET' && exchange.rights.readOnly;
-        if (isRefused) throw new HttpError(403, 'FORBIDDEN', READ_ONLY);
         const run = (database: Database): Promise<object> =>
           answer(database, Number(token), exchange);
         exchange.json(await withDatabase(context, exchange.database, run, exchange.tenant));

@@ -17,11 +17,11 @@ export function nodeStateService(node: Pick<NodeAccess, 'readiness' | 'measureme
     '/readyz': healthCheck(async () => whyNotReady(await node.readiness())),
     '/serving': healthCheck(async () => (await node.readiness()).reason),
     '/quorate/measurements': {
-      needs: 'monitoring',
+      type: 'metrics',
       answer: async (exchange) => exchange.json(await node.measurements()),
     },
     '/metrics': {
-      needs: 'monitoring',
+      type: 'metrics',
       answer: async (exchange) => {
         const format = formatFor(exchange.request.headers.accept ?? '');
         const text = exposition(nodeMetrics(await node.measurements()), format);
@@ -34,7 +34,7 @@ export function nodeStateService(node: Pick<NodeAccess, 'readiness' | 'measureme
 
 function healthCheck(problem: () => Promise<string>): Endpoint {
   return {
-    needs: 'public',
+    type: 'health',
     answer: async (exchange) => {
       const reason = await problem();
       exchange.answer(reason === '' ? 200 : 503, 'text/plain', `${reason || 'ok'}\n`);

@@ -20,3 +20,4 @@ export {
 } from './key-files.ts';
 export { NODE_VARIABLES, type NodeExtras, nodeExtrasOf, tokenSources } from './node-variables.ts';
 export { bareUnitNote, formatQuantity, KINDS, type Quantity } from './quantity.ts';
+export { ACCEPT_TOKENS_OPTIONS } from './token-options.ts';

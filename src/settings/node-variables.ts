@@ -6,8 +6,12 @@ import { CommandInput, type Options, UsageError } from './command-input.ts';
 import { credentialSources } from './credential-files.ts';
 import { ENCRYPTION_OPTIONS, encryptionKeyOf } from './encryption-options.ts';
 import { HTTP_OPTIONS, httpOf } from './http-options.ts';
+import { ACCEPT_TOKENS_OPTIONS } from './token-options.ts';
 
-export type NodeExtras = Pick<NodeOptions, 'backup' | 'encryptionKey' | 'encrypt' | 'http'>;
+export type NodeExtras = Pick<
+  NodeOptions,
+  'acceptTokens' | 'backup' | 'encryptionKey' | 'encrypt' | 'http'
+>;
 type Variables = Readonly<Record<string, string | undefined>>;
 
 interface NodeVariable {
@@ -18,7 +22,12 @@ interface NodeVariable {
   readonly isPath: boolean;
 }
 
-const OPTIONS: Options = { ...BACKUP_OPTIONS, ...ENCRYPTION_OPTIONS, ...HTTP_OPTIONS };
+const OPTIONS: Options = {
+  ...BACKUP_OPTIONS,
+  ...ENCRYPTION_OPTIONS,
+  ...HTTP_OPTIONS,
+  ...ACCEPT_TOKENS_OPTIONS,
+};
 
 export const NODE_VARIABLES: readonly NodeVariable[] = Object.keys(OPTIONS).map((option) => {
   const [flag, value = ''] = option.split(' ');
@@ -31,6 +40,7 @@ export function nodeExtrasOf(variables: Variables, dir: string): NodeExtras {
   try {
     const input = inputOf(variables);
     return {
+      acceptTokens: input.has('accept-tokens'),
       backup: backupOf(input),
       encryptionKey: encryptionKeyOf(input, dir),
       encrypt: input.has('encrypt'),

@@ -1,4 +1,5 @@
 import { connect, type Socket } from 'node:net';
+import { type ConnectionOptions, connect as connectTls } from 'node:tls';
 import { parseAddress } from '../../src/common/base/index.ts';
 import { MessageReader } from '../../src/common/wire/index.ts';
 
@@ -43,11 +44,11 @@ export class RawClient {
     });
   }
 
-  static async connect(address: string): Promise<RawClient> {
+  static async connect(address: string, tls?: ConnectionOptions): Promise<RawClient> {
     const { host, port } = parseAddress(address);
-    const socket = connect(port, host);
+    const socket = tls === undefined ? connect(port, host) : connectTls(port, host, tls);
     await new Promise<void>((resolve, reject) => {
-      socket.once('connect', () => resolve());
+      socket.once(tls === undefined ? 'connect' : 'secureConnect', () => resolve());
       socket.once('error', reject);
     });
     return new RawClient(socket);

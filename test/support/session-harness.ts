@@ -1,6 +1,7 @@
 import {
   type Connection,
   type ConnectionEvents,
+  failure,
   LIMITS,
   type Limits,
   type NodeId,
@@ -71,7 +72,14 @@ export class SessionHarness implements Connection {
         },
       },
       this,
-      { admit: () => this.isAdmitted, released: () => undefined },
+      {
+        admit: () => this.isAdmitted,
+        authenticate: async () => failure('UNAUTHORIZED', 'no token is valid'),
+        refused: (reason) => {
+          this.ended = reason;
+        },
+        released: () => undefined,
+      },
     );
     this.session.start();
   }

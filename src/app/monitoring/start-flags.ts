@@ -27,11 +27,12 @@ export function startFlagsOf(options: StartOptions): readonly string[] {
   });
 }
 
-function securityFlags({ tls, insecure, encryptionKey }: StartOptions): Flags {
+function securityFlags({ tls, acceptTokens, insecure, encryptionKey }: StartOptions): Flags {
   return {
     '--cert': tls && 'FILE',
     '--key': tls && 'FILE',
     '--ca': tls?.ca && 'FILE',
+    '--accept-tokens': acceptTokens,
     '--insecure': insecure,
     '--key-file': encryptionKey && 'FILE',
   };

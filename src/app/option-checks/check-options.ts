@@ -37,6 +37,12 @@ export function checkedOptions(given: NodeOptions | TemporaryNodeOptions): Start
         'Pass tls (--cert, --key), or insecure (--insecure) on a network that you trust',
     );
   }
+  if (options.acceptTokens === true && options.tls === undefined) {
+    throw new QuorateError(
+      'OPTIONS',
+      'acceptTokens (--accept-tokens) needs tls (--cert, --key): without TLS, a client that sends no token has full access',
+    );
+  }
   for (const key of [options.encryptionKey, options.backup?.encryptionKey]) {
     if (key !== undefined) parseFileKeys(key);
   }

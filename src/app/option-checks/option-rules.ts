@@ -82,6 +82,7 @@ const OPTIONS: OptionRules<NodeOptions> = {
   http: ["{ address: 'HOST:PORT' }", isObject],
   backup: ["{ everyMs, to: DIRECTORY or 's3://BUCKET/PREFIX' }", isObject],
   tls: ['{ cert, key, ca }', isObject],
+  acceptTokens: BOOLEAN,
   insecure: BOOLEAN,
   temporary: BOOLEAN,
 };

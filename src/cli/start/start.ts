@@ -14,6 +14,7 @@ import {
 } from '../../app/index.ts';
 import { LIMITS, printable, shellCommand } from '../../common/base/index.ts';
 import {
+  ACCEPT_TOKENS_OPTIONS,
   addressList,
   BACKUP_OPTIONS,
   backupOf,
@@ -77,6 +78,7 @@ const MANUAL_MEMBERSHIP_OPTIONS: Options = {
 
 const SECURITY_OPTIONS: Options = {
   ...TLS_OPTIONS,
+  ...ACCEPT_TOKENS_OPTIONS,
   '--insecure':
     'allow listening on a non-loopback address without TLS; anyone who can reach the port can then read and write all data',
   ...ENCRYPTION_OPTIONS,
@@ -309,6 +311,7 @@ function nodeOptions(input: CommandInput, location: NodeLocation): NodeOptions {
     http: httpOf(input),
     backup: backupOf(input),
     tls: tlsOf(input),
+    acceptTokens: input.has('accept-tokens'),
     insecure: input.has('insecure'),
   };
 }

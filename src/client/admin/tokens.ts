@@ -7,6 +7,7 @@ import {
   type Random,
 } from '../../common/base/index.ts';
 import { digestOf } from '../../common/migration-rules/index.ts';
+import type { StoredToken } from '../../common/rights/index.ts';
 import { NOW_MS } from '../../common/sql/index.ts';
 import { invalidArgument } from '../call-errors.ts';
 import type {
@@ -40,15 +41,6 @@ const FIND_MS = 5_000;
 /** Time limit of each of the two reads of `findQuickly`. Monitoring expects its answer within a second. */
 const QUICK_MS = 200;
 
-export interface StoredToken {
-  readonly name: string;
-  /** SHA-256 of the whole token string, in hexadecimal digits. */
-  readonly digest: string;
-  /** Name or pattern of the databases that the token gives access to. */
-  readonly databases: string;
-  readonly readOnly: boolean;
-}
-
 export interface TokenStore extends Tokens {
   /** Finds a stored token by the id in the token string `text`, if any. The caller must verify `text` by its hash. */
   find(text: string): Promise<StoredToken | undefined>;
@@ -61,7 +53,7 @@ export interface TokenStore extends Tokens {
   revokedAmong(texts: readonly string[]): Promise<string[]>;
 }
 
-/** Tokens that the cluster keeps for the HTTP ports of its nodes. */
+/** Tokens that the cluster keeps for the clients of its nodes. */
 export function clusterTokens(random: Random, open: () => Database, cluster: Cluster): TokenStore {
   let opened: Database | undefined;
   const database = (): Database => {

@@ -5,12 +5,28 @@ import {
   DecodeError,
   isError,
   type NodeId,
+  printable,
+  type RequestFailure,
+  failure as requestFailure,
+  SQLITE,
   type Timer,
 } from '../../common/base/index.ts';
 import { STARTUP_PROGRESS_REQUEST } from '../../common/cluster/index.ts';
 import {
+  ALL_RIGHTS,
+  NO_RIGHTS,
+  REQUIRED_RIGHTS,
+  type Rights,
+  TOKEN_REVOKED,
+  whyForbidden,
+} from '../../common/rights/index.ts';
+import {
   decodeClientRequest,
+  decodeExtensionRequest,
+  EXTENSION_REQUEST,
   encodeClientResponse,
+  encodeExtensionResponse,
+  GOODBYE_REQUEST,
   isExtensionRequest,
   MessageReader,
   PROTOCOL_VERSION,
@@ -19,7 +35,7 @@ import {
   type WireMessage,
 } from '../../common/wire/index.ts';
 import type { Caller } from '../node/index.ts';
-import { ExtensionSession } from './extension/extension-session.ts';
+import { ExtensionSession, failed } from './extension/extension-session.ts';
 import { MemberWatch } from './member-watch.ts';
 import { FAILURE, failure } from './plain/failure.ts';
 import { PlainSession } from './plain/plain-session.ts';
@@ -28,10 +44,22 @@ import {
   OUTPUT_STOP_BYTES,
   type SessionContext,
   type SessionOutput,
+  type TokenShare,
 } from './session-context.ts';
 
 /** The deadline for receiving a long message restarts each time this many bytes have arrived. */
 const PROGRESS_BYTES = 1024 * 1024;
+/** Largest message of a client that has no rights yet. A Hello with a token takes 128 bytes. */
+const ANONYMOUS_BYTES = 1024;
+
+const NO_CREDENTIALS = requestFailure(
+  'UNAUTHORIZED',
+  'this node requires an access token, or a certificate that its cluster trusts',
+);
+const TOO_EARLY = 'the client sent a message before its token was accepted';
+const REVOKED = requestFailure('UNAUTHORIZED', TOKEN_REVOKED);
+
+type Hello = Parameters<ExtensionSession['hello']>[0];
 
 export interface ConnectionOptions extends SessionContext {
   readonly clock: Clock;
@@ -39,10 +67,20 @@ export interface ConnectionOptions extends SessionContext {
   acceptRaft(connection: Connection, id: NodeId, address: string, rest: Uint8Array): void;
 }
 
+/** What a connection gets for a valid token. */
+export interface TokenGrant {
+  readonly rights: Rights;
+  readonly share: TokenShare;
+}
+
 /** Callbacks through which the server counts a connection against its limits on clients. */
 export interface Admission {
   /** Asks whether the connection may use databases. Not called again once it has returned true. */
   admit(): boolean;
+  /** Checks a token, and admits the connection within its share. Calls `revoked` if that happens later. Never rejects. */
+  authenticate(token: string, revoked: () => void): Promise<TokenGrant | RequestFailure>;
+  /** Reports why a connection without rights was ended. Anybody can cause that, so not every one may be logged. */
+  refused(reason: string): void;
   /** Called once, when the connection is closed or has been handed over. */
   released(): unknown;
 }
@@ -52,12 +90,13 @@ export class ClientConnection implements SessionOutput, ConnectionEvents {
   readonly #options: ConnectionOptions;
   readonly #connection: Connection;
   readonly #admission: Admission;
-  readonly #reader: MessageReader;
+  #reader: MessageReader;
   /** The session for dqlite's own protocol. Created on first use, since most clients use only Quorate's extension. */
   #plain: PlainSession | undefined;
   readonly #extension: ExtensionSession;
   readonly #memberWatch: MemberWatch;
-  readonly caller: Caller;
+  caller: Caller;
+  share: TokenShare | undefined;
   isAdmitted = false;
   isLegacy = false;
   usesExtension = false;
@@ -76,8 +115,12 @@ export class ClientConnection implements SessionOutput, ConnectionEvents {
     this.#options = options;
     this.#connection = connection;
     this.#admission = admission;
-    this.caller = { name: connection.remoteAddress, maySeeOthers: false };
-    this.#reader = new MessageReader(options.limits.clientMessageBytes);
+    const { isAnonymous, certificate } = connection;
+    const credential = certificate && `certificate ${printable(certificate)}`;
+    this.caller = callerOf(connection, isAnonymous ? NO_RIGHTS : ALL_RIGHTS, credential);
+    this.#reader = new MessageReader(
+      isAnonymous ? ANONYMOUS_BYTES : options.limits.clientMessageBytes,
+    );
     this.#extension = new ExtensionSession(options, this);
     this.#memberWatch = new MemberWatch(options, this.#extension);
   }
@@ -160,24 +203,70 @@ export class ClientConnection implements SessionOutput, ConnectionEvents {
         const message = this.#reader.next();
         if (message === undefined) break;
         this.#messages++;
-        if (message.type === REQUEST.connect) this.#connect(message);
-        else if (isExtensionRequest(message.type)) {
-          if (this.#plain?.isDumping)
-            throw new DecodeError(
-              "a message of Quorate's protocol extension arrived during a Dump request",
-            );
-          this.usesExtension = true;
-          this.#extension.accept(message.type, message.body);
-        } else {
-          this.#plain ??= new PlainSession(this.#options, this);
-          this.#plain.accept(message);
-        }
+        if (this.#messages === 1) this.#first(message);
+        else if (this.caller.rights.holder === 'nobody') throw new DecodeError(TOO_EARLY);
+        else this.#dispatch(message);
       }
       this.#memberWatch.received();
       this.#adjust();
     } catch (error) {
       this.#failed(error);
     }
+  }
+
+  /** The first message decides the rights: those of its token if it has one, even beside a certificate. */
+  #first(message: WireMessage): void {
+    const { type, body } = message;
+    this.usesExtension = isExtensionRequest(type);
+    const request =
+      type === EXTENSION_REQUEST.hello ? decodeExtensionRequest(type, body) : undefined;
+    if (request?.type === 'hello' && request.token !== undefined) {
+      this.#authenticate(request, request.token).catch((error: unknown) => this.#failed(error));
+    } else if (this.caller.rights.holder !== 'nobody') this.#dispatch(message);
+    else if (this.usesExtension) this.#expel(NO_CREDENTIALS);
+    else {
+      this.send([encodeClientResponse(failure(SQLITE.AUTH, NO_CREDENTIALS.message))]);
+      this.end(NO_CREDENTIALS.message);
+    }
+  }
+
+  async #authenticate(hello: Hello, token: string): Promise<void> {
+    this.caller = callerOf(this.#connection, NO_RIGHTS);
+    const grant = await this.#admission.authenticate(token, () => this.#expel(REVOKED));
+    if (this.#closed || this.#isDismissed) return;
+    if ('code' in grant) return this.#expel(grant);
+    if (this.#reader.bufferedBytes > 0) throw new DecodeError(TOO_EARLY);
+    const { rights, share } = grant;
+    this.caller = callerOf(this.#connection, rights, `token ${printable(rights.tenant)}`);
+    this.share = share;
+    this.isAdmitted = true;
+    this.#reader = new MessageReader(this.#options.limits.clientMessageBytes);
+    this.#extension.hello(hello);
+  }
+
+  /** Tells the client why its token is not accepted, and ends the connection. Its transactions are rolled back. */
+  #expel(reason: RequestFailure): void {
+    this.send([encodeExtensionResponse(failed(GOODBYE_REQUEST, reason))]);
+    this.end(reason.message);
+  }
+
+  #dispatch(message: WireMessage): void {
+    if (isExtensionRequest(message.type)) {
+      if (this.#plain?.isDumping)
+        throw new DecodeError(
+          "a message of Quorate's protocol extension arrived during a Dump request",
+        );
+      this.usesExtension = true;
+      this.#extension.accept(message.type, message.body);
+    } else if (message.type === REQUEST.connect && this.#mayBePeer()) this.#connect(message);
+    else {
+      this.#plain ??= new PlainSession(this.#options, this);
+      this.#plain.accept(message);
+    }
+  }
+
+  #mayBePeer(): boolean {
+    return whyForbidden(this.caller.rights, REQUIRED_RIGHTS.dqlite.connect) === undefined;
   }
 
   readonly #drained = (): void => {
@@ -260,8 +349,12 @@ export class ClientConnection implements SessionOutput, ConnectionEvents {
   }
 
   #log(reason: string): void {
+    if (this.caller.rights.holder === 'nobody') {
+      this.#admission.refused(reason);
+      return;
+    }
     this.#options.logger('info', 'client connection closed by the server', {
-      peer: this.#connection.remoteAddress,
+      peer: this.caller.name,
       reason,
     });
   }
@@ -275,4 +368,9 @@ export class ClientConnection implements SessionOutput, ConnectionEvents {
     this.#extension.close();
     this.#admission.released();
   }
+}
+
+function callerOf({ remoteAddress }: Connection, rights: Rights, credential?: string): Caller {
+  const name = credential === undefined ? remoteAddress : `${remoteAddress}, ${credential}`;
+  return { name, rights, maySeeOthers: false };
 }

@@ -1,5 +1,6 @@
-import { ByteWriter, type Clock, type Connection } from '../../common/base/index.ts';
+import { ByteWriter, type Clock, type Connection, LIMITS } from '../../common/base/index.ts';
 import { isExtensionRequest, PROTOCOL_VERSION, REQUEST } from '../../common/wire/index.ts';
+import { AnonymousConnections } from './tokens/anonymous-connections.ts';
 
 const GREETING = new ByteWriter(8).u64(PROTOCOL_VERSION).finish();
 /** Byte offset of the first message's type on a new connection, after the protocol version and the message length. */
@@ -19,13 +20,22 @@ export class EarlyClients {
   readonly #clock: Clock;
   /** Waiting connections, each with a function that cancels its timeout and returns the bytes received so far. */
   readonly #waiting = new Map<Connection, () => Uint8Array>();
+  readonly #anonymous: AnonymousConnections;
 
   constructor(clock: Clock) {
     this.#clock = clock;
+    this.#anonymous = new AnonymousConnections(clock, LIMITS);
   }
 
   /** Keeps a plain dqlite client waiting. For other connections, calls `others`, which must close them. */
   accept(connection: Connection, others: (bytes: Uint8Array) => void): void {
+    if (connection.isAnonymous) {
+      // No token can be checked yet.
+      this.#anonymous.add(connection);
+      connection.start({ data: () => undefined, close: () => undefined });
+      connection.end();
+      return;
+    }
     let received = new Uint8Array(0);
     let timeout = this.#clock.after(SILENT_MS, () => connection.destroy());
     connection.start({

@@ -1,5 +1,19 @@
-import { type Connection, limitNamed } from '../../common/base/index.ts';
-import { ClientConnection, type ConnectionOptions } from './client-connection.ts';
+import {
+  addToCount,
+  type Connection,
+  failureOf,
+  limitNamed,
+  Notice,
+  type RequestFailure,
+} from '../../common/base/index.ts';
+import { Capacity, type Consumer, Revocations, ShareExceeded } from '../../common/rights/index.ts';
+import { reserveOf } from '../../common/wire/index.ts';
+import { ClientConnection, type ConnectionOptions, type TokenGrant } from './client-connection.ts';
+import { hostOf, ofBusiestHost } from './hosts.ts';
+import { NOT_ADMITTED } from './session-context.ts';
+import { AnonymousConnections } from './tokens/anonymous-connections.ts';
+import { checkToken, NO_TOKENS, type TokenSource } from './tokens/token-check.ts';
+import { TokenShares } from './tokens/token-shares.ts';
 
 /** A shutdown waits until no request has come for this many ms, so that requests already on their way get an answer. */
 const QUIET_MS = 50;
@@ -14,12 +28,15 @@ const GUESTS = 256;
 
 /** Minimum time between two warnings that the connection limit is reached. */
 const NOTICE_MS = 60_000;
+const REFUSED = 'refused a connection without a valid token';
 /** Number of hosts that the warning about the connection limit lists. */
 const NAMED = 3;
 
 export interface ServerOptions extends ConnectionOptions {
   /** Limit on connections without database access: members, administrators, and waiting clients. Default 256. */
   readonly guestsMax?: number | undefined;
+  /** Default: no token is valid. */
+  readonly tokens?: TokenSource | undefined;
 }
 
 /**
@@ -29,9 +46,16 @@ export interface ServerOptions extends ConnectionOptions {
 export class Server {
   readonly #options: ServerOptions;
   readonly connections = new Set<ClientConnection>();
-  /** For each host, the number of its connections that are allowed to use databases. */
-  readonly #admitted = new Map<string, number>();
-  #admittedCount = 0;
+  readonly #capacity: Capacity;
+  /** The connections that are allowed to use databases. */
+  readonly #admitted = new Map<ClientConnection, Consumer>();
+  readonly #anonymous: AnonymousConnections;
+  readonly #tokens: TokenSource;
+  readonly #shares: TokenShares;
+  readonly #revocations: Revocations;
+  /** For each connection with a token, the function that stops watching for its revocation. */
+  readonly #watched = new Map<ClientConnection, () => void>();
+  readonly #refusals: Notice;
   /** Connections that exceed the client limits and so may not use databases, oldest first, with their hosts. */
   readonly #guests = new Map<ClientConnection, string>();
   #warnedAt = Number.NEGATIVE_INFINITY;
@@ -39,25 +63,31 @@ export class Server {
   #refusing = false;
 
   constructor(options: ServerOptions) {
+    const { limits, clock, logger, tokens = NO_TOKENS } = options;
+    const { connections, connectionsPerAddress } = limits;
     this.#options = options;
+    // Some connections are kept from tokens, since it takes one to revoke a token, and one on each node to learn of that.
+    const kept = reserveOf(Math.min(connections, connectionsPerAddress));
+    this.#capacity = new Capacity(connections, connectionsPerAddress, kept);
+    this.#anonymous = new AnonymousConnections(clock, limits);
+    this.#tokens = tokens;
+    this.#shares = new TokenShares(limits);
+    this.#revocations = new Revocations(tokens, clock);
+    this.#refusals = new Notice(clock, logger);
   }
 
   /**
    * Serves a connection that may be a client's. It may use databases if the limits allow it. Otherwise it is still
-   * served, so that members always reach this node. `received`: bytes received so far.
+   * served unless it is anonymous, so that members always reach this node. `received`: bytes received so far.
    */
   accept(connection: Connection, received?: Uint8Array): void {
-    const { remoteAddress } = connection;
-    const host = remoteAddress.slice(0, remoteAddress.lastIndexOf(':'));
-    const client: ClientConnection = new ClientConnection(this.#options, connection, {
-      admit: () => this.#admit(client, host),
-      released: () => {
-        this.connections.delete(client);
-        this.#guests.delete(client);
-        if (client.isAdmitted) this.#count(host, -1);
-      },
-    });
-    if (!client.admit()) this.#guests.set(client, host);
+    const host = hostOf(connection);
+    const client: ClientConnection = this.#create(
+      connection,
+      () => this.#admit(client, { client: host, tenant: '' }) === undefined,
+    );
+    if (connection.isAnonymous) this.#anonymous.add(connection);
+    else if (!client.admit()) this.#guests.set(client, host);
     if (this.#guests.size > (this.#options.guestsMax ?? GUESTS)) this.#dismissGuest();
     this.#start(client);
     if (received !== undefined) client.data(received);
@@ -65,11 +95,20 @@ export class Server {
 
   /** Serves a connection from this process, which no limit applies to. */
   acceptOwn(connection: Connection): void {
+    this.#start(this.#create(connection, () => true));
+  }
+
+  #create(connection: Connection, admit: () => boolean): ClientConnection {
     const client: ClientConnection = new ClientConnection(this.#options, connection, {
-      admit: () => true,
-      released: () => this.connections.delete(client),
+      admit,
+      authenticate: (token, revoked) => this.#authenticate(client, connection, token, revoked),
+      refused: (reason) => this.#refusals.log(REFUSED, { peer: connection.remoteAddress, reason }),
+      released: () => {
+        this.connections.delete(client);
+        this.#release(client);
+      },
     });
-    this.#start(client);
+    return client;
   }
 
   #start(client: ClientConnection): void {
@@ -79,23 +118,47 @@ export class Server {
     if (this.#closed) client.destroy();
   }
 
-  #admit(client: ClientConnection, host: string): boolean {
-    const { connections, connectionsPerAddress } = this.#options.limits;
-    const here = this.#admitted.get(host) ?? 0;
-    if (this.#admittedCount >= connections || here >= connectionsPerAddress) {
-      this.#warnLimitReached();
-      return false;
-    }
-    this.#count(host, 1);
-    this.#guests.delete(client);
-    return true;
+  async #authenticate(
+    client: ClientConnection,
+    connection: Connection,
+    token: string,
+    revoked: () => void,
+  ): Promise<TokenGrant | RequestFailure> {
+    const rights = await checkToken(this.#tokens, token);
+    if ('code' in rights) return rights;
+    if (!this.connections.has(client)) return NOT_ADMITTED;
+    // A connection that has a certificate too was counted when it was accepted.
+    this.#release(client);
+    const consumer = { client: hostOf(connection), tenant: rights.tenant };
+    const refusal = this.#admit(client, consumer);
+    if (refusal !== undefined) return refusal;
+    this.#anonymous.remove(connection);
+    this.#watched.set(client, this.#revocations.watch(token, revoked));
+    return { rights, share: this.#shares.of(consumer) };
   }
 
-  #count(host: string, change: 1 | -1): void {
-    this.#admittedCount += change;
-    const here = (this.#admitted.get(host) ?? 0) + change;
-    if (here === 0) this.#admitted.delete(host);
-    else this.#admitted.set(host, here);
+  /** Lets a connection use databases, or returns why it may not. */
+  #admit(client: ClientConnection, consumer: Consumer): RequestFailure | undefined {
+    const answer = this.#capacity.enter(consumer);
+    if (answer === 'share')
+      return failureOf(new ShareExceeded('TOO_MANY_CONNECTIONS', 'connections'));
+    if (answer === 'full') {
+      this.#warnLimitReached();
+      return NOT_ADMITTED;
+    }
+    this.#admitted.set(client, consumer);
+    this.#guests.delete(client);
+    return undefined;
+  }
+
+  /** Stops counting and watching a connection. */
+  #release(client: ClientConnection): void {
+    const consumer = this.#admitted.get(client);
+    if (consumer !== undefined) this.#capacity.leave(consumer);
+    this.#admitted.delete(client);
+    this.#guests.delete(client);
+    this.#watched.get(client)?.();
+    this.#watched.delete(client);
   }
 
   #warnLimitReached(): void {
@@ -103,7 +166,9 @@ export class Server {
     const now = clock.now();
     if (now - this.#warnedAt < NOTICE_MS) return;
     this.#warnedAt = now;
-    const holders = [...this.#admitted].sort((a, b) => b[1] - a[1]);
+    const perHost = new Map<string, number>();
+    for (const { client } of this.#admitted.values()) addToCount(perHost, client, 1);
+    const holders = [...perHost].sort((a, b) => b[1] - a[1]);
     const named = holders.splice(0, NAMED);
     const rest = holders.reduce((sum, [, count]) => sum + count, 0);
     if (rest > 0) named.push(['others', rest]);
@@ -111,7 +176,7 @@ export class Server {
     logger(
       'warn',
       'a connection limit is reached, so further connections cannot use databases. ' +
-        `Clients hold ${this.#admittedCount} connections: ${who}. ` +
+        `Clients hold ${this.#admitted.size} connections: ${who}. ` +
         `The limits are ${limits.connections} in total (${limitNamed('connections')}), ` +
         `and ${limits.connectionsPerAddress} per address (${limitNamed('connectionsPerAddress')})`,
     );
@@ -119,13 +184,7 @@ export class Server {
 
   /** Closes one connection without database access: the oldest idle one of the host that has the most of them. */
   #dismissGuest(): void {
-    const perHost = new Map<string, ClientConnection[]>();
-    for (const [client, host] of this.#guests) {
-      const clients = perHost.get(host);
-      if (clients === undefined) perHost.set(host, [client]);
-      else clients.push(client);
-    }
-    const [most] = [...perHost.values()].sort((one, other) => other.length - one.length);
+    const most = ofBusiestHost([...this.#guests], ([, host]) => host).map(([client]) => client);
     const dismissed = most.find(({ idle }) => idle) ?? most[0];
     this.#guests.delete(dismissed);
     dismissed.destroy();

@@ -1,10 +1,28 @@
-import { type HashFactory, type Limits, type Logger, logIndex } from '../../common/base/index.ts';
+import {
+  failure,
+  type HashFactory,
+  type Limits,
+  type Logger,
+  logIndex,
+  type RequestFailure,
+} from '../../common/base/index.ts';
 import type { Caller, NodeRequest, NodeServices } from '../node/index.ts';
+
+/** The function that frees what was taken of a share, or why it did not fit. */
+export type ShareEntry = (() => void) | RequestFailure;
+
+/** A token's share of the node, which all its connections use together. */
+export interface TokenShare {
+  enterStream(database: string): ShareEntry;
+  enterRequest(bytes: number, isOnStream: boolean): ShareEntry;
+}
 
 /** The connection as a session sees it, for sessions of both dqlite's protocol and Quorate's extension of it. */
 export interface SessionOutput {
-  /** The client, known only by its address. */
+  /** The client, known by its address and by its certificate or token. */
   readonly caller: Caller;
+  /** Set if the client has a token. */
+  readonly share: TokenShare | undefined;
   /** Bytes that were sent but not yet accepted by the operating system. */
   readonly bufferedBytes: number;
   /** Sends whole messages or parts of one. The bytes must not change afterwards. Ignored once the connection ends. */
@@ -56,6 +74,10 @@ export function requestWithoutLimits(
 export const TOO_MANY_CONNECTIONS =
   'this node has reached its limit on client connections, either in total or from one address. ' +
   "Close idle connections; the node's log output shows which hosts hold the most";
+export const NOT_ADMITTED = failure('TOO_MANY_CONNECTIONS', TOO_MANY_CONNECTIONS, {
+  retryable: true,
+  outcome: 'rolled-back',
+});
 
 /** Unsent bytes at which a client counts as slow: its dqlite requests wait, and no more rows are fetched for it. */
 export const OUTPUT_HIGH_BYTES = 256 * 1024;

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { logIndex, QuorateError, term } from '../../common/base/index.ts';
+import { ALL_RIGHTS } from '../../common/rights/index.ts';
 import type { ClusterReport } from '../../dashboard/public.ts';
-import { ALL_RIGHTS } from '../access.ts';
 import type { HttpContext } from '../http-context.ts';
 import { JsonRequest } from '../json-request.ts';
 import { clusterReporter } from './cluster-reporter.ts';

@@ -106,14 +106,14 @@ export const reportInProgress: Call = (_, { client }, signal): Promise<InProgres
   client().cluster.activity({ signal, timeoutMs: IN_PROGRESS_MS });
 
 export const cancelEntry: Call = async (request, context, signal) => {
-  requireWriting(request, context);
+  requireWriting(context);
   const id = request.text('id');
   logRequest(request, context, 'cancel a transaction or statement', id);
   return { isCancelled: await context.client().cluster.cancel(id, { signal }) };
 };
 
 export const transferLeadership: Call = async (request, context, signal) => {
-  requireWriting(request, context);
+  requireWriting(context);
   const id = request.id('id');
   logRequest(request, context, 'transfer leadership', String(id));
   await context.client().cluster.transfer(id, { signal, timeoutMs: CHANGE_MS });
@@ -121,7 +121,7 @@ export const transferLeadership: Call = async (request, context, signal) => {
 };
 
 export const assignRole: Call = async (request, context, signal) => {
-  requireWriting(request, context);
+  requireWriting(context);
   const wanted = request.text('role');
   const role = ROLES.find((each) => each === wanted);
   if (role === undefined)
@@ -147,7 +147,6 @@ function logRequest(
 const READ_ONLY =
   'this dashboard is read-only: to make changes here, start the node with --http-dashboard write';
 
-function requireWriting({ rights }: JsonRequest, { dashboard }: HttpContext): void {
+function requireWriting({ dashboard }: HttpContext): void {
   if (dashboard !== 'write') throw new HttpError(403, 'READ_ONLY', READ_ONLY);
-  if (rights.readOnly) throw new HttpError(403, 'FORBIDDEN', 'the token is read-only');
 }

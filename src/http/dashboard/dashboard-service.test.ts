@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
 import { LIMITS } from '../../common/base/index.ts';
 import { systemClock } from '../../common/platform/index.ts';
+import { MemoryReservation } from '../../common/rights/index.ts';
 import type { PastMeasurements } from '../../dashboard/public.ts';
 import { Access } from '../access.ts';
-import { MemoryReservation } from '../budget.ts';
 import type { Exchange } from '../exchange.ts';
 import type { HttpContext } from '../http-context.ts';
 import { dashboardService } from './dashboard-service.ts';

@@ -1,9 +1,10 @@
+import type { HttpRequestType } from '../../common/rights/index.ts';
 import type { PastMeasurements } from '../../dashboard/public.ts';
 import type { Exchange } from '../exchange.ts';
 import type { HttpContext } from '../http-context.ts';
 import { BUFFERS_FULL, HttpError } from '../http-error.ts';
 import { parseJsonRequest } from '../json-request.ts';
-import type { Endpoint, Service } from '../service.ts';
+import type { Service } from '../service.ts';
 import {
   assignRole,
   cancelEntry,
@@ -19,20 +20,14 @@ import { reportSizes, reportTables } from './table-reports.ts';
 import { Tickets } from './tickets.ts';
 
 const API = '/dashboard/api/';
-/** What the calls need that do not read databases or change the cluster. */
-const NEEDS: Readonly<Record<string, Endpoint['needs']>> = {
-  cluster: 'monitoring',
-  activity: 'monitoring',
-  past: 'monitoring',
-  ticket: 'monitoring',
-  // This is how the browser gets a token, in exchange for a one-time ticket.
-  enter: 'public',
-};
+
+/** The name of a call. Each has an entry in the table of rights. */
+type CallName<Type = HttpRequestType> = Type extends `dashboard/${infer Name}` ? Name : never;
 
 /** Serves the JSON API that the dashboard page calls. */
 export function dashboardService(context: HttpContext, past: readonly PastMeasurements[]): Service {
   const tickets = new Tickets(context.clock);
-  const calls: Readonly<Record<string, Call>> = {
+  const calls: Readonly<Record<CallName, Call>> = {
     cluster: clusterReporter(),
     activity: reportActivity,
     'in-progress': reportInProgress,
@@ -51,11 +46,14 @@ export function dashboardService(context: HttpContext, past: readonly PastMeasur
       return { token };
     },
   };
+  const isCall = (name: string): name is CallName => Object.hasOwn(calls, name);
   return (method, path) => {
     const name = path.slice(API.length);
-    if (method !== 'POST' || !path.startsWith(API) || !Object.hasOwn(calls, name)) return undefined;
-    const needs = NEEDS[name] ?? 'node';
-    return { needs, answer: (exchange) => answerCall(exchange, calls[name], context) };
+    if (method !== 'POST' || !path.startsWith(API) || !isCall(name)) return undefined;
+    return {
+      type: `dashboard/${name}`,
+      answer: (exchange) => answerCall(exchange, calls[name], context),
+    };
   };
 }
 

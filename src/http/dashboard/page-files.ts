@@ -36,7 +36,7 @@ const HEADERS: Readonly<Record<string, string>> = {
 };
 
 const toPage: Endpoint = {
-  needs: 'public',
+  type: 'page',
   answer: async (exchange) => exchange.send(302, { location: ROOT }, ''),
 };
 
@@ -49,7 +49,7 @@ export function pageService(read: (name: string) => Uint8Array): Service {
     const name = path.slice(ROOT.length) || 'index.html';
     if (!path.startsWith(ROOT) || !Object.hasOwn(TYPES, name)) return undefined;
     return {
-      needs: 'public',
+      type: 'page',
       answer: async (exchange) => {
         const bytes = cache.get(name) ?? load(read, name);
         cache.set(name, bytes);

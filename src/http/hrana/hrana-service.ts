@@ -25,7 +25,8 @@ export function hranaService(streams: HttpStreams): Service {
     const answer = CALLS[call];
     if (method !== 'POST' || answer === undefined) return undefined;
     return {
-      needs: { database },
+      type: 'sql',
+      database,
       answer: async (exchange) => {
         await answer(exchange, parseRecord(await exchange.body(), 'the body'), streams);
       },
@@ -33,9 +34,9 @@ export function hranaService(streams: HttpStreams): Service {
   };
 }
 
-/** Answers `GET /v2` and the like. It needs no token, because clients probe for a protocol version without one. */
+/** Answers `GET /v2` and the like. */
 const isServed: Endpoint = {
-  needs: 'public',
+  type: 'version',
   answer: async (exchange) =>
     exchange.answer(200, 'text/plain', 'this protocol version is supported\n'),
 };

@@ -1,14 +1,13 @@
 import type { DatabaseRequest } from '../../client/index.ts';
 import { QuorateError } from '../../common/base/index.ts';
+import { STATEMENT_WRITES } from '../../common/rights/index.ts';
 import { classify } from '../../common/sql/index.ts';
 
 /** Error codes with which a read-only request fails if its statement writes or changes connection state. */
 const REFUSALS = new Set(['SQLITE_READONLY', 'BATCH_TRANSACTION', 'SESSION_STATE']);
-const MESSAGE =
-  'the token is read-only, but the statement would write data or change connection state: use a token that can write';
 
 /** Calls `run`. If its statement is refused for not being read-only, throws SQLITE_READONLY with `message`. */
-export async function reading<T>(run: () => Promise<T>, message = MESSAGE): Promise<T> {
+export async function reading<T>(run: () => Promise<T>, message = STATEMENT_WRITES): Promise<T> {
   try {
     return await run();
   } catch (error) {
@@ -25,7 +24,7 @@ export function requireReading(sql: string): void {
   const { kind, control, pragma, isRead } = classify(sql);
   const isExplainedPragma = kind === 'explain' && pragma !== undefined;
   if (control !== undefined || (isRead && !isExplainedPragma)) return;
-  throw new QuorateError('SQLITE_READONLY', MESSAGE);
+  throw new QuorateError('SQLITE_READONLY', STATEMENT_WRITES);
 }
 
 /** Whether this is libSQL's `BEGIN TRANSACTION READONLY`. SQLite itself takes READONLY for a name, and ignores it. */

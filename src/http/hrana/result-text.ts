@@ -6,7 +6,7 @@ import {
   QuorateError,
   type Value,
 } from '../../common/base/index.ts';
-import type { MemoryReservation } from '../budget.ts';
+import type { MemoryReservation } from '../../common/rights/index.ts';
 import { valueJson } from './value.ts';
 
 /** Maximum length of an answer, in characters. More rows need a cursor, or several statements. */

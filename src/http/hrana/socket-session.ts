@@ -1,7 +1,7 @@
 import type { RawData, WebSocket } from 'ws';
 import { LIMITS, must, QuorateError, type Timer } from '../../common/base/index.ts';
-import type { Rights } from '../access.ts';
-import { MemoryReservation } from '../budget.ts';
+import type { Rights } from '../../common/rights/index.ts';
+import { MemoryReservation } from '../../common/rights/index.ts';
 import type { HttpContext } from '../http-context.ts';
 import { BUFFERS_FULL, HttpError } from '../http-error.ts';
 import { piecesOf } from '../pieces.ts';
@@ -139,7 +139,11 @@ export class SocketSession {
   async #hello(token: string | undefined): Promise<void> {
     const { context, database } = this.#options;
     try {
-      const rights = await context.access.authorize(token, database || context.defaultDatabase);
+      const rights = await context.access.authorize(
+        token,
+        'sql',
+        database || context.defaultDatabase,
+      );
       if (this.#socket.readyState !== this.#socket.OPEN) return;
       // Open streams keep the rights with which they were opened.
       if (this.#rights !== undefined && this.#rights.readOnly !== rights.readOnly) {

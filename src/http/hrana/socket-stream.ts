@@ -1,5 +1,5 @@
 import { withResolvers } from '../../common/base/index.ts';
-import type { MemoryReservation } from '../budget.ts';
+import type { MemoryReservation } from '../../common/rights/index.ts';
 import { cursorEntries } from './cursor.ts';
 import type { Step, StreamRequest } from './hrana-request.ts';
 import type { SqlStream } from './stream.ts';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { StreamCapacity } from '../capacity.ts';
+import { StreamCapacity } from '../../common/rights/index.ts';
 import type { HttpContext } from '../http-context.ts';
 import { SqlStream } from './stream.ts';
 

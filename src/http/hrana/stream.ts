@@ -12,9 +12,8 @@ import {
   statementErrorOf,
 } from '../../client/index.ts';
 import { QuorateError } from '../../common/base/index.ts';
+import type { Consumer, MemoryReservation } from '../../common/rights/index.ts';
 import { classify, droppedTable, splitStatements } from '../../common/sql/index.ts';
-import type { MemoryReservation } from '../budget.ts';
-import type { Consumer } from '../capacity.ts';
 import type { HttpContext } from '../http-context.ts';
 import { describe } from './description.ts';
 import { failureOf } from './hrana-failure.ts';

@@ -5,8 +5,8 @@ import {
   runRaw,
 } from '../../client/index.ts';
 import { QuorateError } from '../../common/base/index.ts';
+import type { MemoryReservation } from '../../common/rights/index.ts';
 import { classify, droppedTable, type StatementKind } from '../../common/sql/index.ts';
-import type { MemoryReservation } from '../budget.ts';
 import { bound, type Condition, type Step } from './hrana-request.ts';
 import { beginsReadOnly } from './read-only.ts';
 import { ResultText } from './result-text.ts';

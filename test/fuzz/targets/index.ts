@@ -1,4 +1,5 @@
 import type { Target } from '../target.ts';
+import { anonymousTarget } from './anonymous.ts';
 import { clientLinkTarget } from './client-link.ts';
 import { clientRequestsTarget } from './client-requests.ts';
 import { clientResponsesTarget } from './client-responses.ts';
@@ -39,6 +40,7 @@ export const TARGETS: readonly Target[] = [
   directoryTarget,
   databasePagesTarget,
   sessionTarget,
+  anonymousTarget,
   clientLinkTarget,
   raftCoreTarget,
   deltaTarget,

@@ -11,6 +11,10 @@ export interface ConnectionEvents {
 export interface Connection {
   /** HOST:PORT of the other side, for messages only. */
   readonly remoteAddress: string;
+  /** On an accepted TLS connection: subject and fingerprint of the client's verified certificate, for messages only. */
+  readonly certificate?: string | undefined;
+  /** True if the listener has accepted the client without a certificate. It has no rights until it shows a token. */
+  readonly isAnonymous?: boolean;
   /** Bytes that were written and not yet accepted by the operating system. */
   readonly bufferedBytes: number;
   /** Unsent bytes. Unlike `bufferedBytes`, which is the fallback, this also falls during a single large write. */

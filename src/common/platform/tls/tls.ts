@@ -1,5 +1,5 @@
 import { createServer, isIP, Socket } from 'node:net';
-import type { TLSSocket } from 'node:tls';
+import type { PeerCertificate, TLSSocket } from 'node:tls';
 import {
   type Connection,
   codeOf,
@@ -23,8 +23,11 @@ import { LiveCredentials } from './live-credentials.ts';
 import { platformTls } from './platform-tls.ts';
 import type { TlsOptions } from './tls-options.ts';
 
-/** Limits for connections that have not shown a certificate yet. */
-export type HandshakeLimits = Pick<Limits, 'connections' | 'handshakeMs'>;
+/** How a listener treats connections that have not shown a certificate yet. */
+export interface HandshakeLimits extends Pick<Limits, 'connections' | 'handshakeMs'> {
+  /** Whether it accepts clients without a certificate, whose connections are then `isAnonymous`. */
+  readonly acceptsAnonymous?: boolean | undefined;
+}
 
 /** Returns the network of this host, encrypted if there are TLS options. Throws QuorateError BAD_CERTIFICATE. */
 export function openNetwork(
@@ -44,7 +47,7 @@ export function openBackgroundNetwork(tls: TlsOptions | undefined): Network {
   return new TlsNetwork(new LiveCredentials(tls), refused, LIMITS, false);
 }
 
-/** TLS over TCP as in dqlite (roles-and-app.md §7): no ALPN, and both sides show a certificate. */
+/** TLS over TCP as in dqlite (roles-and-app.md §7): no ALPN, and both sides show a certificate, unless the client has a token. */
 class TlsNetwork implements Network {
   readonly #credentials: LiveCredentials;
   readonly #refused: Refused;
@@ -69,12 +72,22 @@ class TlsNetwork implements Network {
     const secure = platformTls().createServer({
       ...this.#credentials.current.options,
       requestCert: true,
-      rejectUnauthorized: true,
+      rejectUnauthorized: this.#limits.acceptsAnonymous !== true,
       handshakeTimeout: this.#limits.handshakeMs,
     });
     secure.on('secureConnection', (socket) => {
+      const certificate = certificateOf(socket);
+      if (certificate !== undefined && !socket.authorized) {
+        this.#refused(addressOf(socket), rejection(socket.authorizationError));
+        socket.destroy();
+        return;
+      }
       handshakes.succeeded(socket);
-      accept(new TcpConnection(new SocketReading(socket)));
+      // `authorized` does not show a certificate: it is also true when a TLS 1.3 session without one is resumed.
+      const isAnonymous = certificate === undefined;
+      const connection = new TcpConnection(new SocketReading(socket));
+      accept(Object.assign(connection, { certificate, isAnonymous }));
+      if (!isAnonymous) this.#credentials.watch(socket);
     });
     secure.on('tlsClientError', (error, socket) => {
       this.#reportRefusal(error, socket, handshakes);
@@ -87,7 +100,7 @@ class TlsNetwork implements Network {
       secure.emit('connection', socket);
     });
     const listener = await listenOn(server, address);
-    const stopServing = this.#credentials.serve(secure, true);
+    const stopServing = this.#credentials.serve(secure, false);
     return {
       address: listener.address,
       close: async () => {
@@ -143,9 +156,23 @@ class TlsNetwork implements Network {
     // Do not report a client that hung up without sending anything, or only a few times: it was just probing the port.
     if (hasHungUp && (below.bytesRead === 0 || !handshakes.hungUp(below))) return;
     const reason = speaksNoTls(error) ? 'the client does not use TLS' : tlsReason(error);
-    const certificate = code ? `the client's certificate was rejected: ${String(code)}` : reason;
+    const certificate = code ? rejection(code) : reason;
     this.#refused(addressOf(below), hasHungUp ? HUNG_UP : certificate);
   }
+}
+
+function rejection(code: unknown): string {
+  return `the client's certificate was rejected: ${String(code)}`;
+}
+
+/** Describes the certificate that a client has shown, verified or not; undefined = it has shown none. */
+function certificateOf(socket: TLSSocket): string | undefined {
+  // The result is empty without a certificate, and null once the socket is destroyed.
+  const { subject = {}, fingerprint256 }: Partial<PeerCertificate> =
+    socket.getPeerCertificate() ?? {};
+  if (fingerprint256 === undefined) return undefined;
+  const names = Object.entries(subject).map(([key, value]) => `${key}=${value}`);
+  return [...names, `SHA-256 ${fingerprint256}`].join(' ');
 }
 
 /**

@@ -1,5 +1,6 @@
 import type { LockReason } from '../../../common/base/index.ts';
 import { applicationSql, withoutValues } from '../../../common/metrics/index.ts';
+import { ALL_RIGHTS } from '../../../common/rights/index.ts';
 import { classify } from '../../../common/sql/index.ts';
 import type { TransactionProgress } from '../../../common/wire/index.ts';
 import type { QueueReport } from '../../machine/index.ts';
@@ -9,7 +10,7 @@ type Statements = readonly { readonly sql: string }[];
 
 /** Stands for the SQL of any schema request. Most of them are the heartbeats of instances. */
 const MIGRATION = '(migration)';
-const UNKNOWN: Caller = { name: 'an unknown client', maySeeOthers: false };
+const UNKNOWN: Caller = { name: 'an unknown client', rights: ALL_RIGHTS, maySeeOthers: false };
 
 /** What is known of one transaction, or of one request outside a transaction. It keeps no parameters. */
 export class Trail {

@@ -1,4 +1,5 @@
-import { failure, type LogIndex, type RequestFailure } from '../../../common/base/index.ts';
+import { failure, type LogIndex, type RequestFailure, SQLITE } from '../../../common/base/index.ts';
+import { STATEMENT_WRITES } from '../../../common/rights/index.ts';
 import type { RequestEnd } from '../../machine/index.ts';
 
 /** Marks a failure whose request had no effect and may be retried. */
@@ -74,10 +75,19 @@ export const TOO_MANY_WAITING = failure(
 export const STOPPING = failure('NODE_STOPPED', 'the node is stopping', { retryable: true });
 
 /** The SQL thread and a reader thread each redirected the statement to the other. That is a bug, so no retry. */
-export const NO_THREAD_ACCEPTED = failure(
+const NO_THREAD_ACCEPTED = failure(
   'INTERNAL',
   'internal error: neither the writer thread nor a reader thread accepted the statement',
 );
+
+const READ_ONLY_TOKEN = failure('SQLITE_READONLY', STATEMENT_WRITES, {
+  rawCode: SQLITE.READONLY,
+  extendedCode: 'SQLITE_READONLY',
+  outcome: 'rolled-back',
+});
+
+/** The failure for each reason why `route` finds no thread. */
+export const REFUSED = { NOT_LEADER, REDIRECTED: NO_THREAD_ACCEPTED, READ_ONLY: READ_ONLY_TOKEN };
 
 // A request whose deadline has passed before it has written anything may be retried.
 export const NOT_STARTED_IN_TIME = failure(

@@ -10,6 +10,8 @@ export interface RouteQuestion {
   readonly leader: boolean;
   readonly request: Pick<NodeRequest, 'work' | 'consistency'>;
   readonly session: { readonly readOnly: boolean; readonly state: SessionState } | undefined;
+  /** The caller has a read-only token. */
+  readonly onlyReads?: boolean | undefined;
   readonly redirectedBy: readonly ThreadKind[];
   /** This node knows that everything the session has seen is committed. */
   readonly reached: boolean;
@@ -35,13 +37,15 @@ export type Route =
   /** Runs on the SQL thread. Without a `proof`, the request must obtain one before its answer leaves. */
   | { readonly target: 'machine'; readonly proof: Proof | undefined }
   | { readonly target: 'reader'; readonly condition: ReadCondition }
-  | { readonly target: 'refused'; readonly code: 'NOT_LEADER' | 'REDIRECTED' };
+  | { readonly target: 'refused'; readonly code: 'NOT_LEADER' | 'REDIRECTED' | 'READ_ONLY' };
 
 const NOT_LEADER: Route = { target: 'refused', code: 'NOT_LEADER' };
 const REDIRECTED: Route = { target: 'refused', code: 'REDIRECTED' };
+const READ_ONLY: Route = { target: 'refused', code: 'READ_ONLY' };
 
 /** Chooses the thread for a request. The SQL text is only a hint: a thread that cannot run it answers `redirect`. */
-export function route({ request, session, leader, redirectedBy, reached }: RouteQuestion): Route {
+export function route(question: RouteQuestion): Route {
+  const { request, session, leader, redirectedBy, reached } = question;
   const { work, consistency } = request;
   const { transaction, aborted, ownConnection } = session?.state ?? FRESH;
   if (session?.readOnly) {
@@ -49,6 +53,11 @@ export function route({ request, session, leader, redirectedBy, reached }: Route
     // A read-only transaction keeps the version that its first statement saw, so later statements need not wait.
     const condition = transaction === 'none' ? readCondition(consistency, leader) : 'none';
     return { target: 'reader', condition };
+  }
+  // A reader can neither write nor take the write lock. The SQL thread checks the rights of a schema request itself.
+  if (question.onlyReads === true && work.action !== 'schema') {
+    if (redirectedBy.length > 0) return READ_ONLY;
+    return { target: 'reader', condition: readCondition(consistency, leader) };
   }
   // An aborted transaction stays on the SQL thread, even on a follower: all statements fail until ROLLBACK (M12).
   if (aborted) return { target: 'machine', proof: ANY_VERSION };

@@ -1,5 +1,5 @@
 import { heartbeatSender } from '../../../common/migration-rules/index.ts';
-import type { AnswerSink } from '../../node/index.ts';
+import type { AnswerSink, Caller } from '../../node/index.ts';
 import { requestWithoutLimits, type SessionContext } from '../session-context.ts';
 
 const NO_ANSWER: AnswerSink = { rows: () => undefined, end: () => undefined };
@@ -24,15 +24,15 @@ export class ConnectedInstances {
   }
 
   /** Reports that the connection has closed. If that fails, the instances count until their lease ends. */
-  close(): void {
+  close(caller: Caller): void {
     const { services } = this.#context;
     for (const [id, database] of this.#databases) {
       if (!services.isLeader()) break;
       const work = { action: 'schema', json: JSON.stringify({ op: 'disconnected', id }) } as const;
-      services.execute(
-        requestWithoutLimits(database, work, 'extension', 'linearizable'),
-        NO_ANSWER,
-      );
+      services.execute(requestWithoutLimits(database, work, 'extension', 'linearizable'), {
+        ...NO_ANSWER,
+        caller,
+      });
     }
     this.#databases.clear();
   }

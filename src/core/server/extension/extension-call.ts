@@ -5,6 +5,7 @@ import {
   type LockReason,
   type RequestFailure,
 } from '../../../common/base/index.ts';
+import { STATEMENT_WRITES } from '../../../common/rights/index.ts';
 import { classify } from '../../../common/sql/index.ts';
 import {
   EXTENSION_RESPONSE,
@@ -26,6 +27,7 @@ import type {
 } from '../../node/index.ts';
 import { OUTPUT_HIGH_BYTES, type SessionOutput } from '../session-context.ts';
 import type { Usage } from './in-flight.ts';
+import { visibleChanges } from './visible.ts';
 
 /** Maximum number of row batches requested from the node at once, even if the client accepts more. Bounds buffering. */
 const AHEAD = 4;
@@ -66,6 +68,8 @@ export class ExtensionCall implements AnswerSink {
   readonly #session: CallOwner;
   /** The handle that controls the running request. Undefined until the request has been passed to the node. */
   running: RunningRequest | undefined;
+  /** Frees what the request takes of its token's share. */
+  leaveShare: (() => void) | undefined;
   /** Number of row batches that the client is ready to accept, and that were not yet requested from the node. */
   #credits = 0;
   /** Number of row batches that were requested from the node and have not arrived. */
@@ -96,7 +100,12 @@ export class ExtensionCall implements AnswerSink {
   /** Runs a Watch request. If it is cancelled, it is answered with what has changed so far. */
   watch(services: NodeServices, after: number): void {
     const interrupt = services.watch(after, {
-      changed: (changes) => this.#finish({ type: 'watch', request: this.request, ...changes }),
+      changed: (changes) =>
+        this.#finish({
+          type: 'watch',
+          request: this.request,
+          ...visibleChanges(changes, this.caller.rights),
+        }),
       failed: (reason) =>
         this.end({ kind: 'failed', failure: reason, results: [], inTransaction: false }),
     });
@@ -178,8 +187,10 @@ export class ExtensionCall implements AnswerSink {
     this.#session.ended(this);
   }
 
-  /** Tells the client why its request was interrupted. The outcome stays as the node has reported it. */
+  /** Tells the client why its request could not write, or was interrupted. The outcome stays as it is. */
   #explained(reason: RequestFailure): RequestFailure {
+    if (reason.code === 'SQLITE_READONLY' && this.caller.rights.readOnly)
+      return { ...reason, message: STATEMENT_WRITES };
     if (this.#withdrawnFor === undefined || reason.code !== 'SQLITE_INTERRUPT') return reason;
     const { outcome, statementIndex } = reason;
     return { ...this.#withdrawnFor, outcome, statementIndex, retryable: outcome !== 'unknown' };

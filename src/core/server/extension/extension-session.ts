@@ -11,6 +11,12 @@ import {
   type RequestFailure,
 } from '../../../common/base/index.ts';
 import {
+  forbidden,
+  REQUIRED_RIGHTS,
+  type Right,
+  whyForbidden,
+} from '../../../common/rights/index.ts';
+import {
   type ConfirmResponse,
   decodeExtensionRequest,
   EXTENSION_REQUEST,
@@ -31,10 +37,11 @@ import {
 } from '../../../common/wire/index.ts';
 import type { Caller, NodeSession } from '../../node/index.ts';
 import {
+  NOT_ADMITTED,
   requestWithoutLimits,
   type SessionContext,
   type SessionOutput,
-  TOO_MANY_CONNECTIONS,
+  type ShareEntry,
 } from '../session-context.ts';
 import { ConnectedInstances } from './connected-instances.ts';
 import { ExtensionCall, STOPPING } from './extension-call.ts';
@@ -42,6 +49,7 @@ import { InFlight, NO_DATABASE, type Usage } from './in-flight.ts';
 import { SharedLimit } from './shared-limit.ts';
 import { answerSlowly } from './slow-answers.ts';
 import { statusJson } from './status-json.ts';
+import { visibleStatus } from './visible.ts';
 import { withdrawAll, withdrawUnstartedReads } from './withdrawal.ts';
 
 type Request<T extends ReceivedRequest['type']> = Extract<ReceivedRequest, { readonly type: T }>;
@@ -56,6 +64,7 @@ interface Stream {
   readonly database: string;
   readonly session: NodeSession;
   readonly readOnly: boolean;
+  readonly leaveShare: (() => void) | undefined;
   unanswered: number;
   /** Set when Close has arrived. Called once the stream's earlier requests are answered. */
   end: (() => void) | undefined;
@@ -75,7 +84,6 @@ const DECLARATIONS_MAX = 1024;
 const CLIENT_NAME_MAX = 200;
 
 const SAFE_TO_RETRY = { retryable: true, outcome: 'rolled-back' } as const;
-const NOT_ADMITTED = failure('TOO_MANY_CONNECTIONS', TOO_MANY_CONNECTIONS, SAFE_TO_RETRY);
 
 /**
  * The server's side of the protocol extension on one connection (docs/spec/protocol-extension.md). Long because every
@@ -134,15 +142,36 @@ export class ExtensionSession {
     );
   }
 
-  /** Handles one extension request (message types 32 to 51). Throws DecodeError if it is malformed or not allowed. */
+  /** Handles one extension request (message types 32 to 51). Throws DecodeError if it is malformed or out of place. */
   accept(type: number, body: Uint8Array): void {
     if (type !== EXTENSION_REQUEST.hello && this.#unsubscribe === undefined) {
       throw new DecodeError(`the client sent a message of type ${type} before its Hello message`);
     }
     const request = decodeExtensionRequest(type, body);
+    const why = this.#whyForbidden(request);
+    if (why === undefined) this.#handle(request, body.length);
+    else if ('request' in request) this.#refuse(request, forbidden(why));
+  }
+
+  #whyForbidden(request: ReceivedRequest): string | undefined {
+    const { rights } = this.output.caller;
+    if (rights.holder === 'administrator') return undefined;
+    const named = 'database' in request ? request.database : '';
+    const database = request.type === 'run' ? this.#databaseOf(request) : named;
+    return whyForbidden(rights, rightFor(request), database);
+  }
+
+  /** A request on a stream runs in the stream's database, whichever it names. */
+  #databaseOf(run: ReceivedRun): string {
+    return (this.#streams.get(run.stream) ?? run).database;
+  }
+
+  #handle(request: ReceivedRequest, bytes: number): void {
     switch (request.type) {
       case 'hello':
-        this.#hello(request);
+        if (request.token !== undefined)
+          throw new DecodeError('only the first message of a connection may have a token');
+        this.hello(request);
         return;
       case 'credit':
         this.#unanswered.get(request.request)?.credit(request.batches);
@@ -153,6 +182,7 @@ export class ExtensionSession {
       case 'client': {
         const name = printable(request.name.slice(0, CLIENT_NAME_MAX));
         this.client = {
+          rights: this.output.caller.rights,
           name: `${name} (${this.output.caller.name})`,
           maySeeOthers: !request.servesTenants,
         };
@@ -168,7 +198,7 @@ export class ExtensionSession {
         this.member = request.id;
         return;
       default:
-        this.#start(request, this.#usageOf(request, body.length));
+        this.#admit(request, this.#usageOf(request, bytes));
     }
   }
 
@@ -206,18 +236,23 @@ export class ExtensionSession {
   /** Called when the connection is gone. Ends everything that runs, and rolls back open transactions. */
   close(): void {
     this.#unsubscribe?.();
-    for (const { session } of this.#streams.values()) session.close();
+    for (const { session, leaveShare } of this.#streams.values()) {
+      session.close();
+      leaveShare?.();
+    }
     for (const call of this.#unanswered.values()) if (call.stream === 0) call.cancel();
+    for (const call of this.#unanswered.values()) call.leaveShare?.();
     this.#streams.clear();
     this.#unanswered.clear();
-    this.#instances.close();
+    this.#instances.close(this.output.caller);
   }
 
   #send(response: ExtensionResponse): void {
     this.output.send([encodeExtensionResponse(response)]);
   }
 
-  #hello({
+  /** Answers Hello. If it has a token, the connection must have accepted that. */
+  hello({
     version,
     asksMessageBytes,
     asksFeatures,
@@ -289,15 +324,31 @@ export class ExtensionSession {
     return !stream.session.inTransaction && stream.unanswered === 0;
   }
 
-  #start(request: Question, usage: Usage): void {
+  #admit(request: Question, usage: Usage): void {
     const { request: id } = request;
     if (this.#unanswered.get(id) !== undefined)
       throw new DecodeError(`request id ${id} is already in use on this connection`);
     const refusal = this.#refusal(request, usage);
-    if (refusal !== undefined) {
-      this.#refuse(request, refusal);
+    const leaveShare = refusal ?? this.#enterShare(request, usage);
+    if (typeof leaveShare === 'object') {
+      this.#refuse(request, leaveShare);
       return;
     }
+    this.#start(request, usage);
+    if (leaveShare === undefined) return;
+    const call = this.#unanswered.get(id);
+    if (call === undefined) leaveShare();
+    else call.leaveShare = leaveShare;
+  }
+
+  #enterShare(request: Question, { bytes }: Usage): ShareEntry | undefined {
+    // Status is answered at once, and tells a client that the node is alive.
+    if (request.type === 'status') return undefined;
+    return this.output.share?.enterRequest(bytes, 'stream' in request && request.stream !== 0);
+  }
+
+  #start(request: Question, usage: Usage): void {
+    const { request: id } = request;
     const { services } = this.#context;
     switch (request.type) {
       case 'run':
@@ -332,7 +383,11 @@ export class ExtensionSession {
         this.#send(confirmed(id, services.confirmVoter(request)));
         return;
       case 'status':
-        this.#send({ type: 'status', request: id, json: statusJson(services.status()) });
+        this.#send({
+          type: 'status',
+          request: id,
+          json: statusJson(visibleStatus(services.status(), this.output.caller.rights)),
+        });
         return;
       case 'who':
         this.#send({ ...services.who(request), type: 'who', request: id });
@@ -345,8 +400,11 @@ export class ExtensionSession {
   }
 
   /** Answers with a failure without starting the request. An open transaction on its stream is not affected. */
-  #refuse(question: Question, reason: RequestFailure): void {
-    const stream = 'stream' in question ? this.#streams.get(question.stream) : undefined;
+  #refuse(
+    question: { readonly request: number; readonly stream?: number },
+    reason: RequestFailure,
+  ): void {
+    const stream = this.#streams.get(question.stream ?? 0);
     const inTransaction = stream?.session.inTransaction ?? false;
     const outcome = inTransaction ? undefined : reason.outcome;
     this.#send({ ...failed(question.request, reason), outcome, inTransaction });
@@ -365,7 +423,7 @@ export class ExtensionSession {
       if (this.#declarations.size >= DECLARATIONS_MAX) this.#declarations.clear();
       this.#declarations.set(database, declaration);
     }
-    if (work.action === 'schema') this.#instances.note(database, work.json);
+    if (work.action === 'schema') this.#instances.note(this.#databaseOf(run), work.json);
     if (work.action === 'script' && work.parameters.kind === 'named') {
       this.#refuse(
         run,
@@ -388,8 +446,10 @@ export class ExtensionSession {
     }
   }
 
-  #openStream({ request, stream: id, database, readOnly, ...asked }: Request<'open-stream'>): void {
+  #openStream({ request, stream: id, database, ...asked }: Request<'open-stream'>): void {
     const { services, limits } = this.#context;
+    const { caller, share } = this.output;
+    const readOnly = asked.readOnly || caller.rights.readOnly;
     if (this.#streams.has(id))
       throw new DecodeError(`stream ${id} is already open on this connection`);
     if (!this.#streamLimit.allows(database, 1)) {
@@ -399,15 +459,27 @@ export class ExtensionSession {
       this.#send(failed(request, failure('TOO_MANY_STREAMS', message, { retryable: true })));
       return;
     }
+    const leaveShare = share?.enterStream(database);
+    if (typeof leaveShare === 'object') {
+      this.#send(failed(request, leaveShare));
+      return;
+    }
     // A client may lower the server's limit on a transaction's duration, and set any idle timeout up to that limit.
     const totalMs = Math.min(asked.totalMs || limits.transactionTotalMs, limits.transactionTotalMs);
     const session = services.openSession({
-      caller: this.client ?? this.output.caller,
+      caller: this.client ?? caller,
       readOnly,
       transactionIdleMs: Math.min(asked.idleMs || limits.transactionIdleMs, totalMs),
       transactionTotalMs: totalMs,
     });
-    this.#streams.set(id, { database, session, readOnly, unanswered: 0, end: undefined });
+    this.#streams.set(id, {
+      database,
+      session,
+      readOnly,
+      leaveShare,
+      unanswered: 0,
+      end: undefined,
+    });
     this.#streamLimit.add(database, 1);
     this.#acknowledge(request);
   }
@@ -423,6 +495,7 @@ export class ExtensionSession {
       this.#streams.delete(id);
       this.#streamLimit.add(stream.database, -1);
       stream.session.close();
+      stream.leaveShare?.();
       this.ended(call);
       this.#acknowledge(request);
     };
@@ -457,12 +530,19 @@ export class ExtensionSession {
   }
 
   /** Removes an answered request. */
-  ended({ request, usage, stream: id }: ExtensionCall): void {
+  ended({ request, usage, stream: id, leaveShare }: ExtensionCall): void {
     if (!this.#unanswered.delete(request)) return;
+    leaveShare?.();
     this.#inFlight.count(usage, -1);
     const stream = this.#streams.get(id);
     if (stream !== undefined && --stream.unanswered === 0) stream.end?.();
   }
+}
+
+function rightFor(request: ReceivedRequest): Right {
+  if (request.type !== 'run') return REQUIRED_RIGHTS.extension[request.type];
+  const { work } = request;
+  return REQUIRED_RIGHTS.run['borrows' in work && work.borrows === true ? 'borrow' : work.action];
 }
 
 function confirmed(
@@ -478,6 +558,6 @@ function usesDatabase({ type }: ReceivedRequest): boolean {
 }
 
 /** Returns the failure response for a request that was not executed at all. */
-function failed(request: number, reason: RequestFailure): ExtensionFailure {
+export function failed(request: number, reason: RequestFailure): ExtensionFailure {
   return { type: 'failure', request, inTransaction: false, results: [], ...reason };
 }

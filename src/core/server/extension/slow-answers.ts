@@ -2,6 +2,7 @@ import { QuorateError } from '../../../common/base/index.ts';
 import type { ExtensionResponse, ReceivedRequest } from '../../../common/wire/index.ts';
 import type { Caller } from '../../node/index.ts';
 import type { SessionContext } from '../session-context.ts';
+import { visibleActivity } from './visible.ts';
 
 type SlowQuestion = Extract<
   ReceivedRequest,
@@ -30,7 +31,7 @@ export async function answerSlowly(
     case 'scrub':
       return { type, request, obstacle: await services.scrub(question.index) };
     case 'activity': {
-      const activity = await services.activity();
+      const activity = visibleActivity(await services.activity(), caller.rights);
       return { type, request, json: JSON.stringify(asksConcurrency ? activity : activity.entries) };
     }
     case 'terminate':

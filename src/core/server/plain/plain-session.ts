@@ -1,4 +1,11 @@
-import { assert, DecodeError, isPromise, PAGE_SIZE_BYTES } from '../../../common/base/index.ts';
+import {
+  assert,
+  DecodeError,
+  isPromise,
+  PAGE_SIZE_BYTES,
+  SQLITE,
+} from '../../../common/base/index.ts';
+import { REQUIRED_RIGHTS, whyForbidden } from '../../../common/rights/index.ts';
 import {
   type ClientResponse,
   type DecodedRequest,
@@ -150,10 +157,12 @@ export class PlainSession implements AnswerSink {
     this.#busy = true;
     const hasSchemas =
       SCHEMAS.has(message.type) || (request.type === 'dump' && request.schema === INDEXED_DUMP);
+    const why = whyForbidden(this.#output.caller.rights, REQUIRED_RIGHTS.dqlite[request.type]);
     // Reject an unsupported format version. If the request type has several versions, that decodes as `unknown`.
     if (request.type === 'unknown' ? hasSchemas : message.schema !== 0 && !hasSchemas) {
       this.#finish(failure(FAILURE.parse, 'unrecognized schema version'));
-    } else this.#run(request);
+    } else if (why !== undefined) this.#finish(failure(SQLITE.AUTH, why));
+    else this.#run(request);
   }
 
   #finish(response: ClientResponse | undefined): void {

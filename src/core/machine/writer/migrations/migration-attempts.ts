@@ -33,6 +33,7 @@ import {
   type Wait,
   whyChangeWaits,
 } from '../../../../common/migration-rules/index.ts';
+import { coversDatabase } from '../../../../common/rights/index.ts';
 import type { Connection } from '../../../engine/index.ts';
 import { InternalSql } from '../../../engine/index.ts';
 import type { LockOut } from '../../../schema/index.ts';
@@ -58,6 +59,7 @@ import type { MachineDatabase } from '../machine-database.ts';
 import type { MachineParts } from '../parts.ts';
 import type { WriterJob } from '../writer-session.ts';
 import type { SchemaParticipants } from './schema-participants.ts';
+import { rightsOf } from './schema-rights.ts';
 
 /** A request about the schema, and the private connection that serves it. */
 export interface SchemaWork {
@@ -221,7 +223,8 @@ function refuseAheadOfTemplate(
     const template = new SchemaStore(sql, store.namespace);
     const isUsed = template.participants().length > 0;
     if (!isUsed || isApplied(program, template.state(), entry.name)) return;
-    const why = `${entry.name} is waiting until it has been applied to ${name}, the template of this database`;
+    const named = coversDatabase(rightsOf(work.job), name) ? `${name}, ` : '';
+    const why = `${entry.name} is waiting until it has been applied to ${named}the template of this database`;
     throw new QuorateError('MIGRATION_BLOCKED', why);
   });
 }

@@ -11,6 +11,7 @@ import {
   silentNodes,
   splitByLength,
 } from '../../../../common/migration-rules/index.ts';
+import type { Rights } from '../../../../common/rights/index.ts';
 import type { InternalSql } from '../../../engine/index.ts';
 import {
   baseline,
@@ -44,6 +45,7 @@ import {
   writeWithin,
 } from './migration-attempts.ts';
 import { SchemaParticipants } from './schema-participants.ts';
+import { requireSchemaRights, rightsOf } from './schema-rights.ts';
 
 /** Requests about running instances and their statements. The leader's memory has the answer. */
 const IN_MEMORY = ['presence', 'statements', 'sent', 'heartbeat', 'disconnected'] as const;
@@ -73,10 +75,15 @@ export class MigrationExecutor {
     if (this.#participants.epoch !== this.#state.epoch) {
       this.#participants = new SchemaParticipants(this.#state);
     }
+    const rights = rightsOf(job);
+    requireSchemaRights(rights, request, database.name, this.#participants);
     if (request.op === 'end') return this.#end(job, database, request.run);
     // These requests bypass the write queue.
     if (isInMemory(request)) {
-      return this.#respond(job, answerFromMemory(this.#participants, database.name, request));
+      return this.#respond(
+        job,
+        answerFromMemory(this.#participants, database.name, request, rights),
+      );
     }
     if (job.session.ownConnection !== undefined) {
       const why = `the migration request '${request.op}' is not allowed inside a transaction`;
@@ -185,19 +192,20 @@ function answerFromMemory(
   participants: SchemaParticipants,
   database: string,
   request: InMemory,
+  rights: Rights,
 ): object {
   switch (request.op) {
     case 'presence':
-      return participants.report(database);
+      return participants.report(database, rights);
     case 'heartbeat':
-      participants.recordHeartbeat(request.id);
+      participants.recordHeartbeat(request.id, database);
       return {};
     case 'disconnected':
       participants.recordDisconnection(request.id);
       return {};
     case 'sent': {
       const { participant, declaration, statements } = request;
-      participants.statements.add(database, participant, declaration, statements);
+      participants.statements.add(database, participant, declaration, statements, rights);
       return {};
     }
     case 'statements': {
@@ -261,7 +269,7 @@ function answerRegistration(work: SchemaWork, sql: InternalSql, request: Registr
   const { state, participants, database } = work;
   const { participant, manifests, statements, pretend } = request;
   SchemaStore.create(sql);
-  if (!pretend) participants.recordContact(participant.id);
+  if (!pretend) participants.recordContact(participant.id, database.name);
   const presence = participants.presence();
   if (pretend) return { namespaces: manifests.map((each) => report(sql, each, presence)) };
   const nowMs = state.clock.wallMs();
@@ -277,6 +285,7 @@ function answerRegistration(work: SchemaWork, sql: InternalSql, request: Registr
     participant,
     declaration,
     statements,
+    rightsOf(work.job),
   );
   const silent = silentNodes(all, presence);
   return { declaration, namespaces, silent, ...(isComplete ? {} : { lacksStatements: true }) };

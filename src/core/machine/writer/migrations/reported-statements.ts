@@ -6,6 +6,7 @@ import {
   type SentStatement,
   type StatementReport,
 } from '../../../../common/migration-rules/index.ts';
+import type { Rights } from '../../../../common/rights/index.ts';
 
 /** Time in ms that running instances get to report their statements to a leader that does not have them. */
 const REPORTING_MS = 8_000;
@@ -33,7 +34,7 @@ interface Reporter {
 export class ReportedStatements {
   readonly #clock: Pick<Clock, 'now'>;
   readonly #isGone: (id: string) => boolean;
-  /** By declaration and name, the least recently reported first. */
+  /** By declaration, name and the reporters' rights, the least recently reported first. */
   readonly #releases = new Map<string, Release>();
   /** By database, and then by the id of the instance. */
   readonly #reporters = new Map<string, Map<string, Reporter>>();
@@ -53,9 +54,11 @@ export class ReportedStatements {
     { id, kind, release: name }: ParticipantClaim,
     declaration: string,
     report: StatementReport | undefined,
+    { holder, databases }: Rights,
   ): boolean {
     const now = this.#clock.now();
-    const key = `${declaration} ${name}`;
+    // A token must neither read nor add to the statements of other databases by claiming to be the same release.
+    const key = JSON.stringify([declaration, name, holder, databases]);
     const wasComplete = this.#reporters.get(database)?.get(id)?.release === key;
     const release: Release = this.#releases.get(key) ?? {
       name,
@@ -113,15 +116,19 @@ export class ReportedStatements {
   of(database: string, { members }: Presence, ids?: readonly string[]): readonly SentStatement[] {
     const now = this.#clock.now();
     const reporters = [...(this.#reporters.get(database) ?? [])];
-    const keys = reporters.flatMap(([id, { release }]) =>
-      ids?.includes(id) === false ? [] : release,
-    );
-    const releases = [...new Set(keys)].flatMap((key) => this.#releases.get(key) ?? []);
-    return releases.flatMap(({ name, declaration, statements }) =>
-      Array.from(statements.entries(), ([sql, { by, at }]) => {
-        const address = members?.get(by) ?? by;
+    const own = reporters.filter(([id]) => ids?.includes(id) !== false);
+    const instances = new Set(reporters.map(([id]) => id));
+    const instanceOf = new Map(own.map(([id, { release }]) => [release, id]));
+    return [...instanceOf].flatMap(([key, instance]) => {
+      const release = this.#releases.get(key);
+      if (release === undefined) return [];
+      const { name, declaration, statements } = release;
+      return Array.from(statements.entries(), ([sql, { by, at }]) => {
+        // The instance that ran it last may use another database, whose instances must not be named here.
+        const id = instances.has(by) ? by : instance;
+        const address = members?.get(id) ?? id;
         return { sql, release: name, declaration, by: address, ageMs: Math.floor(now - at) };
-      }),
-    );
+      });
+    });
   }
 }

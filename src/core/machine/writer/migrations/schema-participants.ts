@@ -1,5 +1,6 @@
 import { LIMITS, matchesDatabase } from '../../../../common/base/index.ts';
 import { type Presence, presenceOf, SILENT_MS } from '../../../../common/migration-rules/index.ts';
+import { coversDatabase, type Rights } from '../../../../common/rights/index.ts';
 import type { MachineState } from '../machine-state.ts';
 import { ReportedStatements } from './reported-statements.ts';
 
@@ -13,6 +14,8 @@ export class SchemaParticipants {
   readonly #lastContact = new Map<string, number>();
   /** Those of these instances whose heartbeats arrive over a connection that is still open. */
   readonly #connected = new Set<string>();
+  /** The databases that each of these instances has registered with, or sent heartbeats for. */
+  readonly #databases = new Map<string, Set<string>>();
   readonly statements: ReportedStatements;
   /** For each template database, the instances that use it, and the pattern of the databases that follow it. */
   readonly #templates = new Map<string, Map<string, string>>();
@@ -37,8 +40,8 @@ export class SchemaParticipants {
     };
   }
 
-  recordHeartbeat(id: string): void {
-    this.recordContact(id);
+  recordHeartbeat(id: string, database: string): void {
+    this.recordContact(id, database);
     this.#connected.add(id);
   }
 
@@ -46,7 +49,7 @@ export class SchemaParticipants {
     this.#connected.delete(id);
   }
 
-  recordContact(id: string): void {
+  recordContact(id: string, database?: string): void {
     const most = this.#state.limits.schemaClients;
     if (this.#lastContact.size >= most) {
       // Too many instances are tracked. Drop those whose lease has expired: untracked ones count as silent anyway.
@@ -54,33 +57,43 @@ export class SchemaParticipants {
         if (!this.#isGone(each)) continue;
         this.#lastContact.delete(each);
         this.#connected.delete(each);
+        this.#databases.delete(each);
       }
     }
     if (this.#lastContact.size >= most) {
       // Still too many instances: forget them all. Each then counts as just seen, so no migration can run too early.
       this.#lastContact.clear();
       this.#connected.clear();
+      this.#databases.clear();
       this.#since = this.#state.clock.now();
     }
     this.#lastContact.set(id, this.#state.clock.now());
+    if (database !== undefined)
+      this.#databases.set(id, (this.#databases.get(id) ?? new Set<string>()).add(database));
   }
 
   #silentMs(id: string): number {
     return this.#state.clock.now() - (this.#lastContact.get(id) ?? this.#since);
   }
 
-  /** Answers a `presence` request: the members, when each instance contacted this leader, and the database's templates. */
-  report(database: string): object {
+  /**
+   * Answers a `presence` request: the members, when each instance contacted this leader, and the database's templates. A
+   * token is not told the ids of other databases' instances, since with an id it could send their heartbeats.
+   */
+  report(database: string, rights: Rights): object {
     const { clock, members } = this.#state;
     const now = clock.now();
+    const isVisible = (id: string): boolean =>
+      rights.holder === 'administrator' || this.#databases.get(id)?.has(database) === true;
+    const heard = [...this.#lastContact].filter(([id]) => isVisible(id));
     return {
       sinceMs: Math.floor(now - this.#since),
-      heard: Array.from(this.#lastContact, ([id, at]) => ({ id, ms: Math.floor(now - at) })),
-      connected: [...this.#connected],
+      heard: heard.map(([id, at]) => ({ id, ms: Math.floor(now - at) })),
+      connected: [...this.#connected].filter(isVisible),
       nowMs: clock.wallMs(),
       members: members.known,
       judges: true,
-      templates: this.templatesOf(database),
+      templates: this.templatesOf(database).filter((name) => coversDatabase(rights, name)),
     };
   }
 

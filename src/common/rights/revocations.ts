@@ -1,27 +1,29 @@
-import type { Clock, Timer } from '../common/base/index.ts';
-import type { Access, OnRevoked } from './access.ts';
-import { HttpError } from './http-error.ts';
+import type { Clock, Timer } from '../base/index.ts';
 
 /** Pause between two checks. It leaves most of the promised second for the check and for ending what is open. */
 const CHECK_MS = 250;
-const REVOKED =
+export const TOKEN_REVOKED =
   'the token was revoked; a write that was in progress may or may not have been committed';
+
+interface Tokens {
+  revokedAmong(tokens: readonly string[]): Promise<readonly string[]>;
+}
 
 /** Ends whatever a token has open when it is revoked. One query checks all tokens that are in use. */
 export class Revocations {
-  readonly #access: Pick<Access, 'revokedAmong'>;
+  readonly #tokens: Tokens;
   readonly #clock: Clock;
-  readonly #open = new Map<string, Set<OnRevoked>>();
+  readonly #open = new Map<string, Set<() => void>>();
   /** Set from the moment that a check is planned until it has ended. */
   #timer: Timer | undefined;
 
-  constructor(access: Pick<Access, 'revokedAmong'>, clock: Clock) {
-    this.#access = access;
+  constructor(tokens: Tokens, clock: Clock) {
+    this.#tokens = tokens;
     this.#clock = clock;
   }
 
   /** Calls `end` if the token, which has been accepted, is revoked. The returned function stops watching. */
-  watch(token: string | undefined, end: OnRevoked): () => void {
+  watch(token: string | undefined, end: () => void): () => void {
     if (token === undefined) return () => undefined;
     const ends = this.#open.get(token) ?? new Set();
     this.#open.set(token, ends.add(end));
@@ -38,14 +40,14 @@ export class Revocations {
   }
 
   async #check(): Promise<void> {
-    // A failed check ends nothing: while the cluster cannot be reached, no statement runs and no token is revoked.
-    const revoked = await this.#access.revokedAmong([...this.#open.keys()]).catch(() => []);
+    // A failed check ends nothing: a node that cannot reach the leader commits nothing, and gets no new data.
+    const revoked = await this.#tokens.revokedAmong([...this.#open.keys()]).catch(() => []);
     for (const token of revoked) {
       const ends = this.#open.get(token) ?? new Set();
       const all = [...ends];
       ends.clear();
       this.#open.delete(token);
-      for (const end of all) end(new HttpError(401, 'UNAUTHORIZED', REVOKED));
+      for (const end of all) end();
     }
     this.#timer = undefined;
     this.#plan();

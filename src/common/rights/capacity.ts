@@ -1,4 +1,4 @@
-import { addToCount, type Limits, QuorateError } from '../common/base/index.ts';
+import { addToCount, type Limits, QuorateError } from '../base/index.ts';
 
 /** Who asks for a connection or stream. */
 export interface Consumer {
@@ -17,11 +17,14 @@ export interface Consumer {
 export class Capacity {
   readonly max: number;
   readonly #maxPerClient: number;
+  readonly #keptFromTokens: number;
   readonly #perClient = new Map<string, number>();
   readonly #perTenant = new Map<string, number>();
   #taken = 0;
 
-  constructor(max: number, maxPerClient: number) {
+  /** `keptFromTokens`: how many stay free for administrators, however many tokens there are. */
+  constructor(max: number, maxPerClient: number, keptFromTokens = 0) {
+    this.#keptFromTokens = keptFromTokens;
     this.max = max;
     this.#maxPerClient = maxPerClient;
   }
@@ -31,7 +34,8 @@ export class Capacity {
     const here = this.#perClient.get(consumer.client) ?? 0;
     const free = Math.min(this.max - this.#taken, this.#maxPerClient - here);
     if (free <= 0) return 'full';
-    if (free <= (this.#perTenant.get(consumer.tenant) ?? 0)) return 'share';
+    const own = this.#perTenant.get(consumer.tenant) ?? 0;
+    if (consumer.tenant !== '' && free <= Math.max(own, this.#keptFromTokens)) return 'share';
     this.#count(consumer, 1);
     return 'entered';
   }
@@ -49,9 +53,12 @@ export class Capacity {
 
 const RETRY = { retryable: true, outcome: 'rolled-back' } as const;
 
-/** A token has used up its share. Its status is 429, since after a 503 a load balancer may avoid the node for all. */
+/** A token has used up its share. Its HTTP status is 429, since after a 503 a load balancer may avoid the node for all. */
 export class ShareExceeded extends QuorateError {
-  constructor(code: 'TOO_MANY_STREAMS' | 'TOO_MANY_REQUESTS', what: string) {
+  constructor(
+    code: 'TOO_MANY_CONNECTIONS' | 'TOO_MANY_STREAMS' | 'TOO_MANY_REQUESTS',
+    what: string,
+  ) {
     super(
       code,
       `this token has too many ${what}: one token may use at most half of the capacity that other clients are not using`,
@@ -74,7 +81,7 @@ export class StreamCapacity {
     streamsPerConnection,
     connections,
   }: Pick<Limits, 'streamsPerConnection' | 'connections'>) {
-    // All client streams are multiplexed over one connection to the node, so that connection's stream limit applies.
+    // All HTTP streams are multiplexed over one connection to the node, so that connection's stream limit applies.
     this.#shared = new Capacity(streamsPerConnection, streamsPerConnection / 2);
     this.#reserve = new Capacity(connections, connections);
     // This is less than the node's own reserve, since each waiting request also takes an HTTP connection.
@@ -105,11 +112,11 @@ export class StreamCapacity {
 
 /**
  * Counts a request in progress, or a WebSocket, against its token's share of the connections, and returns the function
- * that releases it. Idle connections belong to no token, since a proxy uses them for all. Throws TOO_MANY_REQUESTS.
+ * that releases it. Idle HTTP connections belong to no token, since a proxy uses them for all. Throws TOO_MANY_REQUESTS.
  */
 export function enterRequest(requests: Capacity, { client, tenant }: Consumer): () => void {
   if (tenant === '') return () => undefined;
   if (requests.enter({ client, tenant }) === 'entered')
     return () => requests.leave({ client, tenant });
-  throw new ShareExceeded('TOO_MANY_REQUESTS', 'unanswered requests and WebSockets');
+  throw new ShareExceeded('TOO_MANY_REQUESTS', 'unanswered requests');
 }

@@ -1,6 +1,8 @@
-import { addToCount } from '../common/base/index.ts';
+import { addToCount, type Limits } from '../base/index.ts';
 
-/** The memory for buffering HTTP requests and responses, across all clients. */
+const BUDGET_BYTES = 256 * 1024 * 1024;
+
+/** The memory of one port for buffering requests and responses, across all clients. */
 export interface MemoryBudget {
   /** Bytes that are still available. */
   left: number;
@@ -8,7 +10,14 @@ export interface MemoryBudget {
   readonly perTenant: Map<string, number>;
 }
 
-/** The memory that one HTTP request and its response have reserved from the limit shared by all clients. */
+/** Returns a new budget. A token's share of it has room for two messages of the largest size. */
+export function memoryBudget({
+  clientMessageBytes,
+}: Pick<Limits, 'clientMessageBytes'>): MemoryBudget {
+  return { left: Math.max(BUDGET_BYTES, 4 * clientMessageBytes), perTenant: new Map() };
+}
+
+/** The memory that one request and its response have reserved from the limit shared by all clients. */
 export class MemoryReservation {
   /** See `Rights.tenant`. It must be set before anything is reserved. */
   tenant: string;
