@@ -8,7 +8,7 @@ import { temporaryObjects } from './temporary-objects.ts';
 /** A column name that no statement uses. */
 const UNUSED_NAME = 'quorate unused name';
 
-/** Describes how the result columns have changed. New columns with new names, as in `select *`, are harmless. */
+/** Describes how the result columns have changed. New columns are harmless if they have new names and come last. */
 export function changedResult({ before, after }: Comparison): string | undefined {
   const names = new Set(before.columns);
   const known = after.columns.filter((name) => names.has(name));
@@ -19,7 +19,12 @@ export function changedResult({ before, after }: Comparison): string | undefined
     return `the statement returns a second column named ${twice}`;
   }
   const isSame = known.every((name, i) => name === before.columns[i]);
-  return isSame ? undefined : 'the statement returns its columns in a different order';
+  if (!isSame) return 'the statement returns its columns in a different order';
+  // Nothing tells the leader whether the application reads a row by name or by position.
+  const at = before.columns.findIndex((name, i) => name !== after.columns[i]);
+  return at < 0
+    ? undefined
+    : `the statement's * returns the new column ${after.columns[at]} at the position of ${before.columns[at]}`;
 }
 
 /** Finds a statement that uses the rowids of a table whose rebuild has assigned new ones. */

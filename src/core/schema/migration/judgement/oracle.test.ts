@@ -21,8 +21,9 @@ function alarms({ schema, migration, statements }: StatementPairs): ReadonlySet<
 }
 
 interface Outcome {
-  /** The result by column name, as an application reads it. */
-  readonly result: readonly Record<string, unknown>[];
+  /** An application reads a row by position, or by name, for which the last column of that name counts. */
+  readonly result: readonly (readonly unknown[])[];
+  readonly columns: readonly string[];
   readonly tables: Record<string, unknown[][]>;
   readonly newData: readonly unknown[][];
 }
@@ -38,10 +39,13 @@ function outcomeOf(
   const count = sql.includes('?2') ? 2 : Number(sql.includes('?1'));
   database.exec('begin');
   try {
-    const result = database.selectObjects(sql, count === 0 ? undefined : values.slice(0, count));
+    const columns: string[] = [];
+    const bind = values.slice(0, count);
+    const options = { bind, columnNames: columns, rowMode: 'array' } as const;
+    const result = database.exec(sql, { ...options, returnValue: 'resultRows' });
     const tables = readOldData.map(([table, query]) => [table, database.selectArrays(query)]);
     const newData = readNewData === undefined ? [] : database.selectArrays(readNewData);
-    return { result, tables: Object.fromEntries(tables), newData };
+    return { result, columns, tables: Object.fromEntries(tables), newData };
   } catch {
     return undefined;
   } finally {
@@ -59,9 +63,11 @@ function isHarmed(old: Database, fresh: Database, sql: string, pairs: StatementP
     if (before === undefined) return false;
     const after = outcomeOf(fresh, sql, values, readOldData, readNewData);
     if (after === undefined) return true;
-    const names = Object.keys(before.result[0] ?? {});
-    const seen = ({ result, tables }: Outcome): string =>
-      JSON.stringify([result.map((row) => names.map((name) => row[name])).sort(), tables]);
+    const seen = ({ result, columns, tables }: Outcome): string => {
+      const read = (row: readonly unknown[]): unknown[] =>
+        before.columns.map((name, i) => [row[i], row[columns.lastIndexOf(name)]]);
+      return JSON.stringify([result.map(read).sort(), tables]);
+    };
     const kept = new Set(after.newData.map(String));
     // New data may go with its row. The tables begin with three rows, so with fewer the statement has asked for that.
     const isLost = (row: unknown[]): boolean => {

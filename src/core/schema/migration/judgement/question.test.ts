@@ -166,7 +166,7 @@ const HARMLESS_MIGRATIONS = [
 
 const HARMLESS_STATEMENTS = [
   'select * from customer where id = ?',
-  'select * from customer c join purchase p on c.id = p.customer_id order by p.total desc limit 10',
+  'select c.name, p.* from customer c join purchase p on c.id = p.customer_id order by p.total desc limit 10',
   'select "id", "name" from "customer" where "email" = ?',
   "select id, name as 'label' from customer where name like 'A%' and city in ('Bern', 'Basel')",
   'select count(*) from (select * from purchase where status = ?)',

@@ -20,15 +20,17 @@ test.each([
   ['select a from tags', 'compares'],
   ['select * from tag except select * from twin', 'compares'],
   ['select * from tag union select * from tag', 'compares'],
-  ['select *, -id from user order by 3', 'position'],
-  ['select * from user join other group by name, 3', 'position'],
-  ['select *, -id from user order by +3', 'position'],
+  ['select user.*, a from user join other', 'user_note at the position of a'],
+  ['delete from tag returning *, 1', 'position'],
+  ['select id from (select *, -id from user order by 3)', 'position'],
+  ['select id from (select * from user join other group by name, 3)', 'position'],
+  ['select id from (select *, -id from user order by +3)', 'position'],
   ['select distinct 1 as window, * from tag', 'compares'],
   ['select exists (select *, a from tag group by 3 having count(*) > 1)', 'position'],
-  ['select *, 1 from tag union all select 1, * from tag', 'position'],
+  ['select a from (select *, 1 from tag union all select 1, * from tag)', 'position'],
   ['insert into archive select *, 1 from tag', 'position'],
   ['insert into inbox values (1)', 'position'],
-  ['select *, 1 from tag union all select * from archive', 'position'],
+  ['select a from (select *, 1 from tag union all select * from archive)', 'position'],
 ])('a new column changes %s', (statement, reason) => {
   expect(reasonOf(statement)).toContain(reason);
 });
@@ -41,7 +43,8 @@ test.each([
   'select * from user where id = 1 union select * from user where id = 2',
   'select * from tag union all select * from twin',
   'select * from user order by 2',
-  'select *, 1 from user order by id + 1 limit 1, 2',
+  'select name from (select *, 1 from user order by id + 1 limit 1, 2)',
+  'select other.a, user.* from user join other',
   'insert into twin select * from tag',
   'insert into twin (a) select 1 where not exists (select * from tag, user)',
 ])('a new column does not change %s', (statement) => {
