@@ -1,5 +1,5 @@
 import { assert, QuorateError, SQLITE } from '../../../common/base/index.ts';
-import { type Rename, undoRename } from '../../../common/sql/index.ts';
+import type { Rename } from '../../../common/sql/index.ts';
 import {
   ForkStore,
   type PageMemory,
@@ -12,6 +12,7 @@ import { SqlError } from '../nested-query.ts';
 import { type RenamedSequence, renamedSequences } from '../row-log/old-sequences.ts';
 import { executeUnchecked, type PlainConnection } from '../statements/plain-connection.ts';
 import { sqliteError } from '../wasm/sqlite-library.ts';
+import { undoingStatements } from './undo-renames.ts';
 
 /** A view that exists only beside the old names. SQLite drops a parsed schema as a whole, so it loses both together. */
 const MARKER = '__quorate_old_names';
@@ -112,7 +113,7 @@ export class OldSchema {
         // With a writable schema, ALTER TABLE passes over a broken view instead of failing.
         'pragma writable_schema = on',
         'begin',
-        ...this.#undone.map(undoRename),
+        ...undoingStatements(helper, this.#undone),
         ...this.#more,
         `create view ${MARKER} as select 1`,
         `pragma schema_version = ${pin.version.schema | 0}`,

@@ -3,6 +3,8 @@ import { codeOf, EnginePair, one, rows } from '../../../../test/support/engine-p
 import { DiskError, must, SQLITE, type TemporaryFile } from '../../../common/base/index.ts';
 import { LOGGED, ROW_LOG_TABLES, TOMBSTONES_VALID } from '../../../common/sql/index.ts';
 import { oldNames, STORED_NAMES } from '../renames/naming.ts';
+import { undoingStatements } from '../renames/undo-renames.ts';
+import { executeUnchecked } from '../statements/plain-connection.ts';
 
 const INSERT = 'insert into item values';
 
@@ -370,4 +372,33 @@ test('dropping the log table ends logging', () => {
   const pair = logging('create table item(v)');
   pair.write(`drop table __quorate_row; ${INSERT} (1)`);
   expect(one(pair.writer, "select count(*) from sqlite_schema where type <> 'table'")).toBe(0);
+});
+
+test('old names are loaded without the long triggers of a wide table, whose rows are still logged', () => {
+  const columns = Array.from({ length: 400 }, (_, i) => `c${i}`);
+  const pair = logging(`create table item (${columns}); alter table item rename c1 to age`);
+  const undone = [{ table: 'item', from: 'c1', to: 'age' }];
+  const old = pair.open({}, 'head');
+  old.names.use(oldNames(undone));
+  old.execute('insert into item (c1) values (7); update item set c1 = 8; delete from item');
+  const row = (age: number): string => `NULL,${age}${',NULL'.repeat(398)}`;
+  const entries = rows(pair.writer, 'select old, new from __quorate_row order by number');
+  const values = (lines: unknown): string =>
+    typeof lines === 'string'
+      ? lines
+          .split('\n')
+          .map((line) => JSON.parse(line))
+          .join()
+      : '';
+  expect(entries.map((entry) => entry.map(values))).toEqual([
+    ['', row(7)],
+    [row(7), row(8)],
+    [row(8), ''],
+  ]);
+  pair.writer.execute('begin');
+  executeUnchecked(pair.writer, undoingStatements(pair.writer, undone).join(';'));
+  const triggers =
+    "select count(*), sum(instr(sql, 'c399')) from sqlite_schema where type = 'trigger'";
+  expect(rows(pair.writer, triggers)).toEqual([[5, 0]]);
+  pair.writer.execute('rollback');
 });

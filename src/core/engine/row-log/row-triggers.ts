@@ -18,6 +18,8 @@ const FORGOTTEN_AT_ONCE = 8;
 /** Maximum number of arguments of an SQL function. */
 const ARGUMENTS_MAX = 100;
 
+const TRIGGERS = `select json_array(name, tbl_name) from main.sqlite_schema
+  where type = 'trigger' and (name glob '${ROW_LOG}_before_*' or name glob '${ROW_LOG}_after_*') order by rowid`;
 const COLUMNS = "select name from pragma_table_xinfo(?, 'main') where hidden <> 1 order by cid";
 /** Query for a table's unique keys, each as a JSON list of columns in SQL. The primary key comes first. */
 const KEYS = `
@@ -47,10 +49,8 @@ export function isTriggerWork({ action, first, second, source }: AuthorizerReque
 export function triggersOf(connection: RawConnection, table: string): string[] {
   const columns = NestedQuery.texts(connection, COLUMNS, table);
   const keys = NestedQuery.texts(connection, KEYS, table).map((key) => JSON.parse(key) as string[]);
-  // Without `main`, a temporary table of the same name would get the trigger. SQLite does not store this prefix.
   const trigger = (when: string, event: string, body: string): string =>
-    `create trigger main.${quoteIdentifier(`${ROW_LOG}_${when}_${event}_${table}`)} ${when} ${event}
-     on ${quoteIdentifier(table)} begin ${body} end`;
+    triggerOf(`${ROW_LOG}_${when}_${event}_${table}`, `${when} ${event}`, table, body);
   const facts = `${quoteText(table)}, ${quoteText(JSON.stringify(columns))}`;
   const entry = (old: string, fresh: string): string => `
     insert into ${ROW_LOG} select max(ifnull(max(number), 0) + 1, ${NOW_MS} * 1000),
@@ -76,6 +76,29 @@ export function triggersOf(connection: RawConnection, table: string): string[] {
     trigger('after', 'update', replaced + entry(old, fresh)),
     trigger('after', 'delete', entry(old, 'null')),
   ];
+}
+
+/**
+ * Returns statements that replace the triggers by ones that name no column, and still show the authorizer the logged
+ * tables. They log nothing, so they are only for a schema that is never committed. ALTER TABLE … RENAME takes a time
+ * that is quadratic in the length of each trigger, and these name every column eight times. Throws SqlError.
+ */
+export function shortenedTriggers(connection: RawConnection): string[] {
+  return NestedQuery.texts(connection, TRIGGERS).flatMap((row) => {
+    const [name, table] = JSON.parse(row) as [string, string];
+    const [when, event] = name.slice(`${ROW_LOG}_`.length).split('_');
+    const body = `insert into ${ROW_LOG} (number) values (null);`;
+    return [
+      `drop trigger main.${quoteIdentifier(name)}`,
+      triggerOf(name, `${when} ${event}`, table, body),
+    ];
+  });
+}
+
+function triggerOf(name: string, event: string, table: string, body: string): string {
+  // Without `main`, a temporary table of the same name would get the trigger. SQLite does not store this prefix.
+  return `create trigger main.${quoteIdentifier(name)} ${event}
+     on ${quoteIdentifier(table)} begin ${body} end`;
 }
 
 /** Builds SQL that encodes a row as JSON arrays: `t` + text, an SQL literal for other types, or `?` if too large. */

@@ -12,6 +12,7 @@ import {
   type InternalSql,
   inSavepoint,
   isSqlError,
+  undoingStatements,
 } from '../../../engine/index.ts';
 import type { Catalog } from '../catalog.ts';
 import type { TableTracker } from '../table-tracker.ts';
@@ -80,9 +81,9 @@ export function whyUnreadable(
   return name && `the virtual table ${name} reads a renamed table or column`;
 }
 
-/** Undoes renames in the open transaction. Throws SQLite's error if that is impossible. */
+/** Undoes renames in a transaction that never reaches the log. Throws SQLite's error if that is impossible. */
 export function undoRenames({ connection }: InternalSql, undone: readonly Rename[]): void {
-  executeUnchecked(connection, undone.map(undoRename).join(';\n'));
+  executeUnchecked(connection, undoingStatements(connection, undone).join(';\n'));
 }
 
 /** Repeats renames that `undoRenames` has undone. */
