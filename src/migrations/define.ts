@@ -20,6 +20,7 @@ import {
   type MigrationKind,
   Program,
 } from '../common/migration-rules/public.ts';
+import { checkArguments, checkedEntry } from './check-definition.ts';
 import type { NodeTask } from './node-task.ts';
 import type { SqlStep, Step } from './steps.ts';
 
@@ -320,6 +321,9 @@ function isSameText(step: Step, { checksum, bare }: RecordedMigration): boolean 
  * ] });
  */
 export function defineMigrations(options: MigrationsOptions): Migrations {
+  checkArguments('defineMigrations', options);
+  for (const [i, entry] of options.entries.entries()) checkedEntry(entry, `entries[${i}]`);
+  if (options.base?.snapshot !== undefined) checkedEntry(options.base.snapshot, 'base.snapshot');
   return new Migrations(options);
 }
 
@@ -363,20 +367,8 @@ function entryOf(
   if (step.soakMs !== undefined && kind !== 'contract') {
     throw bad(`${name} sets soakMs, which is only allowed for a migration of kind contract`);
   }
-  checkNumbers(step);
   const checksum = checksumOf(step);
   return { name, kind, checksum, after, tasks: waitsFor.length === 0 ? undefined : waitsFor };
-}
-
-/** Refuses numbers that the leader would refuse only during a deployment, or that JSON would turn into a default. */
-function checkNumbers(step: Step): void {
-  const check = (option: string, value: number | undefined, least = 0): void => {
-    if (value === undefined || (Number.isSafeInteger(value) && value >= least)) return;
-    throw bad(`${option} of ${step.name} must be a whole number, ${least} or more, not ${value}`);
-  };
-  check('stallMs', step.stallMs);
-  check('soakMs', step.soakMs === undefined ? undefined : Math.ceil(step.soakMs));
-  if (step.step === 'batch') check('rows', step.rows, 1);
 }
 
 /** Returns a migration's checksum as 64 hex digits. The leader computes the same from the migration it receives. */

@@ -1,5 +1,6 @@
 import type { Database } from '../client/public.ts';
 import type { TaskScope } from '../common/migration-rules/public.ts';
+import { checkedEntry } from './check-definition.ts';
 
 /** The argument of a task's `run` function. */
 export interface TaskContext {
@@ -27,5 +28,5 @@ export interface NodeTask {
  * @example nodeTask('0017_cache', { once: 'node', run: async ({ signal }) => { await rebuildCache(signal); } })
  */
 export function nodeTask(name: string, options: Pick<NodeTask, 'once' | 'run'>): NodeTask {
-  return { step: 'task', name, once: options.once, run: options.run };
+  return checkedEntry({ step: 'task', name, once: options?.once ?? 'node', run: options?.run });
 }

@@ -10,6 +10,7 @@ import {
   splitStatements,
   wordsOf,
 } from '../common/sql/index.ts';
+import { checkArguments, checkedEntry } from './check-definition.ts';
 import type { SqlStep, StepOptions } from './steps.ts';
 
 /** How to rebuild a table. */
@@ -41,6 +42,7 @@ const CONSTRAINTS = ['constraint', 'primary', 'unique', 'check', 'foreign'];
  *   create: 'create table orders (id integer primary key, qty integer not null)' })
  */
 export function rebuildTable(name: string, options: RebuildOptions): SqlStep {
+  checkArguments('rebuildTable', options, name);
   const { table, create, copy = {}, drops = [], indexes = [], ...step } = options;
   const shape = shapeOf(name, table, create);
   for (const column of Object.keys(copy)) {
@@ -70,12 +72,12 @@ export function rebuildTable(name: string, options: RebuildOptions): SqlStep {
     `alter table ${fresh} rename to ${quoteIdentifier(shape.name)}`,
     ...indexes.map(trimmed),
   ];
-  return {
+  return checkedEntry({
     step: 'sql',
     name,
     ...step,
     sql: `-- quorate: recreate = ${table}\n${statements.join(';\n')};\n`,
-  };
+  });
 }
 
 /** Keeps the AUTOINCREMENT counter, so that no id is given twice. */

@@ -166,12 +166,13 @@ test.each([0.5, Number.POSITIVE_INFINITY])('a migration refuses %d when it is de
     key: 'a',
     run: 'update t set a = 1 where a > :after and a <= :upto',
   };
-  for (const step of [
-    sqlMigration('0001_a', 'select 1', { stallMs: value }),
-    sqlMigration('0001_a', 'select 1', { kind: 'contract', soakMs: Number.POSITIVE_INFINITY }),
-    batchMigration('0001_a', { ...backfill, rows: value }),
-    batchMigration('0001_a', { ...backfill, rows: 0 }),
+  for (const define of [
+    () => sqlMigration('0001_a', 'select 1', { stallMs: value }),
+    () =>
+      sqlMigration('0001_a', 'select 1', { kind: 'contract', soakMs: Number.POSITIVE_INFINITY }),
+    () => batchMigration('0001_a', { ...backfill, rows: value }),
+    () => batchMigration('0001_a', { ...backfill, rows: 0 }),
   ]) {
-    expect(() => defineMigrations({ entries: [step] })).toThrow('must be a whole number');
+    expect(() => defineMigrations({ entries: [define()] })).toThrow('must be a whole number');
   }
 });
