@@ -151,6 +151,10 @@ export class FakeNode implements NodeServices {
     return Promise.resolve(false);
   }
 
+  appliedIndex() {
+    return this.status().applied;
+  }
+
   status(): NodeStatus {
     const zero = logIndex(0);
     return {

@@ -24,6 +24,7 @@ export type Arrival = (database: string) => Departure;
 export function watchedServices(node: NodeServices, arrives: Arrival): NodeServices {
   return {
     status: () => node.status(),
+    appliedIndex: () => node.appliedIndex(),
     who: (question) => node.who(question),
     leaderHint: () => node.leaderHint(),
     staysSilent: (member) => node.staysSilent(member),

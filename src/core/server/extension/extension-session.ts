@@ -503,7 +503,7 @@ export class ExtensionSession {
   }
 
   #acknowledge(request: number): void {
-    const { applied: index } = this.#context.services.status();
+    const index = this.#context.services.appliedIndex();
     const { nodeId } = this;
     this.#send({ type: 'end', request, index, nodeId, inTransaction: false, results: [] });
   }
