@@ -31,3 +31,24 @@ it('entries of several databases that leave together take one place, until the l
   pace.published();
   expect(pace.wait(999)).toBe(20);
 });
+
+it('entries overlap less while round trips are slow, and as before once a longer route has lasted', () => {
+  const clock = new ManualClock();
+  const pace = new SealPace(clock, 4, 1000);
+  const spacingAfter = (entries: number, roundTripMs: number) => {
+    for (let i = 0; i < entries; i++) {
+      pace.sealed();
+      clock.advance(roundTripMs);
+      pace.published();
+    }
+    pace.sealed();
+    const spacing = pace.wait(1);
+    expect(pace.wait(1000)).toBe(0);
+    pace.dropped();
+    return spacing / roundTripMs;
+  };
+  expect(spacingAfter(50, 2)).toBeCloseTo(1 / 4);
+  expect(spacingAfter(30, 8)).toBeGreaterThan(0.75);
+  expect(spacingAfter(50, 2)).toBeCloseTo(1 / 4);
+  expect(spacingAfter(200, 8)).toBeCloseTo(1 / 4);
+});
