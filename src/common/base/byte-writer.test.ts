@@ -41,3 +41,25 @@ test('texts are UTF-8, whatever they contain and wherever they are', () => {
     }),
   );
 });
+
+test('pooled writers that are open at the same time keep their own bytes, however far each one grows', () => {
+  const write = fc.record({ writer: fc.nat(3), count: fc.nat(3000), finishes: fc.boolean() });
+  fc.assert(
+    fc.property(fc.array(write, { maxLength: 40 }), (writes) => {
+      const open = new Map<number, { writer: ByteWriter; expected: Uint8Array[] }>();
+      const finished: [Uint8Array, Uint8Array[]][] = [];
+      for (const [at, { writer: id, count, finishes }] of writes.entries()) {
+        const each = open.get(id) ?? { writer: ByteWriter.pooled(), expected: [] };
+        open.set(id, each);
+        const bytes = new Uint8Array(count).fill(at + 1);
+        each.writer.raw(bytes);
+        each.expected.push(bytes);
+        if (!finishes) continue;
+        finished.push([each.writer.finish(), each.expected]);
+        open.delete(id);
+      }
+      for (const [bytes, expected] of finished)
+        expect(Buffer.concat(expected).equals(bytes)).toBe(true);
+    }),
+  );
+});

@@ -123,7 +123,7 @@ const SHORT_TEXT = 24;
 
 /** Size of the buffer that `ByteWriter.pooled` writers share. It is not freed while any of their output is in use. */
 const POOL_BYTES = 8 * 1024;
-/** Bytes that each `ByteWriter.pooled` writer gets of the shared buffer. If it needs more, it allocates its own. */
+/** Bytes that each `ByteWriter.pooled` writer gets at first. The latest one may take the rest of the shared buffer too. */
 const POOLED_BYTES = 512;
 
 const EMPTY = new Uint8Array(0);
@@ -166,6 +166,10 @@ export class ByteWriter {
     return this.#end - this.#start;
   }
 
+  get #isLastInPool(): boolean {
+    return this.#bytes === pool && this.#limit === poolTaken;
+  }
+
   /** Reserves `count` bytes and returns their offset. May replace `#bytes`, so call this before reading `#bytes`. */
   #reserve(count: number): number {
     if (this.#end + count > this.#limit) this.#grow(count);
@@ -181,6 +185,11 @@ export class ByteWriter {
   }
 
   #grow(count: number): void {
+    if (this.#isLastInPool && this.#end + count <= POOL_BYTES) {
+      poolTaken = POOL_BYTES;
+      this.#limit = POOL_BYTES;
+      return;
+    }
     const { length } = this;
     const grown = new Uint8Array(Math.max((this.#limit - this.#start) * 2, length + count));
     grown.set(this.#bytes.subarray(this.#start, this.#end));
@@ -284,7 +293,7 @@ export class ByteWriter {
   /** Returns what was written, sharing memory with the writer, which must not be used afterwards. */
   finish(): Uint8Array<ArrayBuffer> {
     // Give the unused space back to the pool for the next writer.
-    if (this.#bytes === pool && this.#limit === poolTaken) poolTaken = pad8(this.#end);
+    if (this.#isLastInPool) poolTaken = pad8(this.#end);
     return this.#bytes.subarray(this.#start, this.#end);
   }
 

@@ -1,5 +1,3 @@
-import { must } from '../errors/assert.ts';
-
 /** A promise, and the functions that settle it. */
 export interface Resolvers<T> {
   readonly promise: Promise<T>;
@@ -9,9 +7,11 @@ export interface Resolvers<T> {
 
 /** `Promise.withResolvers`, which Node 20 lacks. */
 export function withResolvers<T>(): Resolvers<T> {
-  let settle: Omit<Resolvers<T>, 'promise'> | undefined;
-  const promise = new Promise<T>((resolve, reject) => {
-    settle = { resolve, reject };
+  let resolve!: Resolvers<T>['resolve'];
+  let reject!: Resolvers<T>['reject'];
+  const promise = new Promise<T>((fulfil, fail) => {
+    resolve = fulfil;
+    reject = fail;
   });
-  return { promise, ...must(settle) };
+  return { promise, resolve, reject };
 }

@@ -16,6 +16,8 @@ const SECTOR_BYTES = 4096;
 /** Maximum size of the part of a file that is in memory. */
 const TAIL_BYTES = 1024 * 1024;
 const FIRST_BYTES = 16 * 1024;
+/** Limit on the buffers that are kept for the next files. A buffer has up to twice the size of its content. */
+const SPARE_BYTES = 4 * TAIL_BYTES;
 const NO_BYTES = new Uint8Array(0);
 
 export type CreateFile = (() => TemporaryFile) | undefined;
@@ -37,8 +39,9 @@ export function temporaryFileError(error: DiskError): QuorateError {
  * short writes become a few long ones.
  */
 export class BufferedFile {
-  /** The buffer of a closed or emptied file, kept for the next file. */
-  static #spare = new Uint8Array(FIRST_BYTES);
+  /** The buffers of closed or emptied files. One is not enough, since each open draft has a journal. */
+  static readonly #spares: Uint8Array<ArrayBuffer>[] = [];
+  static #spareBytes = 0;
   readonly #create: CreateFile;
   /** File on the disk with the content before offset `#start`; undefined until it is needed. */
   #file: TemporaryFile | undefined;
@@ -100,9 +103,9 @@ export class BufferedFile {
 
   #grow(length: number): void {
     const before = this.#tail;
-    const isSpareEnough = BufferedFile.#spare.length >= length;
-    this.#tail = isSpareEnough ? BufferedFile.#spare : new Uint8Array(2 * length);
-    if (isSpareEnough) BufferedFile.#spare = NO_BYTES;
+    const spare = BufferedFile.#spares.pop() ?? NO_BYTES;
+    BufferedFile.#spareBytes -= spare.length;
+    this.#tail = spare.length >= length ? spare : new Uint8Array(Math.max(FIRST_BYTES, 2 * length));
     if (before.length > 0) this.#tail.set(before.subarray(0, this.size - this.#start));
   }
 
@@ -125,7 +128,11 @@ export class BufferedFile {
   close(): void {
     this.#file?.close();
     this.#file = undefined;
-    if (this.#tail.length > BufferedFile.#spare.length) BufferedFile.#spare = this.#tail;
+    const { length } = this.#tail;
+    if (length > 0 && BufferedFile.#spareBytes + length <= SPARE_BYTES) {
+      BufferedFile.#spares.push(this.#tail);
+      BufferedFile.#spareBytes += length;
+    }
     this.#tail = NO_BYTES;
     this.#start = 0;
     this.size = 0;
