@@ -136,6 +136,18 @@ describe('the share of a token', () => {
     expect(two.ask(write(1))).toEqual([]);
   });
 
+  test('is whole again after its connections have ended, whatever they had sent', async () => {
+    const at = serve({ connections: 4, streamsPerConnection: 8 });
+    at.node.answer = () => undefined;
+    for (let round = 0; round < 8; round++) {
+      const [connection] = await at.signIn('a');
+      expect(connection.ask(openStream(1))).toEqual(['end']);
+      expect(connection.ask(run('db', 'select 1', { request: 2 }))).toEqual([]);
+      expect(connection.ask(run('db', 'select 1', { request: 3 }))).toEqual([]);
+      expect(connection.ask(openStream(1))).toEqual(['failure 1005']);
+    }
+  });
+
   test('of memory is half of the budget', async () => {
     const at = serve();
     at.node.answer = () => undefined;

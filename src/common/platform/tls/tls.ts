@@ -47,7 +47,7 @@ export function openBackgroundNetwork(tls: TlsOptions | undefined): Network {
   return new TlsNetwork(new LiveCredentials(tls), refused, LIMITS, false);
 }
 
-/** TLS over TCP as in dqlite (roles-and-app.md §7): no ALPN, and both sides show a certificate, unless the client has a token. */
+/** TLS over TCP as in dqlite (roles-and-app.md §7): no ALPN, and both sides show a certificate, or the client a token. */
 class TlsNetwork implements Network {
   readonly #credentials: LiveCredentials;
   readonly #refused: Refused;

@@ -342,8 +342,8 @@ export class ExtensionSession {
   }
 
   #enterShare(request: Question, { bytes }: Usage): ShareEntry | undefined {
-    // Status is answered at once, and tells a client that the node is alive.
-    if (request.type === 'status') return undefined;
+    // These are answered at once. Status tells a client that the node is alive, and streams have a share of their own.
+    if (request.type === 'status' || request.type === 'open-stream') return undefined;
     return this.output.share?.enterRequest(bytes, 'stream' in request && request.stream !== 0);
   }
 
