@@ -30,13 +30,15 @@ const TABLE = `create table if not exists token (
 const ADD = `insert or ignore into token values (?, ?, ?, ?, ?, ${NOW_MS})`;
 const LIST = 'select name, databases, read_only, created_ms from token order by name';
 const FIND = 'select name, digest, databases, read_only from token where id = ?';
-const EXISTING = 'select id from token where id in (select value from json_each(?))';
+export const EXISTING = 'select id from token where id in (select value from json_each(?))';
 const REMOVE = 'delete from token where name = ?';
 const ID_BYTES = 8;
 const SECRET_BYTES = 32;
 /** A token is an id and a secret. Lookup is by id, so the secret is only compared as a checksum, in constant time. */
 const TEXT = /^quorate_([0-9a-f]{16})_[0-9a-f]{64}$/;
 const NAME = /^[^\p{C}]{1,100}$/u;
+/** So few that the query runs on the consensus thread. A token could keep all readers busy to put off its revocation. */
+const IDS_PER_QUERY = 32;
 const FIND_MS = 5_000;
 /** Time limit of each of the two reads of `findQuickly`. Monitoring expects its answer within a second. */
 const QUICK_MS = 200;
@@ -127,9 +129,12 @@ export function clusterTokens(random: Random, open: () => Database, cluster: Clu
       ),
 
     async revokedAmong(texts) {
-      const ids = JSON.stringify(texts.map(idOf));
-      const rows = await rowsOf(EXISTING, [ids], { timeoutMs: FIND_MS });
-      const existing = new Set<unknown>(rows.map(({ id }) => id));
+      const ids = texts.map(idOf);
+      const queries = Array.from({ length: Math.ceil(ids.length / IDS_PER_QUERY) }, (_, i) => {
+        const part = ids.slice(i * IDS_PER_QUERY, (i + 1) * IDS_PER_QUERY);
+        return rowsOf(EXISTING, [JSON.stringify(part)], { timeoutMs: FIND_MS });
+      });
+      const existing = new Set<unknown>((await Promise.all(queries)).flat().map(({ id }) => id));
       return texts.filter((text) => !existing.has(idOf(text)));
     },
 

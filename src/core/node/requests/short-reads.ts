@@ -1,5 +1,10 @@
-import type { Clock } from '../../../common/base/index.ts';
-import { type FastPath, FastPaths, type Situation } from '../../../common/paths/index.ts';
+import { type Clock, TOKENS_DATABASE } from '../../../common/base/index.ts';
+import {
+  choosePath,
+  type FastPath,
+  FastPaths,
+  type Situation,
+} from '../../../common/paths/index.ts';
 import type { ShortAnswer, ShortReader, ShortWork } from '../../machine/index.ts';
 import type { NodeRequest } from '../contract.ts';
 
@@ -24,6 +29,17 @@ export class ShortReads {
   takes(path: FastPath, work: NodeRequest['work'], situation: Situation): boolean {
     if (this.#reader === undefined || work.action === 'changes') return false;
     return this.#paths.takes(path, work, situation);
+  }
+
+  /**
+   * Whether a read is tried on the consensus thread. A read of the tokens always is, even if its SQL was declined lately:
+   * any client can cause that, and could then keep the readers busy to put off a revocation.
+   */
+  takesRead({ database, work }: NodeRequest, situation: Situation): boolean {
+    if (this.takes('consensus-read', work, situation)) return true;
+    if (database !== TOKENS_DATABASE || this.#reader === undefined || work.action !== 'statement')
+      return false;
+    return choosePath(work, situation, 'consensus-read') === 'consensus-read';
   }
 
   mayBegin({ database, declaration }: NodeRequest): boolean {
