@@ -112,7 +112,12 @@ export const extensionRequests: fc.Arbitrary<SentRequest> = fc.oneof(
   fc.constant({ type: 'hello' as const, version: 1 }),
   fc.record({
     ...run,
-    kind: fc.constantFrom('statement' as const, 'script' as const, 'schema' as const),
+    kind: fc.constantFrom(
+      'statement' as const,
+      'script' as const,
+      'schema' as const,
+      'ticket' as const,
+    ),
     statements: fc.array(statement, { minLength: 1, maxLength: 1 }),
   }),
   fc.record({

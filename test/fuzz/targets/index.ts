@@ -20,7 +20,7 @@ import { raftStreamTarget } from './raft-stream.ts';
 import { segmentsTarget } from './segments.ts';
 import { sessionTarget } from './session.ts';
 import { snapshotContentTarget } from './snapshot-content.ts';
-import { stepsTarget } from './steps.ts';
+import { stepsTarget, ticketsTarget } from './steps.ts';
 
 /** Everything that is fuzzed. */
 export const TARGETS: readonly Target[] = [
@@ -45,4 +45,5 @@ export const TARGETS: readonly Target[] = [
   raftCoreTarget,
   deltaTarget,
   stepsTarget,
+  ticketsTarget,
 ];

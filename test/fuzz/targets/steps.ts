@@ -5,16 +5,18 @@ import {
   decodeSteps,
   encodeSteps,
   IdUses,
+  parseTicket,
   type Step,
+  type TicketRequest,
 } from '../../../src/common/drafts/index.ts';
 import {
   type DraftWork,
   ExtensionRowsReader,
   type ReplayWork,
 } from '../../../src/common/wire/index.ts';
-import type { NodeSession, RequestResult } from '../../../src/core/node/index.ts';
+import type { NodeRequest, NodeSession, RequestResult } from '../../../src/core/node/index.ts';
 import { Cluster, request } from '../../support/node/cluster.ts';
-import type { Target } from '../target.ts';
+import type { MemoryBound, Target } from '../target.ts';
 import { decoded, demand, randomOf } from './check.ts';
 
 const TABLE = 'CREATE TABLE t (a INTEGER PRIMARY KEY AUTOINCREMENT, b UNIQUE)';
@@ -85,11 +87,7 @@ interface Answer {
   readonly rows: readonly Uint8Array[];
 }
 
-function ask(
-  cluster: Cluster,
-  session: NodeSession,
-  work: DraftWork | ReplayWork,
-): Promise<Answer> {
+function ask(cluster: Cluster, session: NodeSession, work: NodeRequest['work']): Promise<Answer> {
   const rows: Uint8Array[] = [];
   return cluster.until(
     new Promise<Answer>((resolve) => {
@@ -131,6 +129,10 @@ async function goodInputs(): Promise<readonly Uint8Array[]> {
 
 const CORPUS = await goodInputs();
 
+function memory(length: number): MemoryBound {
+  return { atOnce: 64 * 1024 * 1024, total: 512 * 1024 * 1024 + 64 * length };
+}
+
 /**
  * The steps of a concurrent transaction, sent to a real node as a new draft, as more of a draft, and as a replay. The
  * node answers each without an internal error, keeps no draft, and can write afterwards.
@@ -139,7 +141,7 @@ export const stepsTarget: Target = {
   name: 'steps',
   quickInputs: 150,
   corpus: () => CORPUS,
-  memory: (length) => ({ atOnce: 64 * 1024 * 1024, total: 512 * 1024 * 1024 + 64 * length }),
+  memory,
   async run(steps) {
     decoded(() => decodeDraftAnswer(steps));
     const cluster = await take();
@@ -163,6 +165,53 @@ export const stepsTarget: Target = {
     writing.close();
     await execute(cluster, RESET);
     demand(node.drafts.open === 0, 'a draft stays open');
+    idle = cluster;
+  },
+};
+
+const TICKET_REQUESTS: readonly TicketRequest[] = [
+  { wanted: [{ table: 't', ids: 1 }], returned: 0 },
+  { wanted: [], returned: 1 },
+  { wanted: [{ table: 't', ids: Number.MAX_SAFE_INTEGER }], returned: 2 },
+  { wanted: ['t', 't', 'T', 'missing', ''].map((table, ids) => ({ table, ids })), returned: 99 },
+];
+
+/**
+ * A request for a ticket, sent to a real node. The node answers without an internal error. A transaction with a later
+ * ticket then commits, although the first one is never used.
+ */
+export const ticketsTarget: Target = {
+  name: 'tickets',
+  quickInputs: 150,
+  corpus: () => TICKET_REQUESTS.map((each) => new TextEncoder().encode(JSON.stringify(each))),
+  memory,
+  async run(bytes) {
+    const cluster = await take();
+    const session = cluster.node(1n).openSession({ ...LIMITS_OF_SESSION, readOnly: false });
+    const ticketFor = async (json: string) => {
+      const { result, rows } = await ask(cluster, session, { action: 'ticket', json });
+      cluster.expectNoneStopped();
+      if (result.kind !== 'failed')
+        return parseTicket(String(new ExtensionRowsReader().batch(rows[0])[0][0]));
+      demand(result.failure.code !== 'INTERNAL', result.failure.message);
+      return undefined;
+    };
+    await ticketFor(new TextDecoder().decode(bytes));
+    const later = await ticketFor(JSON.stringify(TICKET_REQUESTS[0]));
+    demand(later !== undefined, 'a good request fails');
+    const insert = step('INSERT INTO t (b) VALUES (5) RETURNING a');
+    const { result } = await ask(cluster, session, {
+      action: 'replay',
+      steps: await recorded(cluster, [{ ...insert, sequences: later?.sequences }]),
+      label: '',
+      ageMs: 0,
+      baseIndex: 0,
+      ticket: later?.number ?? 0,
+      lockReason: undefined,
+    });
+    demand(result.kind === 'done', 'a transaction with a later ticket fails');
+    session.close();
+    await execute(cluster, RESET);
     idle = cluster;
   },
 };
