@@ -153,6 +153,12 @@ const SURROUNDINGS = {
   queries: { after: "if (recent.length !== 1) throw new Error('the new item is missing');" },
   transactions: TRANSFER,
   'concurrent-transactions': TRANSFER,
+  'concurrent-transactions-with-libsqls-clients': {
+    before: `import { createClient } from '@libsql/client/web';
+      ${TRANSFER.before.replace('temporary: true', "dir: 'data', address: '127.0.0.1:9001', http: { address: '127.0.0.1:8080' }")}
+      const client = createClient({ url: 'http://127.0.0.1:8080/app/' });`,
+    after: `${TRANSFER.after} client.close(); await node.close();`,
+  },
   'transactions-several-statements-in-one-round-trip': TRANSFER,
   consistency: { before: ITEMS },
   'live-queries-change-notifications': {

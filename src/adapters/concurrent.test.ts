@@ -72,7 +72,7 @@ function openKnex(settings: Parameters<typeof quorateClient>[0]) {
   return db;
 }
 
-type Sqlite3Run = (text: string) => Promise<{ rows: unknown[]; lastID: number }>;
+type Sqlite3Run = (text: string) => Promise<{ rows: unknown[]; statement: { lastID: number } }>;
 
 function openSqlite3(settings: Parameters<typeof sqlite3>[0]): Sqlite3Run {
   const db = new (sqlite3(settings).Database)('quorate');
@@ -81,7 +81,7 @@ function openSqlite3(settings: Parameters<typeof sqlite3>[0]): Sqlite3Run {
     new Promise((resolve, reject) => {
       db.all(text, function (this: { lastID: number }, error: unknown, rows: unknown[]) {
         if (error) reject(error);
-        else resolve({ rows, lastID: this.lastID });
+        else resolve({ rows, statement: this });
       });
     });
 }
@@ -242,6 +242,40 @@ test('a generated id that Knex has returned is that of the row, or the transacti
   expect(await database.query('select * from line')).toEqual(results.flat());
 });
 
+test.each([false, true])(
+  "Knex's hidden row ids are final after the commit, and conflict only if read before (connect(): %s)",
+  async (isRemote) => {
+    const { database } = await openShop(isRemote);
+    const db = openKnex({ database, transaction: CONCURRENT });
+    const results = await overlapping((id, meet) =>
+      db.transaction(async (tx) => {
+        const ids = await tx('item').insert({ id });
+        const raw = await tx.raw('insert into item values (?)', [`${id}2`]);
+        await meet();
+        return { ids, raw };
+      }),
+    );
+    const rows = await database.query('select rowid from item order by id');
+    expect(results.flatMap(({ ids, raw }) => [...ids, raw.lastInsertRowid])).toEqual(
+      rows.map(({ rowid }) => rowid),
+    );
+    const read = await overlapping((key, meet) =>
+      db
+        .transaction(async (tx) => {
+          const id = `${key}3`;
+          const [rowid] = await tx('item').insert({ id });
+          await meet();
+          return [{ rowid, id }];
+        })
+        .catch(() => []),
+    );
+    expect(read.flat()).toHaveLength(1);
+    expect(await database.query("select rowid, id from item where id like '%3'")).toEqual(
+      read.flat(),
+    );
+  },
+);
+
 test("one transaction of Knex can take the write lock in spite of its client's mode", async () => {
   const { database } = await openShop();
   const db = openKnex({ database, transaction: CONCURRENT });
@@ -286,17 +320,55 @@ describe('a connection of sqlite3', () => {
     await run('insert into line values (6, null), (7, null)');
     await run('begin concurrent');
     expect((await run(counters)).rows).toEqual([{ id: 7, own: 2, total: 2 }]);
-    expect((await run("insert into item values ('own')")).lastID).toBe(0);
+    const { statement } = await run("insert into item values ('own')");
     await run('update counter set n = last_insert_rowid()');
     await database.execute("insert into item values ('other')");
     await run('commit');
     expect([await database.first(READ), locks]).toEqual([{ n: 2 }, []]);
-    await expect(run(counters)).rejects.toMatchObject({ code: 'SESSION_STATE' });
+    const known = 'select last_insert_rowid() as id, changes() as own';
+    expect([statement.lastID, (await run(known)).rows]).toEqual([2, [{ id: 2, own: 1 }]]);
     await run('begin concurrent');
     await run('insert into line values (null, null)');
     await run('commit');
-    expect((await run(counters)).rows).toEqual([{ id: 8, own: 1, total: 5 }]);
+    expect((await run(known)).rows).toEqual([{ id: 8, own: 1 }]);
   });
+
+  test.each(['commit', 'rollback'])(
+    'counts triggers in total_changes(), and refuses it after the %s of a concurrent write',
+    async (end) => {
+      const { database } = await openShop();
+      await database.execute(`create trigger counting after insert on line begin ${ADD}; end`);
+      const run = openSqlite3({ database });
+      const total = 'select total_changes() as n';
+      const insert = 'insert into line default values';
+      for (const text of [insert, 'begin concurrent', READ, 'commit']) await run(text);
+      expect((await run(total)).rows).toEqual([{ n: 2 }]);
+      for (const text of ['begin concurrent', insert]) await run(text);
+      expect((await run(total)).rows).toEqual([{ n: 4 }]);
+      await run(end);
+      for (const text of [total, `${ADD} returning "Total_Changes" ()`])
+        await expect(run(text)).rejects.toMatchObject({ code: 'SESSION_STATE' });
+      expect((await run('select changes() as total_changes')).rows).toEqual([{ total_changes: 1 }]);
+    },
+  );
+
+  test.each([false, true])(
+    'conflicts over a hidden row id that it has shown (driverDefaults: %s)',
+    async (driverDefaults) => {
+      const { database } = await openShop();
+      const run = openSqlite3({ database, driverDefaults });
+      await run('pragma foreign_keys = on');
+      await run('begin concurrent');
+      expect((await run("insert into item values ('seen')")).statement.lastID).toBe(1);
+      const { statement } = await run("insert into item values ('unseen')");
+      await database.execute("insert into item values ('other')");
+      expect(await run('commit').catch(quorateErrorOf)).toMatchObject(CONFLICT);
+      expect(() => statement.lastID).toThrow('not known');
+      await expect(run('select last_insert_rowid()')).rejects.toThrow('not known');
+      await run("insert into item values ('later')");
+      expect((await run('select last_insert_rowid() as id')).rows).toEqual([{ id: 2 }]);
+    },
+  );
 
   test('reports the conflict again if COMMIT is repeated', async () => {
     const { database } = await openShop();

@@ -6,6 +6,7 @@ import {
   type ExecuteOptions,
   ObjectsLostError,
   type Parameters,
+  withGetter,
 } from '../connection/index.ts';
 import { type Callback, callArguments, callbackOf, notify } from './arguments.ts';
 import type { CallbackQueue } from './queue.ts';
@@ -171,7 +172,9 @@ export class Statement<Owner> {
 
   async #execute(how?: ExecuteOptions): Promise<PlainRow[]> {
     const result = await this.#host.execute<PlainRow>(this.#sql, this.#parameters, how);
-    this.lastID = Number(result.lastInsertRowid ?? 0);
+    const { lastInsertRowid, readHiddenRowid } = result;
+    if (readHiddenRowid === undefined) this.lastID = Number(lastInsertRowid ?? 0);
+    else withGetter(this, 'lastID', () => Number(readHiddenRowid()));
     this.changes = result.rowsAffected;
     return result.rows;
   }

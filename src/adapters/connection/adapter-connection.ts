@@ -11,7 +11,6 @@ import {
   type Transaction,
   type Transactional,
   type TransactionOptions,
-  visibleRowid,
   withContext,
 } from '../../client/index.ts';
 import { QuorateError, quorateErrorOf, type Value } from '../../common/base/index.ts';
@@ -36,6 +35,7 @@ import {
   type Parameters,
   plainRow,
   rowArrays,
+  rowidOf,
 } from './values.ts';
 
 /**
@@ -50,6 +50,8 @@ export interface ConnectionSettings {
   readonly transaction?: TransactionOptions | undefined;
   /** Whether BEGIN CONCURRENT takes the write lock. Write checks need it, and exact drivers report hidden row ids. */
   readonly alwaysLocks?: boolean | undefined;
+  /** Throws if no transaction may begin without the write lock. */
+  readonly admitConcurrent?: (() => void) | undefined;
   readonly settleOutcomes?: boolean | undefined;
   /** Whether transactions are `ReplayingTransaction`s, which always settle their outcomes. */
   readonly replaysTransactions?: boolean | undefined;
@@ -187,7 +189,7 @@ export class AdapterConnection {
       columns,
       rows: rowArrays(rows, columns),
       rowsAffected,
-      lastInsertRowid: visibleRowid(result),
+      ...rowidOf(result),
       counters: countersOf(result),
       totalChanges: result.totalChanges,
       index: result.index,
@@ -320,6 +322,7 @@ export class AdapterConnection {
     // A draft has no settings or temporary objects.
     const mayDraft = this.#settings.alwaysLocks !== true && this.#session?.isEmpty !== false;
     const isConcurrent = mode === 'concurrent' && mayDraft;
+    if (isConcurrent) this.#settings.admitConcurrent?.();
     const transaction = await (mode === 'concurrent' && !mayDraft
       ? this.#open('write', 'connection-state')
       : this.#open(mode));

@@ -18,6 +18,7 @@ export {
 } from './failover.ts';
 export { claimWrites, fenceWrites, hasUnversionedMarkers, MARKER_TABLE } from './marker.ts';
 export { executeScript, runScript } from './script.ts';
+export { requireWatchedSequelize } from './sequelize.ts';
 export { isDatabase, ObjectsLostError } from './session-state.ts';
 export * from './values.ts';
 export { checkWrites, type TransactionCheck, type WriteCheck } from './write-check.ts';

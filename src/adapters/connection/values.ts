@@ -1,9 +1,9 @@
 import {
   type Args,
   type ConnectionCounters,
+  hasHiddenRowid,
   type InValue,
   type Row,
-  visibleRowid,
 } from '../../client/index.ts';
 import { isBytes, type Value } from '../../common/base/index.ts';
 
@@ -16,6 +16,8 @@ export interface AdapterResult<R = Record<string, Value>> {
   readonly rows: R[];
   readonly rowsAffected: number;
   readonly lastInsertRowid: bigint | undefined;
+  /** Set in its place if `hasHiddenRowid`. The transaction depends on the id once this is called. Throws if it is not known. */
+  readonly readHiddenRowid?: (() => bigint | undefined) | undefined;
   /** The connection's counters after a write, if they were sent with it and its answer has them. */
   readonly counters?: ConnectionCounters | undefined;
   /** Instead, if its answer was lost: `total_changes()` as the marker has recorded it. */
@@ -44,7 +46,25 @@ export function mapParameters<T>(
 export function adapterResult<R>(result: AdapterResult<Row>): AdapterResult<R> {
   const { columns, rowsAffected } = result;
   const rows = result.rows.map((row) => plainRow(row, columns) as R);
-  return { columns, rows, rowsAffected, lastInsertRowid: visibleRowid(result) };
+  return { columns, rows, rowsAffected, ...rowidOf(result) };
+}
+
+/** Takes the row id from a result of the client, without reading a hidden one. */
+export function rowidOf(
+  result: Pick<AdapterResult, 'lastInsertRowid'>,
+): Pick<AdapterResult, 'lastInsertRowid' | 'readHiddenRowid'> {
+  return hasHiddenRowid(result)
+    ? { lastInsertRowid: undefined, readHiddenRowid: () => result.lastInsertRowid }
+    : { lastInsertRowid: result.lastInsertRowid };
+}
+
+/** Gives `target` a property that calls `get` whenever it is read, until it is assigned. Returns `target`. */
+export function withGetter<T extends object>(target: T, key: PropertyKey, get: () => unknown): T {
+  const common = { enumerable: true, configurable: true };
+  const set = (value: unknown): void => {
+    Object.defineProperty(target, key, { ...common, value, writable: true });
+  };
+  return Object.defineProperty(target, key, { ...common, get, set });
 }
 
 /** Returns a rowid as a number, or as a bigint if a number would lose precision. */

@@ -1,11 +1,13 @@
 import type { ConnectionCounters } from '../../client/index.ts';
 import { QuorateError, type Value } from '../../common/base/index.ts';
-import { classify, descriptionQuery, findOutside, wordsOf } from '../../common/sql/index.ts';
+import { classify, descriptionQuery, findOutside, isAt, wordsOf } from '../../common/sql/index.ts';
+import { COUNTERS_QUERY, countersIn } from '../../common/wire/index.ts';
 import {
   type AdapterConnection,
   type AdapterResult,
   type ExecuteOptions,
   isFailover,
+  mayWrite,
 } from '../connection/index.ts';
 import { substituteCounters } from './substituted-counters.ts';
 
@@ -16,7 +18,10 @@ const RUN_TIME_ERRORS: ReadonlySet<string> = new Set([
   'SQLITE_MISMATCH',
   'SQLITE_TOOBIG',
 ]);
-const READ = 'SELECT last_insert_rowid(), changes(), total_changes()';
+const NO_TOTAL =
+  'total_changes() is not known once a concurrent transaction has written on this connection, because its triggers and cascades ran again at the commit: use changes(), or another connection';
+const NO_ROWID =
+  "last_insert_rowid() is not known, because a concurrent transaction has not reported the hidden row id of its insert: use the table's own key, or call the function inside that transaction";
 
 /**
  * The values of `last_insert_rowid()`, `changes()` and `total_changes()` on one emulated connection. No SQLite connection
@@ -30,8 +35,12 @@ export class Counters {
   readonly #connection: AdapterConnection;
   /** Whether the open transaction has inserted a row, so that even an older server has the first two values. */
   #hasInserted = false;
-  /** Whether the latest insert was one of a concurrent transaction that has not reported its hidden row id. */
-  #lacksRowid = false;
+  /** Set if the latest insert was one of a concurrent transaction, and `current` lacks its hidden row id. */
+  readHiddenRowid: Result['readHiddenRowid'];
+  /** Whether a concurrent transaction has written. Only it knows what its triggers and cascades have changed. */
+  #hasDrafted = false;
+  /** Whether such a transaction has ended. */
+  #lacksTotal = false;
 
   constructor(connection: AdapterConnection) {
     this.#connection = connection;
@@ -45,9 +54,12 @@ export class Counters {
   /** Runs a statement with the counters. Pass its result to `note`. */
   async run(sql: string, values: readonly unknown[], how?: ExecuteOptions): Promise<Result> {
     const statement = classify(sql);
-    if (!this.#connection.inTransaction || statement.kind === 'begin') this.#hasInserted = false;
+    if (!this.#connection.inTransaction || statement.kind === 'begin') this.#leaveTransaction();
+    this.#hasDrafted ||= this.#connection.isConcurrent && mayWrite(sql);
     if (callsInDefinition(sql)) return await this.#connection.arrays(sql, values, how);
-    if (this.#lacksRowid && !this.#hasInserted && statement.readsCounters()) throw rowidHidden();
+    if (this.#lacksTotal && calls(sql, 'total_changes')) throw notKnown(NO_TOTAL);
+    if (this.readHiddenRowid && !this.#hasInserted && calls(sql, 'last_insert_rowid'))
+      throw notKnown(NO_ROWID);
     try {
       const result = await this.#connection.arrays(sql, values, { ...how, counters: this.toSend });
       if (statement.kind === 'begin' && this.#connection.isConcurrent) await this.#handOver();
@@ -58,6 +70,19 @@ export class Counters {
         return await this.#runOnOlderServer(sql, values, how);
       if (statement.isDml && (await this.#hasRun(sql, error))) await this.#noteFailure(error);
       throw error;
+    }
+  }
+
+  /** Takes over what the last transaction has left. Its hidden row id is final now, and can no longer conflict. */
+  #leaveTransaction(): void {
+    this.#hasInserted = false;
+    this.#lacksTotal = this.#hasDrafted;
+    if (this.readHiddenRowid === undefined) return;
+    try {
+      this.current = { ...this.current, lastInsertRowid: this.readHiddenRowid() ?? 0n };
+      this.readHiddenRowid = undefined;
+    } catch {
+      // The id is not known, so `run` refuses to show it.
     }
   }
 
@@ -87,17 +112,13 @@ export class Counters {
     return { ...result, columns: result.columns.map(substituted.originalName) };
   }
 
-  note(sql: string, { rowsAffected, lastInsertRowid, counters, totalChanges = 0n }: Result): void {
+  note(sql: string, result: Result): void {
+    const { rowsAffected, lastInsertRowid, readHiddenRowid, counters, totalChanges = 0n } = result;
     const { isDml, kind } = classify(sql);
     const inserted = kind === 'insert' ? lastInsertRowid : undefined;
-    const isHidden =
-      this.#connection.isConcurrent &&
-      kind === 'insert' &&
-      rowsAffected > 0 &&
-      inserted === undefined;
-    if (inserted || isHidden) {
+    if (inserted || readHiddenRowid) {
       this.#hasInserted = true;
-      this.#lacksRowid = isHidden;
+      this.readHiddenRowid = readHiddenRowid;
     }
     if (counters !== undefined) this.current = counters;
     else if (isDml) {
@@ -105,11 +126,12 @@ export class Counters {
       const changes = BigInt(rowsAffected);
       const least = this.current.totalChanges + changes;
       this.current = {
-        lastInsertRowid: isHidden ? 0n : inserted || this.current.lastInsertRowid,
+        lastInsertRowid: readHiddenRowid ? 0n : inserted || this.current.lastInsertRowid,
         changes,
         totalChanges: totalChanges > least ? totalChanges : least,
       };
     }
+    if (!this.#connection.inTransaction) this.#leaveTransaction();
   }
 
   /** Whether SQLite has failed a write while running it. One that does not compile leaves the counters alone. */
@@ -125,18 +147,20 @@ export class Counters {
   async #noteFailure({ outcome }: QuorateError): Promise<void> {
     this.current = { ...this.current, changes: 0n };
     if (outcome !== 'unknown' || !this.#connection.inTransaction) return;
-    const { rows } = await this.#connection.arrays(READ, [], { integers: 'bigint' });
-    const [lastInsertRowid, changes, totalChanges] = rows[0].map((each) => BigInt(String(each)));
-    this.current = { lastInsertRowid, changes, totalChanges };
+    const { rows } = await this.#connection.arrays(COUNTERS_QUERY, [], { integers: 'bigint' });
+    this.current = countersIn(rows[0]);
   }
 }
 
-function rowidHidden(): QuorateError {
-  return new QuorateError(
-    'SESSION_STATE',
-    'last_insert_rowid(), changes() and total_changes() are not kept after a concurrent transaction has inserted into a table whose primary key is not its row id: call them inside that transaction',
-    { outcome: 'rolled-back' },
-  );
+/** Whether a statement calls one of the counters' functions, also in RETURNING. */
+function calls(sql: string, name: string): boolean {
+  const statement = classify(sql);
+  if (!statement.readsCounters() && !statement.hasReturning()) return false;
+  return wordsOf(sql).some(({ text }, at, words) => text === name && isAt(words, at + 1, '('));
+}
+
+function notKnown(reason: string): QuorateError {
+  return new QuorateError('SESSION_STATE', reason, { outcome: 'rolled-back' });
 }
 
 /**

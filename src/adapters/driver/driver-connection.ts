@@ -55,6 +55,11 @@ export class DriverConnection {
     return { changes: Number(changes), lastInsertRowid };
   }
 
+  /** Set if `counters` lacks the row id. */
+  get readHiddenRowid(): AdapterResult['readHiddenRowid'] {
+    return this.#counters.readHiddenRowid;
+  }
+
   /** Runs one statement, and returns each row as an array. */
   async execute(
     text: string,

@@ -5,7 +5,10 @@ declare module 'knex/lib/dialects/better-sqlite3/index.js' {
   export interface KnexQuery {
     readonly sql: string;
     readonly bindings?: readonly unknown[];
+    readonly method?: string;
     response?: unknown;
+    /** If set, it makes the result that the application gets. */
+    output?: () => unknown;
     context?: { readonly lastID: number | bigint | undefined; readonly changes: number };
   }
 

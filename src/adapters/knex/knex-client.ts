@@ -4,7 +4,7 @@ import Dialect, { type KnexQuery } from 'knex/lib/dialects/better-sqlite3/index.
 import { watchMethod } from '../../client/index.ts';
 import type { Transactional } from '../../client/public.ts';
 import type { Value } from '../../common/base/public.ts';
-import { asNumber } from '../connection/index.ts';
+import { asNumber, withGetter } from '../connection/index.ts';
 import type { OrmTransactionOptions } from '../connection/transaction-options.ts';
 import { rejectFailedCommits } from './failed-commits.ts';
 import { KnexConnection } from './knex-connection.ts';
@@ -99,14 +99,20 @@ export function quorateClient(settings: QuorateClientConfig): typeof Knex.Client
       if (query.sql === '') throw new Error('The query is empty');
       const bindings = this._formatBindings(query.bindings);
       const result = await connection.execute<Record<string, Value>>(query.sql, bindings);
-      const { columns, rows, rowsAffected, lastInsertRowid } = result;
+      const { columns, rows, rowsAffected, lastInsertRowid, readHiddenRowid } = result;
       if (columns.length > 0) {
         query.response = rows;
         return query;
       }
       const lastID = asNumber(lastInsertRowid);
-      query.response = { changes: rowsAffected, lastInsertRowid: lastID };
+      const response = { changes: rowsAffected, lastInsertRowid: lastID };
+      query.response = response;
       query.context = { lastID, changes: rowsAffected };
+      if (readHiddenRowid !== undefined) {
+        const read = () => asNumber(readHiddenRowid());
+        withGetter(response, 'lastInsertRowid', read);
+        if (query.method === 'insert') query.output = () => withGetter([], 0, read);
+      }
       return query;
     }
 

@@ -1,4 +1,4 @@
-import { ExactValues, visibleRowid } from '../../client/index.ts';
+import { ExactValues, hasHiddenRowid } from '../../client/index.ts';
 import type { ResultSet } from '../../client/public.ts';
 import { isDate } from '../../common/base/index.ts';
 import type { Value } from '../../common/base/public.ts';
@@ -41,7 +41,7 @@ const SQL_TIMESTAMP = /^\d{4}-\d\d-\d\d \d\d:\d\d:\d\d(?:\.\d+)?$/;
 
 export function toPrismaResult(result: ResultSet): SqlResultSet {
   const { columns, columnTypes: declared } = result;
-  const lastInsertRowid = visibleRowid(result);
+  const lastInsertRowid = hasHiddenRowid(result) ? undefined : result.lastInsertRowid;
   const values = result.rows.map((row) => [...row]);
   const columnTypes = declared.map(
     (type, index) => DECLARED[type.toUpperCase()] ?? typeOf(values, index),

@@ -2,6 +2,7 @@ import { EventEmitter } from 'node:events';
 import { QuorateError } from '../../common/base/index.ts';
 import { type Callback, callbackOf, notify } from '../callbacks/arguments.ts';
 import { Statement } from '../callbacks/callback-statement.ts';
+import { requireWatchedSequelize } from '../connection/index.ts';
 import { Backup } from './backup.ts';
 import type { Sqlite3Settings } from './package-defaults.ts';
 import { Sqlite3Connection } from './sqlite3-connection.ts';
@@ -29,8 +30,9 @@ export class CallbackDatabase extends EventEmitter implements Sqlite3Database {
     this.filename = filename;
     const [mode] = rest;
     const isReadOnly = typeof mode === 'number' && (mode & OPEN_MODES.OPEN_READONLY) !== 0;
+    const admitConcurrent = (): void => requireWatchedSequelize(this);
     this.#call(callbackOf(rest), async () =>
-      this.#connection.open({ ...(await open()), isReadOnly }),
+      this.#connection.open({ ...(await open()), isReadOnly, admitConcurrent }),
     );
     this.#connection.queue.enqueue(async () => void (this.open && this.emit('open')));
   }

@@ -58,7 +58,14 @@ export class Sqlite3Connection implements StatementHost {
     if (this.#settings?.isExact !== true) return { ...result, rows };
     // The package reports the connection's counters, which may be left over from an earlier statement.
     const { changes, lastInsertRowid } = connection.counters;
-    return { columns: result.columns, rows, rowsAffected: changes, lastInsertRowid };
+    const { readHiddenRowid } = connection;
+    return {
+      columns: result.columns,
+      rows,
+      rowsAffected: changes,
+      lastInsertRowid,
+      readHiddenRowid,
+    };
   }
 
   /**

@@ -41,16 +41,21 @@ export interface DraftedResult extends StatementResult {
 const withHiddenRowid = new WeakSet<object>();
 
 /**
- * Returns a result's row id for a library that reads it whether or not the application wants it. In a concurrent
- * transaction it gets no hidden row id, which would make all inserts into that table conflict.
+ * Whether a concurrent transaction has inserted into a table whose primary key is not the row id. An adapter must read
+ * that id only if the application does, or all inserts into the table would conflict.
  */
-export function visibleRowid(result: Pick<ResultSet, 'lastInsertRowid'>): bigint | undefined {
-  return withHiddenRowid.has(result) ? undefined : result.lastInsertRowid;
+export function hasHiddenRowid(result: object): boolean {
+  return withHiddenRowid.has(result);
 }
 
 function rowidOf({ rowsAffected, lastInsertRowid }: StatementResult): bigint | undefined {
   // Hide the row id if nothing changed, since the server then repeats the id of an earlier insert.
-  return rowsAffected > 0 && lastInsertRowid !== NO_ROWID ? lastInsertRowid : undefined;
+  if (rowsAffected === 0) return undefined;
+  if (lastInsertRowid !== NO_ROWID) return lastInsertRowid;
+  throw new QuorateError(
+    'NOT_SUPPORTED',
+    "the row id of this insert is not known, because its concurrent transaction has got no successful answer to its commit, or runs on a dedicated connection and the table has another primary key: use the table's own key, or RETURNING rowid",
+  );
 }
 
 export class StatementResultSet implements ResultSet {
@@ -73,12 +78,14 @@ export class StatementResultSet implements ResultSet {
     this.columnTypes = [...result.columnTypes];
     this.rows = rows;
     this.rowsAffected = result.rowsAffected;
-    if ('isRowidHidden' in result) {
+    const isDrafted = 'isRowidHidden' in result;
+    // A node that runs BEGIN CONCURRENT sends NO_ROWID in place of a hidden row id.
+    if (isDrafted || result.lastInsertRowid === NO_ROWID) {
       Object.defineProperty(this, 'lastInsertRowid', {
         get: () => rowidOf(result),
         enumerable: true,
       });
-      if (result.isRowidHidden) withHiddenRowid.add(this);
+      if (!isDrafted || result.isRowidHidden) withHiddenRowid.add(this);
     } else this.lastInsertRowid = rowidOf(result);
     this.index = index;
     this.executedBy = executedBy;

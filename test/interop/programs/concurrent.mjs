@@ -42,6 +42,8 @@ const ORMS = {
       // Many applications widen the default like this, so that COMMIT is sent again after a conflict.
       retry: { max: 2, match: [/SQLITE_BUSY/] },
     });
+    await rejects(db.transaction({ type: 'CONCURRENT' }), /watchTransactions/);
+    await db.transaction(() => undefined);
     watchTransactions(db);
     // Sequelize prints a warning after each failed commit.
     console.warn = () => undefined;
@@ -50,6 +52,7 @@ const ORMS = {
       seat: DataTypes.INTEGER,
     });
     const Account = db.define('account', { balance: DataTypes.INTEGER });
+    await hiddenRowidsOfSequelize(db, Ticket);
     const callsOn = (transaction) => ({
       insert: (id) => Ticket.create({ id, seat: 1 }, { transaction }),
       upsert: (id) => Ticket.upsert({ id, seat: 2 }, { transaction }),
@@ -101,6 +104,28 @@ const ORMS = {
     };
   },
 };
+
+/** A hidden row id conflicts only if Sequelize returns it as a number, and is that of the row otherwise. */
+async function hiddenRowidsOfSequelize(db, Ticket) {
+  const insert = (id) => `insert into ticket values ('${id}', 0)`;
+  const overtaken = (work) =>
+    db.transaction({ type: 'CONCURRENT' }).then(async (transaction) => {
+      const result = await work(transaction);
+      await database.execute(insert(randomUUID()));
+      await transaction.commit();
+      return result;
+    });
+  const [, metadata] = await overtaken(async (transaction) => {
+    await Ticket.bulkCreate([{ id: 'bulk' }], { transaction });
+    return await db.query(insert('raw'), { transaction });
+  });
+  deepStrictEqual(metadata.lastID, 3);
+  const typed = overtaken(async (transaction) => {
+    deepStrictEqual(await db.query(insert('typed'), { transaction, type: 'INSERT' }), [4, 1]);
+  });
+  await rejects(typed, /another row id/);
+  await database.execute('delete from ticket');
+}
 
 await database.executeMultiple(`create table ticket (id text primary key, seat integer);
   create table account (id integer primary key, balance integer); insert into account values (1, 0)`);

@@ -41,5 +41,23 @@ const { rows } = await client.execute(
   'select n, (select count(*) from item), (select count(*) from line) from counter',
 );
 deepStrictEqual(Array.from(rows[0]), [5, 4, 2]);
+
+// The manual's way for the transactions of @libsql/client.
+async function beginConcurrent() {
+  const tx = await client.transaction('deferred');
+  await tx.executeMultiple('ROLLBACK');
+  await tx.executeMultiple('BEGIN CONCURRENT');
+  return tx;
+}
+const transactions = await Promise.all(streams.map(beginConcurrent));
+for (const [at, tx] of transactions.entries()) {
+  await tx.batch([['insert into item values (?)', [`tx ${at}`]], 'update counter set n = n + 1']);
+}
+const [reading, undone, ...others] = transactions;
+deepStrictEqual((await reading.execute('select n from counter')).rows[0].n, 6);
+await undone.rollback();
+for (const tx of others) await tx.commit();
+await rejects(reading.commit(), { code: /^SQLITE_BUSY/, message: /select n from counter/ });
+deepStrictEqual((await client.execute('select n from counter')).rows[0].n, 7);
 client.close();
 hrana.close();

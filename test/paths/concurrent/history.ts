@@ -183,12 +183,23 @@ async function read(on: Executor, seen: Seen, later: (() => void)[]): Promise<un
   if (isWrite(seen.operation) && result !== undefined) answer.changes = result.rowsAffected;
   seen.answer = answer;
   const readRowid = (): void => {
-    // 0 stands for no new row, and undefined for a hidden id.
-    if (result?.lastInsertRowid) answer.rowid = `[[${result.lastInsertRowid}]]`;
+    const rowid = result && knownRowid(result);
+    // 0 stands for no new row.
+    if (rowid) answer.rowid = `[[${rowid}]]`;
   };
   if (reading === 'row id') readRowid();
   else if (reading === 'later row id') later.push(readRowid);
   return rows.map((row) => [...row]);
+}
+
+/** Returns undefined for an id that the result refuses to show, such as a hidden one under BEGIN CONCURRENT. */
+function knownRowid(result: ResultSet): bigint | undefined {
+  try {
+    return result.lastInsertRowid;
+  } catch (error) {
+    expect(error).toMatchObject({ code: 'NOT_SUPPORTED' });
+    return undefined;
+  }
 }
 
 /** Runs a transaction in plain SQLite, and describes the first result that is not the one which the application saw. */
@@ -203,7 +214,7 @@ function differenceIn(
   for (const { operation, answer, result } of seen) {
     if (operation.sequence !== undefined && result !== undefined) {
       // A transaction whose commit has failed no longer tells the ids of its draft.
-      if (result.lastInsertRowid === undefined && end === 'rollback') break;
+      if (knownRowid(result) === undefined && end === 'rollback') break;
       oracle.skipIds(operation.sequence, Number(result.lastInsertRowid) - 1);
     }
     const { reading } = operation;

@@ -459,13 +459,12 @@ describe('BEGIN CONCURRENT', () => {
     },
   );
 
-  scenario('reports no hidden row id, and so lets such inserts overlap', async () => {
+  scenario('refuses to show a hidden row id, and so lets such inserts overlap', async () => {
     const connections = await times(2, () => db.connection());
     for (const [i, connection] of connections.entries()) {
       await connection.execute('begin concurrent');
-      expect(
-        (await connection.execute('insert into seat values (?, 1)', [`${i}`])).lastInsertRowid,
-      ).toBeUndefined();
+      const result = await connection.execute('insert into seat values (?, 1)', [`${i}`]);
+      expect(() => result.lastInsertRowid).toThrow('the row id of this insert is not known');
     }
     for (const connection of connections) await connection.execute('commit');
     expect(await column(db, 'select count(*) from seat')).toEqual([2]);

@@ -1,3 +1,4 @@
+import type { Value } from '../../base/index.ts';
 import type { Field } from '../message-table.ts';
 
 /** The values of `last_insert_rowid()`, `changes()` and `total_changes()` on a connection. */
@@ -17,3 +18,11 @@ export const COUNTERS: Field<ConnectionCounters> = {
     totalChanges: reader.i64(),
   }),
 };
+
+export const COUNTERS_QUERY = 'SELECT last_insert_rowid(), changes(), total_changes()';
+
+/** Returns the counters in the row of COUNTERS_QUERY. */
+export function countersIn(row: readonly Value[]): ConnectionCounters {
+  const [lastInsertRowid, changes, totalChanges] = row.map((each) => BigInt(String(each)));
+  return { lastInsertRowid, changes, totalChanges };
+}

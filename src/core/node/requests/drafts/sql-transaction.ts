@@ -22,6 +22,8 @@ import {
 } from '../../../../common/drafts/index.ts';
 import { classify, splitStatements } from '../../../../common/sql/index.ts';
 import {
+  COUNTERS_QUERY,
+  countersIn,
   ExtensionRowsReader,
   type StatementResult,
   type TextWork,
@@ -38,7 +40,7 @@ const ALL_SCRIPTS_BYTES = 32 * LIMITS.concurrentBytes;
 
 const READ_COUNTERS = {
   action: 'statement',
-  sql: 'SELECT last_insert_rowid(), changes(), total_changes()',
+  sql: COUNTERS_QUERY,
   parameters: { kind: 'positional', values: [] },
   rows: 'send',
 } as const;
@@ -128,10 +130,9 @@ export class SqlTransaction {
     if (this.#withCounters === undefined || !this.script.isEmpty) return [];
     const { result, rows } = await turn.ask(this.#withCounters, READ_COUNTERS);
     if (result.kind === 'failed') throw errorOf(result.failure);
-    const [lastInsertRowid, changes, totalChanges] = rowIn(rows).map((each) => BigInt(`${each}`));
-    const context = { counters: { lastInsertRowid, changes, totalChanges } };
+    const context = { counters: countersIn(rowIn(rows)) };
     const parameters = { ...READ_COUNTERS.parameters, context };
-    return [{ sql: READ_COUNTERS.sql, parameters, rows: 'drop', format: 'extension' }];
+    return [{ sql: COUNTERS_QUERY, parameters, rows: 'drop', format: 'extension' }];
   }
 
   async #withTicket(turn: Turn, steps: readonly Step[]): Promise<readonly Step[]> {
