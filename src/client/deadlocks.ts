@@ -15,8 +15,8 @@ const WAITS_FOR_CALLBACK =
 
 /** A transaction, as far as it blocks other writes. */
 export interface LockHolder {
-  readonly database: string;
-  readonly settings: { readonly owner: object };
+  /** The `name` of the handle that has begun it is that of its database. */
+  readonly settings: { readonly owner: { readonly name: string } };
   /** True from its request for the write lock until the application has ended it, or has been told of its end. */
   readonly blocksWrites: boolean;
   /** Only `Deadlocks` sets it. */
@@ -37,8 +37,6 @@ interface Callback {
   expiresAt: number;
   /** Number of unanswered writes that it sent before its deferred transaction asked for the write lock. */
   earlyWrites: number;
-  /** Set if its transaction went idle while a write was held back. */
-  deadlock: QuorateError | undefined;
   /** Set once one of its held writes has failed. The others fail with this, since they would commit without that one. */
   refusal: QuorateError | undefined;
 }
@@ -71,7 +69,6 @@ export class Deadlocks {
       clock,
       expiresAt: Number.POSITIVE_INFINITY,
       earlyWrites: 0,
-      deadlock: undefined,
       refusal: undefined,
     };
     const outer = enclosing.getStore()?.filter(isLive) ?? [];
@@ -79,7 +76,7 @@ export class Deadlocks {
     try {
       // A query builder that the callback returns starts only when it is awaited, so that must happen in the context.
       const result = await enclosing.run([...outer, callback], async () => await run());
-      if (callback.deadlock !== undefined) throw callback.deadlock;
+      if (callback.refusal?.message === WENT_IDLE) throw callback.refusal;
       return result;
     } finally {
       // The other branches of a failed `Promise.all` go on. Their writes fail for as long as a transaction can last.
@@ -100,7 +97,7 @@ export class Deadlocks {
     const context = enclosing.getStore();
     if (context === undefined && this.#held.size === 0) return send();
     const here = (context ?? []).filter(
-      (each) => each.deadlocks === this && each.transaction.database === run.database,
+      (each) => each.deadlocks === this && each.transaction.settings.owner.name === run.database,
     );
     const callbacks = here.length > 0 && run.write && needsWriteLock(run) ? here : [];
     if (callbacks.some((each) => isLive(each) && each.transaction.refusesWrites))
@@ -196,8 +193,7 @@ function failIfIdle(holder: Callback | undefined, heldAt: number): number {
   const leftMs = holder.transaction.idleMsLeft(heldAt);
   // A timer cannot wait for as long as the largest `idleMs`.
   if (leftMs > 0) return Math.min(leftMs, LIMITS.transactionIdleMs);
-  holder.deadlock = new QuorateError('TX_DEADLOCK', WENT_IDLE, { outcome: 'rolled-back' });
-  holder.refusal = holder.deadlock;
-  holder.transaction.callEnded(holder.deadlock);
+  holder.refusal = new QuorateError('TX_DEADLOCK', WENT_IDLE, { outcome: 'rolled-back' });
+  holder.transaction.callEnded(holder.refusal);
   return 0;
 }
