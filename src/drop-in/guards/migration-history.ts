@@ -1,5 +1,5 @@
 /* The conventional names under which migrators keep their history. To SQLite that is data like any other. */
-import { classify, foldCase, piecesOf } from '../../common/sql/index.ts';
+import { classify, foldCase, wordsOf } from '../../common/sql/index.ts';
 
 export const USER_VERSION = 'user_version';
 const HISTORY =
@@ -61,9 +61,5 @@ export function isHarmlessTwice(sql: string): boolean {
 
 /** Returns each token of a statement as the name that it would be. SQLite accepts a string as a name too. */
 export function namesIn(sql: string): string[] {
-  return [...piecesOf(sql)].map(({ kind, text }) => {
-    const [quote] = text;
-    const isQuoted = kind === 'quoted' || kind === 'text';
-    return foldCase(isQuoted ? text.slice(1, -1).replaceAll(quote + quote, quote) : text);
-  });
+  return wordsOf(sql).map(({ written }) => foldCase(written));
 }

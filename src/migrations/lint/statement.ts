@@ -1,5 +1,5 @@
 import { RESERVED_PREFIX, refusalIn } from '../../common/migration-rules/index.ts';
-import { find, isAt, pragmaRefusal, type Word } from '../../common/sql/index.ts';
+import { classify, find, isAt, pragmaRefusal, type Word } from '../../common/sql/index.ts';
 import type { LintFinding } from './finding.ts';
 
 /** A problem that can be seen in one statement alone. */
@@ -7,23 +7,20 @@ export type Remark = Pick<LintFinding, 'code' | 'level' | 'text' | 'fix'>;
 
 const CATALOGUES = new Set(['sqlite_schema', 'sqlite_master']);
 
-export function statementRemarks(words: readonly Word[]): Remark[] {
-  return [...transactionRemarks(words), ...nameRemarks(words), ...valueRemarks(words)];
+export function statementRemarks(sql: string, words: readonly Word[]): Remark[] {
+  return [...transactionRemarks(sql, words), ...nameRemarks(words), ...valueRemarks(words)];
 }
 
-function transactionRemarks(words: readonly Word[]): Remark[] {
+function transactionRemarks(sql: string, words: readonly Word[]): Remark[] {
   const first = words[0]?.kind === 'word' ? words[0].text : '';
   if (first === 'vacuum') {
     const fix = 'remove the statement, because VACUUM cannot run in a migration';
     return [{ code: 'S5', level: 'error', text: 'VACUUM rewrites the whole database', fix }];
   }
-  const at = isAt(words, 2, '.') ? 3 : 1;
-  // A pragma's argument is written as `= value` or `(value)`.
-  const argument = words[at + 2]?.text.replaceAll("'", '');
-  const refusal =
-    first === 'pragma'
-      ? pragmaRefusal(words[at]?.text ?? '', argument)
-      : refusalIn(first.toUpperCase());
+  const { pragma } = classify(sql);
+  const refusal = pragma
+    ? pragmaRefusal(pragma.name, pragma.value)
+    : refusalIn(first.toUpperCase());
   if (refusal === undefined) return [];
   return [
     { code: 'T2', level: 'error', text: refusal, fix: 'remove the statement from the migration' },
