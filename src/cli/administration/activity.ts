@@ -1,5 +1,5 @@
 import type { Cluster } from '../../client/index.ts';
-import { printable } from '../../common/base/index.ts';
+import { printable, shortened } from '../../common/base/index.ts';
 import type { ActivityEntry, ConflictEntry } from '../../common/metrics/index.ts';
 import { type CommandInput, UsageError } from '../../settings/index.ts';
 import { commandLine } from '../backups/replacement.ts';
@@ -93,7 +93,7 @@ function textOf(entries: readonly ActivityEntry[]): string {
       secondsText(ageMs),
       idleMs === 0 ? '' : secondsText(idleMs),
       client,
-      shortened(sql),
+      shortened(sql, SQL_LENGTH_MAX),
     ],
   );
   const more =
@@ -109,7 +109,7 @@ function conflictsText(conflicts: readonly ConflictEntry[]): string {
       `${count}`,
       `${secondsText(agoMs)} ago`,
       client,
-      sql === '' ? '(the schema, or the whole database)' : shortened(sql),
+      sql === '' ? '(the schema, or the whole database)' : shortened(sql, SQL_LENGTH_MAX),
     ]);
   const more =
     conflicts.length > CONFLICTS_MAX
@@ -121,10 +121,6 @@ function conflictsText(conflicts: readonly ConflictEntry[]): string {
 function tableOf(headers: readonly string[], rows: readonly (readonly string[])[]): string {
   const cells = rows.map((row) => row.map(printable));
   return formatTable(headers, cells, { mode: 'column' }).trimEnd();
-}
-
-function shortened(sql: string): string {
-  return sql.length > SQL_LENGTH_MAX ? `${sql.slice(0, SQL_LENGTH_MAX)}…` : sql;
 }
 
 function secondsText(ms: number): string {

@@ -1,4 +1,4 @@
-import { QuorateError, SQLITE } from '../base/index.ts';
+import { QuorateError, SQLITE, shortenedLine } from '../base/index.ts';
 import type { Difference } from './same-result.ts';
 import { SCHEMA_STEP } from './step.ts';
 
@@ -33,11 +33,7 @@ export function conflict(reason: string): QuorateError {
 export function conflictAt(sql: string, difference: Difference): QuorateError {
   if (sql === SCHEMA_STEP.sql)
     return conflict('the schema was changed or the database restored after it began');
-  const words = sql
-    .slice(0, 2 * SQL_LENGTH_MAX)
-    .replace(/\s+/g, ' ')
-    .trim();
-  const shown = words.length > SQL_LENGTH_MAX ? `${words.slice(0, SQL_LENGTH_MAX)}…` : words;
+  const shown = shortenedLine(sql, SQL_LENGTH_MAX);
   const error = conflict(`it has a conflict: "${shown}" ${DIFFERENCES[difference]}`);
   return Object.assign(error, { conflictingSql: sql });
 }

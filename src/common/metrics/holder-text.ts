@@ -1,4 +1,4 @@
-import { printable, shellCommand } from '../base/index.ts';
+import { printable, shellCommand, shortened } from '../base/index.ts';
 import type { ActivityEntry, LongQueue } from './public.ts';
 
 const SQL_LENGTH_MAX = 200;
@@ -20,8 +20,7 @@ export function queueText({ waiting, waitedMs }: Omit<LongQueue, 'database'>): s
 
 /** Names the holder of a write lock and the remedy, for errors, the log and the status. */
 export function holderText({ id, node, client, ageMs, sql }: ActivityEntry): string {
-  const start = sql.length > SQL_LENGTH_MAX ? `${sql.slice(0, SQL_LENGTH_MAX)}…` : sql;
-  const last = sql === '' ? '' : ` (last SQL: ${start})`;
+  const last = sql === '' ? '' : ` (last SQL: ${shortened(sql, SQL_LENGTH_MAX)})`;
   const command = shellCommand`quorate cancel ${id} -s ${node}`;
   return printable(
     `${client} holds the write lock, which it took ${Math.round(ageMs / 1_000)} s ago${last}. To end it, run "${command}"`,

@@ -1,4 +1,4 @@
-import type { LogRecord } from '../base/index.ts';
+import { type LogRecord, shortened } from '../base/index.ts';
 
 const EVENTS = 200;
 /** Maximum number of characters that are kept of a log message, or of one of its fields. */
@@ -34,7 +34,5 @@ export class RecentEvents {
 }
 
 function short<T>(value: T): T | string {
-  return typeof value === 'string' && value.length > TEXT_LENGTH
-    ? `${value.slice(0, TEXT_LENGTH)}…`
-    : value;
+  return typeof value === 'string' ? shortened(value, TEXT_LENGTH) : value;
 }

@@ -1,3 +1,5 @@
+import { shortened } from '../base/index.ts';
+
 /** An SQL statement that a release of the application sent recently, with its values blanked (`statementShape`). */
 export interface SentStatement {
   readonly sql: string;
@@ -25,7 +27,7 @@ const MINUTE_MS = 60 * SECOND_MS;
 export function brokenText(migration: string, broken: readonly BrokenStatement[]): string {
   const told = broken.slice(0, STATEMENTS_SHOWN).map(({ sql, release, by, ageMs, reason }) => {
     const who = release === '' ? 'an older instance' : `release ${release}`;
-    const text = sql.length > CHARACTERS_SHOWN ? `${sql.slice(0, CHARACTERS_SHOWN)}…` : sql;
+    const text = shortened(sql, CHARACTERS_SHOWN);
     return `${who} runs \`${text}\` (last seen ${agoText(ageMs)} on ${by}); after ${migration}, ${reason}`;
   });
   const more = broken.length - told.length;
