@@ -41,8 +41,8 @@ export const memory = [
     patches: [
       [
         'core/node/node.ts',
-        'const storedState = { recovered, starts, remembered, cluster, format };',
-        'const storedState = { recovered, starts, remembered: new Map(), cluster, format };',
+        'const storedState = { recovered, starts, remembered, cluster, format, mismatch };',
+        'const storedState = { recovered, starts, remembered: new Map(), cluster, format, mismatch };',
       ],
     ],
     directed: [file, 'waits for the only member that has the entries it acknowledged'],

@@ -281,8 +281,13 @@ export class BackupTask {
     return false;
   }
 
+  get #hasAnything(): boolean {
+    const status = this.#status;
+    return status !== undefined && hasData(status) && savedDatabases(status).length > 0;
+  }
+
   get #hasMismatch(): boolean {
-    return (this.#status?.mismatchIndex ?? 0) > this.#takenAfter;
+    return this.#hasAnything && (this.#status?.mismatchIndex ?? 0) > this.#takenAfter;
   }
 
   /** Runs on a spare, which has no data. Checks that another member makes the backups, and warns if none does. */
@@ -319,10 +324,11 @@ export class BackupTask {
     const at = this.#clock.now();
     const status = await this.#options.node.status();
     this.#status = status;
-    const hasAnything = hasData(status) && savedDatabases(status).length > 0;
+    const hasAnything = this.#hasAnything;
     this.#log?.noteApplied(hasAnything ? status.applied : undefined, at);
-    // No backup can be expected of a member that has nothing to back up.
-    if (!hasAnything) this.#takenAfter = this.#unreplayable;
+    // A conversion must not wait for a member that has nothing to back up. A mismatch stays outstanding, since a node
+    // knows of it from its start, before it has loaded its databases.
+    if (!hasAnything) this.#takenAfter = Math.max(this.#takenAfter, status.convertedIndex ?? 0);
     this.#publishReport();
   }
 

@@ -35,6 +35,8 @@ export interface NodeContext {
     sawTime(commitMs: number): void;
     store(): Promise<void>;
   };
+  /** See `MismatchRecord`. */
+  readonly mismatch: { found(index: number): void; store(): Promise<void> };
   readonly members: readonly Member[];
   /** The current leader according to the Raft core. */
   readonly leader: LeaderHint | undefined;

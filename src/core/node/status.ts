@@ -16,7 +16,6 @@ export function nodeStatus(
   const log = parts.log.statistics();
   const { members } = raft.configurations.current;
   const role = members.find((member) => member.id === raft.id)?.role;
-  const mismatch = parts.repair.report();
   return {
     id: raft.id,
     address: options.address,
@@ -38,8 +37,8 @@ export function nodeStatus(
     space: parts.space.report(),
     logDowngrade: parts.downgrade?.state(program.backup) ?? 'off',
     convertedIndex: parts.downgrade?.convertedIndex,
-    mismatch,
-    mismatchIndex: Math.max(mismatch?.index ?? 0, parts.snapshots.repairedIndex) || undefined,
+    mismatch: parts.repair.report(),
+    mismatchIndex: parts.mismatch.index || undefined,
     commitAheadMs: parts.logFormat.aheadMs,
     health: parts.health.own(),
     unreachableVoters: parts.voterReach.unreachable(),

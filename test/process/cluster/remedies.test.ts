@@ -1,10 +1,14 @@
 import { cpSync, mkdtempSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import process from 'node:process';
+import { fileURLToPath } from 'node:url';
 import { afterAll, expect, test } from 'vitest';
 import { connect } from '../../../dist/index.js';
 import { eventually, freePort } from '../../interop/processes.ts';
-import { quorateInProcess, startProgram, stopAll } from '../program.ts';
+import { PROGRAM, Program, quorateInProcess, startProgram, stopAll } from '../program.ts';
+
+const FLIP_BIT = fileURLToPath(new URL('flip-bit.cjs', import.meta.url));
 
 const root = mkdtempSync(join(tmpdir(), 'quorate-remedies-'));
 const at = (name: string): string => join(root, name);
@@ -82,6 +86,54 @@ test('status and recover lead to the backups if they have more, and say so if th
   expect(await quorateInProcess(complete.split(' '))).toMatchObject({ code: 0 });
   await startProgram(at('older-restored'), [], address);
   expect(await rowsAfter(address, 'select 1')).toBe(2);
+});
+
+test('the backup that a mismatch needs is taken after all nodes were killed', async () => {
+  const servers: string[] = [];
+  while (servers.length < 3) servers.push(`127.0.0.1:${await freePort()}`);
+  const withBackups = ['--backup-every', '365d', '--backup-to', at('mismatch')];
+  const backups = (): string[] => readdirSync(at('mismatch')).filter((name) => /^\d/.test(name));
+  const startAll = (flags: readonly string[]): Program[] =>
+    servers.map((address, i) => {
+      const own = ['--dir', at(`peer-${i}`), '--address', address, '--peers', servers.join()];
+      const args = ['start', ...own, '--threads', 'off', '--election-timeout', '2s', ...flags];
+      return new Program([process.execPath, '--require', FLIP_BIT, PROGRAM, ...args]);
+    });
+  const database = connect({ servers, database: 'app', timeoutMs: 60_000 });
+  const { cluster } = database;
+  startAll(withBackups);
+  await database.executeMultiple("create table t (x); insert into t values ('balance=1'), ('a')");
+  await eventually('three voters', async () => {
+    const voters = (await cluster.members()).filter(({ role }) => role === 'voter');
+    return voters.length === 3 || undefined;
+  });
+  await untilArchived(servers.join());
+  await Program.killAll();
+
+  // These processes make no backups, so they end before the one that is needed.
+  const programs = startAll([]);
+  await eventually('a flipped bit', async () => {
+    const program = programs[servers.indexOf((await cluster.leader())?.address ?? '')];
+    program?.signal('SIGUSR2');
+    return program?.stdout.includes('flipped') || undefined;
+  });
+  await database.execute("update t set x = 'b' where x = 'a'");
+  await eventually('both followers to be repaired', async () => {
+    const states = await Promise.all(servers.map((address) => cluster.status(address)));
+    const repaired = states.filter((each) => each.mismatch && each.counters.snapshotsInstalled > 0);
+    return repaired.length === 2 || undefined;
+  });
+  await Program.killAll();
+
+  startAll(withBackups);
+  await eventually('a second backup', async () => backups().length === 2 || undefined);
+  await untilArchived(servers.join());
+  const restore = ['-s', servers.join(), '--only', 'app', '--as', 'copy', '--yes', at('mismatch')];
+  expect(await quorateInProcess(['restore', ...restore])).toMatchObject({ code: 0 });
+  const copy = connect({ servers, database: 'copy' });
+  expect((await copy.query('select x from t')).map(({ x }) => x)).toEqual(['balance=9', 'b']);
+  await Promise.all([copy.close(), database.close()]);
+  await Program.killAll();
 });
 
 test('a downgrade is done only once it has taken a backup, and a further restart takes none', async () => {

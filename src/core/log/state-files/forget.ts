@@ -7,9 +7,10 @@ import { COMMIT_FILE } from './commit-file.ts';
 import { FLOOR_FILE } from './floor-file.ts';
 import { FORMAT_FILE } from './format-file.ts';
 import { MEMBERS_NAME } from './members-file.ts';
+import { MISMATCH_FILE } from './mismatch-file.ts';
 import { START_FILE } from './start-file.ts';
 
-const CLUSTER_FILES = [START_FILE.name, MEMBERS_NAME, CLUSTER_FILE.name];
+const CLUSTER_FILES = [START_FILE.name, MEMBERS_NAME, CLUSTER_FILE.name, MISMATCH_FILE.name];
 
 /** Removes an earlier node's state files from a directory without a log, so that a new node does not inherit them. */
 export function forgetNode(disk: Disk): Promise<void> {
@@ -17,7 +18,7 @@ export function forgetNode(disk: Disk): Promise<void> {
   return removeDurably(disk, [...logFiles, FORMAT_FILE.name, ...CLUSTER_FILES]);
 }
 
-/** Removes the records of past starts, members and cluster name, when a node creates a new cluster from its data. */
+/** Removes what the directory records about its cluster, when a node creates a new cluster from its data. */
 export function forgetCluster(disk: Disk): Promise<void> {
   return removeDurably(disk, CLUSTER_FILES);
 }

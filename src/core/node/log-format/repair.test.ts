@@ -38,6 +38,28 @@ test('followers that a delta does not fit publish nothing, go on storing, and ge
   expect(cluster.node(2n).status().counters.snapshotsInstalled).toBe(0);
 });
 
+test('a mismatch outlasts a crash of all nodes, until a backup has followed it (M33)', async () => {
+  const ids = [1n, 2n, 3n];
+  const afterCrashes = async (): Promise<unknown> => {
+    for (const id of ids) await cluster.crash(id);
+    for (const id of ids) await cluster.start(id, 'resume');
+    return ids.map((id) => cluster.node(id).status().mismatchIndex);
+  };
+  const backUp = async (takenAfter: number): Promise<void> => {
+    const backup = { last: '', problem: '', takenAfter };
+    for (const id of ids) cluster.node(id).updateReport({ backup });
+    await cluster.run(100);
+  };
+  damage(2n);
+  const index = cluster.node(2n).status().applied + 1;
+  await cluster.write();
+  await cluster.agree();
+  await backUp(index - 1);
+  expect(await afterCrashes()).toEqual([index, index, undefined]);
+  await backUp(index);
+  expect(await afterCrashes()).toEqual([undefined, undefined, undefined]);
+});
+
 test('such a follower passes on entries that only it has, when the leader is lost (M33)', async () => {
   await cluster.crash(3n);
   damage(2n);

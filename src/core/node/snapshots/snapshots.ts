@@ -42,8 +42,6 @@ export class Snapshots {
   #receiver: SnapshotReceiver | undefined;
   /** True if the last snapshot from the leader did not fit on disk. The next is loaded without using the page file. */
   #didNotFit = false;
-  /** The last entry that did not fit a follower while this node led; 0 = none. Only this class changes it. */
-  repairedIndex = 0;
 
   constructor(node: SnapshotNode) {
     this.#node = node;
@@ -123,10 +121,10 @@ export class Snapshots {
 
   /** Sends a member a snapshot that covers `index`. If there is none, takes one, and the member asks again (M33). */
   #repair(id: NodeId, index: number): void {
-    const { members, isLeader, replica, log } = this.#node;
+    const { members, isLeader, replica, log, mismatch } = this.#node;
     const member = members.find((each) => each.id === id);
     if (member === undefined || !isLeader || replica.applied.index < index) return;
-    this.repairedIndex = Math.max(this.repairedIndex, index);
+    mismatch.found(index);
     if ((log.snapshot?.index ?? 0) < index) this.#taker.makeDue();
     else void this.send(id, member.address);
   }
@@ -181,6 +179,7 @@ export class Snapshots {
       if (leader !== undefined) await cluster.ask(leader);
       await cluster.store();
       await this.#node.logFormat.store();
+      await this.#node.mismatch.store();
       replica.applyQueue.pause();
       if (!fitsTwice(this.#node.storage.facts(), contentBytes))
         await this.#waitAtMost(SHORTENING_MS, this.#checkpointer.shortened());
