@@ -1,9 +1,11 @@
 import { once } from 'node:events';
 import { Agent, createServer, get, type IncomingMessage, type ServerResponse } from 'node:http';
 import * as http2 from 'node:http2';
-import type { AddressInfo, Server } from 'node:net';
+import type { AddressInfo, Server, Socket } from 'node:net';
 import { expect, test } from 'vitest';
 import { drainable } from './draining-server.ts';
+
+const UPGRADE = { connection: 'Upgrade', upgrade: 'websocket' };
 
 async function urlOf(server: Server): Promise<string> {
   await once(server.listen(0, '127.0.0.1'), 'listening');
@@ -83,6 +85,33 @@ test('a response that has ended is sent whole to a slow client, and the server c
   expect(Buffer.concat(await message.toArray()).length).toBe(30e6);
   await drained;
   expect(closes).toBe(1);
+});
+
+test.each(['before', 'after'])(
+  'a WebSocket is ended, if its server was attached %s',
+  async (when) => {
+    const server = createServer(() => undefined);
+    const accept = (_: unknown, socket: Socket): void => {
+      socket.write('HTTP/1.1 101 OK\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n\r\n');
+      socket.once('data', (bytes) => socket.write(bytes));
+    };
+    if (when === 'before') server.on('upgrade', accept);
+    const drain = drainable(server);
+    if (when === 'after') server.on('upgrade', accept);
+    const [, socket] = await once(get(await urlOf(server), { headers: UPGRADE }), 'upgrade');
+    const drained = drain();
+    socket.write('last');
+    expect((await socket.toArray()).join('')).toBe('last');
+    await drained;
+  },
+);
+
+test('a server without WebSockets still answers a request for one', async () => {
+  const server = createServer((_, response) => response.end());
+  const drain = drainable(server);
+  const [message] = await once(get(await urlOf(server), { headers: UPGRADE }), 'response');
+  expect(message.resume().statusCode).toBe(200);
+  await drain();
 });
 
 test('a session of HTTP/2 ends after its running request', async () => {

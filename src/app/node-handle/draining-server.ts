@@ -1,6 +1,6 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Http2Session } from 'node:http2';
-import { Server } from 'node:net';
+import { Server, type Socket } from 'node:net';
 import { systemClock } from '../../common/platform/index.ts';
 
 /**
@@ -29,6 +29,7 @@ export function drainable(server: { close(done: () => void): unknown }): () => P
     });
   }
   server.on('session', (session: Http2Session) => keepUntilClosed(sessions, session));
+  const webSockets = followWebSockets(server);
   const endLongLived = (): void => {
     for (const response of responses) if (isEventStream(response)) endStream(response);
     for (const session of sessions) session.close();
@@ -39,6 +40,8 @@ export function drainable(server: { close(done: () => void): unknown }): () => P
     // Node takes a connection for idle once its response has ended, even if some of that is still to be sent.
     const isSending = [...responses].some(({ writableEnded }) => writableEnded);
     if (!isSending) closeIdle?.call(server);
+    // WebSockets go last, since a request may still send on them, and the application may close them itself.
+    if (responses.size === 0) for (const socket of webSockets) endWebSocket(socket);
     systemClock.after(SWEEP_MS, sweep).unref?.();
   };
   return async () => {
@@ -50,6 +53,27 @@ export function drainable(server: { close(done: () => void): unknown }): () => P
     systemClock.after(IDLE_MS, sweep).unref?.();
     await close();
   };
+}
+
+/** Returns a set that always has the server's open WebSockets. */
+function followWebSockets(server: Server): ReadonlySet<Socket> {
+  const sockets = new Set<Socket>();
+  const note = ({ headers }: IncomingMessage, socket: Socket): void => {
+    if (/^websocket$/i.test(headers.upgrade ?? '')) keepUntilClosed(sockets, socket);
+  };
+  // Without a listener for 'upgrade', such a request is an ordinary one. So ours must not be the only one.
+  const follow = (event: string | symbol): void => {
+    if (event === 'upgrade') server.off('newListener', follow).prependListener('upgrade', note);
+  };
+  if (server.listenerCount('upgrade') > 0) follow('upgrade');
+  else server.on('newListener', follow);
+  return sockets;
+}
+
+/** Sends what is buffered, but no closing frame, which could land inside a frame that the application is sending. */
+function endWebSocket(socket: Socket): void {
+  if (socket.listenerCount('error') === 0) socket.on('error', () => undefined);
+  socket.destroySoon();
 }
 
 function keepUntilClosed<T extends NodeJS.EventEmitter>(all: Set<T>, one: T): void {
