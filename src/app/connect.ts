@@ -19,7 +19,7 @@ import { openBackgroundNetwork, openNetwork, processName } from '../common/platf
 import type { TlsOptions } from '../common/platform/public.ts';
 import { openSchema } from '../migrations/index.ts';
 import { backupDestination } from './files/backup-destination.ts';
-import { recordingLogger, standardErrorSink } from './logging.ts';
+import { logOrDrop, recordingLogger, standardErrorSink } from './logging.ts';
 import { SCHEMA_PLATFORM } from './monitoring/schema-channel.ts';
 import { checkTlsOptions } from './option-checks/option-rules.ts';
 import type { LogSink } from './options.ts';
@@ -133,7 +133,10 @@ function useClient({ servers, tls, keepsAlive = true }: ClientSettings): SharedC
 /** Opens a client for a cluster, possibly shared with other callers. Throws the same errors as `connect`. */
 export function openClient(options: ClientSettings): ClusterClient {
   if (options.tls !== undefined) checkTlsOptions(options.tls);
-  const platform = { ...SCHEMA_PLATFORM, log: recordingLogger(options.log ?? standardErrorSink) };
+  const log = options.log ?? standardErrorSink;
+  // A client has no metrics in which to count dropped lines.
+  const sink: LogSink = (record) => logOrDrop(log, record, () => undefined);
+  const platform = { ...SCHEMA_PLATFORM, log: recordingLogger(sink) };
   const used = useClient(options);
   used.users++;
   const { cluster } = used.client;

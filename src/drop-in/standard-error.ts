@@ -1,16 +1,23 @@
 import { writeSync } from 'node:fs';
 import { type LogRecord, recordText } from '../app/index.ts';
 
+type Level = 'info' | 'warn' | 'error';
+
 /** Writes a line to standard error. A worker's `console` would need the caller's thread, which is blocked. */
-export function report(level: 'info' | 'warn' | 'error', text: string): void {
+function write(level: Level, text: string): void {
+  writeSync(2, `quorate ${level}: ${text}\n`);
+}
+
+/** Reports something that concerns the drivers, which may run without a node. */
+export function report(level: Level, text: string): void {
   try {
-    writeSync(2, `quorate ${level}: ${text}\n`);
+    write(level, text);
   } catch {
-    // Standard error is closed or full, which must not stop the node.
+    // Standard error is closed or full, which must not stop the program.
   }
 }
 
-/** Reports the warnings and errors of a node or client. */
+/** Reports the warnings and errors of a node or client. Throws if it cannot, so that the node counts the line as dropped. */
 export function log(record: LogRecord): void {
-  if (record.level === 'warn' || record.level === 'error') report(record.level, recordText(record));
+  if (record.level === 'warn' || record.level === 'error') write(record.level, recordText(record));
 }
