@@ -1,3 +1,4 @@
+import { checkOption, oneWord } from '../../common/base/index.ts';
 import { nextTick } from '../../common/platform/index.ts';
 import type { NodeEvent } from '../../core/node/index.ts';
 import type { NodeEvents } from '../options.ts';
@@ -20,6 +21,7 @@ export class NodeEmitter {
   #stopped = false;
 
   on<E extends keyof NodeEvents>(event: E, listener: (event: NodeEvents[E]) => void): () => void {
+    checkOption('the event', event, oneWord(...Object.keys(this.#listeners)));
     const set = this.#listeners[event];
     set.add(listener);
     return () => set.delete(listener);

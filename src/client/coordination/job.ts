@@ -1,4 +1,11 @@
-import { BOOLEAN, checkOption, messageOf, onAbort, QuorateError } from '../../common/base/index.ts';
+import {
+  AN_OBJECT,
+  BOOLEAN,
+  checkOption,
+  messageOf,
+  onAbort,
+  QuorateError,
+} from '../../common/base/index.ts';
 import { NOW_MS } from '../../common/sql/index.ts';
 import { Call } from '../call.ts';
 import { hasCode, invalidArgument } from '../call-errors.ts';
@@ -73,6 +80,7 @@ export class ScheduledJob implements Job {
   constructor(database: JobDatabase, name: string, options: JobOptions, run: JobRun) {
     if (typeof run !== 'function')
       throw invalidArgument('once(name, options, run) needs a function as its third argument');
+    checkOption('the options of once()', options, AN_OBJECT);
     this.#database = database;
     this.#name = name;
     this.#schedule = scheduleOf(options);

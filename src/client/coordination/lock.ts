@@ -1,4 +1,11 @@
-import { type Clock, onAbort, QuorateError, type Timer } from '../../common/base/index.ts';
+import {
+  AN_OBJECT,
+  type Clock,
+  checkOption,
+  onAbort,
+  QuorateError,
+  type Timer,
+} from '../../common/base/index.ts';
 import { Call, pause } from '../call.ts';
 import { atStatement, closedError, invalidArgument, withOutcome } from '../call-errors.ts';
 import type {
@@ -23,16 +30,14 @@ const RETRY_MS = 50;
 export class Locks extends Leases {
   readonly #held = new Map<HeldLock, Promise<unknown>>();
 
-  async hold<T>(
-    name: string,
-    { timeoutMs, signal, who, pauseMinMs }: TakeOptions,
-    run: (lock: Lock) => Promise<T>,
-  ): Promise<T> {
+  async hold<T>(name: string, options: TakeOptions, run: (lock: Lock) => Promise<T>): Promise<T> {
     if (typeof run !== 'function') {
       const text =
         'lock(name, options, run) needs a function as its third argument; if you have no options, call lock(name, {}, run)';
       throw invalidArgument(text);
     }
+    checkOption('the options of lock()', options, AN_OBJECT);
+    const { timeoutMs, signal, who, pauseMinMs } = options;
     const isOurs = (): boolean => [...this.#held.keys()].some((held) => held.name === name);
     const token = await this.take(name, { timeoutMs, signal, who, pauseMinMs, isOurs });
     const lock = new HeldLock(this, name, token);

@@ -1,4 +1,4 @@
-import { messageOf } from '../../common/base/index.ts';
+import { checkOption, messageOf, oneWord } from '../../common/base/index.ts';
 import type { DatabaseEvents, SchemaEvent } from '../types/index.ts';
 
 type Listeners = { [E in keyof DatabaseEvents]: Set<(event: DatabaseEvents[E]) => void> };
@@ -10,6 +10,7 @@ export class DatabaseEmitter {
     event: E,
     listener: (event: DatabaseEvents[E]) => void,
   ): () => void {
+    checkOption('the event', event, oneWord(...Object.keys(this.#listeners)));
     const set = this.#listeners[event];
     set.add(listener);
     return () => set.delete(listener);

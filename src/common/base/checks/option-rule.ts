@@ -6,6 +6,11 @@ export type OptionRules<T> = { readonly [K in keyof Required<T>]: OptionRule };
 
 export const BOOLEAN: OptionRule = ['true or false', (value) => typeof value === 'boolean'];
 export const A_FUNCTION: OptionRule = ['a function', (value) => typeof value === 'function'];
+/** For an argument whose properties are read. A number or the like has none of them, and so counts as an empty object. */
+export const AN_OBJECT: OptionRule = [
+  'an object',
+  (value) => value !== undefined && value !== null,
+];
 export const ANYTHING: OptionRule = ['anything', () => true];
 
 /** Returns a rule that accepts only the given strings. */
