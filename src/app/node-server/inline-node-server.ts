@@ -64,6 +64,7 @@ export async function startInline(
       machine: machinePort,
       readers: [readerPort],
       directory,
+      pageFile: temporary ? undefined : pageFile,
       close: async () => {
         for (const part of [machinePort, readerPort, reader, writer, pageFile]) part.close();
       },

@@ -4,6 +4,7 @@ export * from './disk/disk.ts';
 export { type DiskSpace, diskSpace, diskSpaceSync } from './disk/free-space.ts';
 export * from './disk/memory-disk.ts';
 export * from './disk/page-file-reader.ts';
+export { PageReadingDisk } from './disk/page-reading-disk.ts';
 export * from './disk/stored-file.ts';
 export * from './disk/temporary-file.ts';
 export { encryptInPlace } from './encryption/encrypt-in-place.ts';

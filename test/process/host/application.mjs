@@ -12,7 +12,9 @@ const LONG_QUERY =
 const [trouble, directory, address] = process.argv.slice(2);
 const warnings = [];
 const log = ({ level, message }) => level === 'warn' && warnings.push(message);
-const node = await startNode({ dir: join(directory, 'data'), address, log });
+const inline = { threads: false, memoryBytes: 32 * 2 ** 20, electionTimeoutMs: 20_000 };
+const options = { dir: join(directory, 'data'), address, log, ...(trouble === 'inline' && inline) };
+const node = await startNode(options);
 const db = node.database('app', { timeoutMs: 40_000 });
 const outcomeOf = (call) =>
   call.then(
@@ -23,16 +25,17 @@ const outcomeOf = (call) =>
 const write = (options) => db.execute('INSERT INTO t VALUES (randomblob(1000000))', [], options);
 await db.execute('CREATE TABLE t (a)');
 
+const held = [];
+function takeAll() {
+  try {
+    for (;;) held.push(openSync('/dev/null'));
+  } catch {
+    // All are taken.
+  }
+}
+
 const TROUBLES = {
   async descriptors() {
-    const held = [];
-    const takeAll = () => {
-      try {
-        for (;;) held.push(openSync('/dev/null'));
-      } catch {
-        // All are taken.
-      }
-    };
     takeAll();
     const taking = setInterval(takeAll, 5);
     await outcomeOf(db.query(LONG_QUERY, [], { timeoutMs: 1_000 }));
@@ -45,6 +48,15 @@ const TROUBLES = {
     clearInterval(taking);
     for (const descriptor of held) closeSync(descriptor);
     return [await outcomeOf(write()), await outcomeOf(db.query(LONG_QUERY)), ...warnings];
+  },
+  /** The first rows leave the memory, and are not read from the page file before the descriptors are gone. */
+  async inline() {
+    for (let i = 0; i < 35; i++) await write();
+    // Files that the node is about to close must not leave a descriptor free.
+    setInterval(takeAll, 1);
+    await setTimeout(500);
+    const sql = 'SELECT length(hex(a)) FROM t WHERE rowid = 1';
+    return [await outcomeOf(db.query(sql, [], { timeoutMs: 10_000 }))];
   },
   /** Reads of an empty pipe take all threads of the pool at once, and keep them until the writes are done. */
   async pool() {

@@ -38,6 +38,11 @@ describe.runIf(process.platform === 'linux')('an embedded node', () => {
     expect(stdout, stderr).toMatch(/^done\ndone\n.*short of file descriptors/s);
   });
 
+  test('reads its page file without a free descriptor, also without threads', async () => {
+    const { stdout, stderr } = await application('inline', 'ulimit -n 512');
+    expect(stdout, stderr).toBe('done\n');
+  });
+
   test('commits while the thread pool does nothing', async () => {
     const { stdout, stderr } = await application('pool');
     expect(stdout, stderr).toBe('done\n');

@@ -93,6 +93,13 @@ export class PageFileReader {
     return crc32(image) === checksum;
   }
 
+  /** Opens the file that has the name now. If that throws, the earlier one stays open. */
+  reopen(): void {
+    const file = this.#open();
+    this.close();
+    this.#file = file;
+  }
+
   #open(): StoredFile {
     return new StoredFile(this.#path, this.#directory.encryptionKey);
   }
