@@ -5,6 +5,7 @@ import {
   notReady,
   QuorateError,
   type Readiness,
+  tlsPlaceholders,
 } from '../common/base/index.ts';
 import { type NodeMeasurements, SharedRequest } from '../common/metrics/index.ts';
 import { type LiveCredentials, systemClock } from '../common/platform/index.ts';
@@ -52,6 +53,7 @@ export class HttpPort {
       logger,
       client: () => port.#node.client,
       nodeAddress: () => port.#node.address,
+      tlsFlags: tlsPlaceholders(options.tls),
       startingWork: (address) => startingWork(address, tls),
       pageFile: (name) => shippedFile(`../dashboard/page/${name}`),
       readiness: () => port.#readiness(),

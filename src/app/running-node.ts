@@ -2,7 +2,14 @@ import { resolve } from 'node:path';
 import { lazyRestore } from '../backups/index.ts';
 import { type Client, createClient, graceOf, type RowForm } from '../client/index.ts';
 import type { Cluster, Database, DatabaseOptions } from '../client/public.ts';
-import { type Logger, type Network, QuorateError, type Readiness } from '../common/base/index.ts';
+import {
+  type Logger,
+  type Network,
+  QuorateError,
+  type Readiness,
+  tlsPlaceholders,
+  withTlsFlags,
+} from '../common/base/index.ts';
 import type { NodeMeasurements } from '../common/metrics/index.ts';
 import {
   backgroundClock,
@@ -70,7 +77,9 @@ export async function startWatchingNode(
   signal?.throwIfAborted();
   checkAddressSpace(options.threads !== false);
   const measurements = new Measurements(options);
-  const sink: LogSink = (record) => {
+  const tlsFlags = tlsPlaceholders(options.tls);
+  const sink: LogSink = (logged) => {
+    const record = { ...logged, message: withTlsFlags(logged.message, tlsFlags) };
     measurements.logged(record);
     logOrDrop(log, record, () => measurements.logDropped());
   };

@@ -65,7 +65,7 @@ export function InProgress({ canWrite, ticks }: InProgressProps) {
         </button>
       ) : (
         <code>
-          quorate cancel {entry.id} -s {entry.node}
+          {['quorate cancel', entry.id, '-s', entry.node, ...(value?.tlsFlags ?? [])].join(' ')}
         </code>
       ),
   ];

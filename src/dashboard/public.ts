@@ -60,6 +60,8 @@ export type OwnMeasurements = Omit<NodeMeasurements, keyof ActivityReport>;
 export interface InProgressReport {
   readonly entries: readonly ActivityEntry[];
   readonly unknown: readonly { readonly address: string; readonly reason: string }[];
+  /** The further flags that `quorate cancel` needs. */
+  readonly tlsFlags: readonly string[];
 }
 
 export interface PastMeasurements {

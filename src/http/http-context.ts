@@ -15,6 +15,8 @@ export interface NodeAccess {
   readonly client: () => Client;
   /** HOST:PORT under which the members know this node. Throws QuorateError while the node starts. */
   readonly nodeAddress: () => string;
+  /** The flags with which a command that the dashboard suggests reaches the cluster. See `tlsPlaceholders`. */
+  readonly tlsFlags: readonly string[];
   /** Asks another node, which is still starting up, for the progress of its startup tasks. */
   readonly startingWork: AskStarting;
   readonly readiness: () => Promise<Readiness>;

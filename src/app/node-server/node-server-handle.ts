@@ -6,6 +6,7 @@ import {
   type Network,
   QuorateError,
   type Resolvers,
+  tlsPlaceholders,
   withResolvers,
 } from '../../common/base/index.ts';
 import { PageFileReader, ThreadPort } from '../../common/platform/index.ts';
@@ -54,6 +55,7 @@ export function handleOf(
     ...forkMemory(options),
     ask: server.confirm,
     network,
+    tlsFlags: tlsPlaceholders(options.tls),
   };
   const pages = new NodePages(published);
   const inProcess = new HostedNode(server.id, server.address, published);

@@ -1,4 +1,10 @@
-import { type Disk, QuorateError, sameAddress, shellCommand } from '../../common/base/index.ts';
+import {
+  type Disk,
+  QuorateError,
+  sameAddress,
+  shellCommand,
+  tlsPlaceholders,
+} from '../../common/base/index.ts';
 import type { DirectoryFacts } from '../../core/node/index.ts';
 import { type Identity, readFlags, readIdentity, refuseUnfinished } from '../../host/index.ts';
 import type { StartOptions } from '../options.ts';
@@ -127,7 +133,7 @@ function ofOnlyVoter(disk: Disk, known: Identity, options: StartOptions): Quorat
 function ofAnotherAddress(disk: Disk, known: Identity, options: StartOptions): QuorateError {
   return ofAnotherNode(
     `${disk.path} belongs to the node at ${known.address}, not ${options.address}, and the other members know the node by that address. To move the node, while the cluster has a ` +
-      `leader: remove the old member (${shellCommand`quorate cluster remove ${known.address} -s OTHER-MEMBER`}), rename ${disk.path}, and start the node with --join or --peers. Keep the old directory ` +
+      `leader: remove the old member (${shellCommand`quorate cluster remove ${known.address} -s OTHER-MEMBER ${tlsPlaceholders(options.tls)}`}), rename ${disk.path}, and start the node with --join or --peers. Keep the old directory ` +
       'until the node has rejoined the cluster and copied its data',
   );
 }

@@ -44,7 +44,7 @@ export class InProcessTransactions implements Borrower {
       new BorrowingStream(this, endpoint.openStream(options), options);
     if (options.pipelined !== true) return openBorrowing();
     return new PipelinedStream(
-      { pipelines: this.#pipelines, openBorrowing },
+      { pipelines: this.#pipelines, tlsFlags: this.node.tlsFlags, openBorrowing },
       endpoint,
       options.idleMs,
     );

@@ -18,6 +18,7 @@ export async function explainWait(
   database: string,
   waitedMs: number,
   call: Call,
+  tlsFlags: readonly string[] | undefined,
 ): Promise<string> {
   if (!(leader instanceof ExtensionLink) || !leader.showsActivity) return '';
   const question =
@@ -26,7 +27,7 @@ export async function explainWait(
   const entries = (await question).filter((entry) => entry.database === database);
   const holder = entries.find(({ state }) => state === 'holding');
   if (holder === undefined) return '';
-  if (isLongHold(holder.ageMs, waitedMs)) return holderText(holder);
+  if (isLongHold(holder.ageMs, waitedMs)) return holderText(holder, tlsFlags);
   const waiting = entries.filter(({ state }) => state === 'waiting').length;
   return queueText({ waiting, waitedMs });
 }

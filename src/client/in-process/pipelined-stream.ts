@@ -27,6 +27,7 @@ export type Pipeline = Set<PipelinedStream>;
 export interface PipelineHost {
   /** Pipelines by leader, database and everything else that their transactions must have in common. */
   readonly pipelines: Map<string, Pipeline>;
+  readonly tlsFlags: readonly string[] | undefined;
   openBorrowing(): BorrowingStream;
 }
 
@@ -102,7 +103,8 @@ export class PipelinedStream implements LinkStream {
         // The others must not wait for the leader's answer.
         this.close();
         const waitedMs = call.clock.now() - queuedAt;
-        call.waited(0, await explainWait(this.endpoint, run.database, waitedMs, call));
+        const { tlsFlags } = this.#host;
+        call.waited(0, await explainWait(this.endpoint, run.database, waitedMs, call, tlsFlags));
         call.check();
       } finally {
         call.waitedMs += call.clock.now() - queuedAt;

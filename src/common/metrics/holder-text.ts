@@ -19,9 +19,12 @@ export function queueText({ waiting, waitedMs }: Omit<LongQueue, 'database'>): s
 }
 
 /** Names the holder of a write lock and the remedy, for errors, the log and the status. */
-export function holderText({ id, node, client, ageMs, sql }: ActivityEntry): string {
+export function holderText(
+  { id, node, client, ageMs, sql }: ActivityEntry,
+  tlsFlags: readonly string[] = [],
+): string {
   const last = sql === '' ? '' : ` (last SQL: ${shortened(sql, SQL_LENGTH_MAX)})`;
-  const command = shellCommand`quorate cancel ${id} -s ${node}`;
+  const command = shellCommand`quorate cancel ${id} -s ${node} ${tlsFlags}`;
   return printable(
     `${client} holds the write lock, which it took ${Math.round(ageMs / 1_000)} s ago${last}. To end it, run "${command}"`,
   );

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { logIndex, QuorateError, term } from '../../common/base/index.ts';
+import { logIndex, QuorateError, term, tlsPlaceholders } from '../../common/base/index.ts';
 import { ALL_RIGHTS } from '../../common/rights/index.ts';
 import type { ClusterReport } from '../../dashboard/public.ts';
 import type { HttpContext } from '../http-context.ts';
@@ -22,14 +22,17 @@ async function status(address: string): Promise<object> {
   return { ...member, ...indexes, ...more, role, members: MEMBERS, leader: MEMBERS[1] };
 }
 
-async function report(measured: object): Promise<ClusterReport> {
+async function report(measured: object, reported: object = {}): Promise<ClusterReport> {
   const options: Partial<HttpContext> = {
     dashboard: 'read',
     nodeAddress: () => OWN,
+    tlsFlags: tlsPlaceholders({}),
     startingWork: async () => undefined,
   };
   const context: object = {
-    client: () => ({ cluster: { status } }),
+    client: () => ({
+      cluster: { status: async (address: string) => ({ ...(await status(address)), ...reported }) },
+    }),
     measurements: async () => ({ at: 1, address: OWN, ...measured }),
   };
   const ask = clusterReporter();
@@ -53,6 +56,16 @@ test.each(['busy', 'stopped'])(
     ]);
   },
 );
+
+test('a suggested command has the flags for TLS', async () => {
+  const blockers = [
+    { id: 'a-1', node: LEADER, database: 'app', client: 'c', ageMs: 9_000, sql: '' },
+  ];
+  const { summary } = await report({ state: 'busy', raft: RAFT }, { blockers });
+  expect(summary).toContain(
+    `"quorate cancel a-1 -s ${LEADER} --cert CERT-FILE --key TLS-KEY-FILE"`,
+  );
+});
 
 test.each([
   ['starting', 'starting'],

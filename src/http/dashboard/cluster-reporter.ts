@@ -1,5 +1,5 @@
 import type { CallOptions } from '../../client/index.ts';
-import type { Role } from '../../common/base/index.ts';
+import { type Role, withTlsFlags } from '../../common/base/index.ts';
 import type {
   ActivityReport,
   ClusterReport,
@@ -65,10 +65,12 @@ async function reportCluster(context: HttpContext): Promise<SharedReport> {
   const { ok, writes, isBlocked, summary, backup, warnings } = health;
   const states = statusReportsOf(asked.answers.values());
   const databases = new Set(states.flatMap((state) => state.databases));
+  const complete = (text: string): string => withTlsFlags(text, context.tlsFlags);
   const reports = health.members.map((member): MemberReport => {
     const state = states.find((each) => each.address === member.address);
     return {
       ...member,
+      problem: member.problem && complete(member.problem),
       id: member.id?.toString() ?? '',
       role: member.role ?? '',
       transactions: state?.counters.transactionsProposed,
@@ -83,8 +85,8 @@ async function reportCluster(context: HttpContext): Promise<SharedReport> {
     ok,
     writes,
     isBlocked,
-    summary,
-    warnings,
+    summary: complete(summary),
+    warnings: warnings.map(complete),
     members: reports,
     databases: inOrder(databases),
     backup,
@@ -102,8 +104,14 @@ export const reportActivity: Call = async (_, { measurements }): Promise<Activit
   return { events, slowStatements };
 };
 
-export const reportInProgress: Call = (_, { client }, signal): Promise<InProgressReport> =>
-  client().cluster.activity({ signal, timeoutMs: IN_PROGRESS_MS });
+export const reportInProgress: Call = async (
+  _,
+  { client, tlsFlags },
+  signal,
+): Promise<InProgressReport> => {
+  const activity = await client().cluster.activity({ signal, timeoutMs: IN_PROGRESS_MS });
+  return { ...activity, tlsFlags };
+};
 
 export const cancelEntry: Call = async (request, context, signal) => {
   requireWriting(context);

@@ -12,7 +12,11 @@ const LOOK_MS = 5_000;
 
 /** Reports a database's migrations and what blocks them, with the same wording as `quorate migrate status`. */
 export const reportMigrations: Call = async (question, context, signal) => {
-  const where = { database: question.database, servers: context.nodeAddress(), tls: [] };
+  const where = {
+    database: question.database,
+    servers: context.nodeAddress(),
+    tls: context.tlsFlags,
+  };
   const { statuses, waits } = await withDatabase(context, where.database, (database) =>
     readOverview(database, undefined, { signal, timeoutMs: LOOK_MS, readFrom: where.servers }),
   );

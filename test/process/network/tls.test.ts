@@ -53,6 +53,37 @@ test('every node and every client with the certificate writes and reads, off loo
   });
 });
 
+test('a command in an error or in the log works once it has the paths of the files', async () => {
+  const client = connect({ servers, database: 'held', tls });
+  const pipelined = nodes[0].database('held', { pipelined: true });
+  await client.execute('CREATE TABLE t (x)');
+  const holder = await client.transaction('write');
+  await holder.execute('INSERT INTO t VALUES (1)');
+  const busy = setInterval(() => holder.execute('SELECT 1').catch(() => undefined), 500);
+  const write = (timeoutMs: number): Promise<unknown> =>
+    pipelined.transaction((tx) => tx.execute('INSERT INTO t VALUES (2)'), { timeoutMs });
+  // The first pipelined transaction waits at the leader, and the second behind it in this process.
+  const calls = [
+    client.execute('DELETE FROM t', [], { timeoutMs: 6_000 }),
+    write(6_000),
+    write(2_000),
+  ];
+  const errors = await Promise.all(calls.map((call) => call.then(String, String)));
+  const line = logged.find(({ message }) => message.startsWith('writes are blocked'))?.message;
+  const commands = [...errors, line].map((text) => /"quorate (cancel .*)"/.exec(text ?? '')?.[1]);
+  expect(commands).toEqual(
+    Array(4).fill(expect.stringMatching(/\d --cert CERT-FILE --key TLS-KEY-FILE$/)),
+  );
+  const paths = new Map([
+    ['CERT-FILE', path('shared.crt')],
+    ['TLS-KEY-FILE', path('shared.key')],
+  ]);
+  const words = String(commands[0]).split(' ');
+  expect(await quorate(words.map((word) => paths.get(word) ?? word))).toMatchObject({ code: 0 });
+  clearInterval(busy);
+  await client.close();
+});
+
 test('a client without the certificate is refused, and the log says who tried', async () => {
   const other = {
     cert: readFileSync(path('stranger.crt')),

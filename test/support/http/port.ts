@@ -112,6 +112,7 @@ export class TestPort {
       names: [],
       pageFile: (name) => readFileSync(new URL(name, PAGE)),
       nodeAddress: () => node.listening,
+      tlsFlags: [],
       startingWork: async () => undefined,
       ...options,
     });

@@ -260,7 +260,7 @@ export class Activity {
     if (blocker === undefined || found === undefined || found.trail === own) return '';
     if (isQueueTimeout) this.#logOnce(blocker, found);
     const entry = this.#entryOf(found);
-    if (caller.maySeeOthers) return holderText(entry);
+    if (caller.maySeeOthers) return holderText(entry, this.#node.options.tlsFlags);
     return `a transaction holds the write lock, which it took ${Math.round(entry.ageMs / 1_000)} s ago`;
   }
 
