@@ -306,7 +306,8 @@ export class SchemaUpgrades implements Workload {
         return view.history.some((row) => row.version === i + 1 && row.name === name);
       });
       const next = known ? line[version] : undefined;
-      if (next?.name === HOPELESS) continue;
+      // A release whose dry run fails applies nothing.
+      if (next !== undefined && line.some(({ name }) => name === HOPELESS)) continue;
       const isHarmless = next?.auto !== undefined && !JUDGED_BREAKING.has(next.name);
       const isSurvived =
         next?.kind === 'expand' || next?.kind === 'data' || next?.renames || isHarmless;

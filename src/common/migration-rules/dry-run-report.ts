@@ -56,6 +56,8 @@ export interface MigrationDryRun {
   readonly stallMs: number;
   /** Longest time for which the migration is allowed to block other writers. */
   readonly stallLimitMs: number;
+  /** The limit that the migration would exceed. It counts as applied all the same, so that the later ones are tried. */
+  readonly exceeds?: 'stallMs' | 'transactionBytes' | undefined;
   /** Tables whose number of rows changed, a renamed one under its new name; null = the table does not exist. */
   readonly rows: readonly RowChange[];
   /** Number of rows whose foreign key points nowhere, in the tables that the pending migrations can affect. */

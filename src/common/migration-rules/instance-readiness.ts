@@ -34,7 +34,10 @@ export function schemaReadiness(
   if (other !== undefined) return notReady(waitText(other));
   const [end] = older;
   if (end === undefined) {
-    const { done = 0 } = jobs.get(name) ?? {};
+    const { done = 0, trials = {} } = jobs.get(name) ?? {};
+    const last = done === 0 ? trials[program.digest] : undefined;
+    const objection = last && trialObjection(situation, name, last);
+    if (objection !== undefined) return notReady(`${name}: ${objection}`);
     return notReady(
       `migration ${name} is being applied${done === 0 ? '' : `: ${done} rows so far`}`,
     );

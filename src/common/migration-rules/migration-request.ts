@@ -160,6 +160,23 @@ const CONTROL_ACTIONS = [
 
 export type ControlAction = (typeof CONTROL_ACTIONS)[number];
 
+/** How far the release's dry run has come. Earlier versions neither send nor read these fields. */
+const DRY_RUN_STATE = {
+  /**
+   * Set if the migration has not passed a dry run. The answer is then 'rehearse' instead of a commit: always, or, for the
+   * last migration of a release, only if it does not end at once.
+   */
+  rehearse: optional(oneOf('always', 'if-slow')),
+  /**
+   * The dry run that this migration and the later ones have passed: its schema version and its log index. If the data has
+   * changed since, no older code is locked out before it has passed again. The leader sees to that under the write lock
+   * if it gets the dry run's request as `again`, and otherwise answers 'rehearse'.
+   */
+  passed: optional(objectOf({ version: count, index: optional(count), again: optional(SQL) })),
+};
+
+export type DryRunState = Partial<ShapedObject<typeof DRY_RUN_STATE>>;
+
 const NAMED = { namespace: WORD, name: WORD };
 const DECIDED = { by: WORD, reason: REMARK };
 
@@ -195,7 +212,7 @@ const REQUESTS = {
   presence: {},
   /** Asks which statements the participants' releases have sent lately. Nothing is written. */
   statements: {},
-  migrate: { ...CLAIM, ...OPTIONS, ...WITH_REPEATABLE, sql: SQL },
+  migrate: { ...CLAIM, ...OPTIONS, ...WITH_REPEATABLE, ...DRY_RUN_STATE, sql: SQL },
   /**
    * Applies the first step of a column change, which the leader derives from the line `change`. It is no `migrate`
    * request, because an earlier version would run `sql` instead. Without `rehearsal`, nothing is applied: if the step may
@@ -209,7 +226,7 @@ const REQUESTS = {
     change: SQL,
     rehearsal: optional(objectOf({ failure: REMARK })),
   },
-  batch: { ...CLAIM, ...OPTIONS, ...WITH_REPEATABLE, batch: BATCH },
+  batch: { ...CLAIM, ...OPTIONS, ...WITH_REPEATABLE, ...DRY_RUN_STATE, batch: BATCH },
   /**
    * Begins the write transaction of a migration that is a function rather than SQL. The instance then sends the
    * function's statements in this session. `checksum` is '' if the instance sends none.
@@ -221,13 +238,14 @@ const REQUESTS = {
    * the reason. `isLate` means that the migration exceeded its time limit.
    */
   failed: { ...CLAIM, reason: WORD, isLate: FLAG },
-  /** Reports the result of trying a migration on a copy of the data while it waits for older instances to stop. */
+  /** Reports the result of a dry run that began with this migration. `failing` is the migration to record as failed. */
   tried: {
     ...CLAIM,
     outcome: oneOf('passed', 'partial', 'failed', 'unknown'),
     text: REMARK,
     ms: count,
     outageMs: optional(count),
+    failing: optional(WORD),
   },
   /**
    * Runs a repeatable script, which must run again whenever its SQL or the schema changes. `again` means that the
@@ -277,6 +295,8 @@ const DRY_RUN = objectOf({
   long: optional(listOf(SENT), []),
   /** Tries the migrations on a copy of the schema alone, which is enough to judge them. Nothing is measured. */
   withoutRows: optional(flag),
+  /** Counts no rows and tries no other order, so that the dry run costs no more than the migrations themselves. */
+  withoutCounts: optional(flag),
   repeatable: optional(SQL),
   /** Runs `repeatable` after the migrations. Earlier clients send that SQL too, but expect no report on it. */
   repeats: optional(flag),

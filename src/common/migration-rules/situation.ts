@@ -1,6 +1,7 @@
 import { assert } from '../base/index.ts';
 import type { Value } from '../base/public.ts';
 import { canonicalSchema } from '../sql/index.ts';
+import type { DryRunReport } from './dry-run-report.ts';
 import { digestOf, type Program } from './manifest.ts';
 import { parseManifest } from './migration-request.ts';
 import { emptyState, type Participant, type Phase, type SchemaState } from './schema-state.ts';
@@ -62,7 +63,7 @@ export interface BrokenCode {
 
 export const NO_ATTEMPTS: Attempts = { attempts: 0, error: '', replaced: false };
 
-/** Result of a dry run of all pending migrations, made while they wait for older instances to stop. */
+/** Result of a dry run of all pending migrations. */
 export interface Trial {
   /**
    * 'partial': all migrations before the first function have passed, and no dry run can call a function. 'unknown': the
@@ -76,6 +77,20 @@ export interface Trial {
   readonly ms: number;
   /** Expected downtime after the older instances stop, in ms. Missing if the dry run failed or older Quorate ran it. */
   readonly outageMs?: number | undefined;
+}
+
+/** The leader's answer to a migration that may run as soon as it has passed a dry run. */
+export interface DryRunDemand {
+  readonly outcome: 'rehearse';
+  /** Whether an operator has waived the dry run. */
+  readonly maySkip: boolean;
+  /** Whether the database is empty, so that there is no release to protect. Earlier versions say no more than `maySkip`. */
+  readonly isNew?: boolean | undefined;
+  readonly isBesideOlderCode?: boolean | undefined;
+  /** The last dry run that an instance with the same migrations has reported. */
+  readonly trial?: Trial | undefined;
+  /** The dry run that the leader has repeated, if it has failed. */
+  readonly report?: DryRunReport | undefined;
 }
 
 /** Stored progress and failures of a migration that was started or tried but is not applied yet. */

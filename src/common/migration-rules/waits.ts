@@ -1,6 +1,6 @@
 import { LIMITS, shellCommand } from '../base/index.ts';
 import { graceLeftMs } from './heartbeat.ts';
-import { type ManifestEntry, WHOLE_CLUSTER } from './manifest.ts';
+import { inLine, type ManifestEntry, WHOLE_CLUSTER } from './manifest.ts';
 import { breaksOlderCode, knowsMigration, neededNext } from './release-compatibility.ts';
 import type { Participant } from './schema-state.ts';
 import { type Attempts, type Job, NO_ATTEMPTS, type Situation, type Trial } from './situation.ts';
@@ -293,6 +293,19 @@ export function trialOf({ participants, jobs }: Situation, name: string): Trial 
     .sort((a, b) => b.at - a.at)[0];
 }
 
+/** Returns the next migration that the release with `entry` needs in order to serve; undefined if it can serve. */
+function neededBeforeServing(
+  { participants, programs, state }: Situation,
+  entry: ManifestEntry,
+): string | undefined {
+  const needed = participants.flatMap(({ manifest }) => {
+    const program = programs.get(manifest);
+    return program && knowsMigration(program, entry) ? [neededNext(program, state)] : [];
+  });
+  if (needed.includes(undefined)) return undefined;
+  return needed[0] ?? (inLine(entry) ? entry.name : undefined);
+}
+
 /** Returns why older instances must keep running, given the dry run of the migration `name`; undefined = they may stop. */
 export function trialObjection(
   situation: Pick<Situation, 'controls'>,
@@ -382,13 +395,18 @@ export function waitsOf(
   }
   const older = blockers(situation, entry).filter((each) => counts(each, presence));
   if (older.length > 0) {
-    const trial = trialOf(situation, name);
+    const needed = neededBeforeServing(situation, entry);
+    const trial = trialOf(situation, needed ?? name);
     const cause = found ?? whyBreaking(situation, entry, presence) ?? breaks?.why;
     const reason = cause === undefined ? '' : ` (${cause})`;
-    const objection = trial && trialObjection(situation, name, trial);
+    const objection = trial && trialObjection(situation, needed ?? name, trial);
     if (objection !== undefined) add('older-code', objection, [], older, false);
     else {
-      const why = `instances that run older code would break${reason}: upgrade them${outageText(trial)}`;
+      const isUntried = needed !== undefined && trialObjection(situation, needed, trial);
+      const advice = isUntried
+        ? 'keep them running until the dry run of the new release has passed'
+        : `upgrade them${outageText(trial)}`;
+      const why = `instances that run older code would break${reason}: ${advice}`;
       add('older-code', why, [], older);
     }
   }

@@ -1,4 +1,4 @@
-import { LIMITS, PAGE_SIZE_BYTES } from '../../common/base/index.ts';
+import { LIMITS, limitNamed, PAGE_SIZE_BYTES } from '../../common/base/index.ts';
 import {
   brokenText,
   type DryRunReport,
@@ -14,6 +14,8 @@ import { placedStatements } from '../lint/statement-lines.ts';
 const LARGE_PAGES = 4096;
 /** Warn if a migration writes over this share of `singleEntryBytes`, the transaction limit with older Quorate nodes. */
 const ENTRY_PART = 0.25;
+
+export const TOO_LARGE = `changes more than one transaction may (${limitNamed('transactionBytes')})`;
 
 const FAILURES: Readonly<Record<string, keyof typeof FIXES>> = {
   DANGLING_OBJECT: 'V1',
@@ -172,7 +174,9 @@ function findingsOf(migration: MigrationDryRun): LintFinding[] {
       about('S3', 'error', text, "do the work in batches, or raise the migration's stallMs"),
     );
   }
-  if (largest * PAGE_SIZE_BYTES > LIMITS.singleEntryBytes * ENTRY_PART) {
+  if (migration.exceeds === 'transactionBytes') {
+    findings.push(about('S4', 'error', `the migration ${TOO_LARGE}`, FIXES.S4));
+  } else if (largest * PAGE_SIZE_BYTES > LIMITS.singleEntryBytes * ENTRY_PART) {
     const text =
       `the migration changes ${largest * PAGE_SIZE_BYTES} bytes in one transaction; ` +
       `the limit is ${LIMITS.singleEntryBytes} bytes while a member runs C dqlite or an older version of Quorate`;

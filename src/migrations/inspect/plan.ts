@@ -1,4 +1,4 @@
-import { schemaAccess } from '../../client/index.ts';
+import { type SchemaAccess, schemaAccess } from '../../client/index.ts';
 import type { AnyDatabase, CallOptions, NamespaceReport, Wait } from '../../client/public.ts';
 import { ignore, QuorateError } from '../../common/base/index.ts';
 import {
@@ -152,7 +152,7 @@ async function verdictsOf(
   call: CallOptions,
 ): Promise<readonly MigrationDryRun[]> {
   const request = dryRunRequest(migrations, 'without rows');
-  const report = await requestDryRun(database, request, { ...call, readFrom: 'leader' }).catch(
+  const report = await requestDryRun(schemaAccess(database), request, { ...call, readFrom: 'leader' }).catch(
     ignore('REHEARSAL_BUSY', 'REHEARSAL_TOO_LARGE'),
   );
   // A migration may fail for lack of rows, which says nothing about the real database. A dangling object does.
@@ -277,7 +277,11 @@ interface DryRunOptions {
   /** Also runs the repeatable SQL, which is reported like a migration if it fails. */
   readonly repeats?: boolean;
   /** Runs that SQL when a tenant would: right after the last migration that the release needs. */
-  readonly repeatsAtOnce?: boolean;
+  readonly repeatsAtOnce?: boolean | undefined;
+  /** Counts no rows, and tries no other order. */
+  readonly withoutCounts?: boolean;
+  /** The migrations to try; default: all. */
+  readonly only?: ReadonlySet<string>;
 }
 
 /** Returns the report of a node that applies these migrations to a copy of its data. Throws QuorateError. */
@@ -287,19 +291,20 @@ export function dryRunOf(
   call: CallOptions,
   options: DryRunOptions,
 ): Promise<DryRunReport> {
-  return requestDryRun(database, dryRunRequest(migrations, 'with rows', options), call);
+  const request = dryRunRequest(migrations, 'with rows', options);
+  return requestDryRun(schemaAccess(database), request, call);
 }
 
 /** Returns the JSON that asks for a dry run. Check queries are about the real rows, so without these they are left out. */
 export function dryRunRequest(
   migrations: Migrations,
   data: 'with rows' | 'without rows',
-  { statements = [], passesFunctions, repeats, repeatsAtOnce }: DryRunOptions = {},
+  { statements = [], passesFunctions, repeats, repeatsAtOnce, withoutCounts, only }: DryRunOptions = {},
 ): string {
   const withoutRows = data === 'without rows';
   const steps = knownEntries(migrations).flatMap<object>(({ name, renames, auto }) => {
     const step = migrations.step(name);
-    if (step === undefined) return [];
+    if (step === undefined || only?.has(name) === false) return [];
     const options = optionsOf(withoutRows ? { ...step, checks: undefined } : step);
     if (step.step !== 'code') return { name, ...options, ...workOf(step), renames, auto };
     // A dry run always goes on after a contract.
@@ -315,18 +320,20 @@ export function dryRunRequest(
     statements: short,
     long,
     withoutRows,
+    withoutCounts,
     repeatable,
     repeats,
     repeatsAtOnce,
   });
 }
 
-async function requestDryRun(
-  database: AnyDatabase,
+/** Sends what `dryRunRequest` has returned to a node. Throws QuorateError. */
+export async function requestDryRun(
+  access: SchemaAccess,
   request: string,
   call: CallOptions,
 ): Promise<DryRunReport> {
-  const answer = await schemaAccess(database).dryRun(request, { readFrom: 'any', ...call });
+  const answer = await access.dryRun(request, { readFrom: 'any', ...call });
   // The report's fields are not validated, because newer Quorate releases only add fields to it.
   const report: DryRunReport | null = JSON.parse(answer);
   if (Array.isArray(report?.migrations)) return report;

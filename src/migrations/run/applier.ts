@@ -6,24 +6,23 @@ import {
   withResolvers,
 } from '../../common/base/index.ts';
 import {
-  type ManifestEntry,
   type MigrationClaim,
   stallLimit,
   stallText,
+  upgradeFirst,
 } from '../../common/migration-rules/index.ts';
 import { checksumOf, type Migrations } from '../define.ts';
 import { changeLineOf, claimOf, optionsOf, REASON_MAX, workOf } from '../schema-client.ts';
 import type { CodeStep, Step } from '../steps.ts';
-import { requestColumnChange } from './column-change.ts';
 import type { Instance } from './reconciliation.ts';
+import type { DueMigration, ReleaseGate } from './release-gate.ts';
 
 export interface Applier extends Pick<Instance, 'client' | 'clock' | 'participant' | 'onEvent'> {
   readonly random: Random;
+  readonly gate: ReleaseGate;
   /** Pauses between two batches of a backfill (a batched table update). Ends early when the instance closes. */
   sleep(ms: number): Promise<void>;
   isClosed(): boolean;
-  /** Aborted when the instance closes and does not wait any longer. */
-  readonly signal: AbortSignal;
   /**
    * True if requests may already be waiting for the migration that lets this code serve. The repeatable SQL then runs
    * in the same transaction, so that none of them finds the new tables without their triggers and views.
@@ -66,12 +65,13 @@ const UNRELATED_ERRORS = new Set([
 /**
  * Applies one migration: an SQL text, a backfill in batches, or code. Returns true if this instance applied it, false
  * if another instance had done so or if a backfill stopped because the instance closes. Throws the error of the
- * migration.
+ * migration. `version` is the database's schema version.
  */
 export async function applyMigration(
   applier: Applier,
   migrations: Migrations,
   step: Step,
+  version: number,
 ): Promise<boolean> {
   const { participant, random, onEvent } = applier;
   const { program, repeatable } = migrations;
@@ -82,51 +82,37 @@ export async function applyMigration(
     repeatable: repeats ? repeatable : undefined,
   };
   const { namespace, name } = claim;
-  const result = await run(applier, migrations, step, claim);
+  const result =
+    step.step === 'code'
+      ? await runCode(applier, step, claim)
+      : await send(applier, step, { migrations, step, version, claim });
   if (!result.complete) return false;
+  // A migration of another namespace may have needed this one.
+  applier.gate.forgetFailures();
   if (result.outcome === 'already') onEvent({ kind: 'superseded', namespace, name });
   else onEvent({ kind: 'committed', namespace, name, ...result });
   return result.outcome !== 'already';
 }
 
-async function run(
-  applier: Applier,
-  migrations: Migrations,
-  step: Step,
-  claim: MigrationClaim,
-): Promise<ApplyResult> {
-  if (step.step === 'code') return await runCode(applier, step, claim);
-  if (step.step === 'batch' || changeLineOf(step) === undefined) {
-    return await send(applier, step, claim, migrations.program.entry(step.name));
-  }
-  const call = { ...callFor(step), signal: applier.signal };
-  return parseApplyResult(await requestColumnChange(applier.client, migrations, step, claim, call));
-}
-
 /** Sends an SQL migration to the leader, or a backfill's batches until it is complete or the instance closes. */
 async function send(
-  { client, clock, onEvent, sleep, isClosed }: Applier,
+  { client, clock, gate, onEvent, sleep, isClosed }: Applier,
   step: Exclude<Step, CodeStep>,
-  claim: MigrationClaim,
-  { renames, auto }: Partial<ManifestEntry> = {},
+  due: DueMigration,
 ): Promise<ApplyResult> {
-  const { namespace, name } = claim;
-  const op = step.step === 'sql' ? 'migrate' : 'batch';
-  const request = JSON.stringify({
-    op,
-    ...claim,
-    ...optionsOf(step),
-    ...workOf(step),
-    renames,
-    auto,
-  });
-  for (;;) {
-    const startedAt = clock.now();
-    const answer = await client.access.schemaRequest(request, callFor(step)).catch((error) => {
-      // A leader on Quorate release 1 returns a failed batch's raw SQLite error, so wrap it as MIGRATION_FAILED here.
-      const plain = error instanceof QuorateError && error.code.startsWith('SQLITE_');
-      throw plain ? codeFailure(name, error) : error;
+  const { namespace, name } = due.claim;
+  const { renames, auto } = due.migrations.program.entry(name) ?? {};
+  const op = step.step === 'batch' ? 'batch' : changeLineOf(step) ? 'change' : 'migrate';
+  const request = { op, ...due.claim, ...optionsOf(step), ...workOf(step), renames, auto };
+  let startedAt = 0;
+  const ask = (more?: object): Promise<string> => {
+    startedAt = clock.now();
+    const json = JSON.stringify({ ...request, ...more });
+    return client.access.schemaRequest(json, callFor(step)).catch((error: unknown) => {
+      throw fromEarlierLeader(op, name, error);
     });
+  };
+  for (let answer = await gate.send(due, ask); ; answer = await ask()) {
     const result = parseApplyResult(answer);
     if (result.complete) return result;
     onEvent({ kind: 'batch', namespace, name, done: result.done });
@@ -134,6 +120,16 @@ async function send(
     const pauseMs = step.step === 'batch' ? step.pauseMs : 0;
     await sleep(pauseMs ?? clock.now() - startedAt);
   }
+}
+
+/** Translates the errors with which a leader of an earlier version answers a migration. */
+function fromEarlierLeader(op: string, name: string, error: unknown): unknown {
+  if (!(error instanceof QuorateError)) return error;
+  // Release 1 returns a failed batch's raw SQLite error.
+  if (error.code.startsWith('SQLITE_')) return codeFailure(name, error);
+  if (op !== 'change' || error.code !== 'SCHEMA_BAD_REQUEST') return error;
+  // Such a leader must not get the SQL in another request, because that only outlines the step.
+  return new QuorateError('MIGRATION_BLOCKED', upgradeFirst(name, 'the leader'), { cause: error });
 }
 
 /** Runs a migration that is written as a function, inside a transaction that the leader keeps open for it. */
@@ -192,7 +188,8 @@ function runId(random: Random): string {
 
 /** Returns a request timeout above the migration's time limit, so that MIGRATION_STALL arrives before a TIMEOUT. */
 function callFor(step: Step): { readonly timeoutMs: number } {
-  return { timeoutMs: stallLimit(step) + QUEUE_MS };
+  // The leader may spend as long again on a dry run.
+  return { timeoutMs: 2 * stallLimit(step) + QUEUE_MS };
 }
 
 function isUnrelatedToMigration({ code, retryable, outcome, extendedCode }: QuorateError): boolean {

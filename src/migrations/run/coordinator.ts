@@ -26,11 +26,12 @@ import type { InstanceHooks } from './instance-hooks.ts';
 import { next } from './next.ts';
 import type { ReadinessCheck } from './readiness-check.ts';
 import { migrationKey, type SchemaPlatform } from './reconciliation.ts';
+import { ReleaseGate } from './release-gate.ts';
 
 /** How an instance takes part in migrations. */
 export interface CoordinatorOptions
   extends Pick<SchemaPlatform, 'pauses' | 'onReadiness'>,
-    Omit<Applier, 'sleep' | 'isClosed' | 'signal'> {
+    Omit<Applier, 'sleep' | 'isClosed' | 'gate'> {
   /**
    * The instance's migration lists, shared with its other parts. The coordinator updates the array in place with the
    * kinds and checksums that the database stored for applied migrations.
@@ -79,6 +80,7 @@ export class Coordinator {
   constructor(options: CoordinatorOptions) {
     this.#options = options;
     this.#state = initialState(options.mode, options.migrations);
+    const repeats = options.mode === 'coordinate' && options.migrations.length === 1;
     this.#applier = {
       ...options,
       onEvent: (event) => {
@@ -87,7 +89,7 @@ export class Coordinator {
       },
       sleep: (ms) => this.#sleep(ms),
       isClosed: () => this.#closed,
-      signal: this.#abandon.signal,
+      gate: new ReleaseGate({ ...options, repeats, signal: this.#abandon.signal }),
     };
   }
 
@@ -126,6 +128,7 @@ export class Coordinator {
 
   /** Forgets the error of a migration, because an operator allowed another attempt. */
   clearFailure(namespace: string, name: string): void {
+    this.#applier.gate.forgetFailures();
     this.#dispatch({ kind: 'repaired', key: migrationKey(namespace, name) });
   }
 
@@ -266,7 +269,8 @@ export class Coordinator {
   async #migrate({ migrations, step }: MigrateTask): Promise<TaskResult> {
     const isPrepared = await this.#options.migrationHooks?.prepare(migrations, step);
     if (isPrepared === false) return { kind: 'migrated', by: 'postponed' };
-    const isOwn = await applyMigration(this.#applier, migrations, step);
+    const { version = 0 } = this.report(migrations.namespace) ?? {};
+    const isOwn = await applyMigration(this.#applier, migrations, step, version);
     return { kind: 'migrated', by: isOwn ? 'self' : 'other' };
   }
 

@@ -18,7 +18,7 @@ import {
   type TaskResult,
 } from './coordinator-state.ts';
 import { reactionTo } from './reactions.ts';
-import { type MigrationError, migrationKey } from './reconciliation.ts';
+import { DryRunFailure, type MigrationError, migrationKey } from './reconciliation.ts';
 
 /** Average pause between two rounds: while the application waits, while it serves, and after a temporary error. */
 const WAITING_MS = 1_000;
@@ -349,7 +349,8 @@ function noteFailure(draft: Draft, failed: MigrationError): void {
   const key = migrationKey(failed.namespace, failed.name);
   set(draft, { failures: new Map(failures).set(key, failed.error) });
   if (failures.get(key)?.code === code) return;
-  draft.events.push({ kind: 'failed', ...failed });
+  const name = failed.error instanceof DryRunFailure ? failed.error.migration : failed.name;
+  draft.events.push({ kind: 'failed', ...failed, name });
   if (code === 'DRIFT_DETECTED') draft.events.push({ kind: 'drift', ...failed });
   if (code === 'MIGRATION_STUCK') draft.events.push({ kind: 'stuck', ...failed });
 }

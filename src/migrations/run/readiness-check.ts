@@ -24,11 +24,10 @@ import type { Migrations } from '../define.ts';
 import { readTables } from '../inspect/status.ts';
 import { changeLineOf, claimOf, REASON_MAX } from '../schema-client.ts';
 import type { Instance } from './reconciliation.ts';
-import { runTrial } from './trial.ts';
+import { runTrial, VALID_FACTOR } from './trial.ts';
 
-/** A dry run's result is reused for VALID_MS, or VALID_FACTOR times its duration if longer, as the data changes. */
+/** A dry run's result is reused for at least this long. Then it is repeated, as the data changes. */
 const VALID_MS = 15_000;
-const VALID_FACTOR = 9;
 const CALL = { timeoutMs: 10_000 };
 
 /**
@@ -133,7 +132,7 @@ export class ReadinessCheck {
       const found = await runTrial(this.#instance, migrations, this.#databases);
       const text = found.text.slice(0, REASON_MAX);
       const ms = Math.ceil(clock.now() - startedAt);
-      const trial = { ...found, text, ms };
+      const trial = { outcome: found.outcome, outageMs: found.outageMs, text, ms };
       this.#trials.set(migrations.program.digest, { ...trial, at: clock.wallMs() });
       poke();
       // Store the dry run's result at the leader. Older Quorate releases reject this request, which is ignored below.

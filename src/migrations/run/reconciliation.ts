@@ -1,6 +1,6 @@
 import type { Database, NamespaceReport, SchemaEvent } from '../../client/index.ts';
-import type { Clock, Logger, QuorateError, Random } from '../../common/base/index.ts';
-import type { ParticipantClaim } from '../../common/migration-rules/index.ts';
+import { type Clock, type Logger, QuorateError, type Random } from '../../common/base/index.ts';
+import { MIGRATION_FAILURES, type ParticipantClaim } from '../../common/migration-rules/index.ts';
 import type { Migrations } from '../define.ts';
 import type { SchemaClient } from '../schema-client.ts';
 
@@ -41,6 +41,17 @@ export interface MigrationError {
   readonly namespace: string;
   readonly name: string;
   readonly error: QuorateError;
+}
+
+/** The error of a migration that has failed in a dry run, which also keeps the earlier ones from being applied. */
+export class DryRunFailure extends QuorateError {
+  readonly migration: string;
+
+  constructor(migration: string, code: string, message: string) {
+    const isOfMigration = MIGRATION_FAILURES.has(code) || code === 'MIGRATION_INVALID';
+    super(isOfMigration ? code : 'MIGRATION_FAILED', message);
+    this.migration = migration;
+  }
 }
 
 /** Returns a migration's key in maps. It includes the namespace, because names are unique only within one. */

@@ -2,6 +2,7 @@ import { type Database, schemaAccess } from '../../client/index.ts';
 import { QuorateError } from '../../common/base/index.ts';
 import type { DryRunReport, MigrationDryRun, Trial } from '../../common/migration-rules/index.ts';
 import type { Migrations } from '../define.ts';
+import { TOO_LARGE } from '../inspect/dry-run-findings.ts';
 import { dryRunOf } from '../inspect/plan.ts';
 import { asOperator } from '../operate.ts';
 import { RecordedHistory } from '../recorded.ts';
@@ -10,11 +11,21 @@ import type { Instance } from './reconciliation.ts';
 /** Time limit of the dry run of one database. */
 export const DRY_RUN_MS = 3_600_000;
 /** Pause before a dry run is requested again after a temporary error, as when the node is busy with another. */
+const FIRST_RETRY_MS = 5;
 const RETRY_MS = 250;
+/** A dry run is not repeated for this many times its duration. */
+export const VALID_FACTOR = 9;
 const TOO_SLOW = new Set(['TIMEOUT', 'SNAPSHOT_TOO_OLD']);
 const SEVERITY = { passed: 0, partial: 1, unknown: 2, failed: 3 };
 
-type TrialResult = Pick<Trial, 'outcome' | 'text' | 'outageMs'>;
+/** The options of a dry run that decides whether a release may go ahead. */
+export const TRIAL = { passesFunctions: true, withoutCounts: true } as const;
+
+export interface TrialResult extends Pick<Trial, 'outcome' | 'text' | 'outageMs'> {
+  /** The migration that has failed, and its error code. */
+  readonly failing?: string;
+  readonly code?: string;
+}
 
 /**
  * Dry-runs the pending migrations on the instance's database, and on all that match `pattern` and so follow it. Ends at
@@ -25,7 +36,7 @@ export async function runTrial(
   migrations: Migrations,
   pattern: string | undefined,
 ): Promise<TrialResult> {
-  const { database, observer, closing } = instance;
+  const { database, observer, closing, clock } = instance;
   // A replica that lags may lack the very rows on which a migration fails.
   const call = {
     consistency: 'linearizable',
@@ -35,11 +46,11 @@ export async function runTrial(
   // Repeatable SQL may need the pending migrations of another namespace, which the copy lacks.
   const repeats = instance.migrations.length === 1;
   const tryOn = async (target: Database, list: Migrations): Promise<TrialResult> => {
-    const options = { passesFunctions: true, repeats, repeatsAtOnce: target !== observer };
+    const options = { ...TRIAL, repeats, repeatsAtOnce: target !== observer };
     const report = await dryRunOf(target, list, call, options);
     return { ...trialResultOf(report, list), outageMs: estimateOutageMs(report, list) };
   };
-  let result = await patiently(instance, () => tryOn(observer, migrations));
+  let result = await patiently(clock, call.signal, () => tryOn(observer, migrations));
   if (pattern === undefined || result.outcome === 'failed') return result;
   const access = schemaAccess(database);
   // A request waits for the template, and then for its own database.
@@ -52,7 +63,7 @@ export async function runTrial(
       outcome,
       text,
       outageMs = 0,
-    } = await patiently(instance, async () => {
+    } = await patiently(clock, call.signal, async () => {
       // The database may have recorded other kinds and checksums than its template.
       const lists = [migrations];
       await new RecordedHistory(tenant).syncLists(lists, true, call);
@@ -72,18 +83,19 @@ function cannotFinish({ code, retryable }: QuorateError): boolean {
 }
 
 /** Repeats one dry run after temporary errors, so that they do not restart a pass over many databases. */
-async function patiently(
-  { clock, closing }: Instance,
+export async function patiently(
+  clock: Instance['clock'],
+  signal: AbortSignal,
   attempt: () => Promise<TrialResult>,
 ): Promise<TrialResult> {
-  for (;;) {
+  for (let pauseMs = FIRST_RETRY_MS; ; pauseMs = Math.min(RETRY_MS, 2 * pauseMs)) {
     try {
       return await attempt();
     } catch (error) {
-      if (!(error instanceof QuorateError) || closing.signal.aborted) throw error;
+      if (!(error instanceof QuorateError) || signal.aborted) throw error;
       if (cannotFinish(error)) return { outcome: 'unknown', text: error.message };
     }
-    await new Promise<void>((resolve) => clock.after(RETRY_MS, resolve));
+    await new Promise<void>((resolve) => clock.after(pauseMs, resolve));
   }
 }
 
@@ -116,15 +128,21 @@ function trialResultOf({ migrations }: DryRunReport, declared: Migrations): Tria
   return { outcome: 'partial', text };
 }
 
-function resultOfSql(migrations: readonly MigrationDryRun[]): TrialResult {
-  for (const { name, outcome, message, stallMs, stallLimitMs } of migrations) {
+/** Returns why the first of these migrations that would not be applied has not passed. */
+export function resultOfSql(migrations: readonly MigrationDryRun[]): TrialResult {
+  for (const { name, outcome, code, message, stallMs, stallLimitMs, exceeds } of migrations) {
+    const failed = { outcome: 'failed', failing: name } as const;
     if (outcome !== 'applied') {
       const text = message.startsWith(name) ? message : `${name}: ${message}`;
-      return { outcome: outcome === 'failed' ? 'failed' : 'unknown', text };
+      return outcome === 'failed' ? { ...failed, code, text } : { outcome: 'unknown', text };
+    }
+    if (exceeds === 'transactionBytes') {
+      const text = `${name} ${TOO_LARGE}: do the work in batches`;
+      return { ...failed, code: 'MIGRATION_TOO_LARGE', text };
     }
     if (stallMs > stallLimitMs) {
-      const text = `${name} blocks writers for ${stallMs} ms, replication included, but its limit is ${stallLimitMs} ms (stallMs)`;
-      return { outcome: 'failed', text };
+      const text = `${name} would block writers for ${stallMs} ms, but its limit is ${stallLimitMs} ms: do the work in batches, or raise the migration's stallMs`;
+      return { ...failed, code: 'MIGRATION_STALL', text };
     }
   }
   return { outcome: 'passed', text: '' };

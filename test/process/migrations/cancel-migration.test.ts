@@ -13,6 +13,7 @@ import {
 } from 'quorate';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { freePort } from '../../interop/processes.ts';
+import { answerOf } from '../program.ts';
 
 const dir = mkdtempSync(join(tmpdir(), 'quorate-cancel-migration-'));
 const POLL = { timeout: 30_000 };
@@ -57,7 +58,12 @@ test.each([
   };
   const old = open(GATE);
   await old.schema?.ready();
+  // Its dry run would not end either, and holds no lock.
+  await old.schema?.hold();
   const instances = [open(GATE, step), open(GATE, step)];
+  await instances[0].schema?.plan();
+  await answerOf(['migrate', 'skip-dry-run', NAME, '-s', node.address, '-d', database]);
+  await old.schema?.release();
   await vi.waitUntil(async () => {
     const { entries } = await node.cluster.activity();
     const holder = entries.find(({ state, ageMs }) => state === 'holding' && ageMs > 300);

@@ -55,7 +55,7 @@ const BYTES_PER_MS = 20_000;
 export interface DryRunPlatform extends Pick<EngineOptions, 'temporaryFile'> {
   readonly engine: Engine;
   readonly clock: Clock;
-  readonly limits: Pick<Limits, 'rehearsalBytes'>;
+  readonly limits: Pick<Limits, 'rehearsalBytes' | 'transactionBytes'>;
   /** SQLite's progress callback, called about every thousand operations. Returning true interrupts the statement. */
   readonly interrupted: (mayNest: boolean) => boolean;
 }
@@ -77,7 +77,7 @@ interface OrderResult extends Pick<DryRunReport, 'index' | 'version' | 'migratio
  */
 export function* dryRunSteps(
   platform: DryRunPlatform,
-  source: PageSource,
+  source: Pick<PageSource, 'memory' | 'pinPublished' | 'release'>,
   request: DryRunRequest,
 ): Generator<undefined, DryRunReport> {
   const pin = source.pinPublished();
@@ -110,7 +110,7 @@ export function* dryRunSteps(
   }
   try {
     const { index, version, migrations, sum } = yield* tryAll('early');
-    const isReordered = !request.withoutRows && canReorder(migrations);
+    const isReordered = isMeasuring(request) && canReorder(migrations);
     const late = isReordered ? differences(sum, (yield* tryAll('late')).sum) : undefined;
     const { namespace } = request.manifest.manifest;
     return { index, namespace, version, migrations, bytesPerMs: BYTES_PER_MS, late };
@@ -148,6 +148,10 @@ export function finish<T>(steps: Generator<undefined, T>): T {
   }
 }
 
+function isMeasuring({ withoutRows, withoutCounts }: DryRunRequest): boolean {
+  return !withoutRows && !withoutCounts;
+}
+
 function emptyCopy(overflow?: Overflow): ForkStore {
   const empty = new PageStore(new SlotArena());
   const copy = new ForkStore(empty.memory, overflow);
@@ -158,6 +162,7 @@ function emptyCopy(overflow?: Overflow): ForkStore {
 /** Tries all pending migrations in one order, on a private copy of the database. */
 class OrderedDryRun {
   readonly #clock: Clock;
+  readonly #transactionBytes: number;
   readonly #copy: ForkStore;
   readonly #request: DryRunRequest;
   readonly connection: Connection;
@@ -170,6 +175,7 @@ class OrderedDryRun {
 
   constructor(platform: DryRunPlatform, copy: ForkStore, request: DryRunRequest) {
     this.#clock = platform.clock;
+    this.#transactionBytes = platform.limits.transactionBytes;
     this.#copy = copy;
     this.#request = request;
     const beforeCommit = (): number => {
@@ -218,11 +224,11 @@ class OrderedDryRun {
   *run(order: Order): Generator<undefined, OrderResult> {
     const { index } = this.#copy.head;
     this.#sql.transaction(() => SchemaStore.create(this.#sql));
-    const { manifest, steps, withoutRows, repeats, repeatsAtOnce } = this.#request;
+    const { manifest, steps, repeats, repeatsAtOnce } = this.#request;
     const state = this.#store.stateFor(manifest);
     const tried = new Map<string, MigrationDryRun>();
     const due = steps.filter(({ name }) => !isApplied(manifest, state, name));
-    const measure = withoutRows ? undefined : measuring(this.#sql, due);
+    const measure = isMeasuring(this.#request) ? measuring(this.#sql, due) : undefined;
     let before = measure?.();
     let repeated: MigrationDryRun[] | undefined;
     for (let next = this.#next(order, tried); next; next = this.#next(order, tried)) {
@@ -301,11 +307,15 @@ class OrderedDryRun {
       this.#tracker = undefined;
     }
     this.connection.execute('PRAGMA foreign_keys = ON; PRAGMA legacy_alter_table = OFF');
+    const bytes = longest.pages * PAGE_SIZE_BYTES;
+    const stallMs = Math.ceil(longest.ms + bytes / BYTES_PER_MS);
+    if (stallMs > stallLimit(step)) result.exceeds = 'stallMs';
+    if (bytes > this.#transactionBytes) result.exceeds = 'transactionBytes';
     return {
       ...result,
       ms: this.#clock.now() - started,
       entryBytes: result.entryPages * PAGE_SIZE_BYTES,
-      stallMs: Math.ceil(longest.ms + (longest.pages * PAGE_SIZE_BYTES) / BYTES_PER_MS),
+      stallMs,
       stallLimitMs: stallLimit(step),
     };
   }

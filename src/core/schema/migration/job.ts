@@ -88,6 +88,11 @@ export class MigrationJob {
     if (this.attempts.attempts > 0) this.#putAttempts({ ...this.attempts, error });
   }
 
+  /** Records why a dry run of the migration has failed, which counts as no attempt. */
+  failedDryRun(error: string): void {
+    this.#putAttempts({ ...this.attempts, error });
+  }
+
   /**
    * Records that the last attempt took too long. The attempt does not count, because the node may just have been busy.
    * The pause before the next attempt grows, so that other writers are blocked less often.
@@ -103,7 +108,7 @@ export class MigrationJob {
     this.#count(-1, { breaks });
   }
 
-  /** Records that an operator has cancelled the last attempt, which therefore does not count. */
+  /** Records that the last attempt does not count: an operator has cancelled it, or it has to wait for a dry run. */
   cancelled(): void {
     this.#count(-1, {});
   }

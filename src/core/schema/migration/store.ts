@@ -78,6 +78,11 @@ export class SchemaStore implements History {
     return row === undefined ? emptyState(this.namespace) : stateOf(row);
   }
 
+  /** Whether the database has neither tables nor a history in this namespace. */
+  get isNew(): boolean {
+    return this.state().version === 0 && schemaFingerprint(this.sql) === fingerprintOf([]);
+  }
+
   /** Returns the database's migration state. Throws if the instance's migrations conflict with the applied ones. */
   stateFor(program: Program): SchemaState {
     const state = this.state();

@@ -1,5 +1,5 @@
 import { control, SchemaStore } from '../../../schema/index.ts';
-import { type SchemaWork, write } from './migration-attempts.ts';
+import { type SchemaWork, write } from './schema-work.ts';
 
 /** Puts migrations on hold if an operator has cancelled one. Any instance would otherwise start it again at once. */
 export function holdIfCancelled(work: SchemaWork): void {

@@ -15,9 +15,9 @@ import {
   breaksOlderCode,
   brokenText,
   counts,
+  type DryRunState,
   effectiveEntry,
   isApplied,
-  isPermitted,
   type ManifestEntry,
   MIGRATION_FAILURES,
   type MigrationClaim,
@@ -34,7 +34,6 @@ import {
   whyChangeWaits,
 } from '../../../../common/migration-rules/index.ts';
 import { coversDatabase } from '../../../../common/rights/index.ts';
-import type { Connection } from '../../../engine/index.ts';
 import { InternalSql } from '../../../engine/index.ts';
 import type { LockOut } from '../../../schema/index.ts';
 import {
@@ -55,22 +54,15 @@ import {
 } from '../../../schema/index.ts';
 import type { RequestFailure } from '../../messages.ts';
 import { explain } from '../explanation.ts';
-import type { MachineDatabase } from '../machine-database.ts';
-import type { MachineParts } from '../parts.ts';
-import type { WriterJob } from '../writer-session.ts';
-import type { SchemaParticipants } from './schema-participants.ts';
 import { rightsOf } from './schema-rights.ts';
+import { demandOf, hasPassed, isOfCurrentData, NeedsDryRun, repeatDryRun, withoutLockOut } from './dry-run-first.ts';
+import { type SchemaWork, write, writeWithin } from './schema-work.ts';
 
-/** A request about the schema, and the private connection that serves it. */
-export interface SchemaWork {
-  readonly state: MachineParts;
-  readonly participants: SchemaParticipants;
-  readonly job: WriterJob;
-  readonly database: MachineDatabase;
-  readonly connection: Connection;
-}
+type Request = MigrationClaim & MigrationOptions & DryRunState;
+type ScriptRequest = SchemaRequest<'migrate' | 'change'> & DryRunState;
 
-type Request = MigrationClaim & MigrationOptions;
+/** How long a migration that has not passed a dry run may block writers. */
+const UNTRIED_MS = 100;
 
 /** Thrown if a running migration turns out to break an older release. With `wait`, it is a breaking migration. */
 class BreaksOlderCode extends QuorateError {
@@ -84,44 +76,50 @@ class BreaksOlderCode extends QuorateError {
   }
 }
 
-/** Runs a write transaction, or one that only reads and is rolled back. */
-export function write<T>(work: SchemaWork, run: (sql: InternalSql) => T, commits = true): T {
-  const { state, job, database, connection } = work;
-  const before = state.observedHead(database);
-  const sql = new InternalSql(connection);
-  try {
-    return state.guard.run(job, () => sql.transaction(() => run(sql), commits));
-  } finally {
-    job.observe(state.guard.takeChanged() ? state.committed(database) : before);
-  }
-}
-
-/** Runs a write transaction for which other writers wait at most `limitMs`. */
-export function writeWithin<T>(work: SchemaWork, limitMs: number, run: (sql: InternalSql) => T): T {
-  const { session } = work.job;
-  session.transactionDeadline = work.state.clock.now() + limitMs;
-  try {
-    return write(work, run);
-  } finally {
-    session.transactionDeadline = Number.POSITIVE_INFINITY;
-  }
-}
-
-/** Applies a migration that is written as an SQL script. */
-export function migrate(work: SchemaWork, request: SchemaRequest<'migrate' | 'change'>): object {
+/**
+ * Applies a migration that is written as an SQL script, or answers that it needs a dry run first (MI16). Even then it is
+ * tried for a moment, which shows whether it has to wait or fails, and is enough for the last migration of a release.
+ */
+export function migrate(work: SchemaWork, request: ScriptRequest): object {
+  const { job, connection } = work;
   const script = schemaScript(request.sql);
-  const applied = noteAttempt(work, request, sqlChecksum(request.sql));
-  if (applied !== undefined) return applied;
+  const { rehearse, passed } = request;
+  const outdated = passed && !isOfCurrentData(work, passed) ? passed : undefined;
+  const answer = noteAttempt(work, request, sqlChecksum(request.sql));
+  if (answer !== undefined) return answer;
   const objection = request.op === 'change' && request.rehearsal?.failure;
   if (objection) throw new QuorateError('PRECHECK_FAILED', objection);
-  prepare(work.connection, script, request);
-  return writeWithin(work, stallLimit(request), (sql) => {
-    const context = notedContext(work, sql, request);
-    if (context === undefined) return already(sql, request);
-    if (request.op === 'migrate' && olderCode(work, context).length > 0) {
-      judgeWithoutRows(context, script, (error) => error instanceof BreaksOlderCode);
-    }
-    return applyScript(context, script);
+  prepare(connection, script, request);
+  const limitMs = Math.min(stallLimit(request), rehearse ? UNTRIED_MS : Number.POSITIVE_INFINITY);
+  const apply = (guard: (context: MigrationContext) => MigrationContext): object =>
+    writeWithin(work, limitMs, (sql) => {
+      const noted = notedContext(work, sql, request);
+      if (noted === undefined) return already(sql, request);
+      const context = guard(noted);
+      const isBesideOlderCode = request.op === 'migrate' && olderCode(work, context).length > 0;
+      if (isBesideOlderCode || context !== noted) {
+        const isVerdict = (error: unknown): boolean =>
+          error instanceof BreaksOlderCode || error instanceof NeedsDryRun;
+        judgeWithoutRows(context, script, isVerdict);
+      }
+      const report = applyScript(context, script);
+      if (rehearse === 'always') throw new NeedsDryRun();
+      return report;
+    });
+  try {
+    return apply((context) => (outdated ? withoutLockOut(context, outdated.version) : context));
+  } catch (error) {
+    const isCostly = rehearse !== undefined && (job.stop === 'total' || connection.tooLarge);
+    if (!isCostly && !(error instanceof NeedsDryRun)) throw error;
+  }
+  const again = outdated?.again;
+  const report = again === undefined ? undefined : repeatDryRun(work, again, stallLimit(request));
+  if (report !== undefined && hasPassed(report)) return apply((context) => context);
+  if (job.stop === 'total') job.stop = undefined;
+  return write(work, (sql) => {
+    const context = must(contextOf(work, sql, request, '', ATTEMPTS_MAX + 1));
+    context.store.job(context.entry).cancelled();
+    return { ...demandOf(work, context), report };
   });
 }
 
@@ -134,10 +132,7 @@ export function beginColumnChange(work: SchemaWork, request: SchemaRequest<'chan
     refuseAheadOfTemplate(work, context);
     const why = whyChangeWaits(request.name, work.participants.presence());
     if (why !== undefined) throw new QuorateError('MIGRATION_BLOCKED', why);
-    return {
-      outcome: 'rehearse',
-      maySkip: isPermitted(context.store.situation(), 'skip-dry-run', request),
-    };
+    return demandOf(work, context);
   };
   return write(work, look, false);
 }
@@ -148,6 +143,7 @@ export function batch(work: SchemaWork, request: SchemaRequest<'batch'>): object
     const context = contextOf(work, sql, request, backfillChecksum(request.batch));
     if (context === undefined) return { ...already(sql, request), complete: true };
     refuseAheadOfTemplate(work, context);
+    if (request.rehearse === 'always') return demandOf(work, context);
     context.store.reopen();
     return applyBatch(context, request.batch);
   });
@@ -186,7 +182,7 @@ export function begin(work: SchemaWork, request: SchemaRequest<'begin'>): object
 
 /**
  * Records an attempt in a transaction of its own, so that the record survives the loss of this leader. Returns the
- * answer if the migration is already applied.
+ * answer if no attempt is needed: the migration is already applied, or its client has yet to hear of a dry run.
  */
 function noteAttempt(work: SchemaWork, request: Request, checksum: string): object | undefined {
   const applied = write(work, (sql) => {
@@ -201,6 +197,8 @@ function noteAttempt(work: SchemaWork, request: Request, checksum: string): obje
       const why = `${request.name} is waiting a few seconds for instance ${who(silent.id, silent.release)} to tell the new leader which SQL statements it runs`;
       throw new QuorateError('MIGRATION_BLOCKED', why);
     }
+    const demand = request.rehearse && demandOf(work, context);
+    if (demand && (demand.maySkip || demand.trial !== undefined)) return demand;
     context.store.reopen();
     // Store this error in advance. It stays as the attempt's result if the instance or the leader dies midway.
     const error = `the migration did not finish, because either the leader or the instance that requested it, ${who(request.by, request.release)}, stopped`;

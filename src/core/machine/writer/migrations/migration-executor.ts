@@ -40,12 +40,10 @@ import {
   noteFailure,
   reasonOf,
   recordFailure,
-  type SchemaWork,
-  write,
-  writeWithin,
 } from './migration-attempts.ts';
 import { SchemaParticipants } from './schema-participants.ts';
 import { requireSchemaRights, rightsOf } from './schema-rights.ts';
+import { type SchemaWork, write, writeWithin } from './schema-work.ts';
 
 /** Requests about running instances and their statements. The leader's memory has the answer. */
 const IN_MEMORY = ['presence', 'statements', 'sent', 'heartbeat', 'disconnected'] as const;
@@ -311,10 +309,15 @@ function changeRecord(work: SchemaWork, store: SchemaStore, request: RecordChang
       return { noted: entry !== undefined };
     }
     case 'tried': {
-      const { name, manifest, outcome, text, ms, outageMs } = request;
-      const entry = store.registered(manifest).entry(name);
+      const { name, manifest, outcome, text, ms, outageMs, failing = '' } = request;
+      const program = store.registered(manifest);
+      const [entry, failed] = [program.entry(name), program.entry(failing)];
       if (entry === undefined || store.named(name) !== undefined) return { noted: false };
       store.job(entry).tried(manifest, { outcome, text, at: nowMs, ms, outageMs });
+      if (failed !== undefined && store.job(failed).attempts.error !== text) {
+        store.job(failed).failedDryRun(text);
+        logFailure(work, failing, { code: 'MIGRATION_FAILED', message: text });
+      }
       return { noted: true };
     }
     case 'undo':

@@ -1,0 +1,83 @@
+import { failureOf, QuorateError } from '../../../../common/base/index.ts';
+import {
+  breaksOlderCode,
+  counts,
+  type DryRunDemand,
+  type DryRunReport,
+  isPermitted,
+  olderParticipants,
+  parseDryRun,
+} from '../../../../common/migration-rules/index.ts';
+import { dryRunSteps, finish, type MigrationContext } from '../../../schema/index.ts';
+import { type SchemaWork, writeWithin } from './schema-work.ts';
+
+/** Rolls back a migration that may not be committed before a dry run (MI16). It never reaches a client. */
+export class NeedsDryRun extends QuorateError {
+  constructor() {
+    super('MIGRATION_BLOCKED', 'the migration needs a dry run first');
+  }
+}
+
+export function demandOf(
+  { participants }: SchemaWork,
+  { store, program, entry }: MigrationContext,
+): DryRunDemand {
+  const situation = store.situation();
+  const presence = participants.presence();
+  return {
+    outcome: 'rehearse',
+    maySkip: isPermitted(situation, 'skip-dry-run', entry),
+    isNew: store.isNew,
+    isBesideOlderCode: olderParticipants(situation, entry).some((each) => counts(each, presence)),
+    trial: situation.jobs.get(entry.name)?.trials[program.digest],
+  };
+}
+
+/** Whether nothing has been written since the version that a dry run has copied. */
+export function isOfCurrentData(
+  { database: { store } }: SchemaWork,
+  { index }: { readonly index?: number | undefined },
+): boolean {
+  return store.published.index === index && store.head.change === store.published.change;
+}
+
+/** Makes a migration throw NeedsDryRun before it locks out the release that has the schema `version`. */
+export function withoutLockOut(context: MigrationContext, version: number): MigrationContext {
+  if (context.store.state().floor > version) return context;
+  if (breaksOlderCode(context.entry)) throw new NeedsDryRun();
+  return {
+    ...context,
+    beforeLockOut(lockOut) {
+      context.beforeLockOut?.(lockOut);
+      throw new NeedsDryRun();
+    },
+  };
+}
+
+/** Does a dry run on the newest version while writers wait. Returns undefined if it needs more than `limitMs`, or too much space. */
+export function repeatDryRun(
+  work: SchemaWork,
+  request: string,
+  limitMs: number,
+): DryRunReport | undefined {
+  const { engine, clock, limits, arena, guard } = work.state;
+  const { store } = work.database;
+  const interrupted = guard.hooks.progress ?? (() => false);
+  const platform = { engine, clock, limits, interrupted, temporaryFile: arena.temporaryFile };
+  const head = {
+    memory: store.memory,
+    pinPublished: () => store.pinHead(),
+    release: store.release.bind(store),
+  };
+  try {
+    return writeWithin(work, limitMs, () => finish(dryRunSteps(platform, head, parseDryRun(request))));
+  } catch (error) {
+    if (work.job.stop === 'total' || failureOf(error).code === 'REHEARSAL_TOO_LARGE') return undefined;
+    throw error;
+  }
+}
+
+/** No release needs a contract, so its failure does not count. */
+export function hasPassed({ migrations }: DryRunReport): boolean {
+  return migrations.every(({ kind, outcome }) => outcome !== 'failed' || kind === 'contract');
+}
