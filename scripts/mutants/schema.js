@@ -37,20 +37,20 @@ export const schema = [
     patches: [
       [
         'core/machine/writer/migrations/migration-attempts.ts',
-        '/** Applies a migration that is written as an SQL script. */\n',
-        'const passed = new WeakMap<object, Set<string>>();\n',
+        'const UNTRIED_MS = 100;\n',
+        'const UNTRIED_MS = 100;\nconst opened = new WeakMap<object, Set<string>>();\n',
       ],
       [
         'core/machine/writer/migrations/migration-attempts.ts',
-        `  const applied = noteAttempt(work, request, sqlChecksum(request.sql));
-  if (applied !== undefined) return applied;
+        `  const answer = noteAttempt(work, request, sqlChecksum(request.sql));
+  if (answer !== undefined) return answer;
 `,
         `  const key = \`\${request.manifest} \${request.name}\`;
-  const known = passed.get(work.state) ?? new Set<string>();
+  const known = opened.get(work.state) ?? new Set<string>();
   if (!known.has(key)) {
     const applied = noteAttempt(work, request, sqlChecksum(request.sql));
     if (applied !== undefined) return applied;
-    passed.set(work.state, known.add(key));
+    opened.set(work.state, known.add(key));
     throw new QuorateError('MIGRATION_BLOCKED', 'the barrier is open: once more');
   }
 `,

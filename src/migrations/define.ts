@@ -7,10 +7,13 @@ import {
   digestOf,
   formerRenames,
   inLine,
+  inOrder,
   matchesWithOtherEnding,
   nameResolver,
   renameTerms,
+  type Swap,
   sqlChecksum,
+  swapsBetween,
   withRecordedNames,
   withThreeSteps,
 } from '../common/migration-rules/index.ts';
@@ -52,7 +55,7 @@ export interface MigrationsOptions {
 export interface SquashedHistory extends Omit<Base, 'snapshot'> {
   /** A single migration that creates, in an empty database, the schema that the removed old migrations produced. */
   readonly snapshot?: SqlStep | undefined;
-  /** The equivalent history in databases where an earlier version of Quorate applied a rename as three migrations. */
+  /** The equivalent history in databases that applied another order, or a rename as three migrations. */
   readonly formerly?: readonly HistoryEnd[] | undefined;
 }
 
@@ -88,6 +91,8 @@ interface Variant {
   readonly threeSteps?: ReadonlySet<string> | undefined;
   /** The one of `base.formerly` that the database's history has. */
   readonly formerBase?: HistoryEnd | undefined;
+  /** Names of the numbered migrations that the database has applied, if their order is not the declared one. */
+  readonly order?: readonly string[] | undefined;
 }
 
 /** The migrations of one namespace, as one release of the application knows them. */
@@ -100,13 +105,29 @@ export class Migrations {
   readonly #steps: ReadonlyMap<string, Step>;
   /** @internal */
   readonly tasks: readonly PlacedTask[];
+  /**
+   * The pairs of migrations that this list has in another order than the declared one.
+   * @internal
+   */
+  readonly swaps: readonly Swap[];
 
   /** @internal */
   constructor(options: MigrationsOptions, variant: Variant = {}) {
     const { namespace = 'app', servesFrom } = options;
     const base = options.base && { ...options.base, ...variant.formerBase };
-    const declared = withThreeSteps(options.entries, variant.threeSteps ?? new Set());
+    const { recorded, order } = variant;
+    const listed = withThreeSteps(options.entries, variant.threeSteps ?? new Set());
+    const isNumbered = (entry: Step | NodeTask): boolean =>
+      entry.step !== 'task' && (recorded?.get(entry.name) ?? entry).kind !== 'contract';
+    const declared = order === undefined ? listed : inOrder(listed, order, isNumbered);
+    const [before, now] = [listed, declared].map((all) =>
+      all.filter(isNumbered).map(({ name }) => name),
+    );
+    this.swaps = order === undefined ? [] : swapsBetween(before, now);
     const resolve = nameResolver(declared);
+    const last = servesFrom && resolve(servesFrom);
+    // In another order, the application still needs all that is declared up to that one.
+    const needed = new Set(before.slice(0, before.indexOf(last ?? '') + 1));
     this.#options = options;
     this.#variant = variant;
     this.namespace = namespace;
@@ -120,7 +141,6 @@ export class Migrations {
     const snapshot = base?.snapshot;
     const all = snapshot === undefined ? entries : [snapshot, ...entries];
     this.#steps = new Map(all.map((step) => [step.name, step]));
-    const { recorded } = variant;
     const snapshotEntry = snapshot && {
       name: snapshot.name,
       checksum: recorded?.get(snapshot.name)?.checksum ?? checksumOf(snapshot),
@@ -136,7 +156,7 @@ export class Migrations {
         const auto = autoTerms(step, entries);
         return asApplied(auto === undefined ? safe : { ...safe, auto }, recorded?.get(step.name));
       }),
-      servesFrom: servesFrom && resolve(servesFrom),
+      servesFrom: now.findLast((name) => needed.has(name)) ?? last,
       base: base && { ...base, snapshot: snapshotEntry },
     });
   }
@@ -208,17 +228,42 @@ export class Migrations {
   /**
    * Returns this list with the kinds and checksums that the database has recorded in `history` (in order of
    * application). An applied migration therefore still matches after a later build has changed its kind, comments or
-   * white space, and the old and the new build can serve side by side.
+   * white space, and the old and the new build can serve side by side. It also has the database's order, which
+   * `judgeOrder` must accept before an instance uses it.
    * @internal
    */
   asRecorded(history: readonly RecordedMigration[]): Migrations {
-    return this.#withMovedFiles(history).#withFormerRenames(history).#withRecorded(history);
+    const list = this.#withMovedFiles(history).#withFormerRenames(history).#withRecorded(history);
+    const { program } = list;
+    const line = history.filter(({ version }) => version > program.base);
+    if (line[0]?.version !== program.base + 1) return list;
+    const unknown = line.findIndex(({ name }) => program.ordinal(name) === undefined);
+    const known = unknown < 0 ? line : line.slice(0, unknown);
+    const isSame = known.every(({ name, version }) => program.ordinal(name) === version);
+    return isSame ? list : list.beginningWith(known.map(({ name }) => name));
   }
 
-  /** Returns this list with the names that `history` has for files that `drizzle-kit up` has moved. */
+  /**
+   * Returns this list with these numbered migrations first, and the others in their declared order.
+   * @internal
+   */
+  beginningWith(order: readonly string[]): Migrations {
+    return new Migrations(this.#options, { ...this.#variant, order });
+  }
+
+  /** Returns this list with the names that `history` has for files that `drizzle-kit up` has moved, or a merge has renumbered. */
   #withMovedFiles(history: readonly RecordedMigration[]): Migrations {
     const isComplete = history.some(({ version }) => version === this.program.base + 1);
-    const moved = isComplete ? withRecordedNames(this.#options, history) : undefined;
+    const isRenumbered = (entry: Step | NodeTask, name: string): boolean => {
+      const row = history.find((each) => each.name === name);
+      // The steps of a column change find each other by their names.
+      if (row === undefined || entry.step === 'task' || entry.origin?.isMade) return false;
+      const { base } = this.program;
+      const isSquashed = row.version > 0 ? row.version <= base : this.program.contract(name);
+      const step = { ...entry, name };
+      return !isSquashed && (checksumOf(step) === row.checksum || isSameText(step, row));
+    };
+    const moved = isComplete ? withRecordedNames(this.#options, history, isRenumbered) : undefined;
     return moved ? new Migrations({ ...this.#options, ...moved }, this.#variant) : this;
   }
 

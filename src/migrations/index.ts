@@ -5,9 +5,9 @@ export { HISTORY_TOOLS } from './import/foreign-history.ts';
 export { holdsModules, readModules } from './import/modules.ts';
 export { FOLDER_FORMATS, type FolderMigration } from './import/types.ts';
 export { lintReplayed, replayFindings } from './inspect/dry-run-findings.ts';
+export { dryRunRequest } from './inspect/dry-run-request.ts';
 export { readOverviewWithFailures } from './inspect/failures.ts';
 export { allowedNames, type Goal, goalState } from './inspect/goal.ts';
-export { dryRunRequest } from './inspect/plan.ts';
 export {
   type ClusterDatabase,
   readOverview,

@@ -1,16 +1,21 @@
 import sqliteAsItIs, { type Database as Plain } from '@sqlite.org/sqlite-wasm';
 import { expect, test } from 'vitest';
+import type { World } from '../../proof/sim/world/world.ts';
 import { testEngine } from '../../test/support/engine-pair.ts';
+import { Copy, story, undeclared, until } from '../../test/support/migrations/copies.ts';
 import {
   type OrdinaryMigration,
   ordinaryMigration,
 } from '../../test/support/migrations/ordinary-migrations.ts';
 import { TwoReleases } from '../../test/support/migrations/two-releases.ts';
-import { QuorateError } from '../common/base/index.ts';
+import { ignoreFailure, QuorateError } from '../common/base/index.ts';
+import { schemaScript } from '../common/migration-rules/index.ts';
 import { quoteIdentifier } from '../common/sql/index.ts';
+import { defineMigrations, operate, type SqlStep, sqlMigration } from './index.ts';
 
 /** `JUDGED_MIGRATIONS=1000` runs the full search. */
 const RELEASES = Number(process.env.JUDGED_MIGRATIONS ?? 60);
+const ON_A_CLUSTER = Number(process.env.JUDGED_MIGRATIONS ?? 12);
 const FIRST_SEED = Number(process.env.JUDGED_FIRST_SEED ?? 1);
 const STATEMENTS = 40;
 const TABLES = `select name from sqlite_schema where type = 'table' and name not glob '__quorate_*' and name not glob 'sqlite_*' order by 1`;
@@ -120,4 +125,163 @@ test(
     expect(counts.fenced).toBeLessThan(counts.statements / 10);
   },
   60_000 + RELEASES * 1000,
+);
+
+const SCHEMA = `select name, sql from sqlite_schema where name not glob '__quorate_*' and name not glob 'sqlite_*' order by 1`;
+
+function file(name: string, sql: string): SqlStep {
+  return sqlMigration(name, sql, { kind: 'auto', mayLoseRows: true });
+}
+
+/** Returns what plain SQLite makes of these files: the answer to each query. Undefined if one of them fails. */
+function plainResult(files: readonly Pick<SqlStep, 'sql'>[]): Map<string, unknown> | undefined {
+  const plain = new library.oo1.DB(':memory:', 'c');
+  const result = attempt(() => {
+    for (const { sql } of files) {
+      plain.exec(
+        `pragma foreign_keys = ${schemaScript(sql).foreignKeysOff ? 'off' : 'on'}; ${sql}`,
+      );
+      if (plain.selectArrays('pragma foreign_key_check').length > 0) return undefined;
+    }
+    return new Map(
+      [SCHEMA, ...contentQueries(plain)].map((query) => [query, plain.selectObjects(query)]),
+    );
+  });
+  plain.close();
+  return result;
+}
+
+/** One database on a simulated cluster, on which releases start one after another. */
+class Deployments {
+  readonly #world: World;
+  readonly #name: string;
+  #starts = 0;
+
+  constructor(world: World, name: string) {
+    this.#world = world;
+    this.#name = name;
+  }
+
+  start(entries: readonly SqlStep[]): Copy {
+    const id = `${this.#name}-${this.#starts++}`;
+    return new Copy(this.#world, id, defineMigrations({ entries }), {}, 'client', this.#name);
+  }
+
+  /** Lets a release start and stop. Returns its error; undefined = it has served. */
+  async run(
+    entries: readonly SqlStep[],
+    copy = this.start(entries),
+  ): Promise<QuorateError | undefined> {
+    const error = await copy.schema.ready().catch((thrown: QuorateError) => thrown);
+    await copy.schema.close();
+    return error ?? undefined;
+  }
+
+  get tool() {
+    return undeclared(this.#world, this.#name);
+  }
+
+  async expectAsAfter(files: readonly Pick<SqlStep, 'sql'>[]): Promise<void> {
+    const expected = plainResult(files);
+    expect(expected, 'works, but fails in plain SQLite').toBeDefined();
+    const { tool } = this;
+    for (const [query, rows] of expected ?? [])
+      expect(await tool.query(query), query).toEqual(rows);
+  }
+}
+
+/** The older release writes once more after the dry run, if there is one beside it, and stops. */
+async function deployRisky(world: World, release: OrdinaryMigration): Promise<string> {
+  const first = file('0001_first', release.first);
+  const files = [...release.files, release.risky].map((sql, i) => file(`000${i + 2}_next`, sql));
+  const app = new Deployments(world, 'app');
+  const old = app.start([first]);
+  await old.schema.ready();
+  if (release.isRollback) await old.schema.close();
+  const next = app.start([first, ...files]);
+  const written: { sql: string }[] = [];
+  if (!release.isRollback) {
+    const isSettled = ({ state, reason } = next.schema.readiness): boolean =>
+      state !== 'not-ready' || /failed|would fail/.test(reason);
+    await until(world, 'the dry run', isSettled);
+    for (let i = 0; i < 5 && next.count('committed') === 0; i++) {
+      const sql = release.draw();
+      if (!sql.startsWith('select'))
+        await old.database.execute(sql).then(() => written.push({ sql }), ignoreFailure);
+    }
+    await old.schema.close();
+  }
+  const error = await app.run([], next);
+  if (error === undefined) {
+    await app.expectAsAfter([first, ...written, ...files]);
+    return 'applied';
+  }
+  // A dry run that has just failed is not repeated at once, so the last writes may have come too late.
+  expect(
+    plainResult([first, ...written, ...files]) && plainResult([first, ...files]),
+    error.message,
+  ).toBeUndefined();
+  expect(await app.run([first]), 'the previous release is locked out').toBeUndefined();
+  await app.expectAsAfter([first, ...written]);
+  return 'failed';
+}
+
+/** The merged list has the feature first, and production has the hot-fix, under the feature's number. */
+async function deployMerged(world: World, release: OrdinaryMigration): Promise<string> {
+  const first = file('0001_first', release.first);
+  const feature = release.files.map((sql, i) => file(`000${i + 2}_feature${i}`, sql));
+  const hotFix = file('0002_fix', release.hotFix);
+  const merged = [first, ...feature, file('0009_fix', release.hotFix)];
+  const production = new Deployments(world, 'production');
+  if (await production.run([first, hotFix])) return 'no hot-fix';
+  const error = await production.run(merged);
+  const names = error?.message.split('quorate migrate accept-order ').at(1)?.split(' ');
+  if (names !== undefined) {
+    expect(release.hotFix, error?.message).not.toMatch(
+      plainResult(merged) ? /^create table fix \(x\)/ : /^$/,
+    );
+    const decision = { namespace: 'app', value: names.join('\n'), by: 'operator', reason: '' };
+    await operate(production.tool, { action: 'accept-order', ...decision });
+  }
+  const last = names === undefined ? error : await production.run(merged);
+  if (last !== undefined) {
+    expect(plainResult([first, hotFix, ...feature]), last.message).toBeUndefined();
+    expect(await production.run([first, hotFix]), 'the hot-fix is locked out').toBeUndefined();
+    return 'failed after the merge';
+  }
+  // Without an operator, the database must be as if it had applied the listed order.
+  await production.expectAsAfter(names === undefined ? merged : [first, hotFix, ...feature]);
+  expect(
+    await production.run([...merged, file('0010_later', 'create table later (x)')]),
+  ).toBeUndefined();
+  return names === undefined ? 'proved' : 'accepted';
+}
+
+test(
+  'a release with a failing file or from merged branches applies as in plain SQLite, or leaves the previous one able to serve (MI16)',
+  async () => {
+    const faults: string[] = [];
+    const outcomes: Record<string, number> = {};
+    for (let seed = FIRST_SEED; seed < FIRST_SEED + ON_A_CLUSTER; seed++) {
+      const release = ordinaryMigration(seed);
+      await story(seed, async (world) => {
+        for (const outcome of [
+          await deployRisky(world, release),
+          await deployMerged(world, release),
+        ]) {
+          outcomes[outcome] = (outcomes[outcome] ?? 0) + 1;
+        }
+      }).catch((error) =>
+        faults.push(
+          `seed ${seed}: ${error}, with ${JSON.stringify([release.files, release.risky, release.hotFix])}`,
+        ),
+      );
+    }
+    if (process.env.JUDGED_MIGRATIONS !== undefined) console.log(outcomes);
+    expect(faults.join('\n')).toBe('');
+    for (const outcome of ['applied', 'failed', 'proved', 'accepted']) {
+      expect(outcomes[outcome], outcome).toBeGreaterThan(ON_A_CLUSTER / 10);
+    }
+  },
+  60_000 + ON_A_CLUSTER * 5000,
 );

@@ -4,6 +4,7 @@ export type {
   Base as HistoryBase,
   BrokenStatement,
   DryRunReport,
+  Footprint,
   MigrationDryRun,
   MigrationKind,
   RowCountChange,

@@ -23,6 +23,10 @@ type Choose = (words: readonly string[], input: CommandInput) => Choice | Promis
 
 const BREAKING = 'breaking';
 const POLICIES = ['undeclared', 'ddl', 'finalize'] as const;
+const ARGUMENTS_MAX: Readonly<Record<string, number>> = {
+  policy: 2,
+  'accept-order': Number.POSITIVE_INFINITY,
+};
 
 export const decisionCommands: readonly Command[] = [
   decisionCommand(
@@ -74,6 +78,14 @@ export const hiddenDecisionCommands: readonly Command[] = [
     'MIGRATION',
     'let a rollout go ahead although the dry run of a migration could not finish',
   ),
+  decisionCommand(
+    'accept-order MIGRATION MIGRATION…',
+    'let this database apply these migrations in another order than the list has',
+    (names) => {
+      if (names.length < 2) throw new UsageError('accept-order needs at least two migrations');
+      return ['accept-order', names.join('\n')];
+    },
+  ),
   plainCommand('finalize', 'MIGRATION', 'the same as release MIGRATION'),
   plainCommand(
     'finalize-policy',
@@ -98,7 +110,7 @@ function decisionCommand(usage: string, summary: string, choose: Choose): Comman
     summary,
     usage: `quorate migrate ${usage} -s HOST:PORT,… -d DATABASE [options]`,
     options: { ...source, ...COMMON_OPTIONS, ...REASON_OPTION },
-    maxArguments: name === 'policy' ? 2 : 1,
+    maxArguments: ARGUMENTS_MAX[name] ?? 1,
     run: async (input) => await decide(await choose(input.positionals, input), input),
   };
 }
@@ -128,7 +140,11 @@ async function decide([action, word]: Choice, input: CommandInput): Promise<numb
     if (wasIdle)
       console.error(printable(`migration ${value} had not failed, so there was nothing to repair`));
     if (OF_NAMESPACE.has(action)) await warnOfNamespace(database, namespace);
-    console.log(input.has('json') ? JSON.stringify(decision) : `${action} ${value}`.trim());
+    console.log(
+      input.has('json')
+        ? JSON.stringify(decision)
+        : `${action} ${value.replaceAll('\n', ' ')}`.trim(),
+    );
     return 0;
   });
 }

@@ -27,6 +27,15 @@ export interface TableFacts {
   readonly lost: readonly string[];
 }
 
+/** The tables and views that a migration touches, in lower case. '*' stands for all. */
+export interface Footprint {
+  /** Those whose rows it may read, and those whose rows it may change. */
+  readonly reads: readonly string[];
+  readonly writes: readonly string[];
+  /** Those of which it changes the definition, an index or a trigger. */
+  readonly defines: readonly string[];
+}
+
 /** What one migration did in a dry run. */
 export interface MigrationDryRun {
   readonly name: string;
@@ -42,6 +51,8 @@ export interface MigrationDryRun {
   readonly cautions?: readonly string[] | undefined;
   /** The tables that the migration names, and that existed before it. Earlier versions of Quorate do not say. */
   readonly tables?: readonly TableFacts[] | undefined;
+  /** Set only when two orders of the migrations are compared. */
+  readonly footprint?: Footprint | undefined;
   /** The statement that failed. */
   readonly statement?: string | undefined;
   /** Duration of the migration on the node that did the dry run. */

@@ -5,6 +5,7 @@ export * from './dry-run-report.ts';
 export * from './heartbeat.ts';
 export * from './instance-readiness.ts';
 export * from './manifest.ts';
+export * from './merged-order.ts';
 export * from './migration-request.ts';
 export * from './moved-files.ts';
 export * from './recent-statements.ts';

@@ -154,6 +154,7 @@ const CONTROL_ACTIONS = [
   'repair',
   'rerecord',
   'accept-drift',
+  'accept-order',
   'override',
   'skip-dry-run',
 ] as const;
@@ -257,7 +258,13 @@ const REQUESTS = {
    * migration created may be dropped even if they contain rows.
    */
   undo: { ...NAMED, sql: optional(SQL, ''), loseRows: FLAG },
-  control: { namespace: WORD, action: oneOf(...CONTROL_ACTIONS), value: REMARK, ...DECIDED },
+  control: {
+    namespace: WORD,
+    action: oneOf(...CONTROL_ACTIONS),
+    /** For `accept-order`, one line for each migration. */
+    value: optional(text(0, 1024 * 1024), ''),
+    ...DECIDED,
+  },
   /** Adopts the history of another tool: migrations up to `name` count as applied, and nothing is executed. */
   baseline: { ...NAMED, manifest: WORD, ...DECIDED },
   task: { ...NAMED, node: WORD },
@@ -295,6 +302,8 @@ const DRY_RUN = objectOf({
   long: optional(listOf(SENT), []),
   /** Tries the migrations on a copy of the schema alone, which is enough to judge them. Nothing is measured. */
   withoutRows: optional(flag),
+  /** With `withoutRows`: begins with an empty database, and reports the footprint of each migration. */
+  fromScratch: optional(flag),
   /** Counts no rows and tries no other order, so that the dry run costs no more than the migrations themselves. */
   withoutCounts: optional(flag),
   repeatable: optional(SQL),

@@ -2,7 +2,7 @@
  * `drizzle-kit up` moves `0000_first.sql` to `20260101120000_first/migration.sql`: it replaces what stands before the
  * first underscore by the journal's time. A database keeps the names and the order that it has recorded, because its
  * hash chain depends on them, so the list follows the database. That also works in reverse, for a release from before
- * the move. Checksums are compared afterwards as always.
+ * the move. Checksums are compared afterwards as always. The same goes for a file that has got another number in a merge.
  */
 
 /** An entry of an instance's list. Only Drizzle's migrations have `origin.when`. */
@@ -24,19 +24,24 @@ type History = readonly { readonly name: string; readonly version: number }[];
 /**
  * Returns a list with Drizzle's migrations under the names that a database has recorded for them, and in its order;
  * undefined if no file was moved. `history` must be complete, or an applied migration would pass for a moved one.
+ * `isRenumbered` says whether any other migration is the one that was recorded under a name with the same title.
  */
 export function withRecordedNames<E extends Listed>(
   list: List<E>,
   history: History,
+  isRenumbered: (entry: E, recorded: string) => boolean,
 ): List<E> | undefined {
-  const names = recordedNames(list.entries, history);
+  const names = recordedNames(list.entries, history, isRenumbered);
   if (names.size === 0) return undefined;
   const renamed = (name: string): string => names.get(name) ?? name;
   const entries = list.entries.map((entry) => {
     return { ...entry, name: renamed(entry.name), after: entry.after?.map(renamed) };
   });
   const servesFrom = list.servesFrom && renamed(list.servesFrom);
-  return { entries: inRecordedOrder(entries, history, new Set(names.values())), servesFrom };
+  const moved = list.entries.flatMap(({ name, origin }) =>
+    origin?.when === undefined ? [] : (names.get(name) ?? []),
+  );
+  return { entries: inRecordedOrder(entries, history, new Set(moved)), servesFrom };
 }
 
 /**
@@ -64,14 +69,21 @@ function inRecordedOrder<E extends Listed>(
 }
 
 /** Maps declared names that the history lacks to recorded names that the list lacks. Equal titles pair up in order. */
-function recordedNames(entries: readonly Listed[], history: History): ReadonlyMap<string, string> {
+function recordedNames<E extends Listed>(
+  entries: readonly E[],
+  history: History,
+  isRenumbered: (entry: E, recorded: string) => boolean,
+): ReadonlyMap<string, string> {
   const declared = new Set(entries.map(({ name }) => name));
   const recorded = new Set(history.map(({ name }) => name));
   const unknown = [...recorded].filter((name) => !declared.has(name));
   const names = new Map<string, string>();
   for (const entry of entries) {
-    if (entry.origin?.when === undefined || recorded.has(entry.name)) continue;
-    const at = unknown.findIndex((name) => titleOf(name) === titleOf(entry.name));
+    if (recorded.has(entry.name)) continue;
+    const at = unknown.findIndex((name) => {
+      if (titleOf(name) !== titleOf(entry.name)) return false;
+      return entry.origin?.when !== undefined || isRenumbered(entry, name);
+    });
     if (at >= 0) names.set(entry.name, unknown.splice(at, 1)[0]);
   }
   return names;

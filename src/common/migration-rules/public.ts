@@ -2,6 +2,7 @@
 
 export type {
   DryRunReport,
+  Footprint,
   MigrationDryRun,
   RowChange as RowCountChange,
   TableFacts,

@@ -119,7 +119,8 @@ function firstDifference(program: Program, common: number, history: History): In
   const message =
     `the database and this build have different migration histories up to version ${program.base}. ` +
     `The checksum of the database's migrations up to that version is ${history.at(program.base)?.chain ?? 'not known'}. ` +
-    'If only comments or whitespace were changed before the migrations were squashed, set base.chain in defineMigrations() to this checksum';
+    'If only comments or whitespace were changed before the migrations were squashed, set base.chain in defineMigrations() to this checksum. ' +
+    'If this database has applied them in another order, add { version, chain, contracts } with this checksum to base.formerly';
   return { code: 'SCHEMA_DIVERGED', message };
 }
 
@@ -128,7 +129,8 @@ function historyRemedy(program: Program, own: ManifestEntry, applied: AppliedMig
   if (own.checksum === applied.checksum)
     return `the migration was renamed, so rename it back to ${applied.name}`;
   return program.entry(applied.name) === undefined
-    ? `restore ${applied.name} before ${own.name}`
+    ? `restore ${applied.name} before ${own.name}, unchanged. After a rollback too, an applied migration stays in the list. ` +
+        `If the code of this build cannot work with it, leave ${own.name} out as well, and apply that with quorate migrate up, from a list that has both`
     : `move ${applied.name} back to its original position before ${own.name}`;
 }
 

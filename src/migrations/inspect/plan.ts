@@ -1,24 +1,17 @@
-import { type SchemaAccess, schemaAccess } from '../../client/index.ts';
+import { schemaAccess } from '../../client/index.ts';
 import type { AnyDatabase, CallOptions, NamespaceReport, Wait } from '../../client/public.ts';
 import { ignore, QuorateError } from '../../common/base/index.ts';
-import {
-  canonicalText,
-  effectiveEntry,
-  splitByLength,
-  waitsOf,
-} from '../../common/migration-rules/index.ts';
-import type {
-  DryRunReport,
-  MigrationDryRun,
-  SentStatement,
-} from '../../common/migration-rules/public.ts';
+import { effectiveEntry, waitsOf } from '../../common/migration-rules/index.ts';
+import type { DryRunReport, MigrationDryRun } from '../../common/migration-rules/public.ts';
 import type { Migrations } from '../define.ts';
 import { finding, type LintFinding } from '../lint/finding.ts';
 import { lintTried } from '../lint/lint.ts';
 import { historyOf } from '../recorded.ts';
-import { optionsOf, SchemaClient, workOf } from '../schema-client.ts';
+import { SchemaClient } from '../schema-client.ts';
 import { dryRunFindings, failureFinding, verdictFindings } from './dry-run-findings.ts';
-import { knownEntries, missingEntries } from './goal.ts';
+import { dryRunOf, dryRunRequest, requestDryRun } from './dry-run-request.ts';
+import { missingEntries } from './goal.ts';
+import { judgeOrder } from './merged-order.ts';
 import { type Precheck, runPrechecks } from './prechecks.ts';
 import { readTables, type TablesAndPresence } from './status.ts';
 
@@ -127,7 +120,8 @@ async function plansOf(
   const plans: MigrationPlan[] = [];
   for (const declared of migrations) {
     const each = declared.asRecorded(await historyOf(database, declared.namespace, 0, call));
-    const answer = await simulateRegistration(client, each, call);
+    const { refusal: misordered } = await judgeOrder(database, declared, each, call);
+    const answer = misordered ?? (await simulateRegistration(client, each, call));
     if (answer instanceof QuorateError) {
       plans.push(refusal(each, answer));
       continue;
@@ -152,9 +146,10 @@ async function verdictsOf(
   call: CallOptions,
 ): Promise<readonly MigrationDryRun[]> {
   const request = dryRunRequest(migrations, 'without rows');
-  const report = await requestDryRun(schemaAccess(database), request, { ...call, readFrom: 'leader' }).catch(
-    ignore('REHEARSAL_BUSY', 'REHEARSAL_TOO_LARGE'),
-  );
+  const report = await requestDryRun(schemaAccess(database), request, {
+    ...call,
+    readFrom: 'leader',
+  }).catch(ignore('REHEARSAL_BUSY', 'REHEARSAL_TOO_LARGE'));
   // A migration may fail for lack of rows, which says nothing about the real database. A dangling object does.
   return (
     report?.migrations.filter(
@@ -267,75 +262,4 @@ function historyFindings(migrations: Migrations, code: string, text: string): Li
     'restore the applied migrations as they were, and add new migrations at the end of the list';
   if (code === 'MIGRATION_OUT_OF_ORDER') return [finding('O1', 'error', migration, text, fix)];
   return code === 'SCHEMA_DIVERGED' ? [finding('O2', 'error', migration, text, fix)] : [];
-}
-
-interface DryRunOptions {
-  /** The statements that running instances send. */
-  readonly statements?: readonly SentStatement[];
-  /** Runs a function's `checks.before`, and goes on as if the function had changed nothing. */
-  readonly passesFunctions?: boolean;
-  /** Also runs the repeatable SQL, which is reported like a migration if it fails. */
-  readonly repeats?: boolean;
-  /** Runs that SQL when a tenant would: right after the last migration that the release needs. */
-  readonly repeatsAtOnce?: boolean | undefined;
-  /** Counts no rows, and tries no other order. */
-  readonly withoutCounts?: boolean;
-  /** The migrations to try; default: all. */
-  readonly only?: ReadonlySet<string>;
-}
-
-/** Returns the report of a node that applies these migrations to a copy of its data. Throws QuorateError. */
-export function dryRunOf(
-  database: AnyDatabase,
-  migrations: Migrations,
-  call: CallOptions,
-  options: DryRunOptions,
-): Promise<DryRunReport> {
-  const request = dryRunRequest(migrations, 'with rows', options);
-  return requestDryRun(schemaAccess(database), request, call);
-}
-
-/** Returns the JSON that asks for a dry run. Check queries are about the real rows, so without these they are left out. */
-export function dryRunRequest(
-  migrations: Migrations,
-  data: 'with rows' | 'without rows',
-  { statements = [], passesFunctions, repeats, repeatsAtOnce, withoutCounts, only }: DryRunOptions = {},
-): string {
-  const withoutRows = data === 'without rows';
-  const steps = knownEntries(migrations).flatMap<object>(({ name, renames, auto }) => {
-    const step = migrations.step(name);
-    if (step === undefined || only?.has(name) === false) return [];
-    const options = optionsOf(withoutRows ? { ...step, checks: undefined } : step);
-    if (step.step !== 'code') return { name, ...options, ...workOf(step), renames, auto };
-    // A dry run always goes on after a contract.
-    if (!passesFunctions || step.kind === 'contract') return [];
-    return { name, ...options, sql: 'select 1', after: [] };
-  });
-  const manifest: unknown = JSON.parse(canonicalText(migrations.program.manifest));
-  const { short, long } = splitByLength(statements);
-  const repeatable = migrations.repeatable || undefined;
-  return JSON.stringify({
-    manifest,
-    steps,
-    statements: short,
-    long,
-    withoutRows,
-    withoutCounts,
-    repeatable,
-    repeats,
-    repeatsAtOnce,
-  });
-}
-
-/** Sends what `dryRunRequest` has returned to a node. Throws QuorateError. */
-export async function requestDryRun(
-  access: SchemaAccess,
-  request: string,
-  call: CallOptions,
-): Promise<DryRunReport> {
-  const answer = await access.dryRun(request, { readFrom: 'any', ...call });
-  // The report's fields are not validated, because newer Quorate releases only add fields to it.
-  const report: DryRunReport | null = JSON.parse(answer);
-  if (Array.isArray(report?.migrations)) return report;
-  throw new QuorateError('PROTOCOL', "the node's response to a dry run has an unexpected format");
 }

@@ -93,7 +93,11 @@ test('preflight tells a refused build which migration is the reason, who applied
       /^SCHEMA_TOO_NEW: 0003_off was applied at \d{4}-.* by a of release 2.0.0 .* deploy release 2.0.0/,
     );
     const inserted = defineMigrations({
-      entries: [ONE, sqlMigration('0001_hotfix', 'create table h (x)', { kind: 'expand' }), TWO],
+      entries: [
+        ONE,
+        sqlMigration('0001_hotfix', 'create table if not exists b (x)', { kind: 'expand' }),
+        TWO,
+      ],
     });
     expect(await ask(inserted)).toMatch(
       /^MIGRATION_OUT_OF_ORDER: 0001_hotfix .* listed before 0002_b, .* to the end of the list/,

@@ -12,6 +12,7 @@ import type {
 } from '../../client/public.ts';
 import { ignoreFailure } from '../../common/base/index.ts';
 import {
+  ACCEPTED_ORDER,
   blockers,
   effectiveEntry,
   type ManifestEntry,
@@ -160,7 +161,7 @@ function statusOf(
     participants: participants.map((each) => participantStatus(situation, each, presence)),
     pending: [...open, ...leftBehind(situation, next)],
     applied: shown.map(({ ns: _, ...applied }) => applied),
-    controls: Object.fromEntries(controls),
+    controls: Object.fromEntries([...controls].filter(([key]) => !key.startsWith(ACCEPTED_ORDER))),
   };
 }
 

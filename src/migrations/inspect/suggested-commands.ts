@@ -34,10 +34,11 @@ function completed(
 
 /**
  * Matches a `quorate migrate …` command suggested in a server message, so that connection options can be added. The
- * match includes the placeholder `-m PATH`, which `completed` fills in. The argument may be quoted.
+ * match includes the placeholder `-m PATH`, which `completed` fills in. The argument may be quoted, and those of
+ * `accept-order` end the message.
  */
 const COMMAND =
-  /(quorate migrate (?:(?:exclude|include|repair|rerecord|override|skip-dry-run|finalize|release) (?:(?:'[^']*'|\\')+|\S+?)|[a-z-]+))(?: -m PATH)?(?=[,;:)\s]|\.\s|\.?$)/g;
+  /(quorate migrate (?:accept-order .+$|(?:exclude|include|repair|rerecord|override|skip-dry-run|finalize|release) (?:(?:'[^']*'|\\')+|\S+?)|[a-z-]+))(?: -m PATH)?(?=[,;:)\s]|\.\s|\.?$)/g;
 
 /** Adds the connection options to each command in a message from the server. */
 export function withTargetOptions(text: string, namespace: string, target: CommandTarget): string {

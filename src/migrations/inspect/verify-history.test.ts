@@ -73,7 +73,7 @@ test('a list that begins with a snapshot fits such a history, and the complete o
   expect(brokenHistory([{ ...begun, checksum }], base)).toEqual([]);
 });
 
-test('edited, renamed, inserted and moved migrations are found; migrations known only to the database are no difference', () => {
+test('edited, renamed and moved migrations are found; migrations known only to the database are no difference', () => {
   const other = (...names: string[]) =>
     names.map((name) => {
       const edited = sqlMigration(name, `create table t${name} (y)`, { kind: 'expand' });
@@ -85,7 +85,8 @@ test('edited, renamed, inserted and moved migrations are found; migrations known
   expect(found(other('1', '3', 'c'))).toEqual([
     'migration 2 was applied as 2, but is declared as 3',
   ]);
-  expect(found(other('0', '1', '2'))).toHaveLength(2);
+  // Another order is no difference here: `judgeOrder` decides about it.
+  expect(found(other('0', '1', '2'))).toEqual([]);
   expect(found(other('2'))).toEqual([
     'migration 1 was applied as 1, but is declared as 2',
     '2 was applied as migration 2, but now has another position in the list',

@@ -12,6 +12,7 @@ import { DRIFTED, type SchemaTables, TABLES_EXIST } from '../../common/migration
 import type { Migrations } from '../define.ts';
 import { type HistoryRow, historyOf } from '../recorded.ts';
 import { knownEntries } from './goal.ts';
+import { judgeOrder } from './merged-order.ts';
 import { readOverview, tablesOf } from './status.ts';
 import { brokenHistory, differences } from './verify-history.ts';
 
@@ -46,6 +47,13 @@ export async function verifySchema(
     exist.length === 0
       ? missing([], wanted)
       : await database.transaction((tx) => inTables(tx, wanted), read);
+  for (const declared of migrations.filter(
+    (each) => (namespace ?? each.namespace) === each.namespace,
+  )) {
+    const recorded = declared.asRecorded(await historyOf(database, declared.namespace, 0, call));
+    const { refusal } = await judgeOrder(database, declared, recorded, call);
+    if (refusal) findings.push(finding('migrations', declared.namespace, [refusal.message], ''));
+  }
   const { waits } = await readOverview(database, namespace, call);
   const members = (await cluster?.members(call)) ?? [];
   for (const { obstacle, namespace: subject, migration, why, commands } of waits) {

@@ -8,6 +8,7 @@ import {
 } from '../../common/base/index.ts';
 import type { Migrations } from '../define.ts';
 import type { RecordedHistory } from '../recorded.ts';
+import { acceptOrder } from './accept-order.ts';
 import { type Applier, applyMigration } from './applier.ts';
 import {
   type CoordinatorState,
@@ -34,7 +35,7 @@ export interface CoordinatorOptions
     Omit<Applier, 'sleep' | 'isClosed' | 'gate'> {
   /**
    * The instance's migration lists, shared with its other parts. The coordinator updates the array in place with the
-   * kinds and checksums that the database stored for applied migrations.
+   * kinds, checksums and order that the database stored for applied migrations.
    */
   readonly migrations: Migrations[];
   readonly history: Pick<RecordedHistory, 'syncLists' | 'token'>;
@@ -238,9 +239,14 @@ export class Coordinator {
       }
       case 'compare': {
         const known = this.#state.lists;
-        await history.syncLists(migrations, task.outcome instanceof QuorateError, call);
-        const hasChanged = migrations.some((each, i) => each !== known[i]);
-        return { kind: 'compared', lists: hasChanged ? [...migrations] : undefined };
+        const lists = [...known];
+        await history.syncLists(lists, task.outcome instanceof QuorateError, call);
+        for (const [i, list] of lists.entries()) {
+          await acceptOrder(this.#options, known[i], list, call);
+        }
+        migrations.splice(0, lists.length, ...lists);
+        const hasChanged = lists.some((each, i) => each !== known[i]);
+        return { kind: 'compared', lists: hasChanged ? lists : undefined };
       }
       case 'migrate':
         return await this.#migrate(task);

@@ -319,7 +319,8 @@ function pause(draft: Draft, ms: number): void {
 
 function onError(draft: Draft, task: CoordinatorTask, error: QuorateError): void {
   const { kind } = task;
-  const isRequest = kind === 'register' || kind === 'migrate' || kind === 'repeat';
+  const isRequest =
+    kind === 'register' || kind === 'compare' || kind === 'migrate' || kind === 'repeat';
   const reaction = isRequest ? reactionTo(kind, error) : 'retry';
   if (reaction === 'retry') retry(draft, error);
   else if (reaction === 'refused') refuse(draft, error);

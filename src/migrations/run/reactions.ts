@@ -2,7 +2,7 @@ import type { QuorateError } from '../../common/base/index.ts';
 import { MIGRATION_FAILURES } from '../../common/migration-rules/index.ts';
 
 /** The requests that the coordinator sends to the leader. */
-export type Operation = 'register' | 'migrate' | 'repeat';
+export type Operation = 'register' | 'compare' | 'migrate' | 'repeat';
 
 /** What the coordinator does about an error. */
 export type Reaction =
@@ -28,10 +28,10 @@ const REACTIONS: Readonly<Record<string, Row>> = {
   BAD_MIGRATIONS: REFUSED,
   PARTICIPANT_CONFLICT: REFUSED,
   SCHEMA_EPOCH_GAP: REFUSED,
-  SCHEMA_DIVERGED: { ...REFUSED, register: 'compare' },
+  SCHEMA_DIVERGED: { ...REFUSED, register: 'compare', compare: 'refused' },
   SCHEMA_TOO_NEW: { ...REFUSED, register: 'compare' },
   // For the list: a new migration was inserted before an applied one. For a migration: its predecessor is pending.
-  MIGRATION_OUT_OF_ORDER: { ...BLOCKED, register: 'compare' },
+  MIGRATION_OUT_OF_ORDER: { ...BLOCKED, register: 'compare', compare: 'refused' },
   MIGRATION_BLOCKED: BLOCKED,
   MIGRATION_HELD: BLOCKED,
   SCHEMA_UNREGISTERED: BLOCKED,

@@ -28,7 +28,10 @@ async function start(world: World, id: string, ...entries: Step[]): Promise<Copy
 function onDryRun(database: Database, after: (report: DryRunReport) => unknown = () => undefined) {
   const prototype = Object.getPrototypeOf(schemaAccess(database));
   const { dryRun } = prototype;
-  const spy = vi.spyOn(prototype, 'dryRun').mockImplementation(async function (this: unknown, ...args) {
+  const spy = vi.spyOn(prototype, 'dryRun').mockImplementation(async function (
+    this: unknown,
+    ...args
+  ) {
     const report = JSON.parse(await dryRun.apply(this, args));
     await after(report);
     return JSON.stringify(report);
@@ -41,7 +44,13 @@ function slowDown({ migrations }: DryRunReport): void {
   Object.assign(migrations[0], { ms: 6_000 });
 }
 
-test.each([DROP, NOTE, FILL, sqlMigration(DROP.name, DROP.sql), sqlMigration(DROP.name, DROP.sql, { kind: 'contract' })])(
+test.each([
+  DROP,
+  NOTE,
+  FILL,
+  sqlMigration(DROP.name, DROP.sql),
+  sqlMigration(DROP.name, DROP.sql, { kind: 'contract' }),
+])(
   'if a later migration fails, $name ($kind) is not applied, and the previous release serves (MI16)',
   (first) =>
     story(71, async (world) => {
@@ -50,9 +59,14 @@ test.each([DROP, NOTE, FILL, sqlMigration(DROP.name, DROP.sql), sqlMigration(DRO
       await old.schema.close();
       const next = new Copy(world, 'new', defineMigrations({ entries: [USER, first, UNIQUE] }));
       await expect(next.schema.ready()).rejects.toThrow(/0003_email.*UNIQUE constraint failed/);
-      expect(next.events).toContainEqual(expect.objectContaining({ kind: 'failed', name: UNIQUE.name }));
+      expect(next.events).toContainEqual(
+        expect.objectContaining({ kind: 'failed', name: UNIQUE.name }),
+      );
       const back = await start(world, 'back');
-      expect(await back.database.query('select old from user')).toEqual([{ old: null }, { old: null }]);
+      expect(await back.database.query('select old from user')).toEqual([
+        { old: null },
+        { old: null },
+      ]);
       expect(await back.schema.status()).toMatchObject([{ version: 1 }]);
       await back.database.execute('delete from user where id = 2');
       await back.schema.close();
@@ -80,25 +94,38 @@ test.each(['quick', 'slow'])(
 test.each([
   { email: "'a'", outcome: 'MIGRATION_FAILED', version: 1 },
   { email: 'null', outcome: 'serves', version: 3 },
-])('with a client that writes $email during each dry run: $outcome (MI16)', ({ email, outcome, version }) =>
-  story(73, async (world) => {
-    const old = await start(world, 'old');
-    await old.database.execute(ADD_USER);
-    await old.schema.close();
-    const tool = undeclared(world);
-    const dryRuns = onDryRun(tool, () => tool.execute(`insert into user (email) values (${email})`));
-    const found = await start(world, 'new', DROP, UNIQUE).then(() => 'serves', ({ code }) => code);
-    expect(found).toBe(outcome);
-    expect(await tool.query('select version from __quorate_schema_state')).toEqual([{ version }]);
-    expect(dryRuns).toHaveBeenCalledTimes(1);
-  }),
+])(
+  'with a client that writes $email during each dry run: $outcome (MI16)',
+  ({ email, outcome, version }) =>
+    story(73, async (world) => {
+      const old = await start(world, 'old');
+      await old.database.execute(ADD_USER);
+      await old.schema.close();
+      const tool = undeclared(world);
+      const dryRuns = onDryRun(tool, () =>
+        tool.execute(`insert into user (email) values (${email})`),
+      );
+      const found = await start(world, 'new', DROP, UNIQUE).then(
+        () => 'serves',
+        ({ code }) => code,
+      );
+      expect(found).toBe(outcome);
+      expect(await tool.query('select version from __quorate_schema_state')).toEqual([{ version }]);
+      expect(dryRuns).toHaveBeenCalledTimes(1);
+    }),
 );
 
 test('a new database and a single quick migration need no dry run, and several files need one', () =>
   story(74, async (world) => {
     const dryRuns = onDryRun(undeclared(world));
-    const files = [1, 2, 3, 4, 5, 6].map((i) => sqlMigration(`001${i}_t`, `create table t${i} (x)`));
-    for (const [count, expected] of [[2, 0], [3, 0], [6, 1]]) {
+    const files = [1, 2, 3, 4, 5, 6].map((i) =>
+      sqlMigration(`001${i}_t`, `create table t${i} (x)`),
+    );
+    for (const [count, expected] of [
+      [2, 0],
+      [3, 0],
+      [6, 1],
+    ]) {
       await (await start(world, `r${count}`, ...files.slice(0, count))).schema.close();
       expect(dryRuns).toHaveBeenCalledTimes(expected);
     }
@@ -109,7 +136,8 @@ test('a later migration may rely on its hook', () =>
     const old = await start(world, 'old');
     await old.database.execute(`${ADD_USER}, ('a')`);
     await old.schema.close();
-    const before = async (): Promise<void> => void (await undeclared(world).execute('delete from user'));
+    const before = async (): Promise<void> =>
+      void (await undeclared(world).execute('delete from user'));
     const next = await start(world, 'new', DROP, { ...UNIQUE, hooks: { before } });
     expect(next.count('committed')).toBe(2);
   }));
@@ -121,7 +149,8 @@ test('no message advises stopping older instances before the dry run has passed'
     const contract = sqlMigration(DROP.name, DROP.sql, { kind: 'contract' });
     const next = new Copy(world, 'new', defineMigrations({ entries: [USER, contract, UNIQUE] }));
     await world.sleep(5_000);
-    const said = (): string => next.events.map((each) => ('error' in each ? each.error?.message : '')).join('\n');
+    const said = (): string =>
+      next.events.map((each) => ('error' in each ? each.error?.message : '')).join('\n');
     expect(said()).toContain('keep them running until');
     expect(said()).not.toContain('upgrade them');
     await old.database.execute('delete from user');

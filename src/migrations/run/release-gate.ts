@@ -11,12 +11,19 @@ import {
   unfinishedTrial,
 } from '../../common/migration-rules/index.ts';
 import type { Migrations } from '../define.ts';
+import { dryRunRequest, requestDryRun } from '../inspect/dry-run-request.ts';
 import { knownEntries } from '../inspect/goal.ts';
-import { dryRunRequest, requestDryRun } from '../inspect/plan.ts';
 import { changeLineOf, REASON_MAX } from '../schema-client.ts';
 import type { Step } from '../steps.ts';
 import { DryRunFailure, type Instance } from './reconciliation.ts';
-import { DRY_RUN_MS, patiently, resultOfSql, TRIAL, type TrialResult, VALID_FACTOR } from './trial.ts';
+import {
+  DRY_RUN_MS,
+  patiently,
+  resultOfSql,
+  TRIAL,
+  type TrialResult,
+  VALID_FACTOR,
+} from './trial.ts';
 
 /** A dry run that has failed is not repeated for at least this long. */
 const FAILED_MS = 3_000;
@@ -49,11 +56,17 @@ interface Release {
 interface Passed {
   readonly names: ReadonlySet<string>;
   /** Missing if the dry run was waived. */
-  readonly run?: { readonly version: number; readonly ms: number; readonly index?: number | undefined };
+  readonly run?: {
+    readonly version: number;
+    readonly ms: number;
+    readonly index?: number | undefined;
+  };
 }
 
 /** Sends a migration to the leader, and returns the answer. */
-type Send = (state: DryRunState & { readonly rehearsal?: { readonly failure: string } }) => Promise<string>;
+type Send = (
+  state: DryRunState & { readonly rehearsal?: { readonly failure: string } },
+) => Promise<string>;
 
 /**
  * Lets no migration be committed before the release's pending ones have passed a dry run together (MI16). The leader
@@ -89,7 +102,8 @@ export class ReleaseGate {
       const demand: DryRunDemand | { readonly outcome: 'applied' } = JSON.parse(answer);
       if (demand.outcome !== 'rehearse') return answer;
       // A column change is begun only if it can be finished, in a new database too.
-      const waived = passed === undefined && (demand.maySkip || !isChange) && waiver(due, release, demand);
+      const waived =
+        passed === undefined && (demand.maySkip || !isChange) && waiver(due, release, demand);
       const isTooSlow = state.passed?.again !== undefined && demand.report === undefined;
       const found = waived || (await this.#dryRun(due, release, demand));
       if ('outcome' in found) {
@@ -116,7 +130,12 @@ export class ReleaseGate {
     const key = `${migrations.program.digest} ${step.name}`;
     const failed = this.#failed.get(key);
     if (failed !== undefined && clock.now() < failed.until) return failed.result;
-    const call = { readFrom: 'leader', consistency: 'linearizable', timeoutMs: DRY_RUN_MS, signal } as const;
+    const call = {
+      readFrom: 'leader',
+      consistency: 'linearizable',
+      timeoutMs: DRY_RUN_MS,
+      signal,
+    } as const;
     let { report } = demand;
     let startedAt = clock.now();
     const result = await patiently(clock, signal, async () => {
@@ -132,7 +151,10 @@ export class ReleaseGate {
     this.#passed.delete(migrations.program.digest);
     // The leader counts the failures of a column change as attempts.
     if (changeLineOf(step) === undefined)
-      this.#failed.set(key, { result, until: clock.now() + Math.max(FAILED_MS, ms * VALID_FACTOR) });
+      this.#failed.set(key, {
+        result,
+        until: clock.now() + Math.max(FAILED_MS, ms * VALID_FACTOR),
+      });
     const text = result.text.slice(0, REASON_MAX);
     await client
       .ask({ op: 'tried', ...claim, ...result, text, ms }, { timeoutMs: REPORT_MS, signal })
@@ -187,7 +209,9 @@ function waiver(
 ): Passed | undefined {
   if (isNew) return { names: new Set(knownEntries(migrations).map(({ name }) => name)) };
   if (maySkip) return { names: new Set(names) };
-  return trial && allowsRollout(trial) ? { names: new Set(names), run: { version, ms: trial.ms } } : undefined;
+  return trial && allowsRollout(trial)
+    ? { names: new Set(names), run: { version, ms: trial.ms } }
+    : undefined;
 }
 
 function stepsOfChange(step: Step): string[] {
@@ -198,7 +222,9 @@ function stepsOfChange(step: Step): string[] {
 /** Returns the results that count. The leader's limit is on a migration's own time, without its replication. */
 function judged({ migrations }: DryRunReport, { names }: Release, step: Step): MigrationDryRun[] {
   // The last step of a column change cannot be judged without a contract that is a function.
-  const lacksContract = migrations.some(({ kind, outcome }) => kind === 'contract' && outcome === 'skipped');
+  const lacksContract = migrations.some(
+    ({ kind, outcome }) => kind === 'contract' && outcome === 'skipped',
+  );
   const last = lacksContract ? undefined : stepsOfChange(step).at(-1);
   const wanted = new Set([...names, 'repeatable']);
   return migrations

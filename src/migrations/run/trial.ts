@@ -3,7 +3,7 @@ import { QuorateError } from '../../common/base/index.ts';
 import type { DryRunReport, MigrationDryRun, Trial } from '../../common/migration-rules/index.ts';
 import type { Migrations } from '../define.ts';
 import { TOO_LARGE } from '../inspect/dry-run-findings.ts';
-import { dryRunOf } from '../inspect/plan.ts';
+import { dryRunOf } from '../inspect/dry-run-request.ts';
 import { asOperator } from '../operate.ts';
 import { RecordedHistory } from '../recorded.ts';
 import type { Instance } from './reconciliation.ts';

@@ -14,6 +14,10 @@ export interface OrdinaryMigration {
   readonly isRollback: boolean;
   /** Statements that the older release has sent before the migration. It sends others, too, afterwards. */
   readonly reported: readonly string[];
+  /** A further file for the newer release, which often fails, on the rows or on the schema. */
+  readonly risky: string;
+  /** The migration of another branch from the older release. */
+  readonly hotFix: string;
   /** Returns the next statement of the older release. */
   draw(): string;
 }
@@ -251,7 +255,28 @@ export function ordinaryMigration(seed: number): OrdinaryMigration {
     () => 'select id from item where exists (select 1 from part where qty > 1) order by id',
   ];
   const reported = [...plain.filter(() => chance(0.5)), ...telling.filter(() => chance(0.05))];
+  const risky = [
+    'create unique index one_each on part (id % 1)',
+    'insert into person values (2), (77)',
+    'create table half (x); insert into nowhere values (1)',
+    'create index by_item on part (item)',
+  ];
+  const hotFixes = [
+    'create table fix (x); insert into fix values (1)',
+    'create index logged_qty on log (qty)',
+    'alter table person add nickname text',
+    'alter table part add note text',
+    'alter table item add note text',
+    'create table fix as select count(*) as n from item',
+    'create table fix (id, item); insert into fix select * from part',
+    'create table if not exists extra (x)',
+    'update item set qty = qty + 2',
+    'delete from person where id = 2',
+    'delete from log',
+  ];
   return {
+    risky: hard.sql(risky[seed % risky.length]),
+    hotFix: hard.sql(hotFixes[seed % hotFixes.length]),
     first: hard.sql(first),
     files: steps.map((each) => hard.sql(each)),
     isRollback: chance(0.3),

@@ -298,7 +298,7 @@ export type KnownErrorCode =
   // long and will be retried.
   | 'MIGRATION_HELD'
   // The migration is not the next one in order. If an earlier migration is still pending, apply that one first. If
-  // later migrations are already applied, move this one to the end of the list.
+  // later migrations are already applied, see [merged branches](docs/migrations/hot-fixes.md).
   | 'MIGRATION_OUT_OF_ORDER'
   // This version of the migration has failed three times, or an edited backfill cannot safely restart.
   // [Fix the migration, then run `repair`](docs/migrations/troubleshoot-migrations.md#a-migration-fails).

@@ -40,6 +40,7 @@ import {
 import type { Catalog } from './catalog.ts';
 import type { LockOut } from './compatibility.ts';
 import { type Measured, measuring, rowChanges } from './dry-run-measures.ts';
+import { FootprintWatch } from './footprint.ts';
 import { repeat } from './repeat.ts';
 import { copySchema } from './schema-copy.ts';
 import { meaningOf, schemaDifference } from './schema-difference.ts';
@@ -93,7 +94,8 @@ export function* dryRunSteps(
       request,
     );
     try {
-      if (request.withoutRows) dryRun.takeSchemaOf(platform.engine.open(whole));
+      if (request.withoutRows && !request.fromScratch)
+        dryRun.takeSchemaOf(platform.engine.open(whole));
       const result = yield* dryRun.run(order);
       if (file.failure === undefined) return result;
     } catch (error) {
@@ -286,12 +288,14 @@ class OrderedDryRun {
     }
     this.#tracker = undefined;
     const result: Result = { ...skipped(entry, ''), outcome: 'applied' };
+    const watch = this.#request.fromScratch ? new FootprintWatch(this.#sql) : undefined;
+    if (step.batch !== undefined) watch?.inspect(step.batch.step);
     const longest = { ms: 0, pages: 0 };
     const started = this.#clock.now();
     try {
       for (let over = false; !over; ) {
         const begun = this.#clock.now();
-        over = this.#step(entry, step, result);
+        over = this.#step(entry, step, result, watch);
         longest.ms = Math.max(longest.ms, this.#clock.now() - begun);
         longest.pages = Math.max(longest.pages, this.#written);
         result.entryPages += this.#written;
@@ -307,6 +311,10 @@ class OrderedDryRun {
       this.#tracker = undefined;
     }
     this.connection.execute('PRAGMA foreign_keys = ON; PRAGMA legacy_alter_table = OFF');
+    if (watch !== undefined) {
+      result.footprint = watch.footprint();
+      result.fingerprint = schemaFingerprint(this.#sql);
+    }
     const bytes = longest.pages * PAGE_SIZE_BYTES;
     const stallMs = Math.ceil(longest.ms + bytes / BYTES_PER_MS);
     if (stallMs > stallLimit(step)) result.exceeds = 'stallMs';
@@ -334,7 +342,12 @@ class OrderedDryRun {
   }
 
   /** Runs a migration's SQL, or one batch of a backfill, and updates `result`. True = the migration is complete. */
-  #step(entry: ManifestEntry, step: DryRunStep, result: Result): boolean {
+  #step(
+    entry: ManifestEntry,
+    step: DryRunStep,
+    result: Result,
+    watch: FootprintWatch | undefined,
+  ): boolean {
     const store = this.#store;
     const clock = this.#clock;
     const { sql } = store;
@@ -376,7 +389,10 @@ class OrderedDryRun {
     sql.transaction(() => store.job(entry).attempt(''));
     prepare(this.connection, script, step);
     const { statements, pages } = sql.transaction(() =>
-      applyScript({ ...context, entry: tried, older, beforeLockOut, onEffects }, script),
+      applyScript(
+        { ...context, entry: tried, older, beforeLockOut, onEffects, onStatement: watch?.inspect },
+        script,
+      ),
     );
     Object.assign(result, { statements, pages });
     return true;

@@ -1,5 +1,7 @@
 import { QuorateError } from '../../../common/base/index.ts';
 import {
+  ACCEPTED_ORDER,
+  digestOf,
   type Permission,
   type Presence,
   permissionKey,
@@ -76,6 +78,9 @@ export function control(
       break;
     case 'accept-drift':
       store.acceptSchema();
+      break;
+    case 'accept-order':
+      set(ACCEPTED_ORDER + digestOf(value), value);
       break;
   }
   putRow(sql, 'audit', {

@@ -50,6 +50,8 @@ export interface MigrationContext extends CompatibilityContext {
   readonly startedMs: number;
   /** Statements that older releases may still send during the migration; undefined = there are none. */
   readonly older?: OlderStatements | undefined;
+  /** Called before each of the migration's statements. */
+  readonly onStatement?: ((statement: string) => void) | undefined;
   /** Called with what the migration's statements have done, before it is recorded. */
   readonly onEffects?: ((tracker: TableTracker, cautions: readonly string[]) => void) | undefined;
   /** Called with the schemas before and after the migration's statements. */
@@ -176,6 +178,7 @@ export class SchemaTransaction {
 
   /** Runs one statement of the migration's SQL with `execute`, and notes what it does. */
   readonly follow = (statement: string, execute: () => void): void => {
+    this.context.onStatement?.(statement);
     this.#compatibility.inspect(statement);
     this.#compatibility.attempt(() => this.#tracker.follow(statement, execute));
   };

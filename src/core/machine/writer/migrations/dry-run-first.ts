@@ -70,11 +70,20 @@ export function repeatDryRun(
     release: store.release.bind(store),
   };
   try {
-    return writeWithin(work, limitMs, () => finish(dryRunSteps(platform, head, parseDryRun(request))));
+    return writeWithin(work, limitMs, () =>
+      finish(dryRunSteps(platform, head, parseDryRun(request))),
+    );
   } catch (error) {
-    if (work.job.stop === 'total' || failureOf(error).code === 'REHEARSAL_TOO_LARGE') return undefined;
-    throw error;
+    if (!takeTimeout(work) && failureOf(error).code !== 'REHEARSAL_TOO_LARGE') throw error;
+    return undefined;
   }
+}
+
+/** Returns whether a limit on blocking writers has stopped the request's last statement, and lets the request go on. */
+export function takeTimeout({ job }: SchemaWork): boolean {
+  if (job.stop !== 'total' && job.stop !== 'statement') return false;
+  job.stop = undefined;
+  return true;
 }
 
 /** No release needs a contract, so its failure does not count. */

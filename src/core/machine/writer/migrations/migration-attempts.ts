@@ -54,8 +54,16 @@ import {
 } from '../../../schema/index.ts';
 import type { RequestFailure } from '../../messages.ts';
 import { explain } from '../explanation.ts';
+import {
+  demandOf,
+  hasPassed,
+  isOfCurrentData,
+  NeedsDryRun,
+  repeatDryRun,
+  takeTimeout,
+  withoutLockOut,
+} from './dry-run-first.ts';
 import { rightsOf } from './schema-rights.ts';
-import { demandOf, hasPassed, isOfCurrentData, NeedsDryRun, repeatDryRun, withoutLockOut } from './dry-run-first.ts';
 import { type SchemaWork, write, writeWithin } from './schema-work.ts';
 
 type Request = MigrationClaim & MigrationOptions & DryRunState;
@@ -81,7 +89,7 @@ class BreaksOlderCode extends QuorateError {
  * tried for a moment, which shows whether it has to wait or fails, and is enough for the last migration of a release.
  */
 export function migrate(work: SchemaWork, request: ScriptRequest): object {
-  const { job, connection } = work;
+  const { connection } = work;
   const script = schemaScript(request.sql);
   const { rehearse, passed } = request;
   const outdated = passed && !isOfCurrentData(work, passed) ? passed : undefined;
@@ -109,13 +117,12 @@ export function migrate(work: SchemaWork, request: ScriptRequest): object {
   try {
     return apply((context) => (outdated ? withoutLockOut(context, outdated.version) : context));
   } catch (error) {
-    const isCostly = rehearse !== undefined && (job.stop === 'total' || connection.tooLarge);
+    const isCostly = rehearse !== undefined && (takeTimeout(work) || connection.tooLarge);
     if (!isCostly && !(error instanceof NeedsDryRun)) throw error;
   }
   const again = outdated?.again;
   const report = again === undefined ? undefined : repeatDryRun(work, again, stallLimit(request));
   if (report !== undefined && hasPassed(report)) return apply((context) => context);
-  if (job.stop === 'total') job.stop = undefined;
   return write(work, (sql) => {
     const context = must(contextOf(work, sql, request, '', ATTEMPTS_MAX + 1));
     context.store.job(context.entry).cancelled();

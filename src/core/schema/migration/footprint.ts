@@ -1,0 +1,79 @@
+import { type Footprint, isInternalName, namesOf } from '../../../common/migration-rules/index.ts';
+import { classify, createsFromQuery, firstKeyword, foldCase } from '../../../common/sql/index.ts';
+import type { InternalSql } from '../../engine/index.ts';
+import { compile, whileCompiling } from './judgement/compile.ts';
+
+const OBJECTS = 'select lower(tbl_name), sql from main.sqlite_schema where sql is not null';
+const DEFINING = new Set(['CREATE', 'ALTER', 'DROP']);
+
+/** Collects the tables that one migration touches, from SQLite's authorizer and from the schema before and after it. */
+export class FootprintWatch {
+  readonly #sql: InternalSql;
+  readonly #before: readonly string[][];
+  readonly #reads = new Set<string>();
+  readonly #writes = new Set<string>();
+
+  constructor(sql: InternalSql) {
+    this.#sql = sql;
+    this.#before = sql.texts(OBJECTS);
+  }
+
+  /** Call this before each statement. */
+  readonly inspect = (statement: string): void => {
+    const { pragma } = classify(statement);
+    if (pragma !== undefined) {
+      if (pragma.value !== undefined) this.#writes.add(`the pragma ${pragma.name}`);
+      return;
+    }
+    const keyword = firstKeyword(statement);
+    const usesRows =
+      !DEFINING.has(keyword) || (keyword === 'CREATE' && createsFromQuery(statement));
+    // DROP TABLE deletes rows, which may cascade.
+    if (!usesRows && keyword !== 'DROP') return;
+    const { connection } = this.#sql;
+    const compiled = whileCompiling(connection, () => compile(connection, statement));
+    const named = usesRows ? this.#namedBy(statement) : new Set<string>();
+    const readsSchema = [...named].some((name) => /^(?:sqlite|pragma)_/.test(name));
+    if (typeof compiled === 'string' || readsSchema) {
+      this.#writes.add('*');
+      return;
+    }
+    const { reads, inserts, updates, deletes } = compiled;
+    for (const table of [...inserts, ...updates.keys(), ...deletes]) this.#writes.add(table);
+    for (const [table] of this.#sql.texts(OBJECTS)) {
+      const isRead = named.has(table) || [...reads].some((each) => each.startsWith(`${table}.`));
+      if (isRead) this.#reads.add(table);
+    }
+  };
+
+  /** Call this after the migration. */
+  footprint(): Footprint {
+    const after = this.#sql.texts(OBJECTS);
+    const only = (these: readonly string[][], others: readonly string[][]): string[] => {
+      const known = new Set(others.map(([, definition]) => definition));
+      return these.flatMap(([table, definition]) => (known.has(definition) ? [] : table));
+    };
+    const defines = new Set([...only(this.#before, after), ...only(after, this.#before)]);
+    const own = (tables: ReadonlySet<string>): string[] =>
+      [...tables].filter((table) => !isInternalName(table));
+    return { reads: own(this.#reads), writes: own(this.#writes), defines: own(defines) };
+  }
+
+  /**
+   * The authorizer misses what USING compares, what `INSERT … SELECT *` copies, and what a virtual table reads. So a table
+   * counts as read if the statement names it, directly or through a view, a virtual table or a trigger.
+   */
+  #namedBy(statement: string): Set<string> {
+    const indirect = this.#sql
+      .texts`select name, tbl_name, sql from main.sqlite_schema where rootpage = 0`;
+    const names = new Set(namesOf(statement));
+    // The iteration also visits the names that it adds.
+    for (const name of names) {
+      for (const [own, table, definition] of indirect) {
+        if (foldCase(table) !== name || isInternalName(own)) continue;
+        for (const each of namesOf(definition)) names.add(each);
+      }
+    }
+    return names;
+  }
+}
