@@ -1,6 +1,7 @@
 // Deliberate bugs in schema migrations: the fence, the barrier, the history and the backfill.
 
 const profiles = ['migrations'];
+const ONLINE = 'core/schema/online/online-migrations.test.ts';
 
 /** Ends the transaction, sends it to the log, and continues in another one. */
 const APART =
@@ -57,12 +58,12 @@ export const schema = [
       ],
       [
         'core/machine/writer/migrations/migration-attempts.ts',
-        'readiness(store, program, effective, presence, attemptsMax)',
+        'readiness(store, program, effective, presence, attemptsMax, ignored)',
         `readiness(store, program, effective, attemptsMax > ATTEMPTS_MAX ? {
       ...participants.presence(),
       members: new Map<string, string>(),
       silentMs: () => Number.POSITIVE_INFINITY,
-    } : participants.presence(), attemptsMax)`,
+    } : participants.presence(), attemptsMax, ignored)`,
       ],
     ],
   },
@@ -119,8 +120,8 @@ export const schema = [
       ],
       [
         'core/machine/writer/migrations/migration-attempts.ts',
-        'applyScript(context, script);',
-        `applyScript(context, script, () => { ${APART} });`,
+        'applyScript({ ...context, prepared }, script);',
+        `applyScript({ ...context, prepared }, script, () => { ${APART} });`,
       ],
     ],
   },
@@ -155,5 +156,25 @@ export const schema = [
         `applyBatch(context, request.batch, () => { ${APART} });`,
       ],
     ],
+  },
+  {
+    name: 'online-copy-misses-overflow-pages',
+    rule: 'MI17',
+    patches: [
+      ['core/schema/online/copied-pages.ts', '      this.#parents[page] = node.page;\n', ''],
+    ],
+    directed: [ONLINE, 'is caught if it changes only an overflow page'],
+  },
+  {
+    name: 'online-copy-is-not-compared',
+    rule: 'MI17',
+    patches: [
+      [
+        'core/schema/online/comparison.ts',
+        'if (missed !== undefined) {',
+        'if (missed?.length === 0) {',
+      ],
+    ],
+    directed: [ONLINE, 'is found by the comparison'],
   },
 ];

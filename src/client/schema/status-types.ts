@@ -20,8 +20,10 @@ export interface PendingStatus {
   readonly attempts: number;
   /** Error of the last attempt. */
   readonly error: string;
-  /** Number of rows that a backfill migration has processed in its current pass over the table. */
+  /** Number of rows that a backfill migration has processed in its current pass over the table, or that an online one has copied. */
   readonly done: number;
+  /** True if the migration runs online, in batches. */
+  readonly isOnline?: boolean | undefined;
   /** True if the instance that began the migration was stopped, and no running instance's code contains it. */
   readonly leftBehind?: boolean | undefined;
   /** Result of the dry run that is made while older instances block the migration. Missing if there was none. */

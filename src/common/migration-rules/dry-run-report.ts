@@ -1,5 +1,8 @@
 import type { BrokenStatement } from './sent-statement.ts';
 
+/** Time limit of the dry run of one database. */
+export const DRY_RUN_MS = 3_600_000;
+
 /** What a dry run of the pending migrations has found. */
 export interface DryRunReport {
   /** Log index at which the database was copied for the dry run. */
@@ -69,6 +72,9 @@ export interface MigrationDryRun {
   readonly stallLimitMs: number;
   /** The limit that the migration would exceed. It counts as applied all the same, so that the later ones are tried. */
   readonly exceeds?: 'stallMs' | 'transactionBytes' | undefined;
+  /** Whether a migration that exceeds a limit can run online instead, and if not, what prevents that. */
+  readonly canRunOnline?: boolean | undefined;
+  readonly whyNotOnline?: string | undefined;
   /** Tables whose number of rows changed, a renamed one under its new name; null = the table does not exist. */
   readonly rows: readonly RowChange[];
   /** Number of rows whose foreign key points nowhere, in the tables that the pending migrations can affect. */

@@ -178,6 +178,19 @@ const DRY_RUN_STATE = {
 
 export type DryRunState = Partial<ShapedObject<typeof DRY_RUN_STATE>>;
 
+/** The usual time of an online migration's batch. The pause after one is never longer, so that larger ones gain on writers. */
+export const ONLINE_BATCH_MS = 20;
+
+/** A query that the client of an online migration runs on a reader. It returns one value, `rowids`. */
+export interface ComparisonQuery {
+  readonly id: string;
+  readonly sql: string;
+}
+
+const COMPARED = objectOf({ id: WORD, rowids: SQL });
+
+export type ComparisonResult = Shaped<typeof COMPARED>;
+
 const NAMED = { namespace: WORD, name: WORD };
 const DECIDED = { by: WORD, reason: REMARK };
 
@@ -213,7 +226,20 @@ const REQUESTS = {
   presence: {},
   /** Asks which statements the participants' releases have sent lately. Nothing is written. */
   statements: {},
-  migrate: { ...CLAIM, ...OPTIONS, ...WITH_REPEATABLE, ...DRY_RUN_STATE, sql: SQL },
+  /**
+   * Applies a migration, or does one batch of it if it runs online. That needs `online`, with which a client says that
+   * it runs the queries that compare a copy with its table. Earlier versions neither send nor read it.
+   */
+  migrate: {
+    ...CLAIM,
+    ...OPTIONS,
+    ...WITH_REPEATABLE,
+    ...DRY_RUN_STATE,
+    sql: SQL,
+    online: optional(objectOf({ compared: optional(COMPARED) })),
+  },
+  /** Does one batch of removing what online migrations have left. The leader sends this to itself. */
+  sweep: {},
   /**
    * Applies the first step of a column change, which the leader derives from the line `change`. It is no `migrate`
    * request, because an earlier version would run `sql` instead. Without `rehearsal`, nothing is applied: if the step may
@@ -247,6 +273,7 @@ const REQUESTS = {
     ms: count,
     outageMs: optional(count),
     failing: optional(WORD),
+    online: optional(listOf(WORD)),
   },
   /**
    * Runs a repeatable script, which must run again whenever its SQL or the schema changes. `again` means that the

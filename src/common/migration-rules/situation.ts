@@ -25,7 +25,7 @@ export const TABLE_QUERIES = {
   jobs: `select ns, name, attempts, error, done, json_extract(x, '$.texts') as texts, json_extract(x, '$.trials') as trials, (
       select count(distinct json_extract(e.value, '$.checksum')) from __quorate_schema_manifest m, json_each(m.body, '$.entries') e
       where m.ns = j.ns and json_extract(e.value, '$.name') = j.name
-    ) as known from __quorate_schema_job j`,
+    ) as known, json_extract(x, '$.online') as online from __quorate_schema_job j`,
   tasks: 'select ns, name, node from __quorate_schema_task',
   controls: 'select ns, key, value from __quorate_schema_control',
   schema: 'select type, name, tbl_name, sql from sqlite_schema where sql is not null',
@@ -77,6 +77,15 @@ export interface Trial {
   readonly ms: number;
   /** Expected downtime after the older instances stop, in ms. Missing if the dry run failed or older Quorate ran it. */
   readonly outageMs?: number | undefined;
+  /** The migrations that would exceed their `stallMs` or `transactionBytes`, and run online instead. */
+  readonly online?: readonly string[] | undefined;
+}
+
+/** Says that a migration runs online, in the version of its SQL that has this checksum. */
+export interface OnlineState {
+  readonly checksum: string;
+  /** Whether its tables are copied and compared, so that applying it takes only a moment. */
+  readonly isReady: boolean;
 }
 
 /** The leader's answer to a migration that may run as soon as it has passed a dry run. */
@@ -98,8 +107,9 @@ export interface Job {
   /** Number of failed attempts at the version of the migration that was tried last. */
   readonly attempts: number;
   readonly error: string;
-  /** For a backfill: number of rows processed in the current pass over the table. */
+  /** For a backfill: number of rows processed in the current pass over the table. Online: number of rows copied. */
   readonly done: number;
+  readonly online?: OnlineState | undefined;
   /** Failed attempts by the migration's checksum; undefined if only older versions of Quorate have tried it. */
   readonly texts: Readonly<Record<string, Attempts>> | undefined;
   /** Results of dry runs on a copy of the data, by the hash of the list of migrations that was tried. */
@@ -251,7 +261,7 @@ export function participantOf(row: Row): Participant {
   };
 }
 
-function jobOf([, , attempts, error, done, texts, trials, count]: Row): Job {
+function jobOf([, , attempts, error, done, texts, trials, count, online]: Row): Job {
   return {
     attempts: Number(attempts),
     error: text(error),
@@ -259,6 +269,7 @@ function jobOf([, , attempts, error, done, texts, trials, count]: Row): Job {
     texts: typeof texts === 'string' ? JSON.parse(texts) : undefined,
     trials: typeof trials === 'string' ? JSON.parse(trials) : {},
     isOnlyText: Number(count) <= 1,
+    online: typeof online === 'string' ? JSON.parse(online) : undefined,
   };
 }
 

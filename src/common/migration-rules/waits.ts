@@ -308,12 +308,16 @@ function neededBeforeServing(
 
 /** Returns why older instances must keep running, given the dry run of the migration `name`; undefined = they may stop. */
 export function trialObjection(
-  situation: Pick<Situation, 'controls'>,
+  situation: Pick<Situation, 'controls' | 'jobs'>,
   name: string,
   trial: Trial | undefined,
 ): string | undefined {
   if (trial?.outcome === 'failed') {
     return `the migration would fail, so keep the older instances running, and fix the data or the migration. Its dry run reported: ${trial.text}`;
+  }
+  const { online, done = 0 } = situation.jobs.get(name) ?? {};
+  if (online?.isReady !== true && (online !== undefined || trial?.online?.includes(name))) {
+    return `its tables are being copied online (${done} rows so far), so keep the older instances running`;
   }
   if (allowsRollout(trial) || isPermitted(situation, 'skip-dry-run', { name })) return undefined;
   if (trial === undefined) return 'a dry run of the migration is in progress on a copy of the data';

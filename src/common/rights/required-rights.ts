@@ -97,6 +97,7 @@ export const REQUIRED_RIGHTS = {
     control: 'write',
     baseline: 'write',
     task: 'write',
+    sweep: 'administer',
   } satisfies Table<SchemaRequest['op']>,
 
   http: {

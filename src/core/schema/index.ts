@@ -1,4 +1,5 @@
 export { DEFINITIONS, Fence, Fences } from './fence/schema-fence.ts';
+export { readCatalog } from './migration/catalog.ts';
 export type { LockOut } from './migration/compatibility.ts';
 export { dryRunSteps, finish, replay } from './migration/dry-run.ts';
 export { judgeWithoutRows } from './migration/judge-without-rows.ts';
@@ -18,8 +19,12 @@ export {
   applyBatch,
   applyScript,
   type MigrationContext,
+  type PreparedWork,
   prepare,
   SchemaTransaction,
 } from './migration/schema-transaction.ts';
 export { SchemaStore } from './migration/store.ts';
 export { undo } from './migration/undo.ts';
+export { onlineTables } from './online/leftovers.ts';
+export { ABANDONED_MS, OnlineMigrations } from './online/online-migrations.ts';
+export { whyNotOnline } from './online/plan.ts';

@@ -17,6 +17,11 @@ const ENTRY_PART = 0.25;
 
 export const TOO_LARGE = `changes more than one transaction may (${limitNamed('transactionBytes')})`;
 
+/** Returns the end of a sentence about an exceeded limit: what keeps the migration from running online, if that is known. */
+export function notOnlineText({ whyNotOnline }: MigrationDryRun): string {
+  return whyNotOnline === undefined ? '' : `, and it cannot run online, because ${whyNotOnline}`;
+}
+
 const FAILURES: Readonly<Record<string, keyof typeof FIXES>> = {
   DANGLING_OBJECT: 'V1',
   MIGRATION_TOO_LARGE: 'S4',
@@ -167,15 +172,19 @@ function findingsOf(migration: MigrationDryRun): LintFinding[] {
       'change these statements in an earlier release, so that the migration can be applied while that release is running';
     findings.push(about('O6', 'warn', text, fix));
   }
+  // Its batches stay within all limits.
+  if (migration.canRunOnline) return findings;
   const largest = Math.ceil(entryPages / Math.max(1, batches));
   if (stallMs > stallLimitMs) {
-    const text = `the migration would block writers for ${stallMs} ms, but the limit is ${stallLimitMs} ms`;
+    const text = `the migration would block writers for ${stallMs} ms, but the limit is ${stallLimitMs} ms${notOnlineText(migration)}`;
     findings.push(
       about('S3', 'error', text, "do the work in batches, or raise the migration's stallMs"),
     );
   }
   if (migration.exceeds === 'transactionBytes') {
-    findings.push(about('S4', 'error', `the migration ${TOO_LARGE}`, FIXES.S4));
+    findings.push(
+      about('S4', 'error', `the migration ${TOO_LARGE}${notOnlineText(migration)}`, FIXES.S4),
+    );
   } else if (largest * PAGE_SIZE_BYTES > LIMITS.singleEntryBytes * ENTRY_PART) {
     const text =
       `the migration changes ${largest * PAGE_SIZE_BYTES} bytes in one transaction; ` +

@@ -170,7 +170,7 @@ function leftBehind(situation: Situation, next: readonly ManifestEntry[]): Pendi
   const entries = activePrograms(situation).flatMap(({ manifest }) => manifest.entries);
   const known = new Set([...next, ...entries].map(({ name }) => name));
   return [...situation.jobs]
-    .filter(([name, { done }]) => done > 0 && !known.has(name))
+    .filter(([name, { done, online }]) => done > 0 && online === undefined && !known.has(name))
     .map(([name, { attempts, error, done }]) => {
       return { name, kind: 'data', blockedBy: [], attempts, error, done, leftBehind: true };
     });
@@ -185,11 +185,21 @@ function pendingStatus(
   const { name } = entry;
   // Only an attempt shows whether a migration without a stated kind is `expand`.
   const kind = entry.auto !== undefined && entry.kind === 'expand' ? 'auto' : entry.kind;
-  const { attempts = 0, error = '', done = 0 } = situation.jobs.get(name) ?? {};
+  const { attempts = 0, error = '', done = 0, online } = situation.jobs.get(name) ?? {};
   const tasks = openTasks(situation, entry);
   const blockedBy = blockers(situation, entry).map(({ id }) => id);
   const open = tasks.length === 0 ? {} : { openTasks: tasks };
-  return { name, kind, blockedBy, ...open, attempts, error, done, trial: trialOf(situation, name) };
+  const progress = { done, ...(online && { isOnline: true }) };
+  return {
+    name,
+    kind,
+    blockedBy,
+    ...open,
+    attempts,
+    error,
+    ...progress,
+    trial: trialOf(situation, name),
+  };
 }
 
 /** Whether the migration is a backfill that has changed some rows and has no failed attempts. */

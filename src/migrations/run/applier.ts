@@ -6,12 +6,16 @@ import {
   withResolvers,
 } from '../../common/base/index.ts';
 import {
+  type ComparisonQuery,
+  type ComparisonResult,
   type MigrationClaim,
+  ONLINE_BATCH_MS,
   stallLimit,
   stallText,
   upgradeFirst,
 } from '../../common/migration-rules/index.ts';
 import { checksumOf, type Migrations } from '../define.ts';
+import { asOperator } from '../operate.ts';
 import { changeLineOf, claimOf, optionsOf, REASON_MAX, workOf } from '../schema-client.ts';
 import type { CodeStep, Step } from '../steps.ts';
 import type { Instance } from './reconciliation.ts';
@@ -23,6 +27,10 @@ export interface Applier extends Pick<Instance, 'client' | 'clock' | 'participan
   /** Pauses between two batches of a backfill (a batched table update). Ends early when the instance closes. */
   sleep(ms: number): Promise<void>;
   isClosed(): boolean;
+  /** Whether the instance does not serve yet, and can without this migration. An online one is then left for later. */
+  mustServeFirst(due: DueMigration): boolean;
+  /** Aborted when the instance closes and does not wait any longer. */
+  readonly signal: AbortSignal;
   /**
    * True if requests may already be waiting for the migration that lets this code serve. The repeatable SQL then runs
    * in the same transaction, so that none of them finds the new tables without their triggers and views.
@@ -35,16 +43,23 @@ interface ApplyResult {
   readonly version: number;
   readonly pages: number;
   readonly ms: number;
-  /** False while a backfill has more batches to run. */
+  /** False while a backfill or an online migration has more batches to run. */
   readonly complete: boolean;
   /** For a backfill (a batched table update): number of rows changed so far in the current scan of the table. */
   readonly done: number;
+  /** For an online migration: whether it only catches up with recent writes, and the next query to run on a reader. */
+  readonly isReady?: boolean;
+  readonly compare?: ComparisonQuery;
+  /** True while another instance sends its batches. */
+  readonly isElsewhere?: boolean;
 }
 
 /** Extra time in a migration request's timeout, to allow for waiting behind other writes at the leader. */
 const QUEUE_MS = 20_000;
 /** Timeout for telling the leader why a migration function failed. Short, as this instance has the error anyway. */
 const REPORT_FAILURE_MS = 2_000;
+/** Pause between two requests while another instance copies the tables of an online migration. */
+const WATCH_MS = 250;
 const HEX = 16;
 
 /** Error codes that mean the server has aborted the transaction in which a migration function runs. */
@@ -63,16 +78,16 @@ const UNRELATED_ERRORS = new Set([
 ]);
 
 /**
- * Applies one migration: an SQL text, a backfill in batches, or code. Returns true if this instance applied it, false
- * if another instance had done so or if a backfill stopped because the instance closes. Throws the error of the
- * migration. `version` is the database's schema version.
+ * Applies one migration: an SQL text, a backfill in batches, or code. Returns who has applied it; 'postponed' = it
+ * has stopped between two batches. Throws the error of the migration.
+ * `version` is the database's schema version.
  */
 export async function applyMigration(
   applier: Applier,
   migrations: Migrations,
   step: Step,
   version: number,
-): Promise<boolean> {
+): Promise<'self' | 'other' | 'postponed'> {
   const { participant, random, onEvent } = applier;
   const { program, repeatable } = migrations;
   const repeats =
@@ -86,39 +101,63 @@ export async function applyMigration(
     step.step === 'code'
       ? await runCode(applier, step, claim)
       : await send(applier, step, { migrations, step, version, claim });
-  if (!result.complete) return false;
+  if (!result.complete) return 'postponed';
   // A migration of another namespace may have needed this one.
   applier.gate.forgetFailures();
   if (result.outcome === 'already') onEvent({ kind: 'superseded', namespace, name });
   else onEvent({ kind: 'committed', namespace, name, ...result });
-  return result.outcome !== 'already';
+  return result.outcome === 'already' ? 'other' : 'self';
 }
 
-/** Sends an SQL migration to the leader, or a backfill's batches until it is complete or the instance closes. */
+/** Sends an SQL migration to the leader, or its batches until it is complete or the instance closes. */
 async function send(
-  { client, clock, gate, onEvent, sleep, isClosed }: Applier,
+  applier: Applier,
   step: Exclude<Step, CodeStep>,
   due: DueMigration,
 ): Promise<ApplyResult> {
+  const { client, clock, gate, onEvent, sleep, isClosed, mustServeFirst } = applier;
   const { namespace, name } = due.claim;
   const { renames, auto } = due.migrations.program.entry(name) ?? {};
   const op = step.step === 'batch' ? 'batch' : changeLineOf(step) ? 'change' : 'migrate';
   const request = { op, ...due.claim, ...optionsOf(step), ...workOf(step), renames, auto };
-  let startedAt = 0;
-  const ask = (more?: object): Promise<string> => {
-    startedAt = clock.now();
-    const json = JSON.stringify({ ...request, ...more });
-    return client.access.schemaRequest(json, callFor(step)).catch((error: unknown) => {
-      throw fromEarlierLeader(op, name, error);
-    });
+  const batches = async (state: object): Promise<string> => {
+    let compared: ComparisonResult | undefined;
+    for (;;) {
+      const startedAt = clock.now();
+      const json = JSON.stringify({ ...request, ...state, online: { compared } });
+      const answer = await client.access
+        .schemaRequest(json, callFor(step))
+        .catch((error: unknown) => {
+          throw fromEarlierLeader(op, name, error);
+        });
+      const { complete, done, isReady, isElsewhere, compare } = parseApplyResult(answer);
+      if (complete) return answer;
+      if (!isReady) onEvent({ kind: 'batch', namespace, name, done });
+      if (isClosed() || (op === 'migrate' && mustServeFirst(due))) return answer;
+      // Writers have their turn while a reader compares.
+      compared = compare && (await compareOnReader(applier, compare));
+      const tookMs = clock.now() - startedAt;
+      if (step.step === 'batch') await sleep(step.pauseMs ?? tookMs);
+      else if (isElsewhere) await sleep(WATCH_MS);
+      else if (compared === undefined) await sleep(Math.min(tookMs, ONLINE_BATCH_MS));
+    }
   };
-  for (let answer = await gate.send(due, ask); ; answer = await ask()) {
-    const result = parseApplyResult(answer);
-    if (result.complete) return result;
-    onEvent({ kind: 'batch', namespace, name, done: result.done });
-    if (isClosed()) return result;
-    const pauseMs = step.step === 'batch' ? step.pauseMs : 0;
-    await sleep(pauseMs ?? clock.now() - startedAt);
+  return parseApplyResult(await gate.send(due, batches));
+}
+
+/** Runs a query with which the leader has an online migration's copy compared with its table. */
+async function compareOnReader(
+  { client, signal }: Applier,
+  { id, sql }: ComparisonQuery,
+): Promise<ComparisonResult> {
+  const observer = client.access.observer();
+  asOperator(observer);
+  try {
+    const call = { consistency: 'linearizable', signal } as const;
+    const [{ rowids }] = await observer.query<{ rowids: string }>(sql, [], call);
+    return { id, rowids };
+  } finally {
+    await observer.close();
   }
 }
 

@@ -48,7 +48,7 @@ export type TaskResult =
   | { readonly kind: 'registered'; readonly registered: Registered }
   /** `lists`: the migration lists, if the comparison has changed them. */
   | { readonly kind: 'compared'; readonly lists: readonly Migrations[] | undefined }
-  /** 'other': another instance was faster. 'postponed': a `before` hook has not finished yet. */
+  /** 'other': another instance was faster. 'postponed': a `before` hook has not finished, or batches are left. */
   | { readonly kind: 'migrated'; readonly by: 'self' | 'other' | 'postponed' }
   | { readonly kind: 'repeated' }
   /** `refusal`: a policy says to give up waiting. */

@@ -32,7 +32,7 @@ import { ReleaseGate } from './release-gate.ts';
 /** How an instance takes part in migrations. */
 export interface CoordinatorOptions
   extends Pick<SchemaPlatform, 'pauses' | 'onReadiness'>,
-    Omit<Applier, 'sleep' | 'isClosed' | 'gate'> {
+    Omit<Applier, 'sleep' | 'isClosed' | 'mustServeFirst' | 'signal' | 'gate'> {
   /**
    * The instance's migration lists, shared with its other parts. The coordinator updates the array in place with the
    * kinds, checksums and order that the database stored for applied migrations.
@@ -41,6 +41,8 @@ export interface CoordinatorOptions
   readonly history: Pick<RecordedHistory, 'syncLists' | 'token'>;
   /** The pattern of the databases that follow this one. */
   readonly databases?: string | undefined;
+  /** True if the caller closes the coordinator after its first verdict, so that nothing can be left for later. */
+  readonly hasOneRound?: boolean;
   /** Whether the instance sends heartbeats. */
   readonly heartbeats?: boolean;
   readonly mode: NonNullable<SchemaOptions['mode']>;
@@ -90,6 +92,11 @@ export class Coordinator {
       },
       sleep: (ms) => this.#sleep(ms),
       isClosed: () => this.#closed,
+      mustServeFirst: ({ migrations: { program }, step }) => {
+        const isNeeded = (program.ordinal(step.name) ?? Number.POSITIVE_INFINITY) <= program.min;
+        return !isNeeded && !options.hasOneRound && this.#state.verdict.kind !== 'serving';
+      },
+      signal: this.#abandon.signal,
       gate: new ReleaseGate({ ...options, repeats, signal: this.#abandon.signal }),
     };
   }
@@ -276,8 +283,7 @@ export class Coordinator {
     const isPrepared = await this.#options.migrationHooks?.prepare(migrations, step);
     if (isPrepared === false) return { kind: 'migrated', by: 'postponed' };
     const { version = 0 } = this.report(migrations.namespace) ?? {};
-    const isOwn = await applyMigration(this.#applier, migrations, step, version);
-    return { kind: 'migrated', by: isOwn ? 'self' : 'other' };
+    return { kind: 'migrated', by: await applyMigration(this.#applier, migrations, step, version) };
   }
 
   /** Reads the token before a round, so that a change during the round ends the next pause. */

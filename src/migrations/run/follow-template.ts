@@ -174,6 +174,7 @@ async function migrate(
     participant: { id: `${id}-${boot}`, kind: 'client', boot, release },
     mode: repeats ? 'coordinate' : 'wait',
     repeatsAtOnce: repeats,
+    hasOneRound: true,
     history: new RecordedHistory(observer),
     readinessCheck: {
       check: () =>

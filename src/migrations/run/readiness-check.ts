@@ -132,7 +132,13 @@ export class ReadinessCheck {
       const found = await runTrial(this.#instance, migrations, this.#databases);
       const text = found.text.slice(0, REASON_MAX);
       const ms = Math.ceil(clock.now() - startedAt);
-      const trial = { outcome: found.outcome, outageMs: found.outageMs, text, ms };
+      const trial = {
+        outcome: found.outcome,
+        outageMs: found.outageMs,
+        online: found.online,
+        text,
+        ms,
+      };
       this.#trials.set(migrations.program.digest, { ...trial, at: clock.wallMs() });
       poke();
       // Store the dry run's result at the leader. Older Quorate releases reject this request, which is ignored below.

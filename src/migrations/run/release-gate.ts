@@ -1,6 +1,7 @@
 import { ignoreFailure, QuorateError } from '../../common/base/index.ts';
 import {
   allowsRollout,
+  DRY_RUN_MS,
   type DryRunDemand,
   type DryRunReport,
   type DryRunState,
@@ -16,14 +17,7 @@ import { knownEntries } from '../inspect/goal.ts';
 import { changeLineOf, REASON_MAX } from '../schema-client.ts';
 import type { Step } from '../steps.ts';
 import { DryRunFailure, type Instance } from './reconciliation.ts';
-import {
-  DRY_RUN_MS,
-  patiently,
-  resultOfSql,
-  TRIAL,
-  type TrialResult,
-  VALID_FACTOR,
-} from './trial.ts';
+import { patiently, resultOfSql, TRIAL, type TrialResult, VALID_FACTOR } from './trial.ts';
 
 /** A dry run that has failed is not repeated for at least this long. */
 const FAILED_MS = 3_000;
@@ -145,6 +139,9 @@ export class ReleaseGate {
     });
     if (report !== undefined && result.outcome === 'passed') {
       const ms = report.migrations.reduce((sum, each) => sum + each.ms, 0);
+      // The leader must know which migrations are to run online.
+      const tried = { op: 'tried', ...claim, ...result, ms: Math.ceil(ms) } as const;
+      if (result.online !== undefined) await client.ask(tried, { timeoutMs: REPORT_MS, signal });
       return { names: new Set(release.names), run: { version, ms, index: report.index } };
     }
     const ms = Math.ceil(clock.now() - startedAt);

@@ -1,27 +1,32 @@
 import { type Database, schemaAccess } from '../../client/index.ts';
 import { QuorateError } from '../../common/base/index.ts';
-import type { DryRunReport, MigrationDryRun, Trial } from '../../common/migration-rules/index.ts';
+import {
+  DRY_RUN_MS,
+  type DryRunReport,
+  type MigrationDryRun,
+  type Trial,
+} from '../../common/migration-rules/index.ts';
 import type { Migrations } from '../define.ts';
-import { TOO_LARGE } from '../inspect/dry-run-findings.ts';
+import { notOnlineText, TOO_LARGE } from '../inspect/dry-run-findings.ts';
 import { dryRunOf } from '../inspect/dry-run-request.ts';
 import { asOperator } from '../operate.ts';
 import { RecordedHistory } from '../recorded.ts';
 import type { Instance } from './reconciliation.ts';
 
-/** Time limit of the dry run of one database. */
-export const DRY_RUN_MS = 3_600_000;
 /** Pause before a dry run is requested again after a temporary error, as when the node is busy with another. */
 const FIRST_RETRY_MS = 5;
 const RETRY_MS = 250;
 /** A dry run is not repeated for this many times its duration. */
 export const VALID_FACTOR = 9;
+/** An online migration takes up to this many times as long as it would in one transaction. */
+const ONLINE_FACTOR = 50;
 const TOO_SLOW = new Set(['TIMEOUT', 'SNAPSHOT_TOO_OLD']);
 const SEVERITY = { passed: 0, partial: 1, unknown: 2, failed: 3 };
 
 /** The options of a dry run that decides whether a release may go ahead. */
 export const TRIAL = { passesFunctions: true, withoutCounts: true } as const;
 
-export interface TrialResult extends Pick<Trial, 'outcome' | 'text' | 'outageMs'> {
+export interface TrialResult extends Pick<Trial, 'outcome' | 'text' | 'outageMs' | 'online'> {
   /** The migration that has failed, and its error code. */
   readonly failing?: string;
   readonly code?: string;
@@ -48,9 +53,19 @@ export async function runTrial(
   const tryOn = async (target: Database, list: Migrations): Promise<TrialResult> => {
     const options = { ...TRIAL, repeats, repeatsAtOnce: target !== observer };
     const report = await dryRunOf(target, list, call, options);
-    return { ...trialResultOf(report, list), outageMs: estimateOutageMs(report, list) };
+    const result = trialResultOf(report, list);
+    // Only the next migration of the instance's own database is copied while older instances still serve.
+    const next = report.migrations.find(({ kind }) => kind !== 'contract')?.name;
+    const late = result.online?.filter((name) => target !== observer || name !== next) ?? [];
+    return { ...result, outageMs: estimateOutageMs(report, list, result.online ?? [], late) };
   };
   let result = await patiently(clock, call.signal, () => tryOn(observer, migrations));
+  // Any node may have done the dry run, also one that is newer than the leader.
+  const [large] = result.online ?? [];
+  if (large !== undefined && !(await instance.client.ask({ op: 'presence' }, call)).runsOnline) {
+    const text = `${large} has to run online, which the leader's version of Quorate cannot do: upgrade that node`;
+    return { outcome: 'failed', text };
+  }
   if (pattern === undefined || result.outcome === 'failed') return result;
   const access = schemaAccess(database);
   // A request waits for the template, and then for its own database.
@@ -71,7 +86,7 @@ export async function runTrial(
     }).finally(() => tenant.close());
     longestMs = Math.max(longestMs, outageMs);
     const isWorse = SEVERITY[outcome] > SEVERITY[result.outcome];
-    if (isWorse) result = { outcome, text: `database ${name}: ${text}` };
+    if (isWorse) result = { outcome, online: result.online, text: `database ${name}: ${text}` };
     if (outcome === 'failed') return result;
   }
   return { ...result, outageMs: (result.outageMs ?? 0) + longestMs };
@@ -100,10 +115,16 @@ export async function patiently(
 }
 
 /** Estimates the downtime in ms: how long the migrations that the instance needs take, with pauses between batches. */
-function estimateOutageMs({ migrations }: DryRunReport, declared: Migrations): number {
+function estimateOutageMs(
+  { migrations }: DryRunReport,
+  declared: Migrations,
+  online: readonly string[],
+  late: readonly string[],
+): number {
   const { program } = declared;
   const times = migrations.map(({ name, ms, stallMs, batches }) => {
     if ((program.ordinal(name) ?? Number.POSITIVE_INFINITY) > program.min) return 0;
+    if (online.includes(name)) return late.includes(name) ? ms * ONLINE_FACTOR : 0;
     if (batches === 0) return stallMs;
     const own = declared.step(name);
     return ms + (own?.step === 'batch' && own.pauseMs !== undefined ? batches * own.pauseMs : ms);
@@ -125,25 +146,31 @@ function trialResultOf({ migrations }: DryRunReport, declared: Migrations): Tria
       ? ''
       : `. Without its changes, a later migration fails: ${later.text}`;
   const text = `${needed[first].name} is a function, which no dry run calls. Test it on a restored backup${hint}`;
-  return { outcome: 'partial', text };
+  return { ...before, outcome: 'partial', text };
 }
 
 /** Returns why the first of these migrations that would not be applied has not passed. */
 export function resultOfSql(migrations: readonly MigrationDryRun[]): TrialResult {
-  for (const { name, outcome, code, message, stallMs, stallLimitMs, exceeds } of migrations) {
+  const online: string[] = [];
+  for (const migration of migrations) {
+    const { name, outcome, code, message, stallMs, stallLimitMs, exceeds } = migration;
     const failed = { outcome: 'failed', failing: name } as const;
     if (outcome !== 'applied') {
       const text = message.startsWith(name) ? message : `${name}: ${message}`;
       return outcome === 'failed' ? { ...failed, code, text } : { outcome: 'unknown', text };
     }
+    if (migration.canRunOnline) {
+      online.push(name);
+      continue;
+    }
     if (exceeds === 'transactionBytes') {
-      const text = `${name} ${TOO_LARGE}: do the work in batches`;
+      const text = `${name} ${TOO_LARGE}${notOnlineText(migration)}: do the work in batches`;
       return { ...failed, code: 'MIGRATION_TOO_LARGE', text };
     }
     if (stallMs > stallLimitMs) {
-      const text = `${name} would block writers for ${stallMs} ms, but its limit is ${stallLimitMs} ms: do the work in batches, or raise the migration's stallMs`;
+      const text = `${name} would block writers for ${stallMs} ms, but its limit is ${stallLimitMs} ms${notOnlineText(migration)}: do the work in batches, or raise the migration's stallMs`;
       return { ...failed, code: 'MIGRATION_STALL', text };
     }
   }
-  return { outcome: 'passed', text: '' };
+  return { outcome: 'passed', text: '', ...(online.length > 0 && { online }) };
 }

@@ -30,11 +30,11 @@ export function boardOf(
     .map(([name, why]) => printable(why.startsWith(name) ? why : `${name} is waiting: ${why}`));
   const progress = pending
     .filter(({ done }) => done > 0)
-    .map(({ name, done, leftBehind = false }) => {
+    .map(({ name, done, isOnline, leftBehind = false }) => {
       const end = leftBehind
         ? '; the backfill resumes when an instance that declares it is running'
         : '';
-      return printable(`${name}: ${done} rows backfilled${end}`);
+      return printable(`${name}: ${done} rows ${isOnline ? 'copied online' : 'backfilled'}${end}`);
     });
   const waiting = waits.flatMap((wait) => waitLines(wait, target));
   return { lines: [...statuses.map(headline), ...waiting, ...failures, ...refused], progress };

@@ -33,6 +33,9 @@ function triedLines(tried: Tried): readonly string[] {
       : [`  rows that violate a foreign key: ${violationsBefore} → ${violationsAfter}`];
   return [
     `${name} (${kind}): ${entryPages} pages, ${entryBytes} bytes, ${Math.ceil(ms)} ms, blocks writers for about ${stallMs} ms (stallMs is ${stallLimitMs})${backfill}`,
+    ...(tried.canRunOnline
+      ? ['  that is too much for one transaction, so it runs online, in batches']
+      : []),
     ...tried.changes.map((line) => `  ${line}`),
     ...tried.rows.map(
       ({ table, before, after }) =>

@@ -15,7 +15,7 @@ import {
   type Statement,
 } from '../../engine/index.ts';
 import type { PageStore, Seal } from '../../pages/index.ts';
-import { DEFINITIONS, Fence } from '../../schema/index.ts';
+import { DEFINITIONS, Fence, type OnlineMigrations } from '../../schema/index.ts';
 import type { RequestFailure } from '../messages.ts';
 import type { SqlSession } from '../statement/sql-session.ts';
 
@@ -71,6 +71,8 @@ export class MachineDatabase {
   deleting = false;
   /** A migration that an operator has cancelled. The next schema request records that, before it can start another. */
   cancelledMigration: MigrationClaim | undefined;
+  /** Set once this leader has met an online migration of the database, or what one has left. */
+  online: OnlineMigrations | undefined;
   /** Position of this database's last entry among the entries of all databases; 0 = none yet. */
   lastEntry = 0;
   /** Number of transactions that SQLite has committed since this database's changes were last taken for the log. */
@@ -202,6 +204,7 @@ export class MachineDatabase {
     this.queuedSeals = 0;
     this.sequence = 0;
     this.cancelledMigration = undefined;
+    this.online = undefined;
     this.deleting = false;
     this.unsealedTransactions = 0;
   }

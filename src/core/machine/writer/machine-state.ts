@@ -125,7 +125,10 @@ export abstract class MachineState extends RequestLoop<WriterSession> implements
   /** Creates the database `name` from a page store, replacing any earlier database of that name. */
   install(name: string, store: PageStore): MachineDatabase {
     const database = new MachineDatabase(this, name, store);
-    store.onCommit = () => this.unsealed.add(database);
+    store.onCommit = (written) => {
+      this.unsealed.add(database);
+      database.online?.noteWritten(written);
+    };
     this.databases.set(name, database);
     this.directory.add(name, store);
     return database;

@@ -36,13 +36,18 @@ export class SpaceLimit {
     this.#limit = limit;
   }
 
+  /** Number of pages by which all databases together may grow. */
+  get pagesLeft(): number {
+    return Math.max(0, this.#limit.dataPages - this.#usage.dataPages);
+  }
+
   get allowsLending(): boolean {
-    return this.#limit.dataPages - this.#usage.dataPages >= LENT_PAGES_MIN;
+    return this.pagesLeft >= LENT_PAGES_MIN;
   }
 
   /** Pages that a transaction on another thread may add. Each of the databases may have such a transaction. */
   lentPages(databases: number): number {
-    return Math.floor(Math.max(0, this.#limit.dataPages - this.#usage.dataPages) / databases);
+    return Math.floor(this.pagesLeft / databases);
   }
 
   /** Returns why a transaction does not fit; undefined = it does. */

@@ -4,6 +4,7 @@ import {
   LIMITS,
   type Limits,
   limitNamed,
+  must,
   PAGE_SIZE_BYTES,
   QuorateError,
   SQLITE,
@@ -23,6 +24,7 @@ import {
   parseDryRun,
   pending,
   presenceOf,
+  type SchemaScript,
   type SentStatement,
   schemaScript,
   stallLimit,
@@ -38,8 +40,10 @@ import {
   SpilledPages,
 } from '../../pages/index.ts';
 import type { Catalog } from './catalog.ts';
+import { changeOfStep } from './column-change/steps.ts';
 import type { LockOut } from './compatibility.ts';
 import { type Measured, measuring, rowChanges } from './dry-run-measures.ts';
+import { canReorder, differences, skipped } from './dry-run-results.ts';
 import { FootprintWatch } from './footprint.ts';
 import { repeat } from './repeat.ts';
 import { copySchema } from './schema-copy.ts';
@@ -59,6 +63,13 @@ export interface DryRunPlatform extends Pick<EngineOptions, 'temporaryFile'> {
   readonly limits: Pick<Limits, 'rehearsalBytes' | 'transactionBytes'>;
   /** SQLite's progress callback, called about every thousand operations. Returning true interrupts the statement. */
   readonly interrupted: (mayNest: boolean) => boolean;
+  /** Asked about a migration that exceeds a limit. `before` is the schema that it has found. */
+  readonly whyNotOnline?: (
+    sql: InternalSql,
+    before: Catalog,
+    script: SchemaScript,
+    step: DryRunStep,
+  ) => string | undefined;
 }
 
 /** Whether `contract` migrations (which remove what old code needs) run as early as allowed, or after all others. */
@@ -165,6 +176,7 @@ function emptyCopy(overflow?: Overflow): ForkStore {
 class OrderedDryRun {
   readonly #clock: Clock;
   readonly #transactionBytes: number;
+  readonly #whyNotOnline: DryRunPlatform['whyNotOnline'];
   readonly #copy: ForkStore;
   readonly #request: DryRunRequest;
   readonly connection: Connection;
@@ -174,10 +186,13 @@ class OrderedDryRun {
   #written = 0;
   /** What the last migration has done to tables and columns; undefined if it was no SQL, or failed. */
   #tracker: TableTracker | undefined;
+  /** The schema that the last migration has found. */
+  #before: Catalog | undefined;
 
   constructor(platform: DryRunPlatform, copy: ForkStore, request: DryRunRequest) {
     this.#clock = platform.clock;
     this.#transactionBytes = platform.limits.transactionBytes;
+    this.#whyNotOnline = platform.whyNotOnline;
     this.#copy = copy;
     this.#request = request;
     const beforeCommit = (): number => {
@@ -290,6 +305,8 @@ class OrderedDryRun {
     const result: Result = { ...skipped(entry, ''), outcome: 'applied' };
     const watch = this.#request.fromScratch ? new FootprintWatch(this.#sql) : undefined;
     if (step.batch !== undefined) watch?.inspect(step.batch.step);
+    const ending = changeOfStep({ store: this.#store, entry }, 'drop');
+    const isScript = (step.batch ?? step.change ?? ending) === undefined;
     const longest = { ms: 0, pages: 0 };
     const started = this.#clock.now();
     try {
@@ -322,10 +339,23 @@ class OrderedDryRun {
     return {
       ...result,
       ms: this.#clock.now() - started,
+      ...(result.exceeds && result.outcome === 'applied' && isScript && this.#online(step)),
       entryBytes: result.entryPages * PAGE_SIZE_BYTES,
       stallMs,
       stallLimitMs: stallLimit(step),
     };
+  }
+
+  /** Says whether the migration that was just applied can run online. */
+  #online(step: DryRunStep): Pick<Result, 'canRunOnline' | 'whyNotOnline'> {
+    if (this.#whyNotOnline === undefined) return {};
+    const whyNotOnline = this.#whyNotOnline(
+      this.#sql,
+      must(this.#before),
+      schemaScript(step.sql),
+      step,
+    );
+    return { canRunOnline: whyNotOnline === undefined, whyNotOnline };
   }
 
   /** Adds to a migration's report what it has changed. */
@@ -355,6 +385,7 @@ class OrderedDryRun {
     const author = { run: 'rehearsal', by: 'rehearsal', release: '' };
     const request = { ...step, ...author, namespace: store.namespace, manifest: program.digest };
     const onSchemas = (before: Catalog, after: Catalog): void => {
+      this.#before = before;
       result.tables = tableFacts(before, after, new Set(namesOf(step.batch?.step ?? step.sql)));
     };
     const context = { store, program, entry, request, clock, onSchemas, startedMs: clock.wallMs() };
@@ -416,31 +447,4 @@ class OrderedDryRun {
     const why = 'the migration exceeds the size limit of a transaction: do the work in batches';
     return { code: 'MIGRATION_TOO_LARGE', message: why };
   }
-}
-
-function skipped({ name, kind }: ManifestEntry, message: string): MigrationDryRun {
-  const noWork = { ms: 0, statements: 0, pages: 0, entryPages: 0, batches: 0, changedRows: 0 };
-  const noDelay = { entryBytes: 0, stallMs: 0, stallLimitMs: 0 };
-  const sameRows = { rows: [], violationsBefore: 0, violationsAfter: 0 };
-  const nothing = { ...noWork, ...noDelay, ...sameRows, fingerprint: '', changes: [], broken: [] };
-  return { name, kind, outcome: 'skipped', code: '', message, ...nothing };
-}
-
-/** Whether the order of migrations can vary: a `contract` migration is followed by one of another kind. */
-function canReorder(tried: readonly MigrationDryRun[]): boolean {
-  const run = tried.filter(({ outcome }) => outcome !== 'skipped');
-  const first = run.findIndex(({ kind }) => kind === 'contract');
-  return first >= 0 && run.slice(first).some(({ kind }) => kind !== 'contract');
-}
-
-function differences(early: readonly string[], late: readonly string[]): string[] {
-  const [first, second] = [new Set(early), new Set(late)];
-  return [
-    ...early
-      .filter((line) => !second.has(line))
-      .map((line) => `only if the contract migration runs first: ${line}`),
-    ...late
-      .filter((line) => !first.has(line))
-      .map((line) => `only if the contract migration runs last: ${line}`),
-  ];
 }

@@ -6,6 +6,7 @@ import {
   LATE_PAUSE_MS,
   type ManifestEntry,
   NO_ATTEMPTS,
+  type OnlineState,
   type Trial,
 } from '../../../common/migration-rules/index.ts';
 import { type InternalSql, text } from '../../engine/index.ts';
@@ -43,6 +44,7 @@ interface Details {
   readonly anew?: boolean;
   /** Results of dry runs of this migration, keyed by the hash of the instance's migration list, newest last. */
   readonly trials?: Readonly<Record<string, Trial>>;
+  readonly online?: OnlineState | undefined;
 }
 
 /** State of a backfill. Stale if `done` or `batches` differ from the job's row: an older release ran more batches. */
@@ -108,7 +110,7 @@ export class MigrationJob {
     this.#count(-1, { breaks });
   }
 
-  /** Records that the last attempt does not count: an operator has cancelled it, or it has to wait for a dry run. */
+  /** Records that the last attempt does not count: it was cancelled, must wait for a dry run, or goes on online. */
   cancelled(): void {
     this.#count(-1, {});
   }
@@ -134,8 +136,27 @@ export class MigrationJob {
   tried(program: string, trial: Trial): void {
     const { details, ...row } = this.#read();
     const trials = withNewest(details.trials, program, trial, TRIALS_MAX);
-    this.#put(row, { ...details, trials });
+    // This version of the SQL may be quick, although another one was not.
+    this.#put(row, { ...details, trials, online: this.isOnline ? details.online : undefined });
     if (allowsRollout(trial) && this.attempts.breaks?.isUndecided) this.forgetBreaks();
+  }
+
+  /** Whether the migration is known to be too large for one transaction, and to be one that can run online. */
+  get isOnline(): boolean {
+    return this.#read().details.online?.checksum === this.#checksum;
+  }
+
+  /** Records that the migration runs online, and how far the copy has come. */
+  putOnline({ done, isReady } = { done: 0, isReady: false }): void {
+    const { details, ...row } = this.#read();
+    if (this.isOnline && row.done === done && details.online?.isReady === isReady) return;
+    this.#put({ ...row, done }, { ...details, online: { checksum: this.#checksum, isReady } });
+  }
+
+  /** Records that the migration cannot run online any more, because the schema has changed. */
+  forgetOnline(): void {
+    const { details, ...row } = this.#read();
+    this.#put({ ...row, done: 0 }, { ...details, online: undefined });
   }
 
   get progress(): BatchProgress {
@@ -209,6 +230,12 @@ function withNewest<T>(
 /** Deletes the record of a migration that was applied. */
 export function forgetJob(sql: InternalSql, namespace: string, name: string): void {
   sql.rows`delete from __quorate_schema_job where ns = ${namespace} and name = ${name}`;
+}
+
+/** Records that no online migration has a copy any more. */
+export function forgetCopies(sql: InternalSql): void {
+  sql.rows`update __quorate_schema_job set done = 0, x = json_set(x, '$.online.isReady', json('false'))
+    where x -> '$.online' is not null`;
 }
 
 /** Lets a failed migration be tried again. A backfill continues where it stopped, unless its SQL was corrected. */

@@ -38,6 +38,7 @@ export function readiness(
   entry: ManifestEntry,
   presence: Presence,
   attemptsMax: number,
+  ignored: readonly Wait['obstacle'][] = [],
 ): 'applied' | 'ready' {
   const state = store.stateFor(program);
   // The migration may have been applied under a different name.
@@ -49,7 +50,8 @@ export function readiness(
   // An earlier contract may drop an index or a view of the old columns, so a column change ends only after those.
   const [first = entry] = changeOfStep({ store, entry }, 'drop') ? pending(program, state) : [];
   if (first.name !== entry.name) throw outOfOrder(entry, `${first.name} must be applied first`);
-  const [wait] = waitsOf(store.situation(), entry, presence, attemptsMax);
+  const waits = waitsOf(store.situation(), entry, presence, attemptsMax);
+  const wait = waits.find(({ obstacle }) => !ignored.includes(obstacle));
   if (wait === undefined) return 'ready';
   throw waitError(wait);
 }

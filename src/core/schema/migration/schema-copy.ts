@@ -2,7 +2,7 @@ import { quoteIdentifier } from '../../../common/sql/index.ts';
 import type { Connection, ConnectionHooks } from '../../engine/index.ts';
 import { InternalSql } from '../../engine/index.ts';
 import { ForkStore } from '../../pages/index.ts';
-import { readCatalog } from './catalog.ts';
+import { type Catalog, readCatalog } from './catalog.ts';
 import { SchemaStore } from './store.ts';
 
 /** The tables of migrations that say which of them are applied, and which releases know them. */
@@ -12,13 +12,9 @@ const RECORDS = ['state', 'history', 'manifest', 'declaration', 'member'].map(
 
 /** Gives an empty database the schema and the history of migrations of another one, but none of its rows. */
 export function copySchema(from: InternalSql, to: InternalSql): void {
-  const { objects } = readCatalog(from, new Set());
-  const ofType = (type: string) =>
-    objects.filter((each) => each.type === type && each.storage !== 'shadow');
+  const catalog = readCatalog(from, new Set());
   to.transaction(() => {
-    for (const { definition } of ['table', 'view', 'index', 'trigger'].flatMap(ofType)) {
-      to.connection.execute(definition, 'names-and-texts');
-    }
+    createObjects(catalog, to);
     SchemaStore.create(to);
     for (const table of SchemaStore.exist(from) ? RECORDS.map(quoteIdentifier) : []) {
       for (const row of from.rows(`select * from ${table}`)) {
@@ -26,6 +22,15 @@ export function copySchema(from: InternalSql, to: InternalSql): void {
       }
     }
   });
+}
+
+/** Creates the application's tables, views, indexes and triggers in an empty database. */
+export function createObjects({ objects }: Catalog, to: InternalSql): void {
+  const ofType = (type: string) =>
+    objects.filter((each) => each.type === type && each.storage !== 'shadow');
+  for (const { definition } of ['table', 'view', 'index', 'trigger'].flatMap(ofType)) {
+    to.connection.execute(definition, 'names-and-texts');
+  }
 }
 
 /** Returns the pages of a new, empty database in memory. `host` is any connection of the thread's engine. */

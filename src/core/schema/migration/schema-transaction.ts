@@ -58,6 +58,15 @@ export interface MigrationContext extends CompatibilityContext {
   readonly onSchemas?: ((before: Catalog, after: Catalog) => void) | undefined;
   /** Called after the migration is recorded, in its transaction. */
   readonly afterRecord?: (() => void) | undefined;
+  /** Set if the migration runs online. */
+  readonly prepared?: PreparedWork | undefined;
+}
+
+/** The work that an online migration has done on the rows ahead of time. It loses no row and breaks no foreign key. */
+export interface PreparedWork {
+  skips(statement: string): boolean;
+  /** Calls `run`, which runs the migration's statements, while the large tables are empty. */
+  around(sql: InternalSql, run: () => void): void;
 }
 
 export interface OlderStatements {
@@ -89,7 +98,12 @@ export function applyScript(context: MigrationContext, script: SchemaScript): Mi
   const ending = changeOfStep(context, 'drop');
   if (line !== undefined) beginChange(context, line);
   else if (ending !== undefined) finishChange(context.store.sql, ending);
-  else runScript(context.store.sql, context.entry.name, script, quotes, transaction.follow);
+  else {
+    const { store, entry, prepared } = context;
+    const run = (): void => runScript(store.sql, entry.name, script, quotes, transaction.follow);
+    if (prepared === undefined) run();
+    else prepared.around(store.sql, run);
+  }
   return transaction.finish();
 }
 
@@ -165,10 +179,12 @@ export class SchemaTransaction {
     const before = readCatalog(store.sql, script?.names);
     this.#before = before;
     this.#tracker = new TableTracker(store.sql, before);
+    // The checks count the rows of the tables that a script names, which would undo the point of running it online.
+    const nothing = new Set<string>();
     this.#checkSafety = watchSafety(
       store.sql,
       before,
-      script,
+      script && context.prepared ? { ...script, names: nothing, writes: nothing } : script,
       request.mayLoseRows,
       request.lenient,
     );
@@ -179,6 +195,7 @@ export class SchemaTransaction {
   /** Runs one statement of the migration's SQL with `execute`, and notes what it does. */
   readonly follow = (statement: string, execute: () => void): void => {
     this.context.onStatement?.(statement);
+    if (this.context.prepared?.skips(statement)) return;
     this.#compatibility.inspect(statement);
     this.#compatibility.attempt(() => this.#tracker.follow(statement, execute));
   };

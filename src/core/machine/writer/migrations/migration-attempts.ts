@@ -42,6 +42,7 @@ import {
   findEarlierClient,
   judgeWithoutRows,
   type MigrationContext,
+  type PreparedWork,
   prepare,
   type Release,
   readiness,
@@ -88,7 +89,7 @@ class BreaksOlderCode extends QuorateError {
  * Applies a migration that is written as an SQL script, or answers that it needs a dry run first (MI16). Even then it is
  * tried for a moment, which shows whether it has to wait or fails, and is enough for the last migration of a release.
  */
-export function migrate(work: SchemaWork, request: ScriptRequest): object {
+export function migrate(work: SchemaWork, request: ScriptRequest, prepared?: PreparedWork): object {
   const { connection } = work;
   const script = schemaScript(request.sql);
   const { rehearse, passed } = request;
@@ -110,7 +111,7 @@ export function migrate(work: SchemaWork, request: ScriptRequest): object {
           error instanceof BreaksOlderCode || error instanceof NeedsDryRun;
         judgeWithoutRows(context, script, isVerdict);
       }
-      const report = applyScript(context, script);
+      const report = applyScript({ ...context, prepared }, script);
       if (rehearse === 'always') throw new NeedsDryRun();
       return report;
     });
@@ -220,7 +221,7 @@ function noteAttempt(work: SchemaWork, request: Request, checksum: string): obje
  * Throws MIGRATION_BLOCKED if the database follows a template that lacks the migration. The instances that use the
  * database are registered only in the template, so only there can a migration wait for them.
  */
-function refuseAheadOfTemplate(
+export function refuseAheadOfTemplate(
   work: SchemaWork,
   { store, program, entry }: MigrationContext,
 ): void {
@@ -258,12 +259,13 @@ function who(id: string, release: string): string {
  * Checks that the migration may run now; undefined = it is already applied. `checksum` is that of the SQL that was
  * sent; '' = do not compare. Throws the errors of `readiness`.
  */
-function contextOf(
+export function contextOf(
   { state: { clock }, participants }: SchemaWork,
   sql: InternalSql,
   request: Request,
   checksum: string,
   attemptsMax = ATTEMPTS_MAX,
+  ignored: readonly Wait['obstacle'][] = [],
 ): MigrationContext | undefined {
   const { namespace, name } = request;
   const startedMs = clock.wallMs();
@@ -286,7 +288,8 @@ function contextOf(
     (auto ?? renames) !== undefined && entry.kind === 'breaking'
       ? effectiveEntry(store.situation(), { ...entry, renames, auto }, presence)
       : entry;
-  if (readiness(store, program, effective, presence, attemptsMax) === 'applied') return undefined;
+  if (readiness(store, program, effective, presence, attemptsMax, ignored) === 'applied')
+    return undefined;
   const mayRename = renames !== undefined || auto?.mayRename === true;
   const earlierClient = mayRename ? findEarlierClient(store, entry, presence) : undefined;
   const context = { store, program, entry: effective, request, clock, startedMs, earlierClient };
@@ -408,7 +411,8 @@ export function noteFailure(
   });
 }
 
-function note(
+/** Changes the record of a migration in a transaction of its own, after its attempt has failed. */
+export function note(
   work: SchemaWork,
   { namespace, manifest, name }: MigrationClaim,
   run: (store: SchemaStore, entry: ManifestEntry) => void,

@@ -36,14 +36,15 @@ import {
   begin,
   beginColumnChange,
   forEachTemplate,
-  migrate,
   noteFailure,
   reasonOf,
   recordFailure,
 } from './migration-attempts.ts';
+import { migrateOrCopy } from './online-attempts.ts';
 import { SchemaParticipants } from './schema-participants.ts';
 import { requireSchemaRights, rightsOf } from './schema-rights.ts';
 import { type SchemaWork, write, writeWithin } from './schema-work.ts';
+import { Sweeper } from './sweeper.ts';
 
 /** Requests about running instances and their statements. The leader's memory has the answer. */
 const IN_MEMORY = ['presence', 'statements', 'sent', 'heartbeat', 'disconnected'] as const;
@@ -58,10 +59,12 @@ type RecordChange = SchemaRequest<'control' | 'baseline' | 'task' | 'failed' | '
  */
 export class MigrationExecutor {
   readonly #state: MachineParts;
+  readonly #sweeper: Sweeper;
   #participants: SchemaParticipants;
 
   constructor(state: MachineParts) {
     this.#state = state;
+    this.#sweeper = new Sweeper(state);
     this.#participants = new SchemaParticipants(state);
   }
 
@@ -106,6 +109,7 @@ export class MigrationExecutor {
           database.cancelledMigration = request;
         };
       }
+      if (op === 'sweep') return this.#answer(job, this.#sweeper.sweep(work));
       return this.#answer(job, perform(work, request));
     } catch (error) {
       if (!isAttempt) return state.fail(job, explain(job, connection, state, error));
@@ -117,6 +121,7 @@ export class MigrationExecutor {
       // Keep the connection open if a migration written in code continues on it.
       if (job.session.ownConnection !== connection) {
         job.session.onCancel = undefined;
+        if (op !== 'sweep') this.#sweeper.look(work);
         connection.close();
       }
     }
@@ -215,7 +220,7 @@ function answerFromMemory(
   }
 }
 
-function perform(work: SchemaWork, request: Single): object {
+function perform(work: SchemaWork, request: Exclude<Single, SchemaRequest<'sweep'>>): object {
   const { participants } = work;
   switch (request.op) {
     case 'register':
@@ -242,7 +247,7 @@ function perform(work: SchemaWork, request: Single): object {
       );
     case 'migrate':
       participants.recordContact(request.by);
-      return migrate(work, request);
+      return migrateOrCopy(work, request);
     case 'change':
       participants.recordContact(request.by);
       return beginColumnChange(work, request);
@@ -309,7 +314,7 @@ function changeRecord(work: SchemaWork, store: SchemaStore, request: RecordChang
       return { noted: entry !== undefined };
     }
     case 'tried': {
-      const { name, manifest, outcome, text, ms, outageMs, failing = '' } = request;
+      const { name, manifest, outcome, text, ms, outageMs, failing = '', online = [] } = request;
       const program = store.registered(manifest);
       const [entry, failed] = [program.entry(name), program.entry(failing)];
       if (entry === undefined || store.named(name) !== undefined) return { noted: false };
@@ -317,6 +322,9 @@ function changeRecord(work: SchemaWork, store: SchemaStore, request: RecordChang
       if (failed !== undefined && store.job(failed).attempts.error !== text) {
         store.job(failed).failedDryRun(text);
         logFailure(work, failing, { code: 'MIGRATION_FAILED', message: text });
+      }
+      for (const large of online.flatMap((each) => program.entry(each) ?? [])) {
+        if (!store.job(large).isOnline && !store.named(large.name)) store.job(large).putOnline();
       }
       return { noted: true };
     }

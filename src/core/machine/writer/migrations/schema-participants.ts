@@ -93,6 +93,7 @@ export class SchemaParticipants {
       nowMs: clock.wallMs(),
       members: members.known,
       judges: true,
+      runsOnline: true,
       templates: this.templatesOf(database).filter((name) => coversDatabase(rights, name)),
     };
   }

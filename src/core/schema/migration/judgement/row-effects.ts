@@ -81,6 +81,18 @@ export class RowEffects {
     return old.map((each) => ({ ...this.#changesRows(each), subjects: [subjectOf(each.table)] }));
   }
 
+  /** Whether a statement reads and writes no other table than `sqlite_sequence`. */
+  usesOnlyCounters(statement: string): boolean {
+    const accesses = [...this.#accessesOf(statement), ...this.#unreportedReads(statement, [])];
+    return accesses.every(({ table }) => foldCase(table.name) === 'sqlite_sequence');
+  }
+
+  /** Describes a statement that only copies all rows of an old table into a new one; undefined for any other. */
+  plainCopy(statement: string): Copy | undefined {
+    const known = this.#writes.length;
+    return this.inspect(statement).length === 0 ? this.#writes[known]?.copy : undefined;
+  }
+
   /** Call this after the last statement. */
   *objections(): Generator<Objection> {
     const rebuilt = [...this.#before.userTables.values()].flatMap(({ written }) => {

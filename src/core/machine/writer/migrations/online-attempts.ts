@@ -1,0 +1,100 @@
+import { failureOf } from '../../../../common/base/index.ts';
+import {
+  ATTEMPTS_MAX,
+  DRY_RUN_MS,
+  inLine,
+  type SchemaRequest,
+  schemaScript,
+  sqlChecksum,
+  stallLimit,
+  type Wait,
+} from '../../../../common/migration-rules/index.ts';
+import type { InternalSql } from '../../../engine/index.ts';
+import { OnlineMigrations, readCatalog, SchemaStore, whyNotOnline } from '../../../schema/index.ts';
+import { contextOf, migrate, note, reasonOf, refuseAheadOfTemplate } from './migration-attempts.ts';
+import { type SchemaWork, writeWithin } from './schema-work.ts';
+
+type Request = SchemaRequest<'migrate'>;
+
+/** A migration that new code needs is copied while it waits for these, so that nobody waits for the copy afterwards. */
+const AWAITED: readonly Wait['obstacle'][] = ['older-code', 'finalize', 'member', 'fence', 'task'];
+/** With a lower `stallMs`, an online migration could neither catch up with busy writers nor switch on a busy host. */
+const STALL_MS_MIN = 1_000;
+const TOO_MUCH = new Set(['MIGRATION_STALL', 'MIGRATION_TOO_LARGE']);
+/** The answer that makes the client ask again. */
+const COPYING = { outcome: 'begun', complete: false, done: 0 };
+
+/** Returns what this leader knows of the online migrations of the request's database. */
+export function onlineOf({ state, database }: SchemaWork): OnlineMigrations {
+  database.online ??= new OnlineMigrations(state.clock, state.limits);
+  return database.online;
+}
+
+/** Applies a migration that is written as an SQL script, or does one batch if it runs online. */
+export function migrateOrCopy(work: SchemaWork, request: Request): object {
+  if (request.online === undefined) return migrate(work, request);
+  const online = { ...request, stallMs: Math.max(stallLimit(request), STALL_MS_MIN) };
+  const progress = copySome(work, online);
+  if (progress === undefined) return migrateAtOnce(work, request);
+  const { maySwitch, ...told } = progress;
+  if (!maySwitch) return { ...COPYING, ...told };
+  // This request has the write lock until it ends, so the shadows still lack nothing.
+  const answer = migrate(work, online, onlineOf(work).prepared(request));
+  if ('outcome' in answer && answer.outcome === 'rehearse')
+    onlineOf(work).keep(request, DRY_RUN_MS);
+  else onlineOf(work).finished(request);
+  return answer;
+}
+
+/** Returns undefined if the migration does not run online. A batch is recorded as an attempt only if it fails. */
+function copySome(work: SchemaWork, request: Request) {
+  const { state, database } = work;
+  const copy = (sql: InternalSql) => {
+    const store = new SchemaStore(sql, request.namespace);
+    const entry = store.registered(request.manifest).entry(request.name);
+    if (entry === undefined || !store.job(entry).isOnline) return undefined;
+    const ignored = inLine(entry) ? AWAITED : [];
+    const context = contextOf(work, sql, request, sqlChecksum(request.sql), ATTEMPTS_MAX, ignored);
+    if (context === undefined) return undefined;
+    refuseAheadOfTemplate(work, context);
+    const allowed = state.engine.pagesAllowed(database.store) - database.store.head.pages;
+    const growth = Math.min(state.space.pagesLeft, allowed);
+    const progress = onlineOf(work).step(sql, request, schemaScript(request.sql), growth);
+    if (progress === undefined) store.job(entry).forgetOnline();
+    else store.job(entry).putOnline(progress);
+    return progress;
+  };
+  try {
+    return writeWithin(work, stallLimit(request), copy);
+  } catch (error) {
+    database.online?.forget(request);
+    const { code, message } = failureOf(error);
+    if (code === 'MIGRATION_FAILED' || code === 'SQLITE_FULL')
+      note(work, request, (store, entry) => store.job(entry).attempt(message));
+    throw error;
+  }
+}
+
+/** A dry run knows neither the leader's load nor the size that older members accept, so it may have been too hopeful. */
+function migrateAtOnce(work: SchemaWork, request: Request): object {
+  try {
+    return migrate(work, request);
+  } catch (error) {
+    const { job } = work;
+    const { stop } = job;
+    if (!TOO_MUCH.has(reasonOf(work, request, error).code)) throw error;
+    let isOnline = false;
+    job.stop = undefined;
+    note(work, request, (store, entry) => {
+      const catalog = readCatalog(store.sql, new Set());
+      if (whyNotOnline(store.sql, catalog, schemaScript(request.sql), request) !== undefined)
+        return;
+      store.job(entry).cancelled();
+      store.job(entry).putOnline();
+      isOnline = true;
+    });
+    if (isOnline) return COPYING;
+    job.stop ??= stop;
+    throw error;
+  }
+}

@@ -1,0 +1,28 @@
+import type { ManifestEntry, MigrationDryRun } from '../../../common/migration-rules/index.ts';
+
+export function skipped({ name, kind }: ManifestEntry, message: string): MigrationDryRun {
+  const noWork = { ms: 0, statements: 0, pages: 0, entryPages: 0, batches: 0, changedRows: 0 };
+  const noDelay = { entryBytes: 0, stallMs: 0, stallLimitMs: 0 };
+  const sameRows = { rows: [], violationsBefore: 0, violationsAfter: 0 };
+  const nothing = { ...noWork, ...noDelay, ...sameRows, fingerprint: '', changes: [], broken: [] };
+  return { name, kind, outcome: 'skipped', code: '', message, ...nothing };
+}
+
+/** Whether the order of migrations can vary: a `contract` migration is followed by one of another kind. */
+export function canReorder(tried: readonly MigrationDryRun[]): boolean {
+  const run = tried.filter(({ outcome }) => outcome !== 'skipped');
+  const first = run.findIndex(({ kind }) => kind === 'contract');
+  return first >= 0 && run.slice(first).some(({ kind }) => kind !== 'contract');
+}
+
+export function differences(early: readonly string[], late: readonly string[]): string[] {
+  const [first, second] = [new Set(early), new Set(late)];
+  return [
+    ...early
+      .filter((line) => !second.has(line))
+      .map((line) => `only if the contract migration runs first: ${line}`),
+    ...late
+      .filter((line) => !first.has(line))
+      .map((line) => `only if the contract migration runs last: ${line}`),
+  ];
+}

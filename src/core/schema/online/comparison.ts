@@ -1,0 +1,77 @@
+import { QuorateError } from '../../../common/base/index.ts';
+import type { ComparisonQuery, ComparisonResult } from '../../../common/migration-rules/index.ts';
+import type { InternalSql } from '../../engine/index.ts';
+import type { Shadow } from './shadow.ts';
+import { ALL_ROWS } from './table-tree.ts';
+
+/** Number of rows that one query compares. */
+const ROWS = 10_000;
+/** A result with this many differences is incomplete, and the query is repeated. */
+const DIFFERENCES_MAX = 2 * ROWS + 1;
+
+/**
+ * Compares each shadow with its table, independently of `CopiedPages` (MI17). The client runs the queries on a reader,
+ * so that no writer waits. A difference that a reader finds may be a write that the next batch copies. So it counts only
+ * if it is still there when the copy has caught up.
+ */
+export class Comparison {
+  readonly #id: string;
+  /** The shadows that are not completely compared. The first one is, below rowid `#low`. */
+  readonly #shadows: Shadow[];
+  #low = ALL_ROWS.low;
+  #asked: (ComparisonQuery & { readonly high: bigint }) | undefined;
+  /** The rowids that the reader has returned for `#asked`, as JSON. */
+  #suspects: string | undefined;
+
+  /** `id` must differ from that of every other comparison, so that no late result is taken for one of this. */
+  constructor(shadows: readonly Shadow[], id: string) {
+    this.#shadows = [...shadows];
+    this.#id = id;
+  }
+
+  get hasPassed(): boolean {
+    return this.#shadows.length === 0;
+  }
+
+  take(result: ComparisonResult | undefined): void {
+    if (result !== undefined && result.id === this.#asked?.id) this.#suspects = result.rowids;
+  }
+
+  /** Call this when the copy has caught up. Returns the next query; undefined = none is left. Throws MIGRATION_FAILED. */
+  advance(sql: InternalSql): ComparisonQuery | undefined {
+    this.#judge(sql);
+    if (this.hasPassed) return undefined;
+    this.#asked ??= this.#nextQuery(sql);
+    return { id: this.#asked.id, sql: this.#asked.sql };
+  }
+
+  #judge(sql: InternalSql): void {
+    const [shadow] = this.#shadows;
+    const suspects = this.#suspects;
+    this.#suspects = undefined;
+    if (suspects === undefined || this.#asked === undefined) return;
+    if (sql.count`select json_array_length(${suspects})` >= DIFFERENCES_MAX) return;
+    const missed = sql.first(shadow.differing('in (select value from json_each(?1))'), suspects);
+    if (missed !== undefined) {
+      const why = `the copy of ${shadow.plan.old.name} differs from the table at rowid ${missed[0]}, so it was not used. This is a bug in Quorate: please report it`;
+      throw new QuorateError('MIGRATION_FAILED', why);
+    }
+    const { high } = this.#asked;
+    this.#asked = undefined;
+    if (high === ALL_ROWS.high) this.#shadows.shift();
+    this.#low = high === ALL_ROWS.high ? ALL_ROWS.low : high + 1n;
+  }
+
+  #nextQuery(sql: InternalSql): ComparisonQuery & { readonly high: bigint } {
+    const [shadow] = this.#shadows;
+    const low = this.#low;
+    const last = `select cast(_rowid_ as text) from ${shadow.name} where _rowid_ >= ?1 order by _rowid_ limit 1 offset ${ROWS - 1}`;
+    const high = BigInt(sql.texts(last, low)[0]?.[0] ?? ALL_ROWS.high);
+    const differing = shadow.differing(`between ${low} and ${high}`);
+    return {
+      id: `${this.#id} ${shadow.name} ${low}`,
+      sql: `with found (id) as (${differing} limit ${DIFFERENCES_MAX}) select json_group_array(id) as rowids from found`,
+      high,
+    };
+  }
+}

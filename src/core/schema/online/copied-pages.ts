@@ -1,0 +1,139 @@
+import type { RowRange, TableTree, TreeNode } from './table-tree.ts';
+
+/** What is known of a subtree. A number is a leaf with that many rows, all copied. Undefined = nothing. */
+type Known = Branch | number | undefined;
+
+/** An interior page as it was at the last visit. Its children are in arrays, since there is one for each leaf. */
+interface Branch {
+  readonly pages: Uint32Array;
+  readonly lows: BigInt64Array;
+  readonly highs: BigInt64Array;
+  readonly below: Known[];
+  /** Whether all leaves below it were copied at that visit, and the number of rows in those that were. */
+  isComplete: boolean;
+  rows: number;
+}
+
+/** Makes the shadow equal to the table in the range of one leaf, which has `pages` pages. False = not finished. */
+export type CopyRange = (range: RowRange, pages: number) => boolean;
+
+interface Walk {
+  readonly tree: TableTree;
+  readonly from: bigint;
+  readonly copy: CopyRange;
+  stoppedAt: bigint | undefined;
+}
+
+/**
+ * Knows which leaves of a table's b-tree are copied, and have not been written since (MI17).
+ *
+ * It is told the numbers of the pages that each commit writes. That catches every change, whichever statement, trigger,
+ * thread or client has made it, and costs writers no SQL. A row that was never copied and one that has changed are the
+ * same case, so a bulk write only adds batches.
+ */
+export class CopiedPages {
+  #root: Known;
+  /** By page number: the page that referred to it at the last visit, and whether it or one below it was written since. */
+  #parents = new Uint32Array(0);
+  #written = new Uint8Array(0);
+
+  /** Number of rows that were copied at the end of the last walk. */
+  get rows(): number {
+    return rowsOf(this.#root);
+  }
+
+  noteWritten(pages: readonly number[]): void {
+    const written = this.#written;
+    for (const page of pages) {
+      for (let at = page; at !== 0 && written[at] === 0; at = this.#parents[at]) written[at] = 1;
+    }
+  }
+
+  /**
+   * Calls `copy` for the leaves from rowid `from` on that need it, until it returns false. Returns the rowid at which to
+   * go on; undefined = none is left. If the transaction does not commit, this object must not be used again.
+   */
+  walk(tree: TableTree, from: bigint, copy: CopyRange): bigint | undefined {
+    const walk: Walk = { tree, from, copy, stoppedAt: undefined };
+    this.#root = this.#visit(walk, tree.root, this.#root);
+    return walk.stoppedAt;
+  }
+
+  #isCopied(page: number, known: Known): boolean {
+    return (typeof known === 'number' || known?.isComplete === true) && this.#written[page] === 0;
+  }
+
+  #visit(walk: Walk, node: TreeNode, known: Known): Known {
+    if (this.#isCopied(node.page, known)) return known;
+    if (typeof known === 'object' && this.#written[node.page] === 0)
+      return this.#descend(walk, node.page, known);
+    const content = walk.tree.read(node);
+    this.#adopt(node.page);
+    if (content.children.length > 0)
+      return this.#descend(walk, node.page, branchOf(content.children, known));
+    let pages = 1;
+    for (const page of walk.tree.overflowPages(content)) {
+      this.#adopt(page);
+      this.#parents[page] = node.page;
+      pages++;
+    }
+    if (walk.copy(node, pages)) return content.rows;
+    walk.stoppedAt = node.low;
+    return undefined;
+  }
+
+  #descend(walk: Walk, parent: number, branch: Branch): Branch {
+    const { pages, lows, highs, below } = branch;
+    branch.isComplete = true;
+    branch.rows = 0;
+    for (const [i, page] of pages.entries()) {
+      if (
+        !this.#isCopied(page, below[i]) &&
+        walk.stoppedAt === undefined &&
+        highs[i] >= walk.from
+      ) {
+        below[i] = this.#visit(walk, { page, low: lows[i], high: highs[i] }, below[i]);
+        this.#parents[page] = parent;
+      }
+      branch.isComplete &&= this.#isCopied(page, below[i]);
+      branch.rows += rowsOf(below[i]);
+    }
+    return branch;
+  }
+
+  /** Notes that the present content of a page is being visited. */
+  #adopt(page: number): void {
+    if (page >= this.#written.length) {
+      const [parents, written] = [new Uint32Array(2 * page), new Uint8Array(2 * page)];
+      parents.set(this.#parents);
+      written.set(this.#written);
+      this.#parents = parents;
+      this.#written = written;
+    }
+    this.#written[page] = 0;
+  }
+}
+
+/** Keeps what is known of a child only if it has the same page and range: SQLite moves and frees pages unwritten. */
+function branchOf(children: readonly TreeNode[], known: Known): Branch {
+  const old = typeof known === 'object' ? known : undefined;
+  let at = 0;
+  const below = children.map(({ page, low, high }): Known => {
+    if (old === undefined) return undefined;
+    while (old.highs[at] < high) at++;
+    const isSame = old.pages[at] === page && old.lows[at] === low && old.highs[at] === high;
+    return isSame ? old.below[at] : undefined;
+  });
+  return {
+    pages: Uint32Array.from(children, ({ page }) => page),
+    lows: BigInt64Array.from(children, ({ low }) => low),
+    highs: BigInt64Array.from(children, ({ high }) => high),
+    below,
+    isComplete: false,
+    rows: 0,
+  };
+}
+
+function rowsOf(known: Known): number {
+  return typeof known === 'object' ? known.rows : (known ?? 0);
+}

@@ -1,0 +1,107 @@
+import type { Clock } from '../../../common/base/index.ts';
+import type { ComparisonQuery, ComparisonResult } from '../../../common/migration-rules/index.ts';
+import type { InternalSql } from '../../engine/index.ts';
+import { BatchBudget, type BatchSize } from './batch-budget.ts';
+import { Comparison } from './comparison.ts';
+import type { Shadow } from './shadow.ts';
+import { TableCopy } from './table-copy.ts';
+import { ALL_ROWS } from './table-tree.ts';
+
+const FIRST_ROWS = 64;
+/** Another instance takes the copying over if the one that does it has not asked for this long. */
+const TAKEOVER_MS = 1_000;
+
+export interface CopyStep {
+  /** The instance that asks for the batch. */
+  readonly by: string;
+  readonly clock: Pick<Clock, 'now'>;
+  /** The usual size of a batch, and the time that none may exceed. */
+  readonly size: Omit<BatchSize, 'rows'>;
+  readonly limitMs: number;
+  readonly compared: ComparisonResult | undefined;
+}
+
+export interface CopyProgress {
+  /** Number of rows that are copied. */
+  readonly done: number;
+  /** True once all was copied and compared. Later writes may still be missing. */
+  readonly isReady: boolean;
+  /** True if the shadows are ready and lack nothing now. */
+  readonly maySwitch: boolean;
+  readonly compare?: ComparisonQuery | undefined;
+  /** True if nothing was done, since another instance is copying. Writers would otherwise wait for a batch of each. */
+  readonly isElsewhere?: boolean;
+}
+
+/** The copying of one migration's tables. It is in the leader's memory, and holds for one version of the schema. */
+export class OnlineCopy {
+  readonly shadows: readonly Shadow[];
+  readonly #tables: readonly TableCopy[];
+  readonly #comparison: Comparison;
+  /** The table and rowid at which the next batch begins. Going round keeps busy rows from starving the others. */
+  #table = 0;
+  #from = ALL_ROWS.low;
+  #rows = FIRST_ROWS;
+  /** Batches are this many times their usual size. */
+  #scale = 1;
+  /** Number of batches in the present pass over all tables, and in the one before it. */
+  #batches = 0;
+  #earlierBatches = Number.POSITIVE_INFINITY;
+
+  #last = { by: '', at: Number.NEGATIVE_INFINITY, done: 0 };
+
+  constructor(shadows: readonly Shadow[], id: string) {
+    this.shadows = shadows;
+    this.#tables = shadows.map((shadow) => new TableCopy(shadow));
+    this.#comparison = new Comparison(shadows, id);
+  }
+
+  noteWritten(pages: readonly number[]): void {
+    for (const table of this.#tables) table.pages.noteWritten(pages);
+  }
+
+  /** Does one batch, in an open write transaction. If that does not commit, this object must not be used again. */
+  step(sql: InternalSql, { by, clock, size, limitMs, compared }: CopyStep): CopyProgress {
+    const last = this.#last;
+    if (last.by !== by && clock.now() < last.at + TAKEOVER_MS && !this.#comparison.hasPassed)
+      return { done: last.done, isReady: false, maySwitch: false, isElsewhere: true };
+    this.#scale = Math.max(1, Math.min(this.#scale, limitMs / size.ms));
+    const [ms, pages] = [size.ms * this.#scale, size.pages * this.#scale];
+    const budget = new BatchBudget({ ms, pages, rows: this.#rows }, clock);
+    const hasCaughtUp = this.#copy(sql, budget);
+    if (budget.rows > 0) this.#rows = budget.nextRows(sql.connection.flush());
+    this.#comparison.take(compared);
+    const compare = hasCaughtUp ? this.#comparison.advance(sql) : undefined;
+    const isReady = this.#comparison.hasPassed;
+    const done = this.#tables.reduce((sum, table) => sum + table.pages.rows, 0);
+    this.#last = { by, at: clock.now(), done };
+    return { done, isReady, maySwitch: isReady && hasCaughtUp, compare };
+  }
+
+  /** Returns true if the batch has been all the way round. */
+  #copy(sql: InternalSql, budget: BatchBudget): boolean {
+    const tables = this.#tables;
+    let hasEndedPass = false;
+    for (let left = tables.length; left >= 0; left--) {
+      const stoppedAt = tables[this.#table].copy(sql, this.#from, budget);
+      this.#from = stoppedAt ?? ALL_ROWS.low;
+      if (stoppedAt !== undefined) {
+        this.#batches++;
+        if (hasEndedPass) this.#endPass();
+        return false;
+      }
+      this.#table = (this.#table + 1) % tables.length;
+      hasEndedPass ||= this.#table === 0;
+    }
+    this.#batches = 0;
+    this.#earlierBatches = Number.POSITIVE_INFINITY;
+    return true;
+  }
+
+  /** If a pass was no shorter than the one before it, writers are faster than the copy, and must wait more. */
+  #endPass(): void {
+    if (this.#batches >= this.#earlierBatches) this.#scale *= 2;
+    this.#earlierBatches = this.#batches;
+    this.#batches = 0;
+  }
+}

@@ -1,0 +1,258 @@
+import { readFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import { describe, expect, it } from 'vitest';
+import { contentOf, OnlineRun } from '../../../../test/support/machine/online-run.ts';
+import { useSqlite } from '../../../../test/support/machine/world.ts';
+import { schemaScript } from '../../../common/migration-rules/index.ts';
+import { readCatalog } from '../migration/catalog.ts';
+import { ABANDONED_MS } from './online-migrations.ts';
+import { whyNotOnline } from './plan.ts';
+
+useSqlite(
+  readFileSync(createRequire(import.meta.url).resolve('@sqlite.org/sqlite-wasm/sqlite3.wasm')),
+);
+
+const TABLE = `create table t (id integer primary key, a int, b text);
+  with recursive n(i) as (select 1 union all select i + 1 from n where i < 1000)
+  insert into t select i, i * 7919 % 1000, printf('%.*c', iif(i = 5, 9000, 200), 'x') from n;`;
+const INDEX = 'create unique index ta on t (a)';
+
+function rebuild(
+  columns: string,
+  copy = 'insert into n (id, a, b) select id, a, b from t',
+): string {
+  return `create table n ${columns}; ${copy}; drop table t; alter table n rename to t;`;
+}
+
+/** Returns a migration that has copied all rows, and has not compared them yet. */
+function copied(migration = INDEX): OnlineRun {
+  const run = new OnlineRun(TABLE, migration);
+  expect(run.finish(() => run.answer.compare !== undefined)).toBe('copying');
+  expect(run.answer.done).toBe(1000);
+  return run;
+}
+
+function expectPlainResult(run: OnlineRun): void {
+  const expected = run.expected();
+  expect([run.finish(), run.answer.message]).toEqual(['applied', undefined]);
+  expect(run.read(contentOf)).toEqual({ ...expected, integrity: ['ok'] });
+}
+
+describe('a write after the copy', () => {
+  it('is caught if it changes only an overflow page (MI17)', () => {
+    const run = copied('alter table t drop column a');
+    run.compare();
+    run.write("update t set b = substr(b, 1, 8999) || 'y' where id = 5");
+    expectPlainResult(run);
+  });
+
+  it('may move a unique value to an earlier row', () => {
+    const run = copied();
+    run.write('update t set a = iif(id = 1, 0, 919) where id in (1, 1000)');
+    expectPlainResult(run);
+  });
+
+  it('fails the migration if it makes a duplicate, and the third failure ends the attempts', () => {
+    const run = copied();
+    run.write('update t set a = 0 where id = 1');
+    expect(run.finish()).toBe('MIGRATION_FAILED');
+    expect(run.answer.message).toBe('2: UNIQUE constraint failed: t.a');
+    expect([run.finish(), run.finish(), run.finish()]).toEqual([
+      'MIGRATION_FAILED',
+      'MIGRATION_FAILED',
+      'MIGRATION_STUCK',
+    ]);
+    run.wait(ABANDONED_MS);
+    expect(run.leftovers).toEqual([]);
+  });
+
+  it('is found by the comparison if the leader has missed it (MI17)', () => {
+    const run = copied();
+    const { store, world } = run;
+    const { onCommit } = store;
+    store.onCommit = () => onCommit([]);
+    world.run('update t set a = -1 where id = 500');
+    store.onCommit = onCommit;
+    run.settle();
+    run.compare();
+    expect(run.finish()).toBe('MIGRATION_FAILED');
+    expect(run.answer.message).toContain('the copy of t differs from the table at rowid 500');
+    expectPlainResult(run);
+  });
+});
+
+describe('the copy', () => {
+  it('stays within one log entry for each batch, also after a bulk write', () => {
+    const run = copied(rebuild('(id integer primary key, a int unique, b text not null)'));
+    run.write("update t set b = b || 'y', a = -a");
+    const entries = run.world.log.length;
+    let steps = 0;
+    run.finish(() => ++steps > 0 && run.answer.compare !== undefined);
+    expect(steps).toBeGreaterThan(3);
+    expect(run.world.log.length - entries).toBeLessThanOrEqual(steps);
+    expectPlainResult(run);
+  });
+
+  it('ends although writers change more between two batches than a usual one copies', () => {
+    const run = copied();
+    const outcome = run.finish(() => {
+      run.write('update t set a = a + 1000 where id % 10 = 0');
+      return false;
+    });
+    expect(outcome).toBe('applied');
+  });
+
+  it('is reused by the next leader, which writes only what differs', () => {
+    const run = copied();
+    run.world.unlead();
+    run.world.lead();
+    run.write('delete from t where id = 7');
+    const bytes = (): number => run.world.log.reduce((sum, { command }) => sum + command.length, 0);
+    const before = bytes();
+    run.finish(() => run.answer.compare !== undefined);
+    expect(bytes() - before).toBeLessThan(before / 10);
+    expectPlainResult(run);
+  });
+
+  it('is removed after a hold, and begins again after the release', () => {
+    const run = copied();
+    run.cluster.control('hold');
+    expect(run.step()).toBe('MIGRATION_HELD');
+    run.wait(ABANDONED_MS);
+    expect(run.leftovers).toEqual([]);
+    expect(run.cluster.look('select done from __quorate_schema_job')).toBe(0);
+    run.cluster.control('release');
+    expectPlainResult(run);
+  });
+
+  it('is removed by the next leader if nobody goes on with it', () => {
+    const run = copied();
+    run.world.unlead();
+    run.world.lead();
+    run.cluster.register('node-1', run.release);
+    run.wait(1_000);
+    expect(run.leftovers).not.toEqual([]);
+    run.wait(ABANDONED_MS);
+    expect(run.leftovers).toEqual([]);
+  });
+
+  it('does not begin without enough space', () => {
+    const run = new OnlineRun(TABLE, 'alter table t drop column a');
+    const limit = (free: number): void => {
+      const dataPages = run.world.arena.usage.dataPages + free;
+      run.world.send({ kind: 'data-limit', limit: { dataPages, workingPages: 1_000 } });
+    };
+    limit(30);
+    expect(run.step()).toBe('MIGRATION_FAILED');
+    expect(run.answer.message).toMatch(/^2: copying t online needs about 2\d\d.* only 120/);
+    expect(run.leftovers).toEqual([]);
+    limit(100);
+    expectPlainResult(run);
+  });
+
+  it('is done by one instance at a time, and another takes over if that one stops', () => {
+    const run = copied();
+    const other = () => run.cluster.migrate(run.release, '2', { online: {}, by: 'other' }).answer;
+    expect(other()).toMatchObject({ complete: false, done: 1000, isElsewhere: true });
+    run.world.clock.advance(1_000);
+    expect(other().compare).toBeDefined();
+  });
+
+  it('is not offered to a client that cannot compare it', () => {
+    const run = new OnlineRun(TABLE, INDEX);
+    expect(run.cluster.migrate(run.release, '2').answer.outcome).toBe('applied');
+    expect(run.leftovers).toEqual([]);
+  });
+});
+
+describe('what prevents an online migration', () => {
+  const SAME = '(id integer primary key, a int, b text)';
+  const run = (): OnlineRun =>
+    new OnlineRun(
+      `${TABLE} create table w (id primary key, a) without rowid; create table g (a, b as (a + 1), c);
+      create table p (id integer primary key); create table c (t int references t (id), u text references u (k));
+      create table u (k text primary key); create table v (e f32_blob(2))`,
+      INDEX,
+    );
+  const options = {
+    mayLoseRows: [],
+    before: [],
+    after: [],
+    stallMs: 0,
+    lenient: false,
+    renames: undefined,
+    auto: undefined,
+  };
+  const CASES: readonly (readonly [string, string | undefined])[] = [
+    [rebuild('(id integer primary key, a int, b text, p references p, c default 1)'), undefined],
+    [
+      rebuild(
+        SAME,
+        "insert into n select * from t; delete from sqlite_sequence where name = 'x'",
+      ).replace('key', 'key autoincrement'),
+      undefined,
+    ],
+    ['create index gc on g (c); create table more (x); create view one as select 1', undefined],
+    [`${INDEX}; alter table t add c int not null default 1 check (c > 0)`, undefined],
+    ['update t set a = 1', '"update t set a = 1" is not part of'],
+    [`${INDEX}; analyze`, '"analyze" is not part of'],
+    [`${INDEX}; insert into p select count(*) from t`, '"insert into p select'],
+    [`${INDEX}; create table k as select * from t`, '"create table k as'],
+    [`${INDEX}; drop index ta; create index tb on t (b)`, '"drop index ta'],
+    [`${INDEX}; alter table t rename column b to c`, '"alter table t rename'],
+    [`${INDEX}; alter table t alter column b set not null`, '"alter table t alter'],
+    [`${INDEX}; alter table t add c check (a > 0)`, 'adding the column t.c depends on the rows'],
+    [`${INDEX}; drop table p`, 'it drops the table p'],
+    ['drop view if exists x', 'it neither builds an index nor rewrites a table'],
+    ['create index wa on w (a)', 'w is a WITHOUT ROWID table'],
+    ['create index gb on g (b)', 'g.b is a generated column'],
+    ['alter table g drop column c', 'g.b is a generated column'],
+    ['create index ve on v (libsql_vector_idx(e))', 've is a vector index'],
+    [rebuild(SAME, 'insert into n select id, a + 1, b from t'), '"insert into n select id, a + 1'],
+    [
+      rebuild(SAME, 'insert into n select * from t where a > 0'),
+      '"insert into n select * from t where',
+    ],
+    [rebuild(SAME, 'insert into n (id, a) select id, a from t'), 'without the values of b'],
+    [
+      rebuild(
+        SAME,
+        'create trigger skip before insert on n begin select raise(ignore); end; insert into n select * from t',
+      ),
+      '"insert into n',
+    ],
+    [rebuild(SAME) + rebuild(SAME), 'in any other way than by one plain rebuild'],
+    [`${rebuild(SAME)} alter table t drop column b`, 'both rebuilds t and alters its columns'],
+    [rebuild('(id int, a integer primary key, b text)'), 't gets another INTEGER PRIMARY KEY'],
+    [rebuild('(id integer primary key, a int unique on conflict ignore, b text)'), 'ON CONFLICT'],
+    [
+      rebuild('(id integer primary key, a int, b text, at default current_timestamp)'),
+      'the default of the new column t.at is not a constant',
+    ],
+    [
+      rebuild('(id integer primary key, a int, b text, r default (random()))'),
+      't.r is not a constant',
+    ],
+    [
+      rebuild('(id integer primary key, a int references p, b text)'),
+      'the foreign key of t to p is new',
+    ],
+    [
+      rebuild('(id integer primary key, a int, b text, p default 1 references p)'),
+      'the foreign key of t to p is new',
+    ],
+    [
+      'create table n (k text collate nocase primary key); insert into n select k from u; drop table u; alter table n rename to u',
+      'it changes a column of the foreign key of c to u',
+    ],
+  ];
+
+  it('is said beforehand', () => {
+    run().read((sql) => {
+      for (const [migration, why] of CASES) {
+        const found = whyNotOnline(sql, readCatalog(sql), schemaScript(migration), options);
+        expect(found, migration).toEqual(why && expect.stringContaining(why));
+      }
+    });
+  });
+});

@@ -1,0 +1,200 @@
+import { type Clock, type Limits, must, QuorateError, SQLITE } from '../../../common/base/index.ts';
+import {
+  ONLINE_BATCH_MS,
+  type SchemaRequest,
+  type SchemaScript,
+  sqlChecksum,
+  stallLimit,
+} from '../../../common/migration-rules/index.ts';
+import type { InternalSql } from '../../engine/index.ts';
+import { readCatalog } from '../migration/catalog.ts';
+import { forgetCopies } from '../migration/job.ts';
+import type { PreparedWork } from '../migration/schema-transaction.ts';
+import { BatchBudget, type BatchSize } from './batch-budget.ts';
+import { freeSome, onlineTables } from './leftovers.ts';
+import { type CopyProgress, OnlineCopy } from './online-copy.ts';
+import { planOnline } from './plan.ts';
+import { isReport } from './script-effects.ts';
+import { Shadow } from './shadow.ts';
+import { checkSpace } from './space.ts';
+import { switchTrees } from './switch-trees.ts';
+
+/** A shadow that nobody has worked on for this long is removed. */
+export const ABANDONED_MS = 30_000;
+/** The share of `entryPages` that a batch aims at. A larger seal would be logged as whole pages instead of a delta. */
+const ENTRY_SHARE = 0.75;
+/** Any batch writes a few pages, such as the one with its progress. */
+const PAGES_MIN = 24;
+/** No batch aims at more than this share of the migration's `stallMs`. */
+const STALL_SHARE = 0.25;
+
+const OF_ROWS: readonly number[] = [SQLITE.ERROR, SQLITE.CONSTRAINT, SQLITE.TOOBIG];
+const PREPARING: CopyProgress = { done: 0, isReady: false, maySwitch: false };
+
+/**
+ * What a leader knows of the online migrations of one database. `sql` must be in a write transaction.
+ *
+ * None of it is stored. A new leader, or this one after any change of the schema, takes all rows for changed. It finds
+ * the shadows by their names, and writes only what differs. So it does not matter who has led or written in between.
+ */
+export class OnlineMigrations {
+  readonly #clock: Clock;
+  readonly #size: Omit<BatchSize, 'rows'>;
+  /** By `keyOf` the migration. They hold for the schema cookie `#schema`, which VACUUM and restores also change. */
+  readonly #copies = new Map<string, OnlineCopy>();
+  #schema: number | undefined;
+  /** When each table of `onlineTables` becomes a leftover. */
+  readonly #expiries = new Map<string, number>();
+
+  constructor(clock: Clock, { entryPages }: Pick<Limits, 'entryPages'>) {
+    this.#clock = clock;
+    this.#size = { ms: ONLINE_BATCH_MS, pages: Math.max(PAGES_MIN, entryPages * ENTRY_SHARE) };
+  }
+
+  /** Call this for every commit to the database. */
+  noteWritten(pages: readonly number[]): void {
+    for (const copy of this.#copies.values()) copy.noteWritten(pages);
+  }
+
+  /**
+   * Does the next short piece of a migration's work. Returns undefined if the migration cannot run online. `growth` is
+   * the number of pages by which the database may grow. Call `forget` if the transaction does not commit. Throws
+   * MIGRATION_FAILED.
+   */
+  step(
+    sql: InternalSql,
+    request: SchemaRequest<'migrate'>,
+    script: SchemaScript,
+    growth: number,
+  ): CopyProgress | undefined {
+    const { schema, change } = must(sql.connection.pin).version;
+    if (schema !== this.#schema) this.#copies.clear();
+    this.#schema = schema;
+    const key = keyOf(request);
+    const shadows = this.#copies.get(key)?.shadows ?? shadowsOf(sql, request, script);
+    if (shadows === undefined) return undefined;
+    this.#expire(shadows, ABANDONED_MS);
+    try {
+      if (!this.#copies.has(key) && !this.#create(sql, shadows, growth)) return PREPARING;
+      const copy =
+        this.#copies.get(key) ?? new OnlineCopy(shadows, `${this.#clock.wallMs()} ${change}`);
+      this.#copies.set(key, copy);
+      const limitMs = stallLimit(request) * STALL_SHARE;
+      return copy.step(sql, {
+        by: request.by,
+        clock: this.#clock,
+        size: this.#size,
+        limitMs,
+        compared: request.online?.compared,
+      });
+    } catch (error) {
+      throw failureOf(request.name, shadows, error);
+    }
+  }
+
+  /** Returns true if the shadows are there. Otherwise removes some of what is in their way, or else creates them. */
+  #create(sql: InternalSql, shadows: readonly Shadow[], growth: number): boolean {
+    const tables = onlineTables(sql);
+    const isWhole = ({ name, oldRows, plan }: Shadow): boolean =>
+      tables.includes(name) &&
+      !tables.includes(oldRows) &&
+      sql.count`select count(*) from pragma_index_list(${name}, 'main')` === plan.built.length;
+    const missing = shadows.filter((shadow) => !isWhole(shadow));
+    if (missing.length === 0) return true;
+    const own = missing.flatMap(({ name, oldRows }) => [name, oldRows]);
+    const obstacle = tables.find((table) => own.includes(table) || this.#msLeft(table) <= 0);
+    if (obstacle !== undefined) freeSome(sql, obstacle, this.#budget());
+    else {
+      checkSpace(sql, missing, growth);
+      for (const statement of missing.flatMap(({ creation }) => creation))
+        sql.connection.execute(statement, 'names-and-texts');
+    }
+    return false;
+  }
+
+  /** Returns how the migration takes over its shadows. It is valid from a step with `maySwitch` to the next write. */
+  prepared(claim: SchemaRequest<'migrate'>): PreparedWork {
+    const { shadows } = must(this.#copies.get(keyOf(claim)));
+    return { skips: isReport, around: (sql, run) => switchTrees(sql, shadows, run) };
+  }
+
+  /** Makes the migration's tables leftovers in `ms`, unless it goes on before that. */
+  keep(claim: SchemaRequest<'migrate'>, ms: number): void {
+    this.#expire(this.#copies.get(keyOf(claim))?.shadows ?? [], ms);
+  }
+
+  /** Call this once the migration is applied. */
+  finished(claim: SchemaRequest<'migrate'>): void {
+    this.keep(claim, 0);
+    this.forget(claim);
+  }
+
+  forget(claim: SchemaRequest<'migrate'>): void {
+    this.#copies.delete(keyOf(claim));
+  }
+
+  /** Does one batch of removing leftovers. Returns in how many ms there is more to do; undefined = nothing is left. */
+  sweep(sql: InternalSql): number | undefined {
+    const tables = onlineTables(sql);
+    for (const table of this.#expiries.keys())
+      if (!tables.includes(table)) this.#expiries.delete(table);
+    if (tables.length === 0) return undefined;
+    const waits = tables.map((table) => this.#msLeft(table));
+    const leftover = tables.find((_, i) => waits[i] <= 0);
+    if (leftover === undefined) return Math.min(...waits);
+    for (const [key, { shadows }] of this.#copies) {
+      if (shadows.some(({ name }) => name === leftover)) this.#copies.delete(key);
+    }
+    if (this.#copies.size === 0) forgetCopies(sql);
+    freeSome(sql, leftover, this.#budget());
+    return 0;
+  }
+
+  #expire(shadows: readonly Shadow[], inMs: number): void {
+    for (const table of shadows.flatMap(({ name, oldRows }) => [name, oldRows]))
+      this.#expiries.set(table, this.#clock.now() + inMs);
+  }
+
+  /** A table of an earlier leader gets the full time, in which its migration may go on. */
+  #msLeft(table: string): number {
+    const now = this.#clock.now();
+    const expiry = this.#expiries.get(table) ?? now + ABANDONED_MS;
+    this.#expiries.set(table, expiry);
+    return expiry - now;
+  }
+
+  #budget(): BatchBudget {
+    return new BatchBudget({ ...this.#size, rows: 0 }, this.#clock);
+  }
+}
+
+function keyOf({ namespace, name, sql }: SchemaRequest<'migrate'>): string {
+  return JSON.stringify([namespace, name, sqlChecksum(sql)]);
+}
+
+function shadowsOf(
+  sql: InternalSql,
+  request: SchemaRequest<'migrate'>,
+  script: SchemaScript,
+): Shadow[] | undefined {
+  const plans = planOnline(sql, readCatalog(sql, new Set()), script, request);
+  return typeof plans === 'string'
+    ? undefined
+    : plans.map((plan) => new Shadow(plan, keyOf(request)));
+}
+
+/** Names the migration and the real tables in an error that the rows have caused. Other errors are returned unchanged. */
+function failureOf(migration: string, shadows: readonly Shadow[], error: unknown): unknown {
+  if (!(error instanceof QuorateError)) return error;
+  const { code, rawCode = 0, extendedCode } = error;
+  if (code !== 'MIGRATION_FAILED' && !OF_ROWS.includes(rawCode & 255)) return error;
+  let { message } = error;
+  for (const shadow of shadows) {
+    const { built, now } = shadow.plan;
+    for (const index of built.toReversed())
+      message = message.replaceAll(shadow.indexName(index), () => index.name);
+    message = message.replaceAll(shadow.name, () => now.name);
+  }
+  const details = { rawCode: error.rawCode, extendedCode, cause: error };
+  return new QuorateError('MIGRATION_FAILED', `${migration}: ${message}`, details);
+}

@@ -1,0 +1,177 @@
+import { must } from '../../../common/base/index.ts';
+import {
+  type Change,
+  changeOf,
+  classify,
+  createsFromQuery,
+  foldCase,
+  isAt,
+  nameAt,
+  quoteIdentifier,
+  wordsOf,
+} from '../../../common/sql/index.ts';
+import { type InternalSql, inSavepoint, orSqlError } from '../../engine/index.ts';
+import { type Catalog, readCatalog } from '../migration/catalog.ts';
+import { RowEffects } from '../migration/judgement/row-effects.ts';
+import { TableTracker, type TrackedTable } from '../migration/table-tracker.ts';
+import { Obstacle, refuseIf } from './obstacle.ts';
+import { PROBE } from './table-shape.ts';
+
+const SNIPPET_CHARACTERS = 60;
+
+/** What a migration does to the rows of a table that it keeps. */
+export interface TableEffect {
+  /** 'rebuild' and 'drop column' write each row anew. */
+  readonly kind: 'rebuild' | 'drop column' | 'none';
+  /** The columns that keep their values, in lower case. */
+  readonly carried: ReadonlySet<string>;
+  /** The values that ADD COLUMN gives the existing rows, as SQL, by the column in lower case. */
+  readonly added: ReadonlyMap<string, string>;
+}
+
+/** Whether a statement only reports on rows, to nobody. The switch leaves it out, since it would read whole tables. */
+export function isReport(statement: string): boolean {
+  return classify(statement).pragma?.name === 'foreign_key_check';
+}
+
+/**
+ * Follows a migration on a database without rows, and throws Obstacle unless each statement either does the same
+ * whatever the rows are, or does something that a shadow can do ahead of time.
+ */
+export class ScriptEffects {
+  readonly #sql: InternalSql;
+  readonly #tracker: TableTracker;
+  readonly #rows: RowEffects;
+  /** By the table that was filled: its source, and the columns of that which were not copied. */
+  readonly #copies = new Map<TrackedTable, { from: TrackedTable; omitted: readonly string[] }>();
+  readonly #dropped = new Set<TrackedTable>();
+  readonly #narrowed = new Set<TrackedTable>();
+  readonly #added = new Map<TrackedTable, Map<string, string>>();
+  /** The tables of the unique indexes that the migration has created, by index. */
+  readonly #newKeys = new Map<string, TrackedTable | undefined>();
+
+  constructor(sql: InternalSql, before: Catalog) {
+    this.#sql = sql;
+    this.#tracker = new TableTracker(sql, before);
+    this.#rows = new RowEffects(sql, before, this.#tracker);
+  }
+
+  readonly follow = (statement: string, execute: () => void): void => {
+    const change = changeOf(wordsOf(statement));
+    const table = 'table' in change ? this.#tracker.named(change.table) : undefined;
+    const snippet = statement.replace(/\s+/g, ' ').trim().slice(0, SNIPPET_CHARACTERS);
+    refuseIf(
+      !this.#accepts(statement, change, table),
+      `the statement that begins with "${snippet}" is not part of a new index, a dropped column, or a rebuild that copies its rows unchanged`,
+    );
+    this.#tracker.follow(statement, execute);
+    if (change.kind === 'add-column' && table !== undefined) this.#noteAdded(table, change.column);
+  };
+
+  #accepts(statement: string, change: Change, table: TrackedTable | undefined): boolean {
+    const words = wordsOf(statement);
+    switch (change.kind) {
+      case 'create-table': {
+        const isOrdinary = isAt(words, 1, 'table') && nameAt(words, 2).schema === 'main';
+        return isOrdinary && !createsFromQuery(statement);
+      }
+      case 'create-object':
+        if (change.object === 'unique index') this.#newKeys.set(change.name, table);
+        return true;
+      case 'drop-object':
+        return !this.#newKeys.has(change.name);
+      case 'drop-table':
+        if (table !== undefined) this.#dropped.add(table);
+        return table === undefined || ![...this.#newKeys.values()].includes(table);
+      case 'drop-column':
+        if (table !== undefined) this.#narrowed.add(table);
+        return true;
+      case 'rename-table':
+        return table?.origin === undefined;
+      case 'add-column':
+      case 'create-view':
+        return true;
+      case 'insert':
+      case 'update':
+      case 'delete':
+        return this.#rows.usesOnlyCounters(statement) || this.#noteCopy(statement, table);
+      default:
+        return isAt(words, 0, 'drop', 'view') || isReport(statement);
+    }
+  }
+
+  #noteCopy(statement: string, into: TrackedTable | undefined): boolean {
+    const copy = this.#rows.plainCopy(statement);
+    if (copy === undefined || into === undefined || this.#copies.has(into)) return false;
+    this.#copies.set(into, copy);
+    // A trigger that writes nothing can still refuse or skip a row.
+    return !this.#sql
+      .has`select 1 from sqlite_schema where type = 'trigger' and tbl_name = ${into.name} collate nocase`;
+  }
+
+  #noteAdded(table: TrackedTable, column: string): void {
+    const name = foldCase(table.name);
+    const { columns, isStrict } = must(readCatalog(this.#sql, new Set()).tables.get(name));
+    const { written, definition } = must(columns.get(column));
+    const value = addedValue(this.#sql, definition, isStrict);
+    if (value === undefined)
+      throw new Obstacle(`adding the column ${table.name}.${written} depends on the rows`);
+    this.#added.set(table, (this.#added.get(table) ?? new Map()).set(column, value));
+  }
+
+  /** Call this after the last statement. Throws Obstacle unless each copy and each dropped table is part of a rebuild. */
+  finish(): void {
+    const once = 'in any other way than by one plain rebuild';
+    for (const [into, { from }] of this.#copies) {
+      const isRebuild = into.replaced?.table === from && from.replaced === undefined;
+      refuseIf(!isRebuild, `it copies ${from.name} ${once}`);
+      const isAltered = [from, into].some(
+        (each) => this.#narrowed.has(each) || this.#added.has(each),
+      );
+      refuseIf(isAltered, `it both rebuilds ${from.name} and alters its columns`);
+      this.#dropped.delete(from);
+    }
+    const [dropped] = this.#dropped;
+    if (dropped !== undefined) throw new Obstacle(`it drops the table ${dropped.name}`);
+  }
+
+  /** Returns what the migration has done to the table that had this name before it. */
+  of(name: string): TableEffect {
+    const table = must(this.#tracker.successor(name));
+    const copy = this.#copies.get(table);
+    const kept = [...this.#tracker.columnNames(name).keys()];
+    const [reset] = kept.filter((column) => copy?.omitted.includes(column));
+    refuseIf(reset !== undefined, `it rebuilds ${name} without the values of ${reset}`);
+    const alteration = this.#narrowed.has(table) ? 'drop column' : 'none';
+    return {
+      kind: copy === undefined ? alteration : 'rebuild',
+      carried: new Set(kept.map(foldCase)),
+      added: this.#added.get(table) ?? new Map(),
+    };
+  }
+}
+
+/**
+ * Returns as SQL the value that a new column has in a row which was there before it, or else in one that `isInserted`
+ * afterwards. Undefined if SQLite does not add the column to a table with a row: its default is not constant, or it uses
+ * other columns.
+ */
+export function addedValue(
+  sql: InternalSql,
+  definition: string,
+  isStrict: boolean,
+  isInserted = false,
+): string | undefined {
+  const column = quoteIdentifier(wordsOf(definition)[0].written);
+  const value = inSavepoint(sql, () =>
+    orSqlError(() => {
+      const run = (text: string): void => sql.connection.execute(text, 'names-and-texts');
+      run(`create table ${PROBE} (${PROBE} any) ${isStrict ? 'strict' : ''}`);
+      run(`insert into ${PROBE} default values`);
+      run(`alter table ${PROBE} add column ${definition}`);
+      if (isInserted) run(`insert into ${PROBE} default values`);
+      return sql.texts(`select quote(${column}) from ${PROBE} order by _rowid_ desc`)[0][0];
+    }),
+  );
+  return typeof value === 'string' ? value : undefined;
+}

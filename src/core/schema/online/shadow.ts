@@ -1,0 +1,110 @@
+import { digestOf } from '../../../common/migration-rules/index.ts';
+import { quoteIdentifier } from '../../../common/sql/index.ts';
+import type { TablePlan } from './plan.ts';
+import type { ColumnShape, IndexShape } from './table-shape.ts';
+
+/** The names of all tables and indexes of online migrations begin with this. */
+export const ONLINE_PREFIX = '__quorate_online_';
+const DIGEST_CHARACTERS = 16;
+
+/**
+ * The SQL for the table in which the rows and new indexes of another are built. It has no foreign keys, triggers or
+ * counter. In the conditions below, `t` is a row of the table and `s` one of the shadow.
+ */
+export class Shadow {
+  readonly plan: TablePlan;
+  /** Depends on all that the shadow's content does. So a shadow of this name can be reused, whoever has begun it. */
+  readonly name: string;
+  /** The table that holds the old rows during and after the switch. */
+  readonly oldRows: string;
+  /** The name of the real table, as SQL. */
+  readonly table: string;
+  readonly #definition: string;
+  readonly #copied: readonly ColumnShape[];
+
+  /** `migration` tells migrations apart that happen to need the same shadow. */
+  constructor(plan: TablePlan, migration: string) {
+    this.plan = plan;
+    this.table = `main.${quoteIdentifier(plan.old.name)}`;
+    this.#copied = plan.columns.filter((column) => {
+      return !plan.constants.has(column) && column.name !== plan.now.rowidColumn;
+    });
+    this.#definition = definitionOf(plan);
+    const indexes = plan.built.map(({ identity }) => identity);
+    const content = JSON.stringify([migration, this.table, this.#definition, indexes]);
+    this.name = ONLINE_PREFIX + digestOf(content).slice(0, DIGEST_CHARACTERS);
+    this.oldRows = `${this.name}_old`;
+  }
+
+  indexName(index: IndexShape): string {
+    return `${this.name}_${this.plan.built.indexOf(index)}`;
+  }
+
+  get creation(): string[] {
+    const indexes = this.plan.built.map((index) => {
+      return `create ${index.isUnique ? 'unique' : ''} index ${this.indexName(index)} on ${this.name} ${index.body}`;
+    });
+    return [`create table ${this.name} ${this.#definition}`, ...indexes];
+  }
+
+  /** Returns a query for the shadow's rows that the table no longer has. `among` is a condition such as "in (1, 2)". */
+  stale(among: string): string {
+    return `select s._rowid_ from ${this.name} s where s._rowid_ ${among}
+      and not exists (select 1 from ${this.table} t where ${this.#isSameRow()})`;
+  }
+
+  /** Returns a query for the rowids at which shadow and table differ. */
+  differing(among: string): string {
+    return `${this.stale(among)} union all select t._rowid_ ${this.#missing(among)}`;
+  }
+
+  /** Returns what follows INSERT INTO in a statement that copies the rows which the shadow lacks. */
+  insertion(among: string): string {
+    const columns = ['_rowid_', ...this.#copied.map(({ name }) => quoteIdentifier(name))];
+    const values = columns.map((column) => `t.${column}`);
+    return `${this.name} (${columns.join(', ')}) select ${values.join(', ')} ${this.#missing(among)}`;
+  }
+
+  #missing(among: string): string {
+    return `from ${this.table} t where t._rowid_ ${among}
+      and not exists (select 1 from ${this.name} s where s._rowid_ = t._rowid_)`;
+  }
+
+  #isSameRow(): string {
+    // A long chain of AND would exceed SQLite's limit on the depth of expressions.
+    const cases = this.#copied.map((column) => `when (${isSameValue(column)}) is not 1 then 0`);
+    const values = cases.length === 0 ? '' : ` and case ${cases.join(' ')} else 1 end`;
+    return `t._rowid_ = s._rowid_${values}`;
+  }
+}
+
+function definitionOf({ now, kind, columns, constants }: TablePlan): string {
+  // Only a rebuild checks the existing rows against the table's constraints.
+  const isChecked = kind === 'rebuild';
+  const parts = columns.map((column) => {
+    const type = now.isStrict ? column.type : column.affinity;
+    const constant = constants.get(column);
+    return [
+      quoteIdentifier(column.written),
+      column.name === now.rowidColumn ? 'integer primary key' : type,
+      `collate ${quoteIdentifier(column.collation)}`,
+      isChecked && column.isNotNull ? 'not null' : '',
+      constant === undefined ? '' : `default (${constant})`,
+    ].join(' ');
+  });
+  // An index need not use any column, but a table needs one.
+  const all = [...parts, ...(isChecked ? now.checks : [])].join(', ') || `${ONLINE_PREFIX} any`;
+  return `(${all}) ${now.isStrict ? 'strict' : ''}`;
+}
+
+/** Whether the shadow has the value that copying would store. The `+` makes SQLite convert as it does for an INSERT. */
+function isSameValue({ name, affinity }: ColumnShape): string {
+  const [s, t] = [`s.${quoteIdentifier(name)}`, `+t.${quoteIdentifier(name)}`];
+  const isEqual = `${s} is ${t} collate binary`;
+  if (affinity === 'TEXT' || affinity === 'INT' || affinity === 'NUM') return isEqual;
+  // Storing rounds a large integer, and comparing does not.
+  if (affinity === 'REAL')
+    return `${isEqual} or (${s} = cast(${t} as real) and cast(${t} as numeric) = ${t})`;
+  // Without conversion, 1 and 1.0 are different values, and so are 0.0 and -0.0.
+  return `${isEqual} and typeof(${s}) = typeof(${t}) and (${s} is not 0 or atan2(${s}, -1) = atan2(${t}, -1))`;
+}

@@ -1,0 +1,106 @@
+import { must, type Value } from '../../../common/base/index.ts';
+import { find, quoteIdentifier, quoteText, wordsOf } from '../../../common/sql/index.ts';
+import { executeUnchecked, type InternalSql } from '../../engine/index.ts';
+import type { Shadow } from './shadow.ts';
+import type { IndexShape, TableShape } from './table-shape.ts';
+
+/** The names of two tables or indexes. */
+type Pair = readonly [string, string];
+
+/**
+ * Runs a migration's statements on empty tables, and then gives these the b-trees that were built for them. So SQLite
+ * itself writes every definition. The shadows must have caught up, and nothing may have been written since.
+ */
+export function switchTrees(sql: InternalSql, shadows: readonly Shadow[], run: () => void): void {
+  const counters = shadows.map((shadow) => counterOf(sql, shadow));
+  const parked = shadows.flatMap((shadow) =>
+    shadow.plan.old.indexes.map((index) => parkedName(shadow, index)),
+  );
+  execute(sql, [
+    ...shadows.map(({ oldRows }) => `create table ${oldRows} (x)`),
+    // Such a table has the same kind of b-tree as an index.
+    ...parked.map((name) => `create table ${name} (x primary key) without rowid`),
+  ]);
+  exchangeRoots(sql, shadows.flatMap(parking));
+  run();
+  exchangeRoots(sql, shadows.flatMap(filling));
+  execute(sql, [...parked.map((name) => `drop table ${name}`), ...shadows.flatMap(emptied)]);
+  for (const [i, shadow] of shadows.entries()) raiseCounter(sql, shadow, counters[i]);
+}
+
+function parkedName({ name, plan }: Shadow, index: IndexShape): string {
+  return `${name}_old_${plan.old.indexes.indexOf(index)}`;
+}
+
+function parking(shadow: Shadow): Pair[] {
+  const { name, indexes } = shadow.plan.old;
+  return [
+    [name, shadow.oldRows],
+    ...indexes.map((index): Pair => [index.name, parkedName(shadow, index)]),
+  ];
+}
+
+function filling(shadow: Shadow): Pair[] {
+  const { now, kind, kept } = shadow.plan;
+  const indexes = now.indexes.map((index): Pair => {
+    const old = kept.get(index);
+    return [index.name, old === undefined ? shadow.indexName(index) : parkedName(shadow, old)];
+  });
+  return [[now.name, kind === 'none' ? shadow.oldRows : shadow.name], ...indexes];
+}
+
+/** Drops what has got an empty b-tree. One table is left, whose rows are deleted later. */
+function emptied(shadow: Shadow): string[] {
+  const { kind, built } = shadow.plan;
+  if (kind !== 'none') return [`drop table ${shadow.name}`];
+  return [
+    `drop table ${shadow.oldRows}`,
+    ...built.map((index) => `drop index ${shadow.indexName(index)}`),
+  ];
+}
+
+/** Other connections notice this, because the transaction also creates and drops tables. */
+function exchangeRoots(sql: InternalSql, pairs: readonly Pair[]): void {
+  const updates = pairs.flatMap((pair) => {
+    const objects = pair.map((name) => `rootpage <> 0 and name = ${quoteText(name)}`);
+    const roots = objects.map(
+      (object) => must(sql.first(`select rootpage from main.sqlite_schema where ${object}`))[0],
+    );
+    return objects.map(
+      (object, i) => `update main.sqlite_schema set rootpage = ${roots[1 - i]} where ${object}`,
+    );
+  });
+  sql.connection.withWritableShadowTables(() => {
+    try {
+      execute(sql, ['pragma writable_schema = on', ...updates]);
+    } finally {
+      execute(sql, ['pragma writable_schema = reset']);
+    }
+  });
+}
+
+/** The row log need not follow these statements, which leave every logged table in its place. */
+function execute({ connection }: InternalSql, statements: readonly string[]): void {
+  executeUnchecked(connection, statements.join(';\n'));
+}
+
+function counterOf(sql: InternalSql, { plan }: Shadow): Value {
+  if (!hasCounter(plan.old)) return 0n;
+  return must(
+    sql.first`select ifnull(max(seq), 0) from main.sqlite_sequence where name = ${plan.old.name}`,
+  )[0];
+}
+
+/** The rebuild has copied no row, and so has left the AUTOINCREMENT counter too low. */
+function raiseCounter(sql: InternalSql, { plan: { kind, now } }: Shadow, old: Value): void {
+  if (kind !== 'rebuild' || !hasCounter(now)) return;
+  const highest = `select max(?2, ifnull(max(seq), 0), (select ifnull(max(_rowid_), 0) from main.${quoteIdentifier(now.name)}))
+    from main.sqlite_sequence where name = ?1`;
+  const [counter] = must(sql.first(highest, now.name, old));
+  sql.rows`delete from main.sqlite_sequence where name = ${now.name}`;
+  sql.rows`insert into main.sqlite_sequence (name, seq) values (${now.name}, cast(${counter} as integer))`;
+}
+
+function hasCounter({ definition }: TableShape): boolean {
+  return find(wordsOf(definition), ['autoincrement']) >= 0;
+}

@@ -1,0 +1,76 @@
+import { must, QuorateError, type Value } from '../../../common/base/index.ts';
+import { type InternalSql, inSavepoint, type Statement } from '../../engine/index.ts';
+import type { BatchBudget } from './batch-budget.ts';
+import { CopiedPages } from './copied-pages.ts';
+import type { Shadow } from './shadow.ts';
+import { type RowRange, TableTree } from './table-tree.ts';
+
+const IN_RANGE = 'between ?1 and ?2';
+
+/** Keeps one shadow up with its table. */
+export class TableCopy {
+  readonly shadow: Shadow;
+  readonly pages = new CopiedPages();
+
+  constructor(shadow: Shadow) {
+    this.shadow = shadow;
+  }
+
+  /**
+   * Copies what is new or has changed from rowid `from` on, until the budget is spent. Returns the rowid at which to go
+   * on; undefined = nothing is left. A violated constraint is one that the table's present rows violate.
+   */
+  copy(sql: InternalSql, from: bigint, budget: BatchBudget): bigint | undefined {
+    const { shadow } = this;
+    const compile = (text: string): Statement => must(sql.connection.prepareAsIs(text));
+    const purge = compile(
+      `delete from ${shadow.name} where _rowid_ in (${shadow.stale(IN_RANGE)} limit ?3)`,
+    );
+    // With FAIL, SQLite need not keep the old content of each page for the statement.
+    const insert = compile(`insert or fail into ${shadow.insertion(IN_RANGE)} limit ?3`);
+    const run = (statement: Statement, { low, high }: RowRange): boolean => {
+      const values: readonly Value[] = [low, high, BigInt(budget.rowsLeft)];
+      for (const [i, value] of values.entries()) statement.bind(i + 1, value);
+      try {
+        statement.step();
+      } finally {
+        statement.reset();
+      }
+      return budget.spendRows(Number(sql.connection.changes));
+    };
+    const fill = (range: RowRange): boolean => {
+      for (;;) {
+        try {
+          return run(insert, range);
+        } catch (error) {
+          if (!isDuplicate(error) || !this.#purgeConflicts(sql, range)) throw error;
+        }
+      }
+    };
+    try {
+      return this.pages.walk(new TableTree(sql, shadow.plan.old.name), from, (range, pages) => {
+        return budget.spendPages(pages) && run(purge, range) && fill(range);
+      });
+    } finally {
+      purge.release();
+      insert.release();
+    }
+  }
+
+  /**
+   * A row may collide with an outdated one elsewhere in the shadow, which has since given up its unique value. Deletes
+   * such rows, which a later batch would do anyway. Returns false if there are none, so that the duplicate is real.
+   */
+  #purgeConflicts(sql: InternalSql, { low, high }: RowRange): boolean {
+    const { name } = this.shadow;
+    const upsert = `insert into ${this.shadow.insertion(IN_RANGE)} limit 1
+      on conflict do update set _rowid_ = _rowid_ returning _rowid_`;
+    const [[other]] = inSavepoint(sql, () => sql.rows(upsert, low, high));
+    sql.rows(`delete from ${name} where _rowid_ in (${this.shadow.stale('= ?1')})`, other);
+    return sql.connection.changes > 0n;
+  }
+}
+
+function isDuplicate(error: unknown): boolean {
+  return error instanceof QuorateError && error.extendedCode === 'SQLITE_CONSTRAINT_UNIQUE';
+}
