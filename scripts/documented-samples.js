@@ -274,6 +274,18 @@ const SURROUNDINGS = {
     },
     command: ['prisma', 'generate'],
   },
+  'tokens-connect-with-a-token': {
+    files: {
+      'cluster.crt': read('testdata/tls/shared.crt'),
+      'cluster.key': read('testdata/tls/shared.key'),
+    },
+    before: `import { startNode } from 'quorate';
+      const tls = { cert: readFileSync('cluster.crt'), key: readFileSync('cluster.key') };
+      const node = await startNode({ dir: 'data', address: '127.0.0.1:9001', tls, acceptTokens: true });
+      process.env.SERVERS = node.address;
+      process.env.QUORATE_TOKEN = await node.cluster.tokens.add('shop', { databases: 'shop' });`,
+    after: 'await node.close();',
+  },
   'tenants-2': {
     files: {
       'cluster.crt': read('testdata/tls/shared.crt'),

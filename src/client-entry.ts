@@ -52,7 +52,7 @@ export type {
   SpaceReport,
   WorkProgress,
 } from './common/metrics/public.ts';
-export type { TlsOptions } from './common/platform/public.ts';
+export type { TlsOptions, TlsTrust } from './common/platform/public.ts';
 export { sql } from './common/sql/template.ts';
 export { timestamp } from './common/sql/timestamp.ts';
 export * from './migrations/public.ts';

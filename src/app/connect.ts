@@ -16,12 +16,12 @@ import type {
 } from '../client/public.ts';
 import { checkOption, type OptionRule } from '../common/base/index.ts';
 import { openBackgroundNetwork, openNetwork, processName } from '../common/platform/index.ts';
-import type { TlsOptions } from '../common/platform/public.ts';
+import type { TlsOptions, TlsTrust } from '../common/platform/public.ts';
 import { openSchema } from '../migrations/index.ts';
 import { backupDestination } from './files/backup-destination.ts';
 import { logOrDrop, recordingLogger, standardErrorSink } from './logging.ts';
 import { SCHEMA_PLATFORM } from './monitoring/schema-channel.ts';
-import { checkTlsOptions } from './option-checks/option-rules.ts';
+import { checkClientCredentials } from './option-checks/option-rules.ts';
 import type { LogSink } from './options.ts';
 
 /** Options of `connect`. */
@@ -30,8 +30,16 @@ export interface ConnectOptions extends DatabaseOptions {
   readonly servers: readonly string[];
   /** Name of the database. */
   readonly database: string;
-  /** A client certificate that the members trust. Required if they were started with `tls`. */
-  readonly tls?: TlsOptions | undefined;
+  /**
+   * Required if the members were started with `tls`: a client certificate that they trust, which gives full access.
+   * With `token`, only `{ ca }` is needed.
+   */
+  readonly tls?: TlsOptions | TlsTrust | undefined;
+  /**
+   * A token from `quorate token add`, which limits this client to the token's databases. It needs `tls`, and is sent
+   * only to servers whose certificate has been verified. The members must run with `acceptTokens`.
+   */
+  readonly token?: string | undefined;
   /** Receives a warning while the application waits for a migration (see `schema`). Default: standard error. */
   readonly log?: LogSink | undefined;
 }
@@ -52,8 +60,8 @@ export function connect(
 export function connect(options: ConnectOptions): Database & { readonly cluster: Cluster };
 export function connect(options: ConnectOptions): ClusterDatabase {
   checkOption('the argument', options, OPTIONS);
-  const { tls, servers, log, database: name, ...defaults } = options;
-  const client = openClient({ tls, servers, log });
+  const { tls, token, servers, log, database: name, ...defaults } = options;
+  const client = openClient({ tls, token, servers, log });
   try {
     const database = client.database(name, defaults);
     const close = database.close.bind(database);
@@ -89,13 +97,13 @@ export interface ClusterClient {
  */
 const CLIENTS_MAX = 32;
 
-interface ClientSettings extends Pick<ConnectOptions, 'servers' | 'tls' | 'log'> {
+interface ClientSettings extends Pick<ConnectOptions, 'servers' | 'tls' | 'token' | 'log'> {
   /** If false, the process may exit while the client is open and no call is running. */
   readonly keepsAlive?: boolean;
 }
 
 interface SharedClient {
-  /** The client's servers and TLS options as JSON. `connect` calls with equal options may share the client. */
+  /** The client's servers, TLS options and token as JSON. `connect` calls with equal options may share the client. */
   readonly target: string;
   readonly client: Client;
   /** Shared by all clients of the target, so that each `connect` finds the template of its database. */
@@ -107,8 +115,8 @@ interface SharedClient {
 const sharedClients = new Set<SharedClient>();
 
 /** Returns a new client or, once the cluster has `CLIENTS_MAX` clients, the one with the fewest users. */
-function useClient({ servers, tls, keepsAlive = true }: ClientSettings): SharedClient {
-  const target = JSON.stringify([servers, tls, keepsAlive]);
+function useClient({ servers, tls, token, keepsAlive = true }: ClientSettings): SharedClient {
+  const target = JSON.stringify([servers, tls, token, keepsAlive]);
   const known = [...sharedClients].filter((each) => each.target === target);
   const [used] = known.sort((one, other) => one.users - other.users);
   if (known.length >= CLIENTS_MAX) return used;
@@ -119,6 +127,8 @@ function useClient({ servers, tls, keepsAlive = true }: ClientSettings): SharedC
     templates,
     deadlocks,
     servers,
+    // A token that was read from a file ends with a line break.
+    token: token?.trim(),
     network: keepsAlive ? openNetwork(tls) : openBackgroundNetwork(tls),
     keepsAlive,
     backupDestination,
@@ -132,7 +142,7 @@ function useClient({ servers, tls, keepsAlive = true }: ClientSettings): SharedC
 
 /** Opens a client for a cluster, possibly shared with other callers. Throws the same errors as `connect`. */
 export function openClient(options: ClientSettings): ClusterClient {
-  if (options.tls !== undefined) checkTlsOptions(options.tls);
+  checkClientCredentials(options.tls, options.token);
   const log = options.log ?? standardErrorSink;
   // A client has no metrics in which to count dropped lines.
   const sink: LogSink = (record) => logOrDrop(log, record, () => undefined);

@@ -1,6 +1,7 @@
-import { expect, test } from 'vitest';
+import { afterEach, expect, test, vi } from 'vitest';
 import { CommandInput } from '../settings/command-input.ts';
-import { connectionOf, connectionOrLocal } from './connection-options.ts';
+import { connectionOf, connectionOrLocal, TOKEN_CONNECTION_OPTIONS } from './connection-options.ts';
+import { withTlsOptions } from './terminal/suggested-commands.ts';
 
 const nothing = new CommandInput({});
 
@@ -12,5 +13,32 @@ test('reading commands without --servers use the node that `quorate start` runs;
 test('an empty --servers, from a script with an unset variable, does not mean the node on this host', () => {
   expect(() => connectionOrLocal(new CommandInput({ servers: '' }))).toThrow(
     '--servers is required',
+  );
+});
+
+const TOKEN = `quorate_${'7'.repeat(16)}_${'7'.repeat(64)}`;
+const [cert, key] = ['testdata/tls/shared.crt', 'testdata/tls/shared.key'];
+const given = (values: Record<string, string>): CommandInput =>
+  new CommandInput(values, [], TOKEN_CONNECTION_OPTIONS);
+
+afterEach(() => void vi.unstubAllEnvs());
+
+test('QUORATE_TOKEN needs --ca, and counts neither beside a certificate nor for commands that need one', () => {
+  vi.stubEnv('QUORATE_TOKEN', TOKEN);
+  expect(connectionOrLocal(given({ ca: cert })).token).toBe(TOKEN);
+  expect(() => connectionOrLocal(given({}))).toThrow('never sent without TLS');
+  expect(connectionOrLocal(given({ cert, key })).token).toBeUndefined();
+  expect(connectionOrLocal(nothing).token).toBeUndefined();
+});
+
+test('a token in place of its file is refused, and not repeated', () => {
+  expect(() => connectionOrLocal(given({ ca: cert, 'token-file': TOKEN }))).toThrow(
+    /^--token-file takes the name of a file\D*$/,
+  );
+});
+
+test('a suggested command that takes no token asks for a certificate', () => {
+  expect(withTlsOptions('quorate status -s a:1', given({ ca: 'ca', 'token-file': 'token' }))).toBe(
+    'quorate status -s a:1 --cert CERT-FILE --key TLS-KEY-FILE --ca ca',
   );
 });

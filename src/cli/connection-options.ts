@@ -4,6 +4,8 @@ import type { ClusterDatabase } from '../migrations/index.ts';
 import {
   addressList,
   type CommandInput,
+  checkTokenPath,
+  clientTokenIn,
   contentOf,
   UsageError,
   warnIfKeyIsWorldReadable,
@@ -24,11 +26,18 @@ export const CONNECTION_OPTIONS = {
   ...TLS_OPTIONS,
 };
 
-export type Connection = Pick<ConnectOptions, 'servers' | 'tls'>;
+/** The options of commands that an application's token may run. The others need a certificate. */
+export const TOKEN_CONNECTION_OPTIONS = {
+  ...CONNECTION_OPTIONS,
+  '--token-file FILE':
+    'file with an access token, in place of --cert and --key; needs --ca. Default: the token in QUORATE_TOKEN',
+};
 
-/** Reads --servers and the TLS options from the command line. Throws UsageError. */
+export type Connection = Pick<ConnectOptions, 'servers' | 'tls' | 'token'>;
+
+/** Reads --servers, the TLS options and the token from the command line. Throws UsageError. */
 export function connectionOf(input: CommandInput): Connection {
-  return { servers: addressList(input.required('servers'), '--servers'), tls: tlsOf(input) };
+  return { servers: addressList(input.required('servers'), '--servers'), ...credentialsOf(input) };
 }
 
 /**
@@ -37,7 +46,33 @@ export function connectionOf(input: CommandInput): Connection {
  */
 export function connectionOrLocal(input: CommandInput): Connection {
   if (input.has('servers')) return connectionOf(input);
-  return { servers: [DEFAULT_ADDRESS], tls: tlsOf(input) };
+  return { servers: [DEFAULT_ADDRESS], ...credentialsOf(input) };
+}
+
+function credentialsOf(input: CommandInput): Omit<Connection, 'servers'> {
+  if (!input.accepts('token-file')) return { tls: tlsOf(input) };
+  const hasCertificate = input.has('cert') || input.has('key');
+  // An operator who passes a certificate means to use it, even in the environment of an application.
+  const token =
+    input.parsed('token-file', tokenInFile) ?? (hasCertificate ? undefined : tokenInEnvironment());
+  if (hasCertificate) return { token, tls: tlsOf(input) };
+  const ca = input.parsed('ca', contentOf);
+  if (token !== undefined && ca !== undefined) return { token, tls: { ca } };
+  if (token === undefined && ca === undefined) return {};
+  throw new UsageError(
+    token === undefined
+      ? '--ca needs a token (QUORATE_TOKEN or --token-file), or both --cert and --key'
+      : "a token (QUORATE_TOKEN or --token-file) is never sent without TLS: pass the cluster's certificate or its CA with --ca",
+  );
+}
+
+function tokenInFile(file: string, option: string): string {
+  return clientTokenIn(contentOf(checkTokenPath(file, option), option), `${option}: ${file}`);
+}
+
+function tokenInEnvironment(): string | undefined {
+  const text = process.env.QUORATE_TOKEN;
+  return text?.trim() ? clientTokenIn(text, 'QUORATE_TOKEN') : undefined;
 }
 
 /** Connects to a database, calls `run`, and closes the connection even if `run` throws. */
@@ -66,7 +101,7 @@ export function tlsOf(input: CommandInput): TlsFiles | undefined {
   if (cert === undefined && key === undefined && ca === undefined) return undefined;
   if (cert === undefined || key === undefined) {
     throw new UsageError(
-      'TLS needs both --cert and --key, because nodes and clients authenticate with a certificate',
+      'TLS needs both --cert and --key, because this command authenticates with a certificate, and takes no token',
     );
   }
   // Warn of a world-readable key only on a terminal, because a script may parse stdout and stderr as one stream.

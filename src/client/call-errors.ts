@@ -170,13 +170,18 @@ export class NotAnswered extends Error {
   }
 }
 
-/**
- * Returns the TLS_REFUSED error behind `error`, if there is one. Retrying cannot help then: either only one of client
- * and server uses TLS, or a certificate is not accepted.
- */
-export function tlsRefusal(error: unknown): QuorateError | undefined {
+/** Only one side uses TLS or a certificate is not accepted; the token is not valid; the node knows no tokens. */
+const REFUSALS: ReadonlySet<string> = new Set(['TLS_REFUSED', 'UNAUTHORIZED', 'NOT_SUPPORTED']);
+
+/** Returns the refusal of a connection that is behind `error`, if there is one. Retrying that node cannot help then. */
+export function connectionRefusal(error: unknown): QuorateError | undefined {
   const cause = error instanceof NotAnswered ? error.cause : error;
-  return hasCode(cause, 'TLS_REFUSED') ? cause : undefined;
+  return cause instanceof QuorateError && REFUSALS.has(cause.code) ? cause : undefined;
+}
+
+/** Whether every other node would refuse the connection too, since they all know the same tokens. */
+export function isRefusedByAll(refusal: QuorateError | undefined): boolean {
+  return refusal?.code === 'UNAUTHORIZED';
 }
 
 export function hasCode(error: unknown, code: string): error is QuorateError {

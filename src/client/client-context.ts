@@ -49,6 +49,8 @@ export interface ClientOptions {
   readonly random: Random;
   /** HOST:PORT of some members. The client discovers the other members by itself. */
   readonly servers: readonly string[];
+  /** Access token, which is sent to every node. So `network` must encrypt, and verify the node before it connects. */
+  readonly token?: string | undefined;
   /** The node in this process. Reads are sent to this node first. */
   readonly localServer?: LocalServer | undefined;
   /**
@@ -110,7 +112,7 @@ export interface Template {
 }
 
 /** State shared by a client's databases and cluster handle, such as the connections and the known leader. */
-export interface ClientContext extends Omit<ClientOptions, 'inProcess'> {
+export interface ClientContext extends Omit<ClientOptions, 'inProcess' | 'token'> {
   readonly deadlines: Deadlines;
   readonly deadlocks: Deadlocks;
   readonly pool: LinkPool;

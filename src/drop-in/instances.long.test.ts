@@ -6,7 +6,7 @@ import { TestClock } from '../../test/fakes/test-clock.ts';
 import { formed, story } from '../../test/support/migrations/copies.ts';
 import { checkWrites, DriverConnection } from '../adapters/index.ts';
 import { createClient, type Database } from '../client/index.ts';
-import { type QuorateError, randomBelow } from '../common/base/index.ts';
+import { CLAIMS_DATABASE, type QuorateError, randomBelow } from '../common/base/index.ts';
 import { Activity, IN_TURN, MAY_SERVE, OUT_OF_TURN, STARTED } from './activity.ts';
 import { MigrationFence } from './guards/migration-fence.ts';
 import type { Databases } from './thread/instance-lock.ts';
@@ -41,6 +41,7 @@ function instanceOn(world: World, host: string) {
     return handle;
   };
   const cluster: Databases = {
+    locksDatabase: CLAIMS_DATABASE,
     database: (name) =>
       Promise.resolve({
         database: handleOf(name),

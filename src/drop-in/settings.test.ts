@@ -4,6 +4,8 @@ import { settingsOf } from './settings.ts';
 
 const SERVERS = { QUORATE_SERVERS: 'a:1' };
 const NODE = { QUORATE_DIR: 'data', QUORATE_ADDRESS: 'b:1' };
+const CA = { ...SERVERS, QUORATE_CA: 'testdata/tls/shared.crt' };
+const TOKEN = `quorate_${'7'.repeat(16)}_${'7'.repeat(64)}`;
 
 test('lists may have blanks and a final comma, and an empty variable is not set', () => {
   const settings = settingsOf({ QUORATE_SERVERS: ' a:1, b:2,\r', QUORATE_DIR: '' });
@@ -30,6 +32,13 @@ test.for([
   [{ ...NODE, QUORATE_ADDRESS: 'a:1,b:1' }, 'must be one HOST:PORT'],
   [{ QUORATE_SERVERS: 'a:1,b' }, 'QUORATE_SERVERS contains "b"'],
   [{ ...SERVERS, QUORATE_CERT: 'package.json' }, 'TLS needs both'],
+  [CA, 'or else QUORATE_CA and QUORATE_TOKEN'],
+  [{ ...SERVERS, QUORATE_TOKEN: TOKEN }, 'never sent without TLS'],
+  [{ ...NODE, QUORATE_TOKEN: TOKEN }, 'cannot restrict a node in this process'],
+  [{ ...CA, QUORATE_TOKEN: TOKEN }, 'QUORATE_STATE_DATABASE must name'],
+  [{ ...CA, QUORATE_TOKEN: TOKEN, QUORATE_TOKEN_FILE: 'token' }, 'are both set'],
+  [{ ...CA, QUORATE_TOKEN_FILE: TOKEN }, /^QUORATE_TOKEN_FILE takes the name of a file\D*$/],
+  [{ ...SERVERS, QUORATE_STATE_DATABASE: '_quorate-tokens' }, 'not a valid name'],
   [{ ...SERVERS, QUORATE_KEY: 'missing.key' }, 'QUORATE_KEY cannot be read'],
   [{ ...SERVERS, QUORATE_CONSISTENCY: 'strong' }, 'must be linearizable, lease or session'],
   [{ ...SERVERS, QUORATE_BACKUP_TO: 'b' }, 'QUORATE_SERVERS and QUORATE_BACKUP_TO are both set'],

@@ -1,14 +1,31 @@
 import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
-import { parseAddress, QuorateError, sameAddress } from '../common/base/index.ts';
+import {
+  CLAIMS_DATABASE,
+  FILES_DATABASE,
+  isInternalDatabase,
+  isNewNameAllowed,
+  parseAddress,
+  QuorateError,
+  sameAddress,
+  settingsText,
+} from '../common/base/index.ts';
 import { Credentials } from '../common/platform/index.ts';
-import type { TlsOptions } from '../common/platform/public.ts';
-import { NODE_VARIABLES, type NodeExtras, nodeExtrasOf } from '../settings/index.ts';
+import type { TlsOptions, TlsTrust } from '../common/platform/public.ts';
+import {
+  checkTokenPath,
+  clientTokenIn,
+  NODE_VARIABLES,
+  type NodeExtras,
+  nodeExtrasOf,
+  UsageError,
+} from '../settings/index.ts';
 
 export interface NodeSettings extends NodeExtras {
   readonly dir: string;
   readonly address: string;
   readonly peers: string[] | undefined;
+  readonly tls?: TlsOptions | undefined;
 }
 
 /** Where the data is, as the environment variables say. */
@@ -16,9 +33,13 @@ export interface Settings {
   /** The cluster's addresses. With an embedded node, its own comes first. */
   readonly servers: readonly string[];
   readonly node: NodeSettings | undefined;
-  readonly tls: TlsOptions | undefined;
+  readonly tls: TlsOptions | TlsTrust | undefined;
+  readonly token: string | undefined;
+  /** The databases with the records of the files, and with the locks of the instances. */
+  readonly filesDatabase: string;
+  readonly locksDatabase: string;
   readonly consistency: 'linearizable' | 'lease' | 'session';
-  /** The variables that are set, with absolute paths, so that they mean the same in any working directory. */
+  /** The variables that are set, except QUORATE_TOKEN, with absolute paths, so that they mean the same in any working directory. */
   readonly variables: Readonly<Record<string, string>>;
 }
 
@@ -28,19 +49,39 @@ type Environment = Readonly<Record<string, string | undefined>>;
 export const TLS_FILES = { cert: 'QUORATE_CERT', key: 'QUORATE_KEY', ca: 'QUORATE_CA' } as const;
 const PATHS = [
   'QUORATE_DIR',
+  'QUORATE_TOKEN_FILE',
   ...Object.values(TLS_FILES),
   ...NODE_VARIABLES.filter(({ isPath }) => isPath).map(({ name }) => name),
 ];
 const EMBEDDING = ['QUORATE_DIR', 'QUORATE_ADDRESS', 'QUORATE_PEERS'];
 const NODE_EXTRAS = NODE_VARIABLES.map(({ name }) => name);
-const NAMES = ['QUORATE_SERVERS', 'QUORATE_ADDRESS', 'QUORATE_PEERS', 'QUORATE_CONSISTENCY'];
+const NAMES = [
+  'QUORATE_SERVERS',
+  'QUORATE_ADDRESS',
+  'QUORATE_PEERS',
+  'QUORATE_CONSISTENCY',
+  'QUORATE_STATE_DATABASE',
+];
 
 /** Throws QuorateError OPTIONS if the variables are incomplete, invalid or contradictory, and BAD_CERTIFICATE. */
 export function settingsOf(environment: Environment): Settings {
   const variables = variablesOf(environment);
+  const { servers, node } = clusterOf(variables);
+  const token = tokenOf(environment.QUORATE_TOKEN?.trim(), variables.QUORATE_TOKEN_FILE);
+  if (token !== undefined && node !== undefined) {
+    throw invalid(
+      'a token cannot restrict a node in this process, which has all the data: unset QUORATE_TOKEN and QUORATE_TOKEN_FILE, or use QUORATE_SERVERS in place of QUORATE_DIR',
+    );
+  }
+  const tls = tlsOf(variables, token !== undefined);
+  const state = stateDatabaseOf(variables, token !== undefined);
   return {
-    ...clusterOf(variables),
-    tls: tlsOf(variables),
+    servers,
+    node: node && tls?.cert !== undefined ? { ...node, tls } : node,
+    tls,
+    token,
+    filesDatabase: state ?? FILES_DATABASE,
+    locksDatabase: state ?? CLAIMS_DATABASE,
     consistency: consistencyOf(variables),
     variables,
   };
@@ -119,21 +160,61 @@ function addressesOf(variables: Environment, name: string): string[] | undefined
   return addresses?.length === 0 ? undefined : addresses;
 }
 
-function tlsOf(variables: Environment): TlsOptions | undefined {
+function contentOf(file: string, variable: string): string {
+  try {
+    return settingsText(readFileSync(file));
+  } catch (error) {
+    throw invalid(`the file in ${variable} cannot be read: ${(error as Error).message}`);
+  }
+}
+
+function tokenOf(text: string | undefined, file: string | undefined): string | undefined {
+  if (text && file !== undefined)
+    throw invalid('QUORATE_TOKEN and QUORATE_TOKEN_FILE are both set: keep one of them');
+  try {
+    if (file === undefined) return text ? clientTokenIn(text, 'QUORATE_TOKEN') : undefined;
+    const variable = 'QUORATE_TOKEN_FILE';
+    return clientTokenIn(
+      contentOf(checkTokenPath(file, variable), variable),
+      `the file in ${variable}`,
+    );
+  } catch (error) {
+    throw error instanceof UsageError ? invalid(error.message) : error;
+  }
+}
+
+function tlsOf(variables: Environment, hasToken: boolean): Settings['tls'] {
   const [cert, key, ca] = [TLS_FILES.cert, TLS_FILES.key, TLS_FILES.ca].map((name) => {
     const file = variables[name];
-    try {
-      return file === undefined ? undefined : readFileSync(file, 'utf8');
-    } catch (error) {
-      throw invalid(`the file in ${name} cannot be read: ${(error as Error).message}`);
-    }
+    return file === undefined ? undefined : contentOf(file, name);
   });
-  if ((cert ?? key ?? ca) === undefined) return undefined;
-  if (cert === undefined || key === undefined)
-    throw invalid('TLS needs both QUORATE_CERT and QUORATE_KEY');
+  let tls: TlsOptions | TlsTrust;
+  if (cert !== undefined && key !== undefined) tls = { cert, key, ca };
+  else if ((cert ?? key) !== undefined || (ca !== undefined && !hasToken))
+    throw invalid(
+      'TLS needs both QUORATE_CERT and QUORATE_KEY, or else QUORATE_CA and QUORATE_TOKEN',
+    );
+  else if (ca !== undefined) tls = { ca };
+  else if (!hasToken) return undefined;
+  else
+    throw invalid(
+      "a token is never sent without TLS: set QUORATE_CA to the file with the cluster's certificate or its CA",
+    );
   // A node or client would check the files too, but its errors would name options that a program here cannot set.
-  new Credentials({ cert, key, ca }, TLS_FILES);
-  return { cert, key, ca };
+  new Credentials(tls, TLS_FILES);
+  return tls;
+}
+
+/** A token cannot use the internal databases, since they are shared by all applications of the cluster. */
+function stateDatabaseOf(variables: Environment, hasToken: boolean): string | undefined {
+  const name = variables.QUORATE_STATE_DATABASE;
+  if (name === undefined && hasToken) {
+    throw invalid(
+      "with a token, QUORATE_STATE_DATABASE must name a further database that the token covers, in which this application's instances coordinate. For the file app.db, create the token for 'app.db*', and set QUORATE_STATE_DATABASE=app.db.state",
+    );
+  }
+  if (name === undefined || (isNewNameAllowed(name) && !isInternalDatabase(name))) return name;
+  throw invalid(`QUORATE_STATE_DATABASE is "${name}", which is not a valid name for a database`);
 }
 
 function consistencyOf(variables: Environment): Settings['consistency'] {

@@ -60,6 +60,11 @@ export class CommandInput {
     return this.#values[name] !== undefined;
   }
 
+  /** Whether the command has this option. */
+  accepts(name: string): boolean {
+    return name in parseConfig(this.#options);
+  }
+
   /** Throws UsageError if any of `options` was given. `condition` says when they apply, as in "with --purge". */
   refuse(options: Options, condition: string): void {
     const name = Object.keys(parseConfig(options)).find((each) => this.has(each));

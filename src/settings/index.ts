@@ -1,4 +1,5 @@
 export { BACKUP_OPTIONS, backupOf, S3_OPTIONS, s3Of } from './backup-options.ts';
+export { checkTokenPath, clientTokenIn } from './client-token.ts';
 export {
   addressList,
   CommandInput,

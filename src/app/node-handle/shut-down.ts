@@ -1,4 +1,5 @@
 import process from 'node:process';
+import type { Database } from '../../client/public.ts';
 import { withResolvers } from '../../common/base/index.ts';
 import { sleep, systemClock } from '../../common/platform/index.ts';
 import type { QuorateNode } from '../options.ts';
@@ -21,11 +22,13 @@ export interface ApplicationServer {
  *
  * If the node stops by itself, as after a disk failure, the process exits with code 1, so that it gets restarted. An
  * application with further things to close should handle the signals itself, and call `node.close()` last.
+ *
+ * An application without a node passes the database from `connect` instead.
  * @example
  * shutDownOnSignal(node, app.listen(3000));
  */
 export function shutDownOnSignal(
-  node: Pick<QuorateNode, 'close' | 'on'>,
+  node: Pick<QuorateNode, 'close' | 'on'> | Pick<Database, 'close' | 'query'>,
   server?: ApplicationServer,
 ): void {
   let exitCode = 0;
@@ -33,15 +36,17 @@ export function shutDownOnSignal(
   const begin = withResolvers<void>();
   const onSignal = (): void => begin.resolve();
   process.on('SIGTERM', onSignal).on('SIGINT', onSignal);
-  node.on('stopped', () => {
-    exitCode = 1;
-    begin.resolve();
-  });
+  if (!('query' in node)) {
+    node.on('stopped', () => {
+      exitCode = 1;
+      begin.resolve();
+    });
+  }
   void begin.promise.then(async () => {
     process.off('SIGTERM', onSignal).off('SIGINT', onSignal);
     // The node closes after the last response, since writes in progress could otherwise end with an unknown outcome.
     if (drain !== undefined) await Promise.race([drain(), sleep(systemClock, REQUESTS_MS)]);
-    await node.close({ handover: exitCode === 0 });
+    await ('query' in node ? node.close() : node.close({ handover: exitCode === 0 }));
     process.exit(exitCode);
   });
 }

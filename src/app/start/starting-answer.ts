@@ -13,6 +13,7 @@ import {
   openNetwork,
   systemClock,
   type TlsOptions,
+  type TlsTrust,
 } from '../../common/platform/index.ts';
 
 const QUESTION = new ByteWriter(8).u64(STARTUP_PROGRESS_REQUEST).finish();
@@ -69,7 +70,7 @@ export async function askStarting(
 /** Asks a starting node for its progress, like `askStarting`, but sets up the network itself from `tls`. */
 export function startingWork(
   address: string,
-  tls: TlsOptions | LiveCredentials | undefined,
+  tls: TlsOptions | TlsTrust | LiveCredentials | undefined,
 ): Promise<readonly WorkProgress[] | undefined> {
   return askStarting(openNetwork(tls), systemClock, address);
 }

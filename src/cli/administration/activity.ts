@@ -4,7 +4,12 @@ import type { ActivityEntry, ConflictEntry } from '../../common/metrics/index.ts
 import { type CommandInput, UsageError } from '../../settings/index.ts';
 import { commandLine } from '../backups/replacement.ts';
 import type { Command } from '../command.ts';
-import { CONNECTION_OPTIONS, connectionOrLocal, withDatabase } from '../connection-options.ts';
+import {
+  CONNECTION_OPTIONS,
+  connectionOrLocal,
+  TOKEN_CONNECTION_OPTIONS,
+  withDatabase,
+} from '../connection-options.ts';
 import { formatTable } from '../tables/format-table.ts';
 import { printResult } from '../terminal/output.ts';
 import { withWaitingNotice } from '../terminal/waiting-notice.ts';
@@ -26,7 +31,7 @@ export const activityCommand: Command = {
     'conflicted in the last five minutes. SQL is shown without its values.\n\n' +
     'The exit code is 1 if a member could not be asked.',
   options: {
-    ...CONNECTION_OPTIONS,
+    ...TOKEN_CONNECTION_OPTIONS,
     '--json': 'print JSON, with all waiting writes and conflicts, and longer SQL',
   },
   examples: ['quorate activity -s 127.0.0.1:9001'],

@@ -13,8 +13,8 @@ const addCommand: Command = {
   summary: 'create a token and print it',
   usage: "quorate token add -s HOST:PORT,… NAME DATABASE|'PATTERN' [--read-only]",
   description:
-    'Creates a token and prints it. The token is valid on the HTTP port of every member that requires tokens ' +
-    '(quorate start --http-token-file). The cluster stores only a hash of the token, so it cannot be shown again.\n\n' +
+    'Creates a token and prints it. The token is valid for connect() at members that run with --accept-tokens, ' +
+    'and on every HTTP port that requires tokens (--http-token-file). The cluster stores only a hash of the token, so it cannot be shown again.\n\n' +
     "In a pattern, * matches any characters. The pattern '*' gives access to all databases, the metrics and the " +
     'dashboard.',
   options: { ...CONNECTION_OPTIONS, '--read-only': 'allow only reads with this token' },
@@ -64,7 +64,7 @@ const removeCommand: Command = {
 
 export const tokenCommand = commandGroup({
   name: 'token',
-  summary: 'create, list and revoke HTTP access tokens for individual databases',
+  summary: 'create, list and revoke access tokens for individual databases',
   examples: addCommand.examples ?? [],
   subcommands: [addCommand, listCommand, removeCommand],
 });

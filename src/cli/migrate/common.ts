@@ -3,12 +3,12 @@ import process from 'node:process';
 import { namesText, printable } from '../../common/base/index.ts';
 import { asOperator, type ClusterDatabase, type CommandTarget } from '../../migrations/index.ts';
 import type { CommandInput, Options } from '../../settings/index.ts';
-import { CONNECTION_OPTIONS, connectionOf, withDatabase } from '../connection-options.ts';
+import { connectionOf, TOKEN_CONNECTION_OPTIONS, withDatabase } from '../connection-options.ts';
 import { runEach } from '../each-database.ts';
 
 /** The options that name the cluster and the database, shared by the `quorate migrate` commands that connect. */
 export const DATABASE_OPTIONS = {
-  ...CONNECTION_OPTIONS,
+  ...TOKEN_CONNECTION_OPTIONS,
   '-d, --database NAME': 'the name of the database',
 };
 
@@ -41,7 +41,7 @@ export function timeoutOf(input: CommandInput): number | undefined {
 
 /** Returns the connection options that the user gave, to append them to the commands that the output suggests. */
 export function targetOf(input: CommandInput): CommandTarget {
-  const tls = input.words(['cert', 'key', 'ca']);
+  const tls = input.words(['cert', 'key', 'ca', 'token-file']);
   const option = (name: string): string => input.text(name) ?? '';
   const source = input.text('migrations');
   return { servers: option('servers'), database: option('database'), tls, source };

@@ -4,7 +4,11 @@ import { QuorateError, shellCommand } from '../../common/base/index.ts';
 import { classify, type StatementKind } from '../../common/sql/index.ts';
 import { type CommandInput, UsageError } from '../../settings/index.ts';
 import type { Command } from '../command.ts';
-import { CONNECTION_OPTIONS, connectionOrLocal, DEFAULT_ADDRESS } from '../connection-options.ts';
+import {
+  connectionOrLocal,
+  DEFAULT_ADDRESS,
+  TOKEN_CONNECTION_OPTIONS,
+} from '../connection-options.ts';
 import { hintAtMissingDatabase, whyNoLeader } from '../database-hints.ts';
 import { TABLE_MODES } from '../tables/table-options.ts';
 import { interruptible } from '../terminal/interrupt.ts';
@@ -53,7 +57,7 @@ export const sqlShellCommand: Command = {
     `Without -s, the shell connects to ${DEFAULT_ADDRESS}, the default address of quorate start, and DATABASE ` +
     'defaults to app.',
   options: {
-    ...CONNECTION_OPTIONS,
+    ...TOKEN_CONNECTION_OPTIONS,
     '-m, --mode MODE': `output format: table (default), ${TABLE_MODES.slice(1).join(', ')}`,
     '--spreadsheet':
       'print CSV for a spreadsheet: add a byte-order mark, and escape values that look like formulas',

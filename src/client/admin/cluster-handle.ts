@@ -19,9 +19,9 @@ import { Call } from '../call.ts';
 import {
   asQuorateError,
   connectionLost,
+  connectionRefusal,
   invalidArgument,
   NotAnswered,
-  tlsRefusal,
 } from '../call-errors.ts';
 import type { ClientContext } from '../client-context.ts';
 import { ExtensionLink } from '../links/extension-link.ts';
@@ -70,7 +70,7 @@ export class ClusterHandle implements Cluster {
       return await run(call);
     } catch (error) {
       if (error instanceof NotAnswered) {
-        throw error.ended ?? tlsRefusal(error) ?? connectionLost(error);
+        throw error.ended ?? connectionRefusal(error) ?? connectionLost(error);
       }
       throw asQuorateError(error);
     } finally {
@@ -170,7 +170,9 @@ export class ClusterHandle implements Cluster {
     const request = { type: 'cluster', format: 1n } as const;
     return dispatcher.run({ write: false, readFrom: 'leader' }, call, async (leader) => {
       const ask = (attempt: Call) => this.#ask(leader.address, 'servers', request, attempt);
-      const { servers } = await tracker.whileLeading(leader.address, call, ask);
+      const servers = tracker.pool.hasToken
+        ? await (await tracker.link(leader.address, call)).members(call)
+        : (await tracker.whileLeading(leader.address, call, ask)).servers;
       const members = servers.map(({ id, address, role = 'spare' }) => ({ id, address, role }));
       return { address: leader.address, members };
     });

@@ -7,7 +7,7 @@ import {
   type Timer,
 } from '../../common/base/index.ts';
 import { Call, pause } from '../call.ts';
-import { atStatement, closedError, invalidArgument, withOutcome } from '../call-errors.ts';
+import { atStatement, closedError, hasCode, invalidArgument, withOutcome } from '../call-errors.ts';
 import type {
   Args,
   BatchStatement,
@@ -136,7 +136,11 @@ class HeldLock implements Lock {
         if (await this.#leases.renew(this.token)) this.#restartGiveUpTimer(sentAt);
         else this.lose(lost());
         break;
-      } catch {
+      } catch (error) {
+        if (hasCode(error, 'UNAUTHORIZED')) {
+          this.lose(error);
+          break;
+        }
         await pause(this.#clock, RETRY_MS);
       }
     }

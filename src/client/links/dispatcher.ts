@@ -2,11 +2,12 @@ import { QuorateError } from '../../common/base/index.ts';
 import type { Call } from '../call.ts';
 import {
   connectionLost,
+  connectionRefusal,
   failureDetails,
   isInterruption,
+  isRefusedByAll,
   NotAnswered,
   notExecuted,
-  tlsRefusal,
   withOutcome,
   withUnknownOutcome,
 } from '../call-errors.ts';
@@ -81,14 +82,16 @@ export class Dispatcher {
   #retryOrThrow(error: unknown, task: Task, link: Link | undefined, call: Call): Error {
     if (error instanceof NotAnswered) {
       if (link?.closed) this.#tracker.onLost(link.address);
-      const refusal = isOneServer(task.readFrom) ? tlsRefusal(error) : undefined;
-      const final = error.final(task.write) ?? refusal;
+      const final = error.final(task.write);
       if (final !== undefined) throw final;
+      const refusal = connectionRefusal(error);
+      if (refusal !== undefined && (isOneServer(task.readFrom) || isRefusedByAll(refusal)))
+        throw notExecuted(refusal, task.write);
       if (task.repeatable?.() === false) throw connectionLost(error);
       return error;
     }
     if (!(error instanceof QuorateError)) throw error;
-    if (link === undefined) throw tlsRefusal(error) ? notExecuted(error, task.write) : error;
+    if (link === undefined) throw connectionRefusal(error) ? notExecuted(error, task.write) : error;
     if (call.ended !== undefined && isInterruption(error)) {
       if (!task.write) throw call.ended;
       const outcome = hasEffects(error) ? 'unknown' : (error.outcome ?? 'unknown');

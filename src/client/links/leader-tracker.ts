@@ -225,8 +225,8 @@ export class LeaderTracker implements LinkEvents {
   }
 
   /**
-   * Returns a link to the leader. Throws NotAnswered if the call ends before one is found, QuorateError TLS_REFUSED if
-   * all servers refuse the connection, and CLOSED once the client is closed.
+   * Returns a link to the leader. Throws NotAnswered if the call ends before one is found, the QuorateError of
+   * `checkRefusal` if the servers refuse this client, and CLOSED once the client is closed.
    */
   async leader(call: Call): Promise<Link> {
     call.describeWait = () => this.#searchFailures.describe(this.servers);
@@ -275,6 +275,8 @@ export class LeaderTracker implements LinkEvents {
 
   /** Learns the voters from a server that answers, and probes those that the search does not ask, for a TIMEOUT's message. */
   async #countVoters(): Promise<void> {
+    // Without a leader no node can check a token, so a failed connection does not show that a voter is down.
+    if (this.pool.hasToken) return;
     const { servers } = this;
     const links = servers.flatMap((address) => this.ready(address) ?? []);
     const call = new Call(this.#deadlines, ROUND_MS);

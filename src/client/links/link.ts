@@ -139,6 +139,7 @@ export interface ClientIdentity {
   readonly member?: NodeId | undefined;
   readonly who?: string | undefined;
   readonly servesTenants?: boolean | undefined;
+  readonly token?: string | undefined;
 }
 
 export interface LinkEvents {

@@ -5,6 +5,7 @@ import {
   LIMITS,
   messageOf,
   type Network,
+  QuorateError,
   sameAddress,
 } from '../../common/base/index.ts';
 import { Call } from '../call.ts';
@@ -17,6 +18,8 @@ import { OTHER_PROTOCOL } from './search-failures.ts';
 /** Time limit for the Hello handshake, which C dqlite 1.11 never answers (client-protocol.md §8.3). */
 const HELLO_MS = 1_000;
 const DIAL_MS = 5_000;
+/** Time limit for a Hello with a token, which the node may have to look up at its leader. */
+const TOKEN_MS = 6_000;
 
 /** The node in this process, which is reached without the network. */
 export interface LocalServer {
@@ -48,6 +51,11 @@ export class LinkPool {
 
   get isClosed(): boolean {
     return this.#closed;
+  }
+
+  /** Whether the client presents a token. Plain dqlite cannot carry one, so such a client never uses it. */
+  get hasToken(): boolean {
+    return this.#options.token !== undefined;
   }
 
   /** The open connection to an address, if there is one. */
@@ -90,7 +98,7 @@ export class LinkPool {
     const { deadlines } = this.#options;
     const { clock } = deadlines;
     const hello = new ExtensionLink(
-      await this.dial(address),
+      await this.#dial(address),
       address,
       clock,
       this.#events,
@@ -100,6 +108,7 @@ export class LinkPool {
     hello.opened.then(forget, forget);
     this.#opening.add(hello);
     if (this.#closed) hello.destroy(closedError('client'));
+    if (this.hasToken) return this.#authenticated(address, hello);
     const call = new Call(deadlines, HELLO_MS);
     try {
       return await call.race(hello.opened);
@@ -112,11 +121,25 @@ export class LinkPool {
     return this.#unanswered(address, hello);
   }
 
+  async #authenticated(address: string, hello: ExtensionLink): Promise<Link> {
+    const call = new Call(this.#options.deadlines, TOKEN_MS);
+    try {
+      return await call.race(hello.opened);
+    } catch (error) {
+      hello.destroy();
+      if (!(error instanceof NotSupported)) throw error;
+      const text = `${address} does not accept tokens, because it runs C dqlite or an older release of Quorate: upgrade that node, or connect without a token`;
+      throw new QuorateError('NOT_SUPPORTED', text);
+    } finally {
+      call.finish();
+    }
+  }
+
   async #plain(address: string, old: boolean): Promise<PlainLink> {
     const node = { address, old, dial: (call: Call) => this.dialWithin(address, call) };
     return new PlainLink(
       node,
-      await this.dial(address),
+      await this.#dial(address),
       this.#events,
       this.#options.deadlines.clock,
     );
@@ -146,8 +169,16 @@ export class LinkPool {
     }
   }
 
-  /** Opens a raw connection to an address. No handshake is sent. */
+  /** Opens a raw connection to an address, for plain dqlite. No handshake is sent. Throws FORBIDDEN with a token. */
   dial(address: string): Promise<Connection> {
+    if (!this.hasToken) return this.#dial(address);
+    throw new QuorateError(
+      'FORBIDDEN',
+      "a token cannot download a database or manage the cluster's members: connect with a certificate instead (tls.cert and tls.key, or --cert and --key)",
+    );
+  }
+
+  #dial(address: string): Promise<Connection> {
     const { network, localServer } = this.#options;
     if (localServer !== undefined && sameAddress(localServer.address, address))
       return localServer.dial();

@@ -1,5 +1,5 @@
 import { codeOf, isError, type QuorateError } from '../../common/base/index.ts';
-import { NotAnswered, tlsRefusal } from '../call-errors.ts';
+import { connectionRefusal, isRefusedByAll, NotAnswered } from '../call-errors.ts';
 import type { LeaderClaim } from './link.ts';
 
 const SYSTEM: Readonly<Record<string, string>> = {
@@ -18,7 +18,7 @@ export const OTHER_PROTOCOL =
 
 interface SearchFailure {
   readonly reason: string;
-  /** Set for TLS errors, which a retry cannot fix. */
+  /** Set if the server refuses this client's certificate or token, which a retry cannot fix. */
   readonly refusal?: QuorateError | undefined;
   readonly hasAnswered?: boolean;
 }
@@ -32,7 +32,7 @@ export class SearchFailures {
 
   /** Records that a server could not be reached or did not answer. */
   failed(address: string, error: unknown): void {
-    const failure = { reason: describeFailure(error), refusal: tlsRefusal(error) };
+    const failure = { reason: describeFailure(error), refusal: connectionRefusal(error) };
     this.#failures.set(address, failure);
   }
 
@@ -64,9 +64,11 @@ export class SearchFailures {
     return `no majority: ${silent.length} of ${voters.length} voters ${verb} not answer (${reasons(silent)})`;
   }
 
-  /** Throws TLS_REFUSED if all servers refuse the connection, since further attempts are useless. */
+  /** Throws the refusal if all servers refuse the connection or one refuses the token, since further attempts are useless. */
   checkRefusal(servers: readonly string[]): void {
     const refusals = servers.map((server) => this.#failures.get(server)?.refusal);
+    const ofToken = refusals.find(isRefusedByAll);
+    if (ofToken !== undefined) throw ofToken;
     if (refusals.length > 0 && !refusals.includes(undefined)) throw refusals[0];
   }
 

@@ -101,8 +101,8 @@ async function open(filename: string, mustExist: boolean): Promise<OpenedDatabas
     return { ...(await openInMemory()), admitBackup: (copy) => admitBackup(copy, undefined) };
   const file = replicatedFile(path, mustExist, OPEN_MS);
   const name = resultOf<'admit'>(await Bridge.get().request('admit', [file]));
-  const { servers, tls, consistency } = file.settings;
-  client ??= openClient({ servers, tls, keepsAlive: false });
+  const { servers, tls, token, consistency } = file.settings;
+  client ??= openClient({ servers, tls, token, keepsAlive: false });
   const database = client.database(name, { consistency });
   const { standbyToken } = file.instance;
   if (standbyToken !== undefined) fenceWrites(database, standbyToken);

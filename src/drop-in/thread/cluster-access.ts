@@ -42,19 +42,23 @@ export class ClusterAccess {
     this.#opened.catch(() => undefined);
   }
 
+  get locksDatabase(): string {
+    return this.#settings.locksDatabase;
+  }
+
   async #open(): Promise<{ source: QuorateNode | ClusterClient; watch: LeaderWatch }> {
-    const { node: wanted, servers, tls } = this.#settings;
+    const { node: wanted, servers, tls, token } = this.#settings;
     const node = wanted && (await this.#start(wanted));
     if (wanted !== undefined && node === undefined) {
       await checkAddress(wanted);
       this.#takeOver(wanted).catch(() => undefined);
     }
-    const source = node ?? openClient({ servers, tls, log });
+    const source = node ?? openClient({ servers, tls, token, log });
     return { source, watch: new LeaderWatch(source.cluster, servers) };
   }
 
   #start(node: NodeSettings): Promise<QuorateNode | undefined> {
-    const options = { ...node, tls: this.#settings.tls, signal: this.#closing.signal, log };
+    const options = { ...node, signal: this.#closing.signal, log };
     const share = (replica: SharedReplica): void => {
       this.#replica = replica;
     };

@@ -41,6 +41,11 @@ export class DatabaseFiles {
     // Another database's placeholder may have replaced the file since it was last opened.
     const isKnown = known !== undefined && known === (placeholderOf(path)?.database ?? known);
     const name = isKnown ? known : await databaseOf(file, content, records);
+    if (name === file.settings.filesDatabase) {
+      throw cannotOpen(
+        `${file.path} would be the database "${name}", which is also QUORATE_STATE_DATABASE: set that variable to a database of its own`,
+      );
+    }
     if (content === 'data') throw notImported(file, name, await records.hasObjects(name));
     const other = this.#paths.get(name);
     if (other !== undefined && other !== path) throw sameDatabase(file, other, name);

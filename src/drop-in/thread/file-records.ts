@@ -1,6 +1,6 @@
 import { hasUnversionedMarkers } from '../../adapters/index.ts';
 import { type Database, isTransient } from '../../client/index.ts';
-import { FILES_DATABASE, must, QuorateError } from '../../common/base/index.ts';
+import { codeOf, ignore, must, QuorateError } from '../../common/base/index.ts';
 import { placeholderOf } from '../../common/platform/index.ts';
 import { withoutLinks } from '../file-selection.ts';
 import type { ReplicatedFile } from '../protocol.ts';
@@ -63,14 +63,19 @@ export class FileRecords {
 
   /** Returns the record of the file, or else that of the database `name`. */
   find(name: string): Promise<FileRecord | undefined> {
-    return this.#ask(FILES_DATABASE, (records) => this.#find(records, name, Infinity));
+    return this.#ask(this.#file.settings.filesDatabase, (records) =>
+      this.#find(records, name, Infinity),
+    );
   }
 
   /** Records the file as the database `name`, unless either has a record. Returns what `find` then returns. */
-  claim(name: string): Promise<FileRecord> {
-    return this.#ask(FILES_DATABASE, async (records) =>
+  async claim(name: string): Promise<FileRecord> {
+    const { settings, relativePath: path, realPath } = this.#file;
+    const recorded = await this.#ask(settings.filesDatabase, async (records) =>
       must(await this.#write(records, ADD, name, Infinity)),
-    );
+    ).catch(ignore('SQLITE_READONLY'));
+    // A read-only token needs no record, since it cannot mix the data of two files.
+    return recorded ?? { name, path, realPath, isOwn: 1 };
   }
 
   /**
@@ -101,7 +106,7 @@ export class FileRecords {
 
   /** Whether this application, in whatever directory, has opened the file as the database `name`. */
   async isOfSamePackage(name: string): Promise<boolean> {
-    const found = await this.#ask(FILES_DATABASE, (records) =>
+    const found = await this.#ask(this.#file.settings.filesDatabase, (records) =>
       this.#findInPackage(records, Infinity),
     );
     return found?.name === name;
@@ -112,15 +117,15 @@ export class FileRecords {
     return this.#ask(name, hasUnversionedMarkers);
   }
 
-  /** A program must be able to start during an outage, or to free space when the disks are full. */
+  /** A program must be able to start during an outage, with a read-only token, or to free space when the disks are full. */
   async #ifAvailable<T>(call: (records: Database) => Promise<T>): Promise<T | undefined> {
-    const { database, watch } = await this.#cluster.database(FILES_DATABASE);
+    const { database, watch } = await this.#cluster.database(this.#file.settings.filesDatabase);
     if (watch.isLeaderless || this.#isUnavailable) return undefined;
     try {
       return await call(database);
     } catch (error) {
-      const isFull = error instanceof QuorateError && error.code === 'DISK_FULL';
-      if (!isTransient(error) && !isFull) throw error;
+      const cannotWrite = ['DISK_FULL', 'SQLITE_READONLY'].includes(codeOf(error));
+      if (!isTransient(error) && !cannotWrite) throw error;
       this.#isUnavailable = true;
       return undefined;
     }

@@ -1,6 +1,6 @@
 /* The reasons why a file cannot be opened, each with its remedy. */
 import { fileURLToPath } from 'node:url';
-import { type QuorateError, shellCommand } from '../../common/base/index.ts';
+import { type QuorateError, shellCommand, tlsPlaceholders } from '../../common/base/index.ts';
 import { cannotOpen } from '../../common/platform/index.ts';
 import { requireInstalled } from '../../host/index.ts';
 import { naming } from '../file-selection.ts';
@@ -45,8 +45,12 @@ export function notImported(file: ReplicatedFile, name: string, hasObjects: bool
   const choice = hasObjects
     ? `and so does the Quorate database "${name}". To keep the cluster's data, move the file away. To REPLACE it by the file's data`
     : `but the Quorate database "${name}" is empty. To start without that data, move the file away. To keep the file local, leave it out of QUORATE_FILES. To import it`;
+  const how =
+    file.settings.token === undefined
+      ? ''
+      : " this with the cluster's certificate and key, since a token cannot import";
   return cannotOpen(
-    `${file.path} contains data, ${choice}, run:\n\n  ${importCommand(file, name)}\n`,
+    `${file.path} contains data, ${choice}, run${how}:\n\n  ${importCommand(file, name)}\n`,
   );
 }
 
@@ -57,6 +61,8 @@ function importCommand({ path, settings }: ReplicatedFile, name: string): string
   const flags = Object.entries(TLS_FILES).flatMap(([option, variable]) =>
     variable in variables ? [`--${option}`, variables[variable]] : [],
   );
+  if (settings.token !== undefined && settings.tls?.cert === undefined)
+    flags.push(...tlsPlaceholders({}));
   const restore = [
     'restore',
     '--servers',

@@ -12,6 +12,8 @@ const PAUSE_MS = 100;
 
 /** What turns and standby need of a `ClusterAccess`. */
 export interface Databases {
+  /** Name of the database with the locks of the instances. */
+  readonly locksDatabase: string;
   database(
     name: string,
   ): Promise<{ readonly database: Database; readonly watch: Pick<LeaderWatch, 'run'> }>;

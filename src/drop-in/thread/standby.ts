@@ -7,7 +7,7 @@ import {
   Locks,
   type LockTiming,
 } from '../../client/index.ts';
-import { CLAIMS_DATABASE, type Clock, QuorateError } from '../../common/base/index.ts';
+import { type Clock, QuorateError } from '../../common/base/index.ts';
 import { sleep } from '../../common/platform/index.ts';
 import { report } from '../standard-error.ts';
 import { type Databases, type InstanceLock, takeInstanceLock } from './instance-lock.ts';
@@ -36,7 +36,7 @@ export class Standby {
 
   /** Throws if an embedded node cannot start. Missing peers are no error, since the instance can wait for them. */
   async join(cluster: Databases): Promise<void> {
-    await cluster.database(CLAIMS_DATABASE).catch((error: unknown) => {
+    await cluster.database(cluster.locksDatabase).catch((error: unknown) => {
       if (!isTransient(error)) throw error;
     });
   }
@@ -102,6 +102,6 @@ async function isActive(cluster: Databases, token: number): Promise<boolean> {
 }
 
 async function locksOf(cluster: Databases): Promise<Locks> {
-  const { database } = await cluster.database(CLAIMS_DATABASE);
+  const { database } = await cluster.database(cluster.locksDatabase);
   return new Locks(databaseHandleOf(database), TIMING);
 }

@@ -1,5 +1,5 @@
 import { type Database, databaseHandleOf } from '../../client/index.ts';
-import { CLAIMS_DATABASE, type Clock, QuorateError } from '../../common/base/index.ts';
+import { type Clock, QuorateError } from '../../common/base/index.ts';
 import { sleep } from '../../common/platform/index.ts';
 import { Activity, IN_TURN, OUT_OF_TURN, STARTED } from '../activity.ts';
 import type { Instance } from '../protocol.ts';
@@ -65,7 +65,7 @@ export class StartupTurn {
     instance: Instance,
     timeoutMs: number,
   ): Promise<InstanceLock | undefined> {
-    const { database, watch } = await cluster.database(CLAIMS_DATABASE);
+    const { database, watch } = await cluster.database(cluster.locksDatabase);
     const request = {
       name: `start of ${first.name.slice(-NAME_CHARACTERS)}`,
       lineage: instance.lineage,
@@ -79,6 +79,8 @@ export class StartupTurn {
     } catch (error) {
       // A program must be able to start during an outage, or to free space when the disks are full.
       if (!(error instanceof QuorateError)) throw error;
+      // An instance with a read-only token cannot migrate, so it needs no turn.
+      if (error.code === 'SQLITE_READONLY') return undefined;
       this.#warn(`starting out of turn, perhaps while another instance migrates: ${error.message}`);
       return undefined;
     }

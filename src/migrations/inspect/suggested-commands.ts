@@ -5,7 +5,7 @@ import { shellCommand } from '../../common/base/index.ts';
 export interface CommandTarget {
   readonly servers: string;
   readonly database: string;
-  /** Options for the certificates, with their values. */
+  /** Options for the certificates and the token file, with their values. */
   readonly tls: readonly string[];
   /** Where the migrations are declared, if that is known. */
   readonly source?: string | undefined;

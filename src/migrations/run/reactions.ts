@@ -26,6 +26,8 @@ const FAILED: Row = { migrate: 'failed', repeat: 'refused' };
 /** The reaction by error code and operation. Whatever is missing means 'retry'. */
 const REACTIONS: Readonly<Record<string, Row>> = {
   BAD_MIGRATIONS: REFUSED,
+  UNAUTHORIZED: REFUSED,
+  FORBIDDEN: REFUSED,
   PARTICIPANT_CONFLICT: REFUSED,
   SCHEMA_EPOCH_GAP: REFUSED,
   SCHEMA_DIVERGED: { ...REFUSED, register: 'compare', compare: 'refused' },

@@ -372,7 +372,7 @@ export type KnownErrorCode =
   // retryable: open a new connection and [set it up again](docs/build/connections.md).
   | 'CONNECTION_LOST'
   // Only one side uses TLS, or one side does not trust the other's certificate. See
-  // [certificates](docs/operate/tls.md).
+  // [certificates](docs/operate/tls.md). A client with a token needs nodes that run with `--accept-tokens`.
   | 'TLS_REFUSED'
   // A [limit](docs/reference/limits.md#connections) was exceeded. The node's log shows which clients hold the
   // connections. With HTTP status 429, a token has used up [its share](docs/operate/tokens.md#tokens-for-single-databases).
@@ -405,11 +405,11 @@ export type KnownErrorCode =
   //
   // Section: HTTP API
   //
-  // The request has no token, or the node does not accept the token. Pass a valid `authToken`.
+  // The [token](docs/operate/tokens.md) is missing, wrong or revoked. Pass a valid `authToken`, or `token` to `connect()`.
   // @status 401
   | 'UNAUTHORIZED'
-  // The [token](docs/operate/tokens.md#tokens-for-single-databases) does not grant access to this database, or is
-  // read-only.
+  // The [token](docs/operate/tokens.md#tokens-for-single-databases) does not grant access to this database, is
+  // read-only, or was used for something that needs a certificate. `connect()` reports this too.
   // @status 403
   | 'FORBIDDEN'
   // A web page of another origin sent the request. Send it from a server instead.

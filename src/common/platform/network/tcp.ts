@@ -107,7 +107,7 @@ export class TcpNetwork implements Network {
       if (!this.#keepsAlive) reading.socket.unref();
       return new TcpConnection(reading, (first) => {
         if (!isWrongProtocolAlert(first)) return undefined;
-        const text = `${address} requires TLS with a certificate that its cluster trusts: pass the option tls, or --cert and --key. The drop-in drivers read QUORATE_CERT and QUORATE_KEY instead`;
+        const text = `${address} requires TLS with a certificate that its cluster trusts: pass the option tls, or --cert and --key. The drop-in drivers read QUORATE_CERT and QUORATE_KEY instead. With a token, pass tls: { ca } or --ca`;
         return { reason: new QuorateError('TLS_REFUSED', text) };
       });
     });

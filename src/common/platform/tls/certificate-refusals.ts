@@ -18,6 +18,11 @@ export class CertificateRefusals {
   readonly #counts = new Map<string, number>();
   /** Servers that accepted our certificate before. If one closes without a TLS alert, a proxy may be the cause. */
   readonly #accepting = new Set<string>();
+  readonly #hasCertificate: boolean;
+
+  constructor(hasCertificate: boolean) {
+    this.#hasCertificate = hasCertificate;
+  }
 
   /** Records that the server has sent data, and so has accepted the certificate. */
   accepted(address: string): undefined {
@@ -37,6 +42,10 @@ export class CertificateRefusals {
     const count = (this.#counts.get(address) ?? 0) + 1;
     this.#counts.set(address, count);
     if (!hasAlert && (count < CLOSES_FOR_REFUSAL || this.#accepting.has(address))) return reason;
+    if (!this.#hasCertificate) {
+      const text = `${address} demands a client certificate, and does not accept tokens: start that node with --accept-tokens (acceptTokens: true), and upgrade it if it does not know this option`;
+      return new QuorateError('TLS_REFUSED', text, { cause: reason });
+    }
     const detail = hasAlert
       ? tlsReason(reason)
       : 'it closes every connection right after receiving the certificate';

@@ -8,7 +8,7 @@ import type {
 } from 'node:tls';
 import { isBytes, isError, QuorateError } from '../../base/index.ts';
 import { platformTls } from './platform-tls.ts';
-import type { TlsOptions } from './tls-options.ts';
+import type { TlsOptions, TlsTrust } from './tls-options.ts';
 
 /** Many hosts have a certificate for `localhost`, so sharing this name does not identify a server. */
 const LOCALHOST = 'localhost';
@@ -41,24 +41,16 @@ export class Credentials {
   readonly validTo: number;
   readonly #trusted: ReadonlySet<string>;
   readonly #authorities: readonly X509Certificate[];
-  /** This side's certificate, followed by its issuers. */
+  /** This side's certificate, followed by its issuers. Empty for a client that only has `TlsTrust`. */
   readonly #chain: readonly X509Certificate[];
   /** First DNS name of this side's certificate. */
   readonly #name: string | undefined;
 
   /** Parses and checks the certificate, key and CAs. Throws QuorateError BAD_CERTIFICATE. */
-  constructor(options: TlsOptions, names: Names = OPTION_NAMES) {
-    const cert = pem(options.cert, names.cert);
-    const key = privateKey(options.key, names.key);
-    const [own, ...issuers] = certificates(cert, names.cert);
-    if (own === undefined) throw bad(`${names.cert} contains no PEM certificate`);
-    if (options.ca === undefined && !isIssuedBy(own, own)) {
-      throw bad(
-        `the certificate was issued by a CA: add that CA's certificate to ${names.ca}. Only a self-signed ` +
-          'certificate works without it',
-      );
-    }
-    const ca = options.ca === undefined ? cert : pem(options.ca, names.ca);
+  constructor(options: TlsOptions | TlsTrust, names: Names = OPTION_NAMES) {
+    const { cert, key, presented = [] } = isTrust(options) ? {} : identityOf(options, names);
+    const own = presented.at(0);
+    const ca = pem(options.ca ?? cert, names.ca);
     const trusted = certificates(ca, names.ca);
     if (trusted.length === 0) throw bad(`${names.ca} contains no PEM certificate`);
     for (const each of trusted) {
@@ -75,8 +67,8 @@ export class Credentials {
       // Disable renegotiation: it is never needed, and costs as much as a new connection.
       secureOptions: constants.SSL_OP_NO_RENEGOTIATION,
     };
-    this.#name = own.subjectAltName?.match(DNS_NAME)?.[1];
-    const chain = issuerChain(own, [own, ...issuers, ...trusted]);
+    this.#name = own?.subjectAltName?.match(DNS_NAME)?.[1];
+    const chain = own === undefined ? [] : issuerChain(own, [...presented, ...trusted]);
     this.#chain = chain;
     this.#authorities = trusted;
     this.validFrom = Math.max(...chain.map(({ validFrom }) => Date.parse(validFrom)));
@@ -135,6 +127,32 @@ export class Credentials {
     if (error === undefined || this.#name === undefined || this.#name === LOCALHOST) return error;
     return checkServerIdentity(this.#name, certificate) === undefined ? undefined : error;
   }
+}
+
+/** This side's certificate and key in PEM format, and the certificates in `cert`, of which the first is its own. */
+interface Identity {
+  readonly cert: string;
+  readonly key: string;
+  readonly presented: readonly X509Certificate[];
+}
+
+function isTrust(options: TlsOptions | TlsTrust): options is TlsTrust {
+  return options.cert === undefined && options.key === undefined && options.ca !== undefined;
+}
+
+function identityOf(options: TlsOptions, names: Names): Identity {
+  const cert = pem(options.cert, names.cert);
+  const key = privateKey(options.key, names.key);
+  const presented = certificates(cert, names.cert);
+  const [own] = presented;
+  if (own === undefined) throw bad(`${names.cert} contains no PEM certificate`);
+  if (options.ca === undefined && !isIssuedBy(own, own)) {
+    throw bad(
+      `the certificate was issued by a CA: add that CA's certificate to ${names.ca}. Only a self-signed ` +
+        'certificate works without it',
+    );
+  }
+  return { cert, key, presented };
 }
 
 /** Returns OpenSSL's error message without the source location. */

@@ -2,7 +2,7 @@ import type { Server, TLSSocket } from 'node:tls';
 import { QuorateError } from '../../base/index.ts';
 import { performance } from '../timers/real-timers.ts';
 import { Credentials } from './credentials.ts';
-import type { TlsOptions } from './tls-options.ts';
+import type { TlsOptions, TlsTrust } from './tls-options.ts';
 
 /** Longer than any TLS handshake may take. */
 const HANDSHAKE_MS_MAX = 60_000;
@@ -20,7 +20,7 @@ export class LiveCredentials {
   #revokedAt = Number.NEGATIVE_INFINITY;
 
   /** Throws QuorateError BAD_CERTIFICATE. */
-  constructor(options: TlsOptions) {
+  constructor(options: TlsOptions | TlsTrust) {
     this.#current = new Credentials(options);
   }
 

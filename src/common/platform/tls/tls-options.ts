@@ -15,3 +15,14 @@ export interface TlsOptions {
    */
   readonly ca?: string | Uint8Array | undefined;
 }
+
+/** TLS without a client certificate, for a client that authenticates with a token. */
+export interface TlsTrust {
+  /**
+   * Trusted certificates and CAs, in PEM format. A listed certificate is accepted from any host. One that a listed CA
+   * has issued must name the server's host. The system's CAs are never trusted.
+   */
+  readonly ca: string | Uint8Array;
+  readonly cert?: undefined;
+  readonly key?: undefined;
+}

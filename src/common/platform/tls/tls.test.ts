@@ -189,7 +189,7 @@ describe('who may connect', () => {
   });
 
   test('a server that has once answered does not count as refusing later: a proxy closes connections while a node restarts', () => {
-    const ends = new CertificateRefusals();
+    const ends = new CertificateRefusals(true);
     const address = '127.0.0.1:1';
     ends.accepted(address);
     for (let i = 0; i < 9; i++) expect(ends.explain(address, undefined, 1)).toBeUndefined();
@@ -208,7 +208,7 @@ describe('who may connect', () => {
     const socket = connectTls({ host: '127.0.0.1', port, rejectUnauthorized: false });
     socket.resume();
     const alert = await new Promise<Error>((resolve) => socket.on('error', resolve));
-    expect(new CertificateRefusals().explain('127.0.0.1:1', alert, 1)).toMatchObject({
+    expect(new CertificateRefusals(true).explain('127.0.0.1:1', alert, 1)).toMatchObject({
       code: 'TLS_REFUSED',
       message: expect.stringMatching(/does not accept .*: tlsv13 alert certificate required$/),
     });

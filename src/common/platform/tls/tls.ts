@@ -21,7 +21,7 @@ import { tlsReason } from './credentials.ts';
 import { Handshakes } from './handshakes.ts';
 import { LiveCredentials } from './live-credentials.ts';
 import { platformTls } from './platform-tls.ts';
-import type { TlsOptions } from './tls-options.ts';
+import type { TlsOptions, TlsTrust } from './tls-options.ts';
 
 /** How a listener treats connections that have not shown a certificate yet. */
 export interface HandshakeLimits extends Pick<Limits, 'connections' | 'handshakeMs'> {
@@ -31,7 +31,7 @@ export interface HandshakeLimits extends Pick<Limits, 'connections' | 'handshake
 
 /** Returns the network of this host, encrypted if there are TLS options. Throws QuorateError BAD_CERTIFICATE. */
 export function openNetwork(
-  tls: TlsOptions | LiveCredentials | undefined,
+  tls: TlsOptions | TlsTrust | LiveCredentials | undefined,
   refused: Refused = () => undefined,
   limits: HandshakeLimits = LIMITS,
 ): Network {
@@ -41,7 +41,7 @@ export function openNetwork(
 }
 
 /** Returns a network for a client, whose connections do not keep the process from exiting. */
-export function openBackgroundNetwork(tls: TlsOptions | undefined): Network {
+export function openBackgroundNetwork(tls: TlsOptions | TlsTrust | undefined): Network {
   const refused = (): void => undefined;
   if (tls === undefined) return new TcpNetwork(refused, false);
   return new TlsNetwork(new LiveCredentials(tls), refused, LIMITS, false);
@@ -53,7 +53,7 @@ class TlsNetwork implements Network {
   readonly #refused: Refused;
   readonly #limits: HandshakeLimits;
   readonly #keepsAlive: boolean;
-  readonly #refusals = new CertificateRefusals();
+  readonly #refusals: CertificateRefusals;
 
   constructor(
     credentials: LiveCredentials,
@@ -63,6 +63,7 @@ class TlsNetwork implements Network {
   ) {
     this.#keepsAlive = keepsAlive;
     this.#credentials = credentials;
+    this.#refusals = new CertificateRefusals(credentials.current.options.cert !== undefined);
     this.#refused = refused;
     this.#limits = limits;
   }
