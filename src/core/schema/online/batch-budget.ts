@@ -15,6 +15,7 @@ export class BatchBudget {
   readonly #clock: Pick<Clock, 'now'>;
   readonly #startedAt: number;
   #pages = 0;
+  #leaves = 0;
   rows = 0;
 
   constructor(size: BatchSize, clock: Pick<Clock, 'now'>) {
@@ -34,8 +35,9 @@ export class BatchBudget {
   /** Returns whether the batch may go on to a leaf with this many pages. The first one is always allowed. */
   spendPages(pages: number): boolean {
     const { ms, pages: most } = this.#size;
-    const fits = this.#pages === 0 || (this.#pages + pages <= most && this.#elapsedMs < ms);
+    const fits = this.#leaves === 0 || (this.#pages + pages <= most && this.#elapsedMs < ms);
     this.#pages += pages;
+    if (fits) this.#leaves++;
     return fits;
   }
 
@@ -48,9 +50,13 @@ export class BatchBudget {
   /** Returns the number of rows for the next batch, given the pages that this one has written. */
   nextRows(written: number): number {
     const { ms, pages, rows } = this.#size;
-    const fitting = this.rows * Math.min(pages / written, ms / Math.max(1, this.#elapsedMs));
+    // The time is checked before each leaf, so rows need to be limited for it only if a single leaf takes too long.
+    const isSlow = this.#leaves === 1 && this.#elapsedMs > ms;
+    const fitting =
+      this.rows *
+      Math.min(pages / written, isSlow ? ms / this.#elapsedMs : Number.POSITIVE_INFINITY);
     // A few rows say little, since each batch has some fixed cost.
-    const isTelling = this.rowsLeft === 0 || written > pages || this.#elapsedMs > ms;
+    const isTelling = this.rowsLeft === 0 || written > pages || isSlow;
     return isTelling ? Math.max(1, Math.min(2 * rows, Math.floor(fitting))) : rows;
   }
 }

@@ -93,6 +93,25 @@ describe('the copy', () => {
     expectPlainResult(run);
   });
 
+  it('stays within a small transactionBytes, also when the next leader catches up', () => {
+    const limits = { entryPages: 32, transactionBytes: 48 * 4096 };
+    const run = new OnlineRun('create table t (k)', 'create index tk on t (k)', limits);
+    const some = 'select randomblob(900) from pragma_function_list limit 20';
+    for (let i = 0; i < 30; i++) run.write(`insert into t ${some}`);
+    run.finish(() => run.answer.compare !== undefined);
+    run.world.unlead();
+    run.world.lead();
+    for (let i = 0; i < 10; i++)
+      run.write(`update t set k = randomblob(900) where rowid % 30 = ${i}`);
+    expect(run.finish()).toBe('applied');
+    expect(run.read(contentOf).integrity).toEqual(['ok']);
+    run.world.unlead();
+    run.world.lead();
+    run.cluster.register('node-1', run.release);
+    run.wait(1);
+    expect(run.leftovers).toEqual([]);
+  });
+
   it('ends although writers change more between two batches than a usual one copies', () => {
     const run = copied();
     const outcome = run.finish(() => {

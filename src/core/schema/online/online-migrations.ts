@@ -1,4 +1,11 @@
-import { type Clock, type Limits, must, QuorateError, SQLITE } from '../../../common/base/index.ts';
+import {
+  type Clock,
+  type Limits,
+  must,
+  PAGE_SIZE_BYTES,
+  QuorateError,
+  SQLITE,
+} from '../../../common/base/index.ts';
 import {
   ONLINE_BATCH_MS,
   type SchemaRequest,
@@ -12,10 +19,10 @@ import { forgetCopies } from '../migration/job.ts';
 import type { PreparedWork } from '../migration/schema-transaction.ts';
 import { BatchBudget, type BatchSize } from './batch-budget.ts';
 import { freeSome, onlineTables } from './leftovers.ts';
-import { type CopyProgress, OnlineCopy } from './online-copy.ts';
+import { type CopyProgress, OnlineCopy, TRANSACTION_SHARE } from './online-copy.ts';
 import { planOnline } from './plan.ts';
 import { isReport } from './script-effects.ts';
-import { Shadow } from './shadow.ts';
+import { OLD_ROWS, Shadow } from './shadow.ts';
 import { checkSpace } from './space.ts';
 import { switchTrees } from './switch-trees.ts';
 
@@ -39,15 +46,22 @@ const PREPARING: CopyProgress = { done: 0, isReady: false, maySwitch: false };
  */
 export class OnlineMigrations {
   readonly #clock: Clock;
+  readonly #members: Pick<Limits, 'transactionBytes'>;
   readonly #size: Omit<BatchSize, 'rows'>;
   /** By `keyOf` the migration. They hold for the schema cookie `#schema`, which VACUUM and restores also change. */
   readonly #copies = new Map<string, OnlineCopy>();
   #schema: number | undefined;
-  /** When each table of `onlineTables` becomes a leftover. */
+  /** When each shadow becomes a leftover. */
   readonly #expiries = new Map<string, number>();
 
-  constructor(clock: Clock, { entryPages }: Pick<Limits, 'entryPages'>) {
+  /** The `transactionBytes` that all `members` accept may change. */
+  constructor(
+    clock: Clock,
+    { entryPages }: Pick<Limits, 'entryPages'>,
+    members: Pick<Limits, 'transactionBytes'>,
+  ) {
     this.#clock = clock;
+    this.#members = members;
     this.#size = { ms: ONLINE_BATCH_MS, pages: Math.max(PAGES_MIN, entryPages * ENTRY_SHARE) };
   }
 
@@ -85,6 +99,7 @@ export class OnlineMigrations {
         clock: this.#clock,
         size: this.#size,
         limitMs,
+        transactionPages: this.#members.transactionBytes / PAGE_SIZE_BYTES,
         compared: request.online?.compared,
       });
     } catch (error) {
@@ -118,15 +133,9 @@ export class OnlineMigrations {
     return { skips: isReport, around: (sql, run) => switchTrees(sql, shadows, run) };
   }
 
-  /** Makes the migration's tables leftovers in `ms`, unless it goes on before that. */
+  /** Makes the migration's shadows leftovers in `ms`, unless it goes on before that. */
   keep(claim: SchemaRequest<'migrate'>, ms: number): void {
     this.#expire(this.#copies.get(keyOf(claim))?.shadows ?? [], ms);
-  }
-
-  /** Call this once the migration is applied. */
-  finished(claim: SchemaRequest<'migrate'>): void {
-    this.keep(claim, 0);
-    this.forget(claim);
   }
 
   forget(claim: SchemaRequest<'migrate'>): void {
@@ -151,12 +160,12 @@ export class OnlineMigrations {
   }
 
   #expire(shadows: readonly Shadow[], inMs: number): void {
-    for (const table of shadows.flatMap(({ name, oldRows }) => [name, oldRows]))
-      this.#expiries.set(table, this.#clock.now() + inMs);
+    for (const { name } of shadows) this.#expiries.set(name, this.#clock.now() + inMs);
   }
 
-  /** A table of an earlier leader gets the full time, in which its migration may go on. */
+  /** A shadow of an earlier leader gets the full time, in which its migration may go on. */
   #msLeft(table: string): number {
+    if (table.endsWith(OLD_ROWS)) return 0;
     const now = this.#clock.now();
     const expiry = this.#expiries.get(table) ?? now + ABANDONED_MS;
     this.#expiries.set(table, expiry);
@@ -164,7 +173,11 @@ export class OnlineMigrations {
   }
 
   #budget(): BatchBudget {
-    return new BatchBudget({ ...this.#size, rows: 0 }, this.#clock);
+    const most = (this.#members.transactionBytes / PAGE_SIZE_BYTES) * TRANSACTION_SHARE;
+    return new BatchBudget(
+      { ms: this.#size.ms, pages: Math.min(this.#size.pages, most), rows: 0 },
+      this.#clock,
+    );
   }
 }
 

@@ -5,6 +5,8 @@ import type { ColumnShape, IndexShape } from './table-shape.ts';
 
 /** The names of all tables and indexes of online migrations begin with this. */
 export const ONLINE_PREFIX = '__quorate_online_';
+/** The name of a table that waits to be freed ends with this. */
+export const OLD_ROWS = '_old';
 const DIGEST_CHARACTERS = 16;
 
 /**
@@ -33,7 +35,7 @@ export class Shadow {
     const indexes = plan.built.map(({ identity }) => identity);
     const content = JSON.stringify([migration, this.table, this.#definition, indexes]);
     this.name = ONLINE_PREFIX + digestOf(content).slice(0, DIGEST_CHARACTERS);
-    this.oldRows = `${this.name}_old`;
+    this.oldRows = this.name + OLD_ROWS;
   }
 
   indexName(index: IndexShape): string {

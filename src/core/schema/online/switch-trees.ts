@@ -24,7 +24,17 @@ export function switchTrees(sql: InternalSql, shadows: readonly Shadow[], run: (
   exchangeRoots(sql, shadows.flatMap(parking));
   run();
   exchangeRoots(sql, shadows.flatMap(filling));
-  execute(sql, [...parked.map((name) => `drop table ${name}`), ...shadows.flatMap(emptied)]);
+  // A shadow that has only given away its indexes still has rows, which are deleted later like old ones.
+  const full = shadows.filter(({ plan }) => plan.kind === 'none');
+  exchangeRoots(
+    sql,
+    full.map(({ name, oldRows }) => [name, oldRows]),
+  );
+  const unused = [...parked, ...shadows.map(({ name }) => name)];
+  execute(
+    sql,
+    unused.map((name) => `drop table ${name}`),
+  );
   for (const [i, shadow] of shadows.entries()) raiseCounter(sql, shadow, counters[i]);
 }
 
@@ -47,16 +57,6 @@ function filling(shadow: Shadow): Pair[] {
     return [index.name, old === undefined ? shadow.indexName(index) : parkedName(shadow, old)];
   });
   return [[now.name, kind === 'none' ? shadow.oldRows : shadow.name], ...indexes];
-}
-
-/** Drops what has got an empty b-tree. One table is left, whose rows are deleted later. */
-function emptied(shadow: Shadow): string[] {
-  const { kind, built } = shadow.plan;
-  if (kind !== 'none') return [`drop table ${shadow.name}`];
-  return [
-    `drop table ${shadow.oldRows}`,
-    ...built.map((index) => `drop index ${shadow.indexName(index)}`),
-  ];
 }
 
 /** Other connections notice this, because the transaction also creates and drops tables. */

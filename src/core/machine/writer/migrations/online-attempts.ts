@@ -26,7 +26,7 @@ const COPYING = { outcome: 'begun', complete: false, done: 0 };
 
 /** Returns what this leader knows of the online migrations of the request's database. */
 export function onlineOf({ state, database }: SchemaWork): OnlineMigrations {
-  database.online ??= new OnlineMigrations(state.clock, state.limits);
+  database.online ??= new OnlineMigrations(state.clock, state.limits, state.members);
   return database.online;
 }
 
@@ -42,7 +42,7 @@ export function migrateOrCopy(work: SchemaWork, request: Request): object {
   const answer = migrate(work, online, onlineOf(work).prepared(request));
   if ('outcome' in answer && answer.outcome === 'rehearse')
     onlineOf(work).keep(request, DRY_RUN_MS);
-  else onlineOf(work).finished(request);
+  else onlineOf(work).forget(request);
   return answer;
 }
 
