@@ -58,13 +58,14 @@ const TROUBLES = {
     const sql = 'SELECT length(hex(a)) FROM t WHERE rowid = 1';
     return [await outcomeOf(db.query(sql, [], { timeoutMs: 10_000 }))];
   },
-  /** Reads of an empty pipe take all threads of the pool at once, and keep them until the writes are done. */
+  /** Reads of an empty pipe take all threads of the pool at once, and keep them until the node has closed. */
   async pool() {
     execFileSync('mkfifo', [join(directory, 'pipe')]);
     const pipe = openSync(join(directory, 'pipe'), 'r+');
     for (let i = 0; i < 8; i++) read(pipe, Buffer.alloc(1), 0, 1, null, () => undefined);
     let outcome = 'done';
     for (let i = 0; i < 30 && outcome === 'done'; i++) outcome = await outcomeOf(write());
+    await node.close();
     writeSync(pipe, 'x'.repeat(8));
     return [outcome];
   },

@@ -43,7 +43,7 @@ describe.runIf(process.platform === 'linux')('an embedded node', () => {
     expect(stdout, stderr).toBe('done\n');
   });
 
-  test('commits while the thread pool does nothing', async () => {
+  test('commits and closes while the thread pool does nothing', async () => {
     const { stdout, stderr } = await application('pool');
     expect(stdout, stderr).toBe('done\n');
   });

@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { constants } from 'node:fs';
-import { open, readdir, readFile, unlink } from 'node:fs/promises';
+import { open, readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { codeOf, DiskError, type Logger, utf8 } from '../../base/index.ts';
@@ -231,9 +231,11 @@ async function renew(path: string): Promise<void> {
 
 async function removeClaim(directory: string, name: string): Promise<void> {
   for (const each of [name, name + SOCKET_SUFFIX]) {
-    await unlink(join(directory, each)).catch((error: unknown) => {
-      if (!isGone(error)) throw diskError(error, `remove ${each}`);
-    });
+    await urgentCall(`remove ${each}`, ['unlink', join(directory, each)]).catch(
+      (error: unknown) => {
+        if (!isGone(error)) throw error;
+      },
+    );
   }
 }
 

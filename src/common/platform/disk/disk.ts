@@ -18,7 +18,7 @@ import {
 import type { DirectoryClaim } from '../directory-lock/directory-claim.ts';
 import { lockDirectory } from '../directory-lock/directory-lock.ts';
 import { withKeys } from '../encryption/encrypted-disk.ts';
-import { closeFile, diskError, fileCall, openFile } from '../files/file-call.ts';
+import { closeFile, diskError, fileCall, openFile, urgentCall } from '../files/file-call.ts';
 import { RetryingDisk } from '../files/retrying-disk.ts';
 import { Shortages } from '../files/shortages.ts';
 import { systemClock } from '../timers/clock.ts';
@@ -153,8 +153,11 @@ class RealDisk implements Disk {
   async probe(name: string): Promise<void> {
     // Windows syncs only files that are open for writing, which would keep other programs from reading them.
     if (process.platform === 'win32') return;
-    const file = await this.open(name, 'read');
-    await file.sync().finally(() => file.close());
+    const path = this.#at(name);
+    const descriptor = await this.shortages.outlast(() => openFile(path, O_RDONLY));
+    await urgentCall(`sync ${path}`, ['fdatasync', descriptor]).finally(() =>
+      closeFile(path, descriptor),
+    );
   }
 
   async lock(lost: (error: DiskError) => void = () => undefined): Promise<DiskLock> {

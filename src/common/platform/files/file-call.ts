@@ -10,41 +10,57 @@ const BUSY_MS = 20;
 const RESTART_MS = 1_000;
 /** Interval at which the file thread is ended if it is not in use. */
 const UNUSED_MS = 30_000;
+/** Calls that are not worth starting a thread for. An idle node makes them too. */
+const SHORT_CALLS: ReadonlySet<FileTask[0]> = new Set(['read', 'readdir', 'lstat']);
 
-/** The file thread, once it runs. */
-let thread: FileThread | undefined;
-let starting: Promise<void> | undefined;
-let mayStartAt = 0;
+/** A file thread that is started on demand. It takes about 12 MB, so it ends when it is not in use. */
+class OnDemand {
+  /** The thread, once it runs. */
+  thread: FileThread | undefined;
+  #starting: Promise<void> | undefined;
+  #mayStartAt = 0;
+
+  /** Starts the thread, unless it runs. Never rejects. */
+  start(): Promise<void> {
+    if (this.thread !== undefined || !isNode || performance.now() < this.#mayStartAt)
+      return Promise.resolve();
+    this.#starting ??= this.#start()
+      .catch(() => undefined)
+      .then(() => {
+        this.#starting = undefined;
+        this.#mayStartAt = performance.now() + RESTART_MS;
+      });
+    return this.#starting;
+  }
+
+  async #start(): Promise<void> {
+    const fresh = new FileThread();
+    if (!(await fresh.started)) return;
+    this.thread = fresh;
+    this.#endWhenUnused(fresh);
+  }
+
+  #endWhenUnused(running: FileThread): void {
+    setTimeout(() => {
+      if (running.isUsed) this.#endWhenUnused(running);
+      else {
+        this.thread = undefined;
+        running.end();
+      }
+    }, UNUSED_MS).unref();
+  }
+}
+
+/** Runs what commits and votes wait for directly. That of a node stays, since it has the directory's lock file open. */
+const urgent = new OnDemand();
+/** Runs calls that may take long, so that the other thread stays free. It opens no files. */
+const background = new OnDemand();
 /** The unanswered trivial call: resolves to whether the pool has answered it in time. */
 let poolCheck: Promise<boolean> | undefined;
 
 /** Starts the file thread, unless it runs. Never rejects: without the thread, all calls use the pool. */
 export function startFileThread(): Promise<void> {
-  if (thread !== undefined || !isNode || performance.now() < mayStartAt) return Promise.resolve();
-  const start = async (): Promise<void> => {
-    const fresh = new FileThread();
-    if (!(await fresh.started)) return;
-    thread = fresh;
-    endWhenUnused(fresh);
-  };
-  starting ??= start()
-    .catch(() => undefined)
-    .then(() => {
-      starting = undefined;
-      mayStartAt = performance.now() + RESTART_MS;
-    });
-  return starting;
-}
-
-/** The thread takes about 12 MB. That of a node stays, since it has the directory's lock file open. */
-function endWhenUnused(running: FileThread): void {
-  setTimeout(() => {
-    if (running.isUsed) endWhenUnused(running);
-    else {
-      thread = undefined;
-      running.end();
-    }
-  }, UNUSED_MS).unref();
+  return urgent.start();
 }
 
 /** A call that waits in the pool cannot be taken back, so a trivial one finds out first whether it would wait. */
@@ -62,17 +78,23 @@ function isPoolFree(): Promise<boolean> {
 }
 
 /**
- * Runs a call that may take long, such as the sync of a snapshot. It uses Node's I/O thread pool if that is free, so
- * that the file thread stays free for commits. A failure becomes a DiskError that says `what` has failed.
+ * Runs a call that may take long, such as the sync of a snapshot. Commits may come to wait for it too, as for the next
+ * segment of the log, so it uses Node's I/O thread pool only while that is free and no file thread runs. A failure
+ * becomes a DiskError that says `what` has failed.
  */
 export async function fileCall<T = void>(what: string, task: FileTask): Promise<T> {
-  if (!isNode || (await isPoolFree())) return await runOn(undefined, what, task);
-  await startFileThread();
-  return await runOn(thread, what, task);
+  if (urgent.thread === undefined) {
+    if (!isNode || (await isPoolFree())) return await runOn(undefined, what, task);
+    await urgent.start();
+    return await runOn(urgent.thread, what, task);
+  }
+  if (!SHORT_CALLS.has(task[0])) await background.start();
+  return await runOn(background.thread ?? urgent.thread, what, task);
 }
 
 /** Like `fileCall`, for a call that a commit or a vote waits for. It stays out of the pool if the file thread runs. */
 export function urgentCall<T = void>(what: string, task: FileTask): Promise<T> {
+  const { thread } = urgent;
   return thread === undefined ? fileCall(what, task) : runOn(thread, what, task);
 }
 
@@ -82,6 +104,7 @@ export function openFile(path: string, flags: number): Promise<number> {
 }
 
 export function closeFile(path: string, descriptor: number): Promise<void> {
+  const { thread } = urgent;
   const opener = thread?.descriptors.has(descriptor) === true ? thread : undefined;
   return runOn(opener, `close ${path}`, ['close', descriptor]);
 }
@@ -95,7 +118,8 @@ function runOn<T>(runner: FileThread | undefined, what: string, task: FileTask):
     };
     try {
       // The descriptors of a file thread that has died are closed, and their numbers may belong to other files by now.
-      if (thread?.failure !== undefined) throw thread.failure;
+      const failure = urgent.thread?.failure ?? runner?.failure;
+      if (failure !== undefined) throw failure;
       if (runner !== undefined) runner.run(task, done);
       else Reflect.apply(Reflect.get(fs, task[0]), undefined, [...task.slice(1), done]);
     } catch (error) {
