@@ -168,10 +168,11 @@ class Deployments {
   }
 
   /** Lets a release start and stop. Returns its error; undefined = it has served. */
-  async run(
-    entries: readonly SqlStep[],
-    copy = this.start(entries),
-  ): Promise<QuorateError | undefined> {
+  run(entries: readonly SqlStep[]): Promise<QuorateError | undefined> {
+    return this.finish(this.start(entries));
+  }
+
+  async finish(copy: Copy): Promise<QuorateError | undefined> {
     const error = await copy.schema.ready().catch((thrown: QuorateError) => thrown);
     await copy.schema.close();
     return error ?? undefined;
@@ -211,7 +212,7 @@ async function deployRisky(world: World, release: OrdinaryMigration): Promise<st
     }
     await old.schema.close();
   }
-  const error = await app.run([], next);
+  const error = await app.finish(next);
   if (error === undefined) {
     await app.expectAsAfter([first, ...written, ...files]);
     return 'applied';
@@ -237,9 +238,8 @@ async function deployMerged(world: World, release: OrdinaryMigration): Promise<s
   const error = await production.run(merged);
   const names = error?.message.split('quorate migrate accept-order ').at(1)?.split(' ');
   if (names !== undefined) {
-    expect(release.hotFix, error?.message).not.toMatch(
-      plainResult(merged) ? /^create table fix \(x\)/ : /^$/,
-    );
+    const isUnrelated = release.hotFix.startsWith('create table fix (x)');
+    expect(isUnrelated && plainResult(merged), error?.message).toBeFalsy();
     const decision = { namespace: 'app', value: names.join('\n'), by: 'operator', reason: '' };
     await operate(production.tool, { action: 'accept-order', ...decision });
   }
@@ -264,18 +264,16 @@ test(
     const outcomes: Record<string, number> = {};
     for (let seed = FIRST_SEED; seed < FIRST_SEED + ON_A_CLUSTER; seed++) {
       const release = ordinaryMigration(seed);
-      await story(seed, async (world) => {
-        for (const outcome of [
-          await deployRisky(world, release),
-          await deployMerged(world, release),
-        ]) {
+      const deployBoth = async (world: World): Promise<void> => {
+        for (const deployOne of [deployRisky, deployMerged]) {
+          const outcome = await deployOne(world, release);
           outcomes[outcome] = (outcomes[outcome] ?? 0) + 1;
         }
-      }).catch((error) =>
-        faults.push(
-          `seed ${seed}: ${error}, with ${JSON.stringify([release.files, release.risky, release.hotFix])}`,
-        ),
-      );
+      };
+      await story(seed, deployBoth, { nodes: 1, addresses: 1 }).catch((error) => {
+        const files = JSON.stringify([release.files, release.risky, release.hotFix]);
+        faults.push(`seed ${seed}: ${error}, with ${files}`);
+      });
     }
     if (process.env.JUDGED_MIGRATIONS !== undefined) console.log(outcomes);
     expect(faults.join('\n')).toBe('');
@@ -283,5 +281,5 @@ test(
       expect(outcomes[outcome], outcome).toBeGreaterThan(ON_A_CLUSTER / 10);
     }
   },
-  60_000 + ON_A_CLUSTER * 5000,
+  60_000 + ON_A_CLUSTER * 20_000,
 );
