@@ -111,7 +111,9 @@ async function whyOrderMatters(
       return { swap, why: `one of the orders fails on an empty database: ${failed.message}` };
     if (!swaps.flat().every((name) => run.some((each) => each.name === name && each.footprint))) {
       const why =
-        'the orders cannot be compared without a snapshot of the squashed migrations, or while the leader runs an earlier version of Quorate';
+        program.base > 0 && program.snapshot === undefined
+          ? 'the orders cannot be compared without a snapshot of the squashed migrations'
+          : 'the leader runs an earlier version of Quorate, which can neither compare nor accept orders: upgrade that node first';
       return { swap, why };
     }
   }

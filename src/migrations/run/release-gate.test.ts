@@ -156,3 +156,22 @@ test('no message advises stopping older instances before the dry run has passed'
     await old.database.execute('delete from user');
     await until(world, 'the advice', () => said().includes('upgrade them'));
   }));
+
+test.each([
+  { found: { ms: 11_000, stallMs: 12_000, exceeds: 'stallMs' }, outcome: 'MIGRATION_STALL' },
+  { found: { exceeds: 'transactionBytes' }, outcome: 'MIGRATION_TOO_LARGE' },
+  // The leader's limit does not include the replication.
+  { found: { ms: 4_000, stallMs: 12_000, exceeds: 'stallMs' }, outcome: 'serves' },
+])('a dry run that reports $found for the second file: $outcome', ({ found, outcome }) =>
+  story(77, async (world) => {
+    const old = await start(world, 'old');
+    onDryRun(old.database, ({ migrations }) => Object.assign(migrations[1], found));
+    const update = sqlMigration('0003_update', 'update user set old = 1', { kind: 'expand' });
+    const code = await start(world, 'new', NOTE, update).then(
+      () => 'serves',
+      (error) => error.code,
+    );
+    expect(code).toBe(outcome);
+    expect(await old.schema.status()).toMatchObject([{ version: outcome === 'serves' ? 3 : 1 }]);
+  }),
+);
