@@ -11,7 +11,6 @@ import {
   matchesWithOtherEnding,
   nameResolver,
   renameTerms,
-  type Swap,
   sqlChecksum,
   swapsBetween,
   withRecordedNames,
@@ -109,7 +108,7 @@ export class Migrations {
    * The pairs of migrations that this list has in another order than the declared one.
    * @internal
    */
-  readonly swaps: readonly Swap[];
+  readonly swaps: readonly (readonly [overtaken: string, overtaking: string])[];
 
   /** @internal */
   constructor(options: MigrationsOptions, variant: Variant = {}) {
