@@ -1,4 +1,5 @@
 import { randomUUID } from 'node:crypto';
+import { ignore } from '../../common/base/index.ts';
 import {
   cannotOpen,
   contentOf,
@@ -191,7 +192,9 @@ async function confirmed(
 /** Setting QUORATE_FILES must not give an empty database to a file whose data is stored under its bare name. */
 async function checkNoEarlierDatabase(file: ReplicatedFile, records: FileRecords): Promise<void> {
   const earlier = nameOfFile(file.realPath);
-  if (earlier === file.name || !(await records.hasObjects(earlier))) return;
+  if (earlier === file.name) return;
+  // A database that the token does not cover is not this application's.
+  if (!(await records.hasObjects(earlier).catch(ignore('FORBIDDEN')))) return;
   if ((await records.find(earlier)) === undefined && !(await records.hasObjects(file.name)))
     throw unclearDatabase(file, earlier);
 }

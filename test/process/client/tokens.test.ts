@@ -217,30 +217,33 @@ import { inspect, promisify } from 'node:util';
 import { isMainThread, Worker } from 'node:worker_threads';
 import Database from 'better-sqlite3';
 import sqlite3 from 'sqlite3';
-const db = new Database('app.db');
+const db = new Database('app/main.db');
 db.exec('CREATE TABLE IF NOT EXISTS t (x)');
 db.transaction(() => db.prepare('INSERT INTO t VALUES (1)').run())();
 if (isMainThread) {
   await once(new Worker(new URL(import.meta.url)), 'exit');
-  const other = new sqlite3.Database('app.db');
+  const other = new sqlite3.Database('app/main.db');
   console.log((await promisify(other.get.bind(other))('SELECT count(*) AS n FROM t')).n);
   console.log(/quorate_\\w{16}_/.test(inspect([db, other], { depth: Infinity, showHidden: true })));
 }`;
 const READER = `import Database from 'better-sqlite3';
-console.log(new Database('app.db', { readonly: true }).prepare('SELECT count(*) AS n FROM t').get().n);`;
+console.log(new Database('app/main.db', { readonly: true }).prepare('SELECT count(*) AS n FROM t').get().n);`;
 
 test('the drop-in drivers work with a token, in worker threads and with a standby too', async () => {
-  writeFileSync(join(project.root, 'app.token'), await tokenFor('app', 'app.db*'));
+  mkdirSync(join(project.root, 'app'));
+  writeFileSync(join(project.root, 'app.token'), await tokenFor('app', 'app*'));
   const env = {
     QUORATE_SERVERS: servers.join(','),
     QUORATE_CA: CA,
-    QUORATE_STATE_DATABASE: 'app.db.state',
+    QUORATE_STATE_DATABASE: 'app.state',
+    // The database is then named after the path. The token does not cover the bare name `main.db`.
+    QUORATE_FILES: 'app/**',
   };
   const run = async (code: string, more: NodeJS.ProcessEnv) =>
     quiet(await project.start(code, { ...env, ...more }).finish());
   const writer = { QUORATE_TOKEN_FILE: 'app.token' };
   expect(await run(DRIVERS, writer)).toEqual({ code: 0, stdout: '2\nfalse\n', stderr: '' });
-  const reader = { QUORATE_TOKEN: await tokenFor('reader', 'app.db*', true) };
+  const reader = { QUORATE_TOKEN: await tokenFor('reader', 'app*', true) };
   expect(await run(READER, reader)).toEqual({ code: 0, stdout: '2\n', stderr: '' });
   expect(await run(READER, { ...writer, QUORATE_STANDBY: '1' })).toMatchObject({
     code: 0,
