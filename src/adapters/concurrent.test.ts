@@ -346,8 +346,10 @@ describe('a connection of sqlite3', () => {
       for (const text of ['begin concurrent', insert]) await run(text);
       expect((await run(total)).rows).toEqual([{ n: 4 }]);
       await run(end);
-      for (const text of [total, `${ADD} returning "Total_Changes" ()`])
-        await expect(run(text)).rejects.toMatchObject({ code: 'SESSION_STATE' });
+      await run(`create view totals as ${total}`);
+      for (const text of [total, `${ADD} returning "Total_Changes" ()`, 'select n from totals'])
+        await expect(run(text)).rejects.toThrow('total_changes() is not known');
+      await run(ADD);
       expect((await run('select changes() as total_changes')).rows).toEqual([{ total_changes: 1 }]);
     },
   );

@@ -18,8 +18,8 @@ const RUN_TIME_ERRORS: ReadonlySet<string> = new Set([
   'SQLITE_MISMATCH',
   'SQLITE_TOOBIG',
 ]);
-const NO_TOTAL =
-  'total_changes() is not known once a concurrent transaction has written on this connection, because its triggers and cascades ran again at the commit: use changes(), or another connection';
+/** Stays negative whatever is added, which makes total_changes() fail, also in a view or trigger. */
+const UNKNOWN_TOTAL = -(2n ** 62n);
 const NO_ROWID =
   "last_insert_rowid() is not known, because a concurrent transaction has not reported the hidden row id of its insert: use the table's own key, or call the function inside that transaction";
 
@@ -39,8 +39,6 @@ export class Counters {
   readHiddenRowid: Result['readHiddenRowid'];
   /** Whether a concurrent transaction has written. Only it knows what its triggers and cascades have changed. */
   #hasDrafted = false;
-  /** Whether such a transaction has ended. */
-  #lacksTotal = false;
 
   constructor(connection: AdapterConnection) {
     this.#connection = connection;
@@ -57,9 +55,8 @@ export class Counters {
     if (!this.#connection.inTransaction || statement.kind === 'begin') this.#leaveTransaction();
     this.#hasDrafted ||= this.#connection.isConcurrent && mayWrite(sql);
     if (callsInDefinition(sql)) return await this.#connection.arrays(sql, values, how);
-    if (this.#lacksTotal && calls(sql, 'total_changes')) throw notKnown(NO_TOTAL);
-    if (this.readHiddenRowid && !this.#hasInserted && calls(sql, 'last_insert_rowid'))
-      throw notKnown(NO_ROWID);
+    if (this.readHiddenRowid && !this.#hasInserted && readsRowid(sql))
+      throw new QuorateError('SESSION_STATE', NO_ROWID, { outcome: 'rolled-back' });
     try {
       const result = await this.#connection.arrays(sql, values, { ...how, counters: this.toSend });
       if (statement.kind === 'begin' && this.#connection.isConcurrent) await this.#handOver();
@@ -76,7 +73,7 @@ export class Counters {
   /** Takes over what the last transaction has left. Its hidden row id is final now, and can no longer conflict. */
   #leaveTransaction(): void {
     this.#hasInserted = false;
-    this.#lacksTotal = this.#hasDrafted;
+    if (this.#hasDrafted) this.current = { ...this.current, totalChanges: UNKNOWN_TOTAL };
     if (this.readHiddenRowid === undefined) return;
     try {
       this.current = { ...this.current, lastInsertRowid: this.readHiddenRowid() ?? 0n };
@@ -152,15 +149,13 @@ export class Counters {
   }
 }
 
-/** Whether a statement calls one of the counters' functions, also in RETURNING. */
-function calls(sql: string, name: string): boolean {
+/** Whether a statement calls last_insert_rowid(), also in RETURNING. */
+function readsRowid(sql: string): boolean {
   const statement = classify(sql);
   if (!statement.readsCounters() && !statement.hasReturning()) return false;
-  return wordsOf(sql).some(({ text }, at, words) => text === name && isAt(words, at + 1, '('));
-}
-
-function notKnown(reason: string): QuorateError {
-  return new QuorateError('SESSION_STATE', reason, { outcome: 'rolled-back' });
+  return wordsOf(sql).some(
+    ({ text }, at, words) => text === 'last_insert_rowid' && isAt(words, at + 1, '('),
+  );
 }
 
 /**

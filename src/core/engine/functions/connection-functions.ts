@@ -5,16 +5,23 @@ import type { SqlFunction, SqliteLibrary } from '../wasm/sqlite-library.ts';
 
 type Connections = ReadonlyMap<Pointer, Connection>;
 
+/** A client that does not know its total sends a negative one. */
+const UNKNOWN_TOTAL =
+  'total_changes() is not known once a concurrent transaction has written on this connection, because its triggers and cascades ran again at the commit: use changes(), or another connection';
+
 /**
  * Returns versions of SQL's changes() and total_changes() that count per session, as sessions share connections (M11).
  * last_insert_rowid() is not replaced but set to the session's value before each statement, so triggers see it too.
  */
 export function counterFunctions(library: SqliteLibrary, connections: Connections): SqlFunction[] {
   const { exports } = library;
+  const unknown = library.allocateText(UNKNOWN_TOTAL);
   const counter = (name: string, answer: (connection: Connection) => bigint): SqlFunction =>
     library.sqlFunction(name, 0, FUNCTION.innocuous, (context) => {
       const connection = connections.get(exports.sqlite3_user_data(context));
-      exports.sqlite3_result_int64(context, connection === undefined ? 0n : answer(connection));
+      const value = connection === undefined ? 0n : answer(connection);
+      if (value < 0n) exports.sqlite3_result_error(context, unknown, -1);
+      else exports.sqlite3_result_int64(context, value);
     });
   return [
     counter('changes', (connection) => connection.sessionChanges()),
