@@ -1,6 +1,7 @@
 import type { Client as ClusterClient, Database } from '../../src/client/index.ts';
 import { randomBelow } from '../../src/common/base/index.ts';
 import { Violation } from './invariants/violation.ts';
+import { OnlineRun } from './online/online-run.ts';
 import { type PlannedFault, planFaults } from './profile/fault-plan.ts';
 import { drawProfile, type Profile, type ProfileName } from './profile/profile.ts';
 import { NO_REDUCTION, type Reduction, reduceProfile } from './profile/reduction.ts';
@@ -18,6 +19,9 @@ import { DATABASE, type Platform, streamOf, World } from './world/world.ts';
 const LIVENESS_MS = 30_000;
 /** Each step of a trial has a shorter limit of its own. */
 const TRIAL_MS = 300_000;
+/** Clients write until the online migration is over, but not for longer than this or the duration of the faults. */
+const DEPLOYMENTS_MS = 60_000;
+const POLL_MS = 250;
 
 /**
  * Runs with this duration of faults must have a certain number of acknowledged writes, or are extended by halves of
@@ -107,6 +111,9 @@ class Run {
   readonly #faults: readonly PlannedFault[];
   readonly #world: World;
   readonly #secondCluster: SecondCluster | undefined;
+  readonly #online: OnlineRun | undefined;
+  /** What the clients run. */
+  readonly #workload: Pick<Workload, 'step' | 'check'>;
   /** When the faults began. */
   #beganMs = Number.POSITIVE_INFINITY;
   #areFaultsOver = false;
@@ -120,6 +127,8 @@ class Run {
     const reduced = reduceProfile(profile, this.#reduction);
     this.#world = new World(options, options.seed, reduced, options.trace);
     if (reduced.secondCluster) this.#secondCluster = new SecondCluster(this.#world);
+    if (reduced.migratesOnline) this.#online = new OnlineRun(this.#world, options.module);
+    this.#workload = options.workload ?? this.#online ?? this.#world.mix;
   }
 
   async run(): Promise<RunReport> {
@@ -138,6 +147,7 @@ class Run {
     const world = this.#world;
     const { admin, churn, profile } = world;
     await world.form();
+    if (this.#online) await world.drive(this.#online.prepare(), LIVENESS_MS * 4, 'the first rows');
     world.network.faults = profile.network;
     this.#beganMs = world.scheduler.now();
     world.note('faults begin');
@@ -156,6 +166,7 @@ class Run {
     const oldDisks = new OldDisks(world);
     if (profile.oldDisksEveryMs > 0) oldDisks.start(profile.oldDisksEveryMs);
     this.#secondCluster?.start();
+    this.#online?.deploy().catch((error: unknown) => world.fail(error));
     if (profile.trial === undefined) await this.#underFaults(durationMs);
     else await world.drive(runTrial(world, profile.trial), TRIAL_MS, 'the trial to end');
     world.note('faults end');
@@ -178,12 +189,18 @@ class Run {
     await world.drive(Promise.all(closed), LIVENESS_MS, 'the clients to close');
     const moves = this.#secondCluster?.changes ?? 0;
     const trials = profile.trial === undefined ? 0 : 1;
-    return this.#report(faults.count + churn.changes + oldDisks.count + moves + trials);
+    const kills = this.#online?.kills ?? 0;
+    return this.#report(faults.count + churn.changes + oldDisks.count + moves + trials + kills);
   }
 
   async #underFaults(durationMs: number): Promise<void> {
     const { endAfterMs } = this.#reduction;
     const world = this.#world;
+    if (this.#online !== undefined) {
+      const end = world.scheduler.now() + (endAfterMs ?? Math.max(durationMs, DEPLOYMENTS_MS));
+      while (!this.#online.isOver && world.scheduler.now() < end) await world.advance(POLL_MS);
+      return;
+    }
     await world.advance(endAfterMs ?? durationMs);
     if (endAfterMs !== undefined) return;
     // A run that is long enough to find something continues until something has happened.
@@ -230,7 +247,7 @@ class Run {
       const pipelined = connection.database(DATABASE, { pipelined: true });
       const client = new Client({
         database,
-        mix: this.#options.workload ?? this.#world.mix,
+        mix: this.#workload,
         pipelined,
         isConcurrent: this.#world.profile.isConcurrent,
         random: this.#world.stream(`client ${number}`),
@@ -254,7 +271,7 @@ class Run {
     await mix.heal(database);
     const last = "INSERT OR REPLACE INTO t VALUES (0, -1, 'the last')";
     await this.#world.persist(() => database.execute(last));
-    await (this.#options.workload ?? mix).check(database, () => scheduler.now());
+    await this.#workload.check(database, () => scheduler.now());
     await this.#world.agree();
     if (this.#world.profile.isConcurrent) await checkNoDraftIsLeft(this.#world);
   }
@@ -262,7 +279,8 @@ class Run {
   #report(faults: number): RunReport {
     const { scheduler, trace, invariants, mix } = this.#world;
     const { history } = mix;
-    const { acknowledged, undecided } = mix;
+    const { undecided } = mix;
+    const { acknowledged } = this.#online ?? mix;
     const rolledBack = history.count('failed');
     const unknown = history.count('unknown');
     const { reads } = history;

@@ -58,6 +58,10 @@ export interface Profile {
   readonly oldDisksEveryMs: number;
   /** Whether nodes of another cluster get the addresses of machines that are down. */
   readonly secondCluster: boolean;
+  /** Whether the clients write beside an online migration, which decides how long the run takes. */
+  readonly migratesOnline?: boolean | undefined;
+  /** Default: that of the product. */
+  readonly transactionBytes?: number | undefined;
   /** Checks the health signals in one scenario, which decides how long the run takes. */
   readonly trial?: Trial | undefined;
 }
@@ -97,6 +101,7 @@ export const PROFILE_NAMES = [
   'signals',
   'formats',
   'concurrent',
+  'online',
 ] as const;
 export type ProfileName = (typeof PROFILE_NAMES)[number];
 
@@ -296,6 +301,44 @@ export function drawProfile(random: Random, name: ProfileName = 'mixed'): Profil
         faultWeights: { ...profile.faultWeights, 'isolate-leader': 1 },
       };
     }
+    case 'online':
+      // Each kill costs an election, and each batch a commit. With slow hosts, a seed would take minutes.
+      return {
+        ...profile,
+        ...quiet,
+        ...still,
+        ...timersOf({ electionTimeoutMs: 600, heartbeatMs: 200 }),
+        patience: 1,
+        migratesOnline: true,
+        transactionBytes: 192 * 1024,
+        entryPages: pick(16, 24),
+        isConcurrent: true,
+        nodes: pick(3, 3, 3, 1),
+        addresses: 3,
+        clients: 4,
+        thinkMs: pick(40, 100),
+        network: {
+          ...CALM_NETWORK,
+          latencyMs: pick(0.5, 5),
+          jitterMs: 2,
+          resetRate: pick(0, 0.0005),
+        },
+        diskLatencyMs: { min: 0.05, max: pick(0.2, 2) },
+        segmentBytes: 256 * 1024,
+        snapshotEntries: pick(64, 256, 100_000),
+        faultWeights: weights(
+          'partition',
+          'isolate-leader',
+          'transfer',
+          'kill',
+          'power',
+          'crash-in-call',
+          'pause',
+        ),
+        faultEveryMs: pick(2500, 10_000),
+        downMs: pick(100, 500),
+        partitionMs: pick(300, 1500),
+      };
     case 'signals': {
       const trial = drawTrial(pick);
       const nodes = pick(3, 3, 5);

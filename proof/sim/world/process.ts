@@ -88,6 +88,7 @@ export interface Environment {
   readonly segmentBytes: number;
   /** Number of pages in one entry of a large transaction. */
   readonly entryPages: number;
+  readonly transactionBytes: number;
   /** Consistency of plain sessions. Both levels must hold with the clocks that a profile draws. */
   readonly dqliteReads: 'linearizable' | 'lease';
   /** Whether a node, like a C node, does not say who it is, so that it also gets messages for others. */
@@ -146,6 +147,8 @@ export class SimulatedProcess {
   hasPeers = false;
   /** Called at each start, to run further parts of the process beside the node. */
   onStarted: ((started: StartedNode) => void) | undefined;
+  /** Called when a reader gets a dry run of migrations. */
+  onDryRun: (() => void) | undefined;
   /** The latest start. */
   started: StartedNode | undefined;
   /** Speed of its clock. */
@@ -374,7 +377,11 @@ export class SimulatedProcess {
       clock,
       own,
       ports,
-      (message) => (message.kind === 'submit' ? reader.take() : 0),
+      (message) => {
+        if (message.kind !== 'submit') return 0;
+        if (message.work.action === 'dry-run') this.onDryRun?.();
+        return reader.take();
+      },
     );
     // Half of the processes read on the thread of the node, and half have memory for a few pages only.
     const draw = own.uint32();
@@ -382,7 +389,8 @@ export class SimulatedProcess {
     const memory = draw % 4 < 2 ? { memoryBytes: 2 ** 17 } : {};
     // Some of the latter put the other pages into a temporary file.
     const temporaryFile = draw % 8 < 2 ? memoryFile : undefined;
-    const limits = { entryPages: this.#environment.entryPages };
+    const { entryPages, transactionBytes } = this.#environment;
+    const limits = { entryPages, transactionBytes };
     const machine = new code.Machine({
       port: machineEnd,
       arena: new code.SlotArena({ poison: true, ...memory }),
@@ -394,7 +402,15 @@ export class SimulatedProcess {
       temporaryFile,
     });
     const { directory } = machine;
-    new code.Reader({ port: readerEnd, module, clock, random: own, directory, temporaryFile });
+    new code.Reader({
+      port: readerEnd,
+      module,
+      clock,
+      random: own,
+      directory,
+      temporaryFile,
+      limits: { transactionBytes },
+    });
     const published = {
       module: () => module,
       clock,

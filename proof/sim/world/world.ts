@@ -88,6 +88,8 @@ export class World {
   slowStatements: SlowStatements = NO_SLOW_STATEMENTS;
   /** For each client that was made to stall, the time at which it goes on. */
   readonly stalledUntil = new Map<string, number>();
+  /** Called after each event and all that it has caused. */
+  afterEvent: (() => void) | undefined;
   readonly #earlier: EarlierMembers;
   readonly #platform: Platform;
   readonly #print: (line: string) => void;
@@ -145,6 +147,7 @@ export class World {
       segmentBytes: profile.segmentBytes,
       entryPages:
         profile.entryPages ?? ENTRY_PAGES[this.stream('entries').uint32() % ENTRY_PAGES.length],
+      transactionBytes: profile.transactionBytes ?? LIMITS.transactionBytes,
       dqliteReads: this.stream('dqlite reads').uint32() % 2 === 0 ? 'linearizable' : 'lease',
       isReticent: (id: NodeId) =>
         profile.secondCluster && this.stream(`reticence of ${id}`).uint32() % 2 === 0,
@@ -222,6 +225,11 @@ export class World {
     this.#failure ??= { error };
   }
 
+  /** The workloads whose tables exist. The schema must fit in one transaction, and online migrations make those small. */
+  get tableOwners(): Mix['workloads'] {
+    return this.mix.workloads.filter(({ name }) => !this.profile.migratesOnline || name === 'rows');
+  }
+
   /** Starts the nodes, makes all of them voters, and creates the tables. */
   async form(): Promise<void> {
     await this.drive(this.#form(), SETUP_MS, 'the cluster to form');
@@ -235,7 +243,7 @@ export class World {
       await this.churn.join(member, 'voter');
     }
     const database = this.admin.database(DATABASE, { timeoutMs: SETUP_MS });
-    await this.persist(() => createTables(database, this.mix.workloads));
+    await this.persist(() => createTables(database, this.tableOwners));
   }
 
   /** Repeats a call until it succeeds. The call must be safe to repeat. */
@@ -345,6 +353,7 @@ export class World {
     const { turn } = this.#platform;
     while (!enough() && this.scheduler.step(until)) {
       await turn();
+      this.afterEvent?.();
       if (this.#failure !== undefined) throw this.#failure.error;
     }
   }

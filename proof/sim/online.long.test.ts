@@ -1,0 +1,36 @@
+import { expect, test } from 'vitest';
+import { loadSqlite, sha256, turn } from './platform.ts';
+import { runSeed } from './run.ts';
+import { DATABASE, type World } from './world/world.ts';
+
+const options = {
+  module: loadSqlite(),
+  hash: sha256,
+  turn,
+  hours: 0.005,
+  profileName: 'online',
+} as const;
+
+test.each([
+  ['2_index', 1],
+  ['2_rebuild', 4],
+  ['2_drop', 2],
+])('MI17: %s survives a kill in every phase, seed %i', async (name, seed) => {
+  const lines: string[] = [];
+  const report = await runSeed({ ...options, seed, trace: (line) => lines.push(line) });
+  expect(lines.filter((line) => line.includes(`info ${name}: `)).length).toBeGreaterThanOrEqual(6);
+  expect(report.acknowledged).toBeGreaterThan(10);
+});
+
+test('a change that the journal lacks is noticed', async () => {
+  const sabotage = async (world: World): Promise<void> => {
+    const sql = 'UPDATE article SET qty = 77 WHERE id BETWEEN -200 AND -190';
+    await world.persist(() => world.admin.database(DATABASE).execute(sql));
+  };
+  await expect(runSeed({ ...options, seed: 1, sabotage })).rejects.toThrow('MI17');
+});
+
+test('a migration that does not go online fails its seed', async () => {
+  const profile = { transactionBytes: undefined };
+  await expect(runSeed({ ...options, seed: 1, profile })).rejects.toThrow('had no kill in');
+});
