@@ -50,7 +50,12 @@ export class PhaseKiller {
   readonly #store = new PageStore(new SlotArena());
   readonly #sql: InternalSql;
   readonly #migration: string;
-  #committed: Committed = { isApplied: false, hasShadow: false, hasCopiedRows: false, isReady: false };
+  #committed: Committed = {
+    isApplied: false,
+    hasShadow: false,
+    hasCopiedRows: false,
+    isReady: false,
+  };
   /** What the last answer to the migrating instance has asked for. */
   #told: Phase | undefined;
   #dryRunAt: SimulatedProcess | undefined;
