@@ -184,6 +184,12 @@ describe('the copy', () => {
   });
 });
 
+it('builds an index anew if a rebuild converts a column that the index names as a string', () => {
+  const index = "create index ta on t ('a') where id > 0;";
+  const migration = rebuild('(id integer primary key, a text, b text)') + index;
+  expectPlainResult(new OnlineRun(TABLE + index, migration));
+});
+
 describe('what prevents an online migration', () => {
   const SAME = '(id integer primary key, a int, b text)';
   const run = (): OnlineRun =>

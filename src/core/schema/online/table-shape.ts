@@ -64,7 +64,8 @@ export function shapeOf(sql: InternalSql, catalog: Catalog, name: string): Table
     });
     const words = created && indexedWords(created);
     const body = words ? unqualified(created.definition, words) : `(${parts.join(', ')})`;
-    const named = words ? namesInExpression(words) : keys.map(([column]) => foldCase(column));
+    // A key may name its column as a string, which only the pragma shows.
+    const named = [...keys.map(([column]) => foldCase(column)), ...namesInExpression(words ?? [])];
     const inputs = columns.filter((column) => named.includes(column.name));
     const stored = inputs.map((each) => [each.name, each.affinity, each.collation].join());
     return {
