@@ -46,6 +46,11 @@ test.each([
   ['alter table tag add x', 'alter table post add x', 'serves'],
   ['create table a as select * from post', 'create table b as select * from post', 'serves'],
   ['alter table post add x', 'alter table post add y', 'both may touch post'],
+  [
+    'alter table tag drop title; alter table tag add title',
+    'update tag set title = 1',
+    'both may touch tag',
+  ],
   ['insert into tag select * from post', 'update post set title = 1', 'both may touch post'],
   [
     'create table a as select 1 from tag join titles using (id)',

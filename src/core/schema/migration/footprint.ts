@@ -6,16 +6,17 @@ import { compile, whileCompiling } from './judgement/compile.ts';
 const OBJECTS = 'select lower(tbl_name), sql from main.sqlite_schema where sql is not null';
 const DEFINING = new Set(['CREATE', 'ALTER', 'DROP']);
 
-/** Collects the tables that one migration touches, from SQLite's authorizer and from the schema before and after it. */
+/** Collects the tables that one migration touches, from SQLite's authorizer and from the changes of the schema. */
 export class FootprintWatch {
   readonly #sql: InternalSql;
-  readonly #before: readonly string[][];
+  #objects: readonly string[][];
+  readonly #defines = new Set<string>();
   readonly #reads = new Set<string>();
   readonly #writes = new Set<string>();
 
   constructor(sql: InternalSql) {
     this.#sql = sql;
-    this.#before = sql.texts(OBJECTS);
+    this.#objects = sql.texts(OBJECTS);
   }
 
   /** Call this before each statement. */
@@ -26,6 +27,8 @@ export class FootprintWatch {
       return;
     }
     const keyword = firstKeyword(statement);
+    // It may restore a definition, but not the values, as when a dropped column is added again.
+    if (keyword === 'ALTER') this.#noteDefinitions();
     const usesRows =
       !DEFINING.has(keyword) || (keyword === 'CREATE' && createsFromQuery(statement));
     // DROP TABLE deletes rows, which may cascade.
@@ -48,15 +51,21 @@ export class FootprintWatch {
 
   /** Call this after the migration. */
   footprint(): Footprint {
-    const after = this.#sql.texts(OBJECTS);
+    this.#noteDefinitions();
+    const own = (tables: ReadonlySet<string>): string[] =>
+      [...tables].filter((table) => !isInternalName(table));
+    return { reads: own(this.#reads), writes: own(this.#writes), defines: own(this.#defines) };
+  }
+
+  /** Notes the tables whose definitions have changed since the last call. */
+  #noteDefinitions(): void {
+    const [before, after] = [this.#objects, this.#sql.texts(OBJECTS)];
     const only = (these: readonly string[][], others: readonly string[][]): string[] => {
       const known = new Set(others.map(([, definition]) => definition));
       return these.flatMap(([table, definition]) => (known.has(definition) ? [] : table));
     };
-    const defines = new Set([...only(this.#before, after), ...only(after, this.#before)]);
-    const own = (tables: ReadonlySet<string>): string[] =>
-      [...tables].filter((table) => !isInternalName(table));
-    return { reads: own(this.#reads), writes: own(this.#writes), defines: own(defines) };
+    for (const table of [...only(before, after), ...only(after, before)]) this.#defines.add(table);
+    this.#objects = after;
   }
 
   /**
