@@ -115,6 +115,41 @@ test.each([
     }),
 );
 
+test.each([
+  { speed: 'quick', email: 'null', outcome: 'serves', version: 3 },
+  { speed: 'quick', email: "'1'", outcome: 'MIGRATION_FAILED', version: 1 },
+  { speed: 'slow', email: "'1'", outcome: 'MIGRATION_FAILED', version: 1 },
+])(
+  'a $speed dry run is repeated after an online copy, during which a client writes $email: $outcome (MI16)',
+  ({ speed, email, outcome, version }) =>
+    story(
+      78,
+      async (world) => {
+        const old = await start(world, 'old');
+        for (let i = 0; i < 4; i++) {
+          await old.database.execute(`with recursive n(i) as (select 1 union all select i + 1 from n where i < 20)
+            insert into user (email, old) select (i + ${20 * i}) || '', zeroblob(3000) from n`);
+        }
+        await old.schema.close();
+        const tool = undeclared(world);
+        if (speed === 'slow') onDryRun(tool, slowDown);
+        const entries = [USER, DROP, UNIQUE];
+        const next = new Copy(world, 'new', defineMigrations({ entries }));
+        while (next.count('batch') === 0) await world.sleep(1);
+        await tool.execute(`insert into user (email) values (${email})`);
+        const found = await next.schema.ready().then(
+          () => 'serves',
+          ({ code }) => code,
+        );
+        expect(found).toBe(outcome);
+        expect(await tool.query('select version from __quorate_schema_state')).toEqual([
+          { version },
+        ]);
+      },
+      { transactionBytes: 192 * 1024 },
+    ),
+);
+
 test('a new database and a single quick migration need no dry run, and several files need one', () =>
   story(74, async (world) => {
     const dryRuns = onDryRun(undeclared(world));

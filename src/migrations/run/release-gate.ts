@@ -9,6 +9,7 @@ import {
   type MigrationClaim,
   type MigrationDryRun,
   stallLimit,
+  type Trial,
   unfinishedTrial,
 } from '../../common/migration-rules/index.ts';
 import type { Migrations } from '../define.ts';
@@ -54,6 +55,7 @@ interface Passed {
     readonly version: number;
     readonly ms: number;
     readonly index?: number | undefined;
+    readonly online: Trial['online'];
   };
 }
 
@@ -105,12 +107,14 @@ export class ReleaseGate {
         if (isChange && isOwn) return await send({ rehearsal: { failure: textOf(step, found) } });
         throw errorOf(due, found, demand);
       }
+      // An online copy takes long, so a dry run from before its start is outdated at the switch.
+      const beginsCopy = isOnline(found, step) && !isOnline(passed, step);
       passed = found;
       this.#passed.set(digest, passed);
       if (isChange) return await send({ rehearsal: { failure: '' } });
       state = stateOf(passed, release, step);
       // What cannot be repeated under the write lock has just been, and others may never stop writing.
-      if (!waived && (isTooSlow || state.passed?.again === undefined)) state = {};
+      if (!waived && !beginsCopy && (isTooSlow || state.passed?.again === undefined)) state = {};
     }
   }
 
@@ -142,7 +146,8 @@ export class ReleaseGate {
       // The leader must know which migrations are to run online.
       const tried = { op: 'tried', ...claim, ...result, ms: Math.ceil(ms) } as const;
       if (result.online !== undefined) await client.ask(tried, { timeoutMs: REPORT_MS, signal });
-      return { names: new Set(release.names), run: { version, ms, index: report.index } };
+      const run = { version, ms, index: report.index, online: result.online };
+      return { names: new Set(release.names), run };
     }
     const ms = Math.ceil(clock.now() - startedAt);
     this.#passed.delete(migrations.program.digest);
@@ -198,6 +203,10 @@ function stateOf(passed: Passed | undefined, release: Release, step: Step): DryR
   return { passed: { version, index, again } };
 }
 
+function isOnline(passed: Passed | undefined, { name }: Step): boolean {
+  return passed?.run?.online?.includes(name) === true;
+}
+
 /** Returns what needs no dry run now: the database is new, an operator says so, or one has passed beside older code. */
 function waiver(
   { migrations, version }: DueMigration,
@@ -207,7 +216,7 @@ function waiver(
   if (isNew) return { names: new Set(knownEntries(migrations).map(({ name }) => name)) };
   if (maySkip) return { names: new Set(names) };
   return trial && allowsRollout(trial)
-    ? { names: new Set(names), run: { version, ms: trial.ms } }
+    ? { names: new Set(names), run: { version, ms: trial.ms, online: trial.online } }
     : undefined;
 }
 

@@ -8,7 +8,7 @@ import {
   olderParticipants,
   parseDryRun,
 } from '../../../../common/migration-rules/index.ts';
-import { dryRunSteps, finish, type MigrationContext } from '../../../schema/index.ts';
+import { dryRunSteps, finish, type MigrationContext, whyNotOnline } from '../../../schema/index.ts';
 import { type SchemaWork, writeWithin } from './schema-work.ts';
 
 /** Rolls back a migration that may not be committed before a dry run (MI16). It never reaches a client. */
@@ -60,22 +60,35 @@ export function repeatDryRun(
   request: string,
   limitMs: number,
 ): DryRunReport | undefined {
-  const { engine, clock, limits, arena, guard } = work.state;
+  const { engine, clock, limits, arena, guard, members } = work.state;
   const { store } = work.database;
   const interrupted = guard.hooks.progress ?? (() => false);
-  const platform = { engine, clock, limits, interrupted, temporaryFile: arena.temporaryFile };
+  const { temporaryFile } = arena;
+  const { transactionBytes } = members;
+  const platform = {
+    engine,
+    clock,
+    limits: { ...limits, transactionBytes },
+    interrupted,
+    temporaryFile,
+    whyNotOnline,
+  };
   const head = {
     memory: store.memory,
     pinPublished: () => store.pinHead(),
     release: store.release.bind(store),
   };
   try {
-    return writeWithin(work, limitMs, () =>
-      finish(dryRunSteps(platform, head, parseDryRun(request))),
-    );
+    return writeWithin(work, limitMs, () => {
+      // The dry run reports a transaction that is too large, since its migration may run online.
+      engine.transactionBytes = Number.MAX_SAFE_INTEGER;
+      return finish(dryRunSteps(platform, head, parseDryRun(request)));
+    });
   } catch (error) {
     if (!takeTimeout(work) && failureOf(error).code !== 'REHEARSAL_TOO_LARGE') throw error;
     return undefined;
+  } finally {
+    engine.transactionBytes = transactionBytes;
   }
 }
 
@@ -88,5 +101,8 @@ export function takeTimeout({ job }: SchemaWork): boolean {
 
 /** No release needs a contract, so its failure does not count. */
 export function hasPassed({ migrations }: DryRunReport): boolean {
-  return migrations.every(({ kind, outcome }) => outcome !== 'failed' || kind === 'contract');
+  return migrations.every(({ kind, outcome, exceeds, canRunOnline }) => {
+    const isTooLarge = exceeds === 'transactionBytes' && !canRunOnline;
+    return kind === 'contract' || (outcome !== 'failed' && !isTooLarge);
+  });
 }
