@@ -65,6 +65,8 @@ export interface MigrationContext extends CompatibilityContext {
 /** The work that an online migration has done on the rows ahead of time. It loses no row and breaks no foreign key. */
 export interface PreparedWork {
   skips(statement: string): boolean;
+  /** Call this after each statement that is not skipped. */
+  after(sql: InternalSql, statement: string): void;
   /** Calls `run`, which runs the migration's statements, while the large tables are empty. */
   around(sql: InternalSql, run: () => void): void;
 }
@@ -198,6 +200,7 @@ export class SchemaTransaction {
     if (this.context.prepared?.skips(statement)) return;
     this.#compatibility.inspect(statement);
     this.#compatibility.attempt(() => this.#tracker.follow(statement, execute));
+    this.context.prepared?.after(this.context.store.sql, statement);
   };
 
   /**

@@ -190,6 +190,14 @@ it('builds an index anew if a rebuild converts a column that the index names as 
   expectPlainResult(new OnlineRun(TABLE + index, migration));
 });
 
+it('lets a statement after the rebuild see the counter that the copied rows give', () => {
+  const gap = "update sqlite_sequence set seq = seq + 500 where name = 't'";
+  const migration = rebuild('(id integer primary key autoincrement, a int, b text)') + gap;
+  const run = new OnlineRun(TABLE, migration);
+  expectPlainResult(run);
+  expect(run.cluster.look("select seq from sqlite_sequence where name = 't'")).toBe(1500);
+});
+
 describe('what prevents an online migration', () => {
   const SAME = '(id integer primary key, a int, b text)';
   const run = (): OnlineRun =>

@@ -24,7 +24,7 @@ import { planOnline } from './plan.ts';
 import { isReport } from './script-effects.ts';
 import { OLD_ROWS, Shadow } from './shadow.ts';
 import { checkSpace } from './space.ts';
-import { switchTrees } from './switch-trees.ts';
+import { countCopiedRows, switchTrees } from './switch-trees.ts';
 
 /** A shadow that nobody has worked on for this long is removed. */
 export const ABANDONED_MS = 30_000;
@@ -130,7 +130,11 @@ export class OnlineMigrations {
   /** Returns how the migration takes over its shadows. It is valid from a step with `maySwitch` to the next write. */
   prepared(claim: SchemaRequest<'migrate'>): PreparedWork {
     const { shadows } = must(this.#copies.get(keyOf(claim)));
-    return { skips: isReport, around: (sql, run) => switchTrees(sql, shadows, run) };
+    return {
+      skips: isReport,
+      after: (sql, statement) => countCopiedRows(sql, shadows, statement),
+      around: (sql, run) => switchTrees(sql, shadows, run),
+    };
   }
 
   /** Makes the migration's shadows leftovers in `ms`, unless it goes on before that. */

@@ -14,6 +14,7 @@ export interface TablePlan {
   readonly old: TableShape;
   readonly now: TableShape;
   readonly kind: TableEffect['kind'];
+  readonly filling: TableEffect['filling'];
   /** The indexes of `now` that get the b-tree of an old one, with that one. Rowids stay, so its entries are still right. */
   readonly kept: ReadonlyMap<IndexShape, IndexShape>;
   readonly built: readonly IndexShape[];
@@ -86,7 +87,7 @@ function planTable(
   sql: InternalSql,
   old: TableShape,
   now: TableShape,
-  { kind, carried, added }: TableEffect,
+  { kind, filling, carried, added }: TableEffect,
 ): TablePlan | undefined {
   const spare = new Set(old.indexes);
   const kept = new Map<IndexShape, IndexShape>();
@@ -106,10 +107,10 @@ function planTable(
   const constants = new Map(
     fresh.map((column) => [column, added.get(column.name) ?? defaultOf(sql, now, column)]),
   );
-  return { old, now, kind, kept, built, columns, constants };
+  return { old, now, kind, filling, kept, built, columns, constants };
 }
 
-function refuseLayout(plan: Omit<TablePlan, 'kept' | 'constants'>): void {
+function refuseLayout(plan: Omit<TablePlan, 'filling' | 'kept' | 'constants'>): void {
   const { old, now, kind, built, columns } = plan;
   const { name } = now;
   refuseIf(old.rowid === 'none' || now.rowid === 'none', `${name} is a WITHOUT ROWID table`);

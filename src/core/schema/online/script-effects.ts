@@ -23,6 +23,8 @@ const SNIPPET_CHARACTERS = 60;
 export interface TableEffect {
   /** 'rebuild' and 'drop column' write each row anew. */
   readonly kind: 'rebuild' | 'drop column' | 'none';
+  /** The statement that copies the rows in a rebuild, and the name that the new table has at that time. */
+  readonly filling: { readonly statement: string; readonly table: string } | undefined;
   /** The columns that keep their values, in lower case. */
   readonly carried: ReadonlySet<string>;
   /** The values that ADD COLUMN gives the existing rows, as SQL, by the column in lower case. */
@@ -42,8 +44,11 @@ export class ScriptEffects {
   readonly #sql: InternalSql;
   readonly #tracker: TableTracker;
   readonly #rows: RowEffects;
-  /** By the table that was filled: its source, and the columns of that which were not copied. */
-  readonly #copies = new Map<TrackedTable, { from: TrackedTable; omitted: readonly string[] }>();
+  /** By the table that was filled: its source, the columns of that which were not copied, and the statement. */
+  readonly #copies = new Map<
+    TrackedTable,
+    { from: TrackedTable; omitted: readonly string[]; filling: TableEffect['filling'] }
+  >();
   readonly #dropped = new Set<TrackedTable>();
   readonly #narrowed = new Set<TrackedTable>();
   readonly #added = new Map<TrackedTable, Map<string, string>>();
@@ -103,7 +108,7 @@ export class ScriptEffects {
   #noteCopy(statement: string, into: TrackedTable | undefined): boolean {
     const copy = this.#rows.plainCopy(statement);
     if (copy === undefined || into === undefined || this.#copies.has(into)) return false;
-    this.#copies.set(into, copy);
+    this.#copies.set(into, { ...copy, filling: { statement, table: into.name } });
     // A trigger that writes nothing can still refuse or skip a row.
     return !this.#sql
       .has`select 1 from sqlite_schema where type = 'trigger' and tbl_name = ${into.name} collate nocase`;
@@ -145,6 +150,7 @@ export class ScriptEffects {
     const alteration = this.#narrowed.has(table) ? 'drop column' : 'none';
     return {
       kind: copy === undefined ? alteration : 'rebuild',
+      filling: copy?.filling,
       carried: new Set(kept.map(foldCase)),
       added: this.#added.get(table) ?? new Map(),
     };

@@ -91,7 +91,23 @@ function counterOf(sql: InternalSql, { plan }: Shadow): Value {
   )[0];
 }
 
-/** The rebuild has copied no row, and so has left the AUTOINCREMENT counter too low. */
+/** Call this after each statement. A rebuild copies no row, but later statements must see the counter as if it had. */
+export function countCopiedRows(
+  sql: InternalSql,
+  shadows: readonly Shadow[],
+  statement: string,
+): void {
+  for (const { name, plan } of shadows) {
+    if (plan.filling?.statement !== statement || !hasCounter(plan.now)) continue;
+    const highest = `select ifnull(max(_rowid_), 0) from main.${name}`;
+    sql.rows(
+      `update main.sqlite_sequence set seq = max(seq, (${highest})) where name = ?1`,
+      plan.filling.table,
+    );
+  }
+}
+
+/** A rebuild never lowers the AUTOINCREMENT counter. */
 function raiseCounter(sql: InternalSql, { plan: { kind, now } }: Shadow, old: Value): void {
   if (kind !== 'rebuild' || !hasCounter(now)) return;
   const highest = `select max(?2, ifnull(max(seq), 0), (select ifnull(max(_rowid_), 0) from main.${quoteIdentifier(now.name)}))
