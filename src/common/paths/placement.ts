@@ -1,4 +1,4 @@
-import { type Classification, type Pragma, pragmaMakesState } from '../sql/index.ts';
+import { type Classification, isOn, type Pragma, pragmaMakesState } from '../sql/index.ts';
 
 /**
  * Which connection a statement of a session outside a transaction needs (M11). All threads classify statements alike,
@@ -55,6 +55,15 @@ export function placementOf(statement: Classification): Placement {
     default:
       return 'shared';
   }
+}
+
+/**
+ * Like `placementOf`, for a statement that has reached a reader. Its connections always have foreign keys on, so it can
+ * accept the pragma that says so. ORMs send that when they connect, also with a read-only token.
+ */
+export function placementOnReader(statement: Classification): Placement {
+  const { name, value = '' } = statement.pragma ?? {};
+  return name === 'foreign_keys' && isOn(value) ? 'reader' : placementOf(statement);
 }
 
 function pragmaPlacement({ name, value }: Pragma): Placement {

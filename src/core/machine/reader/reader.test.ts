@@ -33,6 +33,23 @@ function ready(feed?: TestPort<never, DirectoryMessage>) {
 const many = (count: number) =>
   `with recursive c(n) as (select 1 union all select n + 1 from c where n < ${count}) select n, printf('%050d', n) from c`;
 
+it('shows no database the statements of another, even if neither has been written to', () => {
+  const { reader } = ready();
+  reader.rows("select 'hidden'", { database: 'theirs' });
+  const compiled = reader.rows('select sql from sqlite_stmt', { database: 'mine' }).join();
+  expect(compiled).toContain('sqlite_stmt');
+  expect(compiled).not.toContain('hidden');
+});
+
+it.each([{}, READ_ONLY])(
+  'accepts PRAGMA foreign_keys = ON, which changes nothing: %o',
+  (options) => {
+    const { reader } = ready();
+    expect(reader.rows('PRAGMA FOREIGN_KEYS=ON', options)).toEqual([]);
+    expect(reader.rows('pragma foreign_keys', options).join()).toBe('1');
+  },
+);
+
 describe('new statistics reach the connections of readers', () => {
   const fill = (count: number, columns: string) =>
     `insert into sale with recursive n(i) as (select 1 union all select i + 1 from n where i < ${count}) select ${columns} from n`;
