@@ -34,6 +34,8 @@ export class Call implements Expiring {
   number = 0;
   /** Name of the token for which this API call is made. It gets only a share of a connection's requests; '' = none. */
   tenant = '';
+  /** The token or certificate of the HTTP client for which this API call is made, for the node's log; '' = none. */
+  credential = '';
   /** Time that this API call has waited for the write lock. */
   waitedMs = 0;
   /** Why the concurrent transaction of this API call has taken the write lock during it, if it has. */

@@ -129,7 +129,8 @@ export interface ClientContext extends Omit<ClientOptions, 'inProcess' | 'token'
   readonly feedStarts: FeedStarts;
   readonly contention: Contention;
   readonly idUses: IdUses;
-  /** For whom the calls are made: see `Call.tenant`. */
+  /** For whom the calls are made: see `Call.tenant` and `Call.credential`. */
   readonly tenant: string;
+  readonly credential: string;
   readonly checkOptions: (options: CallOptions) => void;
 }

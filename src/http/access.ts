@@ -20,6 +20,20 @@ const BEARER = /^bearer +(\S+)$/i;
 /** Ends something that a token has open, because the token was revoked. */
 export type OnRevoked = (reason: HttpError) => void;
 
+/** What an accepted client has identified itself with. */
+export interface Identity {
+  /** See `Rights.tenant`. */
+  readonly tenant: string;
+  /** Subject and fingerprint of its certificate, if the port asks for one. */
+  readonly certificate?: string | undefined;
+}
+
+/** Names a client in the log and in the list of activity; '' = it has neither a stored token nor a certificate. */
+export function credentialOf({ tenant, certificate }: Identity): string {
+  if (tenant !== '') return `token ${tenant}`;
+  return certificate === undefined ? '' : `certificate ${certificate}`;
+}
+
 type Lookup = (token: string) => Promise<StoredToken | undefined>;
 
 /** Decides from tokens who may use the port, and for what. */

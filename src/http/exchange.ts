@@ -9,6 +9,8 @@ import { piecesOf } from './pieces.ts';
 
 export class Exchange {
   readonly request: IncomingMessage;
+  /** See `Identity.certificate`. */
+  readonly certificate: string | undefined;
   rights: Rights = NO_RIGHTS;
   /** The database that the URL names; '' = the default. */
   database = '';
@@ -21,8 +23,14 @@ export class Exchange {
   readonly #socket: Socket;
   readonly #context: HttpContext;
 
-  constructor(request: IncomingMessage, response: ServerResponse, context: HttpContext) {
+  constructor(
+    request: IncomingMessage,
+    response: ServerResponse,
+    context: HttpContext,
+    certificate: string | undefined,
+  ) {
     this.request = request;
+    this.certificate = certificate;
     // Keep a reference to the socket, because `request.socket` is gone once the request has been aborted.
     this.#socket = request.socket;
     this.#response = response;

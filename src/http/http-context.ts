@@ -3,7 +3,7 @@ import type { Clock, Limits, Logger, Readiness } from '../common/base/index.ts';
 import type { NodeMeasurements } from '../common/metrics/index.ts';
 import type { Consumer, MemoryBudget, StreamCapacity } from '../common/rights/index.ts';
 import type { AskStarting } from '../health/index.ts';
-import type { Access, OnRevoked } from './access.ts';
+import type { Access, Identity, OnRevoked } from './access.ts';
 import type { HttpOptions } from './options.ts';
 
 /** The parts of a node that its HTTP server uses. */
@@ -38,7 +38,7 @@ export interface HttpContext extends NodeAccess, Pick<HttpOptions, 'dashboard'> 
   /** Name of the database for URLs that name none. */
   readonly defaultDatabase: string;
   /** Returns a handle for the database that a request's URL names; '' = the default database. */
-  database(name: string, tenant?: string): Database;
+  database(name: string, caller?: Identity): Database;
   /** URL under which clients reach this node, without a slash at the end; undefined = the URL that the client used. */
   readonly url: string | undefined;
 }
@@ -47,9 +47,9 @@ export async function withDatabase<T>(
   context: Pick<HttpContext, 'database'>,
   name: string,
   run: (database: Database) => Promise<T>,
-  tenant?: string,
+  caller?: Identity,
 ): Promise<T> {
-  const database = context.database(name, tenant);
+  const database = context.database(name, caller);
   try {
     return await run(database);
   } finally {

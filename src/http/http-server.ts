@@ -1,7 +1,7 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { type Socket, Server as TcpServer } from 'node:net';
 import type { Duplex } from 'node:stream';
-import type { SecureContextOptions, Server as TlsServer } from 'node:tls';
+import type { SecureContextOptions, TLSSocket, Server as TlsServer } from 'node:tls';
 import type { WebSocket, WebSocketServer } from 'ws';
 import { waitWhile } from '../client/index.ts';
 import {
@@ -11,6 +11,7 @@ import {
   parseAddress,
   QuorateError,
 } from '../common/base/index.ts';
+import { certificateOf } from '../common/platform/index.ts';
 import {
   Capacity,
   enterRequest,
@@ -22,7 +23,7 @@ import {
   TOKEN_REVOKED,
 } from '../common/rights/index.ts';
 import type { PastMeasurements } from '../dashboard/public.ts';
-import { Access, tokenOf } from './access.ts';
+import { Access, credentialOf, tokenOf } from './access.ts';
 import { changesService } from './changes-service.ts';
 import { dashboardService } from './dashboard/dashboard-service.ts';
 import { pageService } from './dashboard/page-files.ts';
@@ -86,6 +87,7 @@ export class HttpServer {
   #sockets: Promise<WebSocketServer> | undefined;
   readonly #connectionCapacity: Capacity;
   readonly #connections = new Set<Socket>();
+  readonly #certificates = new WeakMap<Socket, string | undefined>();
   readonly #sessions = new Set<SocketSession>();
   readonly #idle = new IdleConnections();
 
@@ -112,11 +114,11 @@ export class HttpServer {
       memory: memoryBudget(limits),
       streams: new StreamCapacity(limits),
       defaultDatabase,
-      database: (name, tenant = '') =>
+      database: (name, caller = { tenant: '' }) =>
         client().database(
           name || defaultDatabase,
           { consistency: options.consistency },
-          { tenant },
+          { tenant: caller.tenant, credential: credentialOf(caller) },
         ),
       url: url?.replace(/\/+$/, ''),
     };
@@ -151,6 +153,9 @@ export class HttpServer {
       handshakeTimeout: limits.handshakeMs,
     });
     if (tlsServer !== undefined) options.onTlsServer?.(tlsServer, verifiesClients);
+    tlsServer?.on('secureConnection', (socket: TLSSocket) =>
+      this.#certificates.set(socket, certificateOf(socket)),
+    );
     this.#server = tlsServer ?? createServer(settings);
     this.#server.on('connection', (socket) => this.#connected(socket));
     const opened = createTlsServer === undefined ? 'connection' : 'secureConnection';
@@ -215,7 +220,12 @@ export class HttpServer {
 
   async #answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
     this.#idle.asked(request, response);
-    const exchange = new Exchange(request, response, this.#context);
+    const exchange = new Exchange(
+      request,
+      response,
+      this.#context,
+      this.#certificates.get(request.socket),
+    );
     let endpoint: Endpoint | undefined;
     try {
       this.#context.access.checkOrigin(request);
@@ -284,7 +294,8 @@ export class HttpServer {
     }
     const token = tokenOf(request);
     const client = request.socket.remoteAddress ?? '';
-    const options = { context: this.#context, database, client, token };
+    const certificate = this.#certificates.get(request.socket);
+    const options = { context: this.#context, database, client, token, certificate };
     const begin = (webSocket: WebSocket): void => {
       const session = new SocketSession(webSocket, options);
       this.#sessions.add(session);

@@ -1,5 +1,5 @@
-import type { Rights } from '../common/rights/index.ts';
-import { requireRight } from './access.ts';
+import type { Consumer, Rights } from '../common/rights/index.ts';
+import { type Identity, requireRight } from './access.ts';
 import type { Exchange } from './exchange.ts';
 import { HttpError } from './http-error.ts';
 
@@ -11,14 +11,19 @@ export class JsonRequest {
   readonly #fields: ReadonlyMap<string, unknown>;
   readonly rights: Rights;
   readonly token: string | undefined;
-  /** The client's IP address. */
-  readonly client: string;
+  /** `client` is the IP address. */
+  readonly caller: Consumer & Identity;
 
-  constructor(fields: ReadonlyMap<string, unknown>, rights: Rights, token?: string, client = '') {
+  constructor(
+    fields: ReadonlyMap<string, unknown>,
+    rights: Rights,
+    token?: string,
+    caller: Consumer & Identity = { client: '', tenant: rights.tenant },
+  ) {
     this.#fields = fields;
     this.rights = rights;
     this.token = token;
-    this.client = client;
+    this.caller = caller;
   }
 
   /** The database that the request names. Throws HttpError unless the token grants access to it. */
@@ -68,12 +73,7 @@ export async function parseJsonRequest(exchange: Exchange): Promise<JsonRequest>
   }
   if (typeof json !== 'object' || json === null)
     throw bad('the request body must be a JSON object');
-  return new JsonRequest(
-    new Map(Object.entries(json)),
-    exchange.rights,
-    exchange.token,
-    exchange.client,
-  );
+  return new JsonRequest(new Map(Object.entries(json)), exchange.rights, exchange.token, exchange);
 }
 
 function bad(message: string): HttpError {

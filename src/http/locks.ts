@@ -30,7 +30,7 @@ export function locksService(context: HttpContext): Service {
       answer: async (exchange) => {
         const run = (database: Database): Promise<object> =>
           answer(database, Number(token), exchange);
-        exchange.json(await withDatabase(context, exchange.database, run, exchange.tenant));
+        exchange.json(await withDatabase(context, exchange.database, run, exchange));
       },
     };
   };

@@ -1,5 +1,5 @@
 import type { CallOptions } from '../../client/index.ts';
-import { type Role, withTlsFlags } from '../../common/base/index.ts';
+import { printable, type Role, withTlsFlags } from '../../common/base/index.ts';
 import type {
   ActivityReport,
   ClusterReport,
@@ -7,6 +7,7 @@ import type {
   MemberReport,
 } from '../../dashboard/public.ts';
 import { askMembers, assessCluster, statusReportsOf } from '../../health/index.ts';
+import { credentialOf } from '../access.ts';
 import type { HttpContext } from '../http-context.ts';
 import { HttpError } from '../http-error.ts';
 import type { JsonRequest } from '../json-request.ts';
@@ -142,13 +143,10 @@ export const assignRole: Call = async (request, context, signal) => {
 };
 
 /** Records who has asked. The node that acts logs the result, but knows only this node as the caller. */
-function logRequest(
-  { rights, client }: JsonRequest,
-  { logger }: HttpContext,
-  act: string,
-  id: string,
-): void {
-  const caller = rights.tenant === '' ? client : `token ${rights.tenant} (${client})`;
+function logRequest(request: JsonRequest, { logger }: HttpContext, act: string, id: string): void {
+  const { client } = request.caller;
+  const credential = printable(credentialOf(request.caller));
+  const caller = credential === '' ? client : `${credential} (${client})`;
   logger('info', `the dashboard was asked to ${act}`, { id: id.slice(0, ID_LENGTH_MAX), caller });
 }
 

@@ -68,7 +68,7 @@ export const reportSql: Call = async (request, context, signal): Promise<SqlRepo
       await connection.close();
     }
   };
-  return await withDatabase(context, request.database, run, request.rights.tenant);
+  return await withDatabase(context, request.database, run, request.caller);
 };
 
 /** Whether SQL is safe for a read-only replica. EXPLAIN is not: it is refused there if its SQL changes a setting. */

@@ -14,6 +14,7 @@ import {
 import { QuorateError } from '../../common/base/index.ts';
 import type { Consumer, MemoryReservation } from '../../common/rights/index.ts';
 import { classify, droppedTable, splitStatements } from '../../common/sql/index.ts';
+import type { Identity } from '../access.ts';
 import type { HttpContext } from '../http-context.ts';
 import { describe } from './description.ts';
 import { failureOf } from './hrana-failure.ts';
@@ -53,7 +54,7 @@ interface StepResult {
 const SKIPPED: StepResult = { end: undefined, result: 'null', error: 'null' };
 
 /** The client of a stream. */
-export interface Caller extends Consumer {
+export interface Caller extends Consumer, Identity {
   /** The database named in the client's URL; '' = the default. */
   readonly database: string;
 }
@@ -80,7 +81,7 @@ export class SqlStream {
 
   /** Throws TOO_MANY_STREAMS. */
   constructor(context: HttpContext, caller: Caller, readOnly: boolean, isResumed = false) {
-    this.database = context.database(caller.database, caller.tenant);
+    this.database = context.database(caller.database, caller);
     try {
       this.#leave = context.streams.enter(caller, this.database.name);
     } catch (error) {

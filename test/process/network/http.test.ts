@@ -1,10 +1,13 @@
 import assert from 'node:assert/strict';
+import { X509Certificate } from 'node:crypto';
+import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { request } from 'node:https';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { WebSocket } from 'ws';
 import { type QuorateNode, startNode } from '../../../dist/index.js';
 import { freePort } from '../../interop/processes.ts';
 import { quorate } from '../program.ts';
@@ -122,6 +125,49 @@ test('with a certificate the port speaks HTTPS, and with a token too clients nee
   expect(await status('secret')).toBe(200);
   expect(await status('other')).toBe(401);
   await node.close();
+});
+
+test("the log names a client's certificate, over HTTPS and over a WebSocket", async () => {
+  const port = await freePort();
+  const cert = readFileSync(path('shared.crt'));
+  const tls = { cert, key: readFileSync(path('shared.key')) };
+  const lines: string[] = [];
+  const node = await startNode({
+    dir: join(root, 'named'),
+    address: `127.0.0.1:${await freePort()}`,
+    tls,
+    http: { address: `127.0.0.1:${port}`, dashboard: 'write' },
+    log: ({ message, fields }) => lines.push(`${message}: ${fields.caller}`),
+  });
+  onTestFinished(() => node.close());
+  await node.ready();
+  const secure = { ...tls, ca: cert, checkServerIdentity: (): undefined => undefined };
+  const send = async (path: string, body: object): Promise<void> => {
+    const headers = { 'content-type': 'application/json' };
+    const sent = request({ ...secure, port, host: '127.0.0.1', path, method: 'POST', headers });
+    const [response] = await once(sent.end(JSON.stringify(body)), 'response');
+    await once(response.resume(), 'end');
+  };
+  const sql = 'CREATE TABLE t (x); BEGIN IMMEDIATE; PRAGMA delete_database; COMMIT';
+  await send('/one/v2/pipeline', { requests: [{ type: 'sequence', sql }, close] });
+  await send('/dashboard/api/sql', { database: 'two', sql, mayWrite: true });
+  await send('/dashboard/api/cancel', { id: 'a-1' });
+  const socket = new WebSocket(`wss://127.0.0.1:${port}/three`, 'hrana3', secure as object);
+  await once(socket, 'open');
+  socket.send('{"type":"hello"}');
+  for (const [id, asked] of [{ type: 'open_stream' }, { type: 'sequence', sql }].entries()) {
+    const message = { type: 'request', request_id: id, request: { ...asked, stream_id: 1 } };
+    socket.send(JSON.stringify(message));
+  }
+  const name = `SHA-256 ${new X509Certificate(cert).fingerprint256}`;
+  const deleted = expect.stringMatching(
+    `deleted a database: certificate .*${name} at the HTTP port`,
+  );
+  const cancelled = expect.stringMatching(`asked to cancel .*: certificate .*${name} `);
+  await expect
+    .poll(() => lines.filter((line) => /deleted a|asked to/.test(line)).sort(), { timeout: 20_000 })
+    .toEqual([deleted, deleted, deleted, cancelled]);
+  socket.terminate();
 });
 
 test('a node whose HTTP port is taken does not start', async () => {

@@ -167,7 +167,7 @@ function rejection(code: unknown): string {
 }
 
 /** Describes the certificate that a client has shown, verified or not; undefined = it has shown none. */
-function certificateOf(socket: TLSSocket): string | undefined {
+export function certificateOf(socket: TLSSocket): string | undefined {
   // The result is empty without a certificate, and null once the socket is destroyed.
   const { subject = {}, fingerprint256 }: Partial<PeerCertificate> =
     socket.getPeerCertificate() ?? {};

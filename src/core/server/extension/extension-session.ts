@@ -81,7 +81,8 @@ const FEATURES =
 
 /** Number of databases for which a connection's declaration is remembered. */
 const DECLARATIONS_MAX = 1024;
-const CLIENT_NAME_MAX = 200;
+/** Long enough for the subject and fingerprint of a certificate, by which an HTTP port names its client. */
+const CLIENT_NAME_MAX = 500;
 
 const SAFE_TO_RETRY = { retryable: true, outcome: 'rolled-back' } as const;
 
