@@ -6,7 +6,7 @@ import {
   keepConnection,
   type Transactional,
 } from '../../client/index.ts';
-import { QuorateError } from '../../common/base/index.ts';
+import { ignore, QuorateError } from '../../common/base/index.ts';
 import { classify, foldCase, pragmaMakesState } from '../../common/sql/index.ts';
 import { countersLost } from './adapter-database.ts';
 import type { AdapterTransaction } from './adapter-transaction.ts';
@@ -202,7 +202,10 @@ export class SessionState {
     try {
       for (const [name, sql] of this.#settings) {
         // SQLite switches this one off at the next commit.
-        if (name !== 'defer_foreign_keys') await dedicated.execute(sql);
+        if (name === 'defer_foreign_keys') continue;
+        const set = dedicated.execute(sql);
+        // A read-only token cannot turn foreign keys off, as the package sqlite3 has them, but it has no need to.
+        await (sql === KEYS_OFF ? set.catch(ignore('SQLITE_READONLY')) : set);
       }
     } catch (error) {
       await dedicated.close();
