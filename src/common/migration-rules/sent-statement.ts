@@ -10,6 +10,8 @@ export interface SentStatement {
   readonly by: string;
   /** Time since the statement was last sent. */
   readonly ageMs: number;
+  /** Set on the leader if the statement has run only in other databases, so that it must not be quoted. */
+  readonly isHidden?: boolean;
 }
 
 /** A statement that fails or behaves differently after a migration. */
@@ -25,8 +27,11 @@ const MINUTE_MS = 60 * SECOND_MS;
 
 /** Says which release sends which statement, and why it does not work after the migration. */
 export function brokenText(migration: string, broken: readonly BrokenStatement[]): string {
-  const told = broken.slice(0, STATEMENTS_SHOWN).map(({ sql, release, by, ageMs, reason }) => {
+  const told = broken.slice(0, STATEMENTS_SHOWN).map((statement) => {
+    const { sql, release, by, ageMs, reason } = statement;
     const who = release === '' ? 'an older instance' : `release ${release}`;
+    if (statement.isHidden)
+      return `${who} runs a statement in another database that ${migration} would break (a dry run with access to both databases shows it)`;
     const text = shortened(sql, CHARACTERS_SHOWN);
     return `${who} runs \`${text}\` (last seen ${agoText(ageMs)} on ${by}); after ${migration}, ${reason}`;
   });

@@ -10,6 +10,7 @@ import {
   type Database,
   defineMigrations,
   forEachDatabase,
+  migrationsFromFolder,
   type QuorateNode,
   sqlMigration,
   startNode,
@@ -151,6 +152,48 @@ test('a token for a pattern migrates its tenants, and finds no others', async ()
   expect([...done.keys()].sort()).toEqual(['tenant-1', 'tenant-template']);
 });
 
+test.for(['same', 'template'])(
+  "SQL that ran in another database holds up a token's migration, but is not shown to it (%s)",
+  async (way) => {
+    const [mine, theirs] = [`${way}-mine`, `${way}-theirs`];
+    const folder = join(project.root, mine);
+    mkdirSync(folder);
+    writeFileSync(
+      join(folder, '0001_item.sql'),
+      'CREATE TABLE item (id INTEGER PRIMARY KEY, name)',
+    );
+    const old = { migrations: await migrationsFromFolder(folder) };
+    await nodes[0]
+      .database(mine, { schema: way === 'same' ? old : { ...old, databases: `${way}-*` } })
+      .schema?.ready();
+    const creator =
+      way === 'same'
+        ? nodes[0].database(theirs, { schema: old })
+        : connect({ servers, database: theirs, tls, schema: old });
+    await creator.schema?.ready();
+    if (way === 'template') await creator.close();
+    const other = nodes[0].database(theirs);
+    await other.execute("INSERT OR IGNORE INTO item VALUES (NULL, 'lamp')");
+    writeFileSync(join(folder, '0002_price.sql'), 'ALTER TABLE item ADD price INTEGER');
+    const commandWith = async (name: string, databases: string) => {
+      const file = join(project.root, `${name}.token`);
+      writeFileSync(file, await tokenFor(name, databases));
+      const place = ['-s', servers.join(','), '--ca', CA, '--token-file', file, '-d', mine];
+      return async (...words: string[]) =>
+        JSON.stringify(await quorateInProcess(['migrate', ...words, ...place]));
+    };
+    const [wide, narrow] = [await commandWith(way, `${way}-*`), await commandWith(mine, mine)];
+    const check = ['check', '--dry-run', '-m', folder];
+    await expect.poll(() => wide(...check), PATIENT).toMatch(/or ignore/i);
+    expect(await narrow(...check)).not.toMatch(/or ignore/i);
+    const migrations = await migrationsFromFolder(folder);
+    const release = open(mine, await tokenFor(`${mine}-2`, mine), { schema: { migrations } });
+    release.schema?.ready().catch(() => undefined);
+    await expect.poll(() => narrow('status'), PATIENT).toContain('in another database');
+    expect(await narrow('status')).not.toMatch(/or ignore/i);
+  },
+);
+
 test('what a token may not do fails at once, even without a timeout', async () => {
   const token = await tokenFor('limited');
   const db = open('limited', token, { timeoutMs: Infinity });
@@ -227,6 +270,11 @@ if (isMainThread) {
   console.log(/quorate_\\w{16}_/.test(inspect([db, other], { depth: Infinity, showHidden: true })));
 }`;
 const READER = `import Database from 'better-sqlite3';
+import sqlite3 from 'sqlite3';
+new sqlite3.Database('app/main.db', sqlite3.OPEN_READONLY).serialize(function () {
+  for (const sql of ['PRAGMA table_info(t)', 'BEGIN', 'SELECT * FROM t', 'COMMIT', 'PRAGMA foreign_keys = ON'])
+    this.all(sql, (error) => error && console.log(sql, error.message));
+});
 console.log(new Database('app/main.db', { readonly: true }).prepare('SELECT count(*) AS n FROM t').get().n);`;
 
 test('the drop-in drivers work with a token, in worker threads and with a standby too', async () => {

@@ -208,13 +208,11 @@ function answerFromMemory(
       return {};
     case 'sent': {
       const { participant, declaration, statements } = request;
-      participants.statements.add(database, participant, declaration, statements, rights);
+      participants.statements.add({ database }, participant, declaration, statements, rights);
       return {};
     }
     case 'statements': {
-      const { short, long } = splitByLength(
-        participants.statements.of(database, participants.presence()),
-      );
+      const { short, long } = splitByLength(participants.statementsToShow(database, rights));
       return { statements: short, long };
     }
   }
@@ -284,7 +282,7 @@ function answerRegistration(work: SchemaWork, sql: InternalSql, request: Registr
   const all = namespaces.flatMap(({ namespace }) => new SchemaStore(sql, namespace).participants());
   participants.setTemplate(database.name, participant.id, request.databases);
   const isComplete = participants.statements.add(
-    database.name,
+    { database: database.name, pattern: request.databases },
     participant,
     declaration,
     statements,

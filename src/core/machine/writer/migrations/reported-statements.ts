@@ -14,12 +14,26 @@ const REPORTING_MS = 8_000;
 const RELEASES_MAX = 10_000;
 const CHARACTERS_MAX = 32_000_000;
 
+/** Where reported statements have run: in `database`, or, if that is a template, in one that matches `pattern`. */
+export interface Origin {
+  readonly database: string;
+  readonly pattern?: string | undefined;
+}
+
+/** The last use of a statement, and all places where it has run. */
+interface Use {
+  readonly by: string;
+  readonly at: number;
+  /** Bit N stands for `origins[N]` of the release. A set would be too large with thousands of databases. */
+  origins: bigint;
+}
+
 /** A release of an application. All databases that it uses with the same migrations share its statements. */
 interface Release {
   readonly name: string;
   readonly declaration: string;
-  /** For each statement, the instance that ran it last, and when. */
-  readonly statements: RecentStatements<{ readonly by: string; readonly at: number }>;
+  readonly statements: RecentStatements<Use>;
+  readonly origins: Origin[];
   reportedAt: number;
 }
 
@@ -28,6 +42,8 @@ interface Reporter {
   readonly kind: ParticipantClaim['kind'];
   /** Key of its release. */
   readonly release: string;
+  /** Index in the `origins` of that release. */
+  readonly origin: number;
 }
 
 /** The statements that running instances have reported to the leader. A node may use many databases under one id. */
@@ -50,7 +66,7 @@ export class ReportedStatements {
 
   /** Stores a report. Returns false if it is only an update, and the instance must send its full list. */
   add(
-    database: string,
+    from: Origin,
     { id, kind, release: name }: ParticipantClaim,
     declaration: string,
     report: StatementReport | undefined,
@@ -59,32 +75,41 @@ export class ReportedStatements {
     const now = this.#clock.now();
     // A token must neither read nor add to the statements of other databases by claiming to be the same release.
     const key = JSON.stringify([declaration, name, holder, databases]);
-    const wasComplete = this.#reporters.get(database)?.get(id)?.release === key;
+    const { database } = from;
+    const known = this.#reporters.get(database)?.get(id);
+    const wasComplete = known?.release === key;
     const release: Release = this.#releases.get(key) ?? {
       name,
       declaration,
       statements: new RecentStatements(),
+      origins: [],
       reportedAt: now,
     };
     release.reportedAt = now;
     this.#releases.delete(key);
     this.#releases.set(key, release);
     const { statements } = release;
+    // An update does not say whether the database is a template. If that is not known yet, the full list will follow.
+    const isUpdate = report?.all === false;
+    const origin = isUpdate ? (wasComplete ? known.origin : undefined) : indexIn(release, from);
+    const bit = origin === undefined ? 0n : 1n << BigInt(origin);
     this.#characters -= statements.characters;
     for (const { sql, ageMs } of [...(report?.texts ?? []), ...(report?.long ?? [])]) {
       const at = now - ageMs;
-      if (at > (statements.get(sql)?.at ?? Number.NEGATIVE_INFINITY))
-        statements.set(sql, { by: id, at });
+      const last = statements.get(sql);
+      const origins = (last?.origins ?? 0n) | bit;
+      if (last === undefined || at > last.at) statements.set(sql, { by: id, at, origins });
+      else last.origins = origins;
     }
     this.#characters += statements.characters;
     this.#makeSpace(now);
-    if (wasComplete || report?.all === false) return wasComplete;
+    if (isUpdate || origin === undefined) return wasComplete;
     const reporters = this.#reporters.get(database) ?? new Map<string, Reporter>();
     // A client that has crashed never leaves. A node counts for as long as it is a member.
     for (const [other, reporter] of reporters) {
       if (reporter.kind === 'client' && this.#isGone(other)) reporters.delete(other);
     }
-    this.#reporters.set(database, reporters.set(id, { kind, release: key }));
+    this.#reporters.set(database, reporters.set(id, { kind, release: key, origin }));
     return true;
   }
 
@@ -112,8 +137,16 @@ export class ReportedStatements {
     return this.#clock.now() - this.#incompleteAt < REPORTING_MS;
   }
 
-  /** Returns the statements of the releases that the instances `ids` run; without `ids`, of all that use the database. */
-  of(database: string, { members }: Presence, ids?: readonly string[]): readonly SentStatement[] {
+  /**
+   * Returns the statements of the releases that the instances `ids` run; without `ids`, of all that use the database.
+   * Those that have run in no place for which `mayShow` is true are marked as hidden.
+   */
+  of(
+    database: string,
+    { members }: Presence,
+    mayShow: (origin: Origin) => boolean,
+    ids?: readonly string[],
+  ): readonly SentStatement[] {
     const now = this.#clock.now();
     const reporters = [...(this.#reporters.get(database) ?? [])];
     const own = reporters.filter(([id]) => ids?.includes(id) !== false);
@@ -123,12 +156,23 @@ export class ReportedStatements {
       const release = this.#releases.get(key);
       if (release === undefined) return [];
       const { name, declaration, statements } = release;
-      return Array.from(statements.entries(), ([sql, { by, at }]) => {
+      const shown = release.origins.reduce(
+        (bits, origin, i) => (mayShow(origin) ? bits | (1n << BigInt(i)) : bits),
+        0n,
+      );
+      return Array.from(statements.entries(), ([sql, { by, at, origins }]) => {
         // The instance that ran it last may use another database, whose instances must not be named here.
         const id = instances.has(by) ? by : instance;
         const address = members?.get(id) ?? id;
-        return { sql, release: name, declaration, by: address, ageMs: Math.floor(now - at) };
+        const sent = { sql, release: name, declaration, by: address, ageMs: Math.floor(now - at) };
+        return (origins & shown) === 0n ? { ...sent, isHidden: true } : sent;
       });
     });
   }
+}
+
+/** Returns the index of an origin, which is added if it is new. */
+function indexIn({ origins }: Release, { database, pattern }: Origin): number {
+  const index = origins.findIndex((each) => each.database === database && each.pattern === pattern);
+  return index >= 0 ? index : origins.push({ database, pattern }) - 1;
 }

@@ -1,8 +1,13 @@
 import { LIMITS, matchesDatabase } from '../../../../common/base/index.ts';
-import { type Presence, presenceOf, SILENT_MS } from '../../../../common/migration-rules/index.ts';
+import {
+  type Presence,
+  presenceOf,
+  type SentStatement,
+  SILENT_MS,
+} from '../../../../common/migration-rules/index.ts';
 import { coversDatabase, type Rights } from '../../../../common/rights/index.ts';
 import type { MachineState } from '../machine-state.ts';
-import { ReportedStatements } from './reported-statements.ts';
+import { type Origin, ReportedStatements } from './reported-statements.ts';
 
 /**
  * Tracks the running instances that take part in migrations, and the SQL that each release of them has used recently.
@@ -98,6 +103,26 @@ export class SchemaParticipants {
     };
   }
 
+  /** Answers a `statements` request with the SQL that has run in databases which the rights cover. */
+  statementsToShow(database: string, rights: Rights): readonly SentStatement[] {
+    const all = this.statements.of(database, this.presence(), (origin) => covers(rights, origin));
+    return all.filter(({ isHidden }) => !isHidden);
+  }
+
+  /**
+   * Returns the SQL of the instances `ids`, which a migration must not break. The reason why it waits is stored in its
+   * database, for every token of that to read. So the SQL of other databases is hidden even from an administrator.
+   */
+  statementsToCheck(
+    database: string,
+    ids: readonly string[],
+    rights: Rights,
+  ): readonly SentStatement[] {
+    const isOwn = (origin: Origin): boolean =>
+      origin.database === database && covers(rights, origin);
+    return this.statements.of(database, this.presence(), isOwn, ids);
+  }
+
   /** Whether an instance has contacted this node during its current leadership, less than `SILENT_MS` ago. */
   hadRecentContact(id: string): boolean {
     return this.#lastContact.has(id) && this.#silentMs(id) < SILENT_MS;
@@ -131,4 +156,9 @@ export class SchemaParticipants {
     this.statements.leave(database, id);
     this.setTemplate(database, id, undefined);
   }
+}
+
+/** Whether the rights cover every database in which the statements of an origin may have run. */
+function covers(rights: Rights, { database, pattern = database }: Origin): boolean {
+  return coversDatabase(rights, database) && coversDatabase(rights, pattern);
 }
