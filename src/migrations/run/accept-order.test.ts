@@ -59,6 +59,11 @@ test.each([
   ],
   ['create table a as select * from reply', 'delete from post', 'both may touch reply'],
   ['create table a as select name from sqlite_schema', 'create table b (x)', 'any table'],
+  [
+    'create virtual table f using fts5(x); create table a as select * from f_docsize',
+    'create table b (x)',
+    'any table',
+  ],
   ['pragma user_version = 1', 'pragma user_version = 2', 'the pragma user_version'],
   ['create table a (x references tag)', 'alter table tag rename to label', 'order may matter'],
 ])('%s, overtaken by %s: %s', (feature, fix, verdict) =>

@@ -4,6 +4,7 @@ import type { InternalSql } from '../../engine/index.ts';
 import { compile, whileCompiling } from './judgement/compile.ts';
 
 const OBJECTS = 'select lower(tbl_name), sql from main.sqlite_schema where sql is not null';
+const SHADOWS = "select lower(name) from pragma_table_list where type = 'shadow'";
 const DEFINING = new Set(['CREATE', 'ALTER', 'DROP']);
 
 /** Collects the tables that one migration touches, from SQLite's authorizer and from the changes of the schema. */
@@ -36,8 +37,11 @@ export class FootprintWatch {
     const { connection } = this.#sql;
     const compiled = whileCompiling(connection, () => compile(connection, statement));
     const named = usesRows ? this.#namedBy(statement) : new Set<string>();
-    const readsSchema = [...named].some((name) => /^(?:sqlite|pragma)_/.test(name));
-    if (typeof compiled === 'string' || readsSchema) {
+    // SQLite does not report what changes these tables.
+    const shadows = this.#sql.texts(SHADOWS).flat();
+    const isOpaque = (name: string): boolean =>
+      /^(?:sqlite|pragma)_/.test(name) || shadows.includes(name);
+    if (typeof compiled === 'string' || [...named].some(isOpaque)) {
       this.#writes.add('*');
       return;
     }
