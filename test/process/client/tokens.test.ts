@@ -187,7 +187,7 @@ test.for(['same', 'template'])(
     await expect.poll(() => wide(...check), PATIENT).toMatch(/or ignore/i);
     expect(await narrow(...check)).not.toMatch(/or ignore/i);
     const migrations = await migrationsFromFolder(folder);
-    const release = open(mine, await tokenFor(`${mine}-2`, mine), { schema: { migrations } });
+    const release = open(mine, await tokenFor(`${mine}-2`, `${way}-*`), { schema: { migrations } });
     release.schema?.ready().catch(() => undefined);
     await expect.poll(() => narrow('status'), PATIENT).toContain('in another database');
     expect(await narrow('status')).not.toMatch(/or ignore/i);

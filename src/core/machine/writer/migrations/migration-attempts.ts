@@ -325,7 +325,7 @@ function notedContext(
   };
   const ids = olderCode(work, context).map(({ id }) => id);
   const { participants, database } = work;
-  const statements = participants.statementsToCheck(database.name, ids, rightsOf(work.job));
+  const statements = participants.statementsToCheck(database.name, ids);
   const templateReleases: Release[] = [];
   forEachTemplate(work, (template) => {
     templateReleases.push(

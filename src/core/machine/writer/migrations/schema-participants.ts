@@ -112,14 +112,11 @@ export class SchemaParticipants {
   /**
    * Returns the SQL of the instances `ids`, which a migration must not break. The reason why it waits is stored in its
    * database, for every token of that to read. So the SQL of other databases is hidden even from an administrator.
+   * That includes all SQL that is reported to a template, since it may have run in any database that follows it.
    */
-  statementsToCheck(
-    database: string,
-    ids: readonly string[],
-    rights: Rights,
-  ): readonly SentStatement[] {
+  statementsToCheck(database: string, ids: readonly string[]): readonly SentStatement[] {
     const isOwn = (origin: Origin): boolean =>
-      origin.database === database && covers(rights, origin);
+      origin.database === database && origin.pattern === undefined;
     return this.statements.of(database, this.presence(), isOwn, ids);
   }
 
