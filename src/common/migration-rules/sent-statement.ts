@@ -10,7 +10,10 @@ export interface SentStatement {
   readonly by: string;
   /** Time since the statement was last sent. */
   readonly ageMs: number;
-  /** Set on the leader if the statement has run only in other databases, so that it must not be quoted. */
+  /**
+   * Set on the leader if the statement has run only in other databases, so that it must not be quoted.
+   * @internal
+   */
   readonly isHidden?: boolean;
 }
 
