@@ -156,12 +156,12 @@ async function whileWriting(db, sqlThread, work) {
   return writes;
 }
 
-/** Returns the directory in /proc of the node's thread that uses the most CPU time during `work`. */
+/** Returns the directory in /proc of the node's thread that has used the most CPU time after `work`. */
 async function busiestThread({ pid }, work) {
-  const threads = readdirSync(`/proc/${pid}/task`).map((id) => `/proc/${pid}/task/${id}`);
-  const before = threads.map(cpuMsOf);
   await work();
-  const used = threads.map((thread, i) => cpuMsOf(thread) - before[i]);
+  // Idle threads end, so they are listed only now.
+  const threads = readdirSync(`/proc/${pid}/task`).map((id) => `/proc/${pid}/task/${id}`);
+  const used = threads.map(cpuMsOf);
   return threads[used.indexOf(Math.max(...used))];
 }
 
