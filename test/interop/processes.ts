@@ -150,7 +150,8 @@ export async function runCommand(
   };
   child.stdout.on('data', collect);
   child.stderr.on('data', collect);
-  child.stdin.end(options.input ?? '');
+  // A command may exit before it has read its input.
+  child.stdin.on('error', () => undefined).end(options.input ?? '');
   const late = setTimeout(() => child.kill('SIGKILL'), options.limitMs ?? 60_000);
   const code = await new Promise<number | null>((resolve) => {
     child.once('close', resolve);
