@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { memoryFile } from '../../../proof/sim/twins/temporary-file.ts';
 import { one, testEngine } from '../../../test/support/engine-pair.ts';
 import {
   ForkStore,
@@ -58,6 +59,19 @@ it('a fork starts as its base version, keeps its writes private, and survives sh
   expect(one(reader, 'select count(*) from t')).toBe(200);
   expect(one(reader, 'pragma integrity_check')).toBe('ok');
   reader.close();
+  connection.close();
+  store.release(pin);
+});
+
+it('a fork commits a transaction whose page 1 is beyond its memory', () => {
+  const store = below();
+  const file = new SpilledPages(memoryFile);
+  const { copy, pin } = fork(store, { memoryPages: 16, file });
+  const connection = open(copy);
+  // This outgrows SQLite's cache, which writes page 1 only at the commit.
+  connection.execute('update t set x = zeroblob(60000)');
+  expect(one(connection, 'select sum(length(x)) from t')).toBe(200 * 60_000);
+  expect(one(connection, 'pragma integrity_check')).toBe('ok');
   connection.close();
   store.release(pin);
 });

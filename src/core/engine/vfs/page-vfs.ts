@@ -190,8 +190,7 @@ export class PageVfs {
     if (count !== PAGE_SIZE_BYTES || offset % PAGE_SIZE_BYTES !== 0) return SQLITE.IOERR_WRITE;
     const refusal = growthRefusal(file, pageNumber, this.quota);
     if (refusal !== undefined) return this.#refuse(file, SQLITE.FULL, refusal);
-    const store = must(file.store);
-    const set = store.writeSet;
+    const set = must(file.store).writeSet;
     file.dirty = true;
     if (pageNumber === 1 && set.find(1) === 0 && this.#isPageOneUnchanged(file, source)) {
       return SQLITE.OK;
@@ -199,15 +198,13 @@ export class PageVfs {
     if (set.numbers.length >= this.transactionPages && set.find(pageNumber) === 0) {
       return this.#refuse(file, SQLITE.FULL, TOO_LARGE);
     }
+    const { bytes } = this.#library;
     try {
-      set.put(pageNumber, this.#library.bytes, source);
+      if (pageNumber === 1) set.put(1, storedPageOne(bytes, source), 0);
+      else set.put(pageNumber, bytes, source);
     } catch (error) {
       if (error instanceof QuorateError) return this.#refuse(file, SQLITE.IOERR_NOMEM);
       throw error;
-    }
-    if (pageNumber === 1) {
-      const page = store.memory.page(set.find(1));
-      for (const i of FORMAT_BYTES) page[i] = 2;
     }
     return SQLITE.OK;
   }
@@ -380,6 +377,15 @@ export class PageVfs {
       exists: () => false,
     });
   }
+}
+
+const pageOne = new Uint8Array(PAGE_SIZE_BYTES);
+
+/** Returns page 1 as it is stored, valid until the next call. It cannot be patched later, since it may go to a file. */
+function storedPageOne(bytes: Uint8Array, source: Pointer): Uint8Array {
+  pageOne.set(bytes.subarray(source, source + PAGE_SIZE_BYTES));
+  for (const i of FORMAT_BYTES) pageOne[i] = 2;
+  return pageOne;
 }
 
 /**
