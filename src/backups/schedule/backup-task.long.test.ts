@@ -1,4 +1,12 @@
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
@@ -144,12 +152,19 @@ test('nothing is written into the empty directory of an unmounted disk', async (
       return Promise.resolve(point);
     }
   }
-  const outcome = async (): Promise<string> => {
+  const outcome = async (isEnd?: Given['isEnd']): Promise<string> => {
     // In a period that has no backup yet.
     await delay(1_000 - (Date.now() % 1_000));
-    return await outcomeOf({ storage: new Mounted(directory), everyMs: 1_000 });
+    return await outcomeOf({
+      storage: new Mounted(directory),
+      everyMs: 1_000,
+      ...(isEnd && { isEnd }),
+    });
   };
-  const name = await outcome();
+  // The newest backup that the node knows of is that of another test, and may be reported as missing here first.
+  const name = await outcome(
+    ({ last, problem }) => problem === '' && last !== '' && existsSync(join(directory, last)),
+  );
   expect(readdirSync(directory)).toEqual([name]);
   point = root;
   renameSync(directory, `${directory}-away`);

@@ -170,7 +170,7 @@ test('an instance waits for the others and can be stopped meanwhile; three form 
 
 test('a release with a migration is rolled out while clients write', async () => {
   addMigration('0001_author', 'ALTER TABLE `note` ADD `author` text;');
-  expect(await run('quorate migrate check')).toMatchObject({ code: 0 });
+  expect(await run('quorate migrate check $CLUSTER')).toMatchObject({ code: 0 });
   for (const host of hosts) {
     const [stopped] = await Promise.all([host.program.stop(), write().then(write).then(write)]);
     expect(stopped.code).toBe(0);
@@ -179,7 +179,7 @@ test('a release with a migration is rolled out while clients write', async () =>
   }
   await untilHealthy();
   expect(await countOn(hosts[0])).toBe(written);
-  expect(await run('quorate migrate check')).toMatchObject({
+  expect(await run('quorate migrate check $CLUSTER')).toMatchObject({
     code: 0,
     stdout: expect.not.stringContaining('0001_author'),
   });
@@ -187,7 +187,7 @@ test('a release with a migration is rolled out while clients write', async () =>
 
 test('a migration that breaks the old release is applied when the last host is restarted', async () => {
   addMigration('0002_no_author', 'ALTER TABLE `note` DROP COLUMN `author`;');
-  expect(await run('quorate migrate check')).toMatchObject({ code: 3 });
+  expect(await run('quorate migrate check $CLUSTER')).toMatchObject({ code: 3 });
   const deploy = async (host: Host): Promise<void> => {
     expect(await host.program.stop()).toMatchObject({ code: 0 });
     host.start();
