@@ -133,7 +133,10 @@ function file(name: string, sql: string): SqlStep {
   return sqlMigration(name, sql, { kind: 'auto', mayLoseRows: true });
 }
 
-/** Returns what plain SQLite makes of these files: the answer to each query. Undefined if one of them fails. */
+/**
+ * Returns what plain SQLite makes of these files: the answer to each query. Undefined if one of the files fails. A query
+ * has no answer if it fails, as it can on a generated column.
+ */
 function plainResult(files: readonly Pick<SqlStep, 'sql'>[]): Map<string, unknown> | undefined {
   const plain = new library.oo1.DB(':memory:', 'c');
   const result = attempt(() => {
@@ -144,7 +147,10 @@ function plainResult(files: readonly Pick<SqlStep, 'sql'>[]): Map<string, unknow
       if (plain.selectArrays('pragma foreign_key_check').length > 0) return undefined;
     }
     return new Map(
-      [SCHEMA, ...contentQueries(plain)].map((query) => [query, plain.selectObjects(query)]),
+      [SCHEMA, ...contentQueries(plain)].map((query) => [
+        query,
+        attempt(() => plain.selectObjects(query)),
+      ]),
     );
   });
   plain.close();
@@ -187,7 +193,7 @@ class Deployments {
     expect(expected, 'works, but fails in plain SQLite').toBeDefined();
     const { tool } = this;
     for (const [query, rows] of expected ?? [])
-      expect(await tool.query(query), query).toEqual(rows);
+      expect(await tool.query(query).catch(ignoreFailure), query).toEqual(rows);
   }
 }
 
