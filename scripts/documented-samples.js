@@ -129,8 +129,7 @@ const SURROUNDINGS = {
   'capacity-compressible-data-on-several-members': {
     before: `import { startNode } from 'quorate';
       const node = await startNode({ dir: 'data', address: '127.0.0.1:9001' });
-      await node.ready();
-      const db = node.database('app');`,
+      await node.ready();`,
     after: `await node.close();
       if (space?.limitBytes === undefined) throw new Error('no limit');`,
   },
