@@ -4,7 +4,13 @@ import { story, until } from '../../../test/support/migrations/copies.ts';
 import { instance } from '../../../test/support/migrations/instance.ts';
 import type { Client, Database, Schema, SchemaOptions } from '../../client/index.ts';
 import { must } from '../../common/base/index.ts';
-import { defineMigrations, type Migrations, nodeTask, sqlMigration } from '../index.ts';
+import {
+  defineMigrations,
+  type Migrations,
+  nodeTask,
+  planMigrations,
+  sqlMigration,
+} from '../index.ts';
 
 const NOTE = sqlMigration('0001_note', 'create table note (id integer primary key, text text)', {
   kind: 'expand',
@@ -116,8 +122,12 @@ test('a statement that only one customer has caused protects all, also from a to
     await world.sleep(10_000);
     expect(fresh.schema.readiness).toMatchObject({
       state: 'waiting',
-      reason: expect.stringContaining('table note has 3 columns but 2 values were supplied'),
+      reason: expect.stringContaining('a statement in another database that 0002_star would break'),
     });
+    // Every token of the template can read that reason, so only a dry run quotes the statement.
+    const template = instance(world, 'planner').database('customer-template');
+    const plans = await planMigrations(template, [R2], { dryRun: true });
+    expect(JSON.stringify(plans)).toContain('table note has 3 columns but 2 values were supplied');
     await old.everywhere(positional);
     await old.client.close();
     await tool.schema?.ready();
