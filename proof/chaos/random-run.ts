@@ -2,6 +2,7 @@ import { SeededRandom } from '../../src/common/base/index.ts';
 import type { Fleet } from './cluster/fleet.ts';
 import { ProcessUses } from './cluster/process-uses.ts';
 import { Drill } from './drill.ts';
+import { Calm } from './faults/calm.ts';
 import type { FaultContext } from './faults/fault.ts';
 import { FAULT_GROUPS } from './faults/faults.ts';
 import { Nemesis, type Rhythm } from './faults/nemesis.ts';
@@ -196,10 +197,12 @@ export class RandomRun {
 
   #nemeses(): Nemesis[] {
     const { seed, faults } = this.#options;
+    const calm = new Calm();
     return Object.entries(FAULT_GROUPS).map(([name, group], i) => {
       const context: FaultContext = {
         fleet: this.#fleet,
         random: new SeededRandom(seed * 16 + i),
+        calm,
         note: this.#note,
         leaderHit: () => {
           this.#hitsMs.push(performance.now());

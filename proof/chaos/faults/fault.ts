@@ -1,11 +1,13 @@
 import type { Random } from '../../../src/common/base/index.ts';
 import type { Fleet } from '../cluster/fleet.ts';
 import type { Machine } from '../cluster/machine.ts';
+import type { Calm } from './calm.ts';
 
 /** What faults can act on. */
 export interface FaultContext {
   readonly fleet: Fleet;
   readonly random: Random;
+  readonly calm: Calm;
   /** Records each fault for the report. */
   readonly note: (text: string) => void;
   /** A machine that leads is about to fail. */

@@ -5,6 +5,8 @@ import { type Fault, type FaultContext, shuffled } from './fault.ts';
 
 const CALL_MS = 5_000;
 const REPLACE_LIMIT_MS = 60_000;
+/** How long a new member has to catch up while other faults go on. */
+const UNDER_FAULTS_MS = 30_000;
 /** With fewer members, each further fault would be an outage. */
 const MEMBERS_MIN = 3;
 const DONE = (): Promise<void> => Promise.resolve();
@@ -100,9 +102,15 @@ async function comeBack(context: FaultContext, machine: Machine): Promise<void> 
   }
   const former = await formerId(context, machine);
   if (!(await fleet.start(machine))) fleet.report(`${machine.name} did not start empty`);
-  await eventually(`${machine.name} to be a new member`, REPLACE_LIMIT_MS, async () => {
-    const member = await fleet.memberOf(machine);
-    return member !== undefined && member.id !== former && member.role !== 'spare';
+  const isBack = (limitMs: number): Promise<void> =>
+    eventually(`${machine.name} to be a new member`, limitMs, async () => {
+      const member = await fleet.memberOf(machine);
+      return member !== undefined && member.id !== former && member.role !== 'spare';
+    });
+  await isBack(UNDER_FAULTS_MS).catch(() => {
+    // Each new leader and each torn connection starts the snapshot again, and these may come faster than it arrives.
+    context.note(`the other faults wait for ${machine.name}`);
+    return context.calm.during(isBack(REPLACE_LIMIT_MS));
   });
   context.note(`${machine.name} is a member again`);
 }

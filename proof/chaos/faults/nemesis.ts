@@ -41,9 +41,10 @@ export class Nemesis {
   }
 
   async #run(): Promise<void> {
-    const { random } = this.#context;
+    const { random, calm } = this.#context;
     while (!this.#stopped && this.#faults.length > 0) {
       await this.#rest(this.#rhythm.quietMs);
+      await calm.over;
       if (this.#stopped) return;
       const [kind, fault] = this.#faults[Math.floor(random.float() * this.#faults.length)] ?? [];
       const cure = await fault?.(this.#context);

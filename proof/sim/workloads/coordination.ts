@@ -1,5 +1,6 @@
 import type { Database, Job } from '../../../src/client/index.ts';
 import { QuorateError, randomBelow } from '../../../src/common/base/index.ts';
+import { ROW_LOG } from '../../../src/common/sql/index.ts';
 import {
   checkChanges,
   checkCopy,
@@ -23,6 +24,8 @@ const TABLE = 'turn';
 const ITEMS = 1_000;
 const ITEMS_AT_ONCE = 50;
 const CHARACTERS_MAX = 3_000;
+/** The log keeps 64 MiB, give or take an entry. Long runs write more than that, and faster than the listeners read. */
+const FULL_LOG_BYTES = 63 * 2 ** 20;
 
 /** What a listener has made of the changed rows of `item`, as a search index would. */
 interface Copy {
@@ -135,11 +138,18 @@ export class Coordination implements Workload {
   ): Promise<void> {
     if (copy.after === 0) copy.rows.clear();
     const changes = database.changes({ rows: ['item'], after: copy.after, signal });
-    for await (const { index, old, new: row } of changes) {
-      if (old !== null) copy.rows.delete(Number(old.id));
-      if (row !== null) copy.rows.set(Number(row.id), row);
-      copy.after = index;
-      if (enough(row?.id)) return;
+    try {
+      for await (const { index, old, new: row } of changes) {
+        if (old !== null) copy.rows.delete(Number(old.id));
+        if (row !== null) copy.rows.set(Number(row.id), row);
+        copy.after = index;
+        if (enough(row?.id)) return;
+      }
+    } catch (error) {
+      const isLost = error instanceof QuorateError && error.code === 'CHANGES_LOST';
+      if (!isLost || !(await isOutrun(copy, database))) throw error;
+      copy.after = 0;
+      await this.#copy(copy, database, signal, enough);
     }
   }
 
@@ -213,6 +223,14 @@ export class Coordination implements Workload {
       refuse(this.name, checkCopy([...copy.rows.values()], items));
     }
   }
+}
+
+/** Whether the log is full, and begins after the last change of a copy. Nothing else excuses CHANGES_LOST. */
+async function isOutrun({ after }: Copy, database: Database): Promise<boolean> {
+  const sql = `
+    SELECT min(number) > ? AND max(offset) - min(offset) > ? AS isOutrun FROM ${ROW_LOG} WHERE number > 0`;
+  const row = await database.first(sql, [after, FULL_LOG_BYTES], { timeoutMs: CALL_MS });
+  return after > 0 && row?.isOutrun === 1;
 }
 
 /** Throws errors that faults do not explain. */
