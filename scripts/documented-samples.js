@@ -183,22 +183,22 @@ const SURROUNDINGS = {
     after: `await (await database()).query('SELECT 1');
       await (await kept.node)?.close();`,
   },
-  nextjs: {
+  'frameworks-nextjs': {
     ...BUNDLED,
     after: `const [row] = await (await GET()).json();
       if (row.seven !== 7) throw new Error('another row');`,
   },
-  nuxt: {
+  'frameworks-nuxt-and-nitro': {
     ...BUNDLED,
     after: `const [row] = await sql\`SELECT \${7} AS seven\`;
       if (row.seven !== 7) throw new Error('another row');`,
   },
-  sveltekit: {
+  'frameworks-sveltekit': {
     before: `import { startNode } from 'quorate';
       const kept = { node: startNode({ dir: 'data', address: '127.0.0.1:9001' }) };`,
     after: "await kept.node; process.emit('sveltekit:shutdown');",
   },
-  nestjs: {
+  'frameworks-nestjs': {
     after: `import { NestFactory } from '@nestjs/core';
       const app = await NestFactory.createApplicationContext(DatabaseModule, { logger: false });
       await app.get(Quorate).database.query('SELECT 1');
@@ -231,7 +231,7 @@ const SURROUNDINGS = {
       const number = 1;`,
     after: "await db.query('SELECT id FROM orders');",
   },
-  squash: { before: MIGRATIONS },
+  'migrations-in-code-squash-old-migrations': { before: MIGRATIONS },
   'migrations-in-code-rebuild-a-table': {
     before: "import { rebuildTable } from 'quorate';",
   },
@@ -256,13 +256,13 @@ const SURROUNDINGS = {
     after: "await db.run('SELECT id FROM item');",
   },
   // Programs load these samples with `require`, and ask Knex for SQLite.
-  directus: replacedClient('sqlite3', "{ connection: { filename: 'unused' } }"),
-  n8n: {
+  'applications-directus': replacedClient('sqlite3', "{ connection: { filename: 'unused' } }"),
+  'applications-n8n': {
     // n8n itself does not use Knex.
     ...replacedClient('sqlite3', "{ connection: { filename: 'unused' } }", ''),
     packages: ['knex', 'sqlite3'],
   },
-  strapi: replacedClient('better-sqlite3', 'module.exports().connection'),
+  'applications-strapi': replacedClient('better-sqlite3', 'module.exports().connection'),
   'prisma-2': {
     packages: ['prisma', '@prisma/client'],
     files: {
@@ -333,10 +333,12 @@ export function samples() {
   });
 }
 
-/** Returns the code of a page in one language. */
-export function blocks(path, language) {
+/** Returns the code of a page in one language. A path that ends in `#heading` selects the code below that heading. */
+export function blocks(link, language) {
+  const [path, heading] = link.split('#');
   return codeOf(path)
     .filter((block) => block.language === language)
+    .filter(({ page, place }) => heading === undefined || place === `${page}-${heading}`)
     .map(({ code }) => code);
 }
 

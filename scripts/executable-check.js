@@ -1,4 +1,4 @@
-// Builds single executables with the recipes of docs/integrations/single-executable.md, and runs a cluster of each whose leader is killed.
+// Builds single executables with the recipes of docs/integrations/bundlers.md, and runs a cluster of each whose leader is killed.
 // Called by pack-check.js, in a project with the installed package.
 import { mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -45,9 +45,7 @@ main(Number(process.argv[2]), Number(process.argv[3]));
 export async function checkExecutables(project, tool) {
   writeFileSync(join(project, 'app.mjs'), APPLICATION);
   const PATH = [dirname(process.execPath), dirname(tool('bun')), process.env.PATH].join(delimiter);
-  const recipes = blocks('docs/integrations/single-executable.md', 'sh').filter((code) =>
-    code.includes('app.mjs'),
-  );
+  const recipes = blocks('docs/integrations/bundlers.md#build-a-single-executable', 'sh');
   if (recipes.length !== 2) throw new Error('expected the recipes for Node and for Bun');
   for (const recipe of recipes) {
     // The tools are on the path already, so `npx` need not fetch them.

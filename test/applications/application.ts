@@ -65,7 +65,11 @@ export async function install(
   );
   if (row === null) throw new Error(`docs/integrations/orms.md does not list ${name}`);
   const [, link, version] = row;
-  const recipe = /^```js\n(.*?)^```/ms.exec(page(link))?.[1];
+  const [file] = link.split('#');
+  const section = page(file)
+    .split(/^## /m)
+    .find((text) => text.startsWith(`${name}\n`));
+  const recipe = /^```js\n(.*?)^```/ms.exec(section ?? '')?.[1];
   if (recipeFile !== undefined && recipe === undefined) throw new Error(`${link} has no recipe`);
   const directory = join(INSTALLED, name.toLowerCase());
   const manifest = join(directory, 'node_modules', packageName, 'package.json');

@@ -12,8 +12,11 @@ import { PROGRAM, Program } from '../program.ts';
 
 const pathOf = (path: string) => fileURLToPath(new URL(`../../../${path}`, import.meta.url));
 const SERVICE = pathOf('examples/production/token-service.mjs');
-const PAGE = fs.readFileSync(pathOf('docs/operate/production.md'), 'utf8');
-const LINES = PAGE.replaceAll('\\\n', '').split('\n');
+const [RECIPE, SECTION] = fs
+  .readFileSync(pathOf('docs/operate/production.md'), 'utf8')
+  .replaceAll('\\\n', '')
+  .split('## Separate nodes');
+const LINES = SECTION.split('\n');
 const PATIENT = { timeout: 120_000, interval: 100 };
 
 const root = fs.mkdtempSync(join(tmpdir(), 'quorate-production-tokens-'));
@@ -81,7 +84,9 @@ async function whileWriting(work: () => Promise<unknown>): Promise<void> {
 
 beforeAll(async () => {
   fs.mkdirSync(hosts);
-  const secrets = LINES.filter((line) => /^(openssl|cp) /.test(line)).join('\n');
+  const secrets = RECIPE.split('\n')
+    .filter((line) => /^(openssl|cp) /.test(line))
+    .join('\n');
   await new Program(['sh', '-ec', secrets], { cwd: hosts }).finish();
   fs.writeFileSync(join(hosts, 'backup.env'), `BACKUP_TO=${join(root, 'backups')}\n`);
   fs.cpSync(pathOf('examples/production/drizzle'), join(application, 'drizzle'), {
@@ -102,8 +107,9 @@ afterAll(async () => {
   fs.rmSync(root, { recursive: true, force: true });
 });
 
-test('the page shows the file of the example', () => {
-  expect(PAGE).toContain(fs.readFileSync(SERVICE, 'utf8'));
+test('the page shows a part of the example', () => {
+  const [, code] = /^```js\n(.+?)^```/ms.exec(SECTION) ?? [];
+  expect(fs.readFileSync(SERVICE, 'utf8')).toContain(code);
 });
 
 test('a Drizzle service with only a token goes through a migration, a killed leader and a rotation', async () => {

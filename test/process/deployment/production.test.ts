@@ -10,13 +10,13 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { freePort } from '../../interop/processes.ts';
 import { Program, quorate } from '../program.ts';
 
-/* Follows docs/operate/production*.md with three processes. Only host names, ports and paths are replaced. */
+/* Follows docs/operate/production.md with three processes. Only host names, ports and paths are replaced. */
 
 const pathOf = (path: string) => fileURLToPath(new URL(`../../../${path}`, import.meta.url));
 const EXAMPLE = pathOf('examples/production');
-const PAGE = ['production', 'production-hosts', 'production-release', 'production-restore']
-  .map((name) => fs.readFileSync(pathOf(`docs/operate/${name}.md`), 'utf8'))
-  .join('');
+const [PAGE] = fs
+  .readFileSync(pathOf('docs/operate/production.md'), 'utf8')
+  .split('## Separate nodes');
 const COMMANDS = PAGE.replaceAll('\\\n', '').split('\n');
 const CLUSTER = /^CLUSTER='(.*)'$/m.exec(PAGE)?.[1] ?? '';
 const UNIT = fs.readFileSync(join(EXAMPLE, 'notes.service'), 'utf8');
