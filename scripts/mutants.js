@@ -8,8 +8,9 @@ import { dirname, join } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
-import { buildMutant, copyProject } from './mutants/build.js';
-import { MUTANTS, mutated, PROFILES } from './mutants/catalogue.js';
+import { ProjectCopy } from './mutants/build.js';
+import { MUTANTS, PROFILES } from './mutants/catalogue.js';
+import { typeErrors } from './mutants/type-errors.js';
 
 const ROOT = join(dirname(fileURLToPath(import.meta.url)), '..');
 const HUNT = join(ROOT, 'scripts', 'mutants', 'hunt.js');
@@ -40,21 +41,22 @@ const { values } = parseArgs({
     jobs: { type: 'string', default: String(availableParallelism()) },
   },
 });
+const only = (values.only ?? '').split(',');
+const chosen = MUTANTS.filter(({ name }) => only.some((part) => name.includes(part)));
+for (const mutant of chosen) checkTestNames(mutant);
+// `--check` is part of npm run check, so it must be quick.
+const errors = typeErrors(chosen, ROOT, !values.check);
+if (errors.length > 0) {
+  console.error(errors.join('\n'));
+  process.exit(1);
+}
 if (values.check) {
-  // Only checks that every patch still finds its text and its test. Part of npm run check.
-  for (const mutant of MUTANTS) {
-    mutated(mutant, join(ROOT, 'src'));
-    checkTestNames(mutant);
-  }
-  console.log(`mutants: ok, ${MUTANTS.length} apply`);
+  console.log(`mutants: ok, ${chosen.length} apply and compile`);
   process.exit(0);
 }
 const first = Number(values.first);
 const limit = Number(values.seeds);
-const only = (values.only ?? '').split(',');
-const chosen = MUTANTS.filter(({ name }) => only.some((part) => name.includes(part)));
 const folder = mkdtempSync(join(tmpdir(), 'quorate-mutants-'));
-const pristine = join(folder, 'pristine');
 /** @type {Set<import('node:child_process').ChildProcess>} */
 const children = new Set();
 
@@ -107,14 +109,15 @@ function profilesOf(mutant) {
   return values.profile ?? (mutant.profiles ?? PROFILES).join(',');
 }
 
-/** Runs seeds of one build. `stop`: ends with the first caught bug. */
-async function hunt(build, profiles, stop, count) {
+/** Runs seeds in a copy of the project. `stop`: ends with the first caught bug. */
+async function hunt(copy, profiles, stop, count) {
+  copy.compile();
   const results = [];
   while (results.length < count) {
     const next = first + results.length;
     const left = count - results.length;
-    const args = [HUNT, build, values.hours, next, left, profiles, stop].map(String);
-    const code = await run(process.execPath, args, build, (text) => {
+    const args = [HUNT, copy.folder, values.hours, next, left, profiles, stop].map(String);
+    const code = await run(process.execPath, args, copy.folder, (text) => {
       if (text.startsWith('{')) results.push(JSON.parse(text));
     });
     if (results.at(-1)?.caught !== undefined && stop === 'stop') break;
@@ -126,11 +129,19 @@ async function hunt(build, profiles, stop, count) {
 }
 
 /** Returns whether the directed test of a mutant fails. */
-async function directed(build, [file, test]) {
+async function directed(copy, [file, test]) {
   const vitest = join(ROOT, 'node_modules', '.bin', 'vitest');
-  const args = ['run', testFile(file), '-t', test, '--maxWorkers=1', '--testTimeout=600000'];
+  const args = [
+    'run',
+    testFile(file),
+    '-t',
+    test,
+    '--maxWorkers=1',
+    '--bail=1',
+    '--testTimeout=600000',
+  ];
   let outcome = '';
-  await run(vitest, args, build, (text) => {
+  await run(vitest, args, copy.folder, (text) => {
     outcome = /^\s*Tests\s+.*?\d+ (failed|passed)/.exec(text)?.[1] ?? outcome;
   });
   if (outcome === '') throw new Error(`no test ran: "${test}" in ${file}`);
@@ -138,18 +149,17 @@ async function directed(build, [file, test]) {
 }
 
 /** Returns the result of one mutant, as a row of the table. */
-async function judge(mutant) {
+async function judge(mutant, copy) {
   const startedAt = Date.now();
-  const build = join(folder, mutant.name);
   const row = { name: mutant.name, rule: mutant.rule, seeds: 0, by: '', caught: false, seconds: 0 };
   row.profiles = profilesOf(mutant);
   try {
-    buildMutant(mutant, ROOT, pristine, build);
+    copy.apply(mutant);
     if (mutant.directed !== undefined) {
-      row.caught = await directed(build, mutant.directed);
+      row.caught = await directed(copy, mutant.directed);
       row.by = `${row.caught ? '' : 'NOT CAUGHT by '}test "${mutant.directed[1]}"`;
     } else {
-      const results = await hunt(build, profilesOf(mutant), 'stop', limit);
+      const results = await hunt(copy, profilesOf(mutant), 'stop', limit);
       const last = results.at(-1);
       row.seeds = results.length;
       row.caught = last?.caught !== undefined;
@@ -157,11 +167,7 @@ async function judge(mutant) {
       row.by =
         (row.caught ? `${last.profileName}: ${last.caught}` : undefined) ??
         `NOT CAUGHT; ${invalid.length} seeds failed invalidly: ${invalid[0]?.invalid ?? ''}`;
-      if (
-        !row.caught &&
-        mutant.fallback !== undefined &&
-        (await directed(build, mutant.fallback))
-      ) {
+      if (!row.caught && mutant.fallback !== undefined && (await directed(copy, mutant.fallback))) {
         row.caught = true;
         row.by = `no seed; test "${mutant.fallback[1]}"`;
       }
@@ -170,31 +176,29 @@ async function judge(mutant) {
     row.by = error instanceof Error ? error.message : String(error);
   }
   row.seconds = Math.round((Date.now() - startedAt) / 1000);
-  rmSync(build, { recursive: true, force: true });
   console.log(
     `${row.caught ? 'caught' : 'MISSED'} ${row.name} (${row.rule}): ${row.seeds} seeds, ${row.seconds} s, ${row.by}`,
   );
   return row;
 }
 
-async function all(jobs) {
+async function all(copies) {
   const rows = [];
   const queue = [...chosen];
-  const worker = async () => {
+  const worker = async (copy) => {
     for (let mutant = queue.shift(); mutant !== undefined; mutant = queue.shift()) {
-      rows.push(await judge(mutant));
+      rows.push(await judge(mutant, copy));
     }
   };
-  await Promise.all(Array.from({ length: jobs }, worker));
+  await Promise.all(copies.map(worker));
   return chosen.map(({ name }) => rows.find((row) => row.name === name));
 }
 
 /**
  * The unchanged product must pass the seeds that have caught mutants, with the same profiles, and the directed tests.
  */
-async function control(rows) {
-  const build = join(folder, 'control');
-  buildMutant(undefined, ROOT, pristine, build);
+async function control(rows, copy) {
+  copy.apply(undefined);
   const needed = new Map([[PROFILES.join(','), 1]]);
   for (const { profiles, seeds, caught, by } of rows) {
     if (!caught || by.startsWith('no seed')) continue;
@@ -202,7 +206,7 @@ async function control(rows) {
   }
   let failures = 0;
   for (const [profiles, count] of needed) {
-    const results = await hunt(build, profiles, 'go on', count);
+    const results = await hunt(copy, profiles, 'go on', count);
     for (const { seed, profileName, caught, invalid } of results) {
       if (caught === undefined && invalid === undefined) continue;
       failures++;
@@ -213,11 +217,13 @@ async function control(rows) {
       `unchanged: ${results.length} seeds of ${profiles} run, ${failures} failures so far`,
     );
   }
-  for (const { directed: test, fallback } of chosen) {
-    const shown = test ?? fallback;
-    if (shown === undefined || !(await directed(build, shown))) continue;
+  const named = chosen.flatMap((mutant) => [mutant.directed, mutant.fallback].filter(Boolean));
+  for (const file of new Set(named.map(([each]) => each))) {
+    const tests = new Set(named.filter(([each]) => each === file).map(([, test]) => test));
+    const pattern = [...tests].join('|');
+    if (!(await directed(copy, [file, pattern]))) continue;
     failures++;
-    console.log(`the product itself fails in ${testFile(shown[0])}, "${shown[1]}"`);
+    console.log(`the product itself fails in ${testFile(file)}, "${pattern}"`);
   }
   return failures === 0;
 }
@@ -233,10 +239,11 @@ function table(rows) {
 }
 
 try {
-  copyProject(ROOT, pristine);
+  const length = Number(values.jobs);
+  const copies = Array.from({ length }, (_, job) => new ProjectCopy(ROOT, join(folder, `${job}`)));
   console.log(`${chosen.length} mutants, seeds from ${first}, repeat with --first ${first}`);
-  const rows = await all(Number(values.jobs));
-  const passed = await control(rows);
+  const rows = await all(copies);
+  const passed = await control(rows, copies[0]);
   console.log(`\n${table(rows)}\n`);
   const missed = rows.filter(({ caught }) => !caught);
   console.log(`${rows.length - missed.length} caught, ${missed.length} missed`);

@@ -1,61 +1,63 @@
-// Compiles a copy of src that contains a mutant.
+// A copy of the project that holds one mutant after another.
 import { spawnSync } from 'node:child_process';
-import { cpSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import process from 'node:process';
 import { mutated } from './catalogue.js';
 
-const CONFIGURATION = {
-  extends: './tsconfig.json',
-  compilerOptions: {
-    noEmit: false,
-    // All copies share node_modules. With the record of another build there, the compiler would write nothing.
-    incremental: false,
-    tsBuildInfoFile: null,
-    rootDir: '.',
-    outDir: 'dist',
-    noUnusedLocals: false,
-    noUnusedParameters: false,
-  },
-  include: ['src', 'proof/sim'],
-  exclude: ['**/*.test.ts', 'src/dashboard'],
-};
+const COPIED = [
+  ...['src', 'proof', 'test', 'testdata', 'docs'],
+  ...['package.json', 'tsconfig.json', 'tsconfig.proof.json', 'vitest.config.ts'],
+];
 
-/**
- * Copies the project to `folder`: sources without the tests of whole processes, and what tests need.
- * @param {string} root
- * @param {string} folder
- */
-export function copyProject(root, folder) {
-  mkdirSync(folder, { recursive: true });
-  for (const name of ['src', 'proof', 'test', 'testdata', 'docs']) {
-    cpSync(join(root, name), join(folder, name), { recursive: true });
-  }
-  // Without vitest's configuration, which excludes the long tests.
-  for (const name of ['package.json', 'tsconfig.json']) {
-    cpSync(join(root, name), join(folder, name));
-  }
-  symlinkSync(join(root, 'node_modules'), join(folder, 'node_modules'));
-  writeFileSync(join(folder, 'tsconfig.mutant.json'), JSON.stringify(CONFIGURATION));
-}
+export class ProjectCopy {
+  /** The original text of each file of src that contains the current mutant. */
+  #originals = new Map();
+  /** The files of src that have changed since they were compiled; undefined before the first build. */
+  #stale;
 
-/**
- * Puts a mutant into a copy of the project; `undefined` compiles it as it is. Throws when it does not compile.
- * @param {import('./catalogue.js').Mutant | undefined} mutant
- * @param {string} root
- * @param {string} pristine an unchanged copy of the sources
- * @param {string} folder where to build
- */
-export function buildMutant(mutant, root, pristine, folder) {
-  copyProject(pristine, folder);
-  if (mutant !== undefined) {
-    for (const [file, text] of mutated(mutant, join(pristine, 'src'))) {
-      writeFileSync(join(folder, 'src', file), text);
+  /**
+   * @param {string} root
+   * @param {string} folder
+   */
+  constructor(root, folder) {
+    this.folder = folder;
+    mkdirSync(folder, { recursive: true });
+    for (const name of COPIED) cpSync(join(root, name), join(folder, name), { recursive: true });
+    symlinkSync(join(root, 'node_modules'), join(folder, 'node_modules'));
+  }
+
+  /**
+   * Removes the previous mutant from the sources, and applies this one. Tests need no more, because they load the sources.
+   * @param {import('./catalogue.js').Mutant | undefined} mutant
+   */
+  apply(mutant) {
+    const source = join(this.folder, 'src');
+    for (const [file, text] of this.#originals) this.#write(file, text);
+    this.#originals.clear();
+    for (const [file, text] of mutated(mutant === undefined ? [] : [mutant], source)) {
+      this.#originals.set(file, readFileSync(join(source, file), 'utf8'));
+      this.#write(file, text);
     }
   }
-  const compiler = join(root, 'node_modules', '.bin', 'tsc');
-  const result = spawnSync(compiler, ['-p', 'tsconfig.mutant.json'], {
-    cwd: folder,
-    encoding: 'utf8',
-  });
-  if (result.status !== 0) throw new Error(`does not compile: ${result.stdout}${result.stderr}`);
+
+  /** Compiles the simulator into `build`: all files the first time, and then only those that have changed. */
+  compile() {
+    if (this.#stale?.size === 0) return;
+    const configuration = {
+      extends: './tsconfig.proof.json',
+      compilerOptions: { noCheck: true, noResolve: true, sourceMap: false },
+      include: this.#stale === undefined ? ['src', 'proof/sim'] : [...this.#stale],
+    };
+    writeFileSync(join(this.folder, 'tsconfig.mutant.json'), JSON.stringify(configuration));
+    const args = ['node_modules/typescript/bin/tsc', '-p', 'tsconfig.mutant.json'];
+    const result = spawnSync(process.execPath, args, { cwd: this.folder, encoding: 'utf8' });
+    if (result.status !== 0) throw new Error(`does not compile: ${result.stdout}${result.stderr}`);
+    this.#stale = new Set();
+  }
+
+  #write(file, text) {
+    writeFileSync(join(this.folder, 'src', file), text);
+    this.#stale?.add(`src/${file}`);
+  }
 }

@@ -53,22 +53,37 @@ export const MUTANTS = [
   ...regressions,
 ];
 
+/** @typedef {{ file: string, start: number, end: number, replacement: string }} Edit */
+
 /**
- * The text of each file that the mutant changes, changed. Throws unless every patch finds its text exactly once.
+ * Returns where the patches of a mutant apply. Throws unless every patch finds its text exactly once.
  * @param {Mutant} mutant
+ * @param {string} source the folder src
+ * @returns {Edit[]}
+ */
+export function editsOf(mutant, source) {
+  return mutant.patches.map(([file, find, replacement]) => {
+    const text = readFileSync(join(source, file), 'utf8');
+    const count = text.split(find).length - 1;
+    if (count !== 1) throw new Error(`${mutant.name}: its text occurs ${count} times in ${file}`);
+    const start = text.indexOf(find);
+    return { file, start, end: start + find.length, replacement };
+  });
+}
+
+/**
+ * Returns the new text of each file that these mutants change. Their patches must not overlap.
+ * @param {readonly Mutant[]} mutants
  * @param {string} source the folder src
  * @returns {Map<string, string>}
  */
-export function mutated(mutant, source) {
+export function mutated(mutants, source) {
   const texts = new Map();
-  for (const [file, find, replacement] of mutant.patches) {
+  const edits = mutants.flatMap((mutant) => editsOf(mutant, source));
+  // From the end of a file, so that an edit does not move the others.
+  for (const { file, start, end, replacement } of edits.sort((a, b) => b.start - a.start)) {
     const text = texts.get(file) ?? readFileSync(join(source, file), 'utf8');
-    const count = text.split(find).length - 1;
-    if (count !== 1) throw new Error(`${mutant.name}: its text occurs ${count} times in ${file}`);
-    texts.set(
-      file,
-      text.replace(find, () => replacement),
-    );
+    texts.set(file, text.slice(0, start) + replacement + text.slice(end));
   }
   return texts;
 }

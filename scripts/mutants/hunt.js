@@ -6,7 +6,7 @@ import { pathToFileURL } from 'node:url';
 import { verdict } from './verdict.js';
 
 const [folder, hours, first, count, list, stop] = process.argv.slice(2);
-const load = (file) => import(pathToFileURL(join(folder, 'dist', 'proof', 'sim', file)).href);
+const load = (file) => import(pathToFileURL(join(folder, 'build', 'proof', 'sim', file)).href);
 const { runSeed } = await load('run.js');
 const { loadSqlite, sha256, turn } = await load('platform.js');
 const profiles = list.split(',');

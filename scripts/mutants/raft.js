@@ -171,7 +171,7 @@ export const raft = [
       [
         'core/raft/state.ts',
         'const index = Math.min(this.commit, this.durability.stored);',
-        'const index = this.commit;',
+        'const index: number = this.commit;',
       ],
     ],
     fallback: ['core/raft/random-cluster.long.test.ts', 'no invariant breaks'],
