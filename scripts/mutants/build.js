@@ -6,8 +6,15 @@ import process from 'node:process';
 import { mutated } from './catalogue.js';
 
 const COPIED = [
-  ...['src', 'proof', 'test', 'testdata', 'docs'],
-  ...['package.json', 'tsconfig.json', 'tsconfig.proof.json', 'vitest.config.ts'],
+  'src',
+  'proof',
+  'test',
+  'testdata',
+  'docs',
+  'package.json',
+  'tsconfig.json',
+  'tsconfig.proof.json',
+  'vitest.config.ts',
 ];
 
 export class ProjectCopy {
