@@ -20,7 +20,7 @@ import { convertToFormat1, FORMAT_1, formatsIn } from './log-formats.ts';
 import { lead, oneOfEach, votersAmong } from './members.ts';
 import { eventually, freePort, NodeProcess, runCommand } from './processes.ts';
 
-/* The promises of docs/reference/compatibility.md, for each released commit: its data opens, and its nodes work beside ours. */
+/* The promises of docs/operate/upgrade.md, for each released commit: its data opens, and its nodes work beside ours. */
 
 const root = mkdtempSync(join(tmpdir(), 'quorate-releases-'));
 const keyFile = join(root, 'key');
