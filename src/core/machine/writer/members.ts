@@ -1,4 +1,10 @@
-import { LIMITS, type Limits, limitNamed, PAGE_SIZE_BYTES } from '../../../common/base/index.ts';
+import {
+  LIMITS,
+  type Limits,
+  limitNamed,
+  PAGE_SIZE_BYTES,
+  sizeText,
+} from '../../../common/base/index.ts';
 import type { KnownMember } from '../../../common/migration-rules/index.ts';
 import {
   isVectorDefinition,
@@ -112,7 +118,7 @@ export class Members {
 
   /** Message for a transaction that changed too much. */
   get tooLarge(): string {
-    const limit = `the transaction changes more than ${Math.floor(this.transactionBytes / 2 ** 20)} MiB of pages`;
+    const limit = `the transaction changes more than ${sizeText(this.transactionBytes)} of pages`;
     if (!this.#isLimitedByOldMembers) return `${limit} (${limitNamed('transactionBytes')})`;
     return (
       `${limit} (${limitNamed('singleEntryBytes')}): it must fit into one log entry, because member ${this.#singleEntryMembers.join(', ')} ` +

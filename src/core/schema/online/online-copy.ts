@@ -8,8 +8,6 @@ import { TableCopy } from './table-copy.ts';
 import { ALL_ROWS } from './table-tree.ts';
 
 const FIRST_ROWS = 64;
-/** The share of `transactionBytes` that a batch may aim at. Pages that split add to it. */
-export const TRANSACTION_SHARE = 0.25;
 /** Another instance takes the copying over if the one that does it has not asked for this long. */
 const TAKEOVER_MS = 1_000;
 
@@ -17,11 +15,10 @@ export interface CopyStep {
   /** The instance that asks for the batch. */
   readonly by: string;
   readonly clock: Pick<Clock, 'now'>;
-  /** The usual size of a batch, and the time that none may exceed. */
+  /** The usual size of a batch, and the time and pages that none may aim beyond. */
   readonly size: Omit<BatchSize, 'rows'>;
   readonly limitMs: number;
-  /** A transaction that writes more pages fails. */
-  readonly transactionPages: number;
+  readonly limitPages: number;
   readonly compared: ComparisonResult | undefined;
 }
 
@@ -66,16 +63,16 @@ export class OnlineCopy {
   /** Does one batch, in an open write transaction. If that does not commit, this object must not be used again. */
   step(
     sql: InternalSql,
-    { by, clock, size, limitMs, transactionPages, compared }: CopyStep,
+    { by, clock, size, limitMs, limitPages, compared }: CopyStep,
   ): CopyProgress {
     const last = this.#last;
     if (last.by !== by && clock.now() < last.at + TAKEOVER_MS && !this.#comparison.hasPassed)
       return { done: last.done, isReady: false, maySwitch: false, isElsewhere: true };
     this.#scale = Math.max(1, Math.min(this.#scale, limitMs / size.ms));
-    const pages = Math.min(size.pages * this.#scale, transactionPages * TRANSACTION_SHARE);
+    const pages = Math.min(size.pages * this.#scale, limitPages);
     // At worst, each row is on another page of the shadow and of each of its indexes.
     const trees = 1 + Math.max(...this.shadows.map(({ plan }) => plan.built.length));
-    const rows = Math.min(this.#rows, Math.ceil((transactionPages * TRANSACTION_SHARE) / trees));
+    const rows = Math.min(this.#rows, Math.ceil(limitPages / trees));
     const budget = new BatchBudget({ ms: size.ms * this.#scale, pages, rows }, clock);
     const hasCaughtUp = this.#copy(sql, budget);
     if (budget.rows > 0) this.#rows = budget.nextRows(sql.connection.flush());

@@ -19,7 +19,7 @@ import { forgetCopies } from '../migration/job.ts';
 import type { PreparedWork } from '../migration/schema-transaction.ts';
 import { BatchBudget, type BatchSize } from './batch-budget.ts';
 import { freeSome, onlineTables } from './leftovers.ts';
-import { type CopyProgress, OnlineCopy, TRANSACTION_SHARE } from './online-copy.ts';
+import { type CopyProgress, OnlineCopy } from './online-copy.ts';
 import { planOnline } from './plan.ts';
 import { isReport } from './script-effects.ts';
 import { OLD_ROWS, Shadow } from './shadow.ts';
@@ -30,6 +30,8 @@ import { countCopiedRows, switchTrees } from './switch-trees.ts';
 export const ABANDONED_MS = 30_000;
 /** The share of `entryPages` that a batch aims at. A larger seal would be logged as whole pages instead of a delta. */
 const ENTRY_SHARE = 0.75;
+/** The share of `transactionBytes` that a batch may aim at. Pages that split add to it. */
+const TRANSACTION_SHARE = 0.25;
 /** Any batch writes a few pages, such as the one with its progress. */
 const PAGES_MIN = 24;
 /** No batch aims at more than this share of the migration's `stallMs`. */
@@ -99,7 +101,7 @@ export class OnlineMigrations {
         clock: this.#clock,
         size: this.#size,
         limitMs,
-        transactionPages: this.#members.transactionBytes / PAGE_SIZE_BYTES,
+        limitPages: this.#limitPages,
         compared: request.online?.compared,
       });
     } catch (error) {
@@ -176,12 +178,13 @@ export class OnlineMigrations {
     return expiry - now;
   }
 
+  get #limitPages(): number {
+    return (this.#members.transactionBytes / PAGE_SIZE_BYTES) * TRANSACTION_SHARE;
+  }
+
   #budget(): BatchBudget {
-    const most = (this.#members.transactionBytes / PAGE_SIZE_BYTES) * TRANSACTION_SHARE;
-    return new BatchBudget(
-      { ms: this.#size.ms, pages: Math.min(this.#size.pages, most), rows: 0 },
-      this.#clock,
-    );
+    const pages = Math.min(this.#size.pages, this.#limitPages);
+    return new BatchBudget({ ms: this.#size.ms, pages, rows: 0 }, this.#clock);
   }
 }
 
