@@ -188,7 +188,7 @@ const SURROUNDINGS = {
     after: `const [row] = await (await GET()).json();
       if (row.seven !== 7) throw new Error('another row');`,
   },
-  'frameworks-nuxt-and-nitro': {
+  'frameworks-nuxt-nitro-and-db0': {
     ...BUNDLED,
     after: `const [row] = await sql\`SELECT \${7} AS seven\`;
       if (row.seven !== 7) throw new Error('another row');`,
