@@ -49,12 +49,17 @@ const ENTRIES = {
   'quorate-cli': 'cli/main.ts',
   'quorate-bridge': 'drop-in/thread/bridge-thread.ts',
   'quorate-registered-sqlite3': 'drop-in/register/sqlite3.ts',
+  'quorate-registered-libsql': 'drop-in/libsql/index.ts',
+  'quorate-registered-libsql-promise': 'drop-in/libsql/promise.ts',
   'quorate-resolve-hooks': 'drop-in/register/resolve-hooks.ts',
 };
 
+const CLASS_WITH_EXPORTS = 'Object.assign(module.exports.Database, module.exports)';
 /** Entries that replace a module with a default export, and what that export is. `require` returns the same. */
 const DEFAULT_EXPORTS = {
-  'quorate-better-sqlite3': 'Object.assign(module.exports.Database, module.exports)',
+  'quorate-better-sqlite3': CLASS_WITH_EXPORTS,
+  'quorate-registered-libsql': CLASS_WITH_EXPORTS,
+  'quorate-registered-libsql-promise': CLASS_WITH_EXPORTS,
   'quorate-node-sqlite': 'module.exports',
 };
 

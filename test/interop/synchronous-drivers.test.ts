@@ -10,7 +10,7 @@ import { INSTALLING, installPackages } from './packages.ts';
 import { interoperabilityRequired } from './peers.ts';
 import { type CommandResult, freePort, runCommand } from './processes.ts';
 
-/* quorate/better-sqlite3 and quorate/node-sqlite beside the real drivers. QUORATE_RUNS sets the number of seeds. */
+/* The replacements of better-sqlite3, node:sqlite and libsql beside the real drivers. QUORATE_RUNS sets the number of seeds. */
 
 const SEEDS = process.env.QUORATE_RUNS ?? '8';
 /** This version of the driver has its binaries in the package, so nothing is compiled. */
@@ -21,6 +21,7 @@ const PACKAGES = [
   'drizzle-orm@0.45.4',
   'knex@3.3.0',
   'kysely@0.29.10',
+  'libsql@0.5.29',
   'typeorm@1.1.1',
 ];
 const MAJORS = [20, 22, 24, 26];
@@ -59,13 +60,19 @@ describe.skipIf(missing !== undefined)(
   () => {
     let node: QuorateNode;
     let env: NodeJS.ProcessEnv;
+    let httpAddress: string;
 
     beforeAll(async () => {
       project.link();
       const programs = fileURLToPath(new URL('synchronous-drivers', import.meta.url));
       cpSync(programs, project.root, { recursive: true });
       const address = `127.0.0.1:${await freePort()}`;
-      node = await startNode({ dir: join(project.root, 'node'), address });
+      httpAddress = `127.0.0.1:${await freePort()}`;
+      node = await startNode({
+        dir: join(project.root, 'node'),
+        address,
+        http: { address: httpAddress },
+      });
       await node.ready();
       env = { QUORATE_SERVERS: address };
     });
@@ -96,6 +103,29 @@ describe.skipIf(missing !== undefined)(
       const { steps, failed } = JSON.parse(result.stdout);
       expect(failed).toBeGreaterThan(0);
       expect(failed).toBeLessThan(steps / 2);
+    });
+
+    test('@libsql/client and libsql have the same results and errors', async () => {
+      const seeds = process.env.QUORATE_RUNS ?? '3';
+      const real = await run(['libsql.mjs', 'local', seeds]);
+      expect(real).toMatchObject(SUCCESS);
+      const steps = real.stdout.split('\n');
+      const failed = steps.filter((step) => step.includes('=> { error'));
+      expect(failed.length).toBeGreaterThan(0);
+      expect(failed.length).toBeLessThan(steps.length / 2);
+      const ours = await run(['--import', 'quorate/register', 'libsql.mjs', 'libsql', seeds]);
+      expect(ours).toMatchObject(SUCCESS);
+      expect(ours.stdout.split('\n')).toEqual(steps);
+      expect(await node.cluster.databases('libsql-*')).toHaveLength(2 * Number(seeds));
+    });
+
+    test('a database of libSQL is replicated, left to the real package, or refused', async () => {
+      const variables = { ...env, QUORATE_FILES: 'shared-*', REMOTE: `http://${httpAddress}` };
+      expect(await run(['libsql-routing.mjs', 'before'], variables)).toMatchObject(SUCCESS);
+      const registered = ['--import', 'quorate/register', 'libsql-routing.mjs'];
+      expect(await run(registered, variables)).toMatchObject(SUCCESS);
+      const rows = await node.database('shared-old.db').query('SELECT x FROM t');
+      expect(rows).toEqual([{ x: 'kept' }, { x: 'added' }]);
     });
 
     test("Drizzle's, Kysely's, Knex's and TypeORM's own drivers have the same results", async () => {
@@ -172,13 +202,14 @@ describe.skipIf(missing !== undefined)(
       }
     });
 
-    test.for(MAJORS)('quorate/register replaces all three modules on Node %i', async (major) => {
+    test.for(MAJORS)('quorate/register replaces all modules on Node %i', async (major) => {
       const program = `
       import { equal } from 'node:assert/strict';
       import { createRequire } from 'node:module';
       import Database, { SqliteError } from 'better-sqlite3';
       import sqlite, { DatabaseSync } from 'node:sqlite';
       import sqlite3 from 'sqlite3';
+      import Libsql from 'libsql';
       const require = createRequire(import.meta.url);
       equal(require('better-sqlite3'), Database);
       equal(require(require.resolve('better-sqlite3')).SqliteError, SqliteError);
@@ -189,14 +220,19 @@ describe.skipIf(missing !== undefined)(
       equal(require('node:sqlite'), sqlite);
       equal(process.getBuiltinModule?.('node:sqlite') ?? sqlite, sqlite);
       equal(require('sqlite3').verbose().Database, sqlite3.Database);
+      equal(require('libsql'), Libsql);
+      equal((await import('./node_modules/libsql/index.js')).default, Libsql);
+      equal((await import('libsql/promise')).default, require('libsql/promise'));
+      equal('db' in new Libsql(':memory:'), true);
       Database('${major}.db').exec('CREATE TABLE t (x); INSERT INTO t VALUES (1)');
       new DatabaseSync('${major}.db').exec('INSERT INTO t VALUES (2)');
+      new Libsql('${major}.db').exec('INSERT INTO t VALUES (8)');
       new sqlite3.Database('${major}.db').run('INSERT INTO t VALUES (4)');`;
       expect(await project.start(program, env, nodeOf(major)).finish().then(quiet)).toMatchObject(
         SUCCESS,
       );
       const sum = await node.database(`${major}.db`).first('SELECT sum(x) AS sum FROM t');
-      expect(sum).toEqual({ sum: 7 });
+      expect(sum).toEqual({ sum: 15 });
     });
   },
 );

@@ -18,7 +18,7 @@ interface Driver {
   pathOf(given: unknown): string | undefined;
 }
 
-/** The methods of the three drivers whose first argument is SQL. */
+/** The methods of the drivers whose first argument is SQL. */
 const TAKE_SQL = new Set<PropertyKey>(['prepare', 'exec', 'run', 'get', 'all', 'each', 'map']);
 const REPORTED_MAX = 1024;
 const reported = new Set<string>();

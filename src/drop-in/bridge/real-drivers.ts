@@ -2,10 +2,12 @@ import { readFileSync } from 'node:fs';
 import nodeModule from 'node:module';
 import { join, resolve } from 'node:path';
 import process from 'node:process';
+import { fileURLToPath } from 'node:url';
 import { messageOf } from '../../common/base/index.ts';
+import { requireInstalled } from '../../host/index.ts';
 import { report } from '../standard-error.ts';
 
-export type DriverName = 'better-sqlite3' | 'node:sqlite' | 'sqlite3';
+export type DriverName = 'better-sqlite3' | 'node:sqlite' | 'sqlite3' | 'libsql' | 'libsql/promise';
 
 /** Loads the drivers that `quorate/register` has replaced, for the databases that are not replicated. */
 class RealDrivers {
@@ -43,7 +45,7 @@ class RealDrivers {
     const entry = this.#find(driver);
     if (entry === undefined) return undefined;
     try {
-      checkNodeVersion(entry);
+      if (!driver.startsWith('libsql')) checkNodeVersion(entry);
       const loaded = require(entry);
       // This package loads its addon with the first connection.
       if (driver === 'better-sqlite3') loaded(':memory:').close();
@@ -62,7 +64,9 @@ class RealDrivers {
 
   /** Before Node 22.15, the hooks for `import` run on another thread, and leave no request. */
   #find(driver: DriverName): string | undefined {
-    const mains = [process.argv[1] ?? 'index.js', 'index.js'];
+    // With pnpm, a driver that only a dependency uses is visible to other packages, but not to the application.
+    const own = fileURLToPath(requireInstalled('quorate-register.cjs'));
+    const mains = [process.argv[1] ?? 'index.js', 'index.js', own];
     const guesses = mains.map((main) => ({ from: resolve(main), name: driver }));
     const request = this.requests.get(driver);
     for (const { from, name } of request === undefined ? guesses : [request, ...guesses]) {

@@ -92,7 +92,7 @@ function openOptionsOf({ source, mustExist, ...rest }: ConnectionOptions): OpenO
   return { ...rest, source: replicatedFile(path, mustExist, rest.timeoutMs) };
 }
 
-/** One SQLite connection with blocking calls, on which both drivers are built. A JavaScript number is bound as REAL. */
+/** One SQLite connection with blocking calls, on which the synchronous drivers are built. A JavaScript number is bound as REAL. */
 export class SyncConnection {
   isOpen = true;
   #state: Answer['state'] = 'plain';

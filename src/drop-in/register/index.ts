@@ -1,5 +1,5 @@
 /**
- * Puts Quorate in place of `better-sqlite3`, `node:sqlite` and `sqlite3`: `node --import quorate/register app.js`.
+ * Puts Quorate in place of `better-sqlite3`, `libsql`, `node:sqlite` and `sqlite3`: `node --import quorate/register app.js`.
  * @module quorate/register
  */
 import { writeSync } from 'node:fs';

@@ -15,6 +15,8 @@ const REPLACEMENTS = {
   'better-sqlite3': 'quorate-better-sqlite3.cjs',
   'node:sqlite': 'quorate-node-sqlite.cjs',
   sqlite3: 'quorate-registered-sqlite3.cjs',
+  libsql: 'quorate-registered-libsql.cjs',
+  'libsql/promise': 'quorate-registered-libsql-promise.cjs',
 } as const;
 
 type RequireArguments = [
@@ -107,7 +109,7 @@ function warnOfAddon(path: string): void {
   if (!/sqlite|libsql|sqlcipher/i.test(inPackage)) return;
   report(
     'warn',
-    `the application has loaded the SQLite addon ${path} past quorate/register. WHAT IT WRITES THROUGH THAT ADDON IS NOT REPLICATED. Only better-sqlite3, sqlite3 and node:sqlite are replaced, and a bundler must treat them as external`,
+    `the application has loaded the SQLite addon ${path} past quorate/register. WHAT IT WRITES THROUGH THAT ADDON IS NOT REPLICATED. Only better-sqlite3, libsql, sqlite3 and node:sqlite are replaced, and a bundler must treat them as external`,
   );
 }
 

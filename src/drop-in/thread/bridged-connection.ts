@@ -213,7 +213,9 @@ export class BridgedConnection {
     const begins = control?.isAlone === true && !this.#connection.inTransaction;
     if (begins && kind === 'begin' && (control.mode ?? 'deferred') === 'deferred') {
       // Without the lock, a transaction that reads and then writes would fail whenever another instance has written.
-      return { sql: isTaken ? 'BEGIN DEFERRED' : 'BEGIN', takesLock: !isTaken };
+      // With BEGIN TRANSACTION READONLY, a program of libSQL says that it will not write.
+      const takesLock = !isTaken && control.name !== 'readonly';
+      return { sql: takesLock ? 'BEGIN' : 'BEGIN DEFERRED', takesLock };
     }
     const takesLock = mayWrite(sql) || (begins && (kind === 'begin' || kind === 'savepoint'));
     if (isTaken && (takesLock || pragma?.name === 'optimize')) throw locked();

@@ -25,20 +25,20 @@ export const SCHEMA = `
   INSERT INTO owner (name) VALUES ('a'), ('b'), ('c');
 `;
 
-const VALUES = [
+export const VALUES = [
   [0, 1, 2, 3, 13, -1, 1.5, 2 ** 53, 1e300, Number.NaN, Number.POSITIVE_INFINITY, null],
   [1n, 2n, 2n ** 53n + 1n, 1n - 2n ** 63n, '', 'a', 'b', '1', '1.0', 'veto', "o'é😀", 'x\0y'],
   [Buffer.from('ab'), Buffer.alloc(0), new Uint8Array([9, 8, 7]).subarray(1)],
   ['A', 'a ', 'É', 'é'],
 ].flat();
 /** Around the sizes at which a value needs an overflow page, and leaves each fast path. */
-const LARGE_VALUES = [5_000, 16_384, 16_385, 65_537, 300_000].flatMap((length) => [
+export const LARGE_VALUES = [5_000, 16_384, 16_385, 65_537, 300_000].flatMap((length) => [
   'é😀 text,'.repeat(length).slice(0, length).toWellFormed(),
   Buffer.alloc(length, 'blob\0'),
 ]);
 const ODD_VALUES = [undefined, true, 2n ** 64n, new Date(0), Symbol.iterator, [1], {}];
 
-const STATEMENTS = [
+export const STATEMENTS = [
   'INSERT INTO owner (name) VALUES (?)',
   'INSERT OR IGNORE INTO owner (name) VALUES (:name)',
   'INSERT OR ROLLBACK INTO owner (name) VALUES (?)',
@@ -112,14 +112,18 @@ const OUTSIDE_TRANSACTIONS = [
   'SELECT last_insert_rowid()',
 ];
 
-/** `modes` are the driver's methods that switch a statement to another form of result. */
-export function generator(seed, { modes, inTransaction, hasTransactions }) {
+export function randomOf(seed) {
   let state = seed;
   const below = (limit) => {
     state = (Math.imul(state, 1_664_525) + 1_013_904_223) >>> 0;
     return Math.floor((state / 2 ** 32) * limit);
   };
-  const pick = (list) => list[below(list.length)];
+  return { below, pick: (list) => list[below(list.length)] };
+}
+
+/** `modes` are the driver's methods that switch a statement to another form of result. */
+export function generator(seed, { modes, inTransaction, hasTransactions }) {
+  const { below, pick } = randomOf(seed);
   const value = () => {
     const kind = below(40);
     if (kind === 0) return pick(ODD_VALUES);

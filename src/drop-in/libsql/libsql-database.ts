@@ -1,0 +1,172 @@
+import { classify, foldCase, piecesOf, splitStatements } from '../../common/sql/index.ts';
+import { checkString } from '../better-sqlite3/checked-arguments.ts';
+import { fileOf, refusal, SyncConnection } from '../bridge/index.ts';
+import { notSupported, SqliteError, sqliteErrorOf } from './libsql-errors.ts';
+import { checkOpen, LibsqlStatement } from './libsql-statement.ts';
+
+interface Options {
+  readonly syncUrl?: string;
+  readonly encryptionKey?: string;
+  readonly timeout?: number;
+}
+
+export const Authorization = { ALLOW: 0, DENY: 1 } as const;
+
+const CACHE_SIZE = -2_000;
+const REMOTE = /^(?:libsql|https?):\/\//;
+/** The pragmas and URI parameters that give libSQL a key. SQLite would ignore them, and leave the data unencrypted. */
+const KEY = /^(?:hex|text)?(?:re)?key$/;
+const BEGIN = {
+  default: 'BEGIN',
+  deferred: 'BEGIN DEFERRED',
+  immediate: 'BEGIN IMMEDIATE',
+  exclusive: 'BEGIN EXCLUSIVE',
+} as const;
+
+/** Returns the file that the constructor's first argument names; undefined for a remote database, or one in memory. */
+export function pathOf(given: unknown): string | undefined {
+  return typeof given === 'string' && !REMOTE.test(given) ? fileOf(given).path : undefined;
+}
+
+/** The class `Database` of the package `libsql`. */
+export class LibsqlDatabase {
+  readonly memory: boolean;
+  readonly readonly = false;
+  readonly name = '';
+  open = true;
+  declare readonly inTransaction: boolean;
+  readonly #connection: SyncConnection;
+  #safeIntegers = false;
+
+  constructor(name: string, options?: Options | null) {
+    checkString(name);
+    if (REMOTE.test(name)) throw notSupported('remote');
+    if (options?.syncUrl) throw notSupported('sync');
+    const { path, mode, parameters } = fileOf(name);
+    if (options?.encryptionKey || parameters.some((each) => KEY.test(each)))
+      throw notSupported('encryption');
+    const connection = new SyncConnection(
+      {
+        source: path ?? new Uint8Array(),
+        isReadOnly: mode === 'ro',
+        mustExist: mode === 'ro' || mode === 'rw',
+        allowsQuotedStrings: false,
+        timeoutMs: Math.max(0, Math.trunc(options?.timeout ?? 0)),
+        cacheSize: CACHE_SIZE,
+      },
+      sqliteErrorOf,
+    );
+    this.#connection = connection;
+    this.memory = name === ':memory:';
+    Object.defineProperty(this, 'inTransaction', { get: () => connection.inTransaction });
+  }
+
+  /** As in the package, whatever follows the first statement is ignored. */
+  prepare(text: string): LibsqlStatement {
+    checkString(text);
+    const [sql = ''] = splitStatements(text);
+    const reader = sql !== '' && this.#checked([sql], () => this.#connection.compile(sql)).reader;
+    return new LibsqlStatement(this.#connection, sql, reader).safeIntegers(this.#safeIntegers);
+  }
+
+  exec(script: string): void {
+    checkString(script);
+    this.#checked([...splitStatements(script)], () => this.#connection.exec(script));
+  }
+
+  /** Makes a call with these statements, and explains why those that only libSQL has cannot run. */
+  #checked<T>(statements: readonly string[], call: () => T): T {
+    checkOpen(this.#connection);
+    if (statements.some((sql) => KEY.test(classify(sql).pragma?.name ?? '')))
+      throw notSupported('encryption');
+    try {
+      return call();
+    } catch (error) {
+      const failsAtTo = error instanceof SqliteError && /near "to": syntax/i.test(error.message);
+      throw failsAtTo && statements.some(altersColumn) ? notSupported('alterColumn', error) : error;
+    }
+  }
+
+  pragma(text: string, options?: { readonly simple?: boolean } | null): unknown {
+    checkString(text);
+    const statement = this.prepare(`PRAGMA ${text}`);
+    return options?.simple ? statement.get() : statement.all();
+  }
+
+  /** Unlike in better-sqlite3, transactions do not nest. `run` is never repeated, not even after a failover. */
+  transaction(run: (...args: unknown[]) => unknown): unknown {
+    if (typeof run !== 'function') throw new TypeError('Expected first argument to be a function');
+    const properties: PropertyDescriptorMap = { database: { value: this, enumerable: true } };
+    const variants = Object.entries(BEGIN).map(([mode, begin]) => {
+      const variant = (...args: unknown[]): unknown => this.#within(begin, () => run(...args));
+      properties[mode] = { value: variant };
+      return variant;
+    });
+    for (const variant of variants) Object.defineProperties(variant, properties);
+    return variants[0];
+  }
+
+  #within(begin: string, run: () => unknown): unknown {
+    this.exec(begin);
+    try {
+      const result = run();
+      this.exec('COMMIT');
+      return result;
+    } catch (error) {
+      // The failure of a needless ROLLBACK would hide the error, which may say that the outcome is unknown.
+      if (this.inTransaction) this.exec('ROLLBACK');
+      throw error;
+    }
+  }
+
+  defaultSafeIntegers(isOn?: boolean): this {
+    this.#safeIntegers = isOn ?? true;
+    return this;
+  }
+
+  close(): void {
+    if (this.#connection.isOpen) this.#connection.close();
+    this.open = false;
+  }
+
+  maxWriteReplicationIndex(): undefined {
+    return undefined;
+  }
+
+  sync(): never {
+    throw notSupported('sync');
+  }
+
+  syncUntil(): never {
+    throw notSupported('sync');
+  }
+
+  interrupt(): never {
+    throw notSupported('interrupt');
+  }
+
+  authorizer(): never {
+    throw refusal('hooks');
+  }
+
+  loadExtension(): never {
+    throw refusal('extensions');
+  }
+
+  static {
+    // The package has these methods of better-sqlite3 only by name.
+    for (const method of ['aggregate', 'backup', 'function', 'serialize', 'table', 'unsafeMode']) {
+      const value = (): never => {
+        throw new Error('not implemented');
+      };
+      const member = { value, writable: true, configurable: true };
+      Object.defineProperty(LibsqlDatabase.prototype, method, member);
+    }
+  }
+}
+
+/** Whether a statement is ALTER TABLE … ALTER …. */
+function altersColumn(sql: string): boolean {
+  const [first, ...rest] = [...piecesOf(sql)].map(({ text }) => foldCase(text));
+  return first === 'alter' && rest.includes('alter');
+}

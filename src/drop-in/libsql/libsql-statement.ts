@@ -1,0 +1,133 @@
+import { performance } from 'node:perf_hooks';
+import { types } from 'node:util';
+import type { ColumnOrigin } from '../../app/index.ts';
+import { isBytes, isInt64, type Value } from '../../common/base/index.ts';
+import { classify } from '../../common/sql/index.ts';
+import { driverValue, flatRows } from '../better-sqlite3/row-makers.ts';
+import { bytesOf, NO_ROWS, parameterNames, type SyncConnection } from '../bridge/index.ts';
+import { notSupported, SqliteError } from './libsql-errors.ts';
+
+export function checkOpen(connection: SyncConnection): void {
+  if (!connection.isOpen) throw new TypeError('The database connection is not open');
+}
+
+/** A statement of the package `libsql`. Its methods differ from each other in the same ways as there. */
+export class LibsqlStatement {
+  readonly reader: boolean;
+  readonly #connection: SyncConnection;
+  /** Empty if the program's text has no statement. */
+  readonly #sql: string;
+  /** `@libsql/client` asks twice before each query. They are not kept longer, since any instance may alter a table. */
+  #columns: readonly ColumnOrigin[] | undefined;
+  #isRaw = false;
+  #plucks = false;
+  #isSafe = false;
+
+  constructor(connection: SyncConnection, sql: string, reader: boolean) {
+    this.#connection = connection;
+    this.#sql = sql;
+    this.reader = reader;
+  }
+
+  raw(isOn?: boolean): this {
+    if (!this.reader) throw new Error('The raw() method is only for statements that return data');
+    this.#isRaw = isOn ?? true;
+    return this;
+  }
+
+  pluck(isOn?: boolean): this {
+    this.#plucks = isOn ?? true;
+    return this;
+  }
+
+  safeIntegers(isOn?: boolean): this {
+    this.#isSafe = isOn ?? true;
+    return this;
+  }
+
+  columns(): ColumnOrigin[] {
+    checkOpen(this.#connection);
+    this.#columns ??= this.reader ? this.#connection.columns(this.#sql) : [];
+    return this.#columns.map((column) => ({ ...column }));
+  }
+
+  /** Checks a call that runs the statement, and returns its values. */
+  #begin(args: readonly unknown[]): Value[] {
+    checkOpen(this.#connection);
+    if (this.#sql === '') throw new SqliteError('not an error', 'SQLITE_OK', 0);
+    this.#columns = undefined;
+    return boundValues(this.#sql, args);
+  }
+
+  run(...args: unknown[]): { changes: number; duration: number; lastInsertRowid: number } {
+    const beganAt = performance.now();
+    const result = this.#connection.run(this.#sql, this.#begin(args), NO_ROWS);
+    return {
+      changes: classify(this.#sql).isDml ? result.changes : 0,
+      duration: secondsSince(beganAt),
+      lastInsertRowid: Number(result.lastInsertRowid),
+    };
+  }
+
+  #rows(wanted: 'all' | 'first', args: readonly unknown[]): object[] {
+    const isSafe = this.#isSafe;
+    const form = { bigints: isSafe, rows: wanted };
+    const { columns, rows } = this.#connection.query(this.#sql, this.#begin(args), form);
+    if (this.#isRaw) return rows.map((row) => row.map((value) => driverValue(value, isSafe)));
+    return rows.map(flatRows(columns, isSafe)) as object[];
+  }
+
+  get(...args: unknown[]): unknown {
+    const beganAt = performance.now();
+    const [row] = this.#rows('first', args);
+    if (row === undefined || this.#isRaw) return row;
+    return { ...row, _metadata: { duration: secondsSince(beganAt) } };
+  }
+
+  iterate(...args: unknown[]): IterableIterator<object> {
+    const rows = this.#rows('all', args);
+    return (this.#isRaw ? rows : rows.map(withArrayBuffers)).values();
+  }
+
+  all(...args: unknown[]): unknown[] {
+    const rows = [...this.iterate(...args)];
+    return this.#plucks ? rows.map((row) => Object.values(row)[0]) : rows;
+  }
+
+  interrupt(): never {
+    throw notSupported('interrupt');
+  }
+}
+
+function secondsSince(beganAt: number): number {
+  return (performance.now() - beganAt) / 1000;
+}
+
+function withArrayBuffers(row: object): object {
+  for (const [name, value] of Object.entries(row))
+    if (isBytes(value)) Reflect.set(row, name, bytesOf(value).buffer);
+  return row;
+}
+
+/** A single object has the values by name. Otherwise they go by position, also to parameters that have a name. */
+function boundValues(sql: string, args: readonly unknown[]): Value[] {
+  const [first] = args;
+  const isNamed = args.length === 1 && typeof first === 'object' && !Array.isArray(first);
+  if (!isNamed) return args.flat().map(toValue);
+  return parameterNames(sql).map((name) => {
+    if (name === undefined || first === null)
+      throw new TypeError('A single object binds named parameters: pass other values in an array');
+    return toValue(Reflect.get(first, name.slice(1)));
+  });
+}
+
+function toValue(value: unknown): Value {
+  if (typeof value === 'string') return value;
+  if (typeof value === 'number') return Number.isNaN(value) ? null : value;
+  if (value === null || value === undefined) return null;
+  if (types.isUint8Array(value) || types.isFloat32Array(value)) return bytesOf(value);
+  if (typeof value !== 'bigint')
+    throw new Error('SQLite3 can only bind numbers, strings, bigints, buffers, and null');
+  if (isInt64(value)) return value;
+  throw new RangeError(`Loss of precision reading BigInt (${BigInt.asIntN(64, value)})`);
+}
