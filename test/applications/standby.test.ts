@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
@@ -7,47 +7,54 @@ import { FailingCluster } from '../process/failing-cluster.ts';
 import { Program } from '../process/program.ts';
 import { actual } from './actual.ts';
 import { install, NODE } from './application.ts';
+import { mastra } from './mastra.ts';
+import { payload } from './payload.ts';
 
-test('a standby pair of Actual keeps every write while its active instance is killed or frozen', async () => {
-  const directory = mkdtempSync(join(tmpdir(), 'quorate-standby-'));
-  const cluster = await FailingCluster.start(directory);
-  onTestFinished(async () => {
-    await Program.killAll();
-    await cluster.stop();
-    rmSync(directory, { recursive: true });
-  });
-  const { servers } = cluster;
-  const cwd = await install(actual, servers);
-  const start = async () => {
-    const port = await freePort();
-    const own = actual.environment(port, { servers, directory });
-    const env = { ...own, NODE_ENV: 'production', HOME: directory, QUORATE_STANDBY: '1' };
-    const url = `http://127.0.0.1:${port}`;
-    const serves = () =>
-      fetch(url + actual.readyPath).then(
-        ({ ok }) => ok,
-        () => false,
-      );
-    return { url, serves, program: new Program([...NODE, ...actual.start], { cwd, env }) };
-  };
-  let active = await start();
-  await expect.poll(active.serves).toBe(true);
-  const api = await actual.setUp(active.url);
-  const acknowledged: string[] = [];
-  for (const signal of ['SIGKILL', 'SIGSTOP', 'SIGTERM'] as const) {
-    const standby = await start();
-    await standby.program.says('standing by');
-    // A new leader is no reason for a takeover.
-    await cluster.killLeader();
-    expect((await api.create(active.url, signal)).ok).toBe(true);
-    acknowledged.push(signal);
-    expect(await standby.serves()).toBe(false);
+test.each([actual, mastra, payload])(
+  'a standby pair of $name keeps every write while its active instance is killed or frozen',
+  async (application) => {
+    const directory = mkdtempSync(join(tmpdir(), 'quorate-standby-'));
+    const cluster = await FailingCluster.start(directory);
+    onTestFinished(async () => {
+      await Program.killAll();
+      await cluster.stop();
+      rmSync(directory, { recursive: true });
+    });
+    const { servers } = cluster;
+    const cwd = await install(application, servers);
+    const start = async () => {
+      const port = await freePort();
+      const own = application.environment(port, { servers, directory });
+      const env = { NODE_ENV: 'production', HOME: directory, ...own, QUORATE_STANDBY: '1' };
+      mkdirSync(env.HOME, { recursive: true });
+      const url = `http://127.0.0.1:${port}`;
+      const serves = () =>
+        fetch(url + application.readyPath).then(
+          ({ ok }) => ok,
+          () => false,
+        );
+      return { url, serves, program: new Program([...NODE, ...application.start], { cwd, env }) };
+    };
+    let active = await start();
+    await expect.poll(active.serves).toBe(true);
+    const api = await application.setUp(active.url);
+    const acknowledged: string[] = [];
+    for (const signal of ['SIGKILL', 'SIGSTOP', 'SIGTERM'] as const) {
+      const standby = await start();
+      await standby.program.says('standing by');
+      // A new leader is no reason for a takeover.
+      await cluster.killLeader();
+      expect((await api.create(active.url, signal)).ok).toBe(true);
+      acknowledged.push(signal);
+      expect(await standby.serves()).toBe(false);
 
-    active.program.signal(signal);
-    await expect.poll(standby.serves).toBe(true);
-    expect(await api.list(standby.url)).toEqual(acknowledged);
-    if (signal === 'SIGSTOP')
-      expect(await active.program.stop('SIGCONT')).toMatchObject({ code: 1 });
-    active = standby;
-  }
-});
+      active.program.signal(signal);
+      await expect.poll(standby.serves).toBe(true);
+      expect(await api.list(standby.url)).toEqual(acknowledged);
+      if (signal === 'SIGSTOP')
+        expect(await active.program.stop('SIGCONT')).toMatchObject({ code: 1 });
+      expect(active.program.stderr).not.toContain('refused a connection to');
+      active = standby;
+    }
+  },
+);
