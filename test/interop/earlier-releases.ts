@@ -7,6 +7,7 @@ import {
   readFileSync,
   rmSync,
   symlinkSync,
+  writeFileSync,
 } from 'node:fs';
 import { rename } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -20,25 +21,32 @@ import { runCommand } from './processes.ts';
 export const RELEASE_1 = 'afbc95b';
 /** A later commit, which renames a column in three steps and records changed rows with triggers. */
 export const RELEASE_2 = '1076d65c';
+/** Version 0.2.0, the first that writes log format 2. */
+export const RELEASE_0_2 = 'c983f073';
 
 export interface Release {
   readonly commit: string;
   readonly hasScheduledBackups: boolean;
   readonly hasEncryption: boolean;
+  /** The latest format of the Raft log that it knows. */
+  readonly logFormat: 1 | 2;
 }
 
 /** Every released commit, oldest first. `released-commits.test.ts` upgrades from each. */
 export const RELEASES: readonly Release[] = [
-  { commit: RELEASE_1, hasScheduledBackups: false, hasEncryption: false },
-  { commit: '3a6550a', hasScheduledBackups: true, hasEncryption: false },
-  { commit: '7972d717', hasScheduledBackups: true, hasEncryption: false },
-  { commit: RELEASE_2, hasScheduledBackups: true, hasEncryption: true },
-  { commit: '914cc468', hasScheduledBackups: true, hasEncryption: true },
-  { commit: '86e31e1d', hasScheduledBackups: true, hasEncryption: true },
+  { commit: RELEASE_1, hasScheduledBackups: false, hasEncryption: false, logFormat: 1 },
+  { commit: '3a6550a', hasScheduledBackups: true, hasEncryption: false, logFormat: 1 },
+  { commit: '7972d717', hasScheduledBackups: true, hasEncryption: false, logFormat: 1 },
+  { commit: RELEASE_2, hasScheduledBackups: true, hasEncryption: true, logFormat: 1 },
+  { commit: '914cc468', hasScheduledBackups: true, hasEncryption: true, logFormat: 1 },
+  { commit: '86e31e1d', hasScheduledBackups: true, hasEncryption: true, logFormat: 1 },
+  { commit: RELEASE_0_2, hasScheduledBackups: true, hasEncryption: true, logFormat: 2 },
 ];
 
 const CHECKOUT = fileURLToPath(new URL('../..', import.meta.url));
 const CACHE = join(CHECKOUT, 'build', 'releases');
+/** The parts of a commit from which it is built. */
+const SOURCES = ['package.json', 'tsconfig.json', 'NOTICE', 'bin', 'scripts', 'src'];
 /** The parts of a build that tests run. */
 const KEPT = ['package.json', 'bin', 'dist/app', 'dist/dashboard', 'dist/sqlite'];
 
@@ -73,14 +81,12 @@ async function buildIntoCache(commit: string, cached: string): Promise<void> {
 
 async function build(commit: string, directory: string): Promise<void> {
   const archive = join(directory, 'release.tar');
-  await succeed(['git', '-C', CHECKOUT, 'archive', '--output', archive, commit]);
+  await succeed(['git', '-C', CHECKOUT, 'archive', '--output', archive, commit, ...SOURCES]);
   await succeed(['tar', '-xf', archive, '-C', directory]);
   symlinkSync(join(CHECKOUT, 'node_modules'), join(directory, 'node_modules'));
-  // Only the bundles are run, and they are made from the sources. But later bundlers also collect declarations.
-  if (commit !== RELEASE_1) {
-    const compiler = join(CHECKOUT, 'node_modules/.bin/tsc');
-    await succeed([compiler, '-p', join(directory, 'tsconfig.build.json'), '--noCheck']);
-  }
+  // Only the bundles are run, and they are made from the sources. Collecting declarations would need the compiler.
+  const bundler = join(directory, 'scripts/bundle.js');
+  writeFileSync(bundler, readFileSync(bundler, 'utf8').replace(/^gatherTypes\(.*$/m, ''));
   mkdirSync(join(directory, 'dist/app'), { recursive: true });
   for (const script of ['bundle.js', 'copy-wasm.js']) {
     await succeed([process.execPath, join(directory, 'scripts', script)]);

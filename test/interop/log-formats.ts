@@ -6,8 +6,8 @@ import { eventually, type NodeProcess } from './processes.ts';
 export const FORMAT_1 = ['--raft-log-format', '1'];
 
 /** Returns the formats of the commands in the log of a node that is not running. */
-export async function formatsIn(directory: string): Promise<number[]> {
-  const { entries } = await findLog(await openDisk(directory));
+export async function formatsIn(directory: string, encryptionKey?: string): Promise<number[]> {
+  const { entries } = await findLog(await openDisk(directory, { existing: true, encryptionKey }));
   const commands = entries.filter(({ type }) => type === 'command');
   return [...new Set(commands.map(({ data }) => data[0]))];
 }

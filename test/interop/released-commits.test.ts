@@ -15,7 +15,7 @@ import { pathToFileURL } from 'node:url';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { type Database as Client, connect, type QuorateError } from '../../src/index.ts';
 import { answerOf } from '../process/program.ts';
-import { buildRelease, RELEASES } from './earlier-releases.ts';
+import { buildRelease, RELEASE_0_2, RELEASES } from './earlier-releases.ts';
 import { convertToFormat1, FORMAT_1, formatsIn } from './log-formats.ts';
 import { lead, oneOfEach, votersAmong } from './members.ts';
 import { eventually, freePort, NodeProcess, runCommand } from './processes.ts';
@@ -24,7 +24,8 @@ import { eventually, freePort, NodeProcess, runCommand } from './processes.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'quorate-releases-'));
 const keyFile = join(root, 'key');
-writeFileSync(keyFile, 'c4'.repeat(32), { mode: 0o600 });
+const KEY = 'c4'.repeat(32);
+writeFileSync(keyFile, KEY, { mode: 0o600 });
 /** Options of a client that does not give up on a busy machine. */
 const PATIENT = { database: 'app', timeoutMs: 120_000 };
 const running: NodeProcess[] = [];
@@ -129,7 +130,8 @@ async function expectItems(port: number, dir: string, count: number, flags: stri
   expect(node.output).not.toMatch(/ (error|warn) .*(damaged|not used|quarantined)/);
 }
 
-describe.each(RELEASES)('commit $commit', ({ commit, hasScheduledBackups, hasEncryption }) => {
+describe.each(RELEASES)('commit $commit', (tested) => {
+  const { commit, hasScheduledBackups, hasEncryption, logFormat } = tested;
   const release = join(root, commit);
   const old = join(release, 'bin', 'quorate.js');
   let earlier: { connect: typeof connect };
@@ -185,6 +187,7 @@ describe.each(RELEASES)('commit $commit', ({ commit, hasScheduledBackups, hasEnc
       }
       await client.close();
       await node.stop('SIGKILL');
+      expect(await formatsIn(at('data'), kind === 'plain' ? undefined : KEY)).toContain(logFormat);
 
       cpSync(at('data'), at('spanning'), {
         recursive: true,
@@ -198,9 +201,9 @@ describe.each(RELEASES)('commit $commit', ({ commit, hasScheduledBackups, hasEnc
       if (!hasScheduledBackups) return;
       await succeed(...restore, at('from-log'), ...backupKey, at('backups'));
       await expectItems(port, at('from-log'), 55);
-      if (kind !== 'plain' || commit !== '86e31e1d') return;
+      if (kind !== 'plain' || !['86e31e1d', RELEASE_0_2].includes(commit)) return;
 
-      // This release continues the same archive with deltas, and the older one then refuses it.
+      // This release continues the same archive with deltas, so a release without them then refuses it.
       node = await start(NodeProcess.inPlace(port, at('spanning'), schedule));
       const newer = connect({ servers: [node.address], ...PATIENT });
       await addItems(newer, 56, 60);
@@ -212,6 +215,7 @@ describe.each(RELEASES)('commit $commit', ({ commit, hasScheduledBackups, hasEnc
       await node.stop();
       await succeed(...restore, at('from-both'), '--at', moment, at('backups'));
       await expectItems(port, at('from-both'), 60);
+      if (logFormat === 2) return;
       const refused = await runCommand([
         process.execPath,
         old,
@@ -224,9 +228,10 @@ describe.each(RELEASES)('commit $commit', ({ commit, hasScheduledBackups, hasEnc
   );
 
   if (hasScheduledBackups) {
-    it('it restores a log that this release has archived in format 1 across a kill', async () => {
+    it('it restores a log that this release has archived in its format across a kill', async () => {
       const at = (name: string): string => join(root, `${commit}-newer-${name}`);
-      const schedule = ['--backup-every', '1d', '--backup-to', at('backups'), ...FORMAT_1];
+      const format = logFormat === 1 ? FORMAT_1 : [];
+      const schedule = ['--backup-every', '1d', '--backup-to', at('backups'), ...format];
       const port = await freePort();
       let node = await start(NodeProcess.inPlace(port, at('data'), schedule));
       const client = connect({ servers: [node.address], ...PATIENT });
@@ -330,12 +335,17 @@ describe.each(RELEASES)('commit $commit', ({ commit, hasScheduledBackups, hasEnc
         return moved || undefined;
       });
     };
+    const concurrent: string[] = [];
     for (const [i, node] of nodes.entries()) {
       await node.stop();
       nodes[i] = await start(NodeProcess.inPlace(ports[i], place(i), key));
       await votersAmong(addresses.join(), 3);
       for (const address of oneOfEach(addresses, i)) {
         await lead(client, address);
+        const id = `concurrent ${i} ${address}`;
+        const mode = 'concurrent';
+        await client.transaction((tx) => tx.execute('insert into t values (?)', [id]), { mode });
+        concurrent.push(id);
         await progress();
       }
     }
@@ -346,11 +356,13 @@ describe.each(RELEASES)('commit $commit', ({ commit, hasScheduledBackups, hasEnc
       const options = { readFrom: address };
       const rows = await client.query<{ id: string }>('select id from t', [], options);
       const stored = new Set(rows.map(({ id }) => id));
-      expect([...firsts, ...acknowledged].filter((id) => !stored.has(id))).toEqual([]);
+      expect([...firsts, ...concurrent, ...acknowledged].filter((id) => !stored.has(id))).toEqual(
+        [],
+      );
       expect([...stored].filter((id) => refused.has(id) || id.startsWith('again'))).toEqual([]);
     }
     await client.close();
     await nodes[0].stop('SIGKILL');
-    if (!hasEncryption) expect(await formatsIn(place(0))).toContain(2);
+    expect(await formatsIn(place(0), hasEncryption ? KEY : undefined)).toContain(2);
   });
 });
