@@ -274,7 +274,7 @@ describe('a cluster of three', () => {
     const first = answering(1n, { profile, backup: { last: '', problem: '' } });
     const { members } = judge(MEMBERS, new Map([first, answering(2n), silent(3n)]));
     expect(members[2]?.problem).toMatch(
-      / --join \S+ --cert CERT-FILE --key TLS-KEY-FILE --backup-every TIME --backup-to DESTINATION$/,
+      / --join \S+ --cert FILE --key FILE --backup-every TIME --backup-to DESTINATION$/,
     );
   });
 

@@ -5,14 +5,10 @@ import { inferredFlags } from './flags-up-to-1076d65c.ts';
 /** A flag with at most one plain value. Operators paste the command into a shell, so anything else is left out. */
 const PLAIN_FLAG = /^--[a-z0-9-]+( [\w:]+)?$/;
 
-/** Nodes report every path as FILE. One command may need several files, so each gets a placeholder of its own. */
+/** Nodes report every path as FILE. The keys of the data and of the backups are easily confused, so they get names. */
 const FILE_PLACEHOLDERS: Readonly<Record<string, string>> = {
-  '--cert': 'CERT-FILE',
-  '--key': 'TLS-KEY-FILE',
-  '--ca': 'CA-FILE',
   '--key-file': 'KEY-FILE',
   '--backup-key-file': 'BACKUP-KEY-FILE',
-  '--http-token-file': 'TOKEN-FILE',
 };
 
 /**

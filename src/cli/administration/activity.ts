@@ -38,7 +38,7 @@ export const activityCommand: Command = {
   maxArguments: 0,
   run: async (input) => {
     const activity = await withCluster(input, (cluster) => cluster.activity());
-    const { entries, conflicts, unknown } = activity;
+    const { entries, conflicts = [], unknown } = activity;
     const where = unknown.length === 0 ? '' : ' on the members that answered';
     const inProgress =
       entries.length === 0

@@ -236,11 +236,9 @@ export class ClusterHandle implements Cluster {
       ),
     );
     const nodes = await Promise.all(lists);
-    return {
-      entries: nodes.flatMap(({ entries }) => entries),
-      conflicts: nodes.flatMap(({ conflicts }) => conflicts).sort((a, b) => a.agoMs - b.agoMs),
-      unknown,
-    };
+    const entries = nodes.flatMap((node) => node.entries);
+    const conflicts = nodes.flatMap((node) => node.conflicts).sort((a, b) => a.agoMs - b.agoMs);
+    return conflicts.length === 0 ? { entries, unknown } : { entries, conflicts, unknown };
   }
 
   async cancel(id: string, options: CallOptions = {}): Promise<boolean> {

@@ -29,8 +29,8 @@ export interface StatementEvent {
 export interface ClusterActivity {
   /** At most 1,000 of each node: first the holders of write locks, then long queries, then waiting writes. */
   readonly entries: readonly ActivityEntry[];
-  /** Statements at which concurrent transactions have conflicted in the last five minutes: at most 100 of each node, the latest first. */
-  readonly conflicts: readonly ConflictEntry[];
+  /** Statements at which concurrent transactions have conflicted in the last five minutes: at most 100 of each node, the latest first. Absent if there are none. */
+  readonly conflicts?: readonly ConflictEntry[];
   /** The members whose activity is missing, because they did not answer or run an older release. */
   readonly unknown: readonly { readonly address: string; readonly reason: string }[];
 }

@@ -166,7 +166,7 @@ testEverywhere('BEGIN CONCURRENT on a connection is shown too', async (scene) =>
   const locks = { ...NO_LOCKS, schema: 1, 'connection-state': 1 };
   expect(await countsOf(stack)).toEqual({ open: 0, commits: 0, conflicts: 1, locks });
   const { conflicts } = await stack.clients[0].cluster.activity();
-  expect(conflicts.map(({ sql }) => sql)).toEqual([SHOWN_READ]);
+  expect(conflicts?.map(({ sql }) => sql)).toEqual([SHOWN_READ]);
 });
 
 testEverywhere('each statement of a draft counts once in the statistics', async ({ stack, db }) => {

@@ -122,7 +122,7 @@ test('the wiped founder creates no second cluster while the others are down, and
   const [founder, ...others] = hosts;
   await founder.program.stop('SIGKILL');
   expect(await status()).toContain(
-    `--address ${founder.address} --peers ${servers.join()} --cert CERT-FILE --key TLS-KEY-FILE --ca CA-FILE --http HOST:PORT --http-token-file TOKEN-FILE`,
+    `--address ${founder.address} --peers ${servers.join()} --cert FILE --key FILE --ca FILE --http HOST:PORT --http-token-file FILE`,
   );
   await Promise.all(others.map(({ program }) => program.stop('SIGKILL')));
   fs.rmSync(founder.dir, { recursive: true });

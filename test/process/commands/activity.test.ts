@@ -102,7 +102,7 @@ test.each(['commit', 'rollback'] as const)(
       await tx.execute('INSERT INTO victim VALUES (2)');
       expect(await leader.cluster.cancel(id)).toBe(false);
     });
-    expect(await leader.cluster.activity()).toEqual({ entries: [], conflicts: [], unknown: [] });
+    expect(await leader.cluster.activity()).toEqual({ entries: [], unknown: [] });
   },
 );
 
