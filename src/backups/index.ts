@@ -1,5 +1,7 @@
 export { checkFiles } from './files/check-files.ts';
+export { EmptyFileError } from './files/database-file.ts';
 export { fileKind } from './files/file-kind.ts';
+export { openImportedFile } from './files/imported-file.ts';
 export type { BackupSchedule } from './options.ts';
 export { findArchiveEnd } from './restore/archive-end.ts';
 export { watchArchive } from './restore/archive-watch.ts';

@@ -1,5 +1,5 @@
 import { resolve } from 'node:path';
-import { fillNewDirectory, restoreDatabases } from '../../backups/index.ts';
+import { fillNewDirectory, openImportedFile, restoreDatabases } from '../../backups/index.ts';
 import { isNewNameAllowed, LIMITS, QuorateError } from '../../common/base/index.ts';
 import { checkRestoreOptions } from '../option-checks/option-rules.ts';
 import type { RestoreOptions, RestoreResult } from '../options.ts';
@@ -26,6 +26,6 @@ export async function restoreCluster(options: RestoreOptions): Promise<RestoreRe
   const sources = Object.entries(options.databases).map(([name, path]) => [name, resolve(path)]);
   const databases = Object.fromEntries(sources);
   return await fillNewDirectory(options, (directory) =>
-    restoreDatabases(directory, { ...options, databases }),
+    restoreDatabases(directory, { ...options, databases }, openImportedFile),
   );
 }

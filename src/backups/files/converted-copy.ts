@@ -7,47 +7,66 @@ import {
   openSync,
   readSync,
   rmSync,
+  statSync,
   writeSync,
 } from 'node:fs';
 import { chmod, copyFile } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { PAGE_SIZE_BYTES } from '../../common/base/index.ts';
 import { type ByteFile, type PrivateFiles, runOnFile } from '../../core/engine/index.ts';
+import { headerTextEncoding } from '../../core/pages/index.ts';
 import { engineOptions, sqliteSettings } from '../../host/index.ts';
 import { fileKind } from './file-kind.ts';
+import { JOURNALS } from './file-state.ts';
 
-const JOURNALS = ['-wal', '-journal'];
+const HEADER_BYTES = 100;
 const PAGE_SIZE_AT = 16;
+const UTF8 = 1;
+
+export function needsConversion(path: string): boolean {
+  return journalsOf(path).length > 0 || hasOtherPageSize(headerOf(path));
+}
 
 /**
- * Returns a file with the committed data of a SQLite file, without a journal and with the cluster's page size. That is
- * the file itself, or a copy in `directory`, which must be empty. The original is only read.
+ * Returns a copy of a SQLite file's committed data, without a journal and with the cluster's page size. `directory` must
+ * be empty. The original is only read.
  */
 export async function convertedCopy(path: string, directory: string): Promise<string> {
-  const journals = JOURNALS.filter((suffix) => existsSync(path + suffix));
-  if (journals.length === 0 && !hasOtherPageSize(path)) return path;
   const copy = join(directory, 'copy');
-  for (const suffix of ['', ...journals]) {
+  for (const suffix of ['', ...journalsOf(path)]) {
     await copyFile(path + suffix, copy + suffix);
     await chmod(copy + suffix, 0o600);
   }
   const options = engineOptions(sqliteSettings({ dir: directory }));
   const run = (script: string): void => runOnFile(options, filesIn(directory), 'copy', script);
-  run('SELECT count(*) FROM sqlite_schema; PRAGMA journal_mode = DELETE');
-  if (!hasOtherPageSize(copy)) return copy;
+  // The first read rolls back a hot journal. This one does not parse the schema, which fails if that is in UTF-16.
+  run('PRAGMA schema_version');
+  const isReadable = headerTextEncoding(headerOf(copy)) <= UTF8;
+  if (isReadable) run('PRAGMA journal_mode = DELETE');
+  // SQLite leaves a journal that it does not need: one of PERSIST, or of a transaction that has not changed the file.
+  for (const suffix of JOURNALS) rmSync(copy + suffix, { force: true });
+  if (!isReadable || !hasOtherPageSize(headerOf(copy))) return copy;
   run(`PRAGMA page_size = ${PAGE_SIZE_BYTES}; VACUUM INTO 'resized'`);
   return join(directory, 'resized');
 }
 
-function hasOtherPageSize(path: string): boolean {
-  const head = Buffer.alloc(PAGE_SIZE_AT + 2);
+function journalsOf(path: string): string[] {
+  return JOURNALS.filter((suffix) => statSync(path + suffix, { throwIfNoEntry: false })?.size);
+}
+
+function headerOf(path: string): Buffer {
+  const header = Buffer.alloc(HEADER_BYTES);
   const descriptor = openSync(path, 'r');
   try {
-    readSync(descriptor, head);
+    readSync(descriptor, header);
   } finally {
     closeSync(descriptor);
   }
-  return fileKind(head) === 'database' && head.readUInt16BE(PAGE_SIZE_AT) !== PAGE_SIZE_BYTES;
+  return header;
+}
+
+function hasOtherPageSize(header: Buffer): boolean {
+  return fileKind(header) === 'database' && header.readUInt16BE(PAGE_SIZE_AT) !== PAGE_SIZE_BYTES;
 }
 
 /** A journal can name another file, which must not lead SQLite out of the directory. */

@@ -7,15 +7,16 @@ import { afterAll, describe, expect, test } from 'vitest';
 import { hasSqlite3 } from '../../../test/support/engine-pair.ts';
 import { encryptedBytes } from '../storage/encrypted-files.ts';
 import { openDatabaseFile } from './database-file.ts';
+import { openImportedFile } from './imported-file.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'quorate-file-'));
 
 afterAll(() => rmSync(root, { recursive: true }));
 
 /** Why a file cannot be used; '' when it can. */
-async function judge(path: string): Promise<string> {
+async function judge(path: string, open = openDatabaseFile): Promise<string> {
   try {
-    const file = await openDatabaseFile('app', path, () => undefined);
+    const file = await open('app', path, () => undefined);
     await file.close();
     return '';
   } catch (error) {
@@ -60,14 +61,21 @@ test.each([
 
 describe.skipIf(!hasSqlite3)('the command in the message makes a usable copy', () => {
   test.each([
-    ['1024.db', 'pragma page_size = 1024; pragma journal_mode = wal;'],
-    ['65536.db', 'pragma page_size = 65536;'],
     ["Ada's UTF-16.db", "pragma encoding = 'UTF-16';"],
+    [
+      'UTF-16be.db',
+      "pragma encoding = 'UTF-16be'; pragma page_size = 1024; pragma journal_mode = persist;",
+    ],
+    [
+      'UTF-16 with a log.db',
+      "pragma encoding = 'UTF-16'; pragma journal_mode = wal;\n.dbconfig no_ckpt_on_close on\n",
+    ],
   ])('%s', async (name, settings) => {
     const path = join(root, name);
     const rows = "create table t(x); insert into t values('Zoë'); pragma user_version = 7;";
     execFileSync('sqlite3', [path], { input: `${settings}${rows}` });
-    const command = /you can make with (.*)$/.exec(await judge(path))?.[1] ?? 'false';
+    const command =
+      /you can make with (.*)$/.exec(await judge(path, openImportedFile))?.[1] ?? 'false';
     const directory = mkdtempSync(join(root, 'copy-'));
     execFileSync('sh', ['-c', command], { cwd: directory });
     const copy = join(directory, 'copy.sqlite');

@@ -30,11 +30,17 @@ const COPY_USER_PRAGMAS =
 
 /** An SQLite file being imported into a cluster, whose databases have 4096-byte pages and are in WAL mode. */
 export interface DatabaseFile extends InitialDatabase {
+  /** The path that messages name. */
   readonly path: string;
+  /** The file that is read: `path`, or a converted copy of it. */
+  readonly source: string;
   /** Reads one page of the file. The header in page 1 is adjusted for the cluster (WAL mode and page count). */
   readonly readPage: ReadPage;
   close(): Promise<void>;
 }
+
+/** A file of no bytes, which SQLite takes for an empty database. A failed download looks the same. */
+export class EmptyFileError extends QuorateError {}
 
 /**
  * Opens and checks a SQLite file for a restore. `read` is called with the page count of each chunk that is read. Throws
@@ -45,14 +51,15 @@ export async function openDatabaseFile(
   path: string,
   read: (pages: number) => void,
   chunkPages = CHUNK_PAGES,
+  source: string = path,
 ): Promise<DatabaseFile> {
-  const file = await open(path, 'r').catch((error: unknown) => {
+  const file = await open(source, 'r').catch((error: unknown) => {
     throw cannotRead(path, error);
   });
   try {
     const state = await stateOf(file);
     // Journals are beside the real file, not beside a link to it.
-    const realPath = await realpath(path);
+    const realPath = await realpath(source);
     await refuseJournals(path, realPath);
     const pageOne = new Uint8Array(PAGE_SIZE_BYTES);
     const { bytesRead } = await file.read(pageOne, 0, pageOne.length, 0);
@@ -71,6 +78,7 @@ export async function openDatabaseFile(
     return {
       name,
       path,
+      source,
       pages,
       readPage: (page, target) => {
         if (page === 1) target.set(pageOne);
@@ -152,27 +160,20 @@ async function refuseJournals(path: string, realPath: string): Promise<void> {
 
 /** Checks that the cluster can use a file's page 1, then sets WAL mode and the true page count in its header. */
 function prepare(path: string, pageOne: Uint8Array, sizeBytes: number): void {
-  if (sizeBytes === 0)
-    throw notUsable(path, 'the file is empty; you do not need a file to create a new database');
+  if (sizeBytes === 0) {
+    const why = 'the file is empty; you do not need a file to create a new database';
+    throw new EmptyFileError('NOT_A_DATABASE', notUsable(path, why).message);
+  }
   if (fileKind(pageOne) !== 'database') throw notUsable(path, otherKind(path, pageOne, sizeBytes));
   if (pageOne.length < HEADER_BYTES) throw notUsable(path, 'the file is truncated');
   const view = new DataView(pageOne.buffer, pageOne.byteOffset, pageOne.length);
-  const pageBytes = view.getUint16(16);
-  if (pageBytes !== PAGE_SIZE_BYTES) {
-    const change = shellCommand`sqlite3 ${path} "pragma page_size=${PAGE_SIZE_BYTES}; vacuum into 'copy.sqlite'"`;
-    const size = pageBytes === 1 ? 65_536 : pageBytes;
-    throw notUsable(
-      path,
-      `its page size is ${size} bytes, but Quorate needs ${PAGE_SIZE_BYTES}. Use a converted copy, which you can make with ${change}`,
-    );
-  }
   const encoding = headerTextEncoding(pageOne);
   if (encoding > UTF8) {
     const sqlite = shellCommand`sqlite3 ${path}`;
-    const change = `(${sqlite} .dump; ${sqlite} "${COPY_USER_PRAGMAS}") | sqlite3 copy.sqlite`;
+    const change = `(${sqlite} '.dump --preserve-rowids'; ${sqlite} "${COPY_USER_PRAGMAS}") | sqlite3 copy.sqlite`;
     throw notUsable(
       path,
-      `its text encoding is UTF-16, but Quorate needs UTF-8. Use a converted copy, which you can make with ${change}`,
+      `its text encoding is UTF-16, but Quorate needs UTF-8. Replace it by a converted copy, which you can make with ${change}`,
     );
   }
   const filePages = Math.floor(sizeBytes / PAGE_SIZE_BYTES);
@@ -215,10 +216,10 @@ function otherKind(path: string, head: Uint8Array, sizeBytes: number): string {
     : 'it is not a SQLite database';
 }
 
-function notUsable(path: string, why: string): QuorateError {
+export function notUsable(path: string, why: string): QuorateError {
   return new QuorateError('NOT_A_DATABASE', `${path} cannot be used: ${why}`);
 }
 
-function cannotRead(path: string, cause: unknown): QuorateError {
+export function cannotRead(path: string, cause: unknown): QuorateError {
   return new QuorateError('FILE_FAILED', `${path} cannot be read: ${messageOf(cause)}`, { cause });
 }

@@ -2,6 +2,7 @@ import { dirname, relative, resolve, sep } from 'node:path';
 import { codeOf, matchesDatabase, messageOf, QuorateError } from '../../common/base/index.ts';
 import { inParallel } from '../../common/platform/index.ts';
 import { checkFiles } from '../files/check-files.ts';
+import { openDatabaseFile } from '../files/database-file.ts';
 import type { RestoreOptions, RestoreResult, S3Options } from '../options.ts';
 import { type LostFiles, openSource, type RestoreTarget } from '../storage/catalogue.ts';
 import { decryptedPath, isEncryptedBackup, openBackupFile } from '../storage/encrypted-files.ts';
@@ -76,7 +77,7 @@ export async function restoreBackup(options: RestoreBackupOptions): Promise<Rest
           `the backup is encrypted, but ${options.dir} now holds its data UNENCRYPTED. To encrypt the data, restore into another directory with --key-file, and delete this directory only when the new restore has succeeded`,
         );
       }
-      return restoreDatabases(directory, { ...options, databases }, (name) =>
+      return restoreDatabases(directory, { ...options, databases }, openDatabaseFile, (name) =>
         warnings.push(
           `the schema of ${name} has objects that this build of SQLite cannot run. The database was restored anyway, and those objects fail when they are used`,
         ),

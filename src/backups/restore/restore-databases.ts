@@ -1,7 +1,7 @@
 import { logIndex, QuorateError, TOKENS_DATABASE } from '../../common/base/index.ts';
 import { checkAborted } from '../../common/platform/index.ts';
 import { bootstrapWithDatabases } from '../../core/node/index.ts';
-import { type DatabaseFile, openDatabaseFile } from '../files/database-file.ts';
+import type { DatabaseFile, openDatabaseFile } from '../files/database-file.ts';
 import { LibsqlIndexes } from '../files/libsql-indexes.ts';
 import { refuseUnusableObjects } from '../files/unusable-objects.ts';
 import type { RestoreOptions, RestoreResult } from '../options.ts';
@@ -15,6 +15,7 @@ import { tokensIn } from './restored-tokens.ts';
 export async function restoreDatabases(
   { disk, identity }: NewDirectory,
   options: Pick<RestoreOptions, 'databases' | 'allowUnusable' | 'signal' | 'progress'>,
+  open: typeof openDatabaseFile,
   onUnusable?: (database: string) => void,
 ): Promise<RestoreResult> {
   const { signal, progress } = options;
@@ -28,7 +29,7 @@ export async function restoreDatabases(
   const files: DatabaseFile[] = [];
   try {
     for (const [name, path] of Object.entries(options.databases)) {
-      files.push(await openDatabaseFile(name, path, read));
+      files.push(await open(name, path, read));
     }
     if (options.allowUnusable !== true) checkSchemas(files, onUnusable);
     const libsqlIndexes = new LibsqlIndexes();

@@ -7,7 +7,8 @@ import type {
 import { CLAIMS_DATABASE, QuorateError, TOKENS_DATABASE } from '../../common/base/index.ts';
 import { RESTORE_STEP_PAGES } from '../../common/wire/index.ts';
 import { checkFiles } from '../files/check-files.ts';
-import { openDatabaseFile } from '../files/database-file.ts';
+import { type DatabaseFile, openDatabaseFile } from '../files/database-file.ts';
+import { openImportedFile } from '../files/imported-file.ts';
 import { LibsqlIndexes } from '../files/libsql-indexes.ts';
 import { refuseUnusableObjects } from '../files/unusable-objects.ts';
 import { clusterBackups } from './backup-reports.ts';
@@ -55,12 +56,8 @@ export async function restoreFromSource(
   const { backup, loggedTo } = source;
   // No backup holds these records. With those of another cluster, this one would delete that cluster's old backups.
   if (as === undefined && name === CLAIMS_DATABASE) checkNewName(name);
-  const file = await openDatabaseFile(
-    name,
-    source.databases[name],
-    () => undefined,
-    RESTORE_STEP_PAGES,
-  );
+  const open = backup === undefined ? openImportedFile : openDatabaseFile;
+  const file = await open(name, source.databases[name], () => undefined, RESTORE_STEP_PAGES);
   const check = new AbortController();
   try {
     // Single tables are created anew, which fails by itself if this build cannot run them or their rows are damaged.
@@ -71,7 +68,7 @@ export async function restoreFromSource(
     const content = new LibsqlIndexes().converted(file);
     // Backups have been checked already, and a file of libSQL fails the check because of the indexes just converted.
     const isSuspect = isChecked && backup === undefined && content === file;
-    const approval = isSuspect ? refuseDamage(file.path, check.signal) : undefined;
+    const approval = isSuspect ? refuseDamage(file, check.signal) : undefined;
     approval?.catch(() => undefined);
     const handle = databaseHandleOf(client);
     const { rebuilt, ...restored } = await sendRestore(handle, {
@@ -99,9 +96,9 @@ export async function restoreFromSource(
 }
 
 /** A damaged file must not replace a database that is in use. Throws NOT_A_DATABASE. */
-async function refuseDamage(path: string, signal: AbortSignal): Promise<void> {
+async function refuseDamage({ path, source }: DatabaseFile, signal: AbortSignal): Promise<void> {
   const [{ problem }] = await checkFiles(
-    { integrity: true, isUrgent: true, files: [path] },
+    { integrity: true, isUrgent: true, files: [source] },
     signal,
   );
   if (problem === undefined) return;

@@ -1,11 +1,10 @@
-import { existsSync, statSync } from 'node:fs';
+import { statSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
 import type { DatabaseRestoreOptions, DatabaseRestoreResult } from '../../client/public.ts';
 import { codeOf, QuorateError } from '../../common/base/index.ts';
 import { checkAborted, makeTemporary } from '../../common/platform/index.ts';
 import { openSource, type RestoreTarget } from '../storage/catalogue.ts';
-import { temporaryRoot } from '../storage/temporary-directory.ts';
+import { systemTemporaryRoot } from '../storage/temporary-directory.ts';
 import type { ChosenSource, ClusterChoice } from './choose-cluster.ts';
 import {
   type BackupDatabases,
@@ -13,9 +12,6 @@ import {
   withBackupDatabases,
 } from './restore-backup.ts';
 import { DamagedFiles } from './restore-point.ts';
-
-/** Unlike the system's default for temporary files, this directory is on a disk and not in memory. */
-const ON_DISK = '/var/tmp';
 
 /** The databases that a restore into a running cluster is going to send, as SQLite files on this host. */
 export interface RestoreSource
@@ -70,8 +66,7 @@ export async function withRestoreSource<T>(
     cluster,
     ownCluster,
   };
-  const place = temporaryRoot(existsSync(ON_DISK) ? ON_DISK : tmpdir());
-  const temporary = await makeTemporary(place, 'quorate-restore-');
+  const temporary = await makeTemporary(systemTemporaryRoot(), 'quorate-restore-');
   try {
     const wanted = { at, only, except, signal, temporary, mustReachAt: true };
     const source = await intactDatabases(backups, wanted).catch((error: unknown) => {

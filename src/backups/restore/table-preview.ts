@@ -8,7 +8,8 @@ import {
   sameName,
   wordsOf,
 } from '../../common/sql/index.ts';
-import { type DatabaseFile, openDatabaseFile } from '../files/database-file.ts';
+import type { DatabaseFile } from '../files/database-file.ts';
+import { openImportedFile } from '../files/imported-file.ts';
 import {
   SCHEMA_QUERY,
   type SchemaObject,
@@ -39,7 +40,7 @@ export async function previewTables(
   let file: DatabaseFile | undefined;
   try {
     const live = await liveSchema(client, target, signal);
-    file = await openDatabaseFile(target, path, () => undefined);
+    file = await openImportedFile(target, path, () => undefined);
     const warnings = schemaWarnings(live, schemaOfFile(file), tables);
     return {
       replaced: tablesNamed(live, tables),

@@ -28,7 +28,7 @@ export const RUNNING_OPTIONS = {
   '--table TABLE …':
     'restore only this table, with its indexes, triggers and AUTOINCREMENT counter; may be repeated',
   '--move':
-    'import the SQLite file of a stopped application, with its journal and any page size; then rename it to FILE.imported, and leave a placeholder for quorate/register',
+    'import the SQLite file of a stopped application; then rename it to FILE.imported, and leave a placeholder for quorate/register',
   ...YES_OPTION,
 };
 

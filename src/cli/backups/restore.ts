@@ -1,5 +1,6 @@
 import { restoreCluster } from '../../app/index.ts';
 import {
+  EmptyFileError,
   isFileSource,
   listBackups,
   moveFile,
@@ -74,8 +75,8 @@ export const restoreCommand: Command = {
     'default, the newest backup and its archived log are restored. For point-in-time recovery, add --at. --list ' +
     'shows the available backups.\n\n' +
     'If the source is the path of a single backup, that backup is restored without its log; with --at, the ' +
-    'cluster that took it is restored as it was at that time. The source can also be any SQLite file in UTF-8 ' +
-    'with a page size of 4096 bytes. For other files, the error message explains how to convert them.\n\n' +
+    'cluster that took it is restored as it was at that time. The source can also be any SQLite file in UTF-8. ' +
+    'For other files, the error message explains how to convert them.\n\n' +
     'With -s, the cluster keeps running. Each database is replaced in one transaction, so a restore that fails or ' +
     'is killed before its commit changes nothing. Writes made after the restored point in time are lost, unless ' +
     'you restore under a new name with --as. Other databases are not affected. The command first says what it ' +
@@ -166,8 +167,13 @@ async function moveIntoCluster(input: CommandInput, wanted: RunningRestore): Pro
   if (!isFileSource(wanted.from) || input.has('table') || input.has('as'))
     throw new UsageError('--move needs a SQLite file, and cannot be used with --table or --as');
   let code = 1;
-  const moved = await moveFile(wanted.from, wanted.only[0], async (from) => {
-    code = await restoreIntoCluster(input, { ...wanted, from });
+  const moved = await moveFile(wanted.from, wanted.only[0], async () => {
+    code = await restoreIntoCluster(input, wanted).catch((error: unknown) => {
+      if (!(error instanceof EmptyFileError)) throw error;
+      // Other hosts may have an empty file in place of the placeholder, which must not erase the database.
+      console.error(printable(`quorate: ${wanted.from} has no data, so the database is unchanged`));
+      return 0;
+    });
     return code === 0;
   });
   if (moved !== undefined) console.error(printable(`quorate: the original file is now ${moved}`));

@@ -202,15 +202,10 @@ test('files that a cluster cannot use as a database are refused, and the directo
   expect(await refused(changed('text', () => Buffer.from('no database at all')))).toMatch(
     'not a SQLite',
   );
-  expect(await refused(changed('pages', byte(16, 32)))).toMatch(
-    '8192 bytes, but Quorate needs 4096',
-  );
+  expect(await refused(changed('pages', byte(16, 32)))).toMatch('malformed');
   expect(await refused(changed('utf16', byte(59, 2)))).toMatch('UTF-16');
   expect(await refused(changed('cut', (bytes) => bytes.subarray(0, 4_096)))).toMatch('truncated');
   expect(await refused(file('missing'))).toMatch('cannot be read');
-  const journal = changed('open', (bytes) => bytes);
-  writeFileSync(`${journal}-wal`, 'something');
-  expect(await refused(journal)).toMatch('part of its data is still in');
   const aborted = restoreCluster({
     dir: file('free'),
     address,
@@ -218,5 +213,6 @@ test('files that a cluster cannot use as a database are refused, and the directo
     signal: AbortSignal.abort(),
   });
   await expect(aborted).rejects.toThrow();
+  writeFileSync(file('small.sqlite-wal'), 'SQLite ignores this');
   expect(await refused(file('small.sqlite'))).toBe('taken');
 });

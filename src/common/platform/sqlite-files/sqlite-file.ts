@@ -40,6 +40,8 @@ export function contentOf(path: string): 'missing' | 'placeholder' | 'empty' | '
   const start = head.toString('latin1');
   if (start.startsWith(PLACEHOLDER_START)) return 'placeholder';
   if (!start.startsWith(SQLITE_MAGIC)) {
+    // A transaction that was cut off may have left the first page unwritten. The import rolls it back.
+    if (existsSync(`${realpathSync(path)}-journal`)) return 'data';
     throw new QuorateError('NOT_A_DATABASE', 'file is not a database');
   }
   const isEmpty = head[SCHEMA_PAGE_TYPE_AT] === LEAF && head.readUInt16BE(SCHEMA_CELLS_AT) === 0;

@@ -8,6 +8,8 @@ import { type ByteFile, TemporaryFiles } from './temporary-files.ts';
 const OPEN_FLAGS = 2 | 4;
 /** The sqlite3_db_config options that permit double-quoted strings, which other builds accept in a schema. */
 const QUOTED_STRINGS = [1013, 1014];
+/** The smallest that SQLite uses. It discards a hot journal that is shorter than a sector, without rolling it back. */
+const SECTOR_BYTES = 512;
 
 /** Files that nobody else uses. They are neither locked nor synced. */
 export interface PrivateFiles {
@@ -29,7 +31,7 @@ export function runOnFile(
 ): void {
   const library = new SqliteLibrary(options.module, options);
   const { exports } = library;
-  const opened = new TemporaryFiles(library, options.temporaryFile);
+  const opened = new TemporaryFiles(library, options.temporaryFile, SECTOR_BYTES);
   registerVfs(library, options, {
     open: (file, at) => opened.open(at, file === 0 ? undefined : files.open(library.text(file))),
     remove: (file) => files.remove(library.text(file)),

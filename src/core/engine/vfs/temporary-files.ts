@@ -186,7 +186,7 @@ export class TemporaryFiles {
   readonly #files: OpenFiles<ByteFile>;
   readonly #methods: Pointer;
 
-  constructor(library: SqliteLibrary, create: CreateFile) {
+  constructor(library: SqliteLibrary, create: CreateFile, sectorBytes: number = SECTOR_BYTES) {
     this.#library = library;
     this.#create = create;
     this.#files = new OpenFiles(library);
@@ -219,7 +219,7 @@ export class TemporaryFiles {
       library.tableFunction('iii', () => SQLITE.OK),
       library.tableFunction('iii', () => SQLITE.OK),
       library.tableFunction('iiii', () => SQLITE.NOTFOUND),
-      library.tableFunction('ii', () => SECTOR_BYTES),
+      library.tableFunction('ii', () => sectorBytes),
       library.tableFunction('ii', () => 0),
     ]);
   }
