@@ -31,9 +31,10 @@ export class CallbackDatabase extends EventEmitter implements Sqlite3Database {
     const [mode] = rest;
     const isReadOnly = typeof mode === 'number' && (mode & OPEN_MODES.OPEN_READONLY) !== 0;
     const admitConcurrent = (): void => requireWatchedSequelize(this);
-    this.#call(callbackOf(rest), async () =>
-      this.#connection.open({ ...(await open()), isReadOnly, admitConcurrent }),
-    );
+    const callback = callbackOf(rest);
+    const settingsOf = async () => ({ ...(await open()), isReadOnly, admitConcurrent });
+    const isHeard = (): boolean => callback !== undefined || this.listenerCount('error') > 0;
+    this.#call(callback, () => this.#connection.open(settingsOf, isHeard));
     this.#connection.queue.enqueue(async () => void (this.open && this.emit('open')));
   }
 

@@ -16,22 +16,36 @@ import { DriverConnection, writeCopy } from '../driver/index.ts';
 import { refuseFloatKeys } from './earlier-numbers.ts';
 import { packageValues, type Sqlite3Settings, withRoundedIntegers } from './package-defaults.ts';
 import { positional } from './parameters.ts';
-import { sqlite3Error } from './sqlite3-errors.ts';
+import { cannotConnect, sqlite3Error } from './sqlite3-errors.ts';
 
 /** A connection that takes SQL and parameters, and reports errors, as the package `sqlite3` does. */
 export class Sqlite3Connection implements StatementHost {
   readonly queue = new CallbackQueue();
-  /** Set while the connection is open. */
   #opened: DriverConnection | undefined;
   #settings: Sqlite3Settings | undefined;
+  /** Set from when the cluster could not be reached until an attempt succeeds, or the connection is closed. */
+  #openAgain: (() => Promise<void>) | undefined;
+  isOpen = false;
 
-  open(database: Sqlite3Settings): void {
-    this.#settings = database;
-    this.#opened = new DriverConnection({ ...database, allowsQuotedStrings: true });
-  }
-
-  get isOpen(): boolean {
-    return this.#opened !== undefined;
+  /**
+   * If the cluster cannot be reached, each later statement tries again, and reports its own failure. The package has no
+   * such error, so programs do not expect it here. Unless it `isHeard`, the connection therefore counts as open.
+   */
+  async open(settingsOf: () => Promise<Sqlite3Settings>, isHeard: () => boolean): Promise<void> {
+    const attempt = async (): Promise<void> => {
+      this.#settings = await settingsOf();
+      this.#opened = new DriverConnection({ ...this.#settings, allowsQuotedStrings: true });
+      this.#openAgain = undefined;
+      this.isOpen = true;
+    };
+    try {
+      await attempt();
+    } catch (error) {
+      if (!cannotConnect(error)) throw error;
+      this.#openAgain = attempt;
+      if (isHeard()) throw error;
+      this.isOpen = true;
+    }
   }
 
   get inTransaction(): boolean {
@@ -52,6 +66,7 @@ export class Sqlite3Connection implements StatementHost {
     parameters: Parameters,
     how?: ExecuteOptions,
   ): Promise<AdapterResult<R>> {
+    await this.#openAgain?.();
     const connection = this.#open();
     const result = await connection.execute(...(await this.#bound(text, parameters)), how);
     const rows = result.rows.map((row) => this.#row(plainRow(row, result.columns) as R));
@@ -87,11 +102,13 @@ export class Sqlite3Connection implements StatementHost {
 
   /** Sends the statements one by one, since a script may begin a transaction and leave it open. */
   async executeScript(sql: string): Promise<void> {
+    await this.#openAgain?.();
     await runScript(this.#open().database, sql, this);
   }
 
   async *stream<R>(text: string, parameters: Parameters): AsyncGenerator<R, undefined> {
     if (isStreamable(text)) {
+      await this.#openAgain?.();
       const rows = this.#open().stream<R>(...(await this.#bound(text, parameters)));
       for await (const row of rows) yield this.#row(row);
     } else yield* (await this.execute<R>(text, parameters)).rows;
@@ -99,6 +116,7 @@ export class Sqlite3Connection implements StatementHost {
 
   /** Replaces a file by a copy of the database, and returns its number of pages. */
   async copyTo(file: string): Promise<number> {
+    await this.#openAgain?.();
     const { database } = this.#open();
     await this.#settings?.admitBackup?.(file);
     return await replaceFile(file, (partial) => writeCopy(database, partial));
@@ -114,7 +132,9 @@ export class Sqlite3Connection implements StatementHost {
   async close(): Promise<void> {
     await this.queue.settled();
     const opened = this.#opened;
+    this.isOpen = false;
     this.#opened = undefined;
+    this.#openAgain = undefined;
     await opened?.close();
   }
 }

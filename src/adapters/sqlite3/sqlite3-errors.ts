@@ -1,4 +1,5 @@
-import { QuorateError, RESULT_CODES } from '../../common/base/index.ts';
+import { isTransient } from '../../client/index.ts';
+import { codeOf, QuorateError, RESULT_CODES } from '../../common/base/index.ts';
 
 /** SQLite's codes for mistakes that the client or this adapter finds before SQLite sees the statement. */
 const SQLITE_CODES: Readonly<Record<string, string>> = {
@@ -8,6 +9,11 @@ const SQLITE_CODES: Readonly<Record<string, string>> = {
   NOT_A_DATABASE: 'SQLITE_NOTADB',
 };
 const NUMBERS: Readonly<Record<string, number>> = RESULT_CODES;
+
+/** Whether the cluster is unavailable or turns this client away, as opposed to a fault of the file or the settings. */
+export function cannotConnect(error: unknown): boolean {
+  return isTransient(error) || ['TLS_REFUSED', 'UNAUTHORIZED'].includes(codeOf(error));
+}
 
 /** Returns an SQLite error in the form of the package `sqlite3`. Other errors stay as they are. */
 export function sqlite3Error(error: unknown): unknown {

@@ -320,6 +320,10 @@ test('errors about TLS name the variables', async () => {
     const env = { QUORATE_SERVERS: address };
     const missing = expect.stringMatching(/requires TLS.*QUORATE_CERT and QUORATE_KEY/);
     expect(await run(code, env)).toEqual([missing, missing]);
+    const unheard = `
+      import sqlite3 from 'sqlite3';
+      new sqlite3.Database('tls.db').get('SELECT 1', (error) => print(error.message));`;
+    expect(await run(unheard, env)).toEqual([missing]);
     const right = { QUORATE_CERT: file('shared.crt'), QUORATE_KEY: file('shared.key') };
     expect(await run(code, { ...env, ...right })).toEqual([null, null]);
     const swapped = { QUORATE_CERT: right.QUORATE_KEY, QUORATE_KEY: right.QUORATE_CERT };
