@@ -18,9 +18,11 @@ export {
   type GuardedConnection,
   type OpenedDatabase,
   openInMemory,
+  pragmaTablesIn,
   type StatementGuard,
   withoutFileSetting,
   withoutInternalTables,
+  withPragmaAnswers,
   writeCopy,
 } from './driver/index.ts';
 export { rejectFailedCommits } from './knex/failed-commits.ts';

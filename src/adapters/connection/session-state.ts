@@ -119,7 +119,8 @@ export class SessionState {
     if (this.#settings.size !== 1 || !this.#settings.has('foreign_keys')) return false;
     const statement = classify(sql);
     if (this.hasUnrepeatableState || statement.kind !== 'select') return false;
-    return !statement.readsCounters() && !foldCase(sql).includes('pragma_foreign_keys');
+    // The table of a pragma must be read on the same connection as the pragma.
+    return !statement.readsCounters() && !foldCase(sql).includes('pragma_');
   }
 
   #mayChangeObjects(sql: string): boolean {

@@ -10,7 +10,7 @@ import {
   repeating,
 } from '../connection/index.ts';
 import { Counters } from './counters.ts';
-import { asksDataVersion, dataVersionQuery } from './data-version.ts';
+import { withDataVersion } from './data-version.ts';
 import { vacuumTarget, withoutFileSetting, writeCopy } from './files.ts';
 import type { OpenedDatabase } from './in-memory.ts';
 import { withoutInternalTables } from './internal-tables.ts';
@@ -81,9 +81,7 @@ export class DriverConnection {
     how?: ExecuteOptions,
   ): Promise<AdapterResult<Value[]>> {
     const connection = this.#connection;
-    const sql = asksDataVersion(text)
-      ? await dataVersionQuery(connection)
-      : withoutInternalTables(withoutFileSetting(text));
+    const sql = withoutInternalTables(withoutFileSetting(await withDataVersion(text, connection)));
     const fileQuery = connection.inTransaction ? undefined : vacuumTarget(sql);
     if (fileQuery !== undefined) {
       await writeCopy(this.database, (await connection.arrays(fileQuery, values)).rows[0][0]);
@@ -125,7 +123,7 @@ export class DriverConnection {
     try {
       await this.#opened.guard?.run(this.#connection, sql, () => Promise.resolve());
       yield* this.#connection.stream<R>(
-        withoutInternalTables(sql),
+        withoutInternalTables(await withDataVersion(sql, this.#connection)),
         values,
         undefined,
         this.#counters.toSend,

@@ -7,3 +7,4 @@ export {
   type StatementGuard,
 } from './in-memory.ts';
 export { withoutInternalTables } from './internal-tables.ts';
+export { pragmaTablesIn, withPragmaAnswers } from './pragma-tables.ts';

@@ -43,7 +43,8 @@ export function answerPragma(name: string, argument: string | undefined): Pragma
     case 'locking_mode':
       return { locking_mode: 'normal' };
     case 'busy_timeout':
-      return { timeout: wholeNumber(argument ?? '0') };
+      // An answer from here would be text in the table `pragma_busy_timeout`. SQLite's own is always 0.
+      return argument === undefined ? undefined : { timeout: wholeNumber(argument) };
     case 'wal_autocheckpoint':
       return { wal_autocheckpoint: wholeNumber(argument ?? '1000') };
     case 'wal_checkpoint':

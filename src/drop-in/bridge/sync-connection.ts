@@ -1,5 +1,5 @@
 import { existsSync, readFileSync } from 'node:fs';
-import { withoutInternalTables } from '../../adapters/index.ts';
+import { pragmaTablesIn, withoutInternalTables } from '../../adapters/index.ts';
 import type { ColumnOrigin } from '../../app/index.ts';
 import { QuorateError, type Value } from '../../common/base/index.ts';
 import {
@@ -21,6 +21,7 @@ import type {
   RunResult,
 } from '../protocol.ts';
 import { Bridge, resultOf } from './bridge.ts';
+import { noteOpened } from './opened-flag.ts';
 import { OwnFunctions } from './own-functions.ts';
 import { activity } from './process-identity.ts';
 import { replicatedFile } from './process-settings.ts';
@@ -89,6 +90,7 @@ function openOptionsOf({ source, mustExist, ...rest }: ConnectionOptions): OpenO
   // A backup that was deleted may have become a database since.
   if (existsSync(path) && backups.has(realPath(path)) && contentOf(path) !== 'placeholder')
     return { ...rest, source: readFileSync(path), isReadOnly: true };
+  noteOpened();
   return { ...rest, source: replicatedFile(path, mustExist, rest.timeoutMs) };
 }
 
@@ -158,7 +160,8 @@ export class SyncConnection {
       reader !== undefined &&
       this.#name !== undefined &&
       this.#state === 'plain' &&
-      historyReadBy(sql) === undefined
+      historyReadBy(sql) === undefined &&
+      pragmaTablesIn(sql).length === 0
     ) {
       const parameters = { kind: 'positional', values, exact: true } as const;
       const rowsMax = form.rows === 'all' ? Infinity : 1;

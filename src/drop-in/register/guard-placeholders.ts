@@ -9,34 +9,45 @@ import { wrap } from './intercept-function.ts';
 
 type FileArguments = [path: PathLike, ...rest: unknown[]];
 type DeleteArguments = [path: PathLike, options?: RmOptions, ...rest: unknown[]];
-type Refusal = (path: PathLike) => QuorateError;
+type MoveArguments = [from: PathLike, to: PathLike, ...rest: unknown[]];
+type WriteOptions = { readonly flag?: unknown } | null;
+type WriteArguments = [path: PathLike, data: unknown, options?: WriteOptions, ...rest: unknown[]];
 type CopyArguments = [from: PathLike, to: PathLike, options?: CopyOptions, ...rest: unknown[]];
 
 /**
  * Makes `node:fs` fail where a program copies a placeholder or reads its bytes, which it would take for a backup. Reading
  * it as text works, since no database survives that. Reads are judged by their result, so they need no further I/O.
- * Renaming one fails too, because the data would stay under the old name. Deleting one works, but is noted.
+ * Renaming one fails too, because the data would stay under the old name, and so does replacing one, which would pass
+ * for a restore. Deleting or emptying one works, but is noted.
  */
 export function guardPlaceholders(): void {
   guardCopies();
   guardReads();
-  guardSource('rename', notMovable);
+  guardWrites();
+  guard<MoveArguments>('rename', (from, to) => {
+    if (isPlaceholder(from)) throw notMovable(from);
+    checkDestination(to);
+  });
   watchDeletions();
   nodeModule.syncBuiltinESMExports();
 }
 
-/** Makes all three forms of a function fail if their first argument is a placeholder. */
-function guardSource(method: 'copyFile' | 'rename', refusal: Refusal): void {
-  wrap<FileArguments>(fs, `${method}Sync`, (call, from, ...rest) =>
-    call(checkedSource(from, refusal), ...rest),
-  );
-  wrap<FileArguments>(fs.promises, method, async (call, from, ...rest) =>
-    call(checkedSource(from, refusal), ...rest),
-  );
-  wrap<FileArguments>(fs, method, (call, from, ...rest) => {
-    const callback = rest.at(-1);
-    if (typeof callback !== 'function' || !isPlaceholder(from)) return call(from, ...rest);
-    return process.nextTick(callback, refusal(from));
+/** Makes all three forms of a function fail, each in its own way, if `check` throws. */
+function guard<Args extends unknown[]>(method: string, check: (...args: Args) => void): void {
+  const checked = (call: (...args: Args) => unknown, ...args: Args): unknown => {
+    check(...args);
+    return call(...args);
+  };
+  wrap<Args>(fs, `${method}Sync`, checked);
+  wrap<Args>(fs.promises, method, async (call, ...args) => checked(call, ...args));
+  wrap<Args>(fs, method, (call, ...args) => {
+    const callback = args.at(-1);
+    try {
+      check(...args);
+    } catch (error) {
+      if (typeof callback === 'function') return process.nextTick(callback, error);
+    }
+    return call(...args);
   });
 }
 
@@ -53,10 +64,16 @@ function watchDeletions(): void {
       return remove(path, ...rest);
     });
   }
+  guard<FileArguments>('truncate', (path) => noteDeletion(path, false));
+  guard<FileArguments>('open', (path, flags) => {
+    if (truncates(flags)) noteDeletion(path, false);
+  });
 }
 
 function guardCopies(): void {
-  guardSource('copyFile', notABackup);
+  guard<MoveArguments>('copyFile', (from, to, mode) =>
+    checkCopy(from, to, typeof mode !== 'number' || (mode & fs.constants.COPYFILE_EXCL) === 0),
+  );
   for (const [owner, method] of [
     [fs, 'cp'],
     [fs, 'cpSync'],
@@ -76,7 +93,7 @@ function withCheck(options: CopyOptions | undefined): CopyOptions {
     ...options,
     filter(from, to) {
       const check = (isCopied: boolean): boolean => {
-        if (isCopied) checkedSource(from, notABackup);
+        if (isCopied) checkCopy(from, to, options?.force !== false);
         return isCopied;
       };
       const answer = options?.filter === undefined ? true : options.filter(from, to);
@@ -109,9 +126,36 @@ function guardReads(): void {
   };
 }
 
-function checkedSource(path: PathLike, refusal: Refusal): PathLike {
-  if (isPlaceholder(path)) throw refusal(path);
-  return path;
+function guardWrites(): void {
+  guard<WriteArguments>('writeFile', (path, data, options) => {
+    if (!truncates(options?.flag ?? 'w') || !isPlaceholder(path)) return;
+    const content = typeof data === 'string' ? Buffer.from(data) : data;
+    if (types.isArrayBufferView(content) && content.byteLength === 0) noteDeletion(path, false);
+    // A program that reads all its files as text may write them back.
+    else if (!isPlaceholderContent(content)) throw notARestore(path);
+  });
+  wrap<[path: PathLike, options?: unknown]>(fs, 'createWriteStream', (create, path, options) => {
+    if (!truncates(Object(options).flags ?? 'w') || !isPlaceholder(path))
+      return create(path, options);
+    const open = (...args: unknown[]): void =>
+      process.nextTick(Object(args.at(-1)), notARestore(path));
+    return create(path, { fs: { ...fs, open } });
+  });
+}
+
+/** Whether opening an existing file with these flags empties it. */
+function truncates(flags: unknown): boolean {
+  if (typeof flags !== 'number') return flags === 'w' || flags === 'w+';
+  return (flags & (fs.constants.O_TRUNC | fs.constants.O_EXCL)) === fs.constants.O_TRUNC;
+}
+
+function checkCopy(from: PathLike, to: PathLike, overwrites: boolean): void {
+  if (isPlaceholder(from)) throw notABackup(from);
+  if (overwrites) checkDestination(to);
+}
+
+function checkDestination(path: PathLike): void {
+  if (isPlaceholder(path)) throw notARestore(path);
 }
 
 function checkedContent(path: PathLike, content: unknown): unknown {
@@ -123,6 +167,13 @@ function notABackup(path: PathLike): QuorateError {
   return new QuorateError(
     'NOT_SUPPORTED',
     `${path} is only the placeholder of a Quorate database, so a copy would have none of its data: use the driver's backup(), VACUUM INTO or scheduled backups, or leave the file out of QUORATE_FILES`,
+  );
+}
+
+function notARestore(path: PathLike): QuorateError {
+  return new QuorateError(
+    'NOT_SUPPORTED',
+    `${path} is only the placeholder of a Quorate database, so replacing it would change none of its data: use the command quorate restore, or leave the file out of QUORATE_FILES`,
   );
 }
 

@@ -6,15 +6,19 @@ import { writeSync } from 'node:fs';
 import process from 'node:process';
 import { isMainThread } from 'node:worker_threads';
 import { QuorateError } from '../../common/base/index.ts';
+import { backgroundClock } from '../../common/platform/index.ts';
 import { Bridge, ownLineage, processSettings, standBy } from '../bridge/index.ts';
 import { namesCluster } from '../settings.ts';
+import { report } from '../standard-error.ts';
 import { guardPlaceholders } from './guard-placeholders.ts';
 import { replaceModules } from './replace-modules.ts';
+import { watchServers } from './watch-servers.ts';
 
 try {
   replaceModules();
   guardPlaceholders();
   ownLineage();
+  if (isMainThread) watchServers(backgroundClock, (message) => report('warn', message));
   // Otherwise the settings are read when the first database is opened.
   if (namesCluster(process.env)) {
     const settings = processSettings();

@@ -11,11 +11,13 @@ import {
 } from '../../adapters/index.ts';
 import { type ClusterClient, openClient } from '../../app/index.ts';
 import { QuorateError, RESULT_CODES } from '../../common/base/index.ts';
+import { absolutePath } from '../../common/platform/index.ts';
 import {
   activity,
   admitBackup,
   Bridge,
   fileOf,
+  noteOpened,
   replicatedFile,
   resultOf,
   withLocalDatabases,
@@ -67,7 +69,10 @@ class ClusterDatabase extends CallbackDatabase {
   constructor(filename: string, ...rest: unknown[]) {
     const [mode] = rest;
     const mustExist = typeof mode === 'number' && (mode & OPEN_CREATE) === 0;
-    super(() => open(filename, mustExist).then(asRegistered), filename, rest);
+    // A later attempt to open the file may follow a change of the working directory.
+    const { path } = fileOf(filename);
+    const absolute = path && absolutePath(path);
+    super(() => open(absolute, mustExist).then(asRegistered), filename, rest);
     this.on('newListener', refuseChangeEvent);
   }
 }
@@ -95,10 +100,10 @@ const OPEN_MS = 30_000;
 /** This driver does not block, so it has a client on the program's own thread, even if the bridge's thread has a node. */
 let client: ClusterClient | undefined;
 
-async function open(filename: string, mustExist: boolean): Promise<OpenedDatabase> {
-  const { path } = fileOf(filename);
+async function open(path: string | undefined, mustExist: boolean): Promise<OpenedDatabase> {
   if (path === undefined)
     return { ...(await openInMemory()), admitBackup: (copy) => admitBackup(copy, undefined) };
+  noteOpened();
   const file = replicatedFile(path, mustExist, OPEN_MS);
   const name = resultOf<'admit'>(await Bridge.get().request('admit', [file]));
   const { servers, tls, token, consistency } = file.settings;

@@ -6,6 +6,7 @@ import {
   openInMemory,
   runScript,
   withoutFileSetting,
+  withPragmaAnswers,
   writeCopy,
 } from '../../adapters/index.ts';
 import { type ColumnOrigin, columnOrigins, DEFINITIONS } from '../../app/index.ts';
@@ -180,7 +181,7 @@ export class BridgedConnection {
   ): Promise<Pick<RunResult, 'columns' | 'rows'>> {
     const connection = this.#connection;
     const { database } = this.#place;
-    const { sql, takesLock } = this.#plan(text);
+    const { sql, takesLock } = this.#plan(withPragmaAnswers(text, (name) => this.#ownAnswer(name)));
     const args = argumentsOf(sql, values);
     const execute = () => connection.execute(sql, args, how);
     try {
@@ -206,8 +207,9 @@ export class BridgedConnection {
    */
   #plan(sql: string): { sql: string; takesLock: boolean } {
     const { kind, control, pragma } = classify(sql);
-    const answer = this.#ownAnswer(sql);
-    if (answer !== undefined) return { sql: `SELECT ${answer}`, takesLock: false };
+    const answer =
+      kind === 'pragma' && pragma ? this.#ownAnswer(pragma.name, pragma.value) : undefined;
+    if (answer !== undefined) return { sql: answer, takesLock: false };
     if (this.#isReadOnly) return { sql, takesLock: false };
     const isTaken = (writers.get(this.#place.database) ?? this) !== this;
     const begins = control?.isAlone === true && !this.#connection.inTransaction;
@@ -222,17 +224,15 @@ export class BridgedConnection {
     return { sql, takesLock };
   }
 
-  /** Returns the result column for a pragma whose answer from the cluster would mislead a program. */
-  #ownAnswer(sql: string): string | undefined {
-    const { kind, pragma } = classify(sql);
-    if (kind !== 'pragma' || pragma === undefined) return undefined;
-    const { name, value } = pragma;
-    if (name === 'journal_mode' && this.#place.watch === undefined) return `'memory' AS ${name}`;
+  /** Returns the query that replaces a pragma whose answer from the cluster would mislead a program. */
+  #ownAnswer(name: string, value?: string): string | undefined {
+    if (name === 'journal_mode' && this.#place.watch === undefined)
+      return `SELECT 'memory' AS ${name}`;
     if (value !== undefined) return undefined;
-    if (name === 'busy_timeout') return `${this.#settings[name]} AS timeout`;
-    if (name === 'cache_size') return `${this.#settings[name]} AS ${name}`;
+    if (name === 'busy_timeout') return `SELECT ${this.#settings[name]} AS timeout`;
+    if (name === 'cache_size') return `SELECT ${this.#settings[name]} AS ${name}`;
     // FULL. SQLite itself never syncs, but no commit is acknowledged before the replicated log is on disk.
-    return name === 'synchronous' ? `2 AS ${name}` : undefined;
+    return name === 'synchronous' ? `SELECT 2 AS ${name}` : undefined;
   }
 
   #noteSetting(sql: string): void {

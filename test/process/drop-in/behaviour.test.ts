@@ -31,8 +31,11 @@ afterAll(async () => {
   rmSync(project.root, { recursive: true });
 });
 
-async function run(code: string): Promise<unknown[]> {
-  const finished = await project.start(PRELUDE + code, { QUORATE_SERVERS: node.address }).finish();
+async function run(
+  code: string,
+  env: NodeJS.ProcessEnv = { QUORATE_SERVERS: node.address },
+): Promise<unknown[]> {
+  const finished = await project.start(PRELUDE + code, env).finish();
   expect(finished).toMatchObject({ code: 0 });
   return JSON.parse(finished.stdout);
 }
@@ -196,6 +199,65 @@ test('data_version changes with each write of another connection, and stays with
     }));`);
   expect(printed.flat()).toHaveLength(4);
   expect(new Set(printed.flat()).size).toBe(4);
+});
+
+test.for(['remote', 'lease'])(
+  'each pragma and its table agree, or one is refused: %s',
+  async (kind) => {
+    const QUORATE_ADDRESS = `127.0.0.1:${await freePort()}`;
+    const leased = { QUORATE_DIR: 'leased', QUORATE_ADDRESS, QUORATE_CONSISTENCY: 'lease' };
+    const code = `
+    const drivers = ${kind === 'lease' ? '[]' : "[queriesOn('forms.db'), ':memory:']"}.concat('forms.db').map((driver) => {
+      if (typeof driver !== 'string') return driver;
+      const db = new Database(driver);
+      return async (sql) => { const statement = db.prepare(sql); return statement.reader ? statement.all() : (statement.run(), []); };
+    });
+    const [differing, compared] = [[], new Set()];
+    for (const all of drivers) {
+      await all('CREATE TABLE IF NOT EXISTS t (x UNIQUE REFERENCES t (x))');
+      const rows = (sql) => all(sql).then((found) => JSON.stringify(found), () => undefined);
+      for (const setting of ['cache_size = 7', 'busy_timeout = 9000', 'synchronous = 1']) await all('PRAGMA ' + setting);
+      for (const { name } of await all('PRAGMA pragma_list')) {
+        // In SQLite too, this list grows with each table of a pragma that the connection has used.
+        if (name === 'module_list') continue;
+        const argument = /^(table_x?info|index_list|foreign_key_list)$/.test(name) ? "('t')" : /^index_/.test(name) ? "('sqlite_autoindex_t_1')" : '';
+        const readTable = () => rows('SELECT * FROM pragma_' + name + argument);
+        const table = await readTable();
+        const pragma = table && await rows('PRAGMA ' + name + argument);
+        if (pragma === undefined) continue;
+        compared.add(name);
+        // A lock of the instance may change data_version at any time.
+        if (pragma !== table && pragma !== await readTable()) differing.push([drivers.indexOf(all), name, pragma, table]);
+      }
+    }
+    print(differing, [...compared]);`;
+    const [differing, compared] = await run(code, kind === 'lease' ? leased : undefined);
+    expect(differing).toEqual([]);
+    expect(compared).toEqual(
+      expect.arrayContaining(['data_version', 'busy_timeout', 'synchronous', 'table_info']),
+    );
+  },
+);
+
+test('the table of a pragma is refused where it would differ, and its name stays an ordinary string', async () => {
+  const printed = await run(`
+    const db = new Database('tables.db').exec('CREATE TABLE copied AS SELECT * FROM main.pragma_synchronous()');
+    print(db.prepare("SELECT *, 'pragma_data_version' FROM copied").raw().get(), ...[
+      'CREATE TEMP VIEW v AS SELECT * FROM pragma_data_version',
+      'SELECT * FROM temp.pragma_data_version',
+      "SELECT * FROM pragma_cache_size('main')",
+    ].map((sql) => { try { db.exec(sql); } catch ({ message }) { return message; } }));`);
+  const refused = expect.stringContaining('would not agree with PRAGMA');
+  expect(printed).toEqual([[2, 'pragma_data_version'], refused, refused, refused]);
+});
+
+test('locking_mode = EXCLUSIVE has no effect, and says so once', async () => {
+  const code = `const db = new Database('exclusive.db');
+    print(...[1, 2].map(() => db.pragma('locking_mode = EXCLUSIVE', { simple: true })));`;
+  const env = { QUORATE_SERVERS: node.address };
+  const { stdout, stderr } = await project.start(PRELUDE + code, env).finish();
+  expect(JSON.parse(stdout)).toEqual(['normal', 'normal']);
+  expect(stderr.match(/EXCLUSIVE has no effect/g)).toHaveLength(1);
 });
 
 test('BEGIN CONCURRENT runs an ordinary transaction, which reports hidden row ids', async () => {

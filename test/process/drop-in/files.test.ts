@@ -173,6 +173,42 @@ test('node:fs renames any file but a placeholder', async () => {
   expect(printed).toEqual(Array(3).fill([false, 'NOT_SUPPORTED', true]).flat());
 });
 
+test('node:fs replaces any file but a placeholder', async () => {
+  const printed = await run(`
+    import { pipeline } from 'node:stream/promises';
+    import { promisify } from 'node:util';
+    visit('target.db');
+    const forms = (name) => [fs[name + 'Sync'], fs.promises[name], promisify(fs[name])];
+    const replacing = [
+      ...['copyFile', 'cp', 'rename'].flatMap(forms).map((move) => (file) => move('source', file)),
+      ...forms('writeFile').map((write) => (file) => write(file, Buffer.from('new'))),
+      (file) => pipeline(['new'], fs.createWriteStream(file)),
+    ];
+    const keeping = [
+      (file) => fs.copyFileSync('source', file, fs.constants.COPYFILE_EXCL),
+      (file) => fs.writeFileSync(file, 'new', { flag: 'wx' }),
+      (file) => fs.cpSync('source', file, { force: false }),
+      (file) => fs.appendFileSync(file, ''),
+    ];
+    const outcomes = [];
+    for (const [ways, file] of [[replacing, 'target.txt'], [replacing, 'target.db'], [keeping, 'target.db']]) {
+      for (const way of ways) {
+        for (const each of ['source', 'target.txt']) fs.writeFileSync(each, 'old');
+        try { await way(file); outcomes.push('done'); } catch ({ code }) { outcomes.push(code); }
+      }
+    }
+    print(...outcomes, visit('target.db'));`);
+  const replaced = [...Array(13).fill('done'), ...Array(13).fill('NOT_SUPPORTED')];
+  expect(printed).toEqual([...replaced, 'EEXIST', 'EEXIST', 'done', 'done', 2]);
+});
+
+test('a file that the program has emptied does not open with its old rows', async () => {
+  const printed = await run(`
+    const ways = [(file) => fs.writeFileSync(file, ''), fs.truncateSync, (file) => fs.closeSync(fs.openSync(file, 'w'))];
+    print(...ways.map((empty, at) => { visit('emptied-' + at); empty('emptied-' + at); return visit('emptied-' + at); }));`);
+  expect(printed).toEqual(Array(3).fill(saying('was deleted, but')));
+});
+
 test('a file that the program has deleted does not open with its old rows', async () => {
   const printed = await run(`
     import { promisify } from 'node:util';
