@@ -343,8 +343,9 @@ describe.each(RELEASES)('commit $commit', (tested) => {
       for (const address of oneOfEach(addresses, i)) {
         await lead(client, address);
         const id = `concurrent ${i} ${address}`;
-        const mode = 'concurrent';
-        await client.transaction((tx) => tx.execute('insert into t values (?)', [id]), { mode });
+        // A transaction that began under the previous leader may conflict.
+        const options = { mode: 'concurrent', retries: 3 } as const;
+        await client.transaction((tx) => tx.execute('insert into t values (?)', [id]), options);
         concurrent.push(id);
         await progress();
       }
