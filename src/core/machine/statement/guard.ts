@@ -288,10 +288,18 @@ export class SqlGuard<S extends SqlSession = SqlSession> {
   /** Checks the limits at each page read, since one SQLite operation may block the thread reading a whole table. */
   #readsPage(): boolean {
     const request = this.running;
-    if (request === undefined || this.#statementMs === 0) return false;
-    if (this.#clock.now() - this.#started < this.#statementMs) return false;
-    request.stop ??= 'statement';
+    const reason = request && this.#reasonNotToRead(request);
+    if (request === undefined || reason === undefined) return false;
+    request.stop ??= reason;
     return true;
+  }
+
+  /** Reads the clock only under the limits that are short enough for one operation to matter. */
+  #reasonNotToRead({ submit, session }: SqlJob): StopReason | undefined {
+    const isMigrating = submit.work.action === 'schema' && !this.hasUnansweredCommit;
+    if (isMigrating && this.#clock.now() >= session.transactionDeadline) return 'total';
+    const isLate = this.#statementMs > 0 && this.#clock.now() - this.#started >= this.#statementMs;
+    return isLate ? 'statement' : undefined;
   }
 
   /** Ends the running statement, if it is one that can be run again. */

@@ -267,6 +267,23 @@ describe('squashed histories', () => {
   });
 });
 
+it('stallMs also ends the count of the rows of a large table, which is one operation of SQLite', () => {
+  const cluster = new SchemaCluster();
+  const large = `create table large (x); insert into large
+    with recursive c(n) as (select 1 union all select n + 1 from c where n < 2000) select zeroblob(3000) from c`;
+  const release = new Release(
+    { name: '0001', kind: 'expand', sql: large },
+    { name: '0002', kind: 'expand', sql: 'delete from large where rowid = 0' },
+  );
+  cluster.register('1', release);
+  expect(cluster.migrate(release, '0001').code).toBe('done');
+  const { clock } = cluster.world;
+  clock.tickMs = 1;
+  expect(cluster.migrate(release, '0002', { stallMs: 1_000 }).code).toBe('MIGRATION_STALL');
+  clock.advance(60_000);
+  expect(cluster.migrate(release, '0002', { stallMs: 10_000 }).code).toBe('done');
+});
+
 it('a migration that took too long is not given up: it is retried after pauses, any number of times', () => {
   const cluster = new SchemaCluster();
   const slow = `create table made (x); insert into made
