@@ -26,7 +26,7 @@ export function guardPlaceholders(): void {
   guardWrites();
   guard<MoveArguments>('rename', (from, to) => {
     if (isPlaceholder(from)) throw notMovable(from);
-    checkDestination(to);
+    checkReplaced(to);
   });
   watchDeletions();
   nodeModule.syncBuiltinESMExports();
@@ -64,16 +64,23 @@ function watchDeletions(): void {
       return remove(path, ...rest);
     });
   }
-  guard<FileArguments>('truncate', (path) => noteDeletion(path, false));
+  guard<FileArguments>('truncate', (path) => noteEmptying(path));
   guard<FileArguments>('open', (path, flags) => {
-    if (truncates(flags)) noteDeletion(path, false);
+    if (truncates(flags)) noteEmptying(path);
   });
 }
 
+/** Unlike a deletion, this reaches the target of a link. */
+function noteEmptying(path: PathLike): void {
+  if (isPlaceholder(path)) noteDeletion(fs.realpathSync(path), false);
+}
+
 function guardCopies(): void {
-  guard<MoveArguments>('copyFile', (from, to, mode) =>
-    checkCopy(from, to, typeof mode !== 'number' || (mode & fs.constants.COPYFILE_EXCL) === 0),
-  );
+  guard<MoveArguments>('copyFile', (from, to, mode) => {
+    if (isPlaceholder(from)) throw notABackup(from);
+    const overwrites = typeof mode !== 'number' || (mode & fs.constants.COPYFILE_EXCL) === 0;
+    if (overwrites && isPlaceholder(to)) throw notARestore(to);
+  });
   for (const [owner, method] of [
     [fs, 'cp'],
     [fs, 'cpSync'],
@@ -130,7 +137,7 @@ function guardWrites(): void {
   guard<WriteArguments>('writeFile', (path, data, options) => {
     if (!truncates(options?.flag ?? 'w') || !isPlaceholder(path)) return;
     const content = typeof data === 'string' ? Buffer.from(data) : data;
-    if (types.isArrayBufferView(content) && content.byteLength === 0) noteDeletion(path, false);
+    if (types.isArrayBufferView(content) && content.byteLength === 0) noteEmptying(path);
     // A program that reads all its files as text may write them back.
     else if (!isPlaceholderContent(content)) throw notARestore(path);
   });
@@ -151,11 +158,12 @@ function truncates(flags: unknown): boolean {
 
 function checkCopy(from: PathLike, to: PathLike, overwrites: boolean): void {
   if (isPlaceholder(from)) throw notABackup(from);
-  if (overwrites) checkDestination(to);
+  if (overwrites) checkReplaced(to);
 }
 
-function checkDestination(path: PathLike): void {
-  if (isPlaceholder(path)) throw notARestore(path);
+/** `rename` and `cp` replace a link itself, and leave its target as it is. */
+function checkReplaced(path: PathLike): void {
+  if (isPlaceholder(path) && !fs.lstatSync(path).isSymbolicLink()) throw notARestore(path);
 }
 
 function checkedContent(path: PathLike, content: unknown): unknown {

@@ -202,11 +202,31 @@ test('node:fs replaces any file but a placeholder', async () => {
   expect(printed).toEqual([...replaced, 'EEXIST', 'EEXIST', 'done', 'done', 2]);
 });
 
+test('node:fs replaces a link to a placeholder, which stays as it is', async () => {
+  const printed = await run(`
+    visit('linked.db');
+    fs.writeFileSync('next.txt', 'next');
+    const ways = [fs.renameSync, fs.cpSync];
+    print(...ways.map((replace, at) => {
+      fs.symlinkSync('linked.db', 'current-' + at);
+      fs.symlinkSync('next.txt', 'next-' + at);
+      replace('next-' + at, 'current-' + at);
+      return fs.readFileSync('current-' + at, 'utf8');
+    }), visit('linked.db'));`);
+  expect(printed).toEqual(['next', 'next', 2]);
+});
+
 test('a file that the program has emptied does not open with its old rows', async () => {
   const printed = await run(`
     const ways = [(file) => fs.writeFileSync(file, ''), fs.truncateSync, (file) => fs.closeSync(fs.openSync(file, 'w'))];
-    print(...ways.map((empty, at) => { visit('emptied-' + at); empty('emptied-' + at); return visit('emptied-' + at); }));`);
-  expect(printed).toEqual(Array(3).fill(saying('was deleted, but')));
+    print(...['', '.link'].flatMap((suffix) => ways.map((empty, at) => {
+      const file = 'emptied-' + at + suffix.length;
+      visit(file);
+      fs.symlinkSync(file, file + '.link');
+      empty(file + suffix);
+      return visit(file);
+    })));`);
+  expect(printed).toEqual(Array(6).fill(saying('was deleted, but')));
 });
 
 test('a file that the program has deleted does not open with its old rows', async () => {
