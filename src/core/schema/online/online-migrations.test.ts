@@ -82,6 +82,20 @@ describe('a write after the copy', () => {
 });
 
 describe('the copy', () => {
+  it('names the limit that a stalled batch had, and goes on afterwards', () => {
+    const run = new OnlineRun(TABLE, INDEX);
+    run.finish(() => Number(run.answer.done) > 0);
+    run.world.clock.tickMs = 100;
+    const { code, answer } = run.cluster.migrate(run.release, '2', { online: {}, stallMs: 30 });
+    run.world.clock.tickMs = 0;
+    expect([code, answer.message]).toEqual([
+      'MIGRATION_STALL',
+      expect.stringContaining('more than 1000 ms'),
+    ]);
+    run.world.clock.advance(20_000);
+    expectPlainResult(run);
+  });
+
   it('stays within one log entry for each batch, also after a bulk write', () => {
     const run = copied(rebuild('(id integer primary key, a int unique, b text not null)'));
     run.write("update t set b = b || 'y', a = -a");

@@ -355,7 +355,7 @@ function already(sql: InternalSql, { namespace, name }: MigrationClaim): object 
 
 /** Returns why a migration failed, naming the limit that it exceeded and the statement where that happened. */
 export function reasonOf(work: SchemaWork, request: Request, error: unknown): RequestFailure {
-  const { state, job, connection } = work;
+  const { state, job, connection, limitMs = stallLimit(request) } = work;
   const { name } = request;
   if (connection.tooLarge) {
     const message = `${name}: ${state.members.tooLarge}; split the migration into batches`;
@@ -371,7 +371,7 @@ export function reasonOf(work: SchemaWork, request: Request, error: unknown): Re
   const stall = { ...plain, code: 'MIGRATION_STALL' };
   switch (job.stop) {
     case 'total':
-      return { ...stall, message: `${stallText(name, stallLimit(request))} (${place})` };
+      return { ...stall, message: `${stallText(name, limitMs)} (${place})` };
     case 'statement':
       return { ...stall, message: `${name}: ${plain.message} (${place})` };
     case 'timeout': {

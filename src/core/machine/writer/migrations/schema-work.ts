@@ -11,6 +11,8 @@ export interface SchemaWork {
   readonly job: WriterJob;
   readonly database: MachineDatabase;
   readonly connection: Connection;
+  /** The limit of the last `writeWithin`. */
+  limitMs?: number;
 }
 
 /** Runs a write transaction, or one that only reads and is rolled back. */
@@ -28,6 +30,7 @@ export function write<T>(work: SchemaWork, run: (sql: InternalSql) => T, commits
 /** Runs a write transaction for which other writers wait at most `limitMs`. */
 export function writeWithin<T>(work: SchemaWork, limitMs: number, run: (sql: InternalSql) => T): T {
   const { session } = work.job;
+  work.limitMs = limitMs;
   session.transactionDeadline = work.state.clock.now() + limitMs;
   try {
     return write(work, run);
