@@ -96,3 +96,10 @@ test('a write contains only its own bytes, whatever was in the reused memory bef
   const expected = [...long, 2, 3, 4, ...long, 5];
   expect(Buffer.compare(readFileSync(path), Buffer.from(expected))).toBe(0);
 });
+
+test('a thread that waits for its next task can be ended', async () => {
+  const thread = new FileThread();
+  await new Promise((resolve) => thread.run(['readdir', directory], resolve));
+  thread.end();
+  await expect.poll(() => thread.failure?.message, { timeout: 20_000 }).toMatch(/has exited/);
+});

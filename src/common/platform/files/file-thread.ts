@@ -1,4 +1,5 @@
 import type * as FileSystem from 'node:fs';
+import type * as Threads from 'node:worker_threads';
 import { MessageChannel, type MessagePort, Worker } from 'node:worker_threads';
 import { withResolvers } from '../../base/index.ts';
 import { CODE_RANGE_MB, requireSpaceForThread } from '../threads/address-space.ts';
@@ -27,26 +28,33 @@ interface FileThreadData {
   readonly port: MessagePort;
   /** Holds the bytes of the running read or write. */
   readonly memory: Uint8Array;
+  /** Its only element is 1 while a task waits in the port. */
+  readonly hasTask: Int32Array;
 }
 
 /** Main function of the worker thread. It is sent as source text, so it must not refer to anything outside itself. */
-function serve({ port, memory }: FileThreadData, fs: typeof FileSystem): void {
+function serve(threads: typeof Threads, fs: typeof FileSystem): void {
+  const { port, memory, hasTask }: FileThreadData = threads.workerData;
   const run = (name: string, args: [number, number, number]): unknown => {
     if (name === 'writev') return fs.writeSync(args[0], memory, 0, args[1], args[2]);
     if (name === 'read') return fs.readSync(args[0], memory, 0, args[1], args[2]);
     return Reflect.get(fs, `${name}Sync`)(...args);
   };
-  port.on('message', ([name, ...args]: [string, number, number, number]) => {
+  // Waking an event loop would cost each commit more time.
+  for (;;) {
+    while (Atomics.exchange(hasTask, 0, 0) === 0) Atomics.wait(hasTask, 0, 0);
+    const task: [string, number, number, number] = threads.receiveMessageOnPort(port)?.message;
+    const [name, ...args] = task;
     try {
       port.postMessage([run(name, args)] satisfies FileTaskResult);
     } catch (error) {
       const { code, errno, message } = error as Required<NodeJS.ErrnoException>;
       port.postMessage({ failure: { code, errno, message } } satisfies FileTaskResult);
     }
-  });
+  }
 }
 
-const SOURCE = `(${serve.toString()})(require('node:worker_threads').workerData, require('node:fs'))`;
+const SOURCE = `(${serve.toString()})(require('node:worker_threads'), require('node:fs'))`;
 
 /**
  * A dedicated thread for file system calls. The runtime's four I/O threads also hash passwords and compress data for
@@ -60,6 +68,7 @@ export class FileThread {
   /** Queue of tasks; the first is running. Only one runs at a time, so all can share one buffer. */
   readonly #waiting: (readonly [task: FileTask, done: Done])[] = [];
   readonly #memory = new Uint8Array(new SharedArrayBuffer(COPY_BYTES));
+  readonly #hasTask = new Int32Array(new SharedArrayBuffer(4));
   readonly #port: MessagePort;
   readonly #worker: Worker;
   /** Why the thread has ended. Only this class changes the field. */
@@ -74,7 +83,11 @@ export class FileThread {
       eval: true,
       ...threadOptions(),
       resourceLimits: { maxYoungGenerationSizeMb: 1, codeRangeSizeMb: CODE_RANGE_MB },
-      workerData: { port: port2, memory: this.#memory } satisfies FileThreadData,
+      workerData: {
+        port: port2,
+        memory: this.#memory,
+        hasTask: this.#hasTask,
+      } satisfies FileThreadData,
       transferList: [port2],
     });
     this.#worker = worker;
@@ -120,6 +133,8 @@ export class FileThread {
     } else if (task[0] === 'read') {
       this.#port.postMessage([task[0], task[1], Math.min(task[4], COPY_BYTES), task[5]]);
     } else this.#port.postMessage(task);
+    Atomics.store(this.#hasTask, 0, 1);
+    Atomics.notify(this.#hasTask, 0);
   }
 
   /** Ends the running task, and starts the next one. */
