@@ -1,5 +1,5 @@
 import { QuorateError } from '../../common/base/index.ts';
-import { classify, foldCase, isAt, wordsOf } from '../../common/sql/index.ts';
+import { classify, foldCase, isAt, tableReferences, wordsOf } from '../../common/sql/index.ts';
 import { canShadow, withShadowedTables } from './shadowed-tables.ts';
 
 const PREFIX = 'pragma_';
@@ -9,7 +9,7 @@ const MAY_NAME = /pragma_/i;
 /** Returns the pragmas whose table-valued form a statement may read. */
 export function pragmaTablesIn(sql: string): string[] {
   if (!MAY_NAME.test(sql)) return [];
-  const names = wordsOf(sql).map(({ written }) => foldCase(written));
+  const names = tableReferences(wordsOf(sql)).map(({ written }) => foldCase(written));
   return names.flatMap((name) => (name.startsWith(PREFIX) ? name.slice(PREFIX.length) : []));
 }
 

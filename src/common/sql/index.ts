@@ -23,6 +23,7 @@ export type { Pragma, StatementKind, Target, TransactionControl } from './statem
 export * from './statement-reader.ts';
 export * from './statement-shape.ts';
 export * from './statements.ts';
+export * from './table-references.ts';
 export * from './template.ts';
 export * from './timestamp.ts';
 export * from './tokenizer.ts';

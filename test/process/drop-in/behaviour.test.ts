@@ -239,16 +239,17 @@ test.for(['remote', 'lease'])(
   },
 );
 
-test('the table of a pragma is refused where it would differ, and its name stays an ordinary string', async () => {
+test('the table of a pragma is refused where it would differ, and its name stays an ordinary string or column', async () => {
   const printed = await run(`
     const db = new Database('tables.db').exec('CREATE TABLE copied AS SELECT * FROM main.pragma_synchronous()');
     print(db.prepare("SELECT *, 'pragma_data_version' FROM copied").raw().get(), ...[
+      "CREATE VIEW named AS SELECT 'pragma_data_version', synchronous AS pragma_synchronous FROM copied",
       'CREATE TEMP VIEW v AS SELECT * FROM pragma_data_version',
       'SELECT * FROM temp.pragma_data_version',
       "SELECT * FROM pragma_cache_size('main')",
     ].map((sql) => { try { db.exec(sql); } catch ({ message }) { return message; } }));`);
   const refused = expect.stringContaining('would not agree with PRAGMA');
-  expect(printed).toEqual([[2, 'pragma_data_version'], refused, refused, refused]);
+  expect(printed).toEqual([[2, 'pragma_data_version'], null, refused, refused, refused]);
 });
 
 test('locking_mode = EXCLUSIVE has no effect, and says so once', async () => {
