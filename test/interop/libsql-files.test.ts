@@ -78,8 +78,9 @@ test('libSQL can be installed where it is required', () => {
 });
 
 describe.skipIf(typeof libsql === 'string')('vector indexes of libSQL', () => {
-  test.each(['none', 'full'])('are converted by a restore, with auto_vacuum = %s', async (mode) => {
-    const file = withLibsql(newPath(), `pragma auto_vacuum = ${mode}; ${SCHEMA} ${ROWS}`);
+  const settings = ['auto_vacuum = none', 'auto_vacuum = full', 'page_size = 8192'];
+  test.each(settings)('are converted by a restore, with %s', async (setting) => {
+    const file = withLibsql(newPath(), `pragma ${setting}; ${SCHEMA} ${ROWS}`);
     const before = readFileSync(file);
     const node = await restored(file);
     expect(readFileSync(file).equals(before)).toBe(true);

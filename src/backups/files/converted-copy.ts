@@ -12,7 +12,7 @@ import {
 } from 'node:fs';
 import { chmod, copyFile } from 'node:fs/promises';
 import { basename, join } from 'node:path';
-import { PAGE_SIZE_BYTES } from '../../common/base/index.ts';
+import { codeOf, messageOf, PAGE_SIZE_BYTES, QuorateError } from '../../common/base/index.ts';
 import { type ByteFile, type PrivateFiles, runOnFile } from '../../core/engine/index.ts';
 import { headerTextEncoding } from '../../core/pages/index.ts';
 import { engineOptions, sqliteSettings } from '../../host/index.ts';
@@ -46,7 +46,14 @@ export async function convertedCopy(path: string, directory: string): Promise<st
   // SQLite leaves a journal that it does not need: one of PERSIST, or of a transaction that has not changed the file.
   for (const suffix of JOURNALS) rmSync(copy + suffix, { force: true });
   if (!isReadable || !hasOtherPageSize(headerOf(copy))) return copy;
-  run(`PRAGMA page_size = ${PAGE_SIZE_BYTES}; VACUUM INTO 'resized'`);
+  const resize = `PRAGMA page_size = ${PAGE_SIZE_BYTES}; VACUUM INTO 'resized'`;
+  try {
+    run(resize);
+  } catch (error) {
+    if (codeOf(error) !== 'SQLITE_ERROR') throw error;
+    const text = `its page size cannot be changed here: ${messageOf(error)}. Run "${resize}" in the program that has created it, and import the new file`;
+    throw new QuorateError('SQLITE_ERROR', text, { cause: error });
+  }
   return join(directory, 'resized');
 }
 

@@ -81,6 +81,16 @@ describe.skipIf(!hasSqlite3)('an import has what SQLite reads, and changes no fi
     await expectImported(directory, `${directory}-link`);
   });
 
+  test('a file that needs a function of its program to change the page size comes with advice', async () => {
+    const script = `PRAGMA page_size = 8192; PRAGMA journal_mode = wal; ${ROWS} CREATE INDEX hashed ON t (sha3(text));`;
+    const directory = leftBy(script);
+    const path = join(directory, 'app.db');
+    const refusal = String(await openImportedFile('app', path, () => undefined).catch(String));
+    expect(refusal).toContain('no such function: sha3');
+    sqlite3(path, `.cd ${directory}\n${/Run "(.*)" in the program/.exec(refusal)?.[1]}`);
+    await expectImported(directory, join(directory, 'resized'));
+  });
+
   test('a file whose first transaction was cut off is empty', async () => {
     const directory = leftBy(`PRAGMA cache_size = 1; BEGIN; ${ROWS}`);
     const path = join(directory, 'app.db');

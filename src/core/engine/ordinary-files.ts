@@ -1,8 +1,9 @@
-import { SQLITE } from '../../../common/base/index.ts';
-import type { EngineOptions } from '../options.ts';
-import { SqliteLibrary, sqliteError } from '../wasm/sqlite-library.ts';
-import { registerVfs } from './register-vfs.ts';
-import { type ByteFile, TemporaryFiles } from './temporary-files.ts';
+import { SQLITE } from '../../common/base/index.ts';
+import type { EngineOptions } from './options.ts';
+import { Vectors } from './vectors/vectors.ts';
+import { registerVfs } from './vfs/register-vfs.ts';
+import { type ByteFile, TemporaryFiles } from './vfs/temporary-files.ts';
+import { SqliteLibrary, sqliteError } from './wasm/sqlite-library.ts';
 
 /** SQLITE_OPEN_READWRITE | CREATE. */
 const OPEN_FLAGS = 2 | 4;
@@ -37,6 +38,8 @@ export function runOnFile(
     remove: (file) => files.remove(library.text(file)),
     exists: (file) => files.exists(library.text(file)),
   });
+  // VACUUM creates each table and index again, which fails if a function of theirs is missing.
+  const { functions } = new Vectors(library, new Map());
   library.link();
   const opening = exports.sqlite3_open_v2(library.constantText(name), library.out, OPEN_FLAGS, 0);
   const db = library.words[library.out >> 2];
@@ -47,6 +50,7 @@ export function runOnFile(
   try {
     check(opening);
     for (const option of QUOTED_STRINGS) library.configure(db, option, 1);
+    for (const each of functions) library.addFunction(db, each);
     // In this mode a write-ahead log needs no shared memory (sqlite.org/wal.html#noshm).
     const sql = library.constantText(`PRAGMA locking_mode = EXCLUSIVE; ${script}`);
     check(exports.sqlite3_exec(db, sql, 0, 0, 0));
