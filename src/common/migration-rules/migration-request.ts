@@ -331,7 +331,7 @@ const DRY_RUN = objectOf({
   withoutRows: optional(flag),
   /** With `withoutRows`: begins with an empty database, and reports the footprint of each migration. */
   fromScratch: optional(flag),
-  /** Counts no rows and tries no other order, so that the dry run costs no more than the migrations themselves. */
+  /** Counts no rows, tries no other order and stops at `stallMs`, so that the dry run costs no more than the migrations. */
   withoutCounts: optional(flag),
   repeatable: optional(SQL),
   /** Runs `repeatable` after the migrations. Earlier clients send that SQL too, but expect no report on it. */

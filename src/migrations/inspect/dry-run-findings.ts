@@ -3,6 +3,7 @@ import {
   brokenText,
   type DryRunReport,
   type MigrationDryRun,
+  notOnlineText,
 } from '../../common/migration-rules/index.ts';
 import { bareText, changeOf, splitStatements, wordsOf } from '../../common/sql/index.ts';
 import type { Migrations } from '../define.ts';
@@ -16,11 +17,6 @@ const LARGE_PAGES = 4096;
 const ENTRY_PART = 0.25;
 
 export const TOO_LARGE = `changes more than one transaction may (${limitNamed('transactionBytes')})`;
-
-/** Returns the end of a sentence about an exceeded limit: what keeps the migration from running online, if that is known. */
-export function notOnlineText({ whyNotOnline }: MigrationDryRun): string {
-  return whyNotOnline === undefined ? '' : `, and it cannot run online, because ${whyNotOnline}`;
-}
 
 const FAILURES: Readonly<Record<string, keyof typeof FIXES>> = {
   DANGLING_OBJECT: 'V1',

@@ -16,7 +16,7 @@ interface DryRunOptions {
   readonly repeats?: boolean;
   /** Runs that SQL when a tenant would: right after the last migration that the release needs. */
   readonly repeatsAtOnce?: boolean | undefined;
-  /** Counts no rows, and tries no other order. */
+  /** Counts no rows, tries no other order, and stops at `stallMs`. */
   readonly withoutCounts?: boolean;
   /** Begins with an empty database, and reports what each migration touches. */
   readonly fromScratch?: boolean;

@@ -4,10 +4,12 @@ import {
   DRY_RUN_MS,
   type DryRunReport,
   type MigrationDryRun,
+  notOnlineText,
   type Trial,
+  tooSlowText,
 } from '../../common/migration-rules/index.ts';
 import type { Migrations } from '../define.ts';
-import { notOnlineText, TOO_LARGE } from '../inspect/dry-run-findings.ts';
+import { TOO_LARGE } from '../inspect/dry-run-findings.ts';
 import { dryRunOf } from '../inspect/dry-run-request.ts';
 import { asOperator } from '../operate.ts';
 import { RecordedHistory } from '../recorded.ts';
@@ -168,7 +170,11 @@ export function resultOfSql(migrations: readonly MigrationDryRun[]): TrialResult
       return { ...failed, code: 'MIGRATION_TOO_LARGE', text };
     }
     if (stallMs > stallLimitMs) {
-      const text = `${name} would block writers for ${stallMs} ms, but its limit is ${stallLimitMs} ms${notOnlineText(migration)}: do the work in batches, or raise the migration's stallMs`;
+      const text = tooSlowText(
+        name,
+        `${stallMs} ms, but its limit is ${stallLimitMs} ms`,
+        migration,
+      );
       return { ...failed, code: 'MIGRATION_STALL', text };
     }
   }

@@ -36,6 +36,7 @@ class PendingMigrations {
   readonly reader: ReaderWorld;
   more: Readonly<Record<string, object>> = {};
   manifest: Manifest;
+  options: object = {};
 
   constructor(...steps: Step[]) {
     this.release = new Release(BASE, ...steps);
@@ -64,12 +65,12 @@ class PendingMigrations {
       const { run, ...batch } = step.batch;
       return { ...common, batch: { ...batch, step: run } };
     });
-    const json = JSON.stringify({ manifest: this.manifest, steps });
+    const json = JSON.stringify({ manifest: this.manifest, steps, ...this.options });
     return this.reader.submit({ action: 'dry-run', json });
   }
 
   finish(request: number): { readonly code: string; readonly report: DryRunReport } {
-    for (let i = 0; i < 1000 && this.reader.answers.get(request) === undefined; i++) {
+    for (let i = 0; i < 100_000 && this.reader.answers.get(request) === undefined; i++) {
       this.cluster.world.clock.advance(1);
       this.reader.collect();
     }
@@ -223,6 +224,61 @@ describe('a dry run', () => {
     expect(bytes).toBeLessThan(told.entryBytes * 1.02 + 4096);
     const history = 'select fp_after from __quorate_schema_history order by seq desc limit 1';
     expect(fixture.cluster.look(history)).toBe(told.fingerprint);
+  });
+
+  describe('that decides on a release stops at stallMs', () => {
+    const ENDLESS =
+      'with recursive n(i) as (select 1 union all select i + 1 from n) select max(i) from n';
+    const UPDATE = `update user set name = (${ENDLESS})`;
+
+    function tried(steps: Step[], options: object = {}): readonly MigrationDryRun[] {
+      const fixture = new PendingMigrations(...steps);
+      fixture.options = { withoutCounts: true, ...options };
+      fixture.more = { '0002': { stallMs: 50 } };
+      fixture.cluster.world.clock.tickMs = 1;
+      return fixture.dryRun().migrations;
+    }
+
+    it.each([
+      ['SQL', { name: '0002', kind: 'expand', sql: UPDATE } as const],
+      [
+        'a batch',
+        new Backfill('0002', {
+          table: 'user',
+          key: 'id',
+          rows: 2,
+          run: `${UPDATE} where id > :after and id <= :upto`,
+        }),
+      ],
+    ])('%s that never ends', (_, step) => {
+      const [first, second] = tried([step, ADD_LATER]);
+      expect(first).toMatchObject({ outcome: 'failed', code: 'MIGRATION_STALL' });
+      expect(first.message).toContain('0002 would block writers for more than 50 ms');
+      expect(second.outcome).toBe('skipped');
+    });
+
+    it('repeatable SQL that never ends', () => {
+      expect(tried([], { repeatable: UPDATE, repeats: true })).toMatchObject([
+        { name: 'repeatable', outcome: 'failed', code: 'MIGRATION_STALL' },
+      ]);
+    });
+
+    it('unless the migration can run online, or the dry run is to measure it', () => {
+      const rows = `with recursive n(i) as (select 1 union all select i + 1 from n limit 30000)
+        insert into user (name) select i from n`;
+      const slow = (sql: string): Step[] => [
+        { name: '0001_rows', kind: 'expand', sql: rows },
+        { name: '0002', kind: 'expand', sql },
+      ];
+      const index = slow('create index by_name on user (name)');
+      expect(tried(index)[1]).toMatchObject({ outcome: 'applied', canRunOnline: true });
+      const update = slow("update user set name = name || 'x'");
+      expect(tried(update)[1].message).toContain('it cannot run online, because the statement');
+      expect(tried(update, { withoutCounts: false })[1]).toMatchObject({
+        outcome: 'applied',
+        exceeds: 'stallMs',
+      });
+    });
   });
 
   it('reports why a migration fails, and skips the later ones', () => {

@@ -1,36 +1,17 @@
 import {
   type Clock,
-  failureOf,
   LIMITS,
-  type Limits,
   limitNamed,
-  must,
   PAGE_SIZE_BYTES,
   QuorateError,
-  SQLITE,
 } from '../../../common/base/index.ts';
 import {
-  type BrokenStatement,
-  breaksOlderCode,
   type DryRunReport,
   type DryRunRequest,
-  type DryRunStep,
-  inLine,
-  isApplied,
-  type ManifestEntry,
   type MigrationDryRun,
-  namesOf,
-  olderParticipants,
   parseDryRun,
-  pending,
-  presenceOf,
-  type SchemaScript,
-  type SentStatement,
-  schemaScript,
-  stallLimit,
 } from '../../../common/migration-rules/index.ts';
-import type { Connection, Engine, EngineOptions } from '../../engine/index.ts';
-import { InternalSql } from '../../engine/index.ts';
+import type { Engine } from '../../engine/index.ts';
 import {
   ForkStore,
   type Overflow,
@@ -39,48 +20,15 @@ import {
   SlotArena,
   SpilledPages,
 } from '../../pages/index.ts';
-import type { Catalog } from './catalog.ts';
-import { changeOfStep } from './column-change/steps.ts';
-import type { LockOut } from './compatibility.ts';
-import { type Measured, measuring, rowChanges } from './dry-run-measures.ts';
-import { canReorder, differences, skipped } from './dry-run-results.ts';
-import { FootprintWatch } from './footprint.ts';
-import { repeat } from './repeat.ts';
-import { copySchema } from './schema-copy.ts';
-import { meaningOf, schemaDifference } from './schema-difference.ts';
-import { applyBatch, applyScript, prepare } from './schema-transaction.ts';
-import { SchemaStore, schemaFingerprint } from './store.ts';
-import { tableFacts } from './table-facts.ts';
-import { TableTracker } from './table-tracker.ts';
-
-/** Assumed replication speed in bytes per millisecond (20 MB/s). The report states this assumption. */
-const BYTES_PER_MS = 20_000;
-
-/** What a dry run needs from its thread. */
-export interface DryRunPlatform extends Pick<EngineOptions, 'temporaryFile'> {
-  readonly engine: Engine;
-  readonly clock: Clock;
-  readonly limits: Pick<Limits, 'rehearsalBytes' | 'transactionBytes'>;
-  /** SQLite's progress callback, called about every thousand operations. Returning true interrupts the statement. */
-  readonly interrupted: (mayNest: boolean) => boolean;
-  /** Asked about a migration that exceeds a limit. `before` is the schema that it has found. */
-  readonly whyNotOnline?: (
-    sql: InternalSql,
-    before: Catalog,
-    script: SchemaScript,
-    step: DryRunStep,
-  ) => string | undefined;
-}
-
-/** Whether `contract` migrations (which remove what old code needs) run as early as allowed, or after all others. */
-type Order = 'early' | 'late';
-/** A mutable report, filled in while the migration runs. */
-type Result = { -readonly [K in keyof MigrationDryRun]: MigrationDryRun[K] };
-
-interface OrderResult extends Pick<DryRunReport, 'index' | 'version' | 'migrations'> {
-  /** Final schema, row counts and failures as lines of text, to compare dry runs with different migration orders. */
-  readonly sum: readonly string[];
-}
+import { canReorder, differences } from './dry-run-results.ts';
+import {
+  BYTES_PER_MS,
+  type DryRunPlatform,
+  isMeasuring,
+  type Order,
+  OrderedDryRun,
+  type OrderResult,
+} from './ordered-dry-run.ts';
 
 /**
  * Tries all pending migrations on a copy of a committed version, with the same code that runs them, and reports the
@@ -161,290 +109,9 @@ export function finish<T>(steps: Generator<undefined, T>): T {
   }
 }
 
-function isMeasuring({ withoutRows, withoutCounts }: DryRunRequest): boolean {
-  return !withoutRows && !withoutCounts;
-}
-
 function emptyCopy(overflow?: Overflow): ForkStore {
   const empty = new PageStore(new SlotArena());
   const copy = new ForkStore(empty.memory, overflow);
   copy.begin(empty.published);
   return copy;
-}
-
-/** Tries all pending migrations in one order, on a private copy of the database. */
-class OrderedDryRun {
-  readonly #clock: Clock;
-  readonly #transactionBytes: number;
-  readonly #whyNotOnline: DryRunPlatform['whyNotOnline'];
-  readonly #copy: ForkStore;
-  readonly #request: DryRunRequest;
-  readonly connection: Connection;
-  readonly #sql: InternalSql;
-  readonly #store: SchemaStore;
-  /** Number of pages that the last commit wrote. */
-  #written = 0;
-  /** What the last migration has done to tables and columns; undefined if it was no SQL, or failed. */
-  #tracker: TableTracker | undefined;
-  /** The schema that the last migration has found. */
-  #before: Catalog | undefined;
-
-  constructor(platform: DryRunPlatform, copy: ForkStore, request: DryRunRequest) {
-    this.#clock = platform.clock;
-    this.#transactionBytes = platform.limits.transactionBytes;
-    this.#whyNotOnline = platform.whyNotOnline;
-    this.#copy = copy;
-    this.#request = request;
-    const beforeCommit = (): number => {
-      this.#written = copy.writeSet.numbers.length;
-      return 0;
-    };
-    const hooks = { progress: platform.interrupted, beforeCommit };
-    this.connection = platform.engine.open(copy, { hooks });
-    this.connection.pinPolicy = 'head';
-    this.#sql = new InternalSql(this.connection);
-    this.#store = new SchemaStore(this.#sql, request.manifest.manifest.namespace);
-  }
-
-  /** Copies the schema that another connection sees into the empty database, and closes that connection. */
-  takeSchemaOf(other: Connection): void {
-    try {
-      copySchema(new InternalSql(other), this.#sql);
-    } finally {
-      other.close();
-    }
-  }
-
-  /** Runs the repeatable SQL. Returns a report only if it fails. */
-  #tryRepeatable(): MigrationDryRun[] {
-    const { repeatable: sql, manifest } = this.#request;
-    if (sql === undefined || this.#store.state().version < manifest.max) return [];
-    const request = { namespace: this.#store.namespace, sql, by: 'rehearsal', again: false };
-    try {
-      this.#sql.transaction(() =>
-        repeat(
-          this.#sql,
-          request,
-          presenceOf([], 0, () => 0),
-        ),
-      );
-      return [];
-    } catch (error) {
-      const entry = { name: 'repeatable', kind: 'expand', checksum: '' } as const;
-      const failure = this.#failure(error);
-      // These two wait for an operator, and say nothing about the SQL.
-      if (failure.code === 'MIGRATION_HELD' || failure.code === 'DRIFT_DETECTED') return [];
-      return [{ ...skipped(entry, ''), outcome: 'failed', ...failure }];
-    }
-  }
-
-  *run(order: Order): Generator<undefined, OrderResult> {
-    const { index } = this.#copy.head;
-    this.#sql.transaction(() => SchemaStore.create(this.#sql));
-    const { manifest, steps, repeats, repeatsAtOnce } = this.#request;
-    const state = this.#store.stateFor(manifest);
-    const tried = new Map<string, MigrationDryRun>();
-    const due = steps.filter(({ name }) => !isApplied(manifest, state, name));
-    const measure = isMeasuring(this.#request) ? measuring(this.#sql, due) : undefined;
-    let before = measure?.();
-    let repeated: MigrationDryRun[] | undefined;
-    for (let next = this.#next(order, tried); next; next = this.#next(order, tried)) {
-      yield;
-      const result = yield* this.#migration(next);
-      const after = measure?.();
-      const isMeasured = result.outcome !== 'skipped';
-      tried.set(
-        next.name,
-        before && after && isMeasured ? this.#compared(result, before, after) : result,
-      );
-      before = after;
-      // A failed or skipped migration blocks the later ones, except a `contract` migration, which may be postponed.
-      if (result.outcome !== 'applied' && inLine(next)) break;
-      if (repeats && repeatsAtOnce && manifest.ordinal(next.name) === manifest.min)
-        repeated = this.#tryRepeatable();
-    }
-    const migrations = [...tried.values(), ...this.#skipped(tried)];
-    const sum = before?.catalog.objects.map(meaningOf) ?? [];
-    for (const [table, count] of before?.rows ?? []) sum.push(`${table}: ${count} rows`);
-    for (const { name, outcome, code } of migrations) {
-      if (outcome === 'failed') sum.push(`${name} fails with ${code}`);
-    }
-    const isComplete = migrations.every(({ outcome }) => outcome === 'applied');
-    if (repeats && isComplete) repeated ??= this.#tryRepeatable();
-    migrations.push(...(repeated ?? []));
-    return { migrations, version: state.version, index, sum };
-  }
-
-  #next(order: Order, tried: ReadonlyMap<string, MigrationDryRun>): ManifestEntry | undefined {
-    const all = pending(this.#request.manifest, this.#store.state());
-    const due = all.filter(({ name }) => !tried.has(name));
-    return order === 'early' ? due[0] : (due.find(inLine) ?? due[0]);
-  }
-
-  /** Returns reports for the migrations that were skipped because an earlier one did not complete. */
-  #skipped(tried: ReadonlyMap<string, MigrationDryRun>): MigrationDryRun[] {
-    const last = [...tried.values()].findLast(({ outcome }) => outcome !== 'applied');
-    if (last === undefined) return [];
-    const { contracts, version } = this.#store.state();
-    const program = this.#request.manifest;
-    return program.manifest.entries
-      .filter(({ name }) => !tried.has(name) && !Object.hasOwn(contracts, name))
-      .filter(({ name }) => (program.ordinal(name) ?? Number.POSITIVE_INFINITY) > version)
-      .map((entry) => skipped(entry, `the earlier migration ${last.name} failed or was skipped`));
-  }
-
-  *#migration(entry: ManifestEntry): Generator<undefined, MigrationDryRun> {
-    const step = this.#request.steps.findLast(({ name }) => name === entry.name);
-    if (step === undefined) {
-      return skipped(
-        entry,
-        'a dry run cannot execute a migration that is a function: test it on a restored backup',
-      );
-    }
-    this.#tracker = undefined;
-    const result: Result = { ...skipped(entry, ''), outcome: 'applied' };
-    const watch = this.#request.fromScratch ? new FootprintWatch(this.#sql) : undefined;
-    if (step.batch !== undefined) watch?.inspect(step.batch.step);
-    const ending = changeOfStep({ store: this.#store, entry }, 'drop');
-    const isScript = (step.batch ?? step.change ?? ending) === undefined;
-    const longest = { ms: 0, pages: 0 };
-    const started = this.#clock.now();
-    try {
-      for (let over = false; !over; ) {
-        const begun = this.#clock.now();
-        over = this.#step(entry, step, result, watch);
-        longest.ms = Math.max(longest.ms, this.#clock.now() - begun);
-        longest.pages = Math.max(longest.pages, this.#written);
-        result.entryPages += this.#written;
-        if (!over) yield;
-      }
-    } catch (error) {
-      const at = error instanceof QuorateError ? error.statementIndex : undefined;
-      const failure = this.#failure(error);
-      const isOfScript =
-        at !== undefined && failure.code === 'MIGRATION_FAILED' && step.batch === undefined;
-      const statement = isOfScript ? schemaScript(step.sql).statements[at] : undefined;
-      Object.assign(result, { outcome: 'failed', statement }, failure);
-      this.#tracker = undefined;
-    }
-    this.connection.execute('PRAGMA foreign_keys = ON; PRAGMA legacy_alter_table = OFF');
-    if (watch !== undefined) {
-      result.footprint = watch.footprint();
-      result.fingerprint = schemaFingerprint(this.#sql);
-    }
-    const bytes = longest.pages * PAGE_SIZE_BYTES;
-    const stallMs = Math.ceil(longest.ms + bytes / BYTES_PER_MS);
-    if (stallMs > stallLimit(step)) result.exceeds = 'stallMs';
-    if (bytes > this.#transactionBytes) result.exceeds = 'transactionBytes';
-    return {
-      ...result,
-      ms: this.#clock.now() - started,
-      ...(result.exceeds && result.outcome === 'applied' && isScript && this.#online(step)),
-      entryBytes: result.entryPages * PAGE_SIZE_BYTES,
-      stallMs,
-      stallLimitMs: stallLimit(step),
-    };
-  }
-
-  /** Says whether the migration that was just applied can run online. */
-  #online(step: DryRunStep): Pick<Result, 'canRunOnline' | 'whyNotOnline'> {
-    if (this.#whyNotOnline === undefined) return {};
-    const whyNotOnline = this.#whyNotOnline(
-      this.#sql,
-      must(this.#before),
-      schemaScript(step.sql),
-      step,
-    );
-    return { canRunOnline: whyNotOnline === undefined, whyNotOnline };
-  }
-
-  /** Adds to a migration's report what it has changed. */
-  #compared(result: MigrationDryRun, before: Measured, after: Measured): MigrationDryRun {
-    const tracker = this.#tracker ?? new TableTracker(this.#sql, before.catalog);
-    return {
-      ...result,
-      rows: rowChanges(before.rows, after.rows, tracker.tableNames),
-      violationsBefore: before.violations,
-      violationsAfter: after.violations,
-      fingerprint: schemaFingerprint(this.#sql),
-      changes: schemaDifference(before.catalog, after.catalog, tracker),
-    };
-  }
-
-  /** Runs a migration's SQL, or one batch of a backfill, and updates `result`. True = the migration is complete. */
-  #step(
-    entry: ManifestEntry,
-    step: DryRunStep,
-    result: Result,
-    watch: FootprintWatch | undefined,
-  ): boolean {
-    const store = this.#store;
-    const clock = this.#clock;
-    const { sql } = store;
-    const program = this.#request.manifest;
-    const author = { run: 'rehearsal', by: 'rehearsal', release: '' };
-    const request = { ...step, ...author, namespace: store.namespace, manifest: program.digest };
-    const onSchemas = (before: Catalog, after: Catalog): void => {
-      this.#before = before;
-      result.tables = tableFacts(before, after, new Set(namesOf(step.batch?.step ?? step.sql)));
-    };
-    const context = { store, program, entry, request, clock, onSchemas, startedMs: clock.wallMs() };
-    const { batch } = step;
-    this.#written = 0;
-    if (batch !== undefined) {
-      const { rows, pages = 0, complete } = sql.transaction(() => applyBatch(context, batch));
-      result.changedRows += rows;
-      result.batches++;
-      result.pages = pages;
-      return complete;
-    }
-    const script = schemaScript(step.sql);
-    const onBroken = (broken: readonly BrokenStatement[]): void => {
-      result.broken = broken;
-    };
-    const { renames, auto } = step;
-    const isJudged = (auto ?? renames) !== undefined;
-    const tried: ManifestEntry = isJudged ? { ...entry, kind: 'expand', renames, auto } : entry;
-    const older = { statements: this.#olderStatements(tried), onBroken };
-    result.kind = tried.kind;
-    const beforeLockOut = ({ why, fix, isBreaking, isUndecided }: LockOut): void => {
-      if (isUndecided) return;
-      if (isBreaking) result.kind = 'breaking';
-      // The migration's own reason comes first, and is the graver one.
-      if (result.message === '') Object.assign(result, { message: why, fix });
-    };
-    const onEffects = (tracker: TableTracker, cautions: readonly string[]): void => {
-      this.#tracker = tracker;
-      if (cautions.length > 0) result.cautions = cautions;
-    };
-    sql.transaction(() => store.job(entry).attempt(''));
-    prepare(this.connection, script, step);
-    const { statements, pages } = sql.transaction(() =>
-      applyScript(
-        { ...context, entry: tried, older, beforeLockOut, onEffects, onStatement: watch?.inspect },
-        script,
-      ),
-    );
-    Object.assign(result, { statements, pages });
-    return true;
-  }
-
-  /** Returns the statements that older instances may still send; none if the migration waits for them to stop. */
-  #olderStatements(entry: ManifestEntry): readonly SentStatement[] {
-    const { statements } = this.#request;
-    if (statements.length === 0 || breaksOlderCode(entry)) return [];
-    const older = olderParticipants(this.#store.situation(), entry).map(({ manifest }) => manifest);
-    const declarations = [...new Set(statements.map(({ declaration }) => declaration))];
-    const wanted = declarations.filter((each) => older.includes(this.#store.manifestOf(each)));
-    return statements.filter(({ declaration }) => wanted.includes(declaration));
-  }
-
-  /** Returns why the migration failed. Errors that end the whole dry run are thrown. */
-  #failure(error: unknown): Pick<MigrationDryRun, 'code' | 'message'> {
-    const { code, message, rawCode, retryable } = failureOf(error);
-    if (rawCode === SQLITE.INTERRUPT || retryable) throw error;
-    if (!this.connection.tooLarge) return { code, message };
-    const why = 'the migration exceeds the size limit of a transaction: do the work in batches';
-    return { code: 'MIGRATION_TOO_LARGE', message: why };
-  }
 }
