@@ -17,7 +17,11 @@ export async function withDataVersion(sql: string, connection: AdapterConnection
   const query = `SELECT ${index} AS data_version`;
   return isPragma
     ? query
-    : withPragmaAnswers(sql, (name) => (name === 'data_version' ? query : undefined));
+    : await withPragmaAnswers(
+        sql,
+        (name) => (name === 'data_version' ? query : undefined),
+        (own) => connection.arrays(own, []),
+      );
 }
 
 function asksDataVersion(sql: string): boolean {

@@ -1,8 +1,18 @@
 import { QuorateError } from '../../common/base/index.ts';
-import { classify, foldCase, isAt, tableReferences, wordsOf } from '../../common/sql/index.ts';
+import {
+  classify,
+  findOutside,
+  foldCase,
+  isAt,
+  partsOf,
+  tableReferences,
+  type Word,
+  wordsOf,
+} from '../../common/sql/index.ts';
 import { canShadow, withShadowedTables } from './shadowed-tables.ts';
 
 const PREFIX = 'pragma_';
+const OWN_TABLES = `SELECT name FROM pragma_table_list WHERE name LIKE '${PREFIX}%'`;
 /** Spares all other statements the tokenizer. */
 const MAY_NAME = /pragma_/i;
 
@@ -17,20 +27,27 @@ export function pragmaTablesIn(sql: string): string[] {
  * Makes the table-valued form of a pragma agree with a driver's own answer to it. `queryOf` returns the query that gives
  * this answer; undefined for a pragma that SQLite answers. Throws NOT_SUPPORTED where the table cannot be shadowed.
  */
-export function withPragmaAnswers(
+export async function withPragmaAnswers(
   sql: string,
   queryOf: (pragma: string) => string | undefined,
-): string {
+  run: (query: string) => Promise<{ readonly rows: readonly (readonly unknown[])[] }>,
+): Promise<string> {
   const queries = new Map<string, string>();
   for (const pragma of pragmaTablesIn(sql)) {
     const query = queryOf(pragma);
     if (query !== undefined) queries.set(PREFIX + pragma, query);
   }
   if (queries.size === 0) return sql;
+  // The application's own tables and views hide those of pragmas.
+  for (const [name] of (await run(OWN_TABLES)).rows) queries.delete(foldCase(String(name)));
   const words = wordsOf(sql);
   const { target } = classify(sql);
   const isStored = target?.type === 'view' || target?.type === 'trigger';
   for (const name of queries.keys()) {
+    if (definesTable(name, words)) {
+      queries.delete(name);
+      continue;
+    }
     const isInOtherSchema = words.some(
       ({ written }, at) =>
         foldCase(written) === name && isAt(words, at - 1, '.') && words[at - 2]?.text === 'temp',
@@ -43,4 +60,12 @@ export function withPragmaAnswers(
     );
   }
   return withShadowedTables(sql, words, queries) ?? sql;
+}
+
+/** Whether a statement begins with a common table expression of this name, which hides the pragma's table everywhere. */
+function definesTable(name: string, words: readonly Word[]): boolean {
+  if (!isAt(words, 0, 'with')) return false;
+  const first = isAt(words, 1, 'recursive') ? 2 : 1;
+  const end = findOutside(words, ['select', 'values', 'insert', 'replace', 'update', 'delete']);
+  return partsOf(words.slice(first, end)).some(([word]) => foldCase(word?.written ?? '') === name);
 }

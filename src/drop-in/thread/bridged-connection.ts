@@ -181,7 +181,10 @@ export class BridgedConnection {
   ): Promise<Pick<RunResult, 'columns' | 'rows'>> {
     const connection = this.#connection;
     const { database } = this.#place;
-    const { sql, takesLock } = this.#plan(withPragmaAnswers(text, (name) => this.#ownAnswer(name)));
+    const run = (query: string) => this.#watched(() => connection.execute(query, []));
+    const { sql, takesLock } = this.#plan(
+      await withPragmaAnswers(text, (name) => this.#ownAnswer(name), run),
+    );
     const args = argumentsOf(sql, values);
     const execute = () => connection.execute(sql, args, how);
     try {

@@ -252,6 +252,18 @@ test('the table of a pragma is refused where it would differ, and its name stays
   expect(printed).toEqual([[2, 'pragma_data_version'], null, refused, refused, refused]);
 });
 
+test("a program's own table, view or common table expression hides the table of a pragma", async () => {
+  const printed = await run(`
+    const db = new Database('own.db');
+    const all = (sql) => db.prepare(sql).raw().all().flat();
+    const defined = all('WITH a AS (SELECT 1), pragma_data_version (v) AS (SELECT 40) SELECT * FROM pragma_data_version, pragma_synchronous');
+    db.exec(\`CREATE TABLE Pragma_Cache_Size AS SELECT 41 AS v; CREATE TEMP VIEW pragma_synchronous AS SELECT 42 AS v;
+      CREATE VIEW pragma_data_version AS SELECT v + 2 AS v FROM pragma_cache_size\`);
+    print(...defined, ...all('SELECT * FROM pragma_cache_size, pragma_synchronous, pragma_data_version'),
+      ...await queriesOn('own.db')('SELECT * FROM pragma_data_version'));`);
+  expect(printed).toEqual([40, 2, 41, 42, 43, { v: 43 }]);
+});
+
 test('locking_mode = EXCLUSIVE has no effect, and says so once', async () => {
   const code = `const db = new Database('exclusive.db');
     print(...[1, 2].map(() => db.pragma('locking_mode = EXCLUSIVE', { simple: true })));`;
