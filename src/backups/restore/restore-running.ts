@@ -104,6 +104,6 @@ async function refuseDamage({ path, source }: DatabaseFile, signal: AbortSignal)
   if (problem === undefined) return;
   throw new QuorateError(
     'NOT_A_DATABASE',
-    `${path} fails SQLite's integrity check: ${problem}. Restore another file, restore only the intact tables (tables, --table), or skip the check (allowUnusable, --allow-unusable)`,
+    `${path} fails SQLite's integrity check: ${problem}. Restore another file, restore only the intact tables (tables, --table), or skip the check (allowUnusable, --allow-unusable) and run REINDEX before you query the database`,
   );
 }
