@@ -71,6 +71,7 @@ export const log = [
         "this.#state = 'finished';",
       ],
     ],
+    fallback: ['core/log/held-files.test.ts', 'loses nothing in a power loss'],
   },
   {
     name: 'floor-not-lowered-before-truncation',
@@ -83,6 +84,7 @@ export const log = [
         'await this.#truncate(operation.from);\n    if (end.index < 0) await this.#floor.lower({ ...end, metadata: this.#metadata });',
       ],
     ],
+    fallback: ['core/log/crash.long.test.ts', 'every disk call of every scenario fails'],
   },
   {
     name: 'unfinished-writes-stay-undurable',
@@ -95,5 +97,6 @@ export const log = [
         '.filter(({ sizeBytes }) => sizeBytes > 0 && sizeBytes < 0);\n  return {',
       ],
     ],
+    fallback: ['core/log/crash.long.test.ts', 'every disk call of every scenario fails'],
   },
 ];

@@ -94,6 +94,7 @@ export const memory = [
         'raft.isOnlyVoter || this.#missing.length === others.length',
       ],
     ],
+    fallback: ['core/node/old-copy.test.ts', 'waits for the only member that has the entries'],
   },
   {
     name: 'readmitted-member-votes-for-any-log',

@@ -94,6 +94,10 @@ export const node = [
         "const commitState = answer.end?.kind === 'failed' ? ({ state: 'published', index: 0 as LogIndex } as const) : this.#seals.stateOf(answer.observed);",
       ],
     ],
+    fallback: [
+      'core/node/requests/pending-request.test.ts',
+      'whose first statement is committed is not reported as rolled back',
+    ],
   },
   {
     name: 'gate-ignores-writes-that-change-nothing',
@@ -163,6 +167,10 @@ export const node = [
         'read.whenApplied(raft.commit);',
         'read.whenApplied(0 as LogIndex);',
       ],
+    ],
+    fallback: [
+      'core/node/slow-sql-thread.test.ts',
+      'reader sees a commit that the SQL thread has not received yet',
     ],
   },
   {

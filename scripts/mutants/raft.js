@@ -84,6 +84,10 @@ export const raft = [
         'this.noVoteUntil = start.now;',
       ],
     ],
+    fallback: [
+      'core/raft/read-leases.test.ts',
+      'a leader that restarts in the middle of a handover',
+    ],
   },
   {
     name: 'lease-from-the-answers',
@@ -269,6 +273,7 @@ export const raft = [
         'if (known !== undefined && known > raft.term) {',
       ],
     ],
+    fallback: ['core/raft/transcript.test.ts', 'fatal.txt'],
   },
   {
     name: 'conflicting-entries-stay',
@@ -379,6 +384,7 @@ export const raft = [
       ['core/raft/read-rounds.ts', 'if (raft.commit < leadership.firstIndex) return;', ''],
       ['core/raft/read-rounds.ts', 'round.index >= leadership.firstIndex,', 'true,'],
     ],
+    fallback: ['core/raft/transcript.test.ts', 'commit-by-counting.txt'],
   },
   {
     name: 'round-without-nonce',

@@ -20,6 +20,7 @@ export const reads = [
         'answer !== undefined &&',
       ],
     ],
+    fallback: ['core/node/reads/other-voter.test.ts', 'the answer of a voter in term'],
   },
   {
     name: 'reads-with-a-term-that-is-published-late',
@@ -37,6 +38,7 @@ export const reads = [
         '!isSame ? this.#until : isRead && this.#mayLease ? raft.leasedUntil : NEVER',
       ],
     ],
+    fallback: ['core/node/reads/read-state-writer.test.ts', 'other threads see a new term'],
   },
   {
     name: 'reads-confirmed-before-the-own-term-commits',
@@ -130,12 +132,14 @@ export const reads = [
     patches: [
       ['core/node/reads/read-lease.ts', 'const USED_SHARE = 2 / 3;', 'const USED_SHARE = 1;'],
     ],
+    fallback: ['core/node/reads/read-lease.test.ts', 'ends before the promise'],
   },
   {
     name: 'reads-lease-outlasts-its-term',
     rule: 'M26',
     profiles,
     patches: [['core/raft/raft.ts', 'followerLease?.term === this.term && ', '']],
+    fallback: ['core/raft/read-leases.test.ts', 'is recalled by the vote request of a handover'],
   },
   {
     name: 'reads-follower-promises-more-than-it-keeps',
@@ -187,6 +191,7 @@ export const reads = [
         '    this.memory.read = [];\n    version.pages = pages;\n    version.schema = schema;',
       ],
     ],
+    fallback: ['core/engine/fork-store.test.ts', 'has taken from the cache'],
   },
   {
     name: 'reads-lease-ignores-the-wall-clock',

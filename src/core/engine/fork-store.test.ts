@@ -105,3 +105,16 @@ it('a fork refuses further reads once its base version is revoked', () => {
   connection.close();
   store.release(pin);
 });
+
+it('a fork lists the pages that a query has taken from the cache as read (M26)', () => {
+  const store = below();
+  const { copy, pin } = fork(store);
+  const connection = open(copy);
+  const query = 'select length(x) from t where id = 100';
+  one(connection, query);
+  const first = [...(copy.memory.read ?? [])];
+  expect(first.length).toBeGreaterThan(1);
+  copy.begin(pin.version, pin);
+  one(connection, query);
+  expect(copy.memory.read).toEqual(expect.arrayContaining(first));
+});

@@ -24,9 +24,9 @@ afterEach(() => cluster.expectNoneStopped());
 
 type Answer = RequestResult & { readonly values: readonly unknown[] };
 
-function open(id: NodeId) {
+function open(id: NodeId, readOnly = false) {
   const limits = { transactionIdleMs: 0, transactionTotalMs: 0 };
-  const session = cluster.node(id).openSession({ readOnly: false, ...limits });
+  const session = cluster.node(id).openSession({ readOnly, ...limits });
   const submit = (sql: string, options: Partial<NodeRequest> = {}) =>
     new Promise<Answer>((resolve) => {
       const reader = new ExtensionRowsReader();
@@ -39,7 +39,8 @@ function open(id: NodeId) {
   return { submit, run: (sql: string) => cluster.until(submit(sql)) };
 }
 
-test('a deferred transaction sees a commit that the SQL thread has not received yet (M29)', async () => {
+/** Commits a change that a follower sees, while the leader's SQL thread is too busy to apply it. */
+async function commitBehindSlowWork(): Promise<void> {
   const writer = open(1n);
   await writer.run('begin immediate');
   await writer.run("update seat set owner = 'free'");
@@ -49,9 +50,19 @@ test('a deferred transaction sees a commit that the SQL thread has not received 
   void writer.submit('commit');
   await cluster.run(50);
   expect((await open(2n).run(READ)).values).toEqual(['free']);
+}
+
+test('a deferred transaction sees a commit that the SQL thread has not received yet (M29)', async () => {
+  await commitBehindSlowWork();
   const later = open(1n);
   await later.run('begin');
   expect((await later.run(READ)).values).toEqual(['free']);
+});
+
+test("a query on the leader's reader sees a commit that the SQL thread has not received yet", async () => {
+  await commitBehindSlowWork();
+  // The queries of a read-only session do not run on the consensus thread.
+  expect((await open(1n, true).run(READ)).values).toEqual(['free']);
 });
 
 test('a transaction that resumes a kept write lock does not inherit a proof (M29)', async () => {

@@ -109,6 +109,20 @@ describe('the read lease of a follower (M26)', () => {
     expect(await write(3)).toBeLessThan(20);
   });
 
+  test("ends before the promise, even if the holder's clock is a fifth slow and the leader's a fifth fast", async () => {
+    expect(await getsLease(2n)).toBe(true);
+    // The cut comes at different times after the last renewal.
+    for (let delayMs = 0; delayMs < PROMISE_MS / 2; delayMs += 25) {
+      await cluster.run(delayMs);
+      cluster.isolate(2n);
+      await cluster.run((PROMISE_MS * 0.8) / 1.2);
+      expect((await read(2n)).isLeased).toBe(false);
+      cluster.network.heal();
+      await cluster.run(3_000);
+      expect(await getsLease(2n)).toBe(true);
+    }
+  });
+
   test('is given up when the reads have ended, so that writes no longer wait for that node', async () => {
     expect(await getsLease(2n)).toBe(true);
     await cluster.run(1_500);

@@ -4,7 +4,7 @@ import { encodeFrames, type FramesPart } from '../../../common/wire/index.ts';
 import { SharedReadState } from '../shared-reads/shared-read-state.ts';
 import { type ReadStateNode, ReadStateWriter } from './read-state-writer.ts';
 
-const clock = { now: () => 0, wallMs: () => 0 };
+const clock = { now: () => 0, wallMs: () => 0, after: () => undefined };
 
 function command(pages: readonly number[], part?: FramesPart): Entry {
   return {
@@ -14,12 +14,12 @@ function command(pages: readonly number[], part?: FramesPart): Entry {
   };
 }
 
-/** Lets a follower with a lease acknowledge entries 1 to n. Returns whether a query that read a page must wait. */
-function acknowledge(entries: readonly Entry[], leaderTerm = 1) {
+function followerWithLease(entries: readonly Entry[], leaderTerm: number) {
   const raft = {
+    id: 1n,
     role: 'follower',
     term: leaderTerm,
-    partners: [],
+    partners: [{ id: 2n, address: '10.0.0.2:9000' }],
     configurations: {},
     leasedUntil: 100,
     leasedIndex: 0,
@@ -35,11 +35,24 @@ function acknowledge(entries: readonly Entry[], leaderTerm = 1) {
   const shared = new SharedReadState(clock);
   const writer = new ReadStateWriter(node as unknown as ReadStateNode, shared);
   writer.update(true);
+  return { raft, shared, writer };
+}
+
+/** Lets a follower with a lease acknowledge entries 1 to n. Returns whether a query that read a page must wait. */
+function acknowledge(entries: readonly Entry[], leaderTerm = 1) {
+  const { raft, shared, writer } = followerWithLease(entries, leaderTerm);
   raft.leasedIndex = entries.length;
   writer.update(true);
   return (applied: number, page: number) =>
     shared.isChanged(shared.read(), applied, 'shop', [page]);
 }
+
+test('other threads see a new term before the node acts in it (M25)', () => {
+  const { raft, shared, writer } = followerWithLease([], 1);
+  raft.term = 2;
+  writer.update(true);
+  expect(shared.read().quorum?.term).toBe(2);
+});
 
 test('a query waits only for unapplied entries that have one of its pages (M26)', () => {
   const mustWait = acknowledge([command([2]), command([3])]);
