@@ -226,6 +226,7 @@ export class OrderedDryRun {
     }
   }
 
+  /** `isOnline` = an earlier try has exceeded `stallMs`, and the migration can run online. */
   *#migration(entry: ManifestEntry, isOnline = false): Generator<undefined, MigrationDryRun> {
     const step = this.#request.steps.findLast(({ name }) => name === entry.name);
     if (step === undefined) {
@@ -278,7 +279,7 @@ export class OrderedDryRun {
     }
     const bytes = longest.pages * PAGE_SIZE_BYTES;
     const stallMs = Math.ceil(longest.ms + bytes / BYTES_PER_MS);
-    if (stallMs > stallLimit(step)) result.exceeds = 'stallMs';
+    if (isOnline || stallMs > stallLimit(step)) result.exceeds = 'stallMs';
     if (bytes > this.#transactionBytes) result.exceeds = 'transactionBytes';
     return {
       ...result,
