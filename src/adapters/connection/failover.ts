@@ -38,11 +38,13 @@ export function withDetails(error: QuorateError, details: QuorateErrorOptions): 
 }
 
 /** Returns the error of a call that is known to have had no effect. After a failover the call may be repeated. */
-export function withoutEffect(cause: QuorateError): QuorateError {
+export function withoutEffect(error: QuorateError): QuorateError {
+  // Loggers print the causes too, and that of an unknown outcome would contradict this error.
+  const cause = error.outcome === 'unknown' ? error.cause : error;
   const known = { outcome: 'rolled-back', retryable: true, cause } as const;
-  if (cause.code === 'TIMEOUT' || cause.code === 'ABORTED') {
+  if (error.code === 'TIMEOUT' || error.code === 'ABORTED') {
     const text = 'the call timed out or was aborted, and its changes were rolled back';
-    return new QuorateError(cause.code, text, { ...known, retryable: cause.code === 'TIMEOUT' });
+    return new QuorateError(error.code, text, { ...known, retryable: error.code === 'TIMEOUT' });
   }
   return new QuorateError(
     'TX_ABORTED',
