@@ -1,6 +1,7 @@
 export * from './checksum.ts';
 export * from './column-change.ts';
 export * from './declaration.ts';
+export * from './dry-run-messages.ts';
 export * from './dry-run-report.ts';
 export * from './heartbeat.ts';
 export * from './instance-readiness.ts';
