@@ -70,8 +70,10 @@ class PendingMigrations {
   }
 
   finish(request: number): { readonly code: string; readonly report: DryRunReport } {
-    for (let i = 0; i < 100_000 && this.reader.answers.get(request) === undefined; i++) {
-      this.cluster.world.clock.advance(1);
+    const { clock } = this.cluster.world;
+    for (let i = 0; i < 1000 && this.reader.answers.get(request) === undefined; i++) {
+      // A clock that ticks whenever it is read puts the next step's timer far ahead.
+      clock.advance(clock.tickMs === 0 ? 1 : 1000);
       this.reader.collect();
     }
     const code = this.reader.code(request);
