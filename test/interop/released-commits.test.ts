@@ -264,12 +264,15 @@ describe.each(RELEASES)('commit $commit', (tested) => {
       const client = connect({ servers: [first.address], ...PATIENT });
       for (const statement of SCHEMA) await client.execute(statement);
       await addItems(client, 1, 5);
-      // After so many page changes, a planned stop writes a checkpoint that covers all entries.
-      await client.execute('create table ballast as select 0 as n, zeroblob(2000000) as b');
-      for (let i = 0; i < 12; i++)
-        await client.execute('update ballast set b = randomblob(2000000)');
+      // A checkpoint is due after 16 MiB of log, so this write starts one that covers all entries.
+      await client.execute('insert into bulk values (randomblob(9000000)), (randomblob(9000000))');
+      const { lastIndex } = await client.cluster.status(first.address);
+      await eventually('a checkpoint', async () =>
+        filesIn(dir).find((name) => name === 'quorate-checkpoint'),
+      );
       await first.stop();
-      expect(existsSync(join(dir, 'quorate-checkpoint'))).toBe(true);
+      const { checkpointIndex } = JSON.parse(await succeed('inspect', dir, '--json'));
+      expect(checkpointIndex).toBe(lastIndex);
       expect(await formatsIn(dir)).toEqual([2]);
       const refused = await runCommand([
         process.execPath,

@@ -28,7 +28,8 @@ function machineCalls(): MachineCalls {
   return calls;
 }
 
-it('a checkpoint begins before the log is durable, and after a full disk the next waits for a while', async () => {
+/** A checkpointer on a simulated disk, for which a checkpoint is due after 10 bytes of log. */
+async function setUp() {
   const disk = new SimulatedDisk({ random: new SeededRandom(1) });
   const { log } = await openLog(disk.mount());
   const configuration = { members: [{ id: 1n, address: '10.0.0.1:9001', role: 'voter' }] } as const;
@@ -60,13 +61,21 @@ it('a checkpoint begins before the log is durable, and after a full disk the nex
     notice: { log: (_: string, { reason }: { reason: string }) => failures.push(reason) },
   };
   const checkpointer = new Checkpointer(withMeter(node), { isRunning: false });
+  return { disk, log, clock, failures, queue, checkpointer };
+}
+
+async function settle(): Promise<void> {
+  for (let turns = 0; turns < 20; turns++) await new Promise((resolve) => setImmediate(resolve));
+}
+
+it('a checkpoint begins before the log is durable, and after a full disk the next waits for a while', async () => {
+  const { disk, log, clock, failures, queue, checkpointer } = await setUp();
   const commit = async (times: number): Promise<void> => {
     for (let i = 0; i < times; i++) {
       queue.appliedBytes += 10;
       clock.advance(1_000);
       checkpointer.check();
-      for (let turns = 0; turns < 20; turns++)
-        await new Promise((resolve) => setImmediate(resolve));
+      await settle();
     }
   };
   disk.setCapacity(0);
@@ -75,6 +84,16 @@ it('a checkpoint begins before the log is durable, and after a full disk the nex
   disk.setCapacity(Number.POSITIVE_INFINITY);
   await commit(60);
   expect(failures).toHaveLength(1);
+  expect(disk.names()).toContain('quorate-checkpoint');
+  await log.close();
+});
+
+it('a planned stop lets a running checkpoint finish, although nothing has changed since it began', async () => {
+  const { disk, log, queue, checkpointer } = await setUp();
+  queue.appliedBytes += 10;
+  checkpointer.check();
+  await checkpointer.prepareRestart();
+  await checkpointer.cancel();
   expect(disk.names()).toContain('quorate-checkpoint');
   await log.close();
 });

@@ -77,8 +77,9 @@ export class Checkpointer extends CutTask {
   }
 
   async prepareRestart(): Promise<void> {
-    if (!isReplayLong(this.node.storage.facts())) return;
+    // The backlog counts from the start of a running checkpoint, so it is short only if that one finishes.
     await this.running;
+    if (!isReplayLong(this.node.storage.facts())) return;
     if (this.#mayBegin()) this.#occupy(this.#run(false));
     await this.running;
   }
