@@ -12,7 +12,7 @@ import {
 import { canShadow, withShadowedTables } from './shadowed-tables.ts';
 
 const PREFIX = 'pragma_';
-const OWN_TABLES = `SELECT name FROM pragma_table_list WHERE name LIKE '${PREFIX}%'`;
+const OWN_TABLES = `SELECT schema, name FROM pragma_table_list WHERE name LIKE '${PREFIX}%'`;
 /** Spares all other statements the tokenizer. */
 const MAY_NAME = /pragma_/i;
 
@@ -38,21 +38,21 @@ export async function withPragmaAnswers(
     if (query !== undefined) queries.set(PREFIX + pragma, query);
   }
   if (queries.size === 0) return sql;
-  // The application's own tables and views hide those of pragmas.
-  for (const [name] of (await run(OWN_TABLES)).rows) queries.delete(foldCase(String(name)));
+  const own = (await run(OWN_TABLES)).rows.map((row) => row.map((text) => foldCase(String(text))));
   const words = wordsOf(sql);
   const { target } = classify(sql);
   const isStored = target?.type === 'view' || target?.type === 'trigger';
   for (const name of queries.keys()) {
-    if (definesTable(name, words)) {
+    // The application's own tables and views hide that of a pragma, except where another schema is named.
+    const owners = own.flatMap(([schema, table]) => (table === name ? schema : []));
+    const isHidden = owners.length > 0 || definesTable(name, words);
+    const schemas = schemasBefore(name, words).filter((schema) => !owners.includes(schema));
+    if (isHidden && schemas.length === 0) {
       queries.delete(name);
       continue;
     }
-    const isInOtherSchema = words.some(
-      ({ written }, at) =>
-        foldCase(written) === name && isAt(words, at - 1, '.') && words[at - 2]?.text === 'temp',
-    );
-    if (!isStored && !isInOtherSchema && canShadow(name, words)) continue;
+    const isInMain = schemas.every((schema) => schema === 'main');
+    if (!isHidden && !isStored && isInMain && canShadow(name, words)) continue;
     const pragma = name.slice(PREFIX.length);
     throw new QuorateError(
       'NOT_SUPPORTED',
@@ -62,7 +62,17 @@ export async function withPragmaAnswers(
   return withShadowedTables(sql, words, queries) ?? sql;
 }
 
-/** Whether a statement begins with a common table expression of this name, which hides the pragma's table everywhere. */
+/** Returns the schemas with which a statement qualifies the name of a table. */
+function schemasBefore(name: string, words: readonly Word[]): string[] {
+  const tables = new Set(tableReferences(words));
+  return words.flatMap((word, at) =>
+    tables.has(word) && foldCase(word.written) === name && isAt(words, at - 1, '.')
+      ? foldCase(words[at - 2]?.written ?? '')
+      : [],
+  );
+}
+
+/** Whether a statement begins with a common table expression of this name, which hides the pragma's table in all its parts. */
 function definesTable(name: string, words: readonly Word[]): boolean {
   if (!isAt(words, 0, 'with')) return false;
   const first = isAt(words, 1, 'recursive') ? 2 : 1;

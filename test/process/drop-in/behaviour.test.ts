@@ -264,6 +264,23 @@ test("a program's own table, view or common table expression hides the table of 
   expect(printed).toEqual([40, 2, 41, 42, 43, { v: 43 }]);
 });
 
+test("a schema's name does not lead around a program's own table to that of a pragma", async () => {
+  const printed = await run(`
+    const db = new Database('qualified.db').exec(\`ATTACH '' AS scratch;
+      CREATE TEMP TABLE pragma_cache_size AS SELECT 41 AS v; CREATE TABLE pragma_data_version AS SELECT 42 AS v\`);
+    print(...[
+      'SELECT * FROM "TEMP".pragma_cache_size',
+      'WITH pragma_data_version AS (SELECT 1) SELECT * FROM main.pragma_data_version',
+      'SELECT t.pragma_cache_size FROM (SELECT v + 2 AS pragma_cache_size FROM pragma_cache_size) t',
+      'SELECT * FROM main.pragma_cache_size',
+      'SELECT * FROM temp.pragma_data_version',
+      'SELECT * FROM scratch.pragma_synchronous',
+      'WITH pragma_synchronous AS (SELECT 1) SELECT * FROM main.pragma_synchronous',
+    ].map((sql) => { try { return db.prepare(sql).pluck().get(); } catch ({ message }) { return message; } }));`);
+  const refused = expect.stringContaining('would not agree with PRAGMA');
+  expect(printed).toEqual([41, 42, 43, refused, refused, refused, refused]);
+});
+
 test('locking_mode = EXCLUSIVE has no effect, and says so once', async () => {
   const code = `const db = new Database('exclusive.db');
     print(...[1, 2].map(() => db.pragma('locking_mode = EXCLUSIVE', { simple: true })));`;
