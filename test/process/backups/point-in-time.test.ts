@@ -153,6 +153,8 @@ async function writeLog(place: string, s3?: S3Server): Promise<Map<number, numbe
     await node.database('app').execute('insert into t values (randomblob(300000))');
     await delay(MARK_MS);
     rows.set(Date.now(), row);
+    // A write in the same millisecond would count as one before that moment.
+    await delay(2);
   }
   await node.close();
   return rows;

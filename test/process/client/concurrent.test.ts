@@ -1,5 +1,5 @@
 // Concurrent transactions on real threads, which share pages and pins through memory.
-import { subscribe } from 'node:diagnostics_channel';
+import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -18,12 +18,14 @@ const options = { timeoutMs: 120_000 };
 const embedded = node.database('app', options);
 const remote = connect({ servers: [address], database: 'app', ...options });
 const locks: string[] = [];
-subscribe('quorate:statement', (event) => {
+function noteLock(event: unknown): void {
   const { lockReason } = event as StatementEvent;
   if (lockReason !== undefined) locks.push(lockReason);
-});
+}
+subscribe('quorate:statement', noteLock);
 
 afterAll(async () => {
+  unsubscribe('quorate:statement', noteLock);
   await remote.close();
   await node.close();
   rmSync(dir, { recursive: true, force: true });

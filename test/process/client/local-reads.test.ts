@@ -1,3 +1,5 @@
+import { execFileSync } from 'node:child_process';
+import process from 'node:process';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { connect, type Database, type QuorateNode } from '../../../dist/index.js';
 import { eventually } from '../../interop/processes.ts';
@@ -6,6 +8,7 @@ import {
   startLeaderAndFollower,
 } from '../../support/leader-and-follower.ts';
 import { ENDLESS } from '../../support/wire-client.ts';
+import { PROGRAM } from '../program.ts';
 
 const ROWS = 40;
 
@@ -79,21 +82,25 @@ describe.each([{ threads: true }, { threads: false }])(
     it('a snapshot keeps one version while others are published', async () => {
       const reader = localOf(db);
       const insert = "INSERT INTO t (v, b) VALUES ('big', randomblob(500000));";
-      const writes = db.executeMultiple(insert.repeat(ROWS));
-      await eventually('the first of them', async () => (count(reader) > ROWS ? true : undefined));
+      const half = insert.repeat(ROWS / 2);
+      await db.executeMultiple(half);
+      await eventually('half of them', async () => count(reader) === 1.5 * ROWS || undefined);
       reader.snapshot((inner) => {
         const { index } = inner.state;
         const before = count(inner);
         // Without threads of its own the node stands still until this function returns.
-        const until = Date.now() + (threads ? 10_000 : 0);
-        while (count(reader) === before && Date.now() < until);
-        if (threads) expect(count(reader)).toBeGreaterThan(before);
-        if (threads) expect(reader.state.index).toBeGreaterThan(index);
+        if (threads) {
+          execFileSync(process.execPath, [PROGRAM, 'shell', '-s', leader.address, 'shop', half]);
+          const until = Date.now() + 10_000;
+          while (count(reader) < 2 * ROWS && Date.now() < until);
+          expect(count(reader)).toBe(2 * ROWS);
+          expect(reader.state.index).toBeGreaterThan(index);
+        }
         expect(count(inner)).toBe(before);
         expect(inner.snapshot(count)).toBe(before);
         expect(inner.state.index).toBe(index);
       });
-      await writes;
+      if (!threads) await db.executeMultiple(half);
       await eventually('all of them', async () => (count(reader) === 2 * ROWS ? true : undefined));
       let kept: Reader | undefined;
       reader.snapshot((inner) => {

@@ -1,3 +1,4 @@
+import { once } from 'node:events';
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
@@ -89,8 +90,9 @@ async function writeInEachWay(db: Database, when: string): Promise<string[]> {
   await using connection = await db.connection();
   await connection.execute('PRAGMA foreign_keys = OFF');
   await connection.execute(INSERT, next('connection'));
+  // A node that has just restarted may not have the table yet, and a local read does not wait for it.
   for (const consistency of ['linearizable', 'lease', 'session', 'local'] as const)
-    await db.query('SELECT name FROM item', [], { consistency, readFrom: 'any' });
+    await db.query('SELECT name FROM sqlite_schema', [], { consistency, readFrom: 'any' });
   return names;
 }
 
@@ -217,8 +219,7 @@ test('a revocation ends a lock, a feed and the wait for a schema', async () => {
   const ended = expect(feed.next()).rejects.toMatchObject(refusal);
   let reason: unknown;
   const held = db.lock('report', {}, async ({ signal }) => {
-    await operator.cluster.tokens.remove('revoked');
-    await new Promise((resolve) => signal.addEventListener('abort', resolve));
+    await Promise.all([once(signal, 'abort'), operator.cluster.tokens.remove('revoked')]);
     reason = signal.reason;
   });
   await Promise.all([ended, held.catch(() => undefined)]);

@@ -193,9 +193,12 @@ test('data_version changes with each write of another connection, and stays with
     const [reader, writer] = [new Database('versions.db'), new Database('versions.db')];
     writer.exec('CREATE TABLE t (x)');
     const version = () => reader.pragma('data_version', { simple: true });
+    const versions = () => [...new Set([version(), reader.transaction(version)(), version()])];
     print(...[1, 2, 3, 4].map(() => {
       writer.exec('PRAGMA foreign_keys = OFF; INSERT INTO t VALUES (1); PRAGMA foreign_keys = ON');
-      return [...new Set([version(), reader.transaction(version)(), version()])];
+      const seen = versions();
+      // The renewal of the instance's lock is a write too, every few seconds.
+      return seen.length === 1 ? seen : versions();
     }));`);
   expect(printed.flat()).toHaveLength(4);
   expect(new Set(printed.flat()).size).toBe(4);

@@ -1,4 +1,4 @@
-import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { existsSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { getPriority, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
@@ -9,7 +9,17 @@ import { freePort } from '../../interop/processes.ts';
 /** Priorities of the threads of this process, the most urgent first. */
 function priorities(): number[] {
   const threads = readdirSync('/proc/self/task').map(Number);
-  return threads.map((thread) => getPriority(thread)).toSorted((a, b) => a - b);
+  return threads.flatMap(priorityOf).toSorted((a, b) => a - b);
+}
+
+/** Returns nothing for a thread that has ended since it was listed. */
+function priorityOf(thread: number): number[] {
+  try {
+    return [getPriority(thread)];
+  } catch (error) {
+    if (existsSync(`/proc/self/task/${thread}`)) throw error;
+    return [];
+  }
 }
 
 test.runIf(process.platform === 'linux')(

@@ -160,9 +160,14 @@ test.each(['directory', 's3'])('backups have a key of their own: %s', async (kin
       .toBe(1);
     await app.execute('insert into t values (?)', [`${SECRET} behind`]);
     const written = Date.now();
-    await expect
-      .poll(async () => (await listBackups(await source()))[0].loggedTo ?? 0, patience)
-      .toBeGreaterThan(written);
+    const loggedTo = async (): Promise<number> => {
+      // The time of the log moves on only with a write.
+      await node
+        .database('clock')
+        .executeMultiple('create table if not exists t (a); insert into t values (1)');
+      return (await listBackups(await source()))[0].loggedTo ?? 0;
+    };
+    await expect.poll(loggedTo, patience).toBeGreaterThan(written);
   } finally {
     await node.close();
   }
