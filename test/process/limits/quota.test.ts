@@ -180,13 +180,18 @@ test('a migration that would exceed the quota fails whole', async () => {
 
 const DISK_FULL = { ...FULL, message: expect.stringContaining('disks are too full') };
 
+const DISK_BYTES = 48 * 1024 * 1024;
+
 async function startOnSmallDisk(context: TestContext) {
   const dir = mkdtempSync(join(root, 'small-'));
-  const { status } = spawnSync('mount', ['-t', 'tmpfs', '-o', 'size=48m', 'tmpfs', dir]);
+  const { status } = spawnSync('mount', ['-t', 'tmpfs', '-o', `size=${DISK_BYTES}`, 'tmpfs', dir]);
   context.skip(status !== 0, 'mounting a small disk needs root');
   context.onTestFinished(() => void execFileSync('umount', ['-l', dir]));
   const node = await startNode({ dir, address: `127.0.0.1:${await freePort()}` });
   context.onTestFinished(() => node.close());
+  // The first measurement misses a segment that is being prepared. So the limit rises, to a sixteenth of so small a disk.
+  const limit = async () => Number((await node.status()).space?.limitBytes);
+  await expect.poll(limit).toBeGreaterThan((0.99 * DISK_BYTES) / 16);
   return node;
 }
 
