@@ -1,11 +1,19 @@
 /* Puts a query in place of a table, as a common table expression of its name. So SQLite decides which names refer to it. */
 import { classify, findOutside, foldCase, isAt, type Word } from '../../common/sql/index.ts';
 
+/** What may follow the name of a common table expression that has no list of columns. */
+const DEFINITIONS = [
+  ['as', '('],
+  ['as', 'materialized', '('],
+  ['as', 'not', 'materialized', '('],
+];
+
 /** Whether a statement has the name, and neither passes arguments to it nor defines it itself. */
 export function canShadow(name: string, words: readonly Word[]): boolean {
   const uses = words.flatMap((word, at) => (foldCase(word.written) === name ? [at] : []));
   const isCalledOrDefined = (at: number): boolean =>
-    (isAt(words, at + 1, '(') && !isAt(words, at + 2, ')')) || isAt(words, at + 1, 'as', '(');
+    (isAt(words, at + 1, '(') && !isAt(words, at + 2, ')')) ||
+    DEFINITIONS.some((texts) => isAt(words, at + 1, ...texts));
   return uses.length > 0 && !uses.some(isCalledOrDefined);
 }
 

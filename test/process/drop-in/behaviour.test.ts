@@ -275,13 +275,16 @@ test("a schema's name does not lead around a program's own table to that of a pr
       'SELECT * FROM "TEMP".pragma_cache_size',
       'WITH pragma_data_version AS (SELECT 1) SELECT * FROM main.pragma_data_version',
       'SELECT t.pragma_cache_size FROM (SELECT v + 2 AS pragma_cache_size FROM pragma_cache_size) t',
+      'SELECT materialized.* FROM main.pragma_synchronous AS materialized',
+      ...['', 'MATERIALIZED', 'NOT MATERIALIZED'].map((hint) =>
+        \`SELECT * FROM (WITH pragma_synchronous AS \${hint} (SELECT 9) SELECT * FROM main.pragma_synchronous)\`),
       'SELECT * FROM main.pragma_cache_size',
       'SELECT * FROM temp.pragma_data_version',
       'SELECT * FROM scratch.pragma_synchronous',
       'WITH pragma_synchronous AS (SELECT 1) SELECT * FROM main.pragma_synchronous',
     ].map((sql) => { try { return db.prepare(sql).pluck().get(); } catch ({ message }) { return message; } }));`);
   const refused = expect.stringContaining('would not agree with PRAGMA');
-  expect(printed).toEqual([41, 42, 43, refused, refused, refused, refused]);
+  expect(printed).toEqual([41, 42, 43, 2, ...Array(7).fill(refused)]);
 });
 
 test('locking_mode = EXCLUSIVE has no effect, and says so once', async () => {
