@@ -91,8 +91,10 @@ async function writeInEachWay(db: Database, when: string): Promise<string[]> {
   await connection.execute('PRAGMA foreign_keys = OFF');
   await connection.execute(INSERT, next('connection'));
   // A node that has just restarted may not have the table yet, and a local read does not wait for it.
+  for (const readFrom of servers)
+    await db.query('SELECT name FROM item', [], { consistency: 'linearizable', readFrom });
   for (const consistency of ['linearizable', 'lease', 'session', 'local'] as const)
-    await db.query('SELECT name FROM sqlite_schema', [], { consistency, readFrom: 'any' });
+    await db.query('SELECT name FROM item', [], { consistency, readFrom: 'any' });
   return names;
 }
 

@@ -193,12 +193,14 @@ test('data_version changes with each write of another connection, and stays with
     const [reader, writer] = [new Database('versions.db'), new Database('versions.db')];
     writer.exec('CREATE TABLE t (x)');
     const version = () => reader.pragma('data_version', { simple: true });
-    const versions = () => [...new Set([version(), reader.transaction(version)(), version()])];
-    print(...[1, 2, 3, 4].map(() => {
+    const afterWrite = () => {
       writer.exec('PRAGMA foreign_keys = OFF; INSERT INTO t VALUES (1); PRAGMA foreign_keys = ON');
-      const seen = versions();
+      return [...new Set([version(), reader.transaction(version)(), version()])];
+    };
+    print(...[1, 2, 3, 4].map(() => {
+      const seen = afterWrite();
       // The renewal of the instance's lock is a write too, every few seconds.
-      return seen.length === 1 ? seen : versions();
+      return seen.length === 1 ? seen : afterWrite();
     }));`);
   expect(printed.flat()).toHaveLength(4);
   expect(new Set(printed.flat()).size).toBe(4);

@@ -64,10 +64,6 @@ async function setUp() {
   return { disk, log, clock, failures, queue, checkpointer };
 }
 
-async function settle(): Promise<void> {
-  for (let turns = 0; turns < 20; turns++) await new Promise((resolve) => setImmediate(resolve));
-}
-
 it('a checkpoint begins before the log is durable, and after a full disk the next waits for a while', async () => {
   const { disk, log, clock, failures, queue, checkpointer } = await setUp();
   const commit = async (times: number): Promise<void> => {
@@ -75,7 +71,8 @@ it('a checkpoint begins before the log is durable, and after a full disk the nex
       queue.appliedBytes += 10;
       clock.advance(1_000);
       checkpointer.check();
-      await settle();
+      for (let turns = 0; turns < 20; turns++)
+        await new Promise((resolve) => setImmediate(resolve));
     }
   };
   disk.setCapacity(0);
