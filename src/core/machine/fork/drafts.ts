@@ -4,6 +4,7 @@ import {
   must,
   PAGE_SIZE_BYTES,
   QuorateError,
+  THRESHOLDS,
 } from '../../../common/base/index.ts';
 import {
   type DraftAnswer,
@@ -53,7 +54,7 @@ export class Drafts {
   get isFull(): boolean {
     const { busy, isDamaged } = this.pool;
     if (this.#isClosed || isDamaged) return true;
-    return busy >= LIMITS.concurrentTransactions || (busy > 0 && this.isLowOnMemory);
+    return THRESHOLDS.drafts.isReachedBy(busy) || (busy > 0 && this.isLowOnMemory);
   }
 
   /** Returns a draft, which begins on the newest committed version when it runs its first steps. */

@@ -1,4 +1,4 @@
-import { assert, type Clock, DQLITE, SQLITE } from '../../../common/base/index.ts';
+import { assert, type Clock, DQLITE, SQLITE, THRESHOLDS } from '../../../common/base/index.ts';
 import { classify, type StatementKind } from '../../../common/sql/index.ts';
 import type { Connection, ConnectionHooks, Statement } from '../../engine/index.ts';
 import type { RequestFailure, SessionMessage, ToMachine, ToReader } from '../messages.ts';
@@ -15,21 +15,7 @@ import { rowsNotExpected } from './run.ts';
 import { resultOf, type SqlJob, type StopReason } from './sql-job.ts';
 import type { SqlSession } from './sql-session.ts';
 
-/**
- * Time in ms after which a long statement is first suspended, so that other requests can run. It is also the time limit
- * for each of those requests, since the long statement waits for them: a slower one is stopped, and later retried with
- * twice the limit. A typical short statement must finish within this time, even on a busy host.
- */
-const FIRST_SLICE_MS = 200;
-/**
- * Minimum and maximum time in ms for which a long statement runs between two suspensions. Within these bounds, it runs
- * as long as it was last suspended. The minimum keeps the cost of checking for waiting requests small, but may delay a
- * short statement that long. The maximum also limits a suspension: no further request starts after that time.
- */
-const SLICE_MS_MIN = 2;
-const SLICE_MS_MAX = 200;
-/** Maximum number of suspended statements. Each waits in its progress hook, and uses some stack. */
-const SUSPENDED_MAX = 8;
+const { firstSliceMs, sliceMinMs, sliceMaxMs, suspendedStatements } = THRESHOLDS;
 
 /** Statements that, like CREATE INDEX, rewrite or order existing data, in a time that the database's size bounds. */
 const MAINTENANCE: ReadonlySet<StatementKind> = new Set([
@@ -274,7 +260,7 @@ export class SqlGuard<S extends SqlSession = SqlSession> {
     this.#options.drain(now);
     if (this.#since === 0) {
       this.#since = request.preemption?.since ?? now;
-      this.#suspendAt = now + (request.preemption === undefined ? FIRST_SLICE_MS : SLICE_MS_MIN);
+      this.#suspendAt = now + (request.preemption === undefined ? firstSliceMs : sliceMinMs).value;
       this.#ranMs = 0;
       this.#resumedAt = now;
     }
@@ -392,16 +378,17 @@ export class SqlGuard<S extends SqlSession = SqlSession> {
   /** Suspends the statement and serves other requests. */
   #suspend(request: SqlJob, now: number): void {
     // Do not suspend if statements have a hard time limit (`statementMs`), which keeps them short anyway.
-    if (this.#statementMs > 0 || this.#suspended.length >= SUSPENDED_MAX) return;
+    if (this.#statementMs > 0 || suspendedStatements.isReachedBy(this.#suspended.length)) return;
     // Do not suspend right after a commit: its answer must note which log entry to wait for before others create one.
     if (this.hasUnansweredCommit) return;
+    (this.#ranMs === 0 ? firstSliceMs : sliceMinMs).crossed();
     const { refusal } = this;
     const since = this.#since;
     const resumeAt = this.#resumeAt;
     const ranMs = this.#ranMs + now - this.#resumedAt;
     this.#suspended.push(request);
     if (this.#isSteady(request)) this.#steadyMs += now - this.#resumedAt;
-    this.#resumeAt = now + SLICE_MS_MAX;
+    this.#resumeAt = now + sliceMaxMs.value;
     this.running = undefined;
     try {
       this.#options.serveOthers();
@@ -414,12 +401,13 @@ export class SqlGuard<S extends SqlSession = SqlSession> {
       const end = this.#clock.now();
       this.#ranMs = ranMs;
       this.#resumedAt = end;
-      this.#suspendAt = end + Math.min(SLICE_MS_MAX, Math.max(SLICE_MS_MIN, end - now));
+      const pausedMs = sliceMaxMs.isReachedBy(end - now) ? sliceMaxMs.value : end - now;
+      this.#suspendAt = end + Math.max(sliceMinMs.value, pausedMs);
     }
   }
 }
 
 /** Returns how long a request's next attempt may keep suspended statements waiting, in ms. Doubles with each retry. */
 function attemptLimitMs({ preemption }: SqlJob): number {
-  return FIRST_SLICE_MS * 2 ** (preemption?.times ?? 0);
+  return firstSliceMs.value * 2 ** (preemption?.times ?? 0);
 }

@@ -6,6 +6,7 @@ import {
   type LogIndex,
   logIndex,
   must,
+  THRESHOLDS,
 } from '../../../../common/base/index.ts';
 import {
   type DraftAnswer,
@@ -87,7 +88,7 @@ export class DraftRequest implements StartedRequest, Expiring {
     const leftMs = node.limits.transactionTotalMs - this.#work.ageMs;
     this.session.draft?.end();
     if (leftMs <= 0) this.fail(TRANSACTION_TOO_LONG);
-    else if (this.#context.openDrafts >= LIMITS.concurrentTransactions) this.fail(TOO_MANY_DRAFTS);
+    else if (THRESHOLDS.drafts.isReachedBy(this.#context.openDrafts)) this.fail(TOO_MANY_DRAFTS);
     else {
       const draft = new OpenDraft(this.#context, this.number, leftMs);
       this.#draft = draft;

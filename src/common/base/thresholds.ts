@@ -1,0 +1,58 @@
+import { LIMITS } from './limits.ts';
+
+/** A size or time at which work takes another path to the same result. */
+export class Threshold {
+  readonly usual: number;
+  /** Only tests change it. Read it at each use, and keep no copy in a constant. */
+  value: number;
+  /** How often the other path was taken on this thread. */
+  crossings = 0;
+
+  constructor(usual: number) {
+    this.usual = usual;
+    this.value = usual;
+  }
+
+  /** Whether an amount has reached the threshold, which counts as a crossing. */
+  isReachedBy(amount: number): boolean {
+    if (amount < this.value) return false;
+    this.crossed();
+    return true;
+  }
+
+  /** Counts a crossing, for code that computes with `value`. */
+  crossed(): void {
+    this.crossings++;
+  }
+}
+
+/**
+ * The thresholds that ordinary tests rarely reach. The simulator makes them tiny, so that small workloads take the paths
+ * behind them. Unlike a limit, a threshold is no option, and its value never changes a result.
+ */
+export const THRESHOLDS = {
+  /**
+   * Time in ms after which a long statement is first suspended, so that other requests can run. It is also the time
+   * limit for each of those requests, since the long statement waits for them: a slower one is stopped, and later retried
+   * with twice the limit. A typical short statement must finish within this time, even on a busy host.
+   */
+  firstSliceMs: new Threshold(200),
+  /**
+   * Minimum time in ms for which a long statement runs between two suspensions. It keeps the cost of checking for
+   * waiting requests small, but may delay a short statement that long.
+   */
+  sliceMinMs: new Threshold(2),
+  /**
+   * Time in ms after which no further request starts during a suspension. Up to this time, a long statement runs as long
+   * as it was last suspended.
+   */
+  sliceMaxMs: new Threshold(200),
+  /** Number of suspended statements on one thread. Each waits in its progress hook, and uses some stack. */
+  suspendedStatements: new Threshold(8),
+  /** Number of connections that one reader may use at once. */
+  readerConnections: new Threshold(128),
+  /** Number of drafts that are open on one node, or on one thread. */
+  drafts: new Threshold(LIMITS.concurrentTransactions),
+} as const;
+
+export type ThresholdName = keyof typeof THRESHOLDS;
