@@ -212,13 +212,31 @@ it('lets a statement after the rebuild see the counter that the copied rows give
   expect(run.cluster.look("select seq from sqlite_sequence where name = 't'")).toBe(1500);
 });
 
+describe.each([
+  `${INDEX}; alter table t add c int not null default 0 check ("c" <= "a")`,
+  `alter table t add c default 0 constraint fits check ("t"."c" <= "t"."a"); create index tb on t (b)`,
+  'alter table t add c default 0; alter table t add d check (c <= a); alter table t drop b',
+  `${INDEX}; alter table t add c check (rowid <= 1000)`,
+  'alter table t add c default 0 check (c <= a)',
+])('the CHECK of an added column: %s', (migration) => {
+  it('lets rows pass that meet it', () => expectPlainResult(copied(migration)));
+
+  it('fails the migration if a row violates it (MI17)', () => {
+    const run = copied(migration);
+    run.write("insert into t values (1001, -5, 'refund')");
+    expect(run.expected()).toMatchObject({ message: expect.stringContaining('CHECK') });
+    expect(run.finish()).toBe('MIGRATION_FAILED');
+    expect(run.answer.message).toContain('2: CHECK constraint failed');
+  });
+});
+
 describe('what prevents an online migration', () => {
   const SAME = '(id integer primary key, a int, b text)';
   const run = (): OnlineRun =>
     new OnlineRun(
       `${TABLE} create table w (id primary key, a) without rowid; create table g (a, b as (a + 1), c);
       create table p (id integer primary key); create table c (t int references t (id), u text references u (k));
-      create table u (k text primary key); create table v (e f32_blob(2))`,
+      create table u (k text primary key); create table v (e f32_blob(2)); create table s (a any) strict`,
       INDEX,
     );
   const options = {
@@ -248,7 +266,14 @@ describe('what prevents an online migration', () => {
     [`${INDEX}; drop index ta; create index tb on t (b)`, '"drop index ta'],
     [`${INDEX}; alter table t rename column b to c`, '"alter table t rename'],
     [`${INDEX}; alter table t alter column b set not null`, '"alter table t alter'],
-    [`${INDEX}; alter table t add c check (a > 0)`, 'adding the column t.c depends on the rows'],
+    [`${INDEX}; alter table t add c as ("a" + 1)`, undefined],
+    [`${INDEX}; alter table t add c as (ifnull("a", "b")) not null`, 't.c depends on the rows'],
+    [`${INDEX}; alter table t add c as (ifnull(a, 1) / id) not null`, 't.c depends on the rows'],
+    [`${INDEX}; alter table t add c as ("a") check (c > 0)`, 't.c is a generated column'],
+    [`${INDEX}; alter table t add c as ("a") stored`, 't.c depends on the rows'],
+    [`${INDEX}; alter table t add c not null`, 'adding the column t.c depends on the rows'],
+    [`${INDEX}; alter table t add c check (a > 0); alter table t drop c`, '"alter table t drop c'],
+    ['create index sa on s (a); alter table s add c text as ("a")', 's.c depends on the rows'],
     [`${INDEX}; drop table p`, 'it drops the table p'],
     ['drop view if exists x', 'it neither builds an index nor rewrites a table'],
     ['create index wa on w (a)', 'w is a WITHOUT ROWID table'],

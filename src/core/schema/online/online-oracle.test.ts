@@ -93,7 +93,8 @@ class Drawing {
       'create index x on t (u desc, late, id, b)',
       'create index x on t (lower(a), substr(pad, -3)) where t.p > 9',
       `create unique index x on t (${this.pick('a', 'u, a', 'u collate binary')})`,
-      'alter table t add z text default 1e3; create index x on t (z, a); create index y on inbox (a)',
+      `alter table t add z text default 1e3 ${this.pick('', 'check ("p" < 99)', 'check ("z" <> "t"."a")')};
+        create index x on t (z, a); create index y on inbox (a)`,
     );
   }
 

@@ -3,6 +3,7 @@ import type { MigrationOptions, SchemaScript } from '../../../common/migration-r
 import { find, foldCase, LOGGED, quoteIdentifier, wordsOf } from '../../../common/sql/index.ts';
 import { type InternalSql, orSqlError } from '../../engine/index.ts';
 import { type Catalog, type ForeignKey, readCatalog } from '../migration/catalog.ts';
+import { namesInExpression } from '../migration/generated-columns.ts';
 import { createObjects, scratchPages, withScratch } from '../migration/schema-copy.ts';
 import { prepare, runScript } from '../migration/schema-transaction.ts';
 import { Obstacle, refuseIf } from './obstacle.ts';
@@ -18,6 +19,8 @@ export interface TablePlan {
   /** The indexes of `now` that get the b-tree of an old one, with that one. Rowids stay, so its entries are still right. */
   readonly kept: ReadonlyMap<IndexShape, IndexShape>;
   readonly built: readonly IndexShape[];
+  /** The CHECK constraints against which the migration tests the existing rows. */
+  readonly checks: readonly string[];
   /** The columns that the shadow needs. */
   readonly columns: readonly ColumnShape[];
   /** Those of them that are new, with the value that they have in every row, as SQL. The others are copied. */
@@ -98,19 +101,25 @@ function planTable(
     spare.delete(same);
   }
   const built = now.indexes.filter((index) => !kept.has(index));
-  if (kind === 'none' && built.length === 0) return undefined;
+  const checks =
+    kind === 'rebuild' ? now.checks : [...added.values()].flatMap((each) => each.checks);
+  const checked = checks.flatMap((check) => namesInExpression(wordsOf(check)));
+  // A table without a plan keeps its rows during the switch, so that SQLite itself checks them.
+  if (kind === 'none' && built.length === 0 && !checked.some((name) => carried.has(name)))
+    return undefined;
   const columns = now.columns.filter((column) => {
-    return kind !== 'none' || built.some(({ inputs }) => inputs.includes(column));
+    const isIndexed = built.some(({ inputs }) => inputs.includes(column));
+    return kind !== 'none' || isIndexed || checked.includes(column.name);
   });
   refuseLayout({ old, now, kind, built, columns });
   const fresh = columns.filter(({ name }) => !carried.has(name));
   const constants = new Map(
-    fresh.map((column) => [column, added.get(column.name) ?? defaultOf(sql, now, column)]),
+    fresh.map((column) => [column, added.get(column.name)?.value ?? defaultOf(sql, now, column)]),
   );
-  return { old, now, kind, filling, kept, built, columns, constants };
+  return { old, now, kind, filling, kept, built, checks, columns, constants };
 }
 
-function refuseLayout(plan: Omit<TablePlan, 'filling' | 'kept' | 'constants'>): void {
+function refuseLayout(plan: Omit<TablePlan, 'filling' | 'kept' | 'checks' | 'constants'>): void {
   const { old, now, kind, built, columns } = plan;
   const { name } = now;
   refuseIf(old.rowid === 'none' || now.rowid === 'none', `${name} is a WITHOUT ROWID table`);
@@ -138,7 +147,12 @@ function defaultOf(sql: InternalSql, table: TableShape, column: ColumnShape): st
   if (fallback === undefined) return 'null';
   // The pragma omits the parentheses around an expression, but a word that stands for a string must have none.
   const expression = wordsOf(fallback).length === 1 ? fallback : `(${fallback})`;
-  const value = addedValue(sql, `value default ${expression}`, false, true);
+  const value = addedValue(
+    sql,
+    `value default ${expression}`,
+    { others: [], isStrict: false },
+    true,
+  );
   if (value !== undefined) return value;
   throw new Obstacle(`the default of the new column ${table.name}.${written} is not a constant`);
 }

@@ -15,7 +15,7 @@ import { type Catalog, readCatalog } from '../migration/catalog.ts';
 import { RowEffects } from '../migration/judgement/row-effects.ts';
 import { TableTracker, type TrackedTable } from '../migration/table-tracker.ts';
 import { Obstacle, refuseIf } from './obstacle.ts';
-import { PROBE } from './table-shape.ts';
+import { checksOf, PROBE, unqualified } from './table-shape.ts';
 
 const SNIPPET_CHARACTERS = 60;
 
@@ -27,8 +27,15 @@ export interface TableEffect {
   readonly filling: { readonly statement: string; readonly table: string } | undefined;
   /** The columns that keep their values, in lower case. */
   readonly carried: ReadonlySet<string>;
-  /** The values that ADD COLUMN gives the existing rows, as SQL, by the column in lower case. */
-  readonly added: ReadonlyMap<string, string>;
+  /** What ADD COLUMN has added, by the column in lower case. */
+  readonly added: ReadonlyMap<string, AddedColumn>;
+}
+
+interface AddedColumn {
+  /** The value that the existing rows get, as SQL. */
+  readonly value: string;
+  /** The CHECK constraints that the existing rows must meet. */
+  readonly checks: readonly string[];
 }
 
 /** Whether a statement only reports on rows, to nobody. The switch leaves it out, since it would read whole tables. */
@@ -51,7 +58,7 @@ export class ScriptEffects {
   >();
   readonly #dropped = new Set<TrackedTable>();
   readonly #narrowed = new Set<TrackedTable>();
-  readonly #added = new Map<TrackedTable, Map<string, string>>();
+  readonly #added = new Map<TrackedTable, Map<string, AddedColumn>>();
   /** The tables of the unique indexes that the migration has created, by index. */
   readonly #newKeys = new Map<string, TrackedTable | undefined>();
 
@@ -89,8 +96,10 @@ export class ScriptEffects {
         if (table !== undefined) this.#dropped.add(table);
         return table === undefined || ![...this.#newKeys.values()].includes(table);
       case 'drop-column':
-        if (table !== undefined) this.#narrowed.add(table);
-        return true;
+        if (table === undefined) return true;
+        this.#narrowed.add(table);
+        // A shadow has only the constraints that are there at the end.
+        return !this.#added.get(table)?.get(change.column)?.checks.length;
       case 'rename-table':
         return table?.origin === undefined;
       case 'add-column':
@@ -117,11 +126,15 @@ export class ScriptEffects {
   #noteAdded(table: TrackedTable, column: string): void {
     const name = foldCase(table.name);
     const { columns, isStrict } = must(readCatalog(this.#sql, new Set()).tables.get(name));
-    const { written, definition } = must(columns.get(column));
-    const value = addedValue(this.#sql, definition, isStrict);
-    if (value === undefined)
+    const { written, definition, formula, isNotNull } = must(columns.get(column));
+    const others = [...columns.keys()].filter((other) => other !== column);
+    const value = addedValue(this.#sql, definition, { others, isStrict });
+    // SQLite computes such a column for each row, to see whether the value is allowed.
+    const isComputed = formula !== undefined && (isNotNull || isStrict);
+    if (value === undefined || isComputed)
       throw new Obstacle(`adding the column ${table.name}.${written} depends on the rows`);
-    this.#added.set(table, (this.#added.get(table) ?? new Map()).set(column, value));
+    const added = this.#added.get(table) ?? new Map<string, AddedColumn>();
+    this.#added.set(table, added.set(column, { value, checks: checksOf(definition) }));
   }
 
   /** Call this after the last statement. Throws Obstacle unless each copy and each dropped table is part of a rebuild. */
@@ -157,26 +170,40 @@ export class ScriptEffects {
   }
 }
 
+/** The table to which a column is added. */
+interface Host {
+  /** The names of its other columns. Without them, SQLite would take such a name in double quotes for a string. */
+  readonly others: readonly string[];
+  readonly isStrict: boolean;
+}
+
 /**
  * Returns as SQL the value that a new column has in a row which was there before it, or else in one that `isInserted`
- * afterwards. Undefined if SQLite does not add the column to a table with a row: its default is not constant, or it uses
- * other columns.
+ * afterwards. Undefined if SQLite does not add the column to a table with a row, as when its default is not constant.
+ * Its CHECK constraints are ignored, since only the real rows can decide them.
  */
 export function addedValue(
   sql: InternalSql,
   definition: string,
-  isStrict: boolean,
+  { others, isStrict }: Host,
   isInserted = false,
 ): string | undefined {
-  const column = quoteIdentifier(wordsOf(definition)[0].written);
+  const words = wordsOf(definition);
+  const column = quoteIdentifier(words[0].written);
+  const columns = [PROBE, ...others].map((name) => `${quoteIdentifier(name)} any`);
+  const run = (text: string): void => sql.connection.execute(text, 'names-and-texts');
   const value = inSavepoint(sql, () =>
     orSqlError(() => {
-      const run = (text: string): void => sql.connection.execute(text, 'names-and-texts');
-      run(`create table ${PROBE} (${PROBE} any) ${isStrict ? 'strict' : ''}`);
-      run(`insert into ${PROBE} default values`);
-      run(`alter table ${PROBE} add column ${definition}`);
-      if (isInserted) run(`insert into ${PROBE} default values`);
-      return sql.texts(`select quote(${column}) from ${PROBE} order by _rowid_ desc`)[0][0];
+      run('pragma ignore_check_constraints = on');
+      try {
+        run(`create table ${PROBE} (${columns.join(', ')}) ${isStrict ? 'strict' : ''}`);
+        run(`insert into ${PROBE} default values`);
+        run(`alter table ${PROBE} add column ${unqualified(definition, words)}`);
+        if (isInserted) run(`insert into ${PROBE} default values`);
+        return sql.texts(`select quote(${column}) from ${PROBE} order by _rowid_ desc`)[0][0];
+      } finally {
+        run('pragma ignore_check_constraints = off');
+      }
     }),
   );
   return typeof value === 'string' ? value : undefined;

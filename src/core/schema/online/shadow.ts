@@ -80,9 +80,7 @@ export class Shadow {
   }
 }
 
-function definitionOf({ now, kind, columns, constants }: TablePlan): string {
-  // Only a rebuild checks the existing rows against the table's constraints.
-  const isChecked = kind === 'rebuild';
+function definitionOf({ now, kind, checks, columns, constants }: TablePlan): string {
   const parts = columns.map((column) => {
     const type = now.isStrict ? column.type : column.affinity;
     const constant = constants.get(column);
@@ -90,12 +88,13 @@ function definitionOf({ now, kind, columns, constants }: TablePlan): string {
       quoteIdentifier(column.written),
       column.name === now.rowidColumn ? 'integer primary key' : type,
       `collate ${quoteIdentifier(column.collation)}`,
-      isChecked && column.isNotNull ? 'not null' : '',
+      // Only a rebuild tests the existing rows for NULL.
+      kind === 'rebuild' && column.isNotNull ? 'not null' : '',
       constant === undefined ? '' : `default (${constant})`,
     ].join(' ');
   });
   // An index need not use any column, but a table needs one.
-  const all = [...parts, ...(isChecked ? now.checks : [])].join(', ') || `${ONLINE_PREFIX} any`;
+  const all = [parts.join(', ') || `${ONLINE_PREFIX} any`, ...checks].join(', ');
   return `(${all}) ${now.isStrict ? 'strict' : ''}`;
 }
 

@@ -97,7 +97,8 @@ function columnsOf(sql: InternalSql, table: string, { columns }: Table): ColumnS
   });
 }
 
-function checksOf(definition: string): string[] {
+/** Returns the CHECK constraints in the definition of a table or column. */
+export function checksOf(definition: string): string[] {
   const words = wordsOf(definition);
   return words.flatMap((_, at) => {
     if (!isAt(words, at, 'check', '(')) return [];
@@ -108,7 +109,7 @@ function checksOf(definition: string): string[] {
 }
 
 /** Returns the SQL of `words` without `table.` before columns. A CHECK or an index can use no other table than its own. */
-function unqualified(sql: string, words: readonly Word[]): string {
+export function unqualified(sql: string, words: readonly Word[]): string {
   let text = '';
   let from = words[0].start;
   for (const [at, { start }] of words.entries()) {
