@@ -221,6 +221,8 @@ class ConcurrentStream implements LinkStream {
           }
         });
     this.#locked = stream;
+    // The transaction may have been given up while it waited for the lock.
+    if (this.#isClosed) stream.close();
     this.#checkOpen();
     return stream;
   }

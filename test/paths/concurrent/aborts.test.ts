@@ -30,3 +30,30 @@ test.each(['ABORTED', 'TIMEOUT'])(
     expect(error).toMatchObject({ code, outcome: 'rolled-back' });
   },
 );
+
+test.each([
+  ['rollback', 'first'],
+  ['rollback', 'second'],
+  ['close', 'first'],
+  ['close', 'second'],
+] as const)(
+  'after %s(), a transaction whose %s statement waits for the write lock does not keep it',
+  async (end, place) => {
+    const stack = await Stack.start(1, false);
+    const db = stack.clients[1].database('app');
+    const scenario = async (): Promise<void> => {
+      await db.execute('create table item (v)');
+      const earlier = await stack.clients[0].database('app').transaction('write');
+      const transaction = await db.transaction('concurrent', { idleMs: 30_000 });
+      if (place === 'second') await transaction.execute('insert into item values (1)');
+      const waiting = transaction.execute('create table other (v)').catch((error) => error);
+      await stack.sleep(50);
+      await transaction[end]();
+      await earlier.commit();
+      expect(await waiting).toMatchObject({ code: 'TX_CLOSED' });
+      await db.execute('insert into item values (2)', [], { timeoutMs: 1_000 });
+      expect(await db.query('select v from item')).toEqual([{ v: 2 }]);
+    };
+    await stack.run(scenario()).finally(() => stack.close());
+  },
+);
