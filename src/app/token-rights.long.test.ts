@@ -214,6 +214,8 @@ describe.each([
     'run statement': 'SQLITE_READONLY',
     'run script': 'SQLITE_READONLY',
     'run batch': 'SQLITE_READONLY',
+    // The request is admitted, but its JSON is empty.
+    'run dry-run': 'SCHEMA_BAD_REQUEST',
     'schema presence': schema('end'),
     'schema statements': schema('end'),
   };

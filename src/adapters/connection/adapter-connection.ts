@@ -13,7 +13,7 @@ import {
   type TransactionOptions,
   withContext,
 } from '../../client/index.ts';
-import { QuorateError, quorateErrorOf, type Value } from '../../common/base/index.ts';
+import { QuorateError, type Value } from '../../common/base/index.ts';
 import {
   classify,
   quoteIdentifier,
@@ -333,27 +333,24 @@ export class AdapterConnection {
   }
 
   /** Opens a transaction of the client, or a savepoint if one is open already. */
-  #open(mode: BeginMode, lockReason?: BeginOptions['lockReason']): Promise<AdapterTransaction> {
+  async #open(
+    mode: BeginMode,
+    lockReason?: BeginOptions['lockReason'],
+  ): Promise<AdapterTransaction> {
     this.#begun()?.transaction.forgoReplay();
     const outside = this.#begun()?.transaction.handle ?? this.#outside;
     if ('savepoint' in outside) return openSavepoint(outside);
     const { database, transaction = {}, isReadOnly, replaysTransactions } = this.#settings;
     const replays =
       replaysTransactions === true && isDatabase(database) && !outside.session.hasUnrepeatableState;
-    const begin = async (as: BeginMode): Promise<AdapterTransaction> => {
-      const attempt = () =>
-        outside.database.begin(
-          as,
-          { ...transaction, lockReason },
-          routeOf(outside.session, 'BEGIN'),
-        );
-      const first = await attempt();
-      return replays ? new ReplayingTransaction(first.handle, database, attempt) : first;
-    };
-    // Under `PRAGMA query_only` SQLite refuses the write lock, for which a plain BEGIN has not asked.
-    return begin(isReadOnly === true ? 'read' : mode).catch((error: unknown) =>
-      quorateErrorOf(error)?.code === 'SQLITE_READONLY' ? begin('deferred') : Promise.reject(error),
-    );
+    const attempt = () =>
+      outside.database.begin(
+        isReadOnly === true ? 'read' : mode,
+        { ...transaction, lockReason },
+        routeOf(outside.session, 'BEGIN'),
+      );
+    const first = await attempt();
+    return replays ? new ReplayingTransaction(first.handle, database, attempt) : first;
   }
 
   /** As in SQLite, a savepoint outside of a transaction begins one, and releasing that savepoint commits it. */

@@ -1,4 +1,4 @@
-import { classify } from '../../common/sql/index.ts';
+import { asksDataVersion, classify } from '../../common/sql/index.ts';
 import type { AdapterConnection } from '../connection/index.ts';
 import { pragmaTablesIn, withPragmaAnswers } from './pragma-tables.ts';
 
@@ -9,7 +9,7 @@ import { pragmaTablesIn, withPragmaAnswers } from './pragma-tables.ts';
 
 /** Returns the statement to run in place of one that reads the pragma, in either form. Others stay as they are. */
 export async function withDataVersion(sql: string, connection: AdapterConnection): Promise<string> {
-  const isPragma = asksDataVersion(sql);
+  const isPragma = asksDataVersion(classify(sql));
   if (!isPragma && !pragmaTablesIn(sql).includes('data_version')) return sql;
   const { index = 0 } = await connection.arrays('SELECT 1 FROM sqlite_schema LIMIT 1', []);
   // C dqlite tells no index.
@@ -22,11 +22,4 @@ export async function withDataVersion(sql: string, connection: AdapterConnection
         (name) => (name === 'data_version' ? query : undefined),
         (own) => connection.arrays(own, []),
       );
-}
-
-function asksDataVersion(sql: string): boolean {
-  const { kind, pragma } = classify(sql);
-  return (
-    kind === 'pragma' && pragma?.name === 'data_version' && (pragma.schema ?? 'main') === 'main'
-  );
 }

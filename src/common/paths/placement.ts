@@ -1,4 +1,10 @@
-import { type Classification, isOn, type Pragma, pragmaMakesState } from '../sql/index.ts';
+import {
+  asksDataVersion,
+  type Classification,
+  isOn,
+  type Pragma,
+  pragmaMakesState,
+} from '../sql/index.ts';
 
 /**
  * Which connection a statement of a session outside a transaction needs (M11). All threads classify statements alike,
@@ -59,9 +65,11 @@ export function placementOf(statement: Classification): Placement {
 
 /**
  * Like `placementOf`, for a statement that has reached a reader. Its connections always have foreign keys on, so it can
- * accept the pragma that says so. ORMs send that when they connect, also with a read-only token.
+ * accept the pragma that says so. ORMs send that when they connect, also with a read-only token. A reader has its
+ * own answer to `PRAGMA data_version`, which needs no particular connection.
  */
 export function placementOnReader(statement: Classification): Placement {
+  if (asksDataVersion(statement)) return 'reader';
   const { name, value = '' } = statement.pragma ?? {};
   return name === 'foreign_keys' && isOn(value) ? 'reader' : placementOf(statement);
 }

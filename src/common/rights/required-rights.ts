@@ -65,8 +65,7 @@ export const REQUIRED_RIGHTS = {
     describe: 'read',
     /** Each operation has an entry of its own below. */
     schema: 'read',
-    /** It changes nothing, but a node runs only one at a time, and migrations wait for theirs. */
-    'dry-run': 'write',
+    'dry-run': 'read',
     draft: 'write',
     replay: 'write',
     ticket: 'write',
@@ -79,6 +78,7 @@ export const REQUIRED_RIGHTS = {
   schema: {
     presence: 'read',
     statements: 'read',
+    /** With `pretend`, it stores nothing and needs only 'read'. */
     register: 'write',
     sent: 'write',
     knows: 'write',

@@ -166,3 +166,10 @@ function classifyLong(sql: string): Classification {
 export function isOn(value: string): boolean {
   return /^(?:on$|yes$|true$|0*[1-9])/i.test(value);
 }
+
+/** Whether a statement is `PRAGMA data_version`, for the main database. */
+export function asksDataVersion({ kind, pragma }: Classification): boolean {
+  return (
+    kind === 'pragma' && pragma?.name === 'data_version' && (pragma.schema ?? 'main') === 'main'
+  );
+}

@@ -23,8 +23,9 @@ export function requireSchemaRights(
   participants: SchemaParticipants,
 ): void {
   if (rights.holder === 'administrator') return;
+  const pretends = request.op === 'register' && request.pretend;
   const why =
-    whyForbidden(rights, REQUIRED_RIGHTS.schema[request.op], database) ??
+    whyForbidden(rights, pretends ? 'read' : REQUIRED_RIGHTS.schema[request.op], database) ??
     whyOutOfReach(rights, request, participants);
   if (why !== undefined) throw new QuorateError('FORBIDDEN', why, { outcome: 'rolled-back' });
 }
