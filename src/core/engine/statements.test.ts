@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { codeOf, EnginePair, one, rows } from '../../../test/support/engine-pair.ts';
 import { utf8, type Value } from '../../common/base/index.ts';
-import { COLUMN_TYPE, freshCounters } from './index.ts';
+import { COLUMN_TYPE, type Connection, freshCounters, type Statement } from './index.ts';
 
 const INT64_MAX = 2n ** 63n - 1n;
 const INT64_MIN = -(2n ** 63n);
@@ -245,6 +245,26 @@ describe('compiling', () => {
 });
 
 describe('running', () => {
+  test.each<[string, (connection: Connection, statement?: Statement) => unknown]>([
+    ['step its statement', (_, statement) => statement?.step()],
+    ['reset its statement', (_, statement) => statement?.release()],
+    ['run another statement', (connection) => connection.execute('select 1')],
+    ['close its connection', (connection) => connection.close()],
+  ])('the progress hook cannot %s (E13)', (_, use) => {
+    let inHook = () => {};
+    const progress = () => {
+      inHook();
+      return false;
+    };
+    const { writer } = new EnginePair({}, { hooks: { progress } });
+    writer.execute('select 1');
+    const statement = writer.prepare(
+      'with recursive c(n) as (select 1 union all select n + 1 from c limit 1000) select max(n) from c',
+    );
+    inHook = () => void use(writer, statement);
+    expect(() => statement?.step()).toThrow('from inside its own call');
+  });
+
   test('the progress hook interrupts an endless query, also between two rows', () => {
     let calls = 0;
     const k = new EnginePair({}, { hooks: { progress: () => ++calls > 10 } });

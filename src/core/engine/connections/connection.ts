@@ -188,6 +188,7 @@ export class Connection extends Execution {
 
   #open(): Pointer {
     assert(!this.closed, 'the connection is closed');
+    this.assertOutsideOwnCall();
     return this.db;
   }
 
@@ -251,6 +252,7 @@ export class Connection extends Execution {
 
   /** Like `prepare`, but ignores the caller's `names`. For Quorate's own statements, which work with any names. */
   prepareAsIs(sql: string, quotes: DoubleQuotes = 'names'): Statement | undefined {
+    this.assertOutsideOwnCall();
     const { schema } = this.file.visible;
     if (schema !== this.file.schema) this.#reloadSchema(schema);
     if (schema !== this.#idleSchema) this.#forgetIdle(schema);
@@ -598,6 +600,7 @@ export class Connection extends Execution {
   /** Finalizes all statements, rolls back and releases the snapshot being read. Further calls have no effect. */
   close(): void {
     if (this.closed) return;
+    this.assertOutsideOwnCall();
     this.closed = true;
     this.#idle.clear();
     for (const statement of this.#statements) statement.finalize();

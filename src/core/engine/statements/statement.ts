@@ -210,6 +210,7 @@ export class Statement {
 
   #pointer(): Pointer {
     assert(this.#at !== 0, 'the statement was released or its connection closed');
+    this.#execution.assertOutsideOwnCall();
     return this.#at;
   }
 
@@ -445,8 +446,9 @@ export class Statement {
 
   /** Resets the statement in SQLite, and returns the result code. */
   #stop(): number {
+    const at = this.#pointer();
     this.#running = false;
-    const code = this.#exports.sqlite3_reset(this.#at);
+    const code = this.#exports.sqlite3_reset(at);
     // An error of a callback during this reset must not appear in an unrelated call.
     this.#library.takeFailure();
     return code;

@@ -60,9 +60,10 @@ export class SqliteLibrary {
   temporaryFileError: QuorateError | undefined;
   /** The allowance of the connection whose statement SQLite is compiling or running, if any. */
   allowance: Allowance | undefined;
+  /** The time zone of that statement, if it has one of its own. */
+  timeZone: TimeZone | undefined;
   /** JavaScript callbacks that have a reserved slot in the WASM function table, but are not yet installed in it. */
   readonly #unlinked: TypedFunction[] = [];
-  #timeZone: TimeZone | undefined;
   readonly #constants = new Map<string, Pointer>();
 
   constructor(module: WebAssembly.Module, options: EngineOptions) {
@@ -73,7 +74,7 @@ export class SqliteLibrary {
         mayGrowTo: (bytes) => this.allowance?.admitsHeap(bytes) ?? true,
         grown: () => this.#refresh(),
       },
-      () => this.#timeZone ?? options.timeZone,
+      () => this.timeZone ?? options.timeZone,
     );
     this.memory = memory;
     this.#refresh();
@@ -119,12 +120,11 @@ export class SqliteLibrary {
 
   /** Makes the date modifiers 'localtime' and 'utc' use `zone` during a step. */
   inTimeZone(zone: TimeZone, step: () => number): number {
-    const outer = this.#timeZone;
-    this.#timeZone = zone;
+    this.timeZone = zone;
     try {
       return step();
     } finally {
-      this.#timeZone = outer;
+      this.timeZone = undefined;
     }
   }
 

@@ -119,6 +119,11 @@ export class SqlGuard<S extends SqlSession = SqlSession> {
     return stop === undefined ? undefined : INTERRUPTED;
   }
 
+  /** The running request and the suspended ones. */
+  get active(): readonly SqlJob[] {
+    return this.running === undefined ? this.#suspended : [...this.#suspended, this.running];
+  }
+
   /** Finds a request among the running one and the suspended ones. */
   findActive(fits: (request: SqlJob) => boolean): SqlJob | undefined {
     if (this.running !== undefined && fits(this.running)) return this.running;
@@ -149,8 +154,7 @@ export class SqlGuard<S extends SqlSession = SqlSession> {
 
   /** Ends all running and suspended statements. */
   stopAll(reason: StopReason): void {
-    this.running?.end(reason);
-    for (const request of this.#suspended) request.end(reason);
+    for (const request of this.active) request.end(reason);
   }
 
   /** Stops all running statements and refuses their commits, because this node may no longer write. */

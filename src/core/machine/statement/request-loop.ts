@@ -211,8 +211,8 @@ export abstract class RequestLoop<S extends SqlSession & { current: SqlJob<S> | 
     if (message.kind === 'submit') this.run(this.accept(message));
     else if (message.kind === 'close-session') this.#closeSession(message.session);
     else if (message.kind === 'cancel') this.cancelTransaction?.(message);
-    else {
-      // The message is for a waiting request: `SqlGuard.heeds` has already handled those for running requests.
+    // A message that was queued while its request waited may be handled after that has gone on, and been suspended.
+    else if (!this.guard.handleControlMessage(message)) {
       const job = this.jobs.get(message.request);
       if (job === undefined) return;
       if (message.kind === 'credit') this.credit(job, message.batches);
@@ -237,9 +237,15 @@ export abstract class RequestLoop<S extends SqlSession & { current: SqlJob<S> | 
 
   /** Back-pressure: the client has read `batches` batches of rows, so the query may produce as many new ones. */
   protected credit(job: SqlJob<S>, batches: number): void {
+    const hadNone = job.credits <= 0;
     job.credits += batches;
-    if (job.stream === undefined) return;
+    if (job.stream === undefined || !hadNone || job.credits <= 0) return;
     job.session.idleTimer?.cancel();
+    this.resume(job);
+  }
+
+  /** Continues a query that has waited for its client. */
+  protected resume(job: SqlJob<S>): void {
     this.run(job);
   }
 

@@ -30,9 +30,10 @@ export class SpaceLimit {
     this.#onFull = onFull;
   }
 
-  set(limit: DataLimit, running: Writer | undefined): void {
-    if (running !== undefined && !this.#earlier.has(running))
-      this.#earlier.set(running, this.#limit);
+  set(limit: DataLimit, active: readonly Writer[]): void {
+    for (const writer of active) {
+      if (!this.#earlier.has(writer)) this.#earlier.set(writer, this.#limit);
+    }
     this.#limit = limit;
   }
 

@@ -1,0 +1,82 @@
+import { readFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import { expect, test } from 'vitest';
+import {
+  onSqlThread,
+  ReaderWorld,
+  rowsOf,
+  statementWork,
+  submission,
+  useSqlite,
+  World,
+} from '../../../test/support/machine/world.ts';
+import type { Work } from './messages.ts';
+
+useSqlite(
+  readFileSync(createRequire(import.meta.url).resolve('@sqlite.org/sqlite-wasm/sqlite3.wasm')),
+);
+
+const counted = (rows: number | string) =>
+  `with recursive c(n) as (select 1 union all select n + 1 from c where n < ${rows})`;
+/** Long enough to be suspended, since each reading of the clock takes a millisecond here. */
+const slow = (plus = '0') => `(${counted(`20000 + ${plus}`)} select max(n) from c)`;
+const IDS = Array.from({ length: 8 }, (_, at) => at + 1);
+/** Each row fills a batch, and the fourth takes long. */
+const REPORT = `select id, zeroblob(40000) from t where case when id = 4 then ${slow('id')} else 1 end`;
+
+function ready() {
+  const world = new World();
+  world.lead();
+  world.run('create table t(id integer primary key, x)');
+  world.run(`${counted(IDS.length)} insert into t(x) select n from c`);
+  world.settle();
+  world.clock.tickMs = 1;
+  return { world, reader: new ReaderWorld(world.machine.directory, world.clock) };
+}
+
+/** Returns each thread, with the options that make it stream a query. */
+function threads() {
+  const { world, reader } = ready();
+  world.run('create temp table own(x)', [], { session: 1 });
+  return [
+    { thread: reader, options: {} },
+    { thread: world, options: { session: 1 } },
+  ];
+}
+
+test('credits that are handled while their query is suspended skip and repeat no row (E13)', () => {
+  for (const { thread, options } of threads()) {
+    const request = thread.submit(statementWork(REPORT), options);
+    for (let credits = 0; credits < 3; credits++)
+      thread.port.put({ kind: 'credit', request, batches: 2 });
+    thread.send({ kind: 'credit', request, batches: 2 });
+    expect(thread.code(request)).toBe('done');
+    expect(rowsOf(thread.answers.get(request) ?? [])[0].map(([id]) => id)).toEqual(IDS);
+  }
+});
+
+test('a script that gets a credit waits for the suspended statement of its database (E13)', () => {
+  const { world } = ready();
+  world.run('create temp table own(x)', [], { session: 1 });
+  const sql = 'select zeroblob(40000) from t; insert into t(x) values (100)';
+  const script = world.submit({ ...statementWork(sql), action: 'script' } as Work, { session: 1 });
+  world.port.put(submission(100, statementWork(`insert into t(x) select ${slow()}`)));
+  world.send({ kind: 'credit', request: script, batches: 100 });
+  expect([100, script].map((request) => world.code(request))).toEqual(['done', 'done']);
+  expect(world.rows(onSqlThread('select x from t where id > 8'))).toEqual([[20000], [100]]);
+});
+
+test('a statement does not get the time zone of the one that is suspended for it', () => {
+  const { reader } = ready();
+  const hour = "strftime('%H', '2020-01-01 00:00', 'localtime')";
+  const [[usual]] = reader.rows(`select ${hour}`);
+  const work = statementWork(`select ${slow()}, ${hour}`);
+  const parameters = { kind: 'positional', values: [], context: { timeZone: 'Asia/Tokyo' } };
+  reader.port.put(submission(100, { ...work, parameters } as Work));
+  reader.send(submission(101, statementWork(`select ${hour}`)));
+  expect([...reader.answers.keys()].slice(-2)).toEqual([101, 100]);
+  expect([100, 101].map((request) => rowsOf(reader.answers.get(request) ?? [])[0][0])).toEqual([
+    [20000, '09'],
+    [usual],
+  ]);
+});
