@@ -1,7 +1,10 @@
 import { scrypt } from 'node:crypto';
 import { closeSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { build } from 'rolldown';
 import { afterAll, expect, test } from 'vitest';
 import { openDisk } from '../disk/disk.ts';
 import { type FileTask, FileThread } from './file-thread.ts';
@@ -102,4 +105,21 @@ test('a thread that waits for its next task can be ended', async () => {
   await new Promise((resolve) => thread.run(['readdir', directory], resolve));
   thread.end();
   await expect.poll(() => thread.failure?.message, { timeout: 20_000 }).toMatch(/has exited/);
+});
+
+test('the thread works in a bundle whose functions call helpers of the bundler', async () => {
+  const file = join(directory, 'bundle.cjs');
+  await build({
+    input: fileURLToPath(new URL('file-thread.ts', import.meta.url)),
+    platform: 'node',
+    // Like `__name` of esbuild's --keep-names, this helper exists only at the top of the bundle.
+    transform: { define: { Atomics: '__helper' } },
+    output: { file, format: 'cjs', intro: 'const __helper = globalThis.Atomics;' },
+  });
+  const thread: FileThread = new (createRequire(import.meta.url)(file).FileThread)();
+  const listed = await new Promise((resolve) =>
+    thread.run(['readdir', directory], (error, names) => resolve(error ?? names)),
+  );
+  thread.end();
+  expect(listed).toContain('bundle.cjs');
 });

@@ -1,5 +1,3 @@
-import type * as FileSystem from 'node:fs';
-import type * as Threads from 'node:worker_threads';
 import { MessageChannel, type MessagePort, Worker } from 'node:worker_threads';
 import { withResolvers } from '../../base/index.ts';
 import { CODE_RANGE_MB, requireSpaceForThread } from '../threads/address-space.ts';
@@ -32,29 +30,29 @@ interface FileThreadData {
   readonly hasTask: Int32Array;
 }
 
-/** Main function of the worker thread. It is sent as source text, so it must not refer to anything outside itself. */
-function serve(threads: typeof Threads, fs: typeof FileSystem): void {
-  const { port, memory, hasTask }: FileThreadData = threads.workerData;
-  const run = (name: string, args: [number, number, number]): unknown => {
-    if (name === 'writev') return fs.writeSync(args[0], memory, 0, args[1], args[2]);
-    if (name === 'read') return fs.readSync(args[0], memory, 0, args[1], args[2]);
-    return Reflect.get(fs, `${name}Sync`)(...args);
-  };
-  // Waking an event loop would cost each commit more time.
-  for (;;) {
-    while (Atomics.exchange(hasTask, 0, 0) === 0) Atomics.wait(hasTask, 0, 0);
-    const task: [string, number, number, number] = threads.receiveMessageOnPort(port)?.message;
-    const [name, ...args] = task;
-    try {
-      port.postMessage([run(name, args)] satisfies FileTaskResult);
-    } catch (error) {
-      const { code, errno, message } = error as Required<NodeJS.ErrnoException>;
-      port.postMessage({ failure: { code, errno, message } } satisfies FileTaskResult);
-    }
+/**
+ * The program of the worker thread. It gets `FileThreadData`, and answers each task with a `FileTaskResult`. It is a
+ * string, because bundlers and coverage tools put calls of their own helpers into functions, which the thread would lack.
+ */
+const SOURCE = `
+const fs = require('node:fs');
+const { receiveMessageOnPort, workerData: { port, memory, hasTask } } = require('node:worker_threads');
+const run = (name, ...args) => {
+  if (name === 'writev') return fs.writeSync(args[0], memory, 0, args[1], args[2]);
+  if (name === 'read') return fs.readSync(args[0], memory, 0, args[1], args[2]);
+  return fs[name + 'Sync'](...args);
+};
+// Waking an event loop would cost each commit more time.
+for (;;) {
+  while (Atomics.exchange(hasTask, 0, 0) === 0) Atomics.wait(hasTask, 0, 0);
+  const task = receiveMessageOnPort(port).message;
+  try {
+    port.postMessage([run(...task)]);
+  } catch ({ code, errno, message }) {
+    port.postMessage({ failure: { code, errno, message } });
   }
 }
-
-const SOURCE = `(${serve.toString()})(require('node:worker_threads'), require('node:fs'))`;
+`;
 
 /**
  * A dedicated thread for file system calls. The runtime's four I/O threads also hash passwords and compress data for
