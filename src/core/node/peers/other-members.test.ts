@@ -346,18 +346,19 @@ describe('the programs of the members', () => {
   });
 
   it.each([
-    ['a failure', UNKNOWN_REQUEST],
-    ['silence', undefined],
+    ['a failure', UNKNOWN_REQUEST, ['info', 'warn']],
+    ['silence', undefined, ['info']],
   ])(
-    'count as C after %s, and a node with a short election timeout warns once (S16)',
-    async (_name, answer) => {
+    'count as C after %s, but a node warns of its short election timeout only if that is certain, and once (S16)',
+    async (_name, answer, levels) => {
       const world = new World(800);
       await world.node(2n, answer);
       world.otherMembers.configured([member(1n), member(2n)]);
       world.otherMembers.follow(2n);
       await world.run(200_000);
       expect(world.otherMembers.allQuorate).toBe(false);
-      expect(world.log).toEqual(['info', 'warn']);
+      expect(world.log).toEqual(levels);
+      expect(world.messages.join().includes('C dqlite')).toBe(answer !== undefined);
       world.stop();
     },
   );

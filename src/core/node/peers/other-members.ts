@@ -17,9 +17,7 @@ const TIMEOUT_WITH_C_MIN_MS = 1500;
 /** A known member is asked who it is again after this time, since it may run different software by then. */
 const ASK_AGAIN_MS = 60_000;
 const LONGEST_PAUSE_MS = 10_000;
-/** A node that left this many requests for its identity unanswered is probably an old version of C dqlite. */
-const SILENCES_OF_C = 3;
-/** A Quorate node that left this many unanswered is frozen, or has been replaced by such a C node. */
+/** A Quorate node that left this many requests for its identity unanswered is frozen, or is now an old C node. */
 const SILENCES_OF_FROZEN = 2;
 
 const MEMBER_ABILITIES = objectOf({ memberAbilities: recordOf(count) });
@@ -291,7 +289,7 @@ export class OtherMembers {
     const { options, memory, timers } = this.#node;
     const { logger } = options;
     const { electionTimeoutMs } = timers;
-    const { make, silences } = known;
+    const { make } = known;
     if (make === 'c') memory.forget(id);
     if (make === 'quorate' && before === 'silent') {
       logger('info', 'a member that had not identified itself has now answered, and runs Quorate', {
@@ -303,16 +301,15 @@ export class OtherMembers {
     } else if (make === 'silent' && before !== 'silent') {
       memory.forgetAbilities(id);
       const text =
-        'a member has not identified itself yet, and is assumed to run C dqlite until it does';
+        'a member has not identified itself yet, so features that it may lack stay off until it does';
       logger('info', text, { id, address });
     }
-    const isNewC = make === 'c' ? before !== 'c' : make === 'silent' && silences === SILENCES_OF_C;
+    // Silence proves nothing: a slow or frozen Quorate node does not answer either.
+    const isNewC = make === 'c' && before !== 'c';
     if (!isNewC || role !== 'voter' || electionTimeoutMs >= TIMEOUT_WITH_C_MIN_MS) return;
-    const what =
-      make === 'c' ? 'runs C dqlite' : 'does not identify itself, so it may run an old C dqlite';
     logger(
       'warn',
-      `a voter ${what}. As leader it would send a heartbeat only every 500 ms, ` +
+      'a voter runs C dqlite. As leader it would send a heartbeat only every 500 ms, ' +
         `so this node's election timeout of ${electionTimeoutMs} ms is too short. ` +
         'Start this node with electionTimeoutMs 3000 and heartbeatMs 500 (quorate start --election-timeout 3000 ' +
         '--heartbeat 500)',
