@@ -6,7 +6,10 @@ export const JOURNALS: readonly string[] = ['-wal', '-journal'];
 /** The files of a SQLite database. */
 export const SUFFIXES: readonly string[] = ['', ...JOURNALS, '-shm'];
 
-/** SQLite locks a file during a transaction, and in WAL mode for as long as it is open. Only Linux lists such locks. */
+/**
+ * SQLite locks a file during a transaction, and in WAL mode for as long as it is open. Only Linux lists such locks, and
+ * only those of the caller's own host and PID namespace, so `false` is no proof.
+ */
 export async function isLocked(path: string): Promise<boolean> {
   const { dev, ino } = statSync(path, { bigint: true });
   const minor = (dev & 0xffn) | ((dev >> 12n) & 0xfff00n);

@@ -176,7 +176,9 @@ async function moveIntoCluster(input: CommandInput, wanted: RunningRestore): Pro
     });
     return code === 0;
   });
-  if (moved !== undefined) console.error(printable(`quorate: the original file is now ${moved}`));
+  if (moved === undefined) return code;
+  console.error(printable(`quorate: the original file is now ${moved.path}`));
+  if (moved.warning !== undefined) console.error(printable(`quorate: ${moved.warning}`));
   return code;
 }
 
