@@ -54,7 +54,7 @@ export interface NodeStatusReport {
   readonly databases: readonly string[];
   /** True if the node may have lost data that it had acknowledged, so that it neither votes nor acknowledges. */
   readonly quarantined: boolean;
-  /** True if the node's disk is full, so it stores no writes. Nodes of earlier releases do not report this. */
+  /** True if the node cannot store writes, or is behind, for lack of disk space. Earlier releases may not report this. */
   readonly diskFull: boolean;
   /** Missing if the disk cannot be measured, and in earlier releases. */
   readonly space?: SpaceReport | undefined;

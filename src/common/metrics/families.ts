@@ -196,7 +196,7 @@ function ofLog({ log }: NodeMeasurements): Metrics {
   return {
     quorate_log_bytes: ['Disk space used by the Raft log and snapshots.', log?.bytes],
     quorate_disk_full: [
-      '1 if the disk is full, so that this node cannot store writes.',
+      '1 if this node cannot store writes, or has fallen behind, because its disk has too little free space.',
       log && log.state === 'full',
     ],
     quorate_disk_free_bytes: [

@@ -25,6 +25,8 @@ export interface NodeContext {
     readonly isDiskFull: boolean;
     step(event: RaftEvent): void;
   };
+  /** See `FullDisk`. */
+  readonly fullDisk: { lackedSpace(retryMs?: number): void; report(cause?: string): void };
   /** See `LogFormat`. */
   readonly logFormat: {
     readonly abilities: bigint;

@@ -65,7 +65,7 @@ export interface NodeStatus extends ProgramReport {
   readonly databases: readonly string[];
   /** True if the node may have lost data that it had acknowledged, so it neither votes nor acknowledges writes. */
   readonly quarantined: boolean;
-  /** True if the disk is full. The node stores no writes until space is free again. */
+  /** True if the node cannot store writes, or has fallen behind, because its disk has too little free space. */
   readonly diskFull: boolean;
   /** Missing if the disk cannot be measured, and in earlier releases. */
   readonly space?: SpaceReport | undefined;

@@ -33,7 +33,7 @@ export function nodeStatus(
     snapshotIndex: logIndex(log.snapshotIndex),
     databases: [...parts.databases],
     quarantined: raft.quarantined,
-    diskFull: parts.consensus.isDiskFull,
+    diskFull: parts.fullDisk.isFull(),
     space: parts.space.report(),
     logDowngrade: parts.downgrade?.state(program.backup) ?? 'off',
     convertedIndex: parts.downgrade?.convertedIndex,

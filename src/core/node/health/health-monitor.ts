@@ -133,8 +133,9 @@ export class HealthMonitor {
   }
 
   #check(): void {
-    const { options, succession, voterReach, replica } = this.#node;
+    const { options, succession, voterReach, replica, fullDisk } = this.#node;
     this.#askLeader();
+    fullDisk.report();
     if (options.clock.now() - this.#disk.syncedAt >= DISK_IDLE_MS) this.#probeDisk();
     succession.check(this.#isDiskStalled).catch((error: unknown) => this.#node.fatal(error));
     voterReach.check();

@@ -201,7 +201,7 @@ export class Snapshots {
       // Cancel the incoming stream, or its writer would wait forever for the rest of the snapshot to be read.
       content.cancel(error).catch(() => undefined);
       if (writer !== undefined) await this.#discard(writer, restore);
-      this.#notInstalled(error);
+      this.#notInstalled(error, clock.now() - startedAt);
       return false;
     }
     try {
@@ -238,9 +238,12 @@ export class Snapshots {
     }
   }
 
-  #notInstalled(error: unknown): void {
+  #notInstalled(error: unknown, ms: number): void {
     if (this.#node.stopping) return;
     this.#didNotFit = isFull(error);
+    // The leader tries again after a pause, and that attempt may get further.
+    if (this.#didNotFit)
+      this.#node.fullDisk.lackedSpace(this.#node.timers.electionTimeoutMs + 2 * ms);
     reportFailure(this.#node, 'a snapshot from the leader could not be received', error);
     this.#node.replica.applyQueue.resume(undefined);
     this.#finishInstall(false);

@@ -4,7 +4,8 @@ import { diskSpareBytes, type StorageFacts, shareBytes } from './policy.ts';
 /** Without spare space, the log still grows by a share of the working space in this time, so that DELETE gets through. */
 const TRICKLE_MS = 8_000;
 
-interface ThrottledNode extends Pick<NodeContext, 'log' | 'raft' | 'options' | 'stopping'> {
+interface ThrottledNode
+  extends Pick<NodeContext, 'log' | 'raft' | 'options' | 'stopping' | 'fullDisk'> {
   /** Called when `holdsWriters` has changed. */
   updateGate(): void;
 }
@@ -28,10 +29,12 @@ export class WriteThrottle {
 
   /** Call this regularly, and whenever the log has grown or space was freed. */
   update(facts: StorageFacts): void {
-    const { log, raft, stopping } = this.#node;
+    const { log, raft, stopping, fullDisk } = this.#node;
     if (stopping) return;
-    const limit = Math.min(this.snapshotLimit, this.#diskLimit(facts));
     const isLeader = raft.role === 'leader';
+    const isHeldBack = this.#trickle !== undefined && log.appendedBytes > this.#trickle.limit;
+    if (isHeldBack && !isLeader) fullDisk.lackedSpace();
+    const limit = Math.min(this.snapshotLimit, this.#diskLimit(facts));
     log.limitAppends(isLeader ? Number.POSITIVE_INFINITY : limit);
     const holdsWriters = isLeader && log.appendedBytes > limit;
     if (holdsWriters === this.holdsWriters) return;
