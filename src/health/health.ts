@@ -4,6 +4,7 @@ import { type Availability, availabilityOf, type MemberHealth } from './availabi
 import { backupWarnings, lacksNewestKey } from './backup-findings.ts';
 import { withBlockedWrites } from './blocked-writes.ts';
 import { withBrokenLinks } from './broken-links.ts';
+import { settingWarnings } from './differing-settings.ts';
 import { encryptionWarnings } from './encryption.ts';
 import { missingEvidenceWarnings } from './evidence-up-to-86e31e1d.ts';
 import { type DowngradeProgress, downgradeProgress } from './log-downgrade.ts';
@@ -80,6 +81,7 @@ export function assessCluster({ members, answers }: ClusterReplies): ClusterHeal
   const warnings = [
     ...leftOutWarnings(states, members),
     ...missingEvidenceWarnings(answering, states),
+    ...settingWarnings(context),
     ...encryptionWarnings(known),
     ...backupWarnings(states, context.lastBackup),
     ...mismatchWarnings(context.states),

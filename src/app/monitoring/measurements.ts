@@ -22,6 +22,7 @@ import { wantedRoles } from '../members/wanted-roles.ts';
 import type { NodeServerHandle } from '../node-server/node-server-handle.ts';
 import type { StartOptions } from '../options.ts';
 import { VERSION } from '../version.ts';
+import { sharedSettingsOf } from './shared-settings.ts';
 import { startFlagsOf } from './start-flags.ts';
 
 /** If the node takes longer than this to return its measurements, its state is reported as 'busy'. In ms. */
@@ -66,6 +67,7 @@ export class Measurements {
       certificateEndsAt: certificate?.validTo,
       encryptionKeyId: encryptionKey === undefined ? '' : parseFileKeys(encryptionKey)[0].id,
       startFlags: startFlagsOf(options),
+      sharedSettings: sharedSettingsOf(options),
       wantedRoles: wantedRoles(roles),
       dashboard: dashboardOf(options),
     };

@@ -22,7 +22,7 @@ import { removeOld, removeUnfinished } from './retention.ts';
 import { BackupSurvey, damagedIn } from './survey.ts';
 import { BackupVerifier } from './verifier.ts';
 
-const KEEP = 24;
+export const DEFAULT_KEEP = 24;
 /** Interval at which a member notes its applied index, updates its status, and looks whether a backup is due. */
 const TICK_MS = 1_000;
 /** Interval at which the archiving member asks the leader how far the log has come. */
@@ -520,7 +520,7 @@ export class BackupTask {
       // The backup is not there if the destination has changed. The log supervisor then asks for a new one.
       const newest = await this.#manifestOf(name, signal);
       const { kept = [], isDone = true } = newest
-        ? await removeOld(storage, newest, schedule.keep ?? KEEP, signal)
+        ? await removeOld(storage, newest, schedule.keep ?? DEFAULT_KEEP, signal)
         : {};
       const isMixed = storage.encryptionKey === undefined && kept.some(isEncryptedBackup);
       outcome = { isDone, problem: isMixed ? UNENCRYPTED : '' };

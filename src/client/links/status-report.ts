@@ -40,6 +40,7 @@ const PROFILE = objectOf({
   credentialsProblem: optional(text()),
   encryptionKeyId: optional(text()),
   startFlags: optional(listOf(text())),
+  sharedSettings: optional(recordOf(text())),
   wantedRoles: optional(objectOf({ voters: count, standbys: count })),
   dashboard: optional(text()),
   freeBytes: optional(decimal),

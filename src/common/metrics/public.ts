@@ -61,6 +61,8 @@ export interface NodeProfile {
   readonly encryptionKeyId?: string | undefined;
   /** Flags of `quorate start` that match the node's options, with placeholders for paths and secrets. */
   readonly startFlags?: readonly string[] | undefined;
+  /** Values of the settings in which members must agree, by flag. Earlier releases do not report them. */
+  readonly sharedSettings?: Readonly<Record<string, string>> | undefined;
   /** Numbers of voters and stand-bys that the node maintains as leader; missing if roles are assigned manually. */
   readonly wantedRoles?: { readonly voters: number; readonly standbys: number } | undefined;
   /** URL of the node's dashboard, if it has one. */
