@@ -5,7 +5,7 @@ import type { RunRequest } from './links/link.ts';
 import { needsWriteLock } from './links/statement-effects.ts';
 
 const REMEDY =
-  'inside the callback, write through tx instead of db. A timer or pool that the callback has started counts as part of it until a minute after its end, so start shared ones outside of callbacks';
+  'inside the callback, write through tx instead of db. A timer or pool that the callback has started counts as part of it until idleMs after its end, so start shared ones outside of callbacks';
 const WENT_IDLE = `a transaction's callback made a write outside the transaction, and the transaction went idle while that write waited for it to end: ${REMEDY}`;
 const GIVEN_UP = `a transaction's callback made several writes outside the transaction, and another of them timed out or was cancelled while it waited for the transaction to end: ${REMEDY}`;
 const STRAY_WRITE =
@@ -21,6 +21,8 @@ export interface LockHolder {
   readonly blocksWrites: boolean;
   /** Only `Deadlocks` sets it. */
   hasRunningCallback: boolean;
+  /** The ms for which it may be idle while a write waits. */
+  readonly idleMs: number;
   /** Returns the ms for which it may still be idle, given a write that has waited since `heldAt`. */
   idleMsLeft(heldAt: number): number;
   /** True for a concurrent transaction that the application has not ended. */
@@ -45,8 +47,17 @@ interface Request {
   readonly call: Call;
   /** The dedicated connection or transaction on which no other request may overtake this one. */
   readonly lane: object | undefined;
+  /** If it needs the write lock: the handle that has made it, whose later writes may not overtake it. */
+  readonly writer: object | undefined;
   /** If it needs the write lock: the callbacks that have made it, for transactions on its database, outermost first. */
   readonly callbacks: readonly Callback[];
+}
+
+/** Where a request comes from. */
+interface Sender {
+  /** The database, session or connection on which the application has made the call, or begun its transaction. */
+  readonly handle: object;
+  readonly lane: Request['lane'];
 }
 
 /** The callbacks in which the running code was started. Before Node 24, its first use slows down every promise. */
@@ -55,7 +66,7 @@ const enclosing = new AsyncLocalStorage<readonly Callback[]>();
 /**
  * Holds back a write that a transaction's callback makes outside that transaction, until the transaction has ended, and
  * fails both if the transaction goes idle meanwhile. The leader would roll back the idle transaction, and then commit the
- * write without it.
+ * write without it. Later writes of the same handle wait behind a held one, so that they take effect in their order.
  */
 export class Deadlocks {
   /** The requests that are held back, oldest first, each with the function that releases it. */
@@ -79,8 +90,10 @@ export class Deadlocks {
       if (callback.refusal?.message === WENT_IDLE) throw callback.refusal;
       return result;
     } finally {
-      // The other branches of a failed `Promise.all` go on. Their writes fail for as long as a transaction can last.
-      const lingersMs = callback.refusal === undefined ? 0 : LIMITS.transactionTotalMs;
+      // The other branches of a failed `Promise.all` go on, so their writes must fail too. But not for long, since a
+      // shared limiter passes this context on to the tasks of other requests.
+      const idleMs = Math.min(transaction.idleMs, LIMITS.transactionTotalMs);
+      const lingersMs = callback.refusal === undefined ? 0 : idleMs;
       transaction.hasRunningCallback = false;
       callback.expiresAt = clock.now() + lingersMs;
       this.release();
@@ -91,7 +104,7 @@ export class Deadlocks {
   send<T>(
     run: RunRequest,
     call: Call,
-    lane: object | undefined,
+    { handle, lane }: Sender,
     send: () => Promise<T>,
   ): Promise<T> {
     const context = enclosing.getStore();
@@ -99,12 +112,14 @@ export class Deadlocks {
     const here = (context ?? []).filter(
       (each) => each.deadlocks === this && each.transaction.settings.owner.name === run.database,
     );
-    const callbacks = here.length > 0 && run.write && needsWriteLock(run) ? here : [];
+    const mayWait = here.length > 0 || this.#held.size > 0;
+    const needsLock = mayWait && run.write && needsWriteLock(run);
+    const callbacks = needsLock ? here : [];
     if (callbacks.some((each) => isLive(each) && each.transaction.refusesWrites))
       return Promise.reject(
         new QuorateError('TX_STRAY_WRITE', STRAY_WRITE, { outcome: 'rolled-back' }),
       );
-    const request: Request = { call, lane, callbacks };
+    const request: Request = { call, lane, writer: needsLock ? handle : undefined, callbacks };
     return this.#mustWait(request) ? this.#hold(request, send) : this.#start(request, send);
   }
 
@@ -119,8 +134,10 @@ export class Deadlocks {
     if (holderOf(request) !== undefined) return true;
     // If a transaction overtook an early write of its callback, that write would wait for it at the leader.
     if (callbacks.some((each) => each.transaction === lane && each.earlyWrites > 0)) return true;
-    if (lane === undefined) return false;
-    for (const first of this.#held.keys()) if (first.lane === lane) return first !== request;
+    for (const earlier of this.#held.keys()) {
+      if (earlier === request) break;
+      if (mustFollow(request, earlier)) return true;
+    }
     return false;
   }
 
@@ -128,7 +145,8 @@ export class Deadlocks {
     const { call } = request;
     const { clock, describeBlocker } = call;
     const started = withResolvers<Promise<T>>();
-    call.describeBlocker = () => WAITS_FOR_CALLBACK;
+    if (request.callbacks.length > 0 || request.lane !== undefined)
+      call.describeBlocker = () => WAITS_FOR_CALLBACK;
     // A listener runs at once, and so before anything can release the callback's other writes.
     const listener: EndListener = { callEnded: () => refuseOtherWrites(holderOf(request)) };
     call.listen(listener);
@@ -168,6 +186,13 @@ export class Deadlocks {
 
 function isLive({ clock, expiresAt }: Callback): boolean {
   return clock.now() < expiresAt;
+}
+
+function mustFollow({ lane, writer }: Request, earlier: Request): boolean {
+  return (
+    (lane !== undefined && lane === earlier.lane) ||
+    (writer !== undefined && writer === earlier.writer)
+  );
 }
 
 /** Returns the callback for whose transaction a request must wait. */

@@ -127,6 +127,7 @@ test.each(Array.from({ length: SEEDS }, (_, seed) => seed))('program %i', async 
     }
   };
   const locked = withResolvers<void>();
+  const ended = withResolvers<void>();
   const others = [
     locked.promise
       .then(() => stack.sleep(pick([0, 1_500])))
@@ -148,8 +149,8 @@ test.each(Array.from({ length: SEEDS }, (_, seed) => seed))('program %i', async 
     locked.resolve();
     if (startsWrite) others.push(write('unawaited').catch(() => undefined));
     others.push(
-      stack
-        .sleep(idleMs + 2 * LIMITS.transactionIdleMs)
+      ended.promise
+        .then(() => stack.sleep(LIMITS.transactionIdleMs / 2))
         .then(() => write('late'))
         .catch(() => undefined),
     );
@@ -166,6 +167,7 @@ test.each(Array.from({ length: SEEDS }, (_, seed) => seed))('program %i', async 
       () => false,
     ),
   );
+  ended.resolve();
   if (hasCommitted) mirror.push('inside');
   await stack.run(Promise.all(others));
   const program = JSON.stringify({ kind, idleMs, hasRival, givesUp, goesOn, mirror, failed });
@@ -234,6 +236,26 @@ test.each(['database', 'connection', 'deferred transaction'])(
     );
     await stack.run(Promise.all(writes).then(() => inner.commit()));
     expect(await names(db)).toEqual(letters);
+  },
+);
+
+test.each(['execute', 'stream', 'script', 'transaction', 'deferred'])(
+  'a held write is not overtaken by a later one of its handle (%s), but by a read',
+  async (way) => {
+    const db = stack.clients[0].database('d');
+    const hasWritten = withResolvers<void>();
+    const newer = hasWritten.promise.then(() => WRITES[way](db, insert('newer'), {}));
+    const older = await stack.run(
+      db.transaction(async () => {
+        const started = db.execute(insert('older'));
+        hasWritten.resolve();
+        await stack.sleep(100);
+        expect(await db.query('select name from log')).toEqual([]);
+        return [started];
+      }),
+    );
+    await stack.run(Promise.all([...older, newer]));
+    expect(await names(db)).toEqual(['older', 'newer']);
   },
 );
 
@@ -348,8 +370,8 @@ test('a timer that a deadlocked callback has left behind is told why it fails, a
   let later: Promise<unknown> = Promise.resolve();
   let soon: Promise<unknown> = Promise.resolve();
   const transfer = db.transaction(() => {
-    soon = stack.sleep(2 * LIMITS.transactionIdleMs).then(() => db.execute(insert('soon')));
-    later = stack.sleep(2 * LIMITS.transactionTotalMs).then(() => db.execute(insert('later')));
+    soon = stack.sleep(1.5 * LIMITS.transactionIdleMs).then(() => db.execute(insert('soon')));
+    later = stack.sleep(2.5 * LIMITS.transactionIdleMs).then(() => db.execute(insert('later')));
     return db.execute(insert('stray'));
   });
   await expect(stack.run(transfer)).rejects.toMatchObject({ code: 'TX_DEADLOCK' });
