@@ -86,8 +86,8 @@ export const schema = [
     patches: [
       [
         'core/schema/migration/compatibility.ts',
-        'yield this.#schemaObjection(after, step);',
-        'this.#schemaObjection(after, step);',
+        '...this.#schemaObjections(after, step),',
+        '...this.#schemaObjections(after, step).slice(0, 0),',
       ],
     ],
   },

@@ -81,7 +81,8 @@ test.each([
   ],
   ["insert into search (search) values ('rebuild')", 'it adds rows to search', ''],
   ['update user set age = 1 where 0', 'it updates user.age once', 'kind=expand'],
-  ['alter table user add x; update user set x = age', 'it fills user.x once', 'a default'],
+  ['alter table user add x; update user set x = 1', 'it fills user.x once', 'a default'],
+  ['alter table user add x; update user set x = age', 'it copies user.age', 'add triggers'],
   ['with old as (select 1) delete from post where user in old', 'it deletes rows of post', ''],
   ['insert into user (id) values (1)', 'it adds rows to user', ''],
   ['update sqlite_sequence set seq = 0 where 1', 'AUTOINCREMENT counters', ''],
@@ -276,6 +277,36 @@ test.each([['create unique index one on post (user)', 'a second row of post with
     ]);
   },
 );
+
+test.each([
+  [
+    item("a, s default 'open'"),
+    itemAs("s default 'new', a").replace('select *', '(id, a, s) select id, a, s'),
+    ['the order of the columns', 'the new default of item.s'],
+  ],
+  [item('s not null default 1'), itemAs('s default 2'), ['allows NULL', 'new default']],
+  [ITEM, itemAs('s text collate nocase', 'strict'), ['STRICT', 'collation']],
+  [
+    ITEM,
+    'update item set s = 1 where id = 1; alter table item add check (s > 0); create unique index u on item (s)',
+    ['it updates item.s', 'CHECK (s > 0)', 'a second row of item'],
+  ],
+])('kind=expand is advised with all that it waives: after %s, %s', (first, sql, reasons) => {
+  const [{ text, fix }] = check(auto('1', first), auto('2', sql));
+  expect(fix).toContain('kind=expand');
+  for (const reason of reasons) expect(text).toContain(reason);
+});
+
+test.each([
+  `update item set s = 1 where id = 1; ${itemAs('s integer')}`,
+  'update item set s = 1 where id = 1; alter table item drop column s',
+  `${itemAs("s text default 'x'")} alter table item rename s to t`,
+  itemAs("s text default 'x'").replace('from item', 'from item where id > 0'),
+])('kind=expand is not advised if an objection must not be waived: %s', (sql) => {
+  const found = check(auto('1', ITEM), auto('2', sql));
+  expect(found.map(({ code }) => code)).toContain('O3');
+  expect(found.map(({ fix }) => fix).join()).not.toContain('kind=expand');
+});
 
 test('each migration that would wait is reported, and one with a stated kind is not', () => {
   const stated = sqlMigration('3', 'update user set age = 2 where id = 1', { kind: 'expand' });

@@ -127,6 +127,50 @@ describe('C2', () => {
   });
 });
 
+describe('D2 for a rebuild', () => {
+  const replace = 'drop table t; alter table n rename to t';
+  const all = 'create table n(id integer primary key, a, b)';
+  const fewer = 'create table n(id integer primary key, a)';
+
+  function lostColumns(sql: string, first = all.replace(' n(', ' t(')): string[] {
+    const entries = [first, sql].map((each, i) => sqlMigration(`${i}`, each, { kind: 'breaking' }));
+    const found = check(defineMigrations({ entries })).filter(({ code }) => code !== 'D4');
+    return found.map(({ code, text }) => `${code} ${/t\.(\w+)/.exec(text)?.[1]}`);
+  }
+
+  it.each([
+    `${fewer}; insert into n select id, a from t; ${replace}`,
+    `${all}; insert into n (id, a) select id, a from t; ${replace}`,
+    `${all}; insert into n select id, a, null from t; ${replace}`,
+    `alter table t drop b; ${fewer}; insert into n select * from t; ${replace}`,
+    `create table n as select id, a from t; ${replace}`,
+    'alter table t rename to o; create table t(id, a); insert into t select id, a from o; drop table o',
+    `create temp table o as select * from t; drop table t; create table t(id, a);
+     insert into t select id, a from o`,
+    `${all}; insert into n select * from t; ${replace}; ${fewer}; insert into n select id, a from t; ${replace}`,
+  ])('names the column: %s', (sql) => expect(lostColumns(sql)).toEqual(['D2 b']));
+
+  it.each([
+    `create table n(id, a, c); insert into n select id, a, b from t; ${replace}`,
+    `${fewer}; insert into n select rowid, a || b from t; ${replace}`,
+    `alter table t rename b to c; create table n(id, a, c); insert into n select id, a, c from t; ${replace}`,
+    `create table other as select id, b from t; ${fewer}; insert into n select id, a from t; ${replace}`,
+    `create temp table o as select * from t; drop table t; create table t(id, a, b);
+     insert into t select * from o`,
+  ])('is not reported if the values are kept: %s', (sql) => expect(lostColumns(sql)).toEqual([]));
+
+  it.each(['(a, b)', '(a primary key, b) without rowid', '(id integer primary key, a unique)'])(
+    "sees through SQLite's shortcut for copying a whole table: %s",
+    (shape) => {
+      const copy = `create table n${shape}; insert into n select * from t; ${replace}`;
+      const first = `create table t${shape}`;
+      expect(lostColumns(copy, first)).toEqual([]);
+      const again = `${copy}; create table n(a); insert into n select a from t; ${replace}`;
+      expect(lostColumns(again, first)).toHaveLength(1);
+    },
+  );
+});
+
 describe('the effect of earlier migrations', () => {
   const made =
     'create table t(a); create index i on t(a); create trigger g after insert on t begin select 1; end;';
@@ -175,7 +219,7 @@ describe('the effect of earlier migrations', () => {
       const both = ['index', 'unique index'].flatMap((index) =>
         history(`create table t(a, b); create ${index} i on t(a desc)`, anew),
       );
-      expect(both).toEqual(expected);
+      expect(both.filter((each) => !each.startsWith('D2'))).toEqual(expected);
     },
   );
 

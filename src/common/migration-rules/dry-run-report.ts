@@ -28,6 +28,8 @@ export interface TableFacts {
   readonly dependents: readonly string[];
   /** The indexes and triggers that are gone after the migration, although it does not name them. */
   readonly lost: readonly string[];
+  /** The columns whose values a rebuild does not copy, as they are written. Earlier versions of Quorate do not say. */
+  readonly lostColumns?: readonly string[] | undefined;
 }
 
 /** The tables and views that a migration touches, in lower case. '*' stands for all. */

@@ -68,8 +68,10 @@ function withoutKind(steps: readonly Step[]): LintFinding[] {
   const last = steps.at(-1);
   if (last === undefined) return [];
   const before = steps.length === 1 ? '' : ` (and so do ${steps.length - 1} earlier ones)`;
-  const auto = last.step === 'sql' ? ", or kind: 'auto' to let Quorate judge it" : '';
-  const fix = `if older code keeps working after this migration, set kind: 'expand'${auto}`;
+  const fix =
+    last.step === 'sql'
+      ? "set kind: 'auto', so that Quorate judges whether older code keeps working"
+      : "Quorate cannot judge a function: if older code keeps working after it, set kind: 'expand'";
   return [finding('O3', 'warn', last.name, countsAsBreaking(before), fix)];
 }
 

@@ -89,6 +89,6 @@ class StatementFence implements StatementGuard {
       .get(sql);
     if (blame === undefined) return '';
     const { migration, why } = blame;
-    return `this release does not know the migration ${migration}, after which ${why}: deploy a release that has the migration, or accept its effects with ${shellCommand`quorate migrate release ${migration}`}`;
+    return `this release does not know the migration ${migration}, after which ${why}: deploy a release that has the migration, or accept its effects on this and all other statements with ${shellCommand`quorate migrate release ${migration}`}`;
   }
 }

@@ -4,13 +4,14 @@ import {
   breaksOlderCode,
   type ManifestEntry,
   type Program,
+  renamedNames,
   type SchemaScript,
   type SentStatement,
 } from '../../../common/migration-rules/index.ts';
 import { changeOf, type Rename, wordsOf } from '../../../common/sql/index.ts';
 import { type Catalog, readCatalog } from './catalog.ts';
 import { lostObjects } from './judgement/lost-objects.ts';
-import type { Objection } from './judgement/objection.ts';
+import { IT_COPES, joined, type Objection } from './judgement/objection.ts';
 import { OlderCode } from './judgement/older-code.ts';
 import { objectionsTo } from './judgement/question.ts';
 import { type Release, releasesWithout } from './judgement/releases.ts';
@@ -51,6 +52,8 @@ export interface CompatibilityContext {
   readonly templateReleases?: readonly Release[] | undefined;
   /** True on a copy of the schema, where a missing row says nothing about the database. */
   readonly lacksRows?: boolean | undefined;
+  /** True in a dry run: the migration runs to its end before it is judged, so that the verdict names every objection. */
+  readonly explains?: boolean | undefined;
   /** Called before older code is locked out. Throwing aborts the migration. */
   readonly beforeLockOut?: ((lockOut: LockOut) => void) | undefined;
 }
@@ -71,6 +74,8 @@ export class Compatibility {
   readonly #checkRenames: ReturnType<typeof watchOwnRenames> | undefined;
   /** If the migration has no stated kind, the schema versions that it is judged for, the newest first. */
   readonly #versions: readonly number[] = [];
+  /** The objections so far that concern the newest older release. */
+  readonly #objections: Objection[] = [];
   #locksOut: SchemaStep['locksOut'];
   /** What the migration has done to the schema, if older code may go on. Known after `judge`. */
   step: SchemaStep | undefined;
@@ -106,7 +111,9 @@ export class Compatibility {
 
   /** Call this before each statement, so that a migration which must wait does not first change a large table. */
   inspect(statement: string): void {
-    if (this.entry.kind === 'expand') this.#weigh(this.#rows?.inspect(statement) ?? []);
+    if (this.entry.kind !== 'expand') return;
+    this.#weigh(this.#rows?.inspect(statement) ?? []);
+    if (!this.#context.explains) this.#settle();
   }
 
   /**
@@ -117,6 +124,7 @@ export class Compatibility {
     try {
       work();
     } catch (error) {
+      this.#settle();
       const { code, rawCode, message } = failureOf(error);
       // ALTER TABLE reports a violated CHECK as a plain error.
       const isOfRows =
@@ -145,11 +153,14 @@ export class Compatibility {
     const step: SchemaStep = { ...found, basis, touched: onlyRenames ? [] : found.touched };
     this.step = step;
     if (this.#checkRenames !== undefined) this.renames = renames;
-    this.#weigh(this.#objections(after, step));
+    for (const objections of this.#checks(after, step)) {
+      if (this.#weigh(objections)) break;
+    }
+    this.#settle();
     if (this.entry.kind === 'breaking') return;
     this.step = { ...step, locksOut: this.#locksOut };
     for (const version of this.#versions.slice(1)) {
-      const objection = this.#objectionOf(version);
+      const objection = this.#objectionsOf(version).at(0);
       if (objection !== undefined)
         this.#raiseFloor(this.#context.store, version + 1, objection.why);
     }
@@ -200,25 +211,26 @@ export class Compatibility {
     store.putState({ floor: version });
   }
 
-  /** Each check relies on the earlier ones, so the caller stops at the first objection that counts. */
-  *#objections(after: Catalog, step: SchemaStep): Generator<Objection | undefined> {
-    if (this.#rows !== undefined) yield* lostObjects(this.#before, after, this.#tracker);
-    yield this.#renameObjection(after, this.renames);
+  /** Each check relies on the earlier ones, so the caller stops at the first that counts. Only the last has waivable ones. */
+  *#checks(after: Catalog, step: SchemaStep): Generator<Iterable<Objection>> {
+    if (this.#rows !== undefined) yield lostObjects(this.#before, after, this.#tracker);
+    yield this.#renameObjections(after, this.renames);
     if (this.#rows === undefined) return;
-    yield this.#schemaObjection(after, step);
-    yield* this.#rows.objections();
+    yield [...this.#schemaObjections(after, step), ...this.#rows.objections()];
   }
 
-  #renameObjection(after: Catalog, renames: readonly Rename[]): Objection | undefined {
+  #renameObjections(after: Catalog, renames: readonly Rename[]): Objection[] {
     const refusal = this.#checkRenames?.(after, renames);
-    if (refusal === undefined) return undefined;
-    return {
-      why: `older instances cannot keep using the old names, because ${refusal}`,
-      fix: 'to avoid the downtime, put the rename into a file of its own that does not reuse the old name',
-    };
+    if (refusal === undefined) return [];
+    return [
+      {
+        why: `older instances cannot keep using the old names, because ${refusal}`,
+        fix: 'to avoid the downtime, put the rename into a file of its own that does not reuse the old name',
+      },
+    ];
   }
 
-  #schemaObjection(after: Catalog, step: SchemaStep): Objection | undefined {
+  #schemaObjections(after: Catalog, step: SchemaStep): Objection[] {
     const { store } = this.#context;
     const { sql } = store;
     const [newest] = this.#versions;
@@ -230,13 +242,13 @@ export class Compatibility {
       this.cautions = cautions(change);
       return isCurrent ? objectionsTo(change) : [];
     });
-    return isCurrent ? objections.at(0) : this.#objectionOf(newest);
+    return isCurrent ? objections : this.#objectionsOf(newest);
   }
 
-  #objectionOf(version: number): Objection | undefined {
+  #objectionsOf(version: number): Objection[] {
     const { sql, namespace } = this.#context.store;
     const { code, isThis } = this.#olderCode(new Map([[namespace, version]]));
-    return code.objection(sql.connection, isThis);
+    return code.objections(sql.connection, isThis);
   }
 
   /** Returns code that knows these versions, as it will find the database once this migration is recorded. */
@@ -258,18 +270,39 @@ export class Compatibility {
     return { code, isThis: (migration) => migration === own };
   }
 
-  /** Makes the migration a breaking one if an objection concerns a release. The others are recorded with it. */
-  #weigh(objections: Iterable<Objection | undefined>): void {
+  /** Keeps the objections that concern a release, and returns whether there is any. The others are recorded with the migration. */
+  #weigh(objections: Iterable<Objection>): boolean {
+    const known = this.#objections.length;
     for (const objection of objections) {
-      if (objection === undefined) continue;
       const since = this.#knownSince(objection);
-      if (since === 0) {
-        this.#object(objection);
-        return;
-      }
-      if (this.#locksOut === undefined || since < this.#locksOut.since)
+      if (since === 0) this.#objections.push(objection);
+      else if (this.#locksOut === undefined || since < this.#locksOut.since)
         this.#locksOut = { since, why: objection.why };
     }
+    return this.#objections.length > known;
+  }
+
+  /** Makes the migration a breaking one if an objection has been kept. */
+  #settle(): void {
+    const objections = this.#objections.splice(0);
+    if (objections.length === 0) return;
+    const { explains } = this.#context;
+    this.#object(
+      explains ? joined([...objections, ...this.#alsoWaived(objections)]) : objections[0],
+    );
+  }
+
+  /** Returns what older code would lose besides, if the author waived these objections by stating the kind `expand`. */
+  #alsoWaived(objections: readonly Objection[]): Objection[] {
+    if (this.step === undefined || !objections.every(({ waivableIf }) => waivableIf)) return [];
+    const found: Objection[] = [
+      ...this.#versions.slice(1).flatMap((version) => this.#objectionsOf(version)),
+      ...this.cautions.map((why) => ({ why, waivableIf: IT_COPES })),
+    ];
+    const sql = this.#script?.statements.join(';\n') ?? '';
+    if (this.renames.length === 0 || renamedNames(sql).length > 0) return found;
+    const why = 'it also renames something, and with a stated kind the old name would not be kept';
+    return [...found, { why, fix: 'put the rename into a file of its own' }];
   }
 
   /** Returns the first schema version that an objection concerns; 0 if it concerns the newest older release. */

@@ -37,6 +37,7 @@ import type { LockOut } from './compatibility.ts';
 import { type Measured, measuring, rowChanges } from './dry-run-measures.ts';
 import { skipped } from './dry-run-results.ts';
 import { FootprintWatch } from './footprint.ts';
+import type { LostColumns } from './lost-columns.ts';
 import { repeat } from './repeat.ts';
 import { copySchema } from './schema-copy.ts';
 import { meaningOf, schemaDifference } from './schema-difference.ts';
@@ -327,9 +328,10 @@ export class OrderedDryRun {
     const program = this.#request.manifest;
     const author = { run: 'rehearsal', by: 'rehearsal', release: '' };
     const request = { ...step, ...author, namespace: store.namespace, manifest: program.digest };
-    const onSchemas = (before: Catalog, after: Catalog): void => {
+    const onSchemas = (before: Catalog, after: Catalog, lost: LostColumns): void => {
       this.#before = before;
-      result.tables = tableFacts(before, after, new Set(namesOf(step.batch?.step ?? step.sql)));
+      const names = new Set(namesOf(step.batch?.step ?? step.sql));
+      result.tables = tableFacts(before, after, names, lost);
     };
     const context = { store, program, entry, request, clock, onSchemas, startedMs: clock.wallMs() };
     const { batch } = step;
@@ -364,7 +366,15 @@ export class OrderedDryRun {
     prepare(this.connection, script, step);
     const { statements, pages } = sql.transaction(() =>
       applyScript(
-        { ...context, entry: tried, older, beforeLockOut, onEffects, onStatement: watch?.inspect },
+        {
+          ...context,
+          entry: tried,
+          explains: true,
+          older,
+          beforeLockOut,
+          onEffects,
+          onStatement: watch?.inspect,
+        },
         script,
       ),
     );

@@ -27,6 +27,7 @@ import { Compatibility, type CompatibilityContext } from './compatibility.ts';
 import { keepCounters } from './counters.ts';
 import { forgetJob } from './job.ts';
 import type { SchemaStep } from './judgement/schema-steps.ts';
+import { LostColumns } from './lost-columns.ts';
 import { refuseCopyOfMissingColumn } from './missing-columns.ts';
 import { putRow } from './put-row.ts';
 import { statementFailure } from './query.ts';
@@ -54,8 +55,8 @@ export interface MigrationContext extends CompatibilityContext {
   readonly onStatement?: ((statement: string) => void) | undefined;
   /** Called with what the migration's statements have done, before it is recorded. */
   readonly onEffects?: ((tracker: TableTracker, cautions: readonly string[]) => void) | undefined;
-  /** Called with the schemas before and after the migration's statements. */
-  readonly onSchemas?: ((before: Catalog, after: Catalog) => void) | undefined;
+  /** Called with the schemas before and after the migration's statements, and what these have not copied. */
+  readonly onSchemas?: ((before: Catalog, after: Catalog, lost: LostColumns) => void) | undefined;
   /** Called after the migration is recorded, in its transaction. */
   readonly afterRecord?: (() => void) | undefined;
   /** Set if the migration runs online. */
@@ -168,6 +169,7 @@ export class SchemaTransaction {
   readonly #before: Catalog;
   readonly #tracker: TableTracker;
   readonly #compatibility: Compatibility;
+  readonly #lostColumns: LostColumns;
   readonly #checkSafety: ReturnType<typeof watchSafety>;
   readonly #keepCounters: ReturnType<typeof keepCounters>;
 
@@ -192,6 +194,8 @@ export class SchemaTransaction {
     );
     this.#keepCounters = keepCounters(store.sql, before);
     this.#compatibility = new Compatibility(context, script, before, this.#tracker);
+    const watched = context.onSchemas && script?.names.has('drop') ? script.names : nothing;
+    this.#lostColumns = new LostColumns(store.sql, before, this.#tracker, watched);
   }
 
   /** Runs one statement of the migration's SQL with `execute`, and notes what it does. */
@@ -199,7 +203,8 @@ export class SchemaTransaction {
     this.context.onStatement?.(statement);
     if (this.context.prepared?.skips(statement)) return;
     this.#compatibility.inspect(statement);
-    this.#compatibility.attempt(() => this.#tracker.follow(statement, execute));
+    const tracked = (): void => this.#tracker.follow(statement, execute);
+    this.#compatibility.attempt(() => this.#lostColumns.follow(statement, tracked));
     this.context.prepared?.after(this.context.store.sql, statement);
   };
 
@@ -216,7 +221,7 @@ export class SchemaTransaction {
     const after = isDefining ? readCatalog(store.sql, this.#script?.names) : this.#before;
     compatibility.judge(after, request.change !== undefined);
     const { entry, renames, cautions, step } = compatibility;
-    this.context.onSchemas?.(this.#before, after);
+    this.context.onSchemas?.(this.#before, after, this.#lostColumns);
     this.context.onEffects?.(this.#tracker, cautions);
     compatibility.attempt(() => this.#checkSafety(after, tableNames));
     if (entry.kind === 'expand') this.#keepCounters(after, tableNames);

@@ -1,6 +1,7 @@
 import type { TableFacts } from '../../../common/migration-rules/index.ts';
 import { namesIn } from '../../../common/sql/index.ts';
 import { type Catalog, indexedWords, type SchemaObject } from './catalog.ts';
+import type { LostColumns } from './lost-columns.ts';
 
 const ACTING = ['CASCADE', 'SET NULL', 'SET DEFAULT'];
 
@@ -9,6 +10,7 @@ export function tableFacts(
   before: Catalog,
   after: Catalog,
   names: ReadonlySet<string>,
+  lostColumns: LostColumns,
 ): TableFacts[] {
   return [...names]
     .filter((name) => before.userTables.has(name))
@@ -27,6 +29,7 @@ export function tableFacts(
         lost: objects.flatMap((each) =>
           !names.has(each.name) && isMissed(each, after) ? each.name : [],
         ),
+        lostColumns: lostColumns.of(name),
       };
     });
 }

@@ -3,7 +3,7 @@ import { addedColumns, hasNewFormula } from '../catalog.ts';
 import { namesInExpression, spelling } from '../generated-columns.ts';
 import type { ChangedRule, ChangedTable, SchemaChange } from './comparison.ts';
 import { acceptsDefaults } from './default-values.ts';
-import { ANYWAY } from './objection.ts';
+import { IT_COPES } from './objection.ts';
 
 /** Compares the CHECK constraints of a table in two schemas. */
 export function checkRules(table: ChangedTable, change: SchemaChange): ChangedRule[] {
@@ -16,7 +16,7 @@ function droppedChecks({ object, was }: ChangedTable): ChangedRule[] {
     if (kept.some((each) => implies(each, check))) return [];
     const text = was.definition.slice(check[0].start, check.at(-1)?.end);
     const why = `it drops or relaxes CHECK (${text}) of ${object.written}, which the older release may rely on`;
-    return { objection: { why, fix: ANYWAY } };
+    return { objection: { why, waivableIf: IT_COPES } };
   });
 }
 
@@ -41,7 +41,7 @@ function newChecks({ object, was, now }: ChangedTable, change: SchemaChange): Ch
       if (!isChecked || (errors === 'all' && !ignores)) return undefined;
       return `the new constraint CHECK (${text}) on ${table} may reject the statement`;
     };
-    return { objection: { why, fix: ANYWAY }, effectOn };
+    return { objection: { why, waivableIf: IT_COPES }, effectOn };
   });
 }
 

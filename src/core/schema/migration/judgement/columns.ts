@@ -3,7 +3,7 @@ import { type Column, hasNewFormula } from '../catalog.ts';
 import { spelling } from '../generated-columns.ts';
 import type { ChangedRule, ChangedTable, SchemaChange } from './comparison.ts';
 import { fitsType } from './default-values.ts';
-import { ANYWAY, changeLine, type Objection } from './objection.ts';
+import { changeLine, IT_COPES, type Objection } from './objection.ts';
 
 /** Compares the NOT NULL constraints and the defaults of a table in two schemas. */
 export function columnRules(table: ChangedTable, change: SchemaChange): ChangedRule[] {
@@ -14,9 +14,9 @@ export function columnRules(table: ChangedTable, change: SchemaChange): ChangedR
       hasNewFormula(table.object.name, name, change.before, change.after);
     return [
       ...(isNew && column.rule !== 'nullable' ? [notNullRule(table, name, column)] : []),
-      was === undefined
-        ? addedColumnRule(table, name, column, change)
-        : { objection: lostRule(table, was, column) },
+      ...(was === undefined
+        ? [addedColumnRule(table, name, column, change)]
+        : Array.from(lostRules(table, was, column), (objection) => ({ objection }))),
     ];
   });
 }
@@ -67,18 +67,18 @@ function notNullObjection(
   return { why, fix: `to avoid the downtime, ${remedy}` };
 }
 
-function lostRule({ object }: ChangedTable, was: Column, now: Column): Objection | undefined {
+function* lostRules({ object }: ChangedTable, was: Column, now: Column): Generator<Objection> {
   const label = `${object.written}.${now.written}`;
   if (was.rule !== 'nullable' && now.rule === 'nullable') {
-    return {
+    yield {
       why: `it allows NULL in ${label}, which the older release does not expect`,
-      fix: ANYWAY,
+      waivableIf: IT_COPES,
     };
   }
-  if (defaultOf(was) === defaultOf(now)) return undefined;
-  return {
+  if (defaultOf(was) === defaultOf(now)) return;
+  yield {
     why: `the older release would store the new default of ${label}, ${now.fallback ?? 'NULL'}`,
-    fix: ANYWAY,
+    waivableIf: IT_COPES,
   };
 }
 
@@ -98,7 +98,7 @@ function addedColumnRule(
   if (now.isStrict && fallback !== undefined && !fitsType(change, table, column, fallback)) {
     const why = `the default of ${table}.${column} does not have the column's type`;
     return {
-      objection: { why, fix: ANYWAY },
+      objection: { why, waivableIf: IT_COPES },
       effectOn: ({ inserts }) => (inserts ? why : undefined),
     };
   }

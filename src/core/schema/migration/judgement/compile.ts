@@ -59,6 +59,29 @@ export function compile(connection: Connection, statement: string): Compiled | s
   }
 }
 
+/**
+ * Returns what the authorizer is asked about a statement of a migration; nothing if it does not compile. Leaves out the
+ * checks of foreign keys, which would look like reads, and Quorate's own triggers, which log changed rows.
+ */
+export function accessRequests(connection: Connection, statement: string): AuthorizerRequest[] {
+  const requests: AuthorizerRequest[] = [];
+  connection.onAccess = (request) => requests.push(request);
+  try {
+    whileCompiling(connection, () => {
+      connection.withoutForeignKeys(() =>
+        connection.prepare(statement, 'names-and-texts')?.release(),
+      );
+    });
+  } catch (error) {
+    // The statement fails in a moment, when it runs.
+    refusalIn(error);
+    return [];
+  } finally {
+    connection.onAccess = undefined;
+  }
+  return requests.filter(({ source = '' }) => !isInternalName(source));
+}
+
 /** Returns the message with which SQLite has refused some SQL. Rethrows other errors, such as a timeout. */
 export function refusalIn(error: unknown): string {
   if (!(error instanceof QuorateError)) throw error;

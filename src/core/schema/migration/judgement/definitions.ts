@@ -19,7 +19,7 @@ import {
 import { spelling } from '../generated-columns.ts';
 import { type ChangedTable, changedTables, isRenumbered, type SchemaChange } from './comparison.ts';
 import { followsParent } from './foreign-keys.ts';
-import { ANYWAY, changeLine, type Objection } from './objection.ts';
+import { changeLine, IT_COPES, type Objection } from './objection.ts';
 
 /** Functions, and keywords before a parenthesis, that never fail whatever their arguments are. */
 const NEVER_FAILING = new Set(
@@ -33,40 +33,42 @@ const FAILING_OPERATORS = new Set(['escape', 'match', 'regexp']);
 export function changedDefinitions(change: SchemaChange): (Objection | undefined)[] {
   return [
     ...changedTables(change).flatMap((table) => [
-      changedStorage(table, change),
-      ...Array.from(table.now.columns, ([name, column]) => changedColumn(table, name, column)),
+      ...changedStorage(table, change),
+      ...[...table.now.columns].flatMap(([name, column]) => [
+        ...changedColumn(table, name, column),
+      ]),
     ]),
     ...change.after.objects.map((object) => changedObject(object, change)),
   ];
 }
 
-function changedStorage(
+function* changedStorage(
   { object, was, old, now }: ChangedTable,
   change: SchemaChange,
-): Objection | undefined {
+): Generator<Objection> {
   const { name, written } = object;
   const differs = (of: (words: readonly Word[]) => unknown): boolean =>
     JSON.stringify(of(wordsOf(was.definition))) !== JSON.stringify(of(wordsOf(object.definition)));
   if (String(old.primaryKey) !== String(now.primaryKey) || old.rowid !== now.rowid) {
-    return { why: `it changes the primary key of ${written}` };
+    yield { why: `it changes the primary key of ${written}` };
   }
   if (old.isStrict !== now.isStrict) {
-    return { why: `it changes whether ${written} is STRICT`, fix: ANYWAY };
+    yield { why: `it changes whether ${written} is STRICT`, waivableIf: IT_COPES };
   }
   if (was.words.has('autoincrement') && !object.words.has('autoincrement')) {
-    return {
+    yield {
       why: `it removes AUTOINCREMENT from ${written}, so ids would be used again`,
-      fix: ANYWAY,
+      waivableIf: IT_COPES,
     };
   }
   if (!was.words.has('autoincrement') && object.words.has('autoincrement')) {
-    return {
+    yield {
       why: `it adds AUTOINCREMENT to ${written}, so the older release would get other ids`,
-      fix: ANYWAY,
+      waivableIf: IT_COPES,
     };
   }
   if (differs(conflictClauses)) {
-    return { why: `it changes an ON CONFLICT clause of ${written}`, fix: ANYWAY };
+    yield { why: `it changes an ON CONFLICT clause of ${written}`, waivableIf: IT_COPES };
   }
   const [wasDeferred, deferred] = [was, object].map(deferredKeys);
   const immediate = change.before.foreignKeys
@@ -74,16 +76,16 @@ function changedStorage(
     .filter((key) => !wasDeferred.includes(key));
   if (immediate.some((key) => deferred.includes(key))) {
     const why = `it defers a foreign key of ${written}, so a statement of the older release that violates it would succeed`;
-    return { why, fix: ANYWAY };
+    yield { why, waivableIf: IT_COPES };
   }
   if (wasDeferred.some((key) => !deferred.includes(key))) {
     const why = `it no longer defers a foreign key of ${written}, so the older release's transactions may fail halfway`;
-    return { why, fix: ANYWAY };
+    yield { why, waivableIf: IT_COPES };
   }
   const order = [...now.columns.keys()].filter((column) => old.columns.has(column));
   if (String(order) !== String([...old.columns.keys()])) {
     const why = `it changes the order of the columns of ${written}, so an INSERT without a column list would mix them up`;
-    return { why, fix: `keep the order, or, ${ANYWAY}` };
+    yield { why, fix: 'keep the order', waivableIf: IT_COPES };
   }
   const dependent =
     isRenumbered(name, change) &&
@@ -93,8 +95,8 @@ function changedStorage(
         words.has(name) && (storage === 'virtual' || ROWID_NAMES.some((word) => words.has(word)))
       );
     });
-  if (!dependent) return undefined;
-  return {
+  if (!dependent) return;
+  yield {
     why: `it gives the rows of ${written} new rowids, which ${dependent.written} may rely on`,
   };
 }
@@ -119,11 +121,11 @@ function deferredKeys({ definition }: SchemaObject): string[] {
   });
 }
 
-function changedColumn(
+function* changedColumn(
   { object, old }: ChangedTable,
   name: string,
   column: Column,
-): Objection | undefined {
+): Generator<Objection> {
   const { written, formula, type } = column;
   const label = `${object.written}.${written}`;
   const was = old.columns.get(name);
@@ -133,7 +135,8 @@ function changedColumn(
     const mayRefuse =
       formula && (column.isNotNull || isTyped || mayFail(words.slice(find(words, ['as', '(']))));
     const why = `the generated column ${label} may reject values that the older release writes`;
-    return mayRefuse ? { why, fix: ANYWAY } : undefined;
+    if (mayRefuse) yield { why, waivableIf: IT_COPES };
+    return;
   }
   if (representation(was.type, old) !== representation(type, old)) {
     const fix = changeLine(
@@ -141,16 +144,16 @@ function changedColumn(
       written,
       `NEW_NAME ${type} set NEW_NAME = VALUE, ${written} = VALUE`,
     );
-    return {
+    yield {
       why: `it changes the type of ${label} from ${was.type || 'none'} to ${type || 'none'}`,
       fix,
     };
   }
   if (collationOf(was) !== collationOf(column)) {
-    return { why: `it changes the collation of ${label}`, fix: ANYWAY };
+    yield { why: `it changes the collation of ${label}`, waivableIf: IT_COPES };
   }
-  if (was.formula?.spelling === formula?.spelling) return undefined;
-  return { why: `it changes how ${label} is computed`, fix: ANYWAY };
+  if (was.formula?.spelling === formula?.spelling) return;
+  yield { why: `it changes how ${label} is computed`, waivableIf: IT_COPES };
 }
 
 /**
@@ -183,7 +186,7 @@ function changedObject(
   if (old !== undefined && type !== 'index') {
     return {
       why: `it changes the ${type} ${written}, which the older release may rely on`,
-      fix: ANYWAY,
+      waivableIf: IT_COPES,
     };
   }
   const isOnOld = before.userTables.has(table) || before.find({ type: 'view', name: table });
@@ -193,13 +196,13 @@ function changedObject(
     after.foreignKeys.some((key) => key.child === table && followsParent(key));
   if (isFiredByKey && [...object.words].some((word) => before.userTables.has(word))) {
     const why = `the trigger ${written} uses an old table, and a foreign key may fire it when older code writes`;
-    return { why, fix: ANYWAY };
+    return { why, waivableIf: IT_COPES };
   }
   if (!isOnOld || type === 'table' || type === 'view') return undefined;
   if (type === 'trigger') {
     return {
       why: `the new trigger fires when older code writes to ${writtenTable}`,
-      fix: `if older code keeps working with the trigger ${written}, add -- quorate: kind=expand`,
+      waivableIf: `older code keeps working with the trigger ${written}`,
     };
   }
   const words = indexedWords(object);
@@ -209,7 +212,7 @@ function changedObject(
     spelling(indexedWords(other)) === spelling(words);
   if (!mayFail(words) || before.objects.some(isKnown)) return undefined;
   const why = `the expression of the index ${written} may fail for values that older code writes to ${writtenTable}`;
-  return { why, fix: ANYWAY };
+  return { why, waivableIf: IT_COPES };
 }
 
 /** Whether an expression may fail for some values, as JSON functions do. */

@@ -3,7 +3,7 @@ import { addedColumns, type Catalog, type ForeignKey, hasNewFormula } from '../c
 import { type OpenChange, openChanges } from '../column-change/open-change.ts';
 import type { ChangedRule, SchemaChange, Tolerance, Write } from './comparison.ts';
 import { defaultsLackParent } from './default-values.ts';
-import { ANYWAY, NULL_BY_DEFAULT, type Objection } from './objection.ts';
+import { IT_COPES, NULL_BY_DEFAULT, type Objection } from './objection.ts';
 
 /** The actions of a foreign key that refuse a change of the parent row instead of following it. */
 const REFUSING = new Set(['NO ACTION', 'RESTRICT']);
@@ -28,7 +28,7 @@ export function foreignKeyRules(change: SchemaChange, tables: ReadonlySet<string
     .filter((key) => !kept.has(identity(key)))
     .map((key) => {
       const why = `it drops the foreign key of ${labelOf(key, before)}, which the older release may rely on`;
-      return { objection: { why, fix: ANYWAY } };
+      return { objection: { why, waivableIf: IT_COPES } };
     });
   const others = after.foreignKeys.flatMap((key): ChangedRule[] => {
     const { child, from, parent } = key;
@@ -44,10 +44,8 @@ export function foreignKeyRules(change: SchemaChange, tables: ReadonlySet<string
     const isOnKnownColumns = hasColumns(before, key) || (isGenerated && before.tables.has(child));
     const changed = { key, old, isOnKnownColumns, isGenerated };
     return [
-      {
-        objection: objectionTo(changed, change),
-        effectOn: (write, tolerance) => foreignKeyEffect(write, changed, after, tolerance),
-      },
+      ...Array.from(objectionsToKey(changed, change), (objection) => ({ objection })),
+      { effectOn: (write, tolerance) => foreignKeyEffect(write, changed, after, tolerance) },
     ];
   });
   return [...dropped, ...others];
@@ -68,19 +66,19 @@ function labelOf({ child, from }: ForeignKey, { userTables, tables }: Catalog): 
 }
 
 /** Objects to a key that changes what older writes do to known rows, or makes them fail whatever their values are. */
-function objectionTo(
+function* objectionsToKey(
   { key, old, isOnKnownColumns }: ChangedForeignKey,
   { before, after }: SchemaChange,
-): Objection | undefined {
+): Generator<Objection> {
   const { child, from, parent, writtenParent, onDelete, onUpdate } = key;
   const label = labelOf(key, after);
   // SQLite then refuses writes to both tables, with "foreign key mismatch".
   if (!hasParentKey(after, key) && (old === undefined || hasParentKey(before, old))) {
-    return { why: `${label} would refer to columns of ${writtenParent} that are not unique` };
+    yield { why: `${label} would refer to columns of ${writtenParent} that are not unique` };
   }
   const added = addedColumns(child, before, after).filter((name) => from.includes(name));
   if (old === undefined && !before.tables.has(parent) && added.length === 0) {
-    return {
+    yield {
       why: `${label} must now refer to the new table ${writtenParent}, which the older release does not fill`,
     };
   }
@@ -90,12 +88,12 @@ function objectionTo(
       : old.onDelete !== onDelete || old.onUpdate !== onUpdate;
   if (actsDifferently) {
     const why = `it changes what happens to ${label} when the older release deletes or updates a row of ${writtenParent}`;
-    return { why, fix: ANYWAY };
+    yield { why, waivableIf: IT_COPES };
   }
   const columns = after.tables.get(child)?.columns;
-  if (added.length === 0 || added.some((name) => columns?.get(name)?.startsNull)) return undefined;
+  if (added.length === 0 || added.some((name) => columns?.get(name)?.startsNull)) return;
   const why = `the default of ${label} must refer to a row of ${writtenParent}, which the older release does not know`;
-  return { why, fix: NULL_BY_DEFAULT };
+  yield { why, fix: NULL_BY_DEFAULT };
 }
 
 /** Whether a column change has put a key on its new columns that acts like the one on its old columns. */

@@ -4,6 +4,8 @@ export interface Objection {
   readonly why: string;
   /** What to write instead, if there is a way without a pause. */
   readonly fix?: string | undefined;
+  /** The condition under which the author may waive it with `kind=expand`; undefined = that is never advised. */
+  readonly waivableIf?: string | undefined;
   /** True if the migration has failed on the current rows, so that it may be judged again once they are corrected. */
   readonly isUndecided?: boolean | undefined;
   /** If set, only code that knows one of these is concerned. */
@@ -17,7 +19,7 @@ export interface Subject {
   readonly column?: string;
 }
 
-export const ANYWAY = 'if the older release works with that, add -- quorate: kind=expand';
+export const IT_COPES = 'the older release works with that';
 export const NULL_BY_DEFAULT = 'to avoid the downtime, let the new column be NULL by default';
 
 /** Returns the advice to use a column change. `rest` is the line after the column's name. */
@@ -27,3 +29,21 @@ export function changeLine(table: string, column: string, rest: string): string 
 
 export const DROP_LATER =
   'if only older code uses the dropped objects, drop them in a migration of its own and add -- quorate: kind=contract, so that new instances need not wait for it';
+
+/**
+ * Joins all objections to a migration into one. `kind=expand` waives them together, so it is advised only if each is
+ * waivable, and under all their conditions.
+ */
+export function joined(objections: readonly Objection[]): Objection {
+  const distinct = (of: (objection: Objection) => string | undefined): string[] => [
+    ...new Set(objections.flatMap((each) => of(each) ?? [])),
+  ];
+  const why = distinct((each) => each.why).join('; ');
+  if (!objections.every(({ fix, waivableIf }) => fix ?? waivableIf)) return { why };
+  const fixes = distinct(({ fix }) => fix);
+  if (!objections.every(({ waivableIf }) => waivableIf)) return { why, fix: fixes.join('; ') };
+  const conditions = distinct(({ waivableIf }) => waivableIf).join(', and ');
+  const waiver = `if ${conditions}, add -- quorate: kind=expand`;
+  const canBeRewritten = objections.every(({ fix }) => fix);
+  return { why, fix: canBeRewritten ? `${fixes.join('; ')}, or, ${waiver}` : waiver };
+}

@@ -46,14 +46,14 @@ export class OlderCode {
       later.findLastIndex(({ step, renames }) => step === undefined && renames.length > 0) + 1;
   }
 
-  /** Returns why the code cannot run at all; undefined = it can. `host` is any connection of the thread's engine. */
-  objection(host: Connection, suspects: Suspects): Blame | undefined {
+  /** Returns why the code cannot run at all; empty = it can. `host` is any connection of the thread's engine. */
+  objections(host: Connection, suspects: Suspects): Blame[] {
     const ask: Ask = (from, to, side) => {
       const found = this.#compare(host, from, to, side, objectionsTo);
       const objections = found instanceof QuorateError ? [namesLost(found)] : found;
       return new Map(objections.map((each) => [each.why, each]));
     };
-    return [...this.#blame(ask, this.#positions(suspects)).values()].at(0);
+    return [...this.#blame(ask, this.#positions(suspects)).values()];
   }
 
   /** Returns the statements that no longer do what they did on the code's own schema. They may use `temporary` objects. */

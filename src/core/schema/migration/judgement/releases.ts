@@ -46,7 +46,7 @@ export function refuseUnfitRelease(
   });
   const code = new OlderCode(readDefinitions(sql), later);
   const blame =
-    recorded.at(0) ?? code.objection(sql.connection, ({ step }) => step?.basis === 'judged');
+    recorded.at(0) ?? code.objections(sql.connection, ({ step }) => step?.basis === 'judged').at(0);
   if (blame === undefined) return;
   throw new QuorateError(
     'SCHEMA_TOO_NEW',

@@ -8,10 +8,10 @@ import {
   quoteIdentifier,
 } from '../../../../common/sql/index.ts';
 import type { InternalSql } from '../../../engine/index.ts';
-import { ACTION, type AuthorizerRequest, bytecodeOf } from '../../../engine/index.ts';
+import { ACTION, bytecodeOf } from '../../../engine/index.ts';
 import type { Catalog } from '../catalog.ts';
 import type { TableTracker, TrackedTable } from '../table-tracker.ts';
-import { refusalIn, whileCompiling } from './compile.ts';
+import { accessRequests, refusalIn } from './compile.ts';
 import type { Objection, Subject } from './objection.ts';
 
 /** What a statement does with one table, by the authorizer. `columns` are those that it reads or sets. */
@@ -41,9 +41,9 @@ interface Copy {
 
 const WRITING = new Set(['INSERT', 'REPLACE', 'UPDATE', 'DELETE', 'WITH']);
 const ROW_ACTIONS: readonly number[] = [ACTION.READ, ACTION.INSERT, ACTION.UPDATE, ACTION.DELETE];
-const ANYWAY = "if the older release's later writes do not matter, add -- quorate: kind=expand";
-const KEEP_IN_STEP =
-  "add triggers that keep the new data up to date with the older release's writes, and -- quorate: kind=expand";
+const LATER_WRITES = "the older release's later writes do not matter";
+const KEPT_IN_STEP =
+  "you add triggers that keep the new data up to date with the older release's writes";
 
 /**
  * Finds out whether a migration writes rows that the older release can still change, or data that is derived from
@@ -124,38 +124,21 @@ export class RowEffects {
     if (!this.#counterWrites.every(isOfRebuild)) {
       yield {
         why: 'it changes AUTOINCREMENT counters, which the older release uses',
-        fix: ANYWAY,
+        waivableIf: LATER_WRITES,
       };
     }
     const reads = this.#writes.flatMap((write) => (copies.has(write) ? [] : write.reads));
     const sources = reads.filter(({ table }) => table.origin !== undefined);
     if (sources.length === 0) return;
     const why = `it copies ${namesText(this.#namesOfValues(sources))}, which the older release can still change`;
-    yield { why, fix: KEEP_IN_STEP, subjects: sources.map(({ table }) => subjectOf(table)) };
+    yield { why, waivableIf: KEPT_IN_STEP, subjects: sources.map(({ table }) => subjectOf(table)) };
   }
 
-  /** Compiles a statement without foreign keys, whose checks the authorizer would report as reads. */
   #accessesOf(statement: string): Access[] {
-    const { connection } = this.#sql;
-    const requests: AuthorizerRequest[] = [];
-    connection.onAccess = (request) => requests.push(request);
-    try {
-      whileCompiling(connection, () => {
-        connection.withoutForeignKeys(() =>
-          connection.prepare(statement, 'names-and-texts')?.release(),
-        );
-      });
-    } catch (error) {
-      // The statement fails in a moment, when it runs.
-      refusalIn(error);
-      return [];
-    } finally {
-      connection.onAccess = undefined;
-    }
+    const requests = accessRequests(this.#sql.connection, statement);
     const accesses: Access[] = [];
-    for (const { action, first = '', second = '', schema, source = '' } of requests) {
-      // Quorate's own triggers log changed rows.
-      if (!ROW_ACTIONS.includes(action) || isInternalName(source)) continue;
+    for (const { action, first = '', second = '', schema } of requests) {
+      if (!ROW_ACTIONS.includes(action)) continue;
       const isCounters = foldCase(first) === 'sqlite_sequence';
       if (isCounters && action !== ACTION.READ) {
         this.#counterWrites.push(this.#tablesAmong(namesOf(statement)));
@@ -257,21 +240,22 @@ export class RowEffects {
     if (action === ACTION.INSERT) {
       return {
         why: `it adds rows to ${name}, which the older release can still change`,
-        fix: ANYWAY,
+        waivableIf: LATER_WRITES,
       };
     }
     const missed = 'once, and would miss the rows that the older release writes later';
     if (action === ACTION.DELETE)
-      return { why: `it deletes rows of ${name} ${missed}`, fix: ANYWAY };
+      return { why: `it deletes rows of ${name} ${missed}`, waivableIf: LATER_WRITES };
     const old = new Set(this.#tracker.columnNames(origin?.name ?? '').values());
     const isFill = columns.every((column) => !old.has(column));
     const names = namesText([...new Set(columns)].map((column) => `${name}.${column}`));
     return isFill
       ? {
           why: `it fills ${names} ${missed}`,
-          fix: `give the new column a default instead, or ${KEEP_IN_STEP}`,
+          fix: 'give the new column a default instead',
+          waivableIf: KEPT_IN_STEP,
         }
-      : { why: `it updates ${names} ${missed}`, fix: ANYWAY };
+      : { why: `it updates ${names} ${missed}`, waivableIf: LATER_WRITES };
   }
 
   /** Names the columns that are read. Keys are left out beside other columns, since they rarely change. */

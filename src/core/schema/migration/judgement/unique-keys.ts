@@ -7,7 +7,7 @@ import {
   type SchemaChange,
   type Write,
 } from './comparison.ts';
-import { ANYWAY, NULL_BY_DEFAULT } from './objection.ts';
+import { IT_COPES, NULL_BY_DEFAULT } from './objection.ts';
 
 /** Compares the unique keys of a table in two schemas. */
 export function uniqueKeyRules(table: ChangedTable, change: SchemaChange): ChangedRule[] {
@@ -75,7 +75,7 @@ function droppedKeyRule({ object }: ChangedTable, { columns }: UniqueKey): Chang
   return {
     objection: {
       why: `it drops the ${key}, so the older release could store duplicates`,
-      fix: ANYWAY,
+      waivableIf: IT_COPES,
     },
     effectOn: ({ replaces, skips }) =>
       replaces || skips ? `the statement relies on the dropped ${key}` : undefined,
