@@ -18,12 +18,15 @@ export interface Measured {
 }
 
 /** Returns a function that counts the rows and foreign key violations of the tables that these migrations can affect. */
-export function measuring(sql: InternalSql, steps: readonly DryRunStep[]): () => Measured {
+export function measuring(
+  first: InternalSql,
+  steps: readonly DryRunStep[],
+): (sql: InternalSql) => Measured {
   const words = steps.flatMap(({ sql: script, batch }) =>
     batch === undefined ? namesOf(script) : [foldCase(batch.table), ...namesOf(batch.step)],
   );
-  const affected = affectedNames(readCatalog(sql), words, true);
-  return () => {
+  const affected = affectedNames(readCatalog(first), words, true);
+  return (sql) => {
     const catalog = readCatalog(sql);
     const rows = new Map<string, number>();
     let violations = 0;

@@ -311,6 +311,20 @@ describe('a dry run', () => {
     expect(fixture.cluster.migrate(fixture.release, '0002', more).code).toBe(code);
   });
 
+  it.each([
+    ['create temp table seen (id)', 'create temp table seen (id)', 'applied'],
+    ['create temp table seen (id)', 'insert into seen values (1)', 'failed'],
+    ['create temp table user (id)', 'alter table user drop name', 'applied'],
+  ])('gives each migration its own connection: %s; %s', (first, second, outcome) => {
+    const fixture = new PendingMigrations(
+      { name: '0002', kind: 'breaking', sql: first },
+      { name: '0003', kind: 'breaking', sql: second },
+    );
+    expect(fixture.one('0003').outcome).toBe(outcome);
+    const codes = ['0002', '0003'].map((name) => fixture.cluster.migrate(fixture.release, name).code);
+    expect(codes).toEqual(['done', outcome === 'applied' ? 'done' : 'MIGRATION_FAILED']);
+  });
+
   it('runs backfills to their end, in batches', () => {
     const fill = new Backfill('0002', {
       table: 'user',

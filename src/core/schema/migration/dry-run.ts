@@ -60,7 +60,7 @@ export function* dryRunSteps(
     } catch (error) {
       if (file.failure === undefined) throw error;
     } finally {
-      dryRun.connection.close();
+      dryRun.close();
       file.close();
     }
     const why =
@@ -96,7 +96,7 @@ export function replay(
     try {
       return finish(dryRun.run('early')).migrations;
     } finally {
-      dryRun.connection.close();
+      dryRun.close();
     }
   });
 }

@@ -88,9 +88,8 @@ export class OrderedDryRun {
   readonly #whyNotOnline: DryRunPlatform['whyNotOnline'];
   readonly #copy: ForkStore;
   readonly #request: DryRunRequest;
-  readonly connection: Connection;
-  readonly #sql: InternalSql;
-  readonly #store: SchemaStore;
+  readonly #open: () => Connection;
+  #sql: InternalSql;
   /** Number of pages that the last commit wrote. */
   #written = 0;
   /** What the last migration has done to tables and columns; undefined if it was no SQL, or failed. */
@@ -116,11 +115,27 @@ export class OrderedDryRun {
       this.#isLate = this.#clock.now() > this.#deadline;
       return this.#isLate;
     };
-    const hooks = { progress, beforeCommit };
-    this.connection = platform.engine.open(copy, { hooks });
-    this.connection.pinPolicy = 'head';
-    this.#sql = new InternalSql(this.connection);
-    this.#store = new SchemaStore(this.#sql, request.manifest.manifest.namespace);
+    this.#open = () => {
+      const connection = platform.engine.open(copy, { hooks: { progress, beforeCommit } });
+      connection.pinPolicy = 'head';
+      return connection;
+    };
+    this.#sql = new InternalSql(this.#open());
+  }
+
+  get #store(): SchemaStore {
+    return new SchemaStore(this.#sql, this.#request.manifest.manifest.namespace);
+  }
+
+  close(): void {
+    this.#sql.connection.close();
+  }
+
+  /** As on the leader, no migration finds the temporary tables or the pragmas of an earlier one. */
+  #reconnect(): void {
+    const connection = this.#open();
+    this.close();
+    this.#sql = new InternalSql(connection);
   }
 
   /** Copies the schema that another connection sees into the empty database, and closes that connection. */
@@ -136,6 +151,7 @@ export class OrderedDryRun {
   #tryRepeatable(): MigrationDryRun[] {
     const { repeatable: sql, manifest } = this.#request;
     if (sql === undefined || this.#store.state().version < manifest.max) return [];
+    this.#reconnect();
     const request = { namespace: this.#store.namespace, sql, by: 'rehearsal', again: false };
     try {
       const presence = presenceOf([], 0, () => 0);
@@ -163,12 +179,12 @@ export class OrderedDryRun {
     const tried = new Map<string, MigrationDryRun>();
     const due = steps.filter(({ name }) => !isApplied(manifest, state, name));
     const measure = isMeasuring(this.#request) ? measuring(this.#sql, due) : undefined;
-    let before = measure?.();
+    let before = measure?.(this.#sql);
     let repeated: MigrationDryRun[] | undefined;
     for (let next = this.#next(order, tried); next; next = this.#next(order, tried)) {
       yield;
       const result = yield* this.#migration(next);
-      const after = measure?.();
+      const after = measure?.(this.#sql);
       const isMeasured = result.outcome !== 'skipped';
       tried.set(
         next.name,
@@ -236,6 +252,7 @@ export class OrderedDryRun {
         'a dry run cannot execute a migration that is a function: test it on a restored backup',
       );
     }
+    this.#reconnect();
     this.#tracker = undefined;
     const result: Result = { ...skipped(entry, ''), outcome: 'applied' };
     const watch = this.#request.fromScratch ? new FootprintWatch(this.#sql) : undefined;
@@ -273,7 +290,6 @@ export class OrderedDryRun {
       Object.assign(result, { outcome: 'failed', statement }, failure);
       this.#tracker = undefined;
     }
-    this.connection.execute('PRAGMA foreign_keys = ON; PRAGMA legacy_alter_table = OFF');
     if (watch !== undefined) {
       result.footprint = watch.footprint();
       result.fingerprint = schemaFingerprint(this.#sql);
@@ -363,7 +379,7 @@ export class OrderedDryRun {
       if (cautions.length > 0) result.cautions = cautions;
     };
     sql.transaction(() => store.job(entry).attempt(''));
-    prepare(this.connection, script, step);
+    prepare(sql.connection, script, step);
     const { statements, pages } = sql.transaction(() =>
       applyScript(
         {
@@ -396,7 +412,7 @@ export class OrderedDryRun {
   #failure(error: unknown): Pick<MigrationDryRun, 'code' | 'message'> {
     const { code, message, rawCode, retryable } = failureOf(error);
     if (rawCode === SQLITE.INTERRUPT || retryable) throw error;
-    if (!this.connection.tooLarge) return { code, message };
+    if (!this.#sql.connection.tooLarge) return { code, message };
     const why = 'the migration exceeds the size limit of a transaction: do the work in batches';
     return { code: 'MIGRATION_TOO_LARGE', message: why };
   }
