@@ -1,5 +1,5 @@
 export type { Finding, NamespaceStatus, ParticipantStatus, Wait } from '../client/index.ts';
-export { type ControlAction, isSilent } from '../common/migration-rules/index.ts';
+export { type ControlAction, isSilent, runsOnline } from '../common/migration-rules/index.ts';
 export { readFolder } from './import/folder.ts';
 export { HISTORY_TOOLS } from './import/foreign-history.ts';
 export { holdsModules, readModules } from './import/modules.ts';

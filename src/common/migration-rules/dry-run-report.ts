@@ -68,13 +68,13 @@ export interface MigrationDryRun {
   /** Number of pages in all log entries of the migration, and the size of these pages in bytes. */
   readonly entryPages: number;
   readonly entryBytes: number;
-  /** Estimated time for which the migration blocks other writers. For a backfill, the time of its longest batch. */
+  /** Estimated time for which the migration, or a backfill's longest batch, blocks writers. It includes replication. */
   readonly stallMs: number;
-  /** Longest time for which the migration is allowed to block other writers. */
+  /** Longest time for which the migration is allowed to run. Its replication does not count. */
   readonly stallLimitMs: number;
   /** The limit that the migration would exceed. It counts as applied all the same, so that the later ones are tried. */
   readonly exceeds?: 'stallMs' | 'transactionBytes' | undefined;
-  /** Whether a migration that exceeds a limit can run online instead, and if not, what prevents that. */
+  /** Whether the migration can run online, and if not, what prevents that. Set if it exceeds a limit or comes close. */
   readonly canRunOnline?: boolean | undefined;
   readonly whyNotOnline?: string | undefined;
   /** Tables whose number of rows changed, a renamed one under its new name; null = the table does not exist. */
@@ -92,6 +92,16 @@ export interface MigrationDryRun {
    * dry run is too old to check them.
    */
   readonly broken?: readonly BrokenStatement[];
+}
+
+/** Whether the migration itself takes longer than it may. The leader does not count the time of its replication. */
+export function isTooSlow({ ms, stallMs, stallLimitMs }: MigrationDryRun): boolean {
+  return Math.min(stallMs, ms) > stallLimitMs;
+}
+
+/** Whether the migration is too much for one transaction, and so runs online. */
+export function runsOnline(tried: MigrationDryRun): boolean {
+  return tried.canRunOnline === true && (isTooSlow(tried) || tried.exceeds === 'transactionBytes');
 }
 
 export interface RowChange {

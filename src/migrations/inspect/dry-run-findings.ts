@@ -2,8 +2,10 @@ import { LIMITS, limitNamed, PAGE_SIZE_BYTES } from '../../common/base/index.ts'
 import {
   brokenText,
   type DryRunReport,
+  isTooSlow,
   type MigrationDryRun,
   notOnlineText,
+  runsOnline,
 } from '../../common/migration-rules/index.ts';
 import { bareText, changeOf, splitStatements, wordsOf } from '../../common/sql/index.ts';
 import type { Migrations } from '../define.ts';
@@ -169,9 +171,9 @@ function findingsOf(migration: MigrationDryRun): LintFinding[] {
     findings.push(about('O6', 'warn', text, fix));
   }
   // Its batches stay within all limits.
-  if (migration.canRunOnline) return findings;
+  if (runsOnline(migration)) return findings;
   const largest = Math.ceil(entryPages / Math.max(1, batches));
-  if (stallMs > stallLimitMs) {
+  if (isTooSlow(migration)) {
     const text = `the migration would block writers for ${stallMs} ms, but the limit is ${stallLimitMs} ms${notOnlineText(migration)}`;
     findings.push(
       about('S3', 'error', text, "do the work in batches, or raise the migration's stallMs"),

@@ -100,7 +100,7 @@ export class ReleaseGate {
       // A column change is begun only if it can be finished, in a new database too.
       const waived =
         passed === undefined && (demand.maySkip || !isChange) && waiver(due, release, demand);
-      const isTooSlow = state.passed?.again !== undefined && demand.report === undefined;
+      const wasTooSlow = state.passed?.again !== undefined && demand.report === undefined;
       const found = waived || (await this.#dryRun(due, release, demand));
       if ('outcome' in found) {
         const isOwn = found.failing === undefined || stepsOfChange(step).includes(found.failing);
@@ -114,7 +114,7 @@ export class ReleaseGate {
       if (isChange) return await send({ rehearsal: { failure: '' } });
       state = stateOf(passed, release, step);
       // What cannot be repeated under the write lock has just been, and others may never stop writing.
-      if (!waived && !beginsCopy && (isTooSlow || state.passed?.again === undefined)) state = {};
+      if (!waived && !beginsCopy && (wasTooSlow || state.passed?.again === undefined)) state = {};
     }
   }
 
@@ -225,7 +225,7 @@ function stepsOfChange(step: Step): string[] {
   return changeLineOf(step) === undefined ? [] : [name, `${name}.fill`, `${name}.drop`];
 }
 
-/** Returns the results that count. The leader's limit is on a migration's own time, without its replication. */
+/** Returns the results that count. */
 function judged({ migrations }: DryRunReport, { names }: Release, step: Step): MigrationDryRun[] {
   // The last step of a column change cannot be judged without a contract that is a function.
   const lacksContract = migrations.some(
@@ -233,9 +233,9 @@ function judged({ migrations }: DryRunReport, { names }: Release, step: Step): M
   );
   const last = lacksContract ? undefined : stepsOfChange(step).at(-1);
   const wanted = new Set([...names, 'repeatable']);
-  return migrations
-    .filter(({ name, outcome }) => wanted.has(name) || (name === last && outcome === 'failed'))
-    .map((each) => ({ ...each, stallMs: Math.min(each.stallMs, Math.ceil(each.ms)) }));
+  return migrations.filter(
+    ({ name, outcome }) => wanted.has(name) || (name === last && outcome === 'failed'),
+  );
 }
 
 function textOf({ name }: Step, { outcome, text }: TrialResult): string {

@@ -3,8 +3,10 @@ import { QuorateError } from '../../common/base/index.ts';
 import {
   DRY_RUN_MS,
   type DryRunReport,
+  isTooSlow,
   type MigrationDryRun,
   notOnlineText,
+  runsOnline,
   type Trial,
   tooSlowText,
 } from '../../common/migration-rules/index.ts';
@@ -161,7 +163,7 @@ export function resultOfSql(migrations: readonly MigrationDryRun[]): TrialResult
       const text = message.startsWith(name) ? message : `${name}: ${message}`;
       return outcome === 'failed' ? { ...failed, code, text } : { outcome: 'unknown', text };
     }
-    if (migration.canRunOnline) {
+    if (runsOnline(migration)) {
       online.push(name);
       continue;
     }
@@ -169,7 +171,7 @@ export function resultOfSql(migrations: readonly MigrationDryRun[]): TrialResult
       const text = `${name} ${TOO_LARGE}${notOnlineText(migration)}: do the work in batches`;
       return { ...failed, code: 'MIGRATION_TOO_LARGE', text };
     }
-    if (stallMs > stallLimitMs) {
+    if (isTooSlow(migration)) {
       const text = tooSlowText(
         name,
         `${stallMs} ms, but its limit is ${stallLimitMs} ms`,

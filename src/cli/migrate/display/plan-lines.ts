@@ -1,5 +1,5 @@
 import { printable } from '../../../common/base/index.ts';
-import type { LintFinding, MigrationPlan } from '../../../migrations/index.ts';
+import { type LintFinding, type MigrationPlan, runsOnline } from '../../../migrations/index.ts';
 
 type DryRun = NonNullable<MigrationPlan['rehearsal']>;
 type Tried = DryRun['migrations'][number];
@@ -33,7 +33,7 @@ function triedLines(tried: Tried): readonly string[] {
       : [`  rows that violate a foreign key: ${violationsBefore} → ${violationsAfter}`];
   return [
     `${name} (${kind}): ${entryPages} pages, ${entryBytes} bytes, ${Math.ceil(ms)} ms, blocks writers for about ${stallMs} ms (stallMs is ${stallLimitMs})${backfill}`,
-    ...(tried.canRunOnline
+    ...(runsOnline(tried)
       ? ['  that is too much for one transaction, so it runs online, in batches']
       : []),
     ...tried.changes.map((line) => `  ${line}`),

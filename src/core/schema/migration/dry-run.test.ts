@@ -321,7 +321,9 @@ describe('a dry run', () => {
       { name: '0003', kind: 'breaking', sql: second },
     );
     expect(fixture.one('0003').outcome).toBe(outcome);
-    const codes = ['0002', '0003'].map((name) => fixture.cluster.migrate(fixture.release, name).code);
+    const codes = ['0002', '0003'].map(
+      (name) => fixture.cluster.migrate(fixture.release, name).code,
+    );
     expect(codes).toEqual(['done', outcome === 'applied' ? 'done' : 'MIGRATION_FAILED']);
   });
 

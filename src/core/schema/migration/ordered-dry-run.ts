@@ -243,8 +243,8 @@ export class OrderedDryRun {
     }
   }
 
-  /** `isOnline` = an earlier try has exceeded `stallMs`, and the migration can run online. */
-  *#migration(entry: ManifestEntry, isOnline = false): Generator<undefined, MigrationDryRun> {
+  /** `lateMs` is the time after which an earlier try was stopped, of a migration that can run online. */
+  *#migration(entry: ManifestEntry, lateMs = 0): Generator<undefined, MigrationDryRun> {
     const step = this.#request.steps.findLast(({ name }) => name === entry.name);
     if (step === undefined) {
       return skipped(
@@ -260,23 +260,23 @@ export class OrderedDryRun {
     const ending = changeOfStep({ store: this.#store, entry }, 'drop');
     const isScript = (step.batch ?? step.change ?? ending) === undefined;
     // A column change serves without its last step, so a slow one must not keep the change from beginning.
-    const limitMs = isOnline || ending ? Number.POSITIVE_INFINITY : stallLimit(step);
-    const longest = { ms: 0, pages: 0 };
+    const limitMs = lateMs > 0 || ending ? Number.POSITIVE_INFINITY : stallLimit(step);
+    const longest = { ms: lateMs, pages: 0 };
     const started = this.#clock.now();
     try {
       for (let over = false; !over; ) {
         const begun = this.#clock.now();
         const done = this.#within(limitMs, () => this.#step(entry, step, result, watch));
+        longest.ms = Math.max(longest.ms, this.#clock.now() - begun);
         if (done === LATE) {
           const online = isScript ? this.#online(step, readCatalog(this.#sql)) : {};
-          if (online.canRunOnline) return yield* this.#migration(entry, true);
+          if (online.canRunOnline) return yield* this.#migration(entry, longest.ms);
           throw new QuorateError(
             'MIGRATION_STALL',
             tooSlowText(step.name, `more than ${limitMs} ms`, online),
           );
         }
         over = done;
-        longest.ms = Math.max(longest.ms, this.#clock.now() - begun);
         longest.pages = Math.max(longest.pages, this.#written);
         result.entryPages += this.#written;
         if (!over) yield;
@@ -296,12 +296,14 @@ export class OrderedDryRun {
     }
     const bytes = longest.pages * PAGE_SIZE_BYTES;
     const stallMs = Math.ceil(longest.ms + bytes / BYTES_PER_MS);
-    if (isOnline || stallMs > stallLimit(step)) result.exceeds = 'stallMs';
+    if (longest.ms > stallLimit(step)) result.exceeds = 'stallMs';
     if (bytes > this.#transactionBytes) result.exceeds = 'transactionBytes';
+    // Clients of version 0.3.0 refuse a migration whose estimate exceeds the limit, unless it can run online.
+    const mayExceed = result.exceeds !== undefined || stallMs > stallLimit(step);
     return {
       ...result,
-      ms: this.#clock.now() - started,
-      ...(result.exceeds &&
+      ms: Math.max(this.#clock.now() - started, lateMs),
+      ...(mayExceed &&
         result.outcome === 'applied' &&
         isScript &&
         this.#online(step, must(this.#before))),
