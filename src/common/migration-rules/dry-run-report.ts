@@ -58,6 +58,11 @@ export interface MigrationDryRun {
   readonly tables?: readonly TableFacts[] | undefined;
   /** Set only when two orders of the migrations are compared. */
   readonly footprint?: Footprint | undefined;
+  /**
+   * True if the failure proves nothing, because a pending migration of another namespace has to run first, or may have to.
+   * @internal
+   */
+  readonly needsOthers?: boolean | undefined;
   /** The statement that failed. */
   readonly statement?: string | undefined;
   /** Duration of the migration on the node that did the dry run. */

@@ -321,10 +321,13 @@ const DRY_RUN_STEP = objectOf({
 /** The SQL or backfill of one migration in a dry run. The dry run skips migrations for which none is sent. */
 export type DryRunStep = Shaped<typeof DRY_RUN_STEP>;
 
+const DRY_RUN_LIST = { manifest: PROGRAM, steps: listOf(DRY_RUN_STEP) };
+
 /** `statements` is SQL that running releases send. The dry run checks whether the migrations break it. */
 const DRY_RUN = objectOf({
-  manifest: PROGRAM,
-  steps: listOf(DRY_RUN_STEP),
+  ...DRY_RUN_LIST,
+  /** The pending migrations of other namespaces, which one that fails may need. Earlier versions ignore them. */
+  others: optional(listOf(objectOf(DRY_RUN_LIST)), []),
   statements: optional(listOf(SENT), []),
   long: optional(listOf(SENT), []),
   /** Tries the migrations on a copy of the schema alone, which is enough to judge them. Nothing is measured. */

@@ -66,8 +66,8 @@ export const NO_ATTEMPTS: Attempts = { attempts: 0, error: '', replaced: false }
 /** Result of a dry run of all pending migrations. */
 export interface Trial {
   /**
-   * 'partial': all migrations before the first function have passed, and no dry run can call a function. 'unknown': the
-   * dry run could not finish.
+   * 'partial': the migrations have passed as far as a dry run can know. The others are functions, or may depend on a
+   * function, a hook, a task or another namespace. 'unknown': the dry run could not finish.
    */
   readonly outcome: 'passed' | 'partial' | 'failed' | 'unknown';
   /** Why the dry run has not passed. */

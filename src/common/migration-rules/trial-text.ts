@@ -6,7 +6,7 @@ export function unfinishedTrial(name: string, cause: string): string {
   return `the dry run could not finish, so the migration may fail (${cause}). To go ahead anyway, run ${shellCommand`quorate migrate skip-dry-run ${name}`}`;
 }
 
-/** Returns the message for a dry run that has left out a function. */
+/** Returns the message for a dry run that has left out a function, or something else that a migration may need. */
 export function partialTrial(cause: string): string {
   return `the dry run is incomplete, so the downtime is unknown, and the release may fail after the older instances have stopped: ${cause}`;
 }

@@ -7,6 +7,12 @@ import type { Migrations } from '../define.ts';
 import { optionsOf, workOf } from '../schema-client.ts';
 import { knownEntries } from './goal.ts';
 
+/** A namespace that has pending migrations, with those of them that a dry run can try. */
+export interface PendingList {
+  readonly migrations: Migrations;
+  readonly only: ReadonlySet<string>;
+}
+
 interface DryRunOptions {
   /** The statements that running instances send. */
   readonly statements?: readonly SentStatement[];
@@ -22,6 +28,8 @@ interface DryRunOptions {
   readonly fromScratch?: boolean;
   /** The migrations to try; default: all. */
   readonly only?: ReadonlySet<string>;
+  /** Finds out whether a migration that fails needs one of these namespaces to go first. */
+  readonly others?: readonly PendingList[];
 }
 
 /** Returns the report of a node that applies these migrations to a copy of its data. Throws QuorateError. */
@@ -39,17 +47,30 @@ export function dryRunOf(
 export function dryRunRequest(
   migrations: Migrations,
   data: 'with rows' | 'without rows',
-  {
-    statements = [],
-    passesFunctions,
-    repeats,
-    repeatsAtOnce,
+  options: DryRunOptions = {},
+): string {
+  const { statements = [], repeats, repeatsAtOnce, withoutCounts, fromScratch, others } = options;
+  const withoutRows = data === 'without rows';
+  const { short, long } = splitByLength(statements);
+  return JSON.stringify({
+    ...listOf(migrations, withoutRows, options),
+    others: others?.map((other) => listOf(other.migrations, withoutRows, other)),
+    statements: short,
+    long,
+    withoutRows,
     withoutCounts,
     fromScratch,
-    only,
-  }: DryRunOptions = {},
-): string {
-  const withoutRows = data === 'without rows';
+    repeatable: migrations.repeatable || undefined,
+    repeats,
+    repeatsAtOnce,
+  });
+}
+
+function listOf(
+  migrations: Migrations,
+  withoutRows: boolean,
+  { only, passesFunctions }: DryRunOptions,
+): { readonly manifest: unknown; readonly steps: readonly object[] } {
   const steps = knownEntries(migrations).flatMap<object>(({ name, renames, auto }) => {
     const step = migrations.step(name);
     if (step === undefined || only?.has(name) === false) return [];
@@ -59,21 +80,7 @@ export function dryRunRequest(
     if (!passesFunctions || step.kind === 'contract') return [];
     return { name, ...options, sql: 'select 1', after: [] };
   });
-  const manifest: unknown = JSON.parse(canonicalText(migrations.program.manifest));
-  const { short, long } = splitByLength(statements);
-  const repeatable = migrations.repeatable || undefined;
-  return JSON.stringify({
-    manifest,
-    steps,
-    statements: short,
-    long,
-    withoutRows,
-    withoutCounts,
-    fromScratch,
-    repeatable,
-    repeats,
-    repeatsAtOnce,
-  });
+  return { manifest: JSON.parse(canonicalText(migrations.program.manifest)), steps };
 }
 
 /** Sends what `dryRunRequest` has returned to a node. Throws QuorateError. */

@@ -14,7 +14,7 @@ import {
   stallText,
   upgradeFirst,
 } from '../../common/migration-rules/index.ts';
-import { checksumOf, type Migrations } from '../define.ts';
+import { checksumOf } from '../define.ts';
 import { asOperator } from '../operate.ts';
 import { changeLineOf, claimOf, optionsOf, REASON_MAX, workOf } from '../schema-client.ts';
 import type { CodeStep, Step } from '../steps.ts';
@@ -80,14 +80,12 @@ const UNRELATED_ERRORS = new Set([
 /**
  * Applies one migration: an SQL text, a backfill in batches, or code. Returns who has applied it; 'postponed' = it
  * has stopped between two batches. Throws the error of the migration.
- * `version` is the database's schema version.
  */
 export async function applyMigration(
   applier: Applier,
-  migrations: Migrations,
-  step: Step,
-  version: number,
+  due: Omit<DueMigration, 'claim'>,
 ): Promise<'self' | 'other' | 'postponed'> {
+  const { migrations, step } = due;
   const { participant, random, onEvent } = applier;
   const { program, repeatable } = migrations;
   const repeats =
@@ -100,7 +98,7 @@ export async function applyMigration(
   const result =
     step.step === 'code'
       ? await runCode(applier, step, claim)
-      : await send(applier, step, { migrations, step, version, claim });
+      : await send(applier, step, { ...due, claim });
   if (!result.complete) return 'postponed';
   // A migration of another namespace may have needed this one.
   applier.gate.forgetFailures();

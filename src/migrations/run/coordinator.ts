@@ -23,6 +23,7 @@ import {
   type TaskResult,
   whyWaiting,
 } from './coordinator-state.ts';
+import { pendingElsewhere } from './dry-run-scope.ts';
 import type { InstanceHooks } from './instance-hooks.ts';
 import { next } from './next.ts';
 import type { ReadinessCheck } from './readiness-check.ts';
@@ -282,8 +283,10 @@ export class Coordinator {
   async #migrate({ migrations, step }: MigrateTask): Promise<TaskResult> {
     const isPrepared = await this.#options.migrationHooks?.prepare(migrations, step);
     if (isPrepared === false) return { kind: 'migrated', by: 'postponed' };
-    const { version = 0 } = this.report(migrations.namespace) ?? {};
-    return { kind: 'migrated', by: await applyMigration(this.#applier, migrations, step, version) };
+    const versionOf = (namespace: string): number => this.report(namespace)?.version ?? 0;
+    const others = pendingElsewhere(this.#state.lists, migrations.namespace, versionOf);
+    const due = { migrations, step, version: versionOf(migrations.namespace), others };
+    return { kind: 'migrated', by: await applyMigration(this.#applier, due) };
   }
 
   /** Reads the token before a round, so that a change during the round ends the next pause. */

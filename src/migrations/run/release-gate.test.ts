@@ -177,6 +177,20 @@ test('a later migration may rely on its hook', () =>
     expect(next.count('committed')).toBe(2);
   }));
 
+test('a later migration may rely on the hook after an earlier one', () =>
+  story(79, async (world) => {
+    const old = await start(world, 'old');
+    await old.database.execute(`${ADD_USER}, ('a')`);
+    const after = async (): Promise<void> =>
+      void (await undeclared(world).execute('delete from user'));
+    const entries = [USER, { ...DROP, hooks: { after } }, UNIQUE];
+    const next = new Copy(world, 'new', defineMigrations({ entries }));
+    await until(world, 'the dry run', () => next.schema.readiness.state === 'waiting');
+    expect(next.warnings.join()).toContain('0003_email may need a hook or a task to run first');
+    await old.schema.close();
+    await until(world, 'the release', () => next.schema.readiness.state === 'serving');
+  }));
+
 test('no message advises stopping older instances before the dry run has passed', () =>
   story(76, async (world) => {
     const old = await start(world, 'old');

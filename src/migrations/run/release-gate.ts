@@ -13,10 +13,11 @@ import {
   unfinishedTrial,
 } from '../../common/migration-rules/index.ts';
 import type { Migrations } from '../define.ts';
-import { dryRunRequest, requestDryRun } from '../inspect/dry-run-request.ts';
+import { dryRunRequest, type PendingList, requestDryRun } from '../inspect/dry-run-request.ts';
 import { knownEntries } from '../inspect/goal.ts';
 import { changeLineOf, REASON_MAX } from '../schema-client.ts';
 import type { Step } from '../steps.ts';
+import { provableSteps } from './dry-run-scope.ts';
 import { DryRunFailure, type Instance } from './reconciliation.ts';
 import { patiently, resultOfSql, TRIAL, type TrialResult, VALID_FACTOR } from './trial.ts';
 
@@ -37,6 +38,7 @@ export interface DueMigration {
   readonly step: Step;
   readonly version: number;
   readonly claim: MigrationClaim;
+  readonly others: readonly PendingList[];
 }
 
 /** The migrations that must pass a dry run together with one that is due. */
@@ -50,6 +52,8 @@ interface Release {
 
 interface Passed {
   readonly names: ReadonlySet<string>;
+  /** The next migration, if it needs another namespace to go first. */
+  readonly dependent?: string | undefined;
   /** Missing if the dry run was waived. */
   readonly run?: {
     readonly version: number;
@@ -89,7 +93,14 @@ export class ReleaseGate {
     const { migrations, step } = due;
     const { digest } = migrations.program;
     const release = releaseOf(due, this.#options);
-    const known = this.#passed.get(digest);
+    let known = this.#passed.get(digest);
+    // Sending it too early would use up its attempts.
+    if (known?.dependent === step.name && due.others.length > 0) {
+      const found = await this.#dryRun(due, release, undefined);
+      this.#passed.set(digest, 'outcome' in found ? known : found);
+      if ('outcome' in found) throw errorOf(due, found, {});
+      known = found;
+    }
     const isChange = changeLineOf(step) !== undefined;
     let passed = known?.names.has(step.name) && !isChange ? known : undefined;
     let state = stateOf(passed, release, step);
@@ -101,7 +112,7 @@ export class ReleaseGate {
       const waived =
         passed === undefined && (demand.maySkip || !isChange) && waiver(due, release, demand);
       const wasTooSlow = state.passed?.again !== undefined && demand.report === undefined;
-      const found = waived || (await this.#dryRun(due, release, demand));
+      const found = waived || (await this.#dryRun(due, release, demand.report));
       if ('outcome' in found) {
         const isOwn = found.failing === undefined || stepsOfChange(step).includes(found.failing);
         if (isChange && isOwn) return await send({ rehearsal: { failure: textOf(step, found) } });
@@ -122,7 +133,7 @@ export class ReleaseGate {
   async #dryRun(
     { migrations, step, version, claim }: DueMigration,
     release: Release,
-    demand: DryRunDemand,
+    repeated: DryRunReport | undefined,
   ): Promise<Passed | TrialResult> {
     const { client, clock, signal } = this.#options;
     const key = `${migrations.program.digest} ${step.name}`;
@@ -134,7 +145,7 @@ export class ReleaseGate {
       timeoutMs: DRY_RUN_MS,
       signal,
     } as const;
-    let { report } = demand;
+    let report = repeated;
     let startedAt = clock.now();
     const result = await patiently(clock, signal, async () => {
       startedAt = clock.now();
@@ -147,7 +158,8 @@ export class ReleaseGate {
       const tried = { op: 'tried', ...claim, ...result, ms: Math.ceil(ms) } as const;
       if (result.online !== undefined) await client.ask(tried, { timeoutMs: REPORT_MS, signal });
       const run = { version, ms, index: report.index, online: result.online };
-      return { names: new Set(release.names), run };
+      const names = provenNames(report, release, step);
+      return { names: new Set(names), dependent: release.names[names.length], run };
     }
     const ms = Math.ceil(clock.now() - startedAt);
     this.#passed.delete(migrations.program.digest);
@@ -165,23 +177,15 @@ export class ReleaseGate {
   }
 }
 
-/**
- * Returns the pending migrations that the instance needs, or all once it can serve. They end where a dry run proves
- * nothing any more: after the checks of a function, and before a migration that waits for a hook or a task.
- */
-function releaseOf({ migrations, step, version }: DueMigration, options: GateOptions): Release {
+/** Returns the pending migrations that the instance needs, or all once it can serve, as far as they can be tried. */
+function releaseOf(due: DueMigration, options: GateOptions): Release {
+  const { migrations, step, version, others } = due;
   const { program } = migrations;
   const needed = version < program.min ? program.min : program.max;
   const end = Math.max(needed, ...stepsOfChange(step).map((name) => program.ordinal(name) ?? 0));
-  const line: Step[] = [];
-  for (const { name, tasks } of knownEntries(migrations).filter(inLine)) {
-    const ordinal = program.ordinal(name) ?? 0;
-    if (ordinal <= version) continue;
-    const next = migrations.step(name);
-    if (next === undefined || ordinal > end || line.at(-1)?.step === 'code') break;
-    if (name !== step.name && (next.hooks?.before ?? tasks) !== undefined) break;
-    line.push(next);
-  }
+  const line = provableSteps(migrations, version, step.name).filter(
+    ({ name }) => (program.ordinal(name) ?? 0) <= end,
+  );
   const last = line.at(-1);
   const isWhole = last && last.step !== 'code' && program.ordinal(last.name) === program.max;
   const repeats = options.repeats && migrations.repeatable !== '' && isWhole === true;
@@ -190,7 +194,13 @@ function releaseOf({ migrations, step, version }: DueMigration, options: GateOpt
     const contracts = program.manifest.entries.filter((each) => !inLine(each));
     const only = new Set([...names, ...contracts.map(({ name }) => name)]);
     const { repeatsAtOnce } = options;
-    return dryRunRequest(migrations, 'with rows', { ...TRIAL, only, repeats, repeatsAtOnce });
+    return dryRunRequest(migrations, 'with rows', {
+      ...TRIAL,
+      only,
+      others,
+      repeats,
+      repeatsAtOnce,
+    });
   };
   return { names, goesOn: names.length > 1 || repeats, request };
 }
@@ -225,8 +235,20 @@ function stepsOfChange(step: Step): string[] {
   return changeLineOf(step) === undefined ? [] : [name, `${name}.fill`, `${name}.drop`];
 }
 
+/** The release ends before a later migration that needs another namespace. That one gets its own dry run when it is due. */
+function provenNames(
+  { migrations }: DryRunReport,
+  { names }: Release,
+  step: Step,
+): readonly string[] {
+  const end = names.indexOf(migrations.find(({ needsOthers }) => needsOthers)?.name ?? step.name);
+  return end > 0 ? names.slice(0, end) : names;
+}
+
 /** Returns the results that count. */
-function judged({ migrations }: DryRunReport, { names }: Release, step: Step): MigrationDryRun[] {
+function judged(report: DryRunReport, release: Release, step: Step): MigrationDryRun[] {
+  const { migrations } = report;
+  const names = provenNames(report, release, step);
   // The last step of a column change cannot be judged without a contract that is a function.
   const lacksContract = migrations.some(
     ({ kind, outcome }) => kind === 'contract' && outcome === 'skipped',
@@ -246,7 +268,7 @@ function textOf({ name }: Step, { outcome, text }: TrialResult): string {
 function errorOf(
   { migrations, step }: DueMigration,
   result: TrialResult,
-  { isBesideOlderCode }: DryRunDemand,
+  { isBesideOlderCode }: Pick<DryRunDemand, 'isBesideOlderCode'>,
 ): QuorateError {
   const { failing, code = '' } = result;
   const text = textOf(step, result);

@@ -13,8 +13,10 @@ import {
 import type { Migrations } from '../define.ts';
 import { TOO_LARGE } from '../inspect/dry-run-findings.ts';
 import { dryRunOf } from '../inspect/dry-run-request.ts';
+import { readTables } from '../inspect/status.ts';
 import { asOperator } from '../operate.ts';
 import { RecordedHistory } from '../recorded.ts';
+import { pendingElsewhere, provableSteps } from './dry-run-scope.ts';
 import type { Instance } from './reconciliation.ts';
 
 /** Pause before a dry run is requested again after a temporary error, as when the node is busy with another. */
@@ -55,7 +57,10 @@ export async function runTrial(
   // Repeatable SQL may need the pending migrations of another namespace, which the copy lacks.
   const repeats = instance.migrations.length === 1;
   const tryOn = async (target: Database, list: Migrations): Promise<TrialResult> => {
-    const options = { ...TRIAL, repeats, repeatsAtOnce: target !== observer };
+    const sight = instance.migrations.length > 1 ? await readTables(target, call) : undefined;
+    const versionOf = (namespace: string): number => sight?.tables.of(namespace).state.version ?? 0;
+    const others = pendingElsewhere(instance.migrations, list.namespace, versionOf);
+    const options = { ...TRIAL, others, repeats, repeatsAtOnce: target !== observer };
     const report = await dryRunOf(target, list, call, options);
     const result = trialResultOf(report, list);
     // Only the next migration of the instance's own database is copied while older instances still serve.
@@ -137,20 +142,32 @@ function estimateOutageMs(
 }
 
 /** Reduces a dry run to its outcome. Ignores `contract` (clean-up) migrations, which no instance needs. */
-function trialResultOf({ migrations }: DryRunReport, declared: Migrations): TrialResult {
+function trialResultOf({ migrations, version }: DryRunReport, declared: Migrations): TrialResult {
   const needed = migrations.filter(({ kind }) => kind !== 'contract');
-  const first = needed.findIndex(({ name }) => declared.step(name)?.step === 'code');
-  // The first function's own result is that of its `checks.before`.
-  const before = resultOfSql(first < 0 ? needed : needed.slice(0, first + 1));
-  if (first < 0 || before.outcome !== 'passed') return before;
-  // Later migrations may rely on the function's changes, so neither their success nor their failure proves anything.
-  const later = resultOfSql(needed.slice(first + 1));
-  const hint =
-    later.outcome === 'passed'
-      ? ''
-      : `. Without its changes, a later migration fails: ${later.text}`;
-  const text = `${needed[first].name} is a function, which no dry run calls. Test it on a restored backup${hint}`;
-  return { ...before, outcome: 'partial', text };
+  // A function's own result is that of its `checks.before`.
+  const steps = provableSteps(declared, version, needed[0]?.name);
+  const dependent = needed.findIndex(({ needsOthers }) => needsOthers);
+  const [code] = needed.filter(({ name }) => declared.step(name)?.step === 'code');
+  // The repeatable SQL follows the last migration, without waiting for its hook.
+  const isWhole = code === undefined && needed[steps.length]?.name === 'repeatable';
+  const end = Math.min(steps.length + Number(isWhole), dependent < 0 ? needed.length : dependent);
+  const proven = resultOfSql(needed.slice(0, end));
+  if (proven.outcome !== 'passed') return proven;
+  // The later ones may rely on what the dry run has left out, so their failure proves nothing.
+  const later = resultOfSql(needed.slice(end));
+  if (code !== undefined) {
+    const hint =
+      later.outcome === 'passed'
+        ? ''
+        : `. Without its changes, a later migration fails: ${later.text}`;
+    const text = `${code.name} is a function, which no dry run calls. Test it on a restored backup${hint}`;
+    return { ...proven, outcome: 'partial', text };
+  }
+  if (later.outcome !== 'failed') return resultOfSql(needed);
+  const cause =
+    end === dependent ? 'another namespace to go first' : 'a hook or a task to run first';
+  const text = `${later.failing} may need ${cause}, and fails without that: ${later.text}`;
+  return { ...proven, outcome: 'partial', text };
 }
 
 /** Returns why the first of these migrations that would not be applied has not passed. */

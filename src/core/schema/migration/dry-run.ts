@@ -11,7 +11,7 @@ import {
   type MigrationDryRun,
   parseDryRun,
 } from '../../../common/migration-rules/index.ts';
-import type { Engine } from '../../engine/index.ts';
+import { type Engine, InternalSql } from '../../engine/index.ts';
 import {
   ForkStore,
   type Overflow,
@@ -26,9 +26,11 @@ import {
   type DryRunPlatform,
   isMeasuring,
   type Order,
-  OrderedDryRun,
   type OrderResult,
+  tryInOrder,
 } from './ordered-dry-run.ts';
+import { needsOthers } from './other-namespaces.ts';
+import { copySchema, withScratch } from './schema-copy.ts';
 
 /**
  * Tries all pending migrations on a copy of a committed version, with the same code that runs them, and reports the
@@ -47,20 +49,14 @@ export function* dryRunSteps(
     const file = new SpilledPages(platform.temporaryFile);
     const whole = new ForkStore(source.memory, { memoryPages, file });
     whole.begin(pin.version, pin);
-    const dryRun = new OrderedDryRun(
-      platform,
-      request.withoutRows ? emptyCopy({ memoryPages, file }) : whole,
-      request,
-    );
+    const copy = request.withoutRows ? emptyCopy({ memoryPages, file }) : whole;
     try {
-      if (request.withoutRows && !request.fromScratch)
-        dryRun.takeSchemaOf(platform.engine.open(whole));
-      const result = yield* dryRun.run(order);
+      if (request.withoutRows && !request.fromScratch) takeSchema(platform.engine, whole, copy);
+      const result = yield* tryAmongOthers(platform, copy, request, order);
       if (file.failure === undefined) return result;
     } catch (error) {
       if (file.failure === undefined) throw error;
     } finally {
-      dryRun.close();
       file.close();
     }
     const why =
@@ -80,6 +76,28 @@ export function* dryRunSteps(
   }
 }
 
+/** Tries the request's migrations on `copy`, and marks a failure that other namespaces may cause. */
+function* tryAmongOthers(
+  platform: DryRunPlatform,
+  copy: ForkStore,
+  request: DryRunRequest,
+  order: Order,
+): Generator<undefined, OrderResult> {
+  const result = yield* tryInOrder(platform, copy, request, order);
+  const { migrations } = result;
+  const failed = migrations.find(
+    ({ kind, outcome }) => kind !== 'contract' && outcome === 'failed',
+  );
+  if (failed === undefined) return result;
+  const started = platform.clock.now();
+  const isNeeded = yield* needsOthers(request, failed.name, function* (each) {
+    return (yield* tryInOrder(platform, copy, each, order)).migrations;
+  });
+  if (!isNeeded) return result;
+  const marked = { ...failed, needsOthers: true, ms: failed.ms + platform.clock.now() - started };
+  return { ...result, migrations: migrations.map((each) => (each === failed ? marked : each)) };
+}
+
 /**
  * Applies lists of migrations, one after another, to a database in memory that is empty at first. Each request is the
  * JSON of a dry run without rows. Returns the results of each list.
@@ -91,14 +109,9 @@ export function replay(
 ): (readonly MigrationDryRun[])[] {
   const platform = { engine, clock, limits: LIMITS, interrupted: () => false };
   const copy = emptyCopy();
-  return requests.map((json) => {
-    const dryRun = new OrderedDryRun(platform, copy, parseDryRun(json));
-    try {
-      return finish(dryRun.run('early')).migrations;
-    } finally {
-      dryRun.close();
-    }
-  });
+  return requests.map(
+    (json) => finish(tryInOrder(platform, copy, parseDryRun(json), 'early')).migrations,
+  );
 }
 
 /** Runs all steps of a dry run at once. */
@@ -106,6 +119,16 @@ export function finish<T>(steps: Generator<undefined, T>): T {
   for (;;) {
     const next = steps.next();
     if (next.done === true) return next.value;
+  }
+}
+
+/** Gives an empty database the schema of another. */
+function takeSchema(engine: Engine, from: ForkStore, to: ForkStore): void {
+  const source = engine.open(from);
+  try {
+    withScratch(source, to, (sql) => copySchema(new InternalSql(source), sql));
+  } finally {
+    source.close();
   }
 }
 

@@ -39,7 +39,6 @@ import { skipped } from './dry-run-results.ts';
 import { FootprintWatch } from './footprint.ts';
 import type { LostColumns } from './lost-columns.ts';
 import { repeat } from './repeat.ts';
-import { copySchema } from './schema-copy.ts';
 import { meaningOf, schemaDifference } from './schema-difference.ts';
 import { applyBatch, applyScript, prepare } from './schema-transaction.ts';
 import { SchemaStore, schemaFingerprint } from './store.ts';
@@ -82,7 +81,21 @@ export function isMeasuring({ withoutRows, withoutCounts }: DryRunRequest): bool
 }
 
 /** Tries all pending migrations in one order, on a private copy of the database. */
-export class OrderedDryRun {
+export function* tryInOrder(
+  platform: DryRunPlatform,
+  copy: ForkStore,
+  request: DryRunRequest,
+  order: Order,
+): Generator<undefined, OrderResult> {
+  const dryRun = new OrderedDryRun(platform, copy, request);
+  try {
+    return yield* dryRun.run(order);
+  } finally {
+    dryRun.close();
+  }
+}
+
+class OrderedDryRun {
   readonly #clock: Clock;
   readonly #transactionBytes: number;
   readonly #whyNotOnline: DryRunPlatform['whyNotOnline'];
@@ -136,15 +149,6 @@ export class OrderedDryRun {
     const connection = this.#open();
     this.close();
     this.#sql = new InternalSql(connection);
-  }
-
-  /** Copies the schema that another connection sees into the empty database, and closes that connection. */
-  takeSchemaOf(other: Connection): void {
-    try {
-      copySchema(new InternalSql(other), this.#sql);
-    } finally {
-      other.close();
-    }
   }
 
   /** Runs the repeatable SQL. Returns a report only if it fails. */

@@ -99,10 +99,10 @@ export function takeTimeout({ job }: SchemaWork): boolean {
   return true;
 }
 
-/** No release needs a contract, so its failure does not count. */
+/** No release needs a contract, so its failure does not count. Nor does one that another namespace causes. */
 export function hasPassed({ migrations }: DryRunReport): boolean {
-  return migrations.every(({ kind, outcome, exceeds, canRunOnline }) => {
+  return migrations.every(({ kind, outcome, exceeds, canRunOnline, needsOthers }) => {
     const isTooLarge = exceeds === 'transactionBytes' && !canRunOnline;
-    return kind === 'contract' || (outcome !== 'failed' && !isTooLarge);
+    return kind === 'contract' || needsOthers || (outcome !== 'failed' && !isTooLarge);
   });
 }
