@@ -65,6 +65,8 @@ export class OnlineCopy {
     sql: InternalSql,
     { by, clock, size, limitMs, limitPages, compared }: CopyStep,
   ): CopyProgress {
+    // A query may take so long that another instance has taken over meanwhile.
+    this.#comparison.take(compared);
     const last = this.#last;
     if (last.by !== by && clock.now() < last.at + TAKEOVER_MS && !this.#comparison.hasPassed)
       return { done: last.done, isReady: false, maySwitch: false, isElsewhere: true };
@@ -76,7 +78,6 @@ export class OnlineCopy {
     const budget = new BatchBudget({ ms: size.ms * this.#scale, pages, rows }, clock);
     const hasCaughtUp = this.#copy(sql, budget);
     if (budget.rows > 0) this.#rows = budget.nextRows(sql.connection.flush());
-    this.#comparison.take(compared);
     const compare = hasCaughtUp ? this.#comparison.advance(sql) : undefined;
     const isReady = this.#comparison.hasPassed;
     const done = this.#tables.reduce((sum, table) => sum + table.pages.rows, 0);

@@ -191,6 +191,20 @@ describe('the copy', () => {
     expect(other().compare).toBeDefined();
   });
 
+  it('ends although another instance takes over during each comparison', () => {
+    const run = copied();
+    const expected = run.expected();
+    run.world.clock.advance(1_000);
+    const other = () => run.cluster.migrate(run.release, '2', { online: {}, by: 'other' }).answer;
+    expect(other().compare).toEqual(run.answer.compare);
+    run.compare();
+    run.step();
+    expect(run.answer.isElsewhere).toBe(true);
+    expect(other().outcome).toBe('applied');
+    run.settle();
+    expect(run.read(contentOf)).toEqual({ ...expected, integrity: ['ok'] });
+  });
+
   it('is not offered to a client that cannot compare it', () => {
     const run = new OnlineRun(TABLE, INDEX);
     expect(run.cluster.migrate(run.release, '2').answer.outcome).toBe('applied');
