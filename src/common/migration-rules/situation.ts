@@ -42,8 +42,13 @@ export interface Attempts {
   readonly error: string;
   /** Whether an edited version of the migration has replaced this version, which is then not tried again. */
   readonly replaced: boolean;
-  /** Set if the migration timed out: how many `times` in a row, and when it is tried `again`, in ms since 1970. */
-  readonly late?: { readonly times: number; readonly again: number } | undefined;
+  /**
+   * Set if the migration timed out: how many `times` without getting beyond `done` rows, and when it is tried `again`, in
+   * ms since 1970. Earlier versions do not record `done`.
+   */
+  readonly late?:
+    | { readonly times: number; readonly again: number; readonly done?: number }
+    | undefined;
   /** Set if the migration would break statements that older releases still send. */
   readonly breaks?: BrokenCode | undefined;
 }

@@ -100,9 +100,20 @@ export class MigrationJob {
    * The pause before the next attempt grows, so that other writers are blocked less often.
    */
   tookTooLong(error: string, nowMs: number): void {
-    const times = (this.attempts.late?.times ?? 0) + 1;
+    const times = this.timesLate + 1;
+    // Rows that are added to a complete copy bring a slow switch no further.
+    const reached = this.#read().details.online?.isReady
+      ? Number.MAX_SAFE_INTEGER
+      : this.progress.done;
+    const done = Math.max(reached, this.attempts.late?.done ?? 0);
     const pauseMs = Math.min(LATE_PAUSE_MS, FIRST_PAUSE_MS * 2 ** (times - 1));
-    this.#count(-1, { error, late: { times, again: nowMs + pauseMs } });
+    this.#count(-1, { error, late: { times, again: nowMs + pauseMs, done } });
+  }
+
+  /** How often the migration has taken too long since it last got further than before. */
+  get timesLate(): number {
+    const { times = 0, done = 0 } = this.attempts.late ?? {};
+    return this.progress.done > done ? 0 : times;
   }
 
   /** Records that the migration would break older instances and must wait until they stop. Counts as no attempt. */

@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { describe, expect, it } from 'vitest';
 import { contentOf, OnlineRun } from '../../../../test/support/machine/online-run.ts';
+import { Release } from '../../../../test/support/machine/schema-cluster.ts';
 import { useSqlite } from '../../../../test/support/machine/world.ts';
 import { schemaScript } from '../../../common/migration-rules/index.ts';
 import { readCatalog } from '../migration/catalog.ts';
@@ -82,18 +83,55 @@ describe('a write after the copy', () => {
 });
 
 describe('the copy', () => {
-  it('names the limit that a stalled batch had, and goes on afterwards', () => {
-    const run = new OnlineRun(TABLE, INDEX);
-    run.finish(() => Number(run.answer.done) > 0);
+  /** Sends one request while the leader is very slow, and then waits until the migration may go on. */
+  function stall(run: OnlineRun): readonly unknown[] {
     run.world.clock.tickMs = 100;
     const { code, answer } = run.cluster.migrate(run.release, '2', { online: {}, stallMs: 30 });
     run.world.clock.tickMs = 0;
-    expect([code, answer.message]).toEqual([
-      'MIGRATION_STALL',
-      expect.stringContaining('more than 1000 ms'),
-    ]);
+    run.settle();
+    expect(run.step()).toBe('MIGRATION_HELD');
     run.world.clock.advance(20_000);
+    return [code, answer.message];
+  }
+  const LIMIT = expect.stringContaining('more than 1000 ms');
+
+  it('only pauses after a slow batch, however often, as long as it gets further', () => {
+    const run = new OnlineRun(TABLE, INDEX);
+    for (const rows of [0, 100, 200, 400]) {
+      run.finish(() => Number(run.answer.done) > rows);
+      expect(stall(run)).toEqual(['MIGRATION_BLOCKED', LIMIT]);
+    }
     expectPlainResult(run);
+  });
+
+  it('fails at the third slow batch without progress, and is tried again afterwards', () => {
+    const run = new OnlineRun(TABLE, INDEX);
+    run.finish(() => Number(run.answer.done) > 0);
+    expect([stall(run), stall(run), stall(run)]).toEqual([
+      ['MIGRATION_BLOCKED', LIMIT],
+      ['MIGRATION_BLOCKED', LIMIT],
+      ['MIGRATION_STALL', LIMIT],
+    ]);
+    expectPlainResult(run);
+  });
+
+  it('fails at the third slow switch, although the table grows', () => {
+    const run = copied();
+    run.compare();
+    run.cluster.register('older', new Release(run.release.steps[0]));
+    expect(run.finish()).toBe('MIGRATION_BLOCKED');
+    run.cluster.control('exclude', 'older');
+    const sql = 'with recursive n(i) as (select 1 union all select 1 from n) select max(i) from n';
+    const options = { online: {}, stallMs: 1000, before: [{ sql }] };
+    const codes = [1, 2, 3].map((i) => {
+      run.write(`insert into t (a) values (${-i})`);
+      run.world.clock.tickMs = 0.1;
+      const { code } = run.cluster.migrate(run.release, '2', options);
+      run.world.clock.tickMs = 0;
+      run.world.clock.advance(20_000);
+      return code;
+    });
+    expect(codes).toEqual(['MIGRATION_BLOCKED', 'MIGRATION_BLOCKED', 'MIGRATION_STALL']);
   });
 
   it('stays within one log entry for each batch, also after a bulk write', () => {

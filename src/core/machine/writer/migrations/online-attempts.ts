@@ -1,4 +1,4 @@
-import { failureOf } from '../../../../common/base/index.ts';
+import { failureOf, QuorateError } from '../../../../common/base/index.ts';
 import {
   ATTEMPTS_MAX,
   DRY_RUN_MS,
@@ -10,7 +10,13 @@ import {
   type Wait,
 } from '../../../../common/migration-rules/index.ts';
 import type { InternalSql } from '../../../engine/index.ts';
-import { OnlineMigrations, readCatalog, SchemaStore, whyNotOnline } from '../../../schema/index.ts';
+import {
+  type MigrationJob,
+  OnlineMigrations,
+  readCatalog,
+  SchemaStore,
+  whyNotOnline,
+} from '../../../schema/index.ts';
 import { contextOf, migrate, note, reasonOf, refuseAheadOfTemplate } from './migration-attempts.ts';
 import { type SchemaWork, writeWithin } from './schema-work.ts';
 
@@ -34,12 +40,35 @@ export function onlineOf({ state, database }: SchemaWork): OnlineMigrations {
 export function migrateOrCopy(work: SchemaWork, request: Request): object {
   if (request.online === undefined) return migrate(work, request);
   const online = { ...request, stallMs: Math.max(stallLimit(request), STALL_MS_MIN) };
-  const progress = copySome(work, online);
-  if (progress === undefined) return migrateAtOnce(work, request);
+  return advanceOrPause(work, online) ?? migrateAtOnce(work, request);
+}
+
+/** A step may be slow because the host is busy. So the migration only pauses, unless that happens again without progress. */
+function advanceOrPause(work: SchemaWork, request: Request): object | undefined {
+  try {
+    return advance(work, request);
+  } catch (error) {
+    const { code, message } = reasonOf(work, request, error);
+    if (code !== 'MIGRATION_STALL') throw error;
+    const pauses = recover(work, request, (job) => {
+      if (!job.isOnline || job.timesLate + 1 >= ATTEMPTS_MAX) return false;
+      job.tookTooLong(message, work.state.clock.wallMs());
+      return true;
+    });
+    if (!pauses) throw error;
+    const why = `${request.name} goes on after a pause, because one of its steps blocked writers for more than ${stallLimit(request)} ms`;
+    throw new QuorateError('MIGRATION_BLOCKED', why);
+  }
+}
+
+/** Does one batch, and the switch if nothing is left. Returns undefined if the migration does not run online. */
+function advance(work: SchemaWork, request: Request): object | undefined {
+  const progress = copySome(work, request);
+  if (progress === undefined) return undefined;
   const { maySwitch, ...told } = progress;
   if (!maySwitch) return { ...COPYING, ...told };
   // This request has the write lock until it ends, so the shadows still lack nothing.
-  const answer = migrate(work, online, onlineOf(work).prepared(request));
+  const answer = migrate(work, request, onlineOf(work).prepared(request));
   if ('outcome' in answer && answer.outcome === 'rehearse')
     onlineOf(work).keep(request, DRY_RUN_MS);
   else onlineOf(work).forget(request);
@@ -80,21 +109,32 @@ function migrateAtOnce(work: SchemaWork, request: Request): object {
   try {
     return migrate(work, request);
   } catch (error) {
-    const { job } = work;
-    const { stop } = job;
     if (!TOO_MUCH.has(reasonOf(work, request, error).code)) throw error;
-    let isOnline = false;
-    job.stop = undefined;
-    note(work, request, (store, entry) => {
-      const catalog = readCatalog(store.sql, new Set());
-      if (whyNotOnline(store.sql, catalog, schemaScript(request.sql), request) !== undefined)
-        return;
-      store.job(entry).cancelled();
-      store.job(entry).putOnline();
-      isOnline = true;
+    const isOnline = recover(work, request, (job, sql) => {
+      const catalog = readCatalog(sql, new Set());
+      if (whyNotOnline(sql, catalog, schemaScript(request.sql), request) !== undefined)
+        return false;
+      job.cancelled();
+      job.putOnline();
+      return true;
     });
     if (isOnline) return COPYING;
-    job.stop ??= stop;
     throw error;
   }
+}
+
+/** Call this when a limit has stopped the request. `record` returns true if it has recorded how the migration goes on. */
+function recover(
+  work: SchemaWork,
+  request: Request,
+  record: (job: MigrationJob, sql: InternalSql) => boolean,
+): boolean {
+  const { stop } = work.job;
+  let goesOn = false;
+  work.job.stop = undefined;
+  note(work, request, (store, entry) => {
+    goesOn = record(store.job(entry), store.sql);
+  });
+  if (!goesOn) work.job.stop ??= stop;
+  return goesOn;
 }
