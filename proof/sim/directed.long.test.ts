@@ -58,7 +58,7 @@ async function readAtNode(
   register: Register,
   consistency: Consistency,
 ): Promise<void> {
-  const client = world.client(`reader-at-${address}`, [address]);
+  const client = world.client(`reader-at-${address}`, { servers: [address] });
   const database = client.database(DATABASE);
   while (!register.stopped) {
     const before = register.acknowledged;
@@ -112,7 +112,7 @@ async function depose(world: World, register: Register): Promise<void> {
   await world.sleep(world.random.float() * 50);
   register.seen.leased += old.node?.status().counters.leasedReads ?? 0;
   isolate(world, old, world.random.float() < 0.7);
-  const writer = world.client('writer', others);
+  const writer = world.client('writer', { servers: others });
   const database = writer.database(DATABASE, { timeoutMs: 1000 });
   await world.persist(() => database.execute('UPDATE counter SET n = max(n, 1) + 1'));
   const row = await world.persist(() => database.first<{ n: number }>('SELECT n FROM counter'));

@@ -1,17 +1,19 @@
 import type { Client as ClusterClient, Database } from '../../src/client/index.ts';
-import { randomBelow } from '../../src/common/base/index.ts';
+import { randomBelow, type ThresholdName } from '../../src/common/base/index.ts';
 import { Violation } from './invariants/violation.ts';
 import { OnlineRun } from './online/online-run.ts';
 import { type PlannedFault, planFaults } from './profile/fault-plan.ts';
 import { drawProfile, type Profile, type ProfileName } from './profile/profile.ts';
 import { NO_REDUCTION, type Reduction, reduceProfile } from './profile/reduction.ts';
 import { runTrial } from './signals/run-trial.ts';
+import { SwarmRun } from './swarm/swarm-run.ts';
 import { Client, type History, type Lie, lying, observed, PlainClient } from './workloads/index.ts';
 import type { Workload } from './workloads/workload.ts';
 import { Faults } from './world/faults.ts';
-import { checkNoDraftIsLeft } from './world/left-drafts.ts';
+import { checkNothingIsHeld } from './world/nothing-held.ts';
 import { OldDisks } from './world/old-disks.ts';
 import { SecondCluster } from './world/second-cluster.ts';
+import { crossedThresholds, setThresholds } from './world/thresholds.ts';
 import { BeyondAtlas } from './world/too-many-faults.ts';
 import { DATABASE, type Platform, streamOf, World } from './world/world.ts';
 
@@ -63,6 +65,8 @@ export interface RunReport {
   readonly reads: number;
   /** Number of histories that a checker could not decide. */
   readonly undecided: number;
+  /** The thresholds behind which the run has taken another path. */
+  readonly crossed: readonly ThresholdName[];
   /** Equal for equal seeds. */
   readonly traceHash: string;
 }
@@ -112,6 +116,7 @@ class Run {
   readonly #world: World;
   readonly #secondCluster: SecondCluster | undefined;
   readonly #online: OnlineRun | undefined;
+  readonly #swarm: SwarmRun | undefined;
   /** What the clients run. */
   readonly #workload: Pick<Workload, 'step' | 'check'>;
   /** When the faults began. */
@@ -128,11 +133,23 @@ class Run {
     this.#world = new World(options, options.seed, reduced, options.trace);
     if (reduced.secondCluster) this.#secondCluster = new SecondCluster(this.#world);
     if (reduced.migratesOnline) this.#online = new OnlineRun(this.#world, options.module);
-    this.#workload = options.workload ?? this.#online ?? this.#world.mix;
+    if (reduced.swarm) this.#swarm = new SwarmRun(this.#world, reduced.swarm, () => this.#isCalm);
+    this.#workload = options.workload ?? this.#online ?? this.#swarm ?? this.#world.mix;
+  }
+
+  /** Whether the run has no faults at all, so that no client is ever cut off. */
+  get #isFaultless(): boolean {
+    return this.#world.profile.swarm?.features.includes('faults') === false;
+  }
+
+  /** Whether programs run without pauses now. */
+  get #isCalm(): boolean {
+    return this.#areFaultsOver || this.#isFaultless;
   }
 
   async run(): Promise<RunReport> {
-    const { scheduler } = this.#world;
+    const { scheduler, profile } = this.#world;
+    setThresholds(profile.swarm?.thresholds);
     try {
       return await this.#run();
     } catch (error) {
@@ -140,6 +157,8 @@ class Run {
       this.#world.note(`the run fails: ${text}`);
       this.#options.failedAt?.(Math.max(0, scheduler.now() - this.#beganMs));
       throw error;
+    } finally {
+      setThresholds();
     }
   }
 
@@ -148,6 +167,7 @@ class Run {
     const { admin, churn, profile } = world;
     await world.form();
     if (this.#online) await world.drive(this.#online.prepare(), LIVENESS_MS * 4, 'the first rows');
+    if (this.#swarm) await world.drive(this.#swarm.prepare(), LIVENESS_MS * 4, 'the shop to open');
     world.network.faults = profile.network;
     this.#beganMs = world.scheduler.now();
     world.note('faults begin');
@@ -167,6 +187,7 @@ class Run {
     if (profile.oldDisksEveryMs > 0) oldDisks.start(profile.oldDisksEveryMs);
     this.#secondCluster?.start();
     this.#online?.deploy().catch((error: unknown) => world.fail(error));
+    this.#swarm?.deploy(durationMs);
     if (profile.trial === undefined) await this.#underFaults(durationMs);
     else await world.drive(runTrial(world, profile.trial), TRIAL_MS, 'the trial to end');
     world.note('faults end');
@@ -177,13 +198,16 @@ class Run {
       // Ends faults of machines whose addresses the other cluster had.
       await faults.end();
       await Promise.all([churn.stop(), oldDisks.stop(), endClients(clients)]);
+      await this.#swarm?.finish();
       // Ends faults of machines that joined meanwhile.
       await faults.end();
     };
     await world.drive(calmDown(), LIVENESS_MS * 4, 'clients and changes to end');
     const database = admin.database(DATABASE, { timeoutMs: LIVENESS_MS });
-    const proof = (): Promise<void> =>
-      world.drive(this.#prove(database), LIVENESS_MS * 4, 'the cluster to serve and agree');
+    const proof = async (): Promise<void> => {
+      await world.drive(checkNothingIsHeld(world, !this.#isFaultless), HOUR_MS, 'nodes to let go');
+      await world.drive(this.#prove(database), LIVENESS_MS * 4, 'the cluster to serve and agree');
+    };
     await (beyondAtlas === undefined ? proof() : beyondAtlas.unlessDead(proof));
     const closed = [admin.close(), ...clients.map(({ connection }) => connection.close())];
     await world.drive(Promise.all(closed), LIVENESS_MS, 'the clients to close');
@@ -207,7 +231,8 @@ class Run {
     for (let more = 0; durationMs >= LONG_MS && more < ROUNDS_MORE; more++) {
       const { history, acknowledged } = world.mix;
       const hasOwnHistory = world.profile.only !== undefined && world.profile.only !== 'rows';
-      const writes = hasOwnHistory ? acknowledged : history.count('ok');
+      const writes =
+        this.#swarm?.acknowledged ?? (hasOwnHistory ? acknowledged : history.count('ok'));
       if (writes >= ENOUGH_WRITES) break;
       await world.advance(durationMs / 2);
     }
@@ -242,7 +267,7 @@ class Run {
       const connection =
         this.#world.stream(`place of ${host}`).uint32() % 2 === 0
           ? this.#world.client(host)
-          : this.#world.program(host, () => this.#areFaultsOver);
+          : this.#world.program(host, () => this.#isCalm);
       const database = this.#database(connection, number);
       const pipelined = connection.database(DATABASE, { pipelined: true });
       const client = new Client({
@@ -273,14 +298,13 @@ class Run {
     await this.#world.persist(() => database.execute(last));
     await this.#workload.check(database, () => scheduler.now());
     await this.#world.agree();
-    if (this.#world.profile.isConcurrent) await checkNoDraftIsLeft(this.#world);
   }
 
   #report(faults: number): RunReport {
     const { scheduler, trace, invariants, mix } = this.#world;
     const { history } = mix;
     const { undecided } = mix;
-    const { acknowledged } = this.#online ?? mix;
+    const { acknowledged } = this.#online ?? this.#swarm ?? mix;
     const rolledBack = history.count('failed');
     const unknown = history.count('unknown');
     const { reads } = history;
@@ -297,6 +321,7 @@ class Run {
       unknown,
       reads,
       undecided,
+      crossed: crossedThresholds(),
       traceHash: trace.toString(),
     };
   }

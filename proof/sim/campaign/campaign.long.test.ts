@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { THRESHOLD_NAMES } from '../profile/swarm.ts';
 import type { RunReport } from '../run.ts';
 import { Campaign, spread } from './campaign.ts';
 import { parseSettings } from './settings.ts';
@@ -11,6 +12,7 @@ function report(seed: number, simulatedMs: number, faults: number, acknowledged:
     unknown: 0,
     reads: 0,
     undecided: 1,
+    crossed: seed === 1 ? [] : (['drafts'] as const),
     traceHash: 'h',
   };
   return { seed, simulatedMs, faults, acknowledged, ...rest } satisfies RunReport;
@@ -35,6 +37,8 @@ test('a campaign reports its speed, its distribution, and how to repeat failures
     'acknowledged writes min 49, median 60, max 80',
     '1 of 3 with at least 30 s, 1 fault and 50 acknowledged writes',
     '3 histories without a verdict: the search for an order took too long',
+    'seeds that crossed each threshold:',
+    ...THRESHOLD_NAMES.map((name) => `  ${name} ${name === 'drafts' ? 2 : 0}`),
     'failed: seed 4: ACK: 7 is gone',
     '  again 4 disk',
   ]);

@@ -1,4 +1,5 @@
 import type { ProfileName } from '../profile/profile.ts';
+import { THRESHOLD_NAMES } from '../profile/swarm.ts';
 import type { RunReport } from '../run.ts';
 import type { Failure } from './shrinker.ts';
 
@@ -76,6 +77,10 @@ export class Campaign {
       `acknowledged writes ${spread(reports.map(({ acknowledged }) => acknowledged))}`,
       `${useful.length} of ${reports.length} with at least 30 s, 1 fault and 50 acknowledged writes`,
       `${undecided} histories without a verdict: the search for an order took too long`,
+      'seeds that crossed each threshold:',
+      ...THRESHOLD_NAMES.map(
+        (name) => `  ${name} ${reports.filter(({ crossed }) => crossed.includes(name)).length}`,
+      ),
     ];
   }
 

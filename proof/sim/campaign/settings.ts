@@ -18,7 +18,8 @@ Runs whole nodes and clients on simulated time, network and disks. The same seed
   --runs N         so many runs to shrink a seed at most (default 60)
   --skip N,N..N    leave out planned faults, by number
   --without A,B    leave out parts of the profile, of ${PART_NAMES.slice(0, 7).join(', ')},
-                   ${PART_NAMES.slice(7).join(', ')}
+                   ${PART_NAMES.slice(7, 17).join(', ')},
+                   ${PART_NAMES.slice(17).join(', ')}
   --clients N      so many clients
   --only WORKLOAD  of ${WORKLOAD_NAMES.join(', ')}
   --end-after S    end the faults after so many simulated seconds, although they are planned for longer

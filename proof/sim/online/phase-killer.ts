@@ -145,9 +145,9 @@ export class PhaseKiller {
     if (isApplied) return hasShadow ? 'freeing' : undefined;
     if (!hasShadow) return this.#dryRunAt && 'dry run';
     if (!hasCopiedRows) return 'created';
-    const changesSchema = leaders.some(({ stores }) => {
-      const store = stores?.find(DATABASE);
-      return store instanceof PageStore && store.head.schema !== store.published.schema;
+    const changesSchema = leaders.some(({ threads }) => {
+      const store = threads?.machine.directory.find(DATABASE);
+      return store !== undefined && store.head.schema !== store.published.schema;
     });
     if (changesSchema) return 'switching';
     return isReady ? 'ready' : this.#told;

@@ -4,6 +4,7 @@ import { CALM_NETWORK, type NetworkFaults } from '../twins/network.ts';
 import type { PortDelays } from '../twins/ports.ts';
 import { NO_SLOW_STATEMENTS, type SlowStatements } from '../twins/statement-times.ts';
 import { drawWeights, FAULT_KINDS, type FaultKind, type FaultWeights } from './fault-plan.ts';
+import { drawSwarm, type Swarm } from './swarm.ts';
 import { drawTrial, type Pick, type Trial } from './trial.ts';
 
 /** Everything that one seed draws: mild and harsh runs, slow disks, long queues between threads. */
@@ -64,6 +65,8 @@ export interface Profile {
   readonly transactionBytes?: number | undefined;
   /** Checks the health signals in one scenario, which decides how long the run takes. */
   readonly trial?: Trial | undefined;
+  /** The features that the run mixes, and its tiny thresholds. */
+  readonly swarm?: Swarm | undefined;
 }
 
 /**
@@ -102,6 +105,7 @@ export const PROFILE_NAMES = [
   'formats',
   'concurrent',
   'online',
+  'swarm',
 ] as const;
 export type ProfileName = (typeof PROFILE_NAMES)[number];
 
@@ -339,6 +343,37 @@ export function drawProfile(random: Random, name: ProfileName = 'mixed'): Profil
         downMs: pick(100, 500),
         partitionMs: pick(300, 1500),
       };
+    case 'swarm': {
+      const swarm = drawSwarm(random, pick);
+      const hasFaults = swarm.features.includes('faults');
+      return {
+        ...profile,
+        ...still,
+        ...timersOf({ electionTimeoutMs: 800 }),
+        swarm,
+        isConcurrent: swarm.features.includes('concurrent'),
+        nodes: pick(1, 3, 3),
+        addresses: 3,
+        clients: pick(2, 4),
+        thinkMs: pick(150, 300),
+        patience: 1,
+        network: hasFaults ? profile.network : { ...CALM_NETWORK, latencyMs: pick(0.05, 0.5, 5) },
+        diskLatencyMs: { min: 0.05, max: pick(0.2, 2) },
+        ports: {
+          lowestMs: 0,
+          highestMs: pick(0, 1),
+          holdRate: pick(0.05, 0.3, 0.6),
+          holdMs: pick(2, 10),
+        },
+        slowStatements: { rate: pick(0, 0.05), longestMs: hasFaults ? 1000 : 20 },
+        entryPages: pick(6, 64, 64),
+        segmentBytes: 256 * 1024,
+        faultWeights: hasFaults ? profile.faultWeights : {},
+        faultEveryMs: pick(1000, 2500),
+        downMs: pick(100, 1000),
+        partitionMs: pick(300, 1500),
+      };
+    }
     case 'signals': {
       const trial = drawTrial(pick);
       const nodes = pick(3, 3, 5);

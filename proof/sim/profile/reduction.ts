@@ -1,5 +1,12 @@
 import { NO_SLOW_STATEMENTS } from '../twins/statement-times.ts';
 import type { Profile } from './profile.ts';
+import type { Feature } from './swarm.ts';
+
+function lacking(feature: Feature): (profile: Profile) => Partial<Profile> {
+  return ({ swarm }) => ({
+    swarm: swarm && { ...swarm, features: swarm.features.filter((each) => each !== feature) },
+  });
+}
 
 /** Parts of a profile that a run can do without. */
 const PARTS = {
@@ -22,6 +29,19 @@ const PARTS = {
   'clock-skew': () => ({ clockSkew: 0 }),
   'slow-disks': () => ({ diskLatencyMs: { min: 0.05, max: 0.2 } }),
   snapshots: () => ({ snapshotEntries: 100_000 }),
+  thresholds: ({ swarm }) => ({ swarm: swarm && { ...swarm, thresholds: {} } }),
+  workloads: ({ swarm }) => ({ swarm: swarm && { ...swarm, workloads: [] } }),
+  concurrent: lacking('concurrent'),
+  pipelined: lacking('pipelined'),
+  connections: lacking('connections'),
+  streams: lacking('streams'),
+  'giving-up': lacking('giving-up'),
+  tokens: lacking('tokens'),
+  tenants: lacking('tenants'),
+  renames: lacking('renames'),
+  online: lacking('online'),
+  feeds: lacking('feeds'),
+  locks: lacking('locks'),
 } as const satisfies Record<string, (profile: Profile) => Partial<Profile>>;
 
 export type Part = keyof typeof PARTS;

@@ -60,6 +60,21 @@ export function memoryFile(): TemporaryFile {
   return file;
 }
 
+/** Creates temporary files in memory, and counts those that are open. */
+export class CountedFiles {
+  readonly #open = new Set<TemporaryFile>();
+
+  get open(): number {
+    return this.#open.size;
+  }
+
+  readonly create = (): TemporaryFile => {
+    const file: TemporaryFile = { ...memoryFile(), close: () => void this.#open.delete(file) };
+    this.#open.add(file);
+    return file;
+  };
+}
+
 /** Returns a function that reads pages of the page file with `readPlace`, and others from temporary files in memory. */
 export function withMemoryFiles(readPlace: ReadStoredPage): ReadStoredPage {
   return (place, checksum, target, offset, shared) => {

@@ -122,7 +122,7 @@ async function writeThrough(
   timeoutMs: number,
 ): Promise<void> {
   if (address === undefined) return;
-  const client = world.client('newcomer', [address]);
+  const client = world.client('newcomer', { servers: [address] });
   const sql = 'INSERT OR REPLACE INTO t VALUES (0, -1, ?)';
   await client
     .database(DATABASE)

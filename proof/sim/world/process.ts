@@ -32,6 +32,7 @@ import type {
   FromReader,
   Machine,
   ReadEnvironment,
+  Reader,
   ToMachine,
   ToReader,
 } from '../../../src/core/machine/index.ts';
@@ -42,6 +43,7 @@ import {
   SHARED_READ_STATE_BYTES,
   SharedReadState,
 } from '../../../src/core/node/index.ts';
+import type { TokenSource } from '../../../src/core/server/index.ts';
 import type { Invariants } from '../invariants/invariants.ts';
 import { Witness } from '../invariants/witness.ts';
 import { routesOf } from '../twins/bottlenecks.ts';
@@ -52,8 +54,9 @@ import type { SimulatedNetwork } from '../twins/network.ts';
 import { type PortDelays, simulatedPorts } from '../twins/ports.ts';
 import { ProcessClock, type Scheduler } from '../twins/scheduler.ts';
 import { type SlowStatements, StatementTimes } from '../twins/statement-times.ts';
-import { memoryFile, withMemoryFiles } from '../twins/temporary-file.ts';
+import { CountedFiles, memoryFile, withMemoryFiles } from '../twins/temporary-file.ts';
 import type { TraceHash } from '../twins/trace-hash.ts';
+import { WorkingClock } from '../twins/working-clock.ts';
 import type { LogFormats } from './log-formats.ts';
 import { CURRENT_CODE, type NodeCode } from './node-code.ts';
 import { type Arrival, watchedServices } from './watched-services.ts';
@@ -75,6 +78,10 @@ export interface Environment {
   readonly ports: PortDelays;
   /** Returns how long statements take now. */
   readonly slowStatements: () => SlowStatements;
+  /** Whether time passes within a statement. */
+  readonly hasWorkingClocks: boolean;
+  /** Returns where the node with this address and clock looks tokens up. */
+  readonly tokens: (address: string, clock: Clock) => TokenSource;
   /** Greatest error of a clock's speed, as a share. */
   readonly clockSkew: number;
   /** Returns the current error of a machine's wall clock, which jumps. */
@@ -133,8 +140,10 @@ export class SimulatedProcess {
   #node: Node | undefined;
   /** Database pages that programs in the process see, also after the node has died. */
   published: (ReadEnvironment & { readonly reads: SharedReadState }) | undefined;
-  /** The databases of the node; undefined if it runs a released version. */
-  stores: Machine['directory'] | undefined;
+  /** The threads of the node that run SQL; undefined if it runs a released version. */
+  threads: { readonly machine: Machine; readonly reader: Reader } | undefined;
+  /** The temporary files of its statements. */
+  temporaryFiles = new CountedFiles();
   /** At the last crash: highest index that a leader of this node's term had counted as stored here. */
   #counted: LogIndex = logIndex(0);
   /** Whether the machine was removed with its disk, so that it never starts again. */
@@ -388,24 +397,30 @@ export class SimulatedProcess {
     const hasShortReader = draw % 2 === 0;
     const memory = draw % 4 < 2 ? { memoryBytes: 2 ** 17 } : {};
     // Some of the latter put the other pages into a temporary file.
-    const temporaryFile = draw % 8 < 2 ? memoryFile : undefined;
+    const spills = draw % 8 < 2;
+    this.temporaryFiles = new CountedFiles();
+    const temporaryFile = this.temporaryFiles.create;
+    const threadClock = (): Clock =>
+      this.#environment.hasWorkingClocks ? new WorkingClock(clock) : clock;
     const { entryPages, transactionBytes } = this.#environment;
     const limits = { entryPages, transactionBytes };
     const machine = new code.Machine({
       port: machineEnd,
       arena: new code.SlotArena({ poison: true, ...memory }),
       module,
-      clock,
+      clock: threadClock(),
       random: own,
       limits,
       readPlace: withMemoryFiles(this.#readPlace),
       temporaryFile,
     });
+    // The file for pages stays open for as long as the node runs.
+    machine.arena.temporaryFile = spills ? memoryFile : undefined;
     const { directory } = machine;
-    new code.Reader({
+    const readerThread = new code.Reader({
       port: readerEnd,
       module,
-      clock,
+      clock: threadClock(),
       random: own,
       directory,
       temporaryFile,
@@ -422,7 +437,7 @@ export class SimulatedProcess {
     const reads = new SharedReadState(clock, readMemory);
     // Today's programs cannot read the memory of another version. They use the network then.
     this.published = released ? undefined : { ...published, reads };
-    this.stores = released ? undefined : directory;
+    this.threads = released ? undefined : { machine, reader: readerThread };
     const grantsLeases = !released && this.#environment.clockSkew <= LEASE_SKEW;
     if (grantsLeases)
       this.#environment.invariants.leases.started(this.id, () => reads.leased()?.index);
@@ -483,6 +498,7 @@ export class SimulatedProcess {
       services: isEarlier && !released ? likeEarlier(services) : services,
       hash,
       limits: code.LIMITS,
+      tokens: this.#environment.tokens(this.address, clock),
       dqliteReads: this.#environment.dqliteReads,
       logger: log,
       clock,

@@ -11,6 +11,7 @@ import {
   type Network,
   type NodeId,
   type Random,
+  Threshold,
 } from '../../../src/common/base/index.ts';
 import { Latency } from '../../../src/common/metrics/index.ts';
 import type { Grant } from '../../../src/common/wire/index.ts';
@@ -133,7 +134,7 @@ export class HostingProgram implements InProcessNode {
     if (published === undefined) return undefined;
     if (this.#life?.published !== published) {
       const forks = Forks.forTransactions(published, {
-        budget: { progress: 8, pages: this.#pages },
+        budget: { progress: 8, pages: new Threshold(this.#pages) },
       });
       const reader = new ShortReader(Forks.short(published));
       this.#life?.confirmations.close();

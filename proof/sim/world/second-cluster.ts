@@ -42,7 +42,7 @@ export class SecondCluster {
     const { length } = world.fleet.addresses;
     const few = Math.floor((length - 1) / 2);
     this.#displacedMost = this.#random.float() < 0.5 ? few : length;
-    this.#client = world.client('second-admin', world.fleet.addresses, this.#fleet);
+    this.#client = world.client('second-admin', { fleet: this.#fleet });
     this.#churn = new Churn({
       fleet: this.#fleet,
       admin: this.#client,

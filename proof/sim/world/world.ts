@@ -1,5 +1,6 @@
 import { type Client, createClient, type DatabaseDigest } from '../../../src/client/index.ts';
 import {
+  type Clock,
   type HashFactory,
   hangUp,
   LIMITS,
@@ -12,6 +13,7 @@ import {
   utf8,
 } from '../../../src/common/base/index.ts';
 import { crc32 } from '../../../src/common/wire/index.ts';
+import type { TokenSource } from '../../../src/core/server/index.ts';
 import { SchemaWitness } from '../checkers/index.ts';
 import { Invariants, Violation } from '../invariants/invariants.ts';
 import { isPatient, type Profile } from '../profile/profile.ts';
@@ -64,6 +66,14 @@ export interface Platform {
   readonly earlierCode?: NodeCode | undefined;
 }
 
+/** How a client reaches its cluster. By default it knows all addresses of the first one, and has all rights. */
+interface ClientPlace {
+  readonly servers?: readonly string[];
+  readonly fleet?: Fleet;
+  readonly program?: HostingProgram;
+  readonly token?: string | undefined;
+}
+
 /** Simulated time, network and machines, all from one seed, and the loop in which time passes. */
 export class World {
   readonly scheduler = new Scheduler();
@@ -110,7 +120,7 @@ export class World {
     this.mix = new Mix(
       this.stream('workloads'),
       profile.clockSkew,
-      only === undefined ? undefined : [only],
+      only === undefined ? profile.swarm?.workloads : [only],
     );
     const { scheduler, invariants, trace } = this;
     this.network = new SimulatedNetwork(scheduler, this.stream('network'), profile.network, trace);
@@ -133,6 +143,8 @@ export class World {
       hash: platform.hash,
       ports: profile.ports,
       slowStatements: () => this.slowStatements,
+      hasWorkingClocks: profile.swarm !== undefined,
+      tokens: (address: string, clock: Clock) => this.#tokens(address, clock),
       clockSkew: profile.clockSkew,
       wallOffsetMs: (id: NodeId) => this.#wallOffsetMs(id),
       diskLatencyMs: profile.diskLatencyMs,
@@ -168,6 +180,20 @@ export class World {
     this.admin = this.client('admin');
     this.churn = new Churn(this);
     this.participants = only === 'upgrades' ? this.#participants() : undefined;
+  }
+
+  /** A node asks the cluster for tokens with a client of its own. */
+  #tokens(address: string, clock: Clock): TokenSource {
+    let client: Client | undefined;
+    const store = (): TokenSource => {
+      const [network, random] = [this.network.at(address), this.stream(`tokens at ${address}`)];
+      client ??= createClient({ network, clock, random, servers: this.fleet.addresses });
+      return client.cluster.tokens;
+    };
+    return {
+      find: (text) => store().find(text),
+      revokedAmong: (texts) => store().revokedAmong(texts),
+    };
   }
 
   #participants(): ParticipantHost {
@@ -277,12 +303,8 @@ export class World {
   }
 
   /** A client on a host of its own. */
-  client(
-    host: string,
-    servers: readonly string[] = this.fleet.addresses,
-    fleet = this.fleet,
-    program?: HostingProgram,
-  ): Client {
+  client(host: string, place: ClientPlace = {}): Client {
+    const { servers = this.fleet.addresses, fleet = this.fleet, program, token } = place;
     return createClient({
       network: this.clientNetwork(host, fleet),
       clock: program?.clock ?? this.scheduler,
@@ -290,6 +312,7 @@ export class World {
       servers,
       inProcess: program,
       member: program?.id,
+      token,
     });
   }
 
@@ -320,7 +343,7 @@ export class World {
       program.clock.pause(until);
     };
     void program.freeze(pause, isOver);
-    return this.client(host, this.fleet.addresses, this.fleet, program);
+    return this.client(host, { program });
   }
 
   /** Runs events until the promise settles. LIVE is broken if that takes longer than `limitMs`. */

@@ -1,6 +1,6 @@
 import type { LocalQuery, LocalResult } from '../../client/index.ts';
-import { isBytes, type Value } from '../../common/base/index.ts';
-import { PROGRESS_OPERATIONS, type Statement } from '../../core/engine/index.ts';
+import { isBytes, THRESHOLDS, type Value } from '../../common/base/index.ts';
+import type { Statement } from '../../core/engine/index.ts';
 import { type Budget, SHORT_BUDGET } from '../../core/machine/index.ts';
 import { takeValues } from './take-values.ts';
 
@@ -25,7 +25,10 @@ export class ResultBudget implements Budget {
   #bytes = 0;
 
   get progress(): number {
-    return SHORT_BUDGET.progress + Math.floor(this.#earnedOperations / PROGRESS_OPERATIONS);
+    return (
+      SHORT_BUDGET.progress +
+      Math.floor(this.#earnedOperations / THRESHOLDS.progressOperations.value)
+    );
   }
 
   /** Like `takeValues`, but the rows extend this budget until the query ends. */
@@ -33,7 +36,7 @@ export class ResultBudget implements Budget {
     try {
       return takeValues(statement, query, this.#earn);
     } finally {
-      this.wasExtended ||= this.#earnedOperations >= PROGRESS_OPERATIONS;
+      this.wasExtended ||= this.#earnedOperations >= THRESHOLDS.progressOperations.value;
       this.#earnedOperations = 0;
       this.#rows = 0;
       this.#bytes = 0;

@@ -20,6 +20,11 @@ export class Threshold {
     return true;
   }
 
+  /** Whether an amount is above the threshold, which counts as a crossing. */
+  isExceededBy(amount: number): boolean {
+    return amount !== this.value && this.isReachedBy(amount);
+  }
+
   /** Counts a crossing, for code that computes with `value`. */
   crossed(): void {
     this.crossings++;
@@ -53,6 +58,26 @@ export const THRESHOLDS = {
   readerConnections: new Threshold(128),
   /** Number of drafts that are open on one node, or on one thread. */
   drafts: new Threshold(LIMITS.concurrentTransactions),
+  /** Size of a concurrent transaction's script above which the transaction takes the write lock. */
+  draftBytes: new Threshold(LIMITS.concurrentBytes),
+  /** Number of operations of SQLite's virtual machine between two calls of the progress hook. */
+  progressOperations: new Threshold(1000),
+  /** Size at which a batch of rows ends. */
+  rowsBatchBytes: new Threshold(32 * 1024),
+  /** Number of row batches that a server requests at once, even if its client accepts more. Bounds buffering. */
+  requestedBatches: new Threshold(4),
+  /** Number of pages that a query may read on a thread with other duties. A reader runs a longer one. */
+  shortReadPages: new Threshold(64),
+  /** Number of busy connections at which the consensus thread leaves new transactions to the SQL thread. */
+  shortTransactions: new Threshold(64),
+  /** The most pages that a transaction on a fast path encodes or rolls back without a pause. */
+  forkPages: new Threshold(1024),
+  /** Size of the part of a temporary file that is in memory. */
+  temporaryBufferBytes: new Threshold(1024 * 1024),
+  /** Number of compiled statements that a connection keeps. */
+  cachedStatements: new Threshold(64),
+  /** Number of idle session connections that the SQL thread keeps open for each database. */
+  idleSessionConnections: new Threshold(8),
 } as const;
 
 export type ThresholdName = keyof typeof THRESHOLDS;

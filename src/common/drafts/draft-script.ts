@@ -1,4 +1,4 @@
-import { addToCount, type Clock, DecodeError, LIMITS, type LockReason } from '../base/index.ts';
+import { addToCount, type Clock, DecodeError, type LockReason, THRESHOLDS } from '../base/index.ts';
 import type { DraftWork, ReplayWork } from '../wire/index.ts';
 import { conflictAt } from './conflict.ts';
 import type { DraftAnswer, StepResult } from './draft-answer.ts';
@@ -79,7 +79,7 @@ export class DraftScript {
       if (reason !== undefined) return reason;
       bytes += bytesOf(step);
     }
-    return bytes > LIMITS.concurrentBytes ? 'size' : undefined;
+    return THRESHOLDS.draftBytes.isExceededBy(bytes) ? 'size' : undefined;
   }
 
   /** Returns the ids for which the transaction should take a ticket before these steps; undefined = none. */

@@ -3,7 +3,7 @@ import { createRequire } from 'node:module';
 import { describe, expect, it } from 'vitest';
 import { ForkClient, forksOf } from '../../../test/support/machine/fork-client.ts';
 import { ReaderWorld, sqlite, useSqlite, World } from '../../../test/support/machine/world.ts';
-import { LIMITS, SeededRandom } from '../../common/base/index.ts';
+import { LIMITS, SeededRandom, Threshold } from '../../common/base/index.ts';
 import { LOGGED, ROW_LOG_TABLES } from '../../common/sql/index.ts';
 import type { ReadEnvironment } from './fork/connection-pool.ts';
 import { Forks } from './fork/forks.ts';
@@ -34,7 +34,7 @@ function published({ machine, clock }: World): ReadEnvironment {
 
 const shortForks = (world: World): Forks => Forks.short(published(world));
 const applicationForks = (world: World): Forks =>
-  Forks.forTransactions(published(world), { budget: { progress: 1e9, pages: 1e9 } });
+  Forks.forTransactions(published(world), { budget: { progress: 1e9, pages: new Threshold(1e9) } });
 
 const ACCOUNTS = [
   'create table account (id integer primary key, cents integer, factor real) strict',
@@ -196,7 +196,11 @@ describe('a limit of a fast path is never visible (M22)', () => {
     const tables = Array.from({ length: 6 }, (_, i) => `create table t${i} (a unique)`);
     for (let pages = 0; pages < 16; pages++) {
       const world = ready(...tables);
-      const client = new ForkClient(world, 1, forksOf(world, { budget: { progress: 1e9, pages } }));
+      const client = new ForkClient(
+        world,
+        1,
+        forksOf(world, { budget: { progress: 1e9, pages: new Threshold(pages) } }),
+      );
       client.begin();
       expect(client.run(CHECKS[1])).toEqual({ rows: [['ok']], affected: 0 });
     }

@@ -1,4 +1,10 @@
-import { must, QuorateError, SeededRandom, type Value } from '../../../src/common/base/index.ts';
+import {
+  must,
+  QuorateError,
+  SeededRandom,
+  Threshold,
+  type Value,
+} from '../../../src/common/base/index.ts';
 import type { LentVersion, TransactionChanges } from '../../../src/common/wire/index.ts';
 import { DirectRun, type RunLimit } from '../../../src/core/machine/fork/direct-run.ts';
 import type { Fork } from '../../../src/core/machine/fork/fork.ts';
@@ -7,7 +13,7 @@ import { movedChanges } from '../../../src/core/machine/fork/staged-changes.ts';
 import type { MovedTransaction, SqlAnswer, Submit } from '../../../src/core/machine/messages.ts';
 import { rowsOf, sqlite, statementWork, type World } from './world.ts';
 
-const UNLIMITED: RunLimit = { budget: { progress: 1e9, pages: 1e9 } };
+const UNLIMITED: RunLimit = { budget: { progress: 1e9, pages: new Threshold(1e9) } };
 const DATABASE = 'main.db';
 
 /** Result of a statement as its client sees it: an error code, or rows. */

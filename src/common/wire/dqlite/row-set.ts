@@ -5,11 +5,11 @@ import {
   DecodeError,
   LIMITS,
   pad8,
+  THRESHOLDS,
   type Value,
 } from '../../base/index.ts';
 import {
   type IntegerReader,
-  ROWS_BATCH_BYTES,
   ROWS_END,
   ROWS_MORE,
   RowsWriter,
@@ -63,7 +63,7 @@ export class RowSetWriter extends RowsWriter {
   #kinds: readonly ColumnKind[] = [];
 
   get full(): boolean {
-    return this.writer.length >= ROWS_BATCH_BYTES && this.#isMessageFull();
+    return THRESHOLDS.rowsBatchBytes.isReachedBy(this.writer.length) && this.#isMessageFull();
   }
 
   #isMessageFull(): boolean {
@@ -81,7 +81,7 @@ export class RowSetWriter extends RowsWriter {
 
   beginNext(): void {
     this.#assertRowComplete();
-    this.writer = new ByteWriter(ROWS_BATCH_BYTES + LIMITS.rowsBatchBytes);
+    this.writer = new ByteWriter(THRESHOLDS.rowsBatchBytes.value + LIMITS.rowsBatchBytes);
     this.#beginMessage();
   }
 

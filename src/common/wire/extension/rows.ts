@@ -7,6 +7,7 @@ import {
   fromUtf8,
   pad8,
   shortAscii,
+  THRESHOLDS,
   utf8,
   type Value,
 } from '../../base/index.ts';
@@ -16,8 +17,6 @@ import { isInteger, readName, writeBytes, writeString } from './value.ts';
 /** In both protocols, a batch of rows ends with eight such bytes: the statement's last batch, or more to follow. */
 export const ROWS_END = 0xff;
 export const ROWS_MORE = 0xee;
-/** Result rows are sent in batches of about this size, which is large enough to keep the overhead per batch small. */
-export const ROWS_BATCH_BYTES = 32 * 1024;
 /** Space for the row that takes a batch past that size. Without it, every buffer would be doubled for its last row. */
 const LAST_ROW_BYTES = 2 * 1024;
 
@@ -72,7 +71,7 @@ export abstract class RowsWriter {
 /** Writes row batches of the extension (docs/spec/protocol-extension.md, "Row batch"). */
 export class ExtensionRowsWriter extends RowsWriter {
   get full(): boolean {
-    return this.writer.length >= ROWS_BATCH_BYTES;
+    return THRESHOLDS.rowsBatchBytes.isReachedBy(this.writer.length);
   }
 
   beginFirst(columns: readonly string[]): void {
@@ -83,7 +82,7 @@ export class ExtensionRowsWriter extends RowsWriter {
   }
 
   beginNext(): void {
-    this.writer = new ByteWriter(ROWS_BATCH_BYTES + LAST_ROW_BYTES).safe(0);
+    this.writer = new ByteWriter(THRESHOLDS.rowsBatchBytes.value + LAST_ROW_BYTES).safe(0);
   }
 
   text(bytes: Uint8Array): void {

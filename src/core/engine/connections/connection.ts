@@ -1,4 +1,11 @@
-import { assert, fromUtf8, QuorateError, SQLITE, utf8 } from '../../../common/base/index.ts';
+import {
+  assert,
+  fromUtf8,
+  QuorateError,
+  SQLITE,
+  THRESHOLDS,
+  utf8,
+} from '../../../common/base/index.ts';
 import {
   allowsQuotedStrings,
   classify,
@@ -44,7 +51,6 @@ import { type SqlFunction, type SqliteLibrary, sqliteError } from '../wasm/sqlit
 import { KeptMemory } from './kept-memory.ts';
 import { TemporaryTables } from './temporary-tables.ts';
 
-const CACHED_STATEMENTS = 64;
 const NO_FUNCTIONS: readonly SqlFunction[] = [];
 /** Functions whose results depend on the earlier statements of a connection (M11). */
 const COUNTER_FUNCTIONS = new Set(['last_insert_rowid', 'changes', 'total_changes']);
@@ -499,7 +505,7 @@ export class Connection extends Execution {
       return;
     }
     this.#idle.set(cacheKey, statement);
-    if (this.#idle.size <= CACHED_STATEMENTS) return;
+    if (!THRESHOLDS.cachedStatements.isExceededBy(this.#idle.size)) return;
     const [[oldest, unused]] = this.#idle;
     this.#idle.delete(oldest);
     if (unused !== undefined) this.#finalize(unused);

@@ -5,6 +5,7 @@ import {
   type QuorateError,
   SQLITE,
   type TemporaryFile,
+  THRESHOLDS,
   withAdvice,
 } from '../../../common/base/index.ts';
 import { type Allowance, TemporaryLimitError } from '../budgets/allowance.ts';
@@ -13,11 +14,9 @@ import { type SqliteLibrary, sqliteError } from '../wasm/sqlite-library.ts';
 import { OpenFiles } from './open-files.ts';
 
 const SECTOR_BYTES = 4096;
-/** Maximum size of the part of a file that is in memory. */
-const TAIL_BYTES = 1024 * 1024;
 const FIRST_BYTES = 16 * 1024;
 /** Limit on the buffers that are kept for the next files. A buffer has up to twice the size of its content. */
-const SPARE_BYTES = 4 * TAIL_BYTES;
+const SPARE_BYTES = 4 * THRESHOLDS.temporaryBufferBytes.usual;
 const NO_BYTES = new Uint8Array(0);
 
 export type CreateFile = (() => TemporaryFile) | undefined;
@@ -98,7 +97,10 @@ export class BufferedFile {
   }
 
   #fits(offset: number, end: number): boolean {
-    return offset >= this.#start && (end - this.#start <= TAIL_BYTES || this.#create === undefined);
+    if (offset < this.#start) return false;
+    return (
+      this.#create === undefined || !THRESHOLDS.temporaryBufferBytes.isExceededBy(end - this.#start)
+    );
   }
 
   #grow(length: number): void {

@@ -1,4 +1,4 @@
-import { QuorateError } from '../../../common/base/index.ts';
+import { QuorateError, type Threshold } from '../../../common/base/index.ts';
 import { placementOf } from '../../../common/paths/index.ts';
 import { classify } from '../../../common/sql/index.ts';
 import type { Connection, ConnectionHooks, Statement } from '../../engine/index.ts';
@@ -13,7 +13,7 @@ export interface Budget {
   /** Maximum number of calls of SQLite's progress handler, which runs once per thousand bytecode operations. */
   readonly progress: number;
   /** Maximum number of page reads. Limited separately, since one operation such as count(*) can read any number. */
-  readonly pages: number;
+  readonly pages: Threshold;
 }
 
 /** Limit of a query: a time in ms (0 = none), or, on a thread with other duties, a count of operations and pages. */
@@ -44,7 +44,7 @@ export class DirectRun {
       this.#statementMs = 0;
       this.hooks = {
         progress: () => this.#spent(++this.#progressed >= budget.progress),
-        pageRead: () => this.#spent(++this.#pages > budget.pages),
+        pageRead: () => this.#spent(budget.pages.isExceededBy(++this.#pages)),
         exhaust,
       };
     } else {

@@ -4,7 +4,7 @@ import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { ForkClient, forksOf, type Told } from '../../../../test/support/machine/fork-client.ts';
 import { Follower, ReaderWorld, useSqlite, World } from '../../../../test/support/machine/world.ts';
-import { must, PAGE_SIZE_BYTES } from '../../../common/base/index.ts';
+import { must, PAGE_SIZE_BYTES, Threshold } from '../../../common/base/index.ts';
 
 useSqlite(
   readFileSync(createRequire(import.meta.url).resolve('@sqlite.org/sqlite-wasm/sqlite3.wasm')),
@@ -93,7 +93,7 @@ const transaction = fc.record({
 const program = fc.record({
   vacuum: fc.constantFrom(0, 1, 2),
   /** Page limit of a statement with a loop in a fork; one that reads more moves to the SQL thread. */
-  pages: fc.constantFrom(5, 20, 1e9),
+  pages: fc.constantFrom(5, 20, 1e9).map((pages) => new Threshold(pages)),
   transactions: fc.array(transaction, { minLength: 1, maxLength: 5 }),
 });
 

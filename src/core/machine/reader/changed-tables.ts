@@ -26,8 +26,9 @@ export class ChangedTables {
     this.#clock = clock;
   }
 
-  get isTracking(): boolean {
-    return this.#watched.size > 0;
+  /** Number of tracked databases. */
+  get size(): number {
+    return this.#watched.size;
   }
 
   /** Answers `quorate_changes()`: the tables changed after log index `after`, as JSON; undefined = no answer now. */

@@ -4,6 +4,7 @@ import {
   type Limits,
   type LogIndex,
   QuorateError,
+  THRESHOLDS,
 } from '../../../common/base/index.ts';
 import type { MigrationClaim } from '../../../common/migration-rules/index.ts';
 import {
@@ -22,8 +23,6 @@ import type { SqlSession } from '../statement/sql-session.ts';
 /** SQLite cache sizes in pages: for the connection that autocommit writes share, and for a session's own (M11). */
 const WRITER_CACHE_PAGES = 1024;
 const SESSION_CACHE_PAGES = 64;
-/** Maximum number of idle session connections that are kept open. */
-const IDLE_SESSION_CONNECTIONS = 8;
 
 /** A seal (a set of page changes on its way into the log) that is not committed yet. */
 export interface SealInFlight {
@@ -113,7 +112,8 @@ export class MachineDatabase {
     const idle = this.#idleSessionConnections;
     const suited = idle.findLastIndex(({ names }) => names.suits(naming));
     // If none has these names, one that has others is used only when no more would be kept.
-    const at = suited < 0 && idle.length >= IDLE_SESSION_CONNECTIONS ? 0 : suited;
+    const at =
+      suited < 0 && THRESHOLDS.idleSessionConnections.isReachedBy(idle.length) ? 0 : suited;
     const hasQuota = this.#host.limits.databasePages < LIMITS.databasePages;
     const connection =
       at < 0 ? this.#open(SESSION_CACHE_PAGES, false, hasQuota) : idle.splice(at, 1)[0];
@@ -143,7 +143,9 @@ export class MachineDatabase {
   returnSessionConnection(connection: Connection): void {
     if (connection.closed) return;
     assert(connection.autocommit, 'a session connection is given back inside a transaction');
-    const isFull = this.#idleSessionConnections.length >= IDLE_SESSION_CONNECTIONS;
+    const isFull = THRESHOLDS.idleSessionConnections.isReachedBy(
+      this.#idleSessionConnections.length,
+    );
     if (isFull || !connection.isReusable || this.#private.has(connection)) connection.close();
     else {
       this.#idleSessionConnections.push(connection);

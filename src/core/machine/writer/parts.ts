@@ -2,6 +2,7 @@ import type { RequestEnd } from '../messages.ts';
 import type { MachineState } from './machine-state.ts';
 import type { WriteQueue } from './queue.ts';
 import type { Sealer } from './sealer.ts';
+import type { Tickets } from './tickets.ts';
 import type { Transactions } from './transactions.ts';
 import type { WriterJob } from './writer-session.ts';
 
@@ -10,5 +11,6 @@ export interface MachineParts extends MachineState {
   readonly queue: WriteQueue;
   readonly transactions: Transactions;
   readonly sealer: Sealer;
+  readonly tickets: Tickets;
   finish(job: WriterJob, end?: RequestEnd): boolean;
 }

@@ -39,6 +39,10 @@ export class Tickets {
     this.#state = state;
   }
 
+  get size(): number {
+    return this.#issued.size;
+  }
+
   /** `connection` reads the newest version of the database. */
   issue(database: string, connection: Connection, { wanted, returned }: TicketRequest): Ticket {
     this.#remove(this.#issued.get(returned));

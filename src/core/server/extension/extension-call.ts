@@ -4,6 +4,7 @@ import {
   failure,
   type LockReason,
   type RequestFailure,
+  THRESHOLDS,
 } from '../../../common/base/index.ts';
 import { STATEMENT_WRITES } from '../../../common/rights/index.ts';
 import { classify } from '../../../common/sql/index.ts';
@@ -28,9 +29,6 @@ import type {
 import { OUTPUT_HIGH_BYTES, type SessionOutput } from '../session-context.ts';
 import type { Usage } from './in-flight.ts';
 import { visibleChanges } from './visible.ts';
-
-/** Maximum number of row batches requested from the node at once, even if the client accepts more. Bounds buffering. */
-const AHEAD = 4;
 
 /** Row batches of at least this size are sent without a copy, since copying a huge one would delay heartbeats. */
 const LONG_BYTES = 64 * 1024;
@@ -135,7 +133,9 @@ export class ExtensionCall implements AnswerSink {
 
   /** Requests more row batches from the node, as far as the client's credits and the output buffer allow. */
   drained(): void {
-    const batches = Math.min(this.#credits, AHEAD - this.#requested);
+    const { requestedBatches } = THRESHOLDS;
+    const isAhead = requestedBatches.isExceededBy(this.#requested + this.#credits);
+    const batches = isAhead ? requestedBatches.value - this.#requested : this.#credits;
     if (this.running === undefined || this.#done || batches <= 0) return;
     if (this.#session.output.bufferedBytes >= OUTPUT_HIGH_BYTES) return;
     this.#credits -= batches;

@@ -1,0 +1,27 @@
+import { expect, test } from 'vitest';
+import { THRESHOLDS } from '../../src/common/base/index.ts';
+import { loadSqlite, sha256, turn } from './platform.ts';
+import { runSeed } from './run.ts';
+
+const options = {
+  module: loadSqlite(),
+  hash: sha256,
+  turn,
+  hours: 0.001,
+  profileName: 'swarm',
+} as const;
+
+test.each([9403315, 9403316, 9403317, 9403318])(
+  'ROWS, HELD: the features of seed %i work together',
+  async (seed) => {
+    const report = await runSeed({ ...options, seed });
+    expect(report.acknowledged).toBeGreaterThan(0);
+  },
+);
+
+test('a seed gives the same run again, and leaves the thresholds as they were', async () => {
+  const first = await runSeed({ ...options, seed: 9403335 });
+  expect(first.crossed.length).toBeGreaterThan(1);
+  expect(await runSeed({ ...options, seed: 9403335 })).toEqual(first);
+  for (const { value, usual } of Object.values(THRESHOLDS)) expect(value).toBe(usual);
+});
