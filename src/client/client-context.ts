@@ -7,8 +7,7 @@ import type {
   QuorateError,
   Random,
 } from '../common/base/index.ts';
-import type { IdUses } from '../common/drafts/index.ts';
-import type { Contention } from './contention.ts';
+import type { Contention, IdUses } from '../common/drafts/index.ts';
 import type { FeedStarts } from './coordination/feed-starts.ts';
 import type { LogWatcher } from './coordination/log-watcher.ts';
 import type { Deadlocks } from './deadlocks.ts';

@@ -6,12 +6,10 @@ import {
   type Step,
 } from '../../common/drafts/index.ts';
 import { plainEnd } from '../../common/paths/index.ts';
-import { classify } from '../../common/sql/index.ts';
 import { NO_RESULT, type StatementResult } from '../../common/wire/index.ts';
 import type { Call } from '../call.ts';
 import { asQuorateError, NotAnswered, withoutTransaction } from '../call-errors.ts';
 import type { ClientContext } from '../client-context.ts';
-import type { ConflictRate } from '../contention.ts';
 import type {
   Endpoint,
   LinkStream,
@@ -48,7 +46,7 @@ export async function beginConcurrent(
   if (attempt === 'last') return beginLocked(context, options, begin, 'last-retry', call);
   const leader = await context.dispatcher.run(AT_LEADER, call, async (endpoint) => endpoint);
   if (leader.runsDrafts !== true) return beginLocked(context, options, begin, 'older-leader', call);
-  return new ConcurrentStream(context, leader, options, begin, attempt === 'repeatable');
+  return new ConcurrentStream(context, leader, options, begin);
 }
 
 function beginLocked(
@@ -71,29 +69,19 @@ class ConcurrentStream implements LinkStream {
   readonly #leader: Endpoint;
   readonly #options: StreamOptions;
   readonly #begin: RunRequest;
-  readonly #mayRepeat: boolean;
   readonly #script: DraftScript;
   readonly #draft: ClientDraft;
   #locked: LinkStream | undefined;
-  /** Set if the transaction can be repeated, and so may take the write lock to avoid a likely conflict. */
-  #rate: ConflictRate | undefined;
   /** Resolves when all earlier requests have been served; undefined = they have. */
   #earlier: Promise<void> | undefined;
   #isClosed = false;
 
-  constructor(
-    context: ClientContext,
-    leader: Endpoint,
-    options: StreamOptions,
-    begin: RunRequest,
-    mayRepeat: boolean,
-  ) {
+  constructor(context: ClientContext, leader: Endpoint, options: StreamOptions, begin: RunRequest) {
     this.#context = context;
     this.#leader = leader;
     this.#options = options;
     this.#begin = begin;
-    this.#mayRepeat = mayRepeat;
-    this.#script = new DraftScript(context.clock, options.database, context.idUses);
+    this.#script = new DraftScript(context, options.database);
     this.#draft = new ClientDraft(context, this.#script);
   }
 
@@ -138,7 +126,7 @@ class ConcurrentStream implements LinkStream {
       this.#checkOpen();
       if (commits) return { done: await this.#commit(run, call) };
       const steps = stepsOf(run);
-      recorded = this.#lockReason(steps, call) ?? (await this.#runInDraft(steps, run, call));
+      recorded = this.#script.lockReason(steps) ?? (await this.#runInDraft(steps, run, call));
       this.#checkOpen();
       if (typeof recorded === 'string') {
         const locked = await this.#takeLock(recorded, run, call);
@@ -153,35 +141,18 @@ class ConcurrentStream implements LinkStream {
     return { done: this.#response(results, true) };
   }
 
-  #lockReason(steps: readonly Step[], call: Call): LockReason | undefined {
-    const needsRate = this.#mayRepeat && this.#rate === undefined;
-    // A savepoint, with which every batch begins, says nothing about the kind of transaction.
-    const first = needsRate && steps.find(({ sql }) => classify(sql).kind !== 'savepoint');
-    if (first) {
-      this.#rate = this.#context.contention.rateOf(this.#options.database, first.sql);
-      if (this.#rate.isHigh(call.clock.now())) return 'contention';
-    }
-    return this.#script.lockReason(steps);
-  }
-
   async #runInDraft(
     given: readonly Step[],
     run: RunRequest,
     call: Call,
   ): Promise<readonly RecordedStep[] | LockReason> {
-    const wanted = this.#script.wantedIds(given);
-    const ticket = wanted && (await takeTicket(this.#context, this.#begin, wanted, call));
-    return this.#draft.run(
-      ticket === undefined ? given : this.#script.withTicket(given, ticket),
-      run,
-      call,
+    const steps = await this.#script.withTicket(given, (wanted) =>
+      takeTicket(this.#context, this.#begin, wanted, call),
     );
-  }
-
-  /** Lets later transactions learn from this one. */
-  #record(isConflict: boolean, call: Call): void {
-    const mayHaveLackedTicket = this.#script.noteIdUse(isConflict);
-    if (!mayHaveLackedTicket) this.#rate?.record(isConflict, call.clock.now());
+    // The transaction may have been given up before it had a ticket to return.
+    if (this.#isClosed) this.#returnTicket();
+    this.#checkOpen();
+    return this.#draft.run(steps, run, call);
   }
 
   async #commit(run: RunRequest, call: Call): Promise<RunResponse> {
@@ -193,7 +164,7 @@ class ConcurrentStream implements LinkStream {
     );
     this.close();
     this.#script.replayed(rowidsOf(done));
-    this.#record(false, call);
+    this.#script.noteOutcome(false);
     return {
       index: done.index,
       executedBy: done.executedBy,
@@ -205,6 +176,7 @@ class ConcurrentStream implements LinkStream {
   /** Continues as an ordinary transaction, in which the leader first replays what has run so far. */
   async #takeLock(reason: LockReason, run: RunRequest, call: Call): Promise<LinkStream> {
     const context = this.#context;
+    if (this.#script.isEmpty) this.#returnTicket();
     this.#draft.close();
     call.lockReason = reason;
     const stream = this.#script.isEmpty
@@ -221,6 +193,7 @@ class ConcurrentStream implements LinkStream {
           }
         });
     this.#locked = stream;
+    this.#script.noteOutcome(false);
     // The transaction may have been given up while it waited for the lock.
     if (this.#isClosed) stream.close();
     this.#checkOpen();
@@ -237,7 +210,7 @@ class ConcurrentStream implements LinkStream {
     this.close();
     if (!(error instanceof QuorateError || error instanceof NotAnswered)) return error;
     const reported = asQuorateError(error);
-    if (isDraftConflict(reported)) this.#record(true, call);
+    if (isDraftConflict(reported)) this.#script.noteOutcome(true);
     return withoutTransaction(reported);
   }
 
@@ -257,11 +230,15 @@ class ConcurrentStream implements LinkStream {
 
   close(): void {
     this.#isClosed = true;
-    const { ticket } = this.#script;
     // The draft is closed earlier only for a replay, which uses the ticket.
-    if (ticket !== 0 && this.#draft.isOpen) returnTicket(this.#context, this.#begin, ticket);
+    if (this.#draft.isOpen) this.#returnTicket();
     this.#draft.close();
     this.#locked?.close();
+  }
+
+  #returnTicket(): void {
+    const { ticket } = this.#script;
+    if (ticket !== 0) returnTicket(this.#context, this.#begin, ticket);
   }
 }
 

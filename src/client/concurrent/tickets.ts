@@ -2,6 +2,7 @@ import {
   parseTicket,
   type Ticket,
   type TicketRequest,
+  ticketReturn,
   type WantedIds,
 } from '../../common/drafts/index.ts';
 import { Call } from '../call.ts';
@@ -21,7 +22,7 @@ export async function takeTicket(
   call: Call,
 ): Promise<Ticket> {
   const answer = new JsonResponse();
-  const run = { ...requestOf(begin, { wanted, returned: 0 }), rows: answer.rows };
+  const run = { ...requestOf(begin, { ...wanted, returned: 0 }), rows: answer.rows };
   await dispatchSteps(context, run, call, (leader) => leader.run(run, call));
   return parseTicket(answer.text);
 }
@@ -32,7 +33,7 @@ export function returnTicket(context: ClientContext, begin: RunRequest, returned
   if (leader?.runsDrafts !== true) return;
   const call = new Call(context.deadlines, RETURN_MS);
   const finish = (): void => call.finish();
-  leader.run(requestOf(begin, { wanted: [], returned }), call).then(finish, finish);
+  leader.run(requestOf(begin, ticketReturn(returned)), call).then(finish, finish);
 }
 
 /** A ticket is only a hint, so its answer needs no proof of leadership. */

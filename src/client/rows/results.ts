@@ -34,14 +34,14 @@ export function integerRange(value: Value): QuorateError {
 
 /** The result of a write in a concurrent transaction. Reading its row id makes the transaction depend on that id. */
 export interface DraftedResult extends StatementResult {
-  /** True if the table's primary key is not the row id. */
+  /** True if the table has no INTEGER PRIMARY KEY. */
   readonly isRowidHidden: boolean;
 }
 
 const withHiddenRowid = new WeakSet<object>();
 
 /**
- * Whether a concurrent transaction has inserted into a table whose primary key is not the row id. An adapter must read
+ * Whether a concurrent transaction has inserted into a table without an INTEGER PRIMARY KEY. An adapter must read
  * that id only if the application does, or all inserts into the table would conflict.
  */
 export function hasHiddenRowid(result: object): boolean {
@@ -54,7 +54,7 @@ function rowidOf({ rowsAffected, lastInsertRowid }: StatementResult): bigint | u
   if (lastInsertRowid !== NO_ROWID) return lastInsertRowid;
   throw new QuorateError(
     'NOT_SUPPORTED',
-    "the row id of this insert is not known, because its concurrent transaction has got no successful answer to its commit, or runs on a dedicated connection and the table has another primary key: use the table's own key, or RETURNING rowid",
+    "the row id of this insert is not known, because its concurrent transaction has got no successful answer to its commit, or runs on a dedicated connection and the table has no INTEGER PRIMARY KEY: use the table's own key, or RETURNING rowid",
   );
 }
 

@@ -1,12 +1,22 @@
-import { addToCount, type Clock, DecodeError, type LockReason, THRESHOLDS } from '../base/index.ts';
+import { type Clock, DecodeError, type LockReason, THRESHOLDS } from '../base/index.ts';
+import { classify, foldCase, insertTarget } from '../sql/index.ts';
 import type { DraftWork, ReplayWork } from '../wire/index.ts';
 import { conflictAt } from './conflict.ts';
+import type { ConflictRate, Contention } from './contention.ts';
 import type { DraftAnswer, StepResult } from './draft-answer.ts';
+import type { IdUses, InsertedRows } from './id-uses.ts';
 import { type Shown, shownOf } from './same-result.ts';
 import { bytesOf, encodeSteps, lockReasonOf, SCHEMA_STEP, type Step } from './step.ts';
-import type { IdUses, Ticket, WantedIds } from './ticket.ts';
+import type { Ticket, WantedIds } from './ticket.ts';
 
 const LABEL_LENGTH_MAX = 512;
+
+/** What the scripts of one client or node share: a clock, and what earlier transactions have taught them. */
+export interface ScriptContext {
+  readonly clock: Pick<Clock, 'now'>;
+  readonly idUses: IdUses;
+  readonly contention: Contention;
+}
 
 /** A step that has run. Its row id counts as seen only once `readRowid` has returned it. */
 export class RecordedStep implements Step {
@@ -47,24 +57,26 @@ export class RecordedStep implements Step {
  * draft are only a cache, which any thread of any node can build again from this script.
  */
 export class DraftScript {
-  readonly #clock: Pick<Clock, 'now'>;
+  readonly #context: ScriptContext;
   readonly #beganAt: number;
   readonly #database: string;
-  readonly #idUses: IdUses;
   readonly #steps: RecordedStep[] = [];
   #baseIndex = 0;
-  #hasAskedForTicket = false;
+  /** Set with the first statement, which says of which kind the transaction is. */
+  #rate: ConflictRate | undefined;
+  /** The table for which it has taken its ticket, and the ticket's ids. */
+  #ticketTable: string | undefined;
+  #sequences: Ticket['sequences'] = [];
   /** About how much memory the script takes. */
   bytes = 0;
   hasWritten = false;
   /** Number of the transaction's ticket; 0 = it has none. */
   ticket = 0;
 
-  constructor(clock: Pick<Clock, 'now'>, database: string, idUses: IdUses) {
+  constructor(context: ScriptContext, database: string) {
+    this.#context = context;
     this.#database = database;
-    this.#idUses = idUses;
-    this.#clock = clock;
-    this.#beganAt = clock.now();
+    this.#beganAt = context.clock.now();
   }
 
   get isEmpty(): boolean {
@@ -79,43 +91,76 @@ export class DraftScript {
       if (reason !== undefined) return reason;
       bytes += bytesOf(step);
     }
-    return THRESHOLDS.draftBytes.isExceededBy(bytes) ? 'size' : undefined;
+    if (THRESHOLDS.draftBytes.isExceededBy(bytes)) return 'size';
+    return this.#isContended(steps) ? 'contention' : undefined;
   }
 
-  /** Returns the ids for which the transaction should take a ticket before these steps; undefined = none. */
-  wantedIds(steps: readonly Step[]): WantedIds | undefined {
-    if (this.ticket !== 0 || steps.length === 0) return undefined;
-    return this.#idUses.wanted(this.#database, steps[0].sql);
-  }
-
-  /** Returns the steps, of which the first makes SQLite go on with the ticket's ids. */
-  withTicket(steps: readonly Step[], { number, sequences }: Ticket): readonly Step[] {
-    const [first, ...others] = steps;
-    this.#hasAskedForTicket = true;
-    if (sequences.length === 0) {
-      this.#idUses.forget(this.#database, first.sql);
-      return steps;
-    }
-    this.ticket = number;
-    return [{ ...first, sequences }, ...others];
+  #isContended(steps: readonly Step[]): boolean {
+    if (this.#rate !== undefined) return false;
+    // A savepoint, with which every batch begins, says nothing about the kind of transaction.
+    const first = steps.find(({ sql }) => classify(sql).kind !== 'savepoint');
+    if (first === undefined) return false;
+    const { contention, clock } = this.#context;
+    this.#rate = contention.rateOf(this.#database, first.sql);
+    return this.#rate.isHigh(clock.now());
   }
 
   /**
-   * Call this after a commit or a conflict, so that later transactions get tickets for the ids that this one has read.
-   * Returns true if they will ask for one, and this one has not.
+   * Returns the steps, of which each INSERT makes SQLite go on with the ids of the transaction's ticket. Calls `take` if
+   * it needs one. The table is read from the SQL, since a mistake costs no more than a conflict.
    */
-  noteIdUse(isConflict: boolean): boolean {
-    if (!isConflict && this.ticket === 0) return false;
-    const inserts = this.#steps.filter(({ first }) => first.table !== '' && !first.isRowidHidden);
-    const seen = inserts.filter(
-      ({ shown }) => shown.lastInsertRowid !== undefined || shown.rows.length > 0,
-    );
-    const rows = new Map(seen.map(({ first }) => [first.table, 0]));
-    const counted = inserts.filter(({ first }) => rows.has(first.table));
-    for (const { first } of counted) addToCount(rows, first.table, first.result.rowsAffected);
-    if (counted.length === 0) return false;
-    this.#idUses.record(this.#database, counted[0].sql, rows);
-    return !this.#hasAskedForTicket;
+  async withTicket(
+    steps: readonly Step[],
+    take: (wanted: WantedIds) => Promise<Ticket>,
+  ): Promise<readonly Step[]> {
+    const { idUses } = this.#context;
+    const ticketed = [...steps];
+    for (const [at, step] of steps.entries()) {
+      const table = insertTarget(step.sql)?.table;
+      if (table === undefined) continue;
+      const wanted = this.ticket === 0 ? idUses.wanted(this.#database, table) : undefined;
+      if (wanted !== undefined) this.#accept(await take(wanted), table);
+      const sequence = this.#sequenceOf(table);
+      if (sequence !== undefined) ticketed[at] = { ...step, sequences: [sequence] };
+    }
+    return ticketed;
+  }
+
+  #accept({ number, sequences }: Ticket, table: string): void {
+    this.#sequences = sequences;
+    if (sequences.length > 0) this.ticket = number;
+    this.#ticketTable = this.#sequenceOf(table)?.table;
+    if (this.#ticketTable === undefined) this.#context.idUses.noteNoSequence(this.#database, table);
+  }
+
+  #sequenceOf(foldedName: string): Ticket['sequences'][number] | undefined {
+    return this.#sequences.find(({ table }) => foldCase(table) === foldedName);
+  }
+
+  /** Lets later transactions learn from this one. Call this after its replay or its conflict. */
+  noteOutcome(isConflict: boolean): void {
+    const { idUses, clock } = this.#context;
+    this.#rate?.record(isConflict, clock.now());
+    idUses.record(this.#database, this.#insertedRows(), isConflict);
+  }
+
+  #insertedRows(): InsertedRows[] {
+    const tables = new Map<string, InsertedRows>();
+    const rowsOf = (table: string): InsertedRows => {
+      const inserted = tables.get(table) ?? { table, rows: 0, isRead: false };
+      tables.set(table, inserted);
+      return inserted;
+    };
+    for (const step of this.#steps) {
+      const { table, isRowidHidden, result } = step.first;
+      if (table === '' || isRowidHidden) continue;
+      const inserted = rowsOf(table);
+      inserted.rows += result.rowsAffected;
+      inserted.isRead ||= hasShownIds(step);
+    }
+    // Its INSERT may have added no row, or have needed the write lock.
+    if (this.#ticketTable !== undefined) rowsOf(this.#ticketTable);
+    return [...tables.values()];
   }
 
   /** Returns what a new draft must run in order to continue with `steps`. */
@@ -131,9 +176,10 @@ export class DraftScript {
   /** Without a `lockReason`, the request commits. Row ids that were not read are unknown from then on, until `replayed`. */
   replayWork(lockReason?: LockReason): ReplayWork {
     if (lockReason === undefined) for (const step of this.#steps) step.rowid = undefined;
+    const steps = this.#seenSteps();
     return {
       action: 'replay',
-      steps: encodeSteps(this.#seenSteps()),
+      steps: encodeSteps(this.#mayHaveShownIds() ? steps : steps.map(withoutGap)),
       label: labelOf(this.#steps),
       ageMs: this.#ageMs(),
       baseIndex: this.#baseIndex,
@@ -142,8 +188,14 @@ export class DraftScript {
     };
   }
 
+  /** Whether the application may have learned an id of the ticket. */
+  #mayHaveShownIds(): boolean {
+    const at = this.#steps.findIndex(({ sequences }) => sequences !== undefined);
+    return at >= 0 && this.#steps.slice(at).some(hasShownIds);
+  }
+
   #ageMs(): number {
-    return Math.max(0, Math.floor(this.#clock.now() - this.#beganAt));
+    return Math.max(0, Math.floor(this.#context.clock.now() - this.#beganAt));
   }
 
   #seenSteps(): readonly Step[] {
@@ -185,6 +237,16 @@ export class DraftScript {
       if (seen !== undefined && seen !== step.rowid) throw conflictAt(step.sql, 'row-id');
     }
   }
+}
+
+function hasShownIds({ shown }: RecordedStep): boolean {
+  return shown.lastInsertRowid !== undefined || shown.rows.length > 0;
+}
+
+/** The step still names its table, by which the leader keeps the order of the tickets. */
+function withoutGap(step: Step): Step {
+  if (step.sequences === undefined) return step;
+  return { ...step, sequences: step.sequences.map(({ table }) => ({ table, seq: 0 })) };
 }
 
 function labelOf(steps: readonly Step[]): string {

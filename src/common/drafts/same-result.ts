@@ -1,5 +1,5 @@
 /* The one definition of "the same result", for concurrent transactions and for the replays of the drop-in drivers. */
-import { isBytes, type Value } from '../base/index.ts';
+import { isBytes, type RequestFailure, type Value } from '../base/index.ts';
 import {
   type ConnectionCounters,
   ExtensionRowsReader,
@@ -11,6 +11,8 @@ import {
 export interface Shown {
   /** Code and message of the statement's error; '' = it has succeeded. */
   readonly error: string;
+  /** Whether the error says that some of the statement's changes stay, as with OR FAIL. */
+  readonly keepsChanges: boolean | undefined;
   rowsAffected: number | undefined;
   lastInsertRowid: bigint | undefined;
   counters: ConnectionCounters | undefined;
@@ -27,16 +29,26 @@ export type Difference = 'error' | 'rows' | 'rows-affected' | 'row-id';
 export function shownOf(
   result: Pick<StatementResult, 'rowsAffected' | 'counters'> & Pick<Shown, 'lastInsertRowid'>,
   rows: readonly Uint8Array[],
-  failure?: { readonly code: string; readonly message: string },
+  failure?: Pick<RequestFailure, 'code' | 'message' | 'outcome'>,
 ): Shown {
   const { rowsAffected, lastInsertRowid, counters } = result;
   const error = failure === undefined ? '' : `${failure.code}: ${failure.message}`;
-  return { error, rowsAffected, lastInsertRowid, counters, rows, rowsRead: undefined };
+  const keepsChanges = failure && failure.outcome === 'unknown';
+  return {
+    error,
+    keepsChanges,
+    rowsAffected,
+    lastInsertRowid,
+    counters,
+    rows,
+    rowsRead: undefined,
+  };
 }
 
 /** Returns how a second run differs in what the application has seen of the first; undefined = not at all. */
 export function differenceOf(seen: Shown, again: Shown): Difference | undefined {
   if (seen.error !== again.error) return 'error';
+  if (differs(seen.keepsChanges, again.keepsChanges)) return 'error';
   if (!areSameRows(seen, again)) return 'rows';
   if (differs(seen.rowsAffected, again.rowsAffected)) return 'rows-affected';
   if (differs(seen.counters?.changes, again.counters?.changes)) return 'rows-affected';

@@ -33,7 +33,7 @@ import type { Ticket } from './ticket.ts';
 export interface Step extends StatementText {
   readonly rows: RowMode;
   readonly format: RowFormat;
-  /** Set if the transaction has got a ticket for this statement and the later ones. */
+  /** Set if the transaction has a ticket for the table into which this statement inserts. */
   readonly sequences?: Ticket['sequences'] | undefined;
   /** Set if the statement has run before. It must then show the same again. */
   readonly shown?: Shown | undefined;
@@ -89,15 +89,25 @@ export const NO_BYTES: Uint8Array = new Uint8Array(0);
 export const BATCHES: Field<readonly Uint8Array[]> = listOf({ write: writeBytes, read: readBytes });
 
 /** Flags that say which parts of a result the application has seen. */
-const SEEN = { rowsAffected: 1, rowid: 2, counters: 4, someRows: 8 } as const;
+const SEEN = {
+  rowsAffected: 1,
+  rowid: 2,
+  counters: 4,
+  someRows: 8,
+  outcome: 16,
+  keptChanges: 32,
+} as const;
 
 const SHOWN: Field<Shown> = {
-  write: (writer, { error, rowsAffected, lastInsertRowid, counters, rows, rowsRead }) => {
+  write: (writer, shown) => {
+    const { error, keepsChanges, rowsAffected, lastInsertRowid, counters, rows, rowsRead } = shown;
     writer.safe(
       (rowsAffected === undefined ? 0 : SEEN.rowsAffected) |
         (lastInsertRowid === undefined ? 0 : SEEN.rowid) |
         (counters === undefined ? 0 : SEEN.counters) |
-        (rowsRead === undefined ? 0 : SEEN.someRows),
+        (rowsRead === undefined ? 0 : SEEN.someRows) |
+        (keepsChanges === undefined ? 0 : SEEN.outcome) |
+        (keepsChanges ? SEEN.keptChanges : 0),
     );
     if (rowsAffected !== undefined) writer.safe(rowsAffected);
     if (lastInsertRowid !== undefined) writer.i64(lastInsertRowid);
@@ -114,6 +124,7 @@ const SHOWN: Field<Shown> = {
       counters: seen & SEEN.counters ? COUNTERS.read(reader) : undefined,
       rowsRead: seen & SEEN.someRows ? reader.safe() : undefined,
       error: readName(reader),
+      keepsChanges: seen & SEEN.outcome ? (seen & SEEN.keptChanges) !== 0 : undefined,
       rows: BATCHES.read(reader),
     };
   },

@@ -1,2 +1,6 @@
-/** Finds a primary key that is not its table's row id, and so hides it. SQLite makes an index for every such key. */
-export const HIDES_ROWID = "SELECT 1 FROM pragma_index_list(?1) WHERE origin = 'pk'";
+/**
+ * Has a row unless a table has an INTEGER PRIMARY KEY, the only column that shows the row id. SQLite makes an index for
+ * every other primary key.
+ */
+export const HIDES_ROWID = `SELECT 1 WHERE NOT EXISTS (SELECT 1 FROM pragma_table_info(?1) WHERE pk > 0)
+  OR EXISTS (SELECT 1 FROM pragma_index_list(?1) WHERE origin = 'pk')`;

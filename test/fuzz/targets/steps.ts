@@ -1,5 +1,6 @@
 import { isBytes, logIndex, type Value } from '../../../src/common/base/index.ts';
 import {
+  Contention,
   DraftScript,
   decodeDraftAnswer,
   decodeSteps,
@@ -102,7 +103,8 @@ function ask(cluster: Cluster, session: NodeSession, work: NodeRequest['work']):
 /** Returns the steps of a transaction with what they have shown in a draft. */
 async function recorded(cluster: Cluster, steps: readonly Step[]): Promise<Uint8Array> {
   const session = cluster.node(1n).openSession({ ...LIMITS_OF_SESSION, readOnly: true });
-  const script = new DraftScript(cluster.scheduler, 'main', new IdUses());
+  const context = { clock: cluster.scheduler, idUses: new IdUses(), contention: new Contention() };
+  const script = new DraftScript(context, 'main');
   const { rows } = await ask(cluster, session, script.draftWork(steps, true));
   session.close();
   const [[blob]] = new ExtensionRowsReader().batch(rows[0]);
@@ -170,10 +172,14 @@ export const stepsTarget: Target = {
 };
 
 const TICKET_REQUESTS: readonly TicketRequest[] = [
-  { wanted: [{ table: 't', ids: 1 }], returned: 0 },
-  { wanted: [], returned: 1 },
-  { wanted: [{ table: 't', ids: Number.MAX_SAFE_INTEGER }], returned: 2 },
-  { wanted: ['t', 't', 'T', 'missing', ''].map((table, ids) => ({ table, ids })), returned: 99 },
+  { wanted: [{ table: 't', ids: 1 }], others: 0, returned: 0 },
+  { wanted: [], others: 0, returned: 1 },
+  { wanted: [{ table: 't', ids: Number.MAX_SAFE_INTEGER }], others: 0, returned: 2 },
+  {
+    wanted: ['t', 't', 'T', 'missing', ''].map((table, ids) => ({ table, ids })),
+    others: 3,
+    returned: 99,
+  },
 ];
 
 /**

@@ -99,6 +99,21 @@ describe.each(PLACES)('a draft on %s', (_name, paths) => {
     await expect(tx.commit()).rejects.toMatchObject(CONFLICT);
   });
 
+  scenario('depends on whether a failed statement has left changes', async () => {
+    const fill = 'insert or fail into ledger values (2, 0), (3, 0)';
+    for (const [before, after] of [
+      [2, 3],
+      [3, 2],
+    ]) {
+      await other.execute('insert into ledger values (?, 0)', [before]);
+      const tx = await db.transaction('concurrent');
+      await expect(tx.execute(fill)).rejects.toThrow('UNIQUE');
+      await other.execute('update ledger set id = ? where id = ?', [after, before]);
+      await expect(tx.commit()).rejects.toMatchObject(CONFLICT);
+      expect(await column(db, 'delete from ledger where id > 1 returning id')).toEqual([after]);
+    }
+  });
+
   scenario('gets the time of its replay, and the random bytes of its draft', async () => {
     const now = "cast(unixepoch('subsec') * 1000 as integer)";
     const [closesAt] = await column(db, `select ${now} + 2000`);
@@ -334,6 +349,33 @@ describe('a callback', () => {
   });
 });
 
+/** Runs a concurrent transaction, with the option `mode` or with the SQL BEGIN CONCURRENT. */
+async function inDraft<T>(
+  way: string,
+  database: Database,
+  run: (on: Executor) => Promise<T>,
+): Promise<T> {
+  if (way === 'mode') return database.transaction(run, CONCURRENT);
+  const connection = await database.connection();
+  return connection.transaction(run, CONCURRENT).finally(() => connection.close());
+}
+
+for (const way of ['mode', 'SQL']) {
+  scenario(`contention with the ${way} counts without retries, whatever the literals`, async () => {
+    let [number, conflicts] = [0, 0];
+    const order = async (on: Executor): Promise<void> => {
+      await on.query(`insert into ledger (balance) values (${number++}) returning id`);
+      await stack.sleep(2);
+    };
+    await times(16, async () => {
+      for (let i = 0; i < 8; i++) await inDraft(way, db, order).catch(() => conflicts++);
+    });
+    expect(new Set(locks)).toEqual(new Set(['contention']));
+    expect(conflicts).toBeLessThan(64);
+    expect(await column(db, 'select count(*) from ledger')).toEqual([1 + number - conflicts]);
+  });
+}
+
 describe.each(['mode', 'SQL'])('tickets with the %s', (way) => {
   beforeEach(() => stack.force(['application-transaction', 'consensus-transaction']));
 
@@ -362,12 +404,12 @@ describe.each(['mode', 'SQL'])('tickets with the %s', (way) => {
   scenario(
     'let transactions that read AUTOINCREMENT ids overlap, in the order of their ids',
     async () => {
-      expect((await times(2, (i) => order(`early ${i}`, 5))).toSorted()).toEqual([false, true]);
+      expect(await times(2, (i) => order(`early ${i}`, 5))).toEqual([true, true]);
       expect(await times(12, (i) => order(`order ${i}`, 12 - i, i !== 4))).toEqual(
         Array.from({ length: 12 }, (_, i) => i !== 4),
       );
       expect(await column(db, 'select count(distinct who) from line group by parent')).toEqual(
-        Array(13).fill(1),
+        Array(14).fill(1),
       );
       const parents = await column(db, 'select parent from line order by id');
       expect(parents).toEqual(parents.toSorted((a, b) => Number(a) - Number(b)));
@@ -377,14 +419,63 @@ describe.each(['mode', 'SQL'])('tickets with the %s', (way) => {
       expect([await order('quick', 1), await slow]).toEqual([true, false]);
     },
   );
+
+  scenario('belong to a table, even an empty one, whatever the SQL of the INSERT', async () => {
+    await db.execute('create table "Sale" (id integer primary key autoincrement, cents)');
+    const sell = (cents: number): Promise<unknown[]> =>
+      inDraft(way, db, async (on) => {
+        const ids = await column(on, `INSERT INTO sale (cents) VALUES (${cents}) RETURNING id`);
+        await stack.sleep(20 - (cents % 8));
+        return ids;
+      });
+    const first = await times(8, sell);
+    const second = (await times(8, (i) => sell(8 + i))).flat();
+    const ids = await column(db, 'select id from sale order by cents');
+    expect([ids, locks]).toEqual([[...first.flat(), ...second], []]);
+    // By now it is known that each needs one id.
+    expect(Math.max(...second.map(Number)) - Math.min(...second.map(Number))).toBe(7);
+  });
+
+  scenario('keep their order if a transaction on another table passes them', async () => {
+    const add = (table: string, waitMs: number): Promise<void> =>
+      inDraft(way, db, async (on) => {
+        await on.query(`insert into ${table} (who) values ('a') returning id`);
+        await stack.sleep(waitMs);
+      });
+    const slow = times(4, (i) => add('orders', 500 - 10 * i));
+    await stack.sleep(50);
+    await Promise.all([slow, add('line', 0)]);
+    expect(await column(db, 'select count(*) from orders')).toEqual([5]);
+  });
+
+  scenario('leave out the ids of a transaction that has gone on under the write lock', async () => {
+    const add = (on: Executor) => on.query("insert into orders (who) values ('a') returning id");
+    const locking = inDraft(way, db, async (on) => {
+      await add(on);
+      await on.execute(`select length(?)`, [new Uint8Array(LIMITS.concurrentBytes)]);
+      await stack.sleep(500);
+    });
+    await stack.sleep(300);
+    await Promise.all([locking, inDraft(way, db, add)]);
+    expect(await column(db, 'select count(*) from orders')).toEqual([3]);
+  });
 });
 
-scenario('the first conflicts over AUTOINCREMENT ids do not count as contention', async () => {
+scenario('tickets leave no gaps between ids that nobody has read', async () => {
+  const add = async (on: Executor): Promise<void> => {
+    await on.execute("insert into orders (who) values ('unread')");
+    await stack.sleep(10);
+  };
+  await times(4, () => db.transaction(add, CONCURRENT));
+  expect(await column(db, 'select id from orders')).toEqual([1, 2, 3, 4, 5]);
+});
+
+scenario('the first transactions that read AUTOINCREMENT ids do not conflict', async () => {
   const order = async (tx: Transaction): Promise<void> => {
     await tx.first("insert into orders (who) values ('a') returning id");
     await stack.sleep(300);
   };
-  await times(50, () => db.transaction(order, { ...CONCURRENT, retries: 3 }));
+  await times(50, () => db.transaction(order, CONCURRENT));
   expect([locks, await column(db, 'select count(*) from orders')]).toEqual([[], [51]]);
 });
 
@@ -432,17 +523,6 @@ describe('BEGIN CONCURRENT', () => {
     expect([locks, await column(connection, 'select total_changes()')]).toEqual([[], [3]]);
   });
 
-  scenario('reports the row id of a table that has no other key', async () => {
-    await db.execute('create table keyless (a)');
-    const connection = await db.connection();
-    await connection.execute('begin concurrent');
-    for (const table of ['words', 'keyless']) {
-      const { lastInsertRowid } = await connection.execute(`insert into ${table} values ('a')`);
-      expect(lastInsertRowid).toBe(1n);
-    }
-    await connection.execute('commit');
-  });
-
   scenario(
     'refuses statements after a conflict until the client ends the transaction (M12)',
     async () => {
@@ -459,16 +539,19 @@ describe('BEGIN CONCURRENT', () => {
     },
   );
 
-  scenario('refuses to show a hidden row id, and so lets such inserts overlap', async () => {
-    const connections = await times(2, () => db.connection());
-    for (const [i, connection] of connections.entries()) {
-      await connection.execute('begin concurrent');
-      const result = await connection.execute('insert into seat values (?, 1)', [`${i}`]);
-      expect(() => result.lastInsertRowid).toThrow('the row id of this insert is not known');
-    }
-    for (const connection of connections) await connection.execute('commit');
-    expect(await column(db, 'select count(*) from seat')).toEqual([2]);
-  });
+  for (const table of ['seat (id)', 'keyless', 'words']) {
+    scenario(`refuses to show the hidden row id of ${table}, so that inserts overlap`, async () => {
+      await db.execute('create table keyless (a)');
+      const connections = await times(2, () => db.connection());
+      for (const [i, connection] of connections.entries()) {
+        await connection.execute('begin concurrent');
+        const result = await connection.execute(`insert into ${table} values (?)`, [`${i}`]);
+        expect(() => result.lastInsertRowid).toThrow('the row id of this insert is not known');
+      }
+      for (const connection of connections) await connection.execute('commit');
+      expect(await column(db, `select count(*) from ${table.split(' ')[0]}`)).toEqual([2]);
+    });
+  }
 
   scenario("is an ordinary transaction in a script, and with a connection's state", async () => {
     await db.executeMultiple(

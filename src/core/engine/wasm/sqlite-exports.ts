@@ -41,6 +41,17 @@ export interface SqliteExports {
   sqlite3_txn_state(db: Pointer, schema: Pointer): number;
   sqlite3_db_name(db: Pointer, number: number): Pointer;
   sqlite3_db_readonly(db: Pointer, schema: Pointer): number;
+  sqlite3_table_column_metadata(
+    db: Pointer,
+    schema: Pointer,
+    table: Pointer,
+    column: Pointer,
+    type: Pointer,
+    collation: Pointer,
+    isNotNull: Pointer,
+    isPrimaryKey: Pointer,
+    isAutoincrement: Pointer,
+  ): number;
   sqlite3_db_status(
     db: Pointer,
     counter: number,

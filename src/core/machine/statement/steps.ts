@@ -21,6 +21,7 @@ import { classify, HIDES_ROWID } from '../../../common/sql/index.ts';
 import { NO_RESULT } from '../../../common/wire/index.ts';
 import {
   type Connection,
+  hasAutoincrement,
   InternalSql,
   isConflict,
   RandomRecord,
@@ -69,8 +70,8 @@ function isRepeatable(error: unknown): error is QuorateError {
 }
 
 const NOTHING_DONE = { ...NO_RESULT, lastInsertRowid: NO_ROWID };
-/** Makes AUTOINCREMENT skip ids, as SQLite allows. It does not count for changes(). */
-const RAISE = 'UPDATE sqlite_sequence SET seq = ?2 WHERE name = ?1 AND seq < ?2';
+const RAISE = 'UPDATE sqlite_sequence SET seq = max(seq, ?2) WHERE name = ?1 RETURNING 1';
+const START = 'INSERT INTO sqlite_sequence (name, seq) VALUES (?1, ?2)';
 const hiddenRowids = new WeakMap<Statement, boolean>();
 
 /**
@@ -83,8 +84,7 @@ const hiddenRowids = new WeakMap<Statement, boolean>();
 export function runStep(connection: Connection, step: Step, mayFail: boolean): StepResult {
   const reason = lockReasonOf(step.sql);
   if (reason !== undefined) throw new NeedsLock(reason);
-  for (const { table, seq } of step.sequences ?? [])
-    new InternalSql(connection).rows(RAISE, table, seq);
+  for (const { table, seq } of step.sequences ?? []) skipIds(connection, table, seq);
   const { sql, parameters, rows, format } = step;
   const cursor = new TextCursor({ action: 'statement', sql, parameters, rows }, format);
   const random = new RandomRecord(step.random ?? NO_BYTES);
@@ -101,6 +101,13 @@ export function runStep(connection: Connection, step: Step, mayFail: boolean): S
   } finally {
     connection.recordRandom(undefined);
   }
+}
+
+/** Makes AUTOINCREMENT go on after `seq`, as SQLite allows. This does not count for changes(). */
+function skipIds(connection: Connection, table: string, seq: number): void {
+  const sql = new InternalSql(connection);
+  if (seq === 0 || sql.has(RAISE, table, BigInt(seq))) return;
+  if (hasAutoincrement(connection, table)) sql.rows(START, table, BigInt(seq));
 }
 
 function failed(failure: StepResult['failure'], random: Uint8Array, writes: boolean): StepResult {
@@ -148,8 +155,8 @@ function execute(
   if (hasSavepoint) connection.savepoint.release();
   const { result, rows } = ran;
   const isNewRowid = step.shown === undefined && result.lastInsertRowid !== NO_ROWID;
-  // A release with old names may mean another table by this name.
-  const table = isNewRowid && connection.names.areStored ? (statement.insertedTable ?? '') : '';
+  // For a release with old names, SQLite knows the table by its old name, here and in its pragmas.
+  const table = isNewRowid ? (statement.insertedTable ?? '') : '';
   const isRowidHidden = table !== '' && hasHiddenRowid(connection, statement, table);
   return {
     failure: undefined,

@@ -1,6 +1,13 @@
-import type { Ticket, TicketRequest } from '../../../common/drafts/index.ts';
+import {
+  decodeSteps,
+  type Ticket,
+  type TicketRequest,
+  type WantedIds,
+} from '../../../common/drafts/index.ts';
 import type { ReplayWork } from '../../../common/wire/index.ts';
-import { type Connection, InternalSql } from '../../engine/index.ts';
+import { type Connection, hasAutoincrement, InternalSql } from '../../engine/index.ts';
+import type { SqlSession } from '../statement/sql-session.ts';
+import type { MachineDatabase } from './machine-database.ts';
 import type { MachineState } from './machine-state.ts';
 import type { WriterJob } from './writer-session.ts';
 
@@ -10,7 +17,8 @@ const WAIT_MS_MAX = 1_000;
 /** Beyond this number, the oldest ticket is given up. */
 const TICKETS_MAX = 4_096;
 
-const HAS_SEQUENCES = "SELECT 1 FROM pragma_table_info('sqlite_sequence')";
+/** The table with a name in any case, or all tables for NULL. */
+const TABLES = "SELECT name FROM pragma_table_list(?1) WHERE schema = 'main' AND type = 'table'";
 const SEQUENCE = 'SELECT seq FROM sqlite_sequence WHERE name = ?1';
 
 /** The tickets for one table that are not replayed yet, the oldest first. */
@@ -23,7 +31,8 @@ interface Line {
 
 interface Issued {
   readonly number: number;
-  readonly lines: Line[];
+  /** Its lines, each with the name under which its transaction knows the table. */
+  readonly lines: Map<Line, string>;
   /** Its replay, while that waits for earlier tickets. */
   waiting: WriterJob | undefined;
 }
@@ -33,6 +42,8 @@ export class Tickets {
   readonly #state: MachineState;
   readonly #lines = new Map<string, Line>();
   readonly #issued = new Map<number, Issued>();
+  /** The lines of a replay that has kept the write lock. Its ids are not stored until its session commits. */
+  readonly #uncommitted = new WeakMap<SqlSession, readonly Line[]>();
   #last = 0;
 
   constructor(state: MachineState) {
@@ -43,22 +54,27 @@ export class Tickets {
     return this.#issued.size;
   }
 
-  /** `connection` reads the newest version of the database. */
-  issue(database: string, connection: Connection, { wanted, returned }: TicketRequest): Ticket {
-    this.#remove(this.#issued.get(returned));
+  /** `connection` reads the newest version of the database, with the names of the caller's release. */
+  issue(database: MachineDatabase, connection: Connection, request: TicketRequest): Ticket {
+    this.#remove(this.#issued.get(request.returned));
     const sql = new InternalSql(connection);
-    const tables = wanted.length > 0 && sql.has(HAS_SEQUENCES) ? wanted : [];
-    const stored = tables.map(({ table }) => sql.first(SEQUENCE, table)?.[0]);
-    const ticket: Issued = { number: ++this.#last, lines: [], waiting: undefined };
-    const sequences = tables.flatMap(({ table, ids }, at) => {
-      const key = `${database} ${table}`;
+    const wanted = idsByTable(sql, request);
+    const renamed = connection.names.sequencesNow();
+    const uncommitted = (database.owner && this.#uncommitted.get(database.owner)) ?? [];
+    const counters = [...wanted].map(([table, ids]) => {
+      const name = renamed.find(({ old }) => old === table)?.stored ?? table;
+      return { table, ids, key: `${database.name} ${name}`, stored: sql.count(SEQUENCE, name) };
+    });
+    const ticket: Issued = { number: ++this.#last, lines: new Map(), waiting: undefined };
+    const sequences = counters.flatMap(({ table, ids, key, stored }) => {
       const line = this.#lines.get(key) ?? { key, tickets: new Set<Issued>(), lastId: 0 };
-      const seq = typeof stored[at] === 'number' ? Math.max(stored[at], line.lastId) : Number.NaN;
+      const taken = uncommitted.find((each) => each.key === key)?.lastId ?? 0;
+      const seq = Math.max(stored, taken, line.lastId);
       if (!Number.isSafeInteger(seq + ids)) return [];
       this.#lines.set(key, line);
       line.lastId = seq + ids;
       line.tickets.add(ticket);
-      ticket.lines.push(line);
+      ticket.lines.set(line, table);
       return [{ table, seq }];
     });
     if (sequences.length > 0) this.#issued.set(ticket.number, ticket);
@@ -67,9 +83,11 @@ export class Tickets {
   }
 
   /** Returns true if no earlier ticket is missing. Otherwise the replay runs again when that may have changed. */
-  isNext(job: WriterJob, { ticket: number, ageMs }: ReplayWork): boolean {
+  isNext(job: WriterJob, { ticket: number, ageMs, steps }: ReplayWork): boolean {
     const ticket = this.#issued.get(number);
     if (ticket === undefined || isFirst(ticket) || ticket.waiting?.done === false) return true;
+    this.#leaveUnusedLines(ticket, steps);
+    if (isFirst(ticket)) return true;
     ticket.waiting = job;
     job.timer = this.#state.after(Math.min(WAIT_MS_MIN + ageMs, WAIT_MS_MAX), () =>
       this.#overtake(ticket),
@@ -78,16 +96,25 @@ export class Tickets {
   }
 
   /** Call this when a replay has the write lock. Until then, its ids are not stored, and must not be handed out again. */
-  replayed({ ticket }: ReplayWork): void {
-    this.#remove(this.#issued.get(ticket));
+  replayed({ session }: WriterJob, { ticket: number, lockReason }: ReplayWork): void {
+    const ticket = this.#issued.get(number);
+    if (ticket !== undefined && lockReason !== undefined)
+      this.#uncommitted.set(session, [...ticket.lines.keys()]);
+    this.#remove(ticket);
   }
 
-  /** Gives up the earlier tickets whose replays have not come. They will conflict. */
+  #leaveUnusedLines(ticket: Issued, steps: Uint8Array): void {
+    const sequences = decodeSteps(steps).flatMap((step) => step.sequences ?? []);
+    const used = new Set(sequences.map(({ table }) => table));
+    for (const [line, table] of ticket.lines) if (!used.has(table)) this.#leave(ticket, line);
+  }
+
+  /** Passes the earlier tickets whose replays have not come. They will conflict if they have read ids of these tables. */
   #overtake(ticket: Issued): void {
-    for (const { tickets } of ticket.lines) {
-      for (const earlier of tickets) {
+    for (const line of ticket.lines.keys()) {
+      for (const earlier of line.tickets) {
         if (earlier === ticket) break;
-        if (earlier.waiting?.done !== false) this.#remove(earlier);
+        if (earlier.waiting?.done !== false) this.#leave(earlier, line);
       }
     }
     this.#wake(ticket);
@@ -95,14 +122,17 @@ export class Tickets {
 
   #remove(ticket: Issued | undefined): void {
     if (ticket === undefined) return;
-    this.#issued.delete(ticket.number);
     this.#wake(ticket);
-    for (const { key, tickets } of ticket.lines) {
-      tickets.delete(ticket);
-      const [next] = tickets;
-      if (next === undefined) this.#lines.delete(key);
-      else if (isFirst(next)) this.#wake(next);
-    }
+    for (const line of ticket.lines.keys()) this.#leave(ticket, line);
+  }
+
+  #leave(ticket: Issued, line: Line): void {
+    ticket.lines.delete(line);
+    if (ticket.lines.size === 0) this.#issued.delete(ticket.number);
+    line.tickets.delete(ticket);
+    const [next] = line.tickets;
+    if (next === undefined) this.#lines.delete(line.key);
+    else if (isFirst(next)) this.#wake(next);
   }
 
   #wake(ticket: Issued): void {
@@ -113,6 +143,20 @@ export class Tickets {
   }
 }
 
+/** Returns the AUTOINCREMENT tables of a request, as the schema spells them, each with its number of ids. */
+function idsByTable(sql: InternalSql, { wanted, others }: WantedIds): Map<string, number> {
+  const tables = new Map<string, number>();
+  const add = (named: string | null, ids: number): void => {
+    for (const [table] of sql.texts(TABLES, named))
+      if (!tables.has(table) && hasAutoincrement(sql.connection, table)) tables.set(table, ids);
+  };
+  for (const { table, ids } of wanted) add(table, ids);
+  if (tables.size > 0 && others > 0) add(null, others);
+  return tables;
+}
+
 function isFirst(ticket: Issued): boolean {
-  return ticket.lines.every(({ tickets }) => tickets.values().next().value === ticket);
+  for (const { tickets } of ticket.lines.keys())
+    if (tickets.values().next().value !== ticket) return false;
+  return true;
 }

@@ -6,7 +6,7 @@ import {
   type Port,
   type Term,
 } from '../../../common/base/index.ts';
-import { IdUses } from '../../../common/drafts/index.ts';
+import { Contention, IdUses } from '../../../common/drafts/index.ts';
 import type { Installation, SessionMessage, SqlAnswer } from '../../machine/index.ts';
 import { type ActiveRequest, type ActiveSession, Activity } from '../activity/activity.ts';
 import type { Act } from '../activity/audit.ts';
@@ -71,6 +71,7 @@ export class RequestContext {
   openDrafts = 0;
   scriptBytes = 0;
   readonly idUses = new IdUses();
+  readonly contention = new Contention();
 
   constructor(node: RequestNode, sessions: ReadonlyMap<number, ActiveSession>) {
     const { clock, machine, readers, shortReader, forcedPaths } = node.options;

@@ -118,7 +118,7 @@ export class ConcurrentSession implements NodeSession {
       }
     } catch (error) {
       const reason = failureOf(error);
-      if (isDraftConflict(reason)) transaction.script.noteIdUse(true);
+      if (isDraftConflict(reason)) transaction.script.noteOutcome(true);
       this.#rollBack(transaction);
       if (end === undefined) this.#aborted = abortedBy(reason, this.#context.node.isLeader);
       fail(turn, { ...reason, outcome: reason.outcome ?? 'rolled-back' });
@@ -139,7 +139,7 @@ export class ConcurrentSession implements NodeSession {
       if (result.inTransaction) this.#inner.giveUp(true);
       throw errorOf(result.failure);
     }
-    transaction.script.noteIdUse(false);
+    transaction.script.noteOutcome(false);
     this.#transaction = undefined;
     return result.index;
   }

@@ -18,7 +18,10 @@ import {
   parseTicket,
   type RecordedStep,
   type Step,
+  type Ticket,
   type TicketRequest,
+  ticketReturn,
+  type WantedIds,
 } from '../../../../common/drafts/index.ts';
 import { classify, splitStatements } from '../../../../common/sql/index.ts';
 import {
@@ -78,7 +81,7 @@ export class SqlTransaction {
     this.#services = services;
     this.#begin = begin;
     this.#session = services.openReadOnly();
-    this.script = new DraftScript(context.clock, begin.database, context.idUses);
+    this.script = new DraftScript(context, begin.database);
     this.#withCounters = withCounters;
   }
 
@@ -112,7 +115,8 @@ export class SqlTransaction {
     given: readonly Step[],
   ): Promise<readonly RecordedStep[] | LockReason> {
     const before = await this.#counterSteps(turn);
-    const steps = [...before, ...(await this.#withTicket(turn, given))];
+    const own = await this.script.withTicket(given, (wanted) => this.#takeTicket(turn, wanted));
+    const steps = [...before, ...own];
     const hasDraft = this.#hasDraft;
     // After a failure, the pages must be built again.
     this.#hasDraft = false;
@@ -135,19 +139,17 @@ export class SqlTransaction {
     return [{ sql: COUNTERS_QUERY, parameters, rows: 'drop', format: 'extension' }];
   }
 
-  async #withTicket(turn: Turn, steps: readonly Step[]): Promise<readonly Step[]> {
-    const wanted = this.script.wantedIds(steps);
-    if (wanted === undefined) return steps;
-    const { result, rows } = await turn.ask(this.#services, ticketWork({ wanted, returned: 0 }));
+  async #takeTicket(turn: Turn, wanted: WantedIds): Promise<Ticket> {
+    const { result, rows } = await turn.ask(this.#services, ticketWork({ ...wanted, returned: 0 }));
     if (result.kind === 'failed') throw errorOf(result.failure);
-    return this.script.withTicket(steps, parseTicket(String(rowIn(rows)[0])));
+    return parseTicket(String(rowIn(rows)[0]));
   }
 
   /** Lets later replays go on without this one. */
   returnTicket(): void {
     const returned = this.script.ticket;
     if (returned === 0) return;
-    this.#services.submit(requestWith(this.#begin, ticketWork({ wanted: [], returned })), IGNORED);
+    this.#services.submit(requestWith(this.#begin, ticketWork(ticketReturn(returned))), IGNORED);
   }
 
   async #ask(turn: Turn, steps: readonly Step[], begins: boolean): Promise<DraftAnswer> {

@@ -1,9 +1,12 @@
+import { statementShape } from '../sql/index.ts';
+
 /** How much the latest attempt counts in the share of conflicts. */
 const WEIGHT = 1 / 16;
 /** Above this share, attempts are mostly wasted, and waiting for the write lock is faster. */
 const CONFLICTS_MAX = 0.8;
 const LOCKED_MS = 1_000;
 const KINDS_MAX = 1_000;
+const SHAPE_LENGTH_MAX = 500;
 
 /** How often the transactions of one kind conflict. */
 export class ConflictRate {
@@ -25,12 +28,13 @@ export class ConflictRate {
   }
 }
 
-/** A client's rates of conflict. Transactions are of one kind if they begin with the same SQL in the same database. */
+/** Rates of conflict. Transactions are of one kind if they begin with the same SQL, apart from its literals, in one database. */
 export class Contention {
   readonly #rates = new Map<string, ConflictRate>();
 
   rateOf(database: string, firstSql: string): ConflictRate {
-    const key = `${database} ${firstSql.slice(0, 500)}`;
+    const shape = statementShape(firstSql) ?? firstSql;
+    const key = `${database} ${shape.slice(0, SHAPE_LENGTH_MAX)}`;
     const known = this.#rates.get(key);
     if (known !== undefined) return known;
     if (this.#rates.size >= KINDS_MAX) this.#rates.clear();

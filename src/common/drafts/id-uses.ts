@@ -1,0 +1,66 @@
+import { foldCase } from '../sql/index.ts';
+import type { WantedIds } from './ticket.ts';
+
+const TABLES_MAX = 4_096;
+const NAME_LENGTH_MAX = 256;
+/** A ticket has enough ids for the largest of this many recent transactions. */
+const USES_MAX = 32;
+/** What a transaction gets of each table while nothing is known of those before it. */
+const FIRST_IDS = 16;
+
+/** The rows that a transaction has inserted into one table. */
+export interface InsertedRows {
+  readonly table: string;
+  rows: number;
+  /** Whether the application has read one of their ids. */
+  isRead: boolean;
+}
+
+/** What a transaction has inserted into a table, followed by the tables that came later and whose ids it has read. */
+type Use = readonly Readonly<InsertedRows>[];
+
+/** Remembers for each table how many ids its recent transactions have needed, from their first INSERT into it on. */
+export class IdUses {
+  readonly #recent = new Map<string, readonly Use[] | 'no-sequence'>();
+
+  /** `inserted` is in the order of the first INSERT into each table. */
+  record(database: string, inserted: readonly InsertedRows[], isConflict: boolean): void {
+    for (const [at, own] of inserted.entries()) {
+      const key = keyOf(database, own.table);
+      const known = this.#recent.get(key);
+      // After a conflict it is worth asking again, since a migration may have added AUTOINCREMENT.
+      if (known === 'no-sequence' && !(isConflict && own.isRead)) continue;
+      const use = [own, ...inserted.slice(at + 1).filter(({ isRead }) => isRead)];
+      const earlier = typeof known === 'object' ? known : [];
+      this.#set(key, [...earlier, use].slice(-USES_MAX));
+    }
+  }
+
+  /** Call this if a table has no AUTOINCREMENT. */
+  noteNoSequence(database: string, table: string): void {
+    this.#set(keyOf(database, table), 'no-sequence');
+  }
+
+  /** Returns what to ask for before an INSERT into this table; undefined = no ticket. */
+  wanted(database: string, table: string): WantedIds | undefined {
+    const uses = this.#recent.get(keyOf(database, table));
+    if (uses === undefined) return { wanted: [{ table, ids: FIRST_IDS }], others: FIRST_IDS };
+    if (uses === 'no-sequence' || !uses.some(([own]) => own.isRead)) return undefined;
+    const most = new Map<string, number>();
+    for (const { table: name, rows } of uses.flat())
+      most.set(name, Math.max(rows, most.get(name) ?? 0));
+    return { wanted: [...most].map(([name, ids]) => ({ table: name, ids })), others: 0 };
+  }
+
+  #set(key: string, uses: readonly Use[] | 'no-sequence'): void {
+    this.#recent.delete(key);
+    this.#recent.set(key, uses);
+    if (this.#recent.size <= TABLES_MAX) return;
+    const [oldest] = this.#recent.keys();
+    this.#recent.delete(oldest);
+  }
+}
+
+function keyOf(database: string, table: string): string {
+  return `${database}\0${foldCase(table.slice(0, NAME_LENGTH_MAX))}`;
+}
