@@ -11,7 +11,7 @@ import {
   parseAddress,
   QuorateError,
 } from '../common/base/index.ts';
-import { certificateOf } from '../common/platform/index.ts';
+import { certificateOf, followUnusedConnections } from '../common/platform/index.ts';
 import {
   Capacity,
   enterRequest,
@@ -89,6 +89,7 @@ export class HttpServer {
   readonly #connections = new Set<Socket>();
   readonly #certificates = new WeakMap<Socket, string | undefined>();
   readonly #sessions = new Set<SocketSession>();
+  readonly #closeUnused: () => void;
   readonly #idle = new IdleConnections();
 
   private constructor(options: HttpServerOptions, createTlsServer: CreateTlsServer | undefined) {
@@ -158,6 +159,7 @@ export class HttpServer {
     );
     this.#server = tlsServer ?? createServer(settings);
     this.#server.on('connection', (socket) => this.#connected(socket));
+    this.#closeUnused = followUnusedConnections(this.#server, options.clock);
     const opened = createTlsServer === undefined ? 'connection' : 'secureConnection';
     this.#server.on(opened, (socket: Socket) => this.#idle.add(socket));
     this.#server.on('request', (request, response) => void this.#answer(request, response));
@@ -319,6 +321,8 @@ export class HttpServer {
     for (const session of this.#sessions) session.end();
     await waitWhile(clock, () => !this.#idle.areAllIdle, DRAIN_MS);
     this.#idle.dismiss();
+    // Their clients may not be reading, and would then never hang up.
+    this.#closeUnused();
     await waitWhile(clock, () => this.#connections.size > 0, DRAIN_MS);
   }
 

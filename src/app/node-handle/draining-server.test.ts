@@ -1,11 +1,20 @@
 import { once } from 'node:events';
+import { readFileSync } from 'node:fs';
 import { Agent, createServer, get, type IncomingMessage, type ServerResponse } from 'node:http';
 import * as http2 from 'node:http2';
-import type { AddressInfo, Server, Socket } from 'node:net';
+import * as https from 'node:https';
+import { type AddressInfo, connect, type Server, type Socket } from 'node:net';
+import { connect as connectTls, Server as TlsServer } from 'node:tls';
 import { expect, test } from 'vitest';
 import { drainable } from './draining-server.ts';
 
 const UPGRADE = { connection: 'Upgrade', upgrade: 'websocket' };
+const pem = (name: string): Buffer =>
+  readFileSync(new URL(`../../../testdata/tls/${name}`, import.meta.url));
+const TLS = { cert: pem('shared.crt'), key: pem('shared.key') };
+const TRUST = { ca: TLS.cert, checkServerIdentity: () => undefined };
+
+const secured = (url: string): string => url.replace('http:', 'https:');
 
 async function urlOf(server: Server): Promise<string> {
   await once(server.listen(0, '127.0.0.1'), 'listening');
@@ -49,6 +58,45 @@ test('a request that is on its way on an idle connection is answered too', async
   const [second, drained] = [ask(), drain()];
   (await second).response.end('b');
   expect(await (await second).answer).toEqual({ body: 'b', connection: 'close' });
+  await drained;
+});
+
+test.concurrent.for([
+  ['HTTP', () => createServer(), (url: string) => get(url)],
+  ['HTTPS', () => https.createServer(TLS), (url: string) => https.get(secured(url), TRUST)],
+  ['HTTP/2', () => http2.createServer(), (url: string) => http2.connect(url).request()],
+  [
+    'HTTP/2 with TLS',
+    () => http2.createSecureServer(TLS),
+    (url: string) => http2.connect(secured(url), TRUST).request(),
+  ],
+] as const)('of %s, only the connections without a request are closed', async ([, create, ask]) => {
+  const server: Server = create().on('request', () => undefined);
+  const drain = drainable(server);
+  const url = await urlOf(server);
+  const answered = once(ask(url), 'response');
+  const [, response] = await once(server, 'request');
+  const place = { host: '127.0.0.1', port: (server.address() as AddressInfo).port };
+  const unused = [connect(place)];
+  await once(server, 'connection');
+  if (server instanceof TlsServer) {
+    unused.push(connectTls({ ...place, ...TRUST, ALPNProtocols: ['h2', 'http/1.1'] }));
+    await once(server, 'secureConnection');
+  }
+  const drained = drain();
+  await Promise.all(unused.map((socket) => socket.toArray().catch(() => undefined)));
+  response.end();
+  await Promise.all([answered, drained]);
+});
+
+test('the first request of a new connection is answered, although it comes late', async () => {
+  const server = createServer((_, response) => response.end());
+  const drain = drainable(server);
+  const socket = connect(Number(new URL(await urlOf(server)).port), '127.0.0.1');
+  await once(server, 'connection');
+  const drained = drain();
+  socket.write('GET / HTTP/1.1\r\nHost: a\r\n\r\n');
+  expect((await socket.toArray()).join('')).toMatch(/^HTTP\/1.1 200 /);
   await drained;
 });
 

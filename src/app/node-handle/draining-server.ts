@@ -1,7 +1,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Http2Session } from 'node:http2';
 import { Server, type Socket } from 'node:net';
-import { systemClock } from '../../common/platform/index.ts';
+import { followUnusedConnections, systemClock } from '../../common/platform/index.ts';
 
 /**
  * A connection between two requests stays open this long, since its next request may be on its way and would fail.
@@ -30,6 +30,7 @@ export function drainable(server: { close(done: () => void): unknown }): () => P
   }
   server.on('session', (session: Http2Session) => keepUntilClosed(sessions, session));
   const webSockets = followWebSockets(server);
+  const closeUnused = followUnusedConnections(server, systemClock);
   const endLongLived = (): void => {
     for (const response of responses) if (isEventStream(response)) endStream(response);
     for (const session of sessions) session.close();
@@ -47,6 +48,7 @@ export function drainable(server: { close(done: () => void): unknown }): () => P
   return async () => {
     isDraining = true;
     for (const response of responses) closeConnectionAfter(response);
+    closeUnused();
     endLongLived();
     // The `close` of an HTTP server would end the idle connections at once.
     Reflect.set(server, 'closeIdleConnections', () => undefined);

@@ -157,7 +157,8 @@ export class ClientConnection implements SessionOutput, ConnectionEvents {
   /** Ends the connection. If possible, first tells the client that requests still on their way are not executed. */
   dismiss(): void {
     if (this.#closed) return;
-    if (this.isAnswered) {
+    // A client that has not even sent the handshake has nothing to be told, and may never hang up.
+    if (this.#isGreeted && this.isAnswered) {
       this.#extension.sayGoodbye();
       this.#isDismissed = true;
       this.#connection.end();
