@@ -35,3 +35,9 @@ test('a record is dropped and counted if the sink throws or rejects', async () =
   for (const sink of sinks) logOrDrop(sink, record, () => dropped++);
   await expect.poll(() => dropped).toBe(2);
 });
+
+test('the secret of a token reaches no sink', () => {
+  const id = 'quorate_0123456789abcdef_';
+  const token = id + '7'.repeat(64);
+  expect(lineOf(`opened ${token}`, { database: token })).toBe(`opened ${id}… database=${id}…`);
+});

@@ -1,15 +1,16 @@
 import process from 'node:process';
-import { type Logger, printable } from '../common/base/index.ts';
+import { type Logger, printable, withoutSecrets } from '../common/base/index.ts';
 import type { LogRecord, LogSink } from './options.ts';
 
-/** Returns a Logger that turns calls into records. Ids and other bigints become text. */
+/** Returns a Logger that turns calls into records. Ids and other bigints become text, and secrets are left out. */
 export function recordingLogger(sink: LogSink): Logger {
   return (level, message, fields = {}) => {
     const plain: Record<string, string | number | boolean> = {};
     for (const [name, value] of Object.entries(fields)) {
-      if (value !== undefined) plain[name] = typeof value === 'bigint' ? String(value) : value;
+      if (typeof value === 'string') plain[name] = withoutSecrets(value);
+      else if (value !== undefined) plain[name] = typeof value === 'bigint' ? String(value) : value;
     }
-    sink({ level, message, time: Date.now(), fields: plain });
+    sink({ level, message: withoutSecrets(message), time: Date.now(), fields: plain });
   };
 }
 

@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs';
 import { afterEach, expect, test, vi } from 'vitest';
 import { CommandInput } from '../settings/command-input.ts';
 import { connectionOf, connectionOrLocal, TOKEN_CONNECTION_OPTIONS } from './connection-options.ts';
@@ -41,4 +42,12 @@ test('a suggested command that takes no token asks for a certificate', () => {
   expect(withTlsOptions('quorate status -s a:1', given({ ca: 'ca', 'token-file': 'token' }))).toBe(
     'quorate status -s a:1 --cert CERT-FILE --key TLS-KEY-FILE --ca ca',
   );
+});
+
+test('a key in place of the name of its file is not quoted', () => {
+  const failure = (text: string) => () => connectionOrLocal(given({ cert, key: text }));
+  expect(failure('7'.repeat(64))).toThrow(/^--key takes the name of a file, not the key\D+$/);
+  const pem = readFileSync(key, 'utf8');
+  expect(failure(pem)).toThrow('cannot read');
+  expect(failure(pem)).not.toThrow(pem.split('\n')[1]);
 });

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { inspect } from 'node:util';
-import { printable, printableLines, QuorateError } from '../common/base/index.ts';
+import { printable, printableLines, QuorateError, withoutSecrets } from '../common/base/index.ts';
 import { type CommandInput, UsageError } from '../settings/index.ts';
 import { type Command, parseCommand } from './command.ts';
 import { commandHelp, mainHelp } from './help.ts';
@@ -75,7 +75,7 @@ function reportFailure(
   input: CommandInput | undefined,
 ): number {
   if (!(error instanceof QuorateError)) {
-    console.error(printableLines(`quorate: ${inspect(error)}`));
+    console.error(printableLines(`quorate: ${withoutSecrets(inspect(error))}`));
     return 1;
   }
   if (USAGE_ERROR_CODES.has(error.code)) {

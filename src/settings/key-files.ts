@@ -13,6 +13,9 @@ export const BACKUP_KEY_OPTION = {
     'file with the key of encrypted backups, in the format of --key-file; preferably not the same key',
 };
 
+/** An encryption key, or a token as the manual generates it. An error must not quote it as the name of a missing file. */
+const HEXADECIMAL_SECRET = /^[0-9a-f]{32,}$/i;
+
 type KeyOption = 'key-file' | 'backup-key-file';
 
 /** Returns the content of a key file. Throws UsageError. */
@@ -42,6 +45,8 @@ export function contentOf(file: string, option: string): string {
   try {
     return settingsText(readFileSync(file));
   } catch (error) {
+    if (HEXADECIMAL_SECRET.test(file))
+      throw new UsageError(`${option} takes the name of a file, not the key or token itself`);
     throw new UsageError(`${option}: cannot read ${file}: ${messageOf(error)}`);
   }
 }

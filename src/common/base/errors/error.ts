@@ -1,4 +1,5 @@
 import type { ErrorCode } from './error-codes.ts';
+import { withoutSecrets } from './secrets.ts';
 
 /** Whether a write took effect, as far as is known. */
 export type Outcome = 'committed' | 'rolled-back' | 'unknown';
@@ -57,7 +58,8 @@ export class QuorateError extends Error {
   readonly [BRAND] = true;
 
   constructor(code: ErrorCode, message: string, options: QuorateErrorOptions = {}) {
-    super(message, options.cause === undefined ? undefined : { cause: options.cause });
+    const { cause } = options;
+    super(withoutSecrets(String(message ?? '')), cause === undefined ? undefined : { cause });
     this.code = code;
     this.retryable = options.retryable ?? false;
     this.outcome = options.outcome;
