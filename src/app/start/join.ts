@@ -1,6 +1,7 @@
 import { type Cluster, createClient } from '../../client/index.ts';
 import {
   type Logger,
+  type Network,
   Notice,
   QuorateError,
   sameAddress,
@@ -14,7 +15,7 @@ import { clearFlag, readFlags, setFlag } from '../../host/index.ts';
 import { FormerMember, JoinRefused } from './former-member.ts';
 import { whyUnreachable } from './unreachable-servers.ts';
 
-/** A running node, as joining and role management need it. */
+/** A running node, as joining and role management need it. On its `network`, its own address leads straight to it. */
 export interface MemberContext extends NodePlatform {
   readonly node: Node;
   readonly log: Logger;
@@ -44,16 +45,24 @@ export interface Joining {
 /**
  * Asks the cluster to add this node until it is a member. With `bootstrap`, `servers` are the node's peers, and each
  * attempt waits until they have a cluster, or creates one with them.
+ *
+ * Until the node is a member, its address may really be another node's. So it dials that address on `realNetwork`, to
+ * find out who answers there (`FormerMember`).
  */
 export function joinCluster(
   context: MemberContext,
+  realNetwork: Network,
   identity: Identity,
   servers: readonly string[],
   bootstrap?: PeerBootstrap,
 ): Joining {
-  const { disk, network, random, clock, log } = context;
+  const { node, disk, network, random, clock, log } = context;
   const { id } = identity;
-  const client = createClient({ network, random, clock, servers });
+  const dial: Network['dial'] = (address, timeoutMs) => {
+    const isMember = node.status().members.some((member) => member.id === id);
+    return (isMember ? network : realNetwork).dial(address, timeoutMs);
+  };
+  const client = createClient({ network: { dial }, random, clock, servers });
   const former = new FormerMember(client.cluster, clock, identity);
   const notice = new Notice(clock, log);
   const { promise: outcome, resolve: end } = withResolvers<JoinRefused | undefined>();

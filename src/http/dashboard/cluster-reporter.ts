@@ -61,7 +61,10 @@ async function reportCluster(context: HttpContext): Promise<SharedReport> {
       return report;
     },
   };
-  const asked = await askMembers(timed, addresses, startingWork);
+  // This node has started, and is not asked over the network.
+  const starting: typeof startingWork = async (address) =>
+    address === nodeAddress() ? undefined : await startingWork(address);
+  const asked = await askMembers(timed, addresses, starting);
   const health = assessCluster(asked);
   const { ok, writes, isBlocked, summary, backup, warnings } = health;
   const states = statusReportsOf(asked.answers.values());
