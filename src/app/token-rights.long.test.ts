@@ -363,6 +363,28 @@ test('revoking a token ends its connections on every node, and rolls back its tr
   expect((await ask(kept, run('blog', 'update item set a = 2 returning a'))).value).toBe(2);
 });
 
+test('a token is revoked by its own text, which no error quotes and no name may contain', async () => {
+  const { tokens } = leader().cluster;
+  const [token, kept] = [
+    await addToken({ databases: 'blog' }, 'found'),
+    await addToken({ databases: 'blog' }),
+  ];
+  await tokens.remove(`${token}\n`);
+  const left = await tokens.list();
+  expect(left.map(({ name }) => name)).not.toContain('found');
+  expect(log.findLast((line) => line.includes('revoked a token'))).toContain('"token":"found"');
+  for (const [code, call] of [
+    ['TOKEN_NOT_FOUND', () => tokens.remove(token)],
+    ['TOKEN_NOT_FOUND', () => tokens.remove(kept.slice(0, -1))],
+    ['INVALID_ARGUMENT', () => tokens.add(kept, { databases: 'blog' })],
+    ['INVALID_ARGUMENT', () => tokens.add('swapped', { databases: kept })],
+  ] as const) {
+    const message = expect.not.stringMatching(/[0-9a-f]{17}/);
+    await expect(call()).rejects.toMatchObject({ code, message });
+  }
+  expect(await tokens.list()).toEqual(left);
+});
+
 describe('TLS', () => {
   test('a token restricts a connection that has a certificate too', async () => {
     const client = await signIn(leader(), await addToken({ databases: 'blog' }), CERTIFIED);

@@ -114,12 +114,24 @@ export class Access {
   }
 
   /** Returns those of the tokens that were accepted before, but are not any more. Throws QuorateError. */
-  async revokedAmong(tokens: readonly string[]): Promise<string[]> {
+  revokedAmong(tokens: readonly string[]): Promise<string[]> {
+    return this.#revokedAmong(tokens, (stored) => this.#stored().revokedAmong(stored));
+  }
+
+  /** Like `revokedAmong`, but goes by the node's own replica. */
+  revokedOnReplica(tokens: readonly string[]): Promise<string[]> {
+    return this.#revokedAmong(tokens, (stored) => this.#stored().revokedOnReplica(stored));
+  }
+
+  async #revokedAmong(
+    tokens: readonly string[],
+    check: (stored: readonly string[]) => Promise<string[]>,
+  ): Promise<string[]> {
     const foreign = tokens.filter((token) => !this.#isOwn(digest(token)));
     const unknown = foreign.filter((token) => !isClusterToken(token));
     if (this.#digests !== undefined && unknown.length > 0) return unknown;
     const stored = foreign.filter(isClusterToken);
-    const revoked = stored.length === 0 ? [] : await this.#stored().revokedAmong(stored);
+    const revoked = stored.length === 0 ? [] : await check(stored);
     for (const token of revoked) this.#monitoring.delete(digest(token).toString('hex'));
     return revoked;
   }

@@ -107,7 +107,12 @@ export class TokenServer implements TokenSource {
     return this.valid.has(text) ? stored : undefined;
   }
 
-  async revokedAmong(texts: readonly string[]): Promise<readonly string[]> {
+  revokedAmong(texts: readonly string[]): Promise<readonly string[]> {
+    // Without a leader, the answer never comes.
+    return this.hasLeader ? this.revokedOnReplica(texts) : new Promise(() => undefined);
+  }
+
+  async revokedOnReplica(texts: readonly string[]): Promise<readonly string[]> {
     return texts.filter((text) => !this.valid.has(text));
   }
 

@@ -23,6 +23,7 @@ export function storedTokens(
   return {
     find: (text) => store().find(text),
     revokedAmong: (texts) => store().revokedAmong(texts),
+    revokedOnReplica: (texts) => store().revokedOnReplica(texts, node.status().address),
     close: async () => await client?.close({ graceMs: 0 }),
   };
 }

@@ -1,5 +1,5 @@
 import type { Tokens } from '../../client/index.ts';
-import { printable } from '../../common/base/index.ts';
+import { printable, withoutSecrets } from '../../common/base/index.ts';
 import { type CommandInput, UsageError } from '../../settings/index.ts';
 import type { Command } from '../command.ts';
 import { CONNECTION_OPTIONS, connectionOf, withDatabase } from '../connection-options.ts';
@@ -53,12 +53,14 @@ const listCommand: Command = {
 const removeCommand: Command = {
   name: 'remove',
   summary: 'revoke a token, so that further requests with it are refused',
-  usage: 'quorate token remove -s HOST:PORT,… NAME',
+  usage: 'quorate token remove -s HOST:PORT,… NAME|TOKEN',
+  description:
+    'Revokes the token with this name. If you have found a leaked token and do not know its name, pass the token itself.',
   options: CONNECTION_OPTIONS,
   run: (input) =>
-    withTokens(input, ['NAME'], async (tokens, [name]) => {
+    withTokens(input, ['NAME or TOKEN'], async (tokens, [name]) => {
       await tokens.remove(name);
-      console.log(printable(`removed ${name}`));
+      console.log(printable(`removed ${withoutSecrets(name)}`));
     }),
 };
 

@@ -3,8 +3,10 @@ import {
   hexadecimal,
   isInternalDatabase,
   isNewNameAllowed,
+  logIndex,
   QuorateError,
   type Random,
+  withoutSecrets,
 } from '../../common/base/index.ts';
 import { digestOf } from '../../common/migration-rules/index.ts';
 import type { StoredToken } from '../../common/rights/index.ts';
@@ -15,6 +17,7 @@ import type {
   CallOptions,
   Cluster,
   Database,
+  ResultSet,
   Row,
   Tokens,
 } from '../types/index.ts';
@@ -31,7 +34,7 @@ const ADD = `insert or ignore into token values (?, ?, ?, ?, ?, ${NOW_MS})`;
 const LIST = 'select name, databases, read_only, created_ms from token order by name';
 const FIND = 'select name, digest, databases, read_only from token where id = ?';
 export const EXISTING = 'select id from token where id in (select value from json_each(?))';
-const REMOVE = 'delete from token where name = ?';
+const REMOVE = 'delete from token where name = ? and id = coalesce(?, id)';
 const ID_BYTES = 8;
 const SECRET_BYTES = 32;
 /** A token is an id and a secret. Lookup is by id, so the secret is only compared as a checksum, in constant time. */
@@ -53,11 +56,18 @@ export interface TokenStore extends Tokens {
   findQuickly(text: string): Promise<StoredToken | undefined>;
   /** Returns those of the token strings that are not stored any more. */
   revokedAmong(texts: readonly string[]): Promise<string[]>;
+  /**
+   * Like `revokedAmong`, but needs no leader: it reads one replica, by default the nearest. That may not know of a recent
+   * revocation. Only tokens that `find` or `findQuickly` has found are returned.
+   */
+  revokedOnReplica(texts: readonly string[], readFrom?: string): Promise<string[]>;
 }
 
 /** Tokens that the cluster keeps for the clients of its nodes. */
 export function clusterTokens(random: Random, open: () => Database, cluster: Cluster): TokenStore {
   let opened: Database | undefined;
+  /** The log index at which each token was last found, by its id. */
+  const foundAt = new Map<string, number>();
   const database = (): Database => {
     opened ??= open();
     return opened;
@@ -68,21 +78,48 @@ export function clusterTokens(random: Random, open: () => Database, cluster: Clu
     return changed?.rowsAffected === 1;
   };
   /** Queries the token table. Returns no rows if the table is missing because no token was ever added. */
-  const rowsOf = async (sql: string, ids: string[], call?: CallOptions): Promise<Row[]> => {
+  const read = async (
+    sql: string,
+    ids: string[],
+    call?: CallOptions,
+  ): Promise<Pick<ResultSet, 'rows' | 'index'>> => {
     try {
       // The read is linearizable, since a lagging replica would still accept a revoked token for a moment.
-      return await database().query(sql, ids, { consistency: 'linearizable', ...call });
+      return await database().execute(sql, ids, { consistency: 'linearizable', ...call });
     } catch (error) {
       const isNew = error instanceof QuorateError && /^no such table: token/.test(error.message);
-      if (isNew) return [];
+      if (isNew) return { rows: [], index: logIndex(0) };
       throw error;
     }
   };
   const find = async (text: string, call: CallOptions): Promise<StoredToken | undefined> => {
     const id = idOf(text);
     if (id === undefined) return undefined;
-    const [row] = await rowsOf(FIND, [id], call);
-    return row && { name: String(row.name), digest: String(row.digest), ...rightsOf(row) };
+    const { rows, index } = await read(FIND, [id], call);
+    const [row] = rows;
+    if (row === undefined) return undefined;
+    foundAt.set(id, Math.max(index, foundAt.get(id) ?? 0));
+    return { name: String(row.name), digest: String(row.digest), ...rightsOf(row) };
+  };
+  /** Returns the tokens that are not stored. `isProof` says whether a read at this index shows that one was revoked. */
+  const revokedAmong = async (
+    texts: readonly string[],
+    call: CallOptions,
+    isProof: (id: string, index: number) => boolean,
+  ): Promise<string[]> => {
+    const queries = Array.from(
+      { length: Math.ceil(texts.length / IDS_PER_QUERY) },
+      async (_, i) => {
+        const part = texts.slice(i * IDS_PER_QUERY, (i + 1) * IDS_PER_QUERY);
+        const ids = part.map((text) => idOf(text) ?? '');
+        const { rows, index } = await read(EXISTING, [JSON.stringify(ids)], call);
+        const existing = new Set<unknown>(rows.map(({ id }) => id));
+        return part.filter((_, at) => !existing.has(ids[at]) && isProof(ids[at], index));
+      },
+    );
+    const revoked = (await Promise.all(queries)).flat();
+    for (const text of revoked) foundAt.delete(idOf(text) ?? '');
+    return revoked;
   };
   /** Whether a pattern fits a possible name. A database from C dqlite may have a name that a new one could not get. */
   const canMatch = async (pattern: string, call?: CallOptions): Promise<boolean> => {
@@ -100,6 +137,11 @@ export function clusterTokens(random: Random, open: () => Database, cluster: Clu
           "databases must be a valid database name, or one pattern such as 'customer-*'",
         );
       }
+      // Both are stored as they are, and `list` shows them.
+      if ([name, databases].some((text) => withoutSecrets(text) !== text))
+        throw invalidArgument(
+          "a token's name and databases must not contain the secret of a token",
+        );
       if (typeof readOnly !== 'boolean') throw invalidArgument('readOnly must be true or false');
       const [id, secret] = [ID_BYTES, SECRET_BYTES].map((length) => {
         const bytes = new Uint8Array(length);
@@ -113,7 +155,7 @@ export function clusterTokens(random: Random, open: () => Database, cluster: Clu
     },
 
     async list(call) {
-      const rows = await rowsOf(LIST, [], { ...call, consistency: 'linearizable' });
+      const { rows } = await read(LIST, [], { ...call, consistency: 'linearizable' });
       return rows.map((row) => ({
         name: String(row.name),
         ...rightsOf(row),
@@ -128,19 +170,26 @@ export function clusterTokens(random: Random, open: () => Database, cluster: Clu
         find(text, { timeoutMs: QUICK_MS, consistency: 'local' }),
       ),
 
-    async revokedAmong(texts) {
-      const ids = texts.map(idOf);
-      const queries = Array.from({ length: Math.ceil(ids.length / IDS_PER_QUERY) }, (_, i) => {
-        const part = ids.slice(i * IDS_PER_QUERY, (i + 1) * IDS_PER_QUERY);
-        return rowsOf(EXISTING, [JSON.stringify(part)], { timeoutMs: FIND_MS });
-      });
-      const existing = new Set<unknown>((await Promise.all(queries)).flat().map(({ id }) => id));
-      return texts.filter((text) => !existing.has(idOf(text)));
-    },
+    revokedAmong: (texts) => revokedAmong(texts, { timeoutMs: FIND_MS }, () => true),
+
+    // A replica that lags behind also lacks the tokens that are new.
+    revokedOnReplica: (texts, readFrom) =>
+      revokedAmong(
+        texts,
+        { timeoutMs: FIND_MS, consistency: 'local', readFrom },
+        (id, index) => index >= (foundAt.get(id) ?? Number.POSITIVE_INFINITY),
+      ),
 
     async remove(name, call) {
-      if (await change([REMOVE, [name]], call)) return;
-      throw new QuorateError('TOKEN_NOT_FOUND', `there is no token named ${name}`);
+      // A token is looked up first, so that its secret is not sent, and the leader can log its name.
+      const text = String(name).trim();
+      const stored = await find(text, { ...call });
+      const which = stored === undefined ? [name, null] : [stored.name, idOf(text) ?? null];
+      if (await change([REMOVE, which], call)) return;
+      const message = isClusterToken(text)
+        ? `${text} is not a token of this cluster, or has already been revoked`
+        : `there is no token named ${name}`;
+      throw new QuorateError('TOKEN_NOT_FOUND', message);
     },
   };
 }

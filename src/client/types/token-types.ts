@@ -30,6 +30,6 @@ export interface Tokens {
   add(name: string, options: TokenOptions, call?: TokenCallOptions): Promise<string>;
   /** Returns the names and permissions of all stored tokens, without their secrets. */
   list(call?: TokenCallOptions): Promise<TokenInfo[]>;
-  /** Revokes a token: the next request with it is refused. Throws TOKEN_NOT_FOUND. */
+  /** Revokes a token, given its name or the token itself: the next request with it is refused. Throws TOKEN_NOT_FOUND. */
   remove(name: string, call?: TokenCallOptions): Promise<void>;
 }

@@ -1,23 +1,31 @@
-import type { Clock, Timer } from '../base/index.ts';
+import type { Clock } from '../base/index.ts';
 
 /** Pause between two checks. It leaves most of the promised second for the check and for ending what is open. */
 const CHECK_MS = 250;
 export const TOKEN_REVOKED =
   'the token was revoked; a write that was in progress may or may not have been committed';
 
-interface Tokens {
+/** Two ways to find out which of the accepted tokens are revoked. */
+export interface RevocationSource {
+  /** Reads linearizably, and rejects if the leader cannot be reached. */
   revokedAmong(tokens: readonly string[]): Promise<readonly string[]>;
+  /** Reads the node's own replica, which may lag behind, but answers while the node is cut off. */
+  revokedOnReplica(tokens: readonly string[]): Promise<readonly string[]>;
 }
 
-/** Ends whatever a token has open when it is revoked. One query checks all tokens that are in use. */
+type Check = keyof RevocationSource;
+
+const CHECKS: readonly Check[] = ['revokedAmong', 'revokedOnReplica'];
+
+/** Ends whatever a token has open when it is revoked. Each check covers all tokens that are in use. */
 export class Revocations {
-  readonly #tokens: Tokens;
+  readonly #tokens: RevocationSource;
   readonly #clock: Clock;
   readonly #open = new Map<string, Set<() => void>>();
-  /** Set from the moment that a check is planned until it has ended. */
-  #timer: Timer | undefined;
+  /** The checks that are planned or running. Neither waits for the other, since that may be waiting for a leader. */
+  readonly #planned = new Set<Check>();
 
-  constructor(tokens: Tokens, clock: Clock) {
+  constructor(tokens: RevocationSource, clock: Clock) {
     this.#tokens = tokens;
     this.#clock = clock;
   }
@@ -27,21 +35,21 @@ export class Revocations {
     if (token === undefined) return () => undefined;
     const ends = this.#open.get(token) ?? new Set();
     this.#open.set(token, ends.add(end));
-    this.#plan();
+    for (const check of CHECKS) this.#plan(check);
     return () => {
       if (ends.delete(end) && ends.size === 0) this.#open.delete(token);
     };
   }
 
-  #plan(): void {
-    if (this.#timer !== undefined || this.#open.size === 0) return;
-    this.#timer = this.#clock.after(CHECK_MS, () => void this.#check());
-    this.#timer.unref?.();
+  #plan(check: Check): void {
+    if (this.#planned.has(check) || this.#open.size === 0) return;
+    this.#planned.add(check);
+    this.#clock.after(CHECK_MS, () => void this.#run(check)).unref?.();
   }
 
-  async #check(): Promise<void> {
-    // A failed check ends nothing: a node that cannot reach the leader commits nothing, and gets no new data.
-    const revoked = await this.#tokens.revokedAmong([...this.#open.keys()]).catch(() => []);
+  async #run(check: Check): Promise<void> {
+    // A failed check ends nothing: whatever data the node serves is from before a revocation that its replica lacks.
+    const revoked = await this.#tokens[check]([...this.#open.keys()]).catch(() => []);
     for (const token of revoked) {
       const ends = this.#open.get(token) ?? new Set();
       const all = [...ends];
@@ -49,7 +57,7 @@ export class Revocations {
       this.#open.delete(token);
       for (const end of all) end();
     }
-    this.#timer = undefined;
-    this.#plan();
+    this.#planned.delete(check);
+    this.#plan(check);
   }
 }

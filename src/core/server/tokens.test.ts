@@ -76,14 +76,26 @@ test('a token in a later Hello is not ignored', () => {
   expect(connection.ask({ type: 'hello', version: 1, token: 'a' })).toEqual(['failure 1005']);
 });
 
-test('a revocation closes the sessions of that token within a second', async () => {
+test.for([true, false])(
+  'a revocation closes the sessions of that token within a second (leader: %s)',
+  async (hasLeader) => {
+    const at = serve();
+    const [[revoked], [kept]] = [await at.signIn('a'), await at.signIn('b')];
+    for (const each of [revoked, kept]) each.ask(openStream(1));
+    at.hasLeader = hasLeader;
+    await at.clock.advance(500);
+    at.valid.delete('a');
+    await at.clock.advance(500);
+    expect([revoked.answers(), kept.answers()]).toEqual([['failure UNAUTHORIZED'], []]);
+    expect(at.node.sessions.map(({ closed }) => closed)).toEqual([true, false]);
+  },
+);
+
+test('a shutdown does not wait for a client that has sent nothing to hang up', async () => {
   const at = serve();
-  const [[revoked], [kept]] = [await at.signIn('a'), await at.signIn('b')];
-  for (const each of [revoked, kept]) each.ask(openStream(1));
-  at.valid.delete('a');
-  await at.clock.advance(500);
-  expect([revoked.answers(), kept.answers()]).toEqual([['failure UNAUTHORIZED'], []]);
-  expect(at.node.sessions.map(({ closed }) => closed)).toEqual([true, false]);
+  const unused = at.accept('client', false);
+  await at.clock.until(at.server.drain(0));
+  expect(unused.state).toBe('destroyed');
 });
 
 describe('the share of a token', () => {

@@ -49,6 +49,11 @@ test('a token is created, works on another member after a restart, and is revoke
   expect(list.stdout).toMatch(/clerk .*shop\* .*read /);
   expect(await run('remove', 'clerk')).toMatchObject({ code: 0, stdout: 'removed clerk\n' });
   expect(await ask(token, 'shop', 'select * from t')).toBe(401);
+  const leaked = (await run('add', 'leaked', 'shop')).stdout.trim();
+  const shown = `${leaked.slice(0, -64)}…`;
+  expect(await run('remove', leaked)).toMatchObject({ code: 0, stdout: `removed ${shown}\n` });
+  expect(await ask(leaked, 'shop', 'select * from t')).toBe(401);
+  expect((await run('list', leaked)).stderr).toContain(`"${shown}"`);
   // The text of the token is nowhere, neither in the data nor in what was printed.
   const secret = token.slice(-64);
   const files = ['1', '2'].flatMap((name) =>

@@ -1,19 +1,23 @@
 import { failure, type RequestFailure } from '../../../common/base/index.ts';
 import {
+  type RevocationSource,
   type Rights,
   rightsOfToken,
   type StoredToken,
   TOKEN_INVALID,
 } from '../../../common/rights/index.ts';
 
-/** The tokens that the cluster stores. Both methods read linearizably, and reject if the leader cannot be reached. */
-export interface TokenSource {
-  /** Finds a stored token by the id in a token string. */
+/** The tokens that the cluster stores. */
+export interface TokenSource extends RevocationSource {
+  /** Finds a stored token by the id in a token string. Reads linearizably, and rejects if the leader cannot be reached. */
   find(text: string): Promise<StoredToken | undefined>;
-  revokedAmong(texts: readonly string[]): Promise<readonly string[]>;
 }
 
-export const NO_TOKENS: TokenSource = { find: async () => undefined, revokedAmong: async () => [] };
+export const NO_TOKENS: TokenSource = {
+  find: async () => undefined,
+  revokedAmong: async () => [],
+  revokedOnReplica: async () => [],
+};
 
 const INVALID = failure('UNAUTHORIZED', TOKEN_INVALID);
 const NOT_CHECKED = failure(
