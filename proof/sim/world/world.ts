@@ -185,7 +185,7 @@ export class World {
   /** A node asks the cluster for tokens with a client of its own. */
   #tokens(address: string, clock: Clock): TokenSource {
     let client: Client | undefined;
-    const store = (): TokenSource => {
+    const store = (): Client['cluster']['tokens'] => {
       const [network, random] = [this.network.at(address), this.stream(`tokens at ${address}`)];
       client ??= createClient({ network, clock, random, servers: this.fleet.addresses });
       return client.cluster.tokens;
@@ -193,6 +193,7 @@ export class World {
     return {
       find: (text) => store().find(text),
       revokedAmong: (texts) => store().revokedAmong(texts),
+      revokedOnReplica: (texts) => store().revokedOnReplica(texts, address),
     };
   }
 
