@@ -24,6 +24,7 @@ const TINY: Readonly<Record<ThresholdName, readonly number[]>> = {
   firstSliceMs: [0.01, 0.03, 0.2],
   sliceMinMs: [0.01, 0.1],
   sliceMaxMs: [0.05, 0.3],
+  quantumMs: [0.01, 0.1],
   suspendedStatements: [1, 2],
   readerConnections: [1, 2, 4],
   drafts: [1, 2],

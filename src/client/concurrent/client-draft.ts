@@ -112,7 +112,7 @@ export class ClientDraft implements Expiring {
     }
   }
 
-  /** Any node can run a draft. One that has too many refuses it, and the dispatcher then waits and tries again. */
+  /** Any node can run a draft. */
   #beginAtNode(steps: readonly Step[], run: RunRequest, call: Call): Promise<DraftAnswer> {
     const task = { write: false, readFrom: undefined };
     return dispatchSteps(this.#context, task, call, (endpoint) => {

@@ -1,5 +1,5 @@
-import { addToCount, IdTable } from '../../common/base/index.ts';
-import { type ExtensionResponse, RESERVES_MAX, reserveOf } from '../../common/wire/index.ts';
+import { addToCount, IdTable, reserveOf } from '../../common/base/index.ts';
+import { type ExtensionResponse, RESERVES_MAX } from '../../common/wire/index.ts';
 
 /**
  * Priority class of a request, which also limits its share of the requests in flight on a connection.

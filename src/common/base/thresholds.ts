@@ -52,11 +52,13 @@ export const THRESHOLDS = {
    * as it was last suspended.
    */
   sliceMaxMs: new Threshold(200),
-  /** Number of suspended statements on one thread. Each waits in its progress hook, and uses some stack. */
+  /** Time in ms for which a database or token runs statements on a thread before those of the others get their turn. */
+  quantumMs: new Threshold(5),
+  /** Number of one database's statements that a thread suspends for more of them. Each uses some stack. */
   suspendedStatements: new Threshold(8),
-  /** Number of connections that one reader may use at once. */
+  /** Number of connections that one database may use at once on a reader. */
   readerConnections: new Threshold(128),
-  /** Number of drafts that are open on one node, or on one thread. */
+  /** Number of drafts that one database may have open on a node, or on a thread. */
   drafts: new Threshold(LIMITS.concurrentTransactions),
   /** Size of a concurrent transaction's script above which the transaction takes the write lock. */
   draftBytes: new Threshold(LIMITS.concurrentBytes),

@@ -144,7 +144,7 @@ export const NO_ROWID: bigint = -(2n ** 63n);
  * - `schema`: it changes the schema, or its database does not exist yet;
  * - `connection-state`: it uses settings or temporary tables of its connection;
  * - `script`: a script has transaction control, or parameters for several statements;
- * - `size`: it exceeds `concurrentBytes`;
+ * - `size`: it exceeds `concurrentBytes`, or finds no place among the node's `concurrentTransactions`;
  * - `last-retry`, `contention`: it may be repeated, and this is its last retry, or most of its kind have conflicted lately;
  * - `older-leader`: the leader runs an older release or C dqlite.
  */

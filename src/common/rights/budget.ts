@@ -1,20 +1,16 @@
-import { addToCount, type Limits } from '../base/index.ts';
+import { type Limits, SharedLimit } from '../base/index.ts';
+import { TOKEN_SHARING } from './capacity.ts';
 
 const BUDGET_BYTES = 256 * 1024 * 1024;
 
-/** The memory of one port for buffering requests and responses, across all clients. */
-export interface MemoryBudget {
-  /** Bytes that are still available. */
-  left: number;
-  /** Bytes that each stored token has reserved. */
-  readonly perTenant: Map<string, number>;
-}
+/** The memory of one port for buffering requests and responses, by `Rights.tenant`. */
+export type MemoryBudget = SharedLimit<string>;
 
 /** Returns a new budget. A token's share of it has room for two messages of the largest size. */
 export function memoryBudget({
   clientMessageBytes,
 }: Pick<Limits, 'clientMessageBytes'>): MemoryBudget {
-  return { left: Math.max(BUDGET_BYTES, 4 * clientMessageBytes), perTenant: new Map() };
+  return new SharedLimit(Math.max(BUDGET_BYTES, 4 * clientMessageBytes), TOKEN_SHARING);
 }
 
 /** The memory that one request and its response have reserved from the limit shared by all clients. */
@@ -34,11 +30,11 @@ export class MemoryReservation {
    * have more than it leaves for others.
    */
   take(bytes: number): boolean {
-    const { left, perTenant } = this.#memory;
-    const forOthers = this.tenant === '' ? 0 : (perTenant.get(this.tenant) ?? 0) + bytes;
-    if (left - bytes < forOthers) return false;
-    this.#count(bytes);
-    return true;
+    const memory = this.#memory;
+    const fits =
+      this.tenant === '' ? memory.total + bytes <= memory.limit : memory.allows(this.tenant, bytes);
+    if (fits) this.#count(bytes);
+    return fits;
   }
 
   release(): void {
@@ -46,8 +42,7 @@ export class MemoryReservation {
   }
 
   #count(bytes: number): void {
-    this.#memory.left -= bytes;
     this.#bytes += bytes;
-    if (this.tenant !== '') addToCount(this.#memory.perTenant, this.tenant, bytes);
+    this.#memory.add(this.tenant, bytes);
   }
 }

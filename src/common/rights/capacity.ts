@@ -1,4 +1,7 @@
-import { addToCount, type Limits, QuorateError } from '../base/index.ts';
+import { addToCount, type Limits, QuorateError, SharedLimit, type Sharing } from '../base/index.ts';
+
+/** A token may hold only as much of a port's limit as it leaves free (S21). */
+export const TOKEN_SHARING: Sharing = { share: 1 / 2 };
 
 /** Who asks for a connection or stream. */
 export interface Consumer {
@@ -19,25 +22,31 @@ export class Capacity {
   readonly #maxPerClient: number;
   readonly #keptFromTokens: number;
   readonly #perClient = new Map<string, number>();
-  readonly #perTenant = new Map<string, number>();
-  #taken = 0;
+  readonly #perTenant: SharedLimit<string>;
 
   /** `keptFromTokens`: how many stay free for administrators, however many tokens there are. */
   constructor(max: number, maxPerClient: number, keptFromTokens = 0) {
     this.#keptFromTokens = keptFromTokens;
     this.max = max;
     this.#maxPerClient = maxPerClient;
+    this.#perTenant = new SharedLimit(max, TOKEN_SHARING);
   }
 
   /** Counts a connection or stream until `leave`, or returns the limit that is reached. */
   enter(consumer: Consumer): 'entered' | 'full' | 'share' {
     const here = this.#perClient.get(consumer.client) ?? 0;
-    const free = Math.min(this.max - this.#taken, this.#maxPerClient - here);
+    const free = Math.min(this.max - this.#perTenant.total, this.#maxPerClient - here);
     if (free <= 0) return 'full';
-    const own = this.#perTenant.get(consumer.tenant) ?? 0;
-    if (consumer.tenant !== '' && free <= Math.max(own, this.#keptFromTokens)) return 'share';
+    if (consumer.tenant !== '' && !this.#isWithinShare(consumer.tenant, free)) return 'share';
     this.#count(consumer, 1);
     return 'entered';
+  }
+
+  /** `free` is what the client's address may still take, which is less than the whole port has left. */
+  #isWithinShare(tenant: string, free: number): boolean {
+    const tokens = this.#perTenant;
+    const allowed = tokens.allowed(tenant, tokens.total + free);
+    return free > this.#keptFromTokens && tokens.heldBy(tenant) < allowed;
   }
 
   leave(consumer: Consumer): void {
@@ -45,9 +54,8 @@ export class Capacity {
   }
 
   #count({ client, tenant }: Consumer, change: 1 | -1): void {
-    this.#taken += change;
     addToCount(this.#perClient, client, change);
-    if (tenant !== '') addToCount(this.#perTenant, tenant, change);
+    this.#perTenant.add(tenant, change);
   }
 }
 

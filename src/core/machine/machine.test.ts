@@ -57,6 +57,7 @@ describe('writes', () => {
     for (let i = 0; i < 64; i++) {
       world.port.put({
         kind: 'submit',
+        token: '',
         session: 0,
         request: 1000 + i,
         database: 'main.db',

@@ -21,6 +21,7 @@ const value = fc.oneof(
 );
 const submit: fc.Arbitrary<Submit> = fc.record({
   kind: fc.constant('submit'),
+  token: fc.string(),
   session: count,
   request: count,
   database: fc.string(),

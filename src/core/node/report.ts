@@ -52,7 +52,7 @@ export function nodeReport(
       writes: recorder.logWrites.histogram(),
     },
     backup: status.backup,
-    requests: recorder.requests.measurements(queue, parts.router.context.openDrafts),
+    requests: recorder.requests.measurements(queue, parts.router.context.openDrafts.total),
     timerDelay: recorder.timerDelay.histogram(),
     memory: {
       pageBytes: (slots + pagesCached) * PAGE_SIZE_BYTES,

@@ -373,5 +373,5 @@ export class ClientConnection implements SessionOutput, ConnectionEvents {
 
 function callerOf({ remoteAddress }: Connection, rights: Rights, credential?: string): Caller {
   const name = credential === undefined ? remoteAddress : `${remoteAddress}, ${credential}`;
-  return { name, rights, maySeeOthers: false };
+  return { name, rights, token: rights.tenant, maySeeOthers: false };
 }

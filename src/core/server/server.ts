@@ -5,9 +5,9 @@ import {
   limitNamed,
   Notice,
   type RequestFailure,
+  reserveOf,
 } from '../../common/base/index.ts';
 import { Capacity, type Consumer, Revocations, ShareExceeded } from '../../common/rights/index.ts';
-import { reserveOf } from '../../common/wire/index.ts';
 import { ClientConnection, type ConnectionOptions, type TokenGrant } from './client-connection.ts';
 import { hostOf, ofBusiestHost } from './hosts.ts';
 import { NOT_ADMITTED } from './session-context.ts';

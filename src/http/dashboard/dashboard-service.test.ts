@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { LIMITS } from '../../common/base/index.ts';
+import { LIMITS, SharedLimit } from '../../common/base/index.ts';
 import { systemClock } from '../../common/platform/index.ts';
 import { MemoryReservation } from '../../common/rights/index.ts';
 import type { PastMeasurements } from '../../dashboard/public.ts';
@@ -13,7 +13,7 @@ test('answers that wait for slow clients use no more memory than the port may ha
   const context: Partial<HttpContext> = { access, clock: systemClock, limits: LIMITS };
   const past: object = ['x'.repeat(600)];
   const service = dashboardService(context as HttpContext, past as PastMeasurements[]);
-  const memory = { left: 1_000, perTenant: new Map() };
+  const memory = new SharedLimit<string>(1_000, {});
   const sent: number[] = [];
   const ask = async (): Promise<Exchange> => {
     const exchange: object = {

@@ -333,7 +333,7 @@ describe('a callback', () => {
     expect(locks).toEqual([]);
   });
 
-  scenario('waits if too many are open', async () => {
+  scenario('takes the write lock if too many are open', async () => {
     stack.force(['consensus-transaction']);
     let [open, most] = [0, 0];
     const count = LIMITS.concurrentTransactions + 10;
@@ -344,7 +344,7 @@ describe('a callback', () => {
       open--;
     };
     await times(count, () => other.transaction(work, CONCURRENT));
-    expect([most, locks]).toEqual([LIMITS.concurrentTransactions, []]);
+    expect([most, locks]).toEqual([LIMITS.concurrentTransactions + 1, Array(10).fill('size')]);
     expect(await column(db, 'select balance from account')).toEqual([100 + count, 100]);
   });
 });

@@ -147,6 +147,7 @@ export interface WorldOptions {
 }
 
 const NEVER_SUBMITTED = {
+  token: '',
   timeoutMs: 0,
   transactionIdleMs: 0,
   transactionTotalMs: 0,

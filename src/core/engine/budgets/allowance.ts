@@ -1,5 +1,5 @@
 import { limitNamed, PAGE_SIZE_BYTES, QuorateError, SQLITE } from '../../../common/base/index.ts';
-import type { Share } from './shared-limit.ts';
+import type { Share } from './connection-shares.ts';
 
 /** Enough for VACUUM's copy of the database, or for both files of a sort of all rows beside a savepoint's old pages. */
 const TEMPORARY_COPIES = 4;

@@ -28,8 +28,9 @@ import {
   refusalOf,
   setsSpilling,
 } from '../authorizer.ts';
-import type { Share } from '../budgets/shared-limit.ts';
-import { Execution, type FileHandle, type RunningStatement } from '../execution.ts';
+import type { Share } from '../budgets/connection-shares.ts';
+import { Execution, type RunningStatement } from '../execution.ts';
+import type { FileHandle } from '../file-handle.ts';
 import type { ConnectionOptions, PinPolicy, PragmaResult } from '../options.ts';
 import type { RandomRecord } from '../random-record.ts';
 import { CallerNames } from '../renames/caller-names.ts';

@@ -1,6 +1,6 @@
 import { limitNamed, SQLITE } from '../../../common/base/index.ts';
 import type { Keeps } from '../authorizer.ts';
-import type { Share } from '../budgets/shared-limit.ts';
+import type { Share } from '../budgets/connection-shares.ts';
 import type { RawConnection } from '../nested-query.ts';
 import { sqliteError } from '../wasm/sqlite-library.ts';
 

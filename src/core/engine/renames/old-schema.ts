@@ -7,7 +7,8 @@ import {
   type Pin,
   type Version,
 } from '../../pages/index.ts';
-import { type Execution, LOCK } from '../execution.ts';
+import type { Execution } from '../execution.ts';
+import { LOCK } from '../file-handle.ts';
 import { SqlError } from '../nested-query.ts';
 import { type RenamedSequence, renamedSequences } from '../row-log/old-sequences.ts';
 import { executeUnchecked, type PlainConnection } from '../statements/plain-connection.ts';

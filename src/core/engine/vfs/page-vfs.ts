@@ -8,7 +8,7 @@ import {
 } from '../../../common/base/index.ts';
 import { answerPragma, foldCase } from '../../../common/sql/index.ts';
 import { writeProblem } from '../../pages/index.ts';
-import { type FileHandle, type FileRefusal, LOCK } from '../execution.ts';
+import { type FileHandle, type FileRefusal, LOCK } from '../file-handle.ts';
 import type { EngineOptions } from '../options.ts';
 import type { Pointer } from '../wasm/sqlite-exports.ts';
 import type { SqliteLibrary } from '../wasm/sqlite-library.ts';

@@ -1,6 +1,6 @@
 import { LIMITS, limitNamed, must, SQLITE } from '../../../common/base/index.ts';
 import { headerFreePages, headerPages, type PageSource } from '../../pages/index.ts';
-import type { FileHandle, FileRefusal } from '../execution.ts';
+import type { FileHandle, FileRefusal } from '../file-handle.ts';
 import type { SizeChange } from '../options.ts';
 
 /** The size limit of each database, which it shares with the temporary tables of its connections. */

@@ -50,7 +50,7 @@ export class Drafts {
     return usedBytes + this.pageBytes > options.engineBytes * MEMORY_SHARE;
   }
 
-  /** Whether a further draft must wait, or go to another thread. */
+  /** Whether a further draft must go to another thread, or else take the write lock. */
   get isFull(): boolean {
     const { busy, isDamaged } = this.pool;
     if (this.#isClosed || isDamaged) return true;

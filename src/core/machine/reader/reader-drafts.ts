@@ -1,9 +1,8 @@
 import { logIndex } from '../../../common/base/index.ts';
-import { decodeSteps, draftAnswerRows } from '../../../common/drafts/index.ts';
+import { decodeSteps, draftAnswerRows, NO_PLACE } from '../../../common/drafts/index.ts';
 import type { DraftWork } from '../../../common/wire/index.ts';
 import { DirectRun } from '../fork/direct-run.ts';
 import { Drafts } from '../fork/drafts.ts';
-import { errorOf, TOO_MANY_DRAFTS } from '../statement/failure.ts';
 import type { SqlGuard } from '../statement/guard.ts';
 import type { LoopOptions } from '../statement/request-loop.ts';
 import type { ReaderDirectory } from '../store-directory.ts';
@@ -36,7 +35,10 @@ export class ReaderDrafts {
   /** Runs a request's steps, and adds the answer to its rows. The session is in a transaction while it has the draft. */
   run(job: ReaderJob, work: DraftWork): void {
     const { session, submit } = job;
-    if (session.draft === undefined && this.#drafts.isFull) throw errorOf(TOO_MANY_DRAFTS);
+    if (session.draft === undefined && this.#drafts.isFull) {
+      job.rows.push(draftAnswerRows(NO_PLACE));
+      return;
+    }
     const steps = decodeSteps(work.steps);
     session.draft ??= this.#drafts.open(submit.database, submit.declaration);
     const { draft } = session;

@@ -23,15 +23,18 @@ export class ReaderSession extends SqlSession {
     };
   }
 
-  /** Starts a transaction and its time limits. `aborting` creates a timer that aborts it with the given failure. */
+  /** Starts a transaction. `aborting` creates a timer that aborts it with the given failure. */
   begin(submit: Submit, limits: Limits, aborting: (reason: RequestFailure) => Expiry): void {
-    const timer = (code: string, why: string, rawCode: number): Expiry =>
-      aborting(failure(code, `the transaction was rolled back: ${why}`, { rawCode }));
     this.inTransaction = true;
     this.setLimits(submit, limits);
-    const idle = `it was idle for ${this.idleMs} ms (${limitNamed('transactionIdleMs')})`;
-    this.idleTimer = timer('TRANSACTION_IDLE', idle, SQLITE.BUSY_SNAPSHOT);
-    this.limitTotal(this.totalMs, timer('TRANSACTION_TOO_LONG', `it ${TOO_LONG}`, SQLITE.ABORT));
+    const tooLong = rolledBack('TRANSACTION_TOO_LONG', `it ${TOO_LONG}`, SQLITE.ABORT);
+    this.limitTotal(this.totalMs, aborting(tooLong));
+  }
+
+  /** The failure of a transaction whose connection was needed after it had reached its idle limit. */
+  get idleFailure(): RequestFailure {
+    const why = `it was idle for ${this.idleMs} ms while other requests needed its connection (${limitNamed('transactionIdleMs')})`;
+    return rolledBack('TRANSACTION_IDLE', why, SQLITE.BUSY_SNAPSHOT);
   }
 
   override endTransaction(): void {
@@ -39,11 +42,10 @@ export class ReaderSession extends SqlSession {
     this.draft?.end();
     this.draft = undefined;
   }
+}
 
-  /** Restarts the transaction's idle timer. Call this whenever the session begins to wait for its client. */
-  idle(): void {
-    if (this.inTransaction) this.idleTimer?.set(this.idleMs);
-  }
+function rolledBack(code: string, why: string, rawCode: number): RequestFailure {
+  return failure(code, `the transaction was rolled back: ${why}`, { rawCode });
 }
 
 export type ReaderJob = SqlJob<ReaderSession>;

@@ -299,11 +299,11 @@ describe('reader', () => {
     expect(reader.code(reader.statement('commit', READ_ONLY))).toBe('done');
     expect(reader.rows('select count(*) from t', READ_ONLY)).toEqual([[3]]);
     reader.statement('begin', READ_ONLY);
-    world.clock.advance(5001);
+    world.clock.advance(60_001);
     reader.collect();
     // A part of the transaction cannot be taken back when all of it is gone.
     for (const sql of ['select 1', 'rollback to s', 'release s', 'select 1']) {
-      expect(reader.code(reader.statement(sql, READ_ONLY))).toBe('TRANSACTION_IDLE');
+      expect(reader.code(reader.statement(sql, READ_ONLY))).toBe('TRANSACTION_TOO_LONG');
     }
     expect(reader.code(reader.statement('rollback', READ_ONLY))).toBe('done');
     expect(reader.rows('select 1', READ_ONLY)).toEqual([[1]]);

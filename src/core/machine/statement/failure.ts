@@ -146,9 +146,3 @@ export const COUNTERS_LOST: RequestFailure = failure(
   'last_insert_rowid(), changes() and total_changes() refer to earlier statements on the same connection, but separate calls do not share a connection: use lastInsertRowid and rowsAffected from the result of the write, use RETURNING, or run both statements in a transaction, in a batch or on a dedicated connection (db.connection())',
   { rawCode: SQLITE.ERROR },
 );
-
-export const TOO_MANY_DRAFTS: RequestFailure = failure(
-  'OVERLOADED',
-  `the node already has as many concurrent transactions as it can keep open (at most ${LIMITS.concurrentTransactions})`,
-  { retryable: true },
-);

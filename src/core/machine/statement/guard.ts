@@ -1,21 +1,27 @@
-import { assert, type Clock, DQLITE, SQLITE, THRESHOLDS } from '../../../common/base/index.ts';
+import {
+  assert,
+  type Clock,
+  DQLITE,
+  SQLITE,
+  type Tenant,
+  TenantLimit,
+  THRESHOLDS,
+} from '../../../common/base/index.ts';
 import { classify, type StatementKind } from '../../../common/sql/index.ts';
 import type { Connection, ConnectionHooks, Statement } from '../../engine/index.ts';
 import type { RequestFailure, SessionMessage, ToMachine, ToReader } from '../messages.ts';
-import {
-  HANDED_OVER,
-  INTERRUPTED,
-  NOT_LEADER,
-  queryTooLong,
-  statementTooLong,
-  TIMED_OUT,
-  TRANSACTION_TOO_LONG,
-} from './failure.ts';
+import { errorOf, INTERRUPTED } from './failure.ts';
 import { rowsNotExpected } from './run.ts';
-import { resultOf, type SqlJob, type StopReason } from './sql-job.ts';
+import { resultOf, type SqlJob } from './sql-job.ts';
 import type { SqlSession } from './sql-session.ts';
+import { failureOfStop, type StopReason } from './stop-reason.ts';
 
 const { firstSliceMs, sliceMinMs, sliceMaxMs, suspendedStatements } = THRESHOLDS;
+
+/** Bounds the stack, however many tokens there are. One token can have 18 statements suspended. */
+const SUSPENDED_MAX = 24;
+
+const STATEMENTS_PER_CHECK = 64;
 
 /** Statements that, like CREATE INDEX, rewrite or order existing data, in a time that the database's size bounds. */
 const MAINTENANCE: ReadonlySet<StatementKind> = new Set([
@@ -53,6 +59,8 @@ export class SqlGuard<S extends SqlSession = SqlSession> {
   readonly #options: GuardOptions;
   /** Suspended statements, the innermost last. */
   readonly #suspended: SqlJob[] = [];
+  /** Counts the suspended statements. A tenant's last place is for a statement that only other tenants interrupt. */
+  readonly #places = new TenantLimit(suspendedStatements.value + 1);
   /** Requests that were stopped because they kept a suspended statement waiting. They restart in this order. */
   readonly #preempted: SqlJob<S>[] = [];
   /** Time when SQLite was called for the running request. */
@@ -68,6 +76,8 @@ export class SqlGuard<S extends SqlSession = SqlSession> {
   #resumedAt = 0;
   /** Total run time in ms of the long statements that are never aborted in favour of others, minus suspensions. */
   #steadyMs = 0;
+  /** Number of calls of `betweenStatements`. */
+  #statements = 0;
   /** True if this node lost the right to write (as after a loss of leadership) while statements were running. */
   #epochEnded = false;
   /** The request whose SQL is being compiled or executed right now. */
@@ -110,13 +120,7 @@ export class SqlGuard<S extends SqlSession = SqlSession> {
 
   /** Returns why the statement of a request was stopped; undefined = no stop was requested. */
   whyStopped({ stop }: SqlJob): RequestFailure | undefined {
-    if (stop === 'timeout') return TIMED_OUT;
-    if (stop === 'total') return TRANSACTION_TOO_LONG;
-    if (stop === 'epoch') return NOT_LEADER;
-    if (stop === 'transfer') return HANDED_OVER;
-    if (stop === 'statement') return statementTooLong(this.#statementMs);
-    if (stop === 'default-limit') return queryTooLong(this.#options.defaultLimitMs);
-    return stop === undefined ? undefined : INTERRUPTED;
+    return stop && failureOfStop(stop, this.#statementMs, this.#options.defaultLimitMs);
   }
 
   /** The running request and the suspended ones. */
@@ -275,6 +279,15 @@ export class SqlGuard<S extends SqlSession = SqlSession> {
     return request.stop !== undefined;
   }
 
+  /**
+   * Call this between the statements of a batch. SQLite counts operations for each compiled statement, so many short ones
+   * never reach the progress hook. Throws SQLITE_INTERRUPT if the batch must stop.
+   */
+  betweenStatements(): void {
+    if (++this.#statements % STATEMENTS_PER_CHECK === 0 && this.#progress(true))
+      throw errorOf(INTERRUPTED);
+  }
+
   /** Checks the limits at each page read, since one SQLite operation may block the thread reading a whole table. */
   #readsPage(): boolean {
     const request = this.running;
@@ -330,7 +343,7 @@ export class SqlGuard<S extends SqlSession = SqlSession> {
   }
 
   /** Takes the next preempted request that may begin now, or that has ended meanwhile. */
-  nextPreempted(isFree: (request: SqlJob<S>) => boolean = () => true): SqlJob<S> | undefined {
+  nextPreempted(isFree: (request: SqlJob<S>) => boolean): SqlJob<S> | undefined {
     const at = this.#preempted.findIndex(
       (request) => request.done || (this.#mayRepeat(request) && isFree(request)),
     );
@@ -359,6 +372,13 @@ export class SqlGuard<S extends SqlSession = SqlSession> {
     return !request.isRepeatable || this.#suspended[0] === request;
   }
 
+  /** Whether a statement of this tenant may start beside those that are suspended. */
+  admits(tenant: Tenant): boolean {
+    if (this.#suspended.length === 0 || this.#places.allows(tenant)) return true;
+    suspendedStatements.crossed();
+    return false;
+  }
+
   /** True while a statement is suspended to let other requests run. */
   get isNested(): boolean {
     return this.#suspended.length > 0;
@@ -382,7 +402,7 @@ export class SqlGuard<S extends SqlSession = SqlSession> {
   /** Suspends the statement and serves other requests. */
   #suspend(request: SqlJob, now: number): void {
     // Do not suspend if statements have a hard time limit (`statementMs`), which keeps them short anyway.
-    if (this.#statementMs > 0 || suspendedStatements.isReachedBy(this.#suspended.length)) return;
+    if (this.#statementMs > 0 || this.#suspended.length >= SUSPENDED_MAX) return;
     // Do not suspend right after a commit: its answer must note which log entry to wait for before others create one.
     if (this.hasUnansweredCommit) return;
     (this.#ranMs === 0 ? firstSliceMs : sliceMinMs).crossed();
@@ -391,6 +411,7 @@ export class SqlGuard<S extends SqlSession = SqlSession> {
     const resumeAt = this.#resumeAt;
     const ranMs = this.#ranMs + now - this.#resumedAt;
     this.#suspended.push(request);
+    this.#places.add(request.submit, 1);
     if (this.#isSteady(request)) this.#steadyMs += now - this.#resumedAt;
     this.#resumeAt = now + sliceMaxMs.value;
     this.running = undefined;
@@ -398,6 +419,7 @@ export class SqlGuard<S extends SqlSession = SqlSession> {
       this.#options.serveOthers();
     } finally {
       this.#suspended.pop();
+      this.#places.add(request.submit, -1);
       this.running = request;
       this.refusal = this.#epochEnded ? DQLITE.NOT_LEADER : refusal;
       this.#since = since;

@@ -8,6 +8,8 @@ import {
   LIMITS,
   type Limits,
   type Port,
+  type Tenant,
+  THRESHOLDS,
   type Timer,
 } from '../../../common/base/index.ts';
 import {
@@ -27,6 +29,7 @@ import type {
 } from '../messages.ts';
 import { INTERRUPTED, TIMED_OUT } from './failure.ts';
 import { type GuardOptions, SqlGuard } from './guard.ts';
+import { RoundRobin } from './round-robin.ts';
 import type { StatementRun } from './run.ts';
 import { resultOf, SqlJob } from './sql-job.ts';
 import type { SqlSession } from './sql-session.ts';
@@ -52,7 +55,7 @@ export abstract class RequestLoop<S extends SqlSession & { current: SqlJob<S> | 
   readonly #options: LoopOptions;
   readonly clock: Clock;
   readonly limits: Limits;
-  protected readonly temporaryFile: EngineOptions['temporaryFile'];
+  readonly temporaryFile: EngineOptions['temporaryFile'];
   /** The SQLite instance. Replaced when its memory has grown too large. */
   engine: Engine;
   /** Timer that replaces the SQLite instance to free its memory. Set while it uses more than most work needs. */
@@ -67,6 +70,11 @@ export abstract class RequestLoop<S extends SqlSession & { current: SqlJob<S> | 
   readonly messages: SessionMessage[] = [];
   /** The entries of `messages` that may end a request. Kept separately, since each new statement searches them. */
   readonly #controlMessages: SessionMessage[] = [];
+  /** Requests that can continue. Some may have ended meanwhile. */
+  readonly ready: SqlJob<S>[] = [];
+  /** Requests that wait for the event loop. */
+  readonly #paused = new Set<SqlJob<S>>();
+  readonly #roundRobin = new RoundRobin();
   readonly #timers = new Set<Timer>();
   #inCycle = false;
   protected isDead = false;
@@ -86,7 +94,10 @@ export abstract class RequestLoop<S extends SqlSession & { current: SqlJob<S> | 
       drain: (now) => this.poll(now),
       statementMs,
       deferred: this.#controlMessages,
-      serveOthers: () => this.serveOthers(),
+      serveOthers: () => {
+        this.#wakePaused();
+        this.serveOthers();
+      },
       defaultLimitMs: this.limits.transactionTotalMs,
       mayExceedDefaultLimit,
     });
@@ -157,7 +168,7 @@ export abstract class RequestLoop<S extends SqlSession & { current: SqlJob<S> | 
     };
   }
 
-  protected newEngine(): Engine {
+  newEngine(): Engine {
     return new Engine(this.#options.module, this.#options);
   }
 
@@ -197,14 +208,46 @@ export abstract class RequestLoop<S extends SqlSession & { current: SqlJob<S> | 
     if (message.kind !== 'submit') this.#controlMessages.push(message);
   }
 
-  /** Takes the oldest message that can be handled now. A session cannot be closed inside its own statement. */
+  /** Whether a request of this tenant may run now, or must let those of others go first (S21). */
+  mayRun(tenant: Tenant): boolean {
+    return this.guard.admits(tenant) && this.#roundRobin.allows(tenant);
+  }
+
+  /** Call this when no request can run. Returns true if some were only waiting for the others, and can run now. */
+  nextRound(): boolean {
+    if (!this.#roundRobin.nextRound()) return false;
+    this.#wakePaused();
+    // Short statements may never call the progress hook. A suspended statement calls it again soon enough.
+    if (!this.guard.isNested) this.poll(this.clock.now());
+    return true;
+  }
+
+  /** Takes the next request that was stopped for others, or is ready, and for which `isFree` is true. */
+  nextJob(isFree: (job: SqlJob<S>) => boolean = () => true): SqlJob<S> | undefined {
+    const mayRun = (job: SqlJob<S>): boolean => isFree(job) && this.mayRun(job.submit);
+    return this.guard.nextPreempted(mayRun) ?? take(this.ready, (job) => job.done || mayRun(job));
+  }
+
+  /** Takes the oldest message that can be handled now. */
   nextMessage(): SessionMessage | undefined {
+    const passedOver: Submit[] = [];
     const message = take(this.messages, (each) => {
-      const endsTransaction = each.kind === 'close-session' || each.kind === 'cancel';
-      return !endsTransaction || !this.guard.isActive(each.session);
+      if (each.kind !== 'submit') return this.#mayHandle(each, passedOver);
+      if (this.mayRun(each)) return true;
+      passedOver.push(each);
+      return false;
     });
     if (this.#controlMessages.length > 0) take(this.#controlMessages, (each) => each === message);
     return message;
+  }
+
+  /** A message cannot overtake the request that it is about, and a session cannot be closed inside its own statement. */
+  #mayHandle(message: Exclude<SessionMessage, Submit>, passedOver: readonly Submit[]): boolean {
+    if (message.kind === 'credit' || message.kind === 'interrupt') {
+      return !passedOver.some(({ request }) => request === message.request);
+    }
+    const isPassedOver = passedOver.some(({ session }) => session === message.session);
+    return !isPassedOver && !this.guard.isActive(message.session);
   }
 
   handle(message: SessionMessage): void {
@@ -215,7 +258,7 @@ export abstract class RequestLoop<S extends SqlSession & { current: SqlJob<S> | 
     else if (!this.guard.handleControlMessage(message)) {
       const job = this.jobs.get(message.request);
       if (job === undefined) return;
-      if (message.kind === 'credit') this.credit(job, message.batches);
+      if (message.kind === 'credit') this.#credit(job, message.batches);
       else this.fail(job, INTERRUPTED);
     }
   }
@@ -236,7 +279,7 @@ export abstract class RequestLoop<S extends SqlSession & { current: SqlJob<S> | 
   }
 
   /** Back-pressure: the client has read `batches` batches of rows, so the query may produce as many new ones. */
-  protected credit(job: SqlJob<S>, batches: number): void {
+  #credit(job: SqlJob<S>, batches: number): void {
     const hadNone = job.credits <= 0;
     job.credits += batches;
     if (job.stream === undefined || !hadNone || job.credits <= 0) return;
@@ -244,9 +287,9 @@ export abstract class RequestLoop<S extends SqlSession & { current: SqlJob<S> | 
     this.resume(job);
   }
 
-  /** Continues a query that has waited for its client. */
+  /** Lets a query go on that has waited for its client. It does not run at once, since its database may be busy. */
   protected resume(job: SqlJob<S>): void {
-    this.run(job);
+    this.ready.push(job);
   }
 
   #closeSession(id: number): void {
@@ -259,16 +302,25 @@ export abstract class RequestLoop<S extends SqlSession & { current: SqlJob<S> | 
     if (job !== undefined) this.forget(job);
   }
 
-  /** Continues a request as far as possible. */
+  /** Continues a request as far as possible. One with further statements gives way when its quantum is over. */
   run(job: SqlJob<S>): void {
     if (job.done) return;
     job.timer?.cancel();
     job.endWait(this.clock);
+    this.#paused.delete(job);
+    const startedAt = this.clock.now();
     try {
-      while (!job.done && this.advance(job));
+      while (!job.done && this.advance(job)) {
+        if (job.cursor?.sql === undefined) continue;
+        if (!THRESHOLDS.quantumMs.isReachedBy(this.clock.now() - startedAt)) continue;
+        // It stays ahead of the later requests of its tenant.
+        this.ready.unshift(job);
+        break;
+      }
     } catch (error) {
       this.stepFailed(job, failureOf(error));
     }
+    this.#roundRobin.charge(job.submit, this.clock.now() - startedAt);
   }
 
   protected stepFailed(job: SqlJob<S>, reason: RequestFailure): void {
@@ -277,8 +329,16 @@ export abstract class RequestLoop<S extends SqlSession & { current: SqlJob<S> | 
 
   /** Resumes a request after other work has had a chance to run; always returns false. */
   pause(job: SqlJob<S>): boolean {
+    this.#paused.add(job);
     job.timer = this.after(0, () => this.run(job));
     return false;
+  }
+
+  /** Takes the place of the timers of paused requests while the thread is busy, unless it also runs consensus. */
+  #wakePaused(): void {
+    if ((this.#options.statementMs ?? 0) > 0) return;
+    this.ready.push(...this.#paused);
+    this.#paused.clear();
   }
 
   /** Ends a waiting request at its deadline. */
@@ -315,6 +375,7 @@ export abstract class RequestLoop<S extends SqlSession & { current: SqlJob<S> | 
 
   /** Removes a request that has ended. */
   forget(job: SqlJob<S>): void {
+    this.#paused.delete(job);
     job.timer?.cancel();
     job.done = true;
     job.session.current = undefined;
@@ -323,7 +384,7 @@ export abstract class RequestLoop<S extends SqlSession & { current: SqlJob<S> | 
 }
 
 /** Removes and returns the first element of `list` for which `fits` is true. */
-export function take<T>(list: T[], fits: (each: T) => boolean): T | undefined {
+function take<T>(list: T[], fits: (each: T) => boolean): T | undefined {
   const at = list.findIndex(fits);
   return at < 0 ? undefined : list.splice(at, 1)[0];
 }

@@ -28,21 +28,10 @@ import { type WorkCursor, workCursor } from './cursor.ts';
 import { COUNTERS_LOST, errorOf } from './failure.ts';
 import { COLUMNLESS_ROWS, rowsWriter, StatementRun } from './run.ts';
 import type { SqlSession } from './sql-session.ts';
+import type { StopReason } from './stop-reason.ts';
 
 /** The session state reported if no transaction or connection is open, or if the request has no session. */
 export const NO_STATE: SessionState = { transaction: 'none', aborted: false, ownConnection: false };
-
-/** Why a running statement must stop. */
-export type StopReason =
-  | 'interrupt'
-  | 'timeout'
-  | 'total'
-  | 'epoch'
-  | 'closed'
-  | 'transfer'
-  | 'statement'
-  | 'default-limit'
-  | 'preempted';
 
 /** Record of a request whose statement was stopped so that others could run. */
 export interface Preemption {

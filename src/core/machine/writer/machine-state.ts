@@ -8,7 +8,7 @@ import { type DirectoryMessage, StoreDirectory } from '../store-directory.ts';
 import { type DatabaseHost, MachineDatabase } from './machine-database.ts';
 import { Members } from './members.ts';
 import { SpaceLimit } from './space-limit.ts';
-import { type WriterJob, WriterSession } from './writer-session.ts';
+import { WriterSession } from './writer-session.ts';
 
 export interface MachineOptions extends LoopOptions {
   /** The SQL thread's message channel to the consensus thread. */
@@ -46,8 +46,6 @@ export abstract class MachineState extends RequestLoop<WriterSession> implements
   readonly space: SpaceLimit;
   /** Raft events, such as commits and leadership changes, that must be handled before the next statement. */
   readonly decisions: Decision[] = [];
-  /** Requests that can continue. Some may have ended meanwhile. */
-  readonly ready: WriterJob[] = [];
   /** Page stores of deleted or replaced databases that reader threads are still reading. */
   retired: readonly PageStore[] = [];
   /** Highest version number of any closed database. New ones continue from it, so no number names two versions. */

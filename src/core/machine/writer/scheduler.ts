@@ -1,8 +1,6 @@
 import type { Submit } from '../messages.ts';
 import { QUEUE_FULL, TIMED_OUT } from '../statement/failure.ts';
-import { take } from '../statement/request-loop.ts';
 import type { MachineParts } from './parts.ts';
-import type { WriterJob } from './writer-session.ts';
 
 /**
  * Chooses the request that runs next. While a long statement holds the SQL thread, requests for other databases take
@@ -32,7 +30,8 @@ export class Scheduler {
 
   /**
    * Runs the next request that can proceed: first those already begun, then new ones, then those in the write queue.
-   * While a statement is suspended, the three kinds alternate, since time may run out before all are served.
+   * While a statement is suspended, the three kinds alternate, since time may run out before all are served. Returns
+   * false if there is nothing left to do.
    */
   step(): boolean {
     if (!this.#state.guard.isNested) this.#kind = 0;
@@ -40,13 +39,11 @@ export class Scheduler {
       const goOn = this.#kinds[this.#kind++ % this.#kinds.length];
       if (goOn()) return true;
     }
-    return false;
+    return this.#state.nextRound();
   }
 
   #nextRequest(): boolean {
-    const { guard, ready } = this.#state;
-    const isFree = ({ submit }: WriterJob): boolean => !this.#state.isBusy(submit.database);
-    const job = guard.nextPreempted(isFree) ?? take(ready, (each) => each.done || isFree(each));
+    const job = this.#state.nextJob(({ submit }) => !this.#state.isBusy(submit.database));
     if (job === undefined) return false;
     this.#state.run(job);
     return true;

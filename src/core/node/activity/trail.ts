@@ -10,7 +10,12 @@ type Statements = readonly { readonly sql: string }[];
 
 /** Stands for the SQL of any schema request. Most of them are the heartbeats of instances. */
 const MIGRATION = '(migration)';
-const UNKNOWN: Caller = { name: 'an unknown client', rights: ALL_RIGHTS, maySeeOthers: false };
+const UNKNOWN: Caller = {
+  name: 'an unknown client',
+  rights: ALL_RIGHTS,
+  token: '',
+  maySeeOthers: false,
+};
 
 /** What is known of one transaction, or of one request outside a transaction. It keeps no parameters. */
 export class Trail {

@@ -3,8 +3,11 @@ import {
   type Clock,
   Deadlines,
   IdTable,
+  LIMITS,
   type Port,
+  TenantLimit,
   type Term,
+  THRESHOLDS,
 } from '../../../common/base/index.ts';
 import { Contention, IdUses } from '../../../common/drafts/index.ts';
 import type { Installation, SessionMessage, SqlAnswer } from '../../machine/index.ts';
@@ -68,8 +71,8 @@ export class RequestContext {
   readonly awaitingEpoch = new Set<StartedRequest>();
   readonly activity: Activity;
   /** The number of drafts on this node's threads, and the size of the scripts that it keeps for BEGIN CONCURRENT. */
-  openDrafts = 0;
-  scriptBytes = 0;
+  readonly openDrafts = new TenantLimit(THRESHOLDS.drafts.value);
+  readonly scriptBytes = new TenantLimit(32 * LIMITS.concurrentBytes);
   readonly idUses = new IdUses();
   readonly contention = new Contention();
 

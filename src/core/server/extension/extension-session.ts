@@ -44,9 +44,9 @@ import {
   type ShareEntry,
 } from '../session-context.ts';
 import { ConnectedInstances } from './connected-instances.ts';
+import { ConnectionLimit } from './connection-limit.ts';
 import { ExtensionCall, STOPPING } from './extension-call.ts';
 import { InFlight, NO_DATABASE, type Usage } from './in-flight.ts';
-import { SharedLimit } from './shared-limit.ts';
 import { answerSlowly } from './slow-answers.ts';
 import { statusJson } from './status-json.ts';
 import { visibleStatus } from './visible.ts';
@@ -94,7 +94,7 @@ export class ExtensionSession {
   readonly #context: SessionContext;
   readonly output: SessionOutput;
   readonly #inFlight: InFlight;
-  readonly #streamLimit: SharedLimit;
+  readonly #streamLimit: ConnectionLimit;
   readonly #unanswered = new IdTable<ExtensionCall>();
   readonly #streams = new Map<number, Stream>();
   /**
@@ -120,7 +120,7 @@ export class ExtensionSession {
     this.output = output;
     this.#instances = new ConnectedInstances(context);
     this.#inFlight = new InFlight(context.limits.requestsInFlightPerConnection);
-    this.#streamLimit = new SharedLimit(context.limits.streamsPerConnection);
+    this.#streamLimit = new ConnectionLimit(context.limits.streamsPerConnection);
   }
 
   get idle(): boolean {
@@ -182,8 +182,11 @@ export class ExtensionSession {
         return;
       case 'client': {
         const name = printable(request.name.slice(0, CLIENT_NAME_MAX));
+        const { rights, token } = this.output.caller;
         this.client = {
-          rights: this.output.caller.rights,
+          rights,
+          // An HTTP port sends the requests of all its tokens over one connection, each under a name of its own.
+          token: token === '' && request.servesTenants ? name : token,
           name: `${name} (${this.output.caller.name})`,
           maySeeOthers: !request.servesTenants,
         };

@@ -1,4 +1,4 @@
-import { type Account, SharedLimit } from './shared-limit.ts';
+import { type Account, ConnectionLimit } from './connection-limit.ts';
 
 /** Limit on the bytes of a connection's unanswered requests. */
 const IN_FLIGHT_BYTES = 128 * 1024 * 1024;
@@ -16,16 +16,16 @@ export const NO_DATABASE: Usage = { database: '', bytes: 0, bytesAccount: '' };
 
 /** Limits the number and the size of a connection's unanswered requests. */
 export class InFlight {
-  readonly #requests: SharedLimit;
-  readonly #bytes = new SharedLimit(IN_FLIGHT_BYTES);
+  readonly #requests: ConnectionLimit;
+  readonly #bytes = new ConnectionLimit(IN_FLIGHT_BYTES);
 
   constructor(requestsMax: number) {
     // With fewer than 2, a request that waits for the write lock could block the COMMIT.
-    this.#requests = new SharedLimit(Math.max(2, requestsMax));
+    this.#requests = new ConnectionLimit(Math.max(2, requestsMax));
   }
 
   get requestsMax(): number {
-    return this.#requests.max;
+    return this.#requests.limit;
   }
 
   /** Returns why one more request does not fit; undefined = it does. */

@@ -1,4 +1,4 @@
-import type { Clock } from '../../../../common/base/index.ts';
+import { type Clock, SharedLimit } from '../../../../common/base/index.ts';
 import {
   type ParticipantClaim,
   type Presence,
@@ -6,13 +6,13 @@ import {
   type SentStatement,
   type StatementReport,
 } from '../../../../common/migration-rules/index.ts';
-import type { Rights } from '../../../../common/rights/index.ts';
+import { type Rights, TOKEN_SHARING } from '../../../../common/rights/index.ts';
 
 /** Time in ms that running instances get to report their statements to a leader that does not have them. */
 const REPORTING_MS = 8_000;
-/** Limits on what the leader remembers for all databases together. */
-const RELEASES_MAX = 10_000;
+/** What the leader remembers for all databases together. A short release counts as more, so there are at most 10,000. */
 const CHARACTERS_MAX = 32_000_000;
+const RELEASE_CHARACTERS_MIN = 3_200;
 
 /** Where reported statements have run: in `database`, or, if that is a template, in one that matches `pattern`. */
 export interface Origin {
@@ -34,6 +34,8 @@ interface Release {
   readonly declaration: string;
   readonly statements: RecentStatements<Use>;
   readonly origins: Origin[];
+  /** The token that has first reported it. See `Rights.tenant`. */
+  readonly tenant: string;
   reportedAt: number;
 }
 
@@ -54,14 +56,15 @@ export class ReportedStatements {
   readonly #releases = new Map<string, Release>();
   /** By database, and then by the id of the instance. */
   readonly #reporters = new Map<string, Map<string, Reporter>>();
-  #characters = 0;
-  /** The last time at which statements of running instances were missing: at the election, or for lack of memory. */
-  #incompleteAt: number;
+  readonly #characters = new SharedLimit<string>(CHARACTERS_MAX, TOKEN_SHARING);
+  readonly #electedAt: number;
+  /** When statements of a database's running instances were last dropped for lack of memory. */
+  readonly #droppedAt = new Map<string, number>();
 
   constructor(clock: Pick<Clock, 'now'>, isGone: (id: string) => boolean) {
     this.#clock = clock;
     this.#isGone = isGone;
-    this.#incompleteAt = clock.now();
+    this.#electedAt = clock.now();
   }
 
   /** Stores a report. Returns false if it is only an update, and the instance must send its full list. */
@@ -70,7 +73,7 @@ export class ReportedStatements {
     { id, kind, release: name }: ParticipantClaim,
     declaration: string,
     report: StatementReport | undefined,
-    { holder, databases }: Rights,
+    { holder, databases, tenant }: Rights,
   ): boolean {
     const now = this.#clock.now();
     // A token must neither read nor add to the statements of other databases by claiming to be the same release.
@@ -83,17 +86,17 @@ export class ReportedStatements {
       declaration,
       statements: new RecentStatements(),
       origins: [],
+      tenant,
       reportedAt: now,
     };
     release.reportedAt = now;
-    this.#releases.delete(key);
+    if (this.#releases.delete(key)) this.#count(release, -1);
     this.#releases.set(key, release);
     const { statements } = release;
     // An update does not say whether the database is a template. If that is not known yet, the full list will follow.
     const isUpdate = report?.all === false;
     const origin = isUpdate ? (wasComplete ? known.origin : undefined) : indexIn(release, from);
     const bit = origin === undefined ? 0n : 1n << BigInt(origin);
-    this.#characters -= statements.characters;
     for (const { sql, ageMs } of [...(report?.texts ?? []), ...(report?.long ?? [])]) {
       const at = now - ageMs;
       const last = statements.get(sql);
@@ -101,8 +104,8 @@ export class ReportedStatements {
       if (last === undefined || at > last.at) statements.set(sql, { by: id, at, origins });
       else last.origins = origins;
     }
-    this.#characters += statements.characters;
-    this.#makeSpace(now);
+    this.#count(release, 1);
+    this.#makeSpace(release, now);
     if (isUpdate || origin === undefined) return wasComplete;
     const reporters = this.#reporters.get(database) ?? new Map<string, Reporter>();
     // A client that has crashed never leaves. A node counts for as long as it is a member.
@@ -113,14 +116,32 @@ export class ReportedStatements {
     return true;
   }
 
-  #makeSpace(now: number): void {
-    for (const [key, { statements, reportedAt }] of this.#releases) {
-      if (this.#releases.size <= RELEASES_MAX && this.#characters <= CHARACTERS_MAX) return;
-      this.#releases.delete(key);
-      this.#characters -= statements.characters;
-      if (now - reportedAt < REPORTING_MS) this.#incompleteAt = now;
-      for (const [database, reporters] of this.#reporters) {
-        for (const [id, { release }] of reporters) if (release === key) this.leave(database, id);
+  #count({ tenant, statements }: Release, sign: 1 | -1): void {
+    this.#characters.add(tenant, sign * Math.max(RELEASE_CHARACTERS_MIN, statements.characters));
+  }
+
+  /** Drops the least recently reported releases. A token that exceeds its share loses its own first (S21). */
+  #makeSpace(reported: Release, now: number): void {
+    const characters = this.#characters;
+    const { tenant } = reported;
+    for (const [key, release] of this.#releases) {
+      if (tenant === '' || release === reported || characters.allows(tenant, 0)) break;
+      if (release.tenant === tenant) this.#drop(key, release, now);
+    }
+    for (const [key, release] of this.#releases) {
+      if (characters.total <= characters.limit) break;
+      this.#drop(key, release, now);
+    }
+  }
+
+  #drop(key: string, dropped: Release, now: number): void {
+    this.#releases.delete(key);
+    this.#count(dropped, -1);
+    for (const [database, reporters] of this.#reporters) {
+      for (const [id, { release }] of reporters) {
+        if (release !== key) continue;
+        this.leave(database, id);
+        if (now - dropped.reportedAt < REPORTING_MS) this.#droppedAt.set(database, now);
       }
     }
   }
@@ -134,7 +155,7 @@ export class ReportedStatements {
   /** Whether the leader lacks the statements of an instance, which may still report them. */
   isAwaited(database: string, id: string): boolean {
     if (this.#reporters.get(database)?.has(id) === true) return false;
-    return this.#clock.now() - this.#incompleteAt < REPORTING_MS;
+    return this.#clock.now() - (this.#droppedAt.get(database) ?? this.#electedAt) < REPORTING_MS;
   }
 
   /**

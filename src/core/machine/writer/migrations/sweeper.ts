@@ -56,6 +56,7 @@ export class Sweeper {
       this.#schedule(database, ABANDONED_MS);
       state.messages.push({
         kind: 'submit',
+        token: '',
         session: 0,
         request: this.#request++,
         database: database.name,

@@ -6,6 +6,7 @@ import {
   type LogIndex,
   logIndex,
   must,
+  type Tenant,
   THRESHOLDS,
 } from '../../../../common/base/index.ts';
 import {
@@ -13,10 +14,11 @@ import {
   decodeSteps,
   draftAnswerRows,
   GONE,
+  NO_PLACE,
 } from '../../../../common/drafts/index.ts';
 import { FAST_PATHS } from '../../../../common/paths/index.ts';
 import { type DraftWork, NO_RESULT } from '../../../../common/wire/index.ts';
-import { type SqlAnswer, TOO_MANY_DRAFTS, TRANSACTION_TOO_LONG } from '../../../machine/index.ts';
+import { type SqlAnswer, TRANSACTION_TOO_LONG } from '../../../machine/index.ts';
 import type { Trail } from '../../activity/trail.ts';
 import type { AnswerSink, NodeRequest, RequestFailure, RequestResult } from '../../contract.ts';
 import * as failures from '../failures.ts';
@@ -39,6 +41,7 @@ export class DraftRequest implements StartedRequest, Expiring {
   readonly #work: DraftWork;
   readonly #context: RequestContext;
   readonly #sink: AnswerSink;
+  readonly #tenant: Tenant;
   readonly act = undefined;
   number = 0;
   trail: Trail | undefined;
@@ -62,6 +65,7 @@ export class DraftRequest implements StartedRequest, Expiring {
     this.request = request;
     this.#work = work;
     this.#sink = sink;
+    this.#tenant = { token: session.options.caller?.token ?? '', database: request.database };
   }
 
   start(): void {
@@ -88,9 +92,11 @@ export class DraftRequest implements StartedRequest, Expiring {
     const leftMs = node.limits.transactionTotalMs - this.#work.ageMs;
     this.session.draft?.end();
     if (leftMs <= 0) this.fail(TRANSACTION_TOO_LONG);
-    else if (THRESHOLDS.drafts.isReachedBy(this.#context.openDrafts)) this.fail(TOO_MANY_DRAFTS);
-    else {
-      const draft = new OpenDraft(this.#context, this.number, leftMs);
+    else if (!this.#context.openDrafts.allows(this.#tenant)) {
+      THRESHOLDS.drafts.crossed();
+      this.#complete(draftAnswerRows(NO_PLACE));
+    } else {
+      const draft = new OpenDraft(this.#context, this.#tenant, this.number, leftMs);
       this.#draft = draft;
       this.session.draft = draft;
       node.reads.confirm('linearizable', (index) => {
@@ -150,7 +156,7 @@ export class DraftRequest implements StartedRequest, Expiring {
       kind: 'submit',
       session: draft.readerSession,
       request: this.number,
-      database: request.database,
+      ...this.#tenant,
       work: this.#work,
       format: 'extension',
       // This thread keeps the time, and closes the reader's session when it is over.
@@ -194,8 +200,7 @@ export class DraftRequest implements StartedRequest, Expiring {
     if (this.done) return;
     const { node } = this.#context;
     this.#draft?.end();
-    // A caller that must wait for a free place asks again and again.
-    if (reason.code !== TOO_MANY_DRAFTS.code) node.options.recorder.requests.failed(reason.code);
+    node.options.recorder.requests.failed(reason.code);
     if (this.trail !== undefined) this.#context.activity.stepsFailed(this.trail, reason);
     this.#record(this.runningSince);
     const leader = reason.code === 'NOT_LEADER' ? node.leader?.address : undefined;

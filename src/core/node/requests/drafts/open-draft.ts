@@ -1,10 +1,11 @@
-import type { Expiring, LogIndex } from '../../../../common/base/index.ts';
+import type { Expiring, LogIndex, Tenant } from '../../../../common/base/index.ts';
 import type { Draft } from '../../../machine/index.ts';
 import type { RequestContext, SqlThread } from '../request-context.ts';
 
 /** A session's draft on this node, from its first request until it is dropped. It counts against the node's limit. */
 export class OpenDraft implements Expiring {
   readonly #context: RequestContext;
+  readonly #tenant: Tenant;
   /** The number of the draft's own session on a reader. Those of clients' sessions are positive. */
   readonly readerSession: number;
   readonly deadline: number;
@@ -18,12 +19,13 @@ export class OpenDraft implements Expiring {
   onExpiry: (() => void) | undefined;
   isOver = false;
 
-  constructor(context: RequestContext, request: number, leftMs: number) {
+  constructor(context: RequestContext, tenant: Tenant, request: number, leftMs: number) {
     this.#context = context;
+    this.#tenant = tenant;
     this.readerSession = -request;
     this.deadline = context.clock.now() + leftMs;
     context.deadlines.add(this);
-    context.openDrafts++;
+    context.openDrafts.add(tenant, 1);
   }
 
   expire(): void {
@@ -35,7 +37,7 @@ export class OpenDraft implements Expiring {
   end(): void {
     if (this.isOver) return;
     this.isOver = true;
-    this.#context.openDrafts--;
+    this.#context.openDrafts.add(this.#tenant, -1);
     this.#context.deadlines.remove(this);
     this.here?.end();
     this.reader?.port.post({ kind: 'close-session', session: this.readerSession });

@@ -2,11 +2,11 @@ import {
   assert,
   failureOf,
   isBytes,
-  LIMITS,
   type LockReason,
   type LogIndex,
   logIndex,
   NO_ROWID,
+  type Tenant,
   type Value,
 } from '../../../../common/base/index.ts';
 import {
@@ -31,15 +31,10 @@ import {
   type StatementResult,
   type TextWork,
 } from '../../../../common/wire/index.ts';
-import { errorOf, TOO_MANY_DRAFTS } from '../../../machine/index.ts';
+import { errorOf } from '../../../machine/index.ts';
 import type { AnswerSink, NodeRequest, NodeSession } from '../../contract.ts';
 import type { RequestContext } from '../request-context.ts';
 import { requestWith, type Turn } from './turn.ts';
-
-/** How long a transaction waits before it asks again for a place among the node's drafts. */
-const FULL_WAIT_MS = 20;
-/** The most that the scripts of all such transactions on a node may take together. */
-const ALL_SCRIPTS_BYTES = 32 * LIMITS.concurrentBytes;
 
 const READ_COUNTERS = {
   action: 'statement',
@@ -52,6 +47,8 @@ const IGNORED: AnswerSink = { rows: () => undefined, end: () => undefined };
 
 /** How a transaction reaches the rest of its node. */
 export interface DraftServices {
+  /** See `Caller.token`. */
+  readonly token: string;
   openReadOnly(): NodeSession;
   /** Runs a request without a session. */
   readonly submit: NodeSession['submit'];
@@ -67,6 +64,7 @@ export class SqlTransaction {
   readonly script: DraftScript;
   /** The client's session, if it may have values of last_insert_rowid() and the like from before the transaction. */
   readonly #withCounters: NodeSession | undefined;
+  readonly #tenant: Tenant;
   #hasDraft = false;
   #chargedBytes = 0;
   index: LogIndex = logIndex(0);
@@ -80,6 +78,7 @@ export class SqlTransaction {
     this.#context = context;
     this.#services = services;
     this.#begin = begin;
+    this.#tenant = { token: services.token, database: begin.database };
     this.#session = services.openReadOnly();
     this.script = new DraftScript(context, begin.database);
     this.#withCounters = withCounters;
@@ -95,7 +94,7 @@ export class SqlTransaction {
     const given = texts.map(
       (sql): Step => ({ sql, parameters: work.parameters, rows: work.rows, format }),
     );
-    const isFull = this.#context.scriptBytes > ALL_SCRIPTS_BYTES;
+    const isFull = !this.#context.scriptBytes.allows(this.#tenant);
     const reason = isFull ? 'size' : this.script.lockReason(given);
     if (reason !== undefined) return reason;
     try {
@@ -153,18 +152,12 @@ export class SqlTransaction {
   }
 
   async #ask(turn: Turn, steps: readonly Step[], begins: boolean): Promise<DraftAnswer> {
-    const { clock } = this.#context;
-    for (;;) {
-      const { result, rows } = await turn.ask(this.#session, this.script.draftWork(steps, begins));
-      if (result.kind === 'done') {
-        this.index = result.index;
-        const [blob] = rowIn(rows);
-        assert(isBytes(blob), 'a draft has answered without a blob');
-        return decodeDraftAnswer(blob);
-      }
-      if (result.failure.code !== TOO_MANY_DRAFTS.code) throw errorOf(result.failure);
-      await new Promise<void>((resolve) => clock.after(FULL_WAIT_MS, resolve));
-    }
+    const { result, rows } = await turn.ask(this.#session, this.script.draftWork(steps, begins));
+    if (result.kind === 'failed') throw errorOf(result.failure);
+    this.index = result.index;
+    const [blob] = rowIn(rows);
+    assert(isBytes(blob), 'a draft has answered without a blob');
+    return decodeDraftAnswer(blob);
   }
 
   #answer(turn: Turn, work: TextWork, steps: readonly RecordedStep[]): void {
@@ -185,7 +178,7 @@ export class SqlTransaction {
   }
 
   #charge(bytes: number): void {
-    this.#context.scriptBytes += bytes - this.#chargedBytes;
+    this.#context.scriptBytes.add(this.#tenant, bytes - this.#chargedBytes);
     this.#chargedBytes = bytes;
   }
 

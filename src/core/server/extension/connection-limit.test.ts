@@ -1,16 +1,16 @@
 import { expect, test } from 'vitest';
 import { RequestWindow, type SenderKind } from '../../../client/links/request-window.ts';
 import { randomBelow, SeededRandom } from '../../../common/base/index.ts';
-import { SharedLimit } from './shared-limit.ts';
+import { ConnectionLimit } from './connection-limit.ts';
 
-function fill(limit: SharedLimit, account: string): number {
+function fill(limit: ConnectionLimit, account: string): number {
   let taken = 0;
   for (; limit.allows(account, 1); taken++) limit.add(account, 1);
   return taken;
 }
 
 test('one account can use exactly the limit, and each further one has its reserve', () => {
-  const limit = new SharedLimit(256);
+  const limit = new ConnectionLimit(256);
   expect(['a', 'b', 'c'].map((account) => fill(limit, account))).toEqual([256, 8, 8]);
   limit.add('a', -256);
   expect(fill(limit, 'b')).toBe(248);
@@ -19,7 +19,7 @@ test('one account can use exactly the limit, and each further one has its reserv
 test.each([2, 3, 16, 70, 256])('a limit of %i admits whatever the client sends', (size) => {
   const random = new SeededRandom(size);
   const kinds: readonly SenderKind[] = ['free', 'begun', 'writer', 'writer', 'reader'];
-  const limit = new SharedLimit(size);
+  const limit = new ConnectionLimit(size);
   const window = new RequestWindow();
   window.size = size;
   window.hasReserves = true;
