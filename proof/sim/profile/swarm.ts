@@ -34,7 +34,7 @@ const TINY: Readonly<Record<ThresholdName, readonly number[]>> = {
   requestedBatches: [1, 2],
   shortReadPages: [1, 4],
   shortTransactions: [1, 2],
-  forkPages: [0, 1],
+  forkPages: [1, 4],
   temporaryBufferBytes: [1, 5_000],
   cachedStatements: [1, 3],
   idleSessionConnections: [1, 2],

@@ -72,8 +72,11 @@ export const THRESHOLDS = {
   shortReadPages: new Threshold(64),
   /** Number of busy connections at which the consensus thread leaves new transactions to the SQL thread. */
   shortTransactions: new Threshold(64),
-  /** The most pages that a transaction on a fast path encodes or rolls back without a pause. */
-  forkPages: new Threshold(1024),
+  /**
+   * Number of changed pages above which a transaction moves from a fast path to the SQL thread. It is half of what the
+   * leader accepts in such a move, and the rest is for the last statement.
+   */
+  forkPages: new Threshold(8192),
   /** Size of the part of a temporary file that is in memory. */
   temporaryBufferBytes: new Threshold(1024 * 1024),
   /** Number of compiled statements that a connection keeps. */
