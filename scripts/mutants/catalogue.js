@@ -17,6 +17,7 @@ import { regressions } from './regressions.js';
 import { schema } from './schema.js';
 import { signals } from './signals.js';
 import { space } from './space.js';
+import { swarm } from './swarm.js';
 import { transactions } from './transactions.js';
 
 /**
@@ -45,6 +46,7 @@ export const MUTANTS = [
   ...transactions,
   ...pipelines,
   ...concurrent,
+  ...swarm,
   ...schema,
   ...coordination,
   ...backups,

@@ -80,14 +80,14 @@ export class Mix {
       [new Coordination(), [0, 0, 0.2]],
       [ledger, [0, 0.2, 0.5]],
       [new InTwoDatabases(gauges, new Gauges()), [0, 0.2]],
-      // It writes to other databases, which the checks of the others know nothing of: `--only copies`.
+      // It writes to other databases, which the checks of the others know nothing of: profile `swarm`.
       [new Copies(), [0]],
       [new Pipelines([lists, bank]), [0, 0.1]],
       [new Aborts(), [0, 0, 0.2]],
       // It would cancel the statements of the others, which do not expect that: `--only cancellations`.
       [new Cancellations(), [0]],
       [new Listeners(), [0, 0.1]],
-      // Only in the profile `concurrent`.
+      // Only in the profiles `concurrent` and `swarm`.
       [new Concurrent([lists, bank], besideConcurrent), [0]],
       [replacements, [0]],
     ];
