@@ -5,6 +5,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import {
   connect,
   type Database,
+  type DatabaseOptions,
   defineMigrations,
   planMigrations,
   type QuorateNode,
@@ -12,12 +13,12 @@ import {
   startNode,
 } from '../../dist/index.js';
 import { freePort } from '../../test/interop/processes.ts';
-import { ignoreFailure, randomBelow, SeededRandom, withResolvers } from '../common/base/index.ts';
+import { ignoreFailure, withResolvers } from '../common/base/index.ts';
 
 /*
  * One tenant takes all that it can get of each thing that a node shares (src/core/DESIGN.md, "What tenants share"), and
  * keeps it until another tenant has done its work. No time limit can end that, so without a fair share the test hangs.
- * FAIR_SEEDS=20 runs more combinations.
+ * Each seed pairs the rows with other kinds of tenants, and FAIR_SEEDS=4 runs all pairs.
  */
 
 const pem = (name: string): Buffer =>
@@ -166,7 +167,14 @@ const ROWS: Readonly<Record<string, (greedy: Greedy) => unknown>> = {
 
 /** A database has no share of the node's connections, which belong to no database. */
 const FOR_TOKENS_ONLY = new Set(['connections']);
-const GREEDY_TENANTS = ['a token', 'a token with six databases', 'a database'] as const;
+const GREEDY_TENANTS = [
+  'a token',
+  'a token with six databases',
+  'a database',
+  'an embedded database',
+] as const;
+
+type Opener = (database: string, options: DatabaseOptions) => Database;
 
 async function doOrdinaryWork(db: Database): Promise<void> {
   await db.schema?.ready();
@@ -183,10 +191,9 @@ async function doOrdinaryWork(db: Database): Promise<void> {
 }
 
 const CASES = Array.from({ length: SEEDS }, (_, seed) => {
-  const first = randomBelow(new SeededRandom(seed), GREEDY_TENANTS.length);
   return Object.keys(ROWS).map((row, at) => {
-    const kinds = GREEDY_TENANTS.slice(0, FOR_TOKENS_ONLY.has(row) ? 2 : 3);
-    return { row, kind: kinds[(first + at) % kinds.length], name: `t${seed}-${at}` };
+    const kinds = GREEDY_TENANTS.slice(0, FOR_TOKENS_ONLY.has(row) ? 2 : undefined);
+    return { row, kind: kinds[(seed + at) % kinds.length], name: `t${seed}-${at}` };
   });
 }).flat();
 
@@ -202,30 +209,28 @@ test.each(CASES)(
       await using db = node.database(database, { schema: first });
       await db.schema?.ready();
     }
-    const optionsOf = async (pattern: string) => {
-      const shared = { servers: [node.address], timeoutMs: HOUR_MS, log() {} };
-      if (kind === 'a database') return { ...shared, tls };
-      const token = await node.cluster.tokens.add(pattern.replace('*', ''), { databases: pattern });
-      return { ...shared, token, tls: { ca: tls.cert } };
+    const openerOf = async (pattern: string): Promise<Opener> => {
+      if (kind.includes('embedded')) return (database, options) => node.database(database, options);
+      const token = kind.includes('token')
+        ? await node.cluster.tokens.add(pattern.replace('*', ''), { databases: pattern })
+        : undefined;
+      const access = token === undefined ? { tls } : { token, tls: { ca: tls.cert } };
+      return (database, options) =>
+        connect({ servers: [node.address], database, log() {}, ...access, ...options });
     };
-    const [ofGreedy, ofOther] = [
-      await optionsOf(`${name}-greedy*`),
-      await optionsOf(`${name}-other`),
+    const [openGreedy, openOther] = [
+      await openerOf(`${name}-greedy*`),
+      await openerOf(`${name}-other`),
     ];
     const greedy = new Greedy((n) =>
-      connect({ ...ofGreedy, database: databases[n % databases.length] }),
+      openGreedy(databases[n % databases.length], { timeoutMs: HOUR_MS }),
     );
     try {
       await ROWS[row](greedy);
       await greedy.settle();
       const note = sqlMigration('0002_note', 'ALTER TABLE item ADD note');
       const schema = { migrations: defineMigrations({ entries: [ITEM, note] }) };
-      await using other = connect({
-        ...ofOther,
-        timeoutMs: 120_000,
-        database: `${name}-other`,
-        schema,
-      });
+      await using other = openOther(`${name}-other`, { timeoutMs: 120_000, schema });
       await doOrdinaryWork(other);
       expect(greedy.pending).toBeGreaterThan(0);
     } finally {

@@ -4,8 +4,7 @@ import { RequestWindow, type SenderKind } from './request-window.ts';
 /** A window of the usual size, and a function that sends or queues requests and returns how many it has sent. */
 function newWindow(hasReserves = true) {
   const window = new RequestWindow();
-  window.size = 256;
-  window.hasReserves = hasReserves;
+  window.open(256, hasReserves);
   let last = 0;
   const submit = (kind: SenderKind, tenant: string, count: number, database = 'd'): number => {
     const send = () =>
@@ -52,7 +51,20 @@ test('each database has a reserve, however many are busy, and takes nothing from
   const { submit } = newWindow();
   expect(submit('writer', '', 300, 'first')).toBe(192);
   for (let at = 0; at < 1_000; at++) expect(submit('writer', '', 10, `d${at}`)).toBe(8);
-  expect([submit('reader', '', 300), submit('free', '', 300)]).toEqual([32, 32]);
+  expect([submit('reader', '', 300), submit('free', '', 300)]).toEqual([32 + 8, 32]);
+});
+
+test("one database's reads leave a reserve to the reads and writes of each other one (S21)", () => {
+  const { submit } = newWindow();
+  expect(submit('reader', '', 300, 'first')).toBe(224);
+  expect([submit('reader', '', 10, 'a'), submit('writer', '', 10, 'b')]).toEqual([8, 8]);
+  expect(submit('free', '', 300, 'first')).toBe(32);
+});
+
+test('a database with many reads in flight can write while another one has all slots for writers', () => {
+  const { submit } = newWindow();
+  expect([submit('writer', '', 300, 'first'), submit('reader', '', 20)]).toEqual([192, 20]);
+  expect(submit('writer', '', 300)).toBe(8);
 });
 
 test('at an older server, half of the slots for writers are kept for databases that have none', () => {

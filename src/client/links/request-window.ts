@@ -59,9 +59,35 @@ const NOTHING = (): void => undefined;
 /** Queued requests of one priority class, by `queueOf`. No queue is empty. */
 type Queues = Map<string, Waiter[]>;
 
-/** Each tenant has a queue, and one for each database if its requests may wait for the write lock. */
-function queueOf(kind: SenderKind, { tenant, database }: Share): string {
-  return mayWait(kind) ? `${tenant}/${database}` : tenant;
+/** Each tenant has a queue for each database. */
+function queueOf({ tenant, database }: Share): string {
+  return `${tenant}/${database}`;
+}
+
+/** Counts requests by database, as the server does for its reserves. */
+class Reserves {
+  readonly counts = new Map<string, number>();
+  /** Size of each database's reserve; 0 = the server has none. */
+  size = 0;
+  /** Number of requests that are within the reserves of their databases. */
+  #reserved = 0;
+
+  count(database: string, change: 1 | -1): void {
+    const own = this.counts.get(database) ?? 0;
+    this.#reserved += Math.min(own + change, this.size) - Math.min(own, this.size);
+    addToCount(this.counts, database, change);
+  }
+
+  /** Number of requests that do not count against the server's limit, which includes one reserve. */
+  get added(): number {
+    return Math.max(0, this.#reserved - this.size);
+  }
+
+  /** Whether the next request for a database would be one of `added`. */
+  adds(database: string): boolean {
+    const own = this.counts.get(database) ?? 0;
+    return own < this.size && this.#reserved >= this.size && this.counts.size < RESERVES_MAX;
+  }
 }
 
 /**
@@ -72,9 +98,8 @@ function queueOf(kind: SenderKind, { tenant, database }: Share): string {
  * A tenant may have only as many requests in flight as it leaves room for. So a tenant whose writes wait for a lock, or
  * who does not read its rows, delays nobody else.
  *
- * Each database has a reserve at the server for requests that may wait for its lock, so any number of busy databases
- * cannot block another one. An older server has no reserves. There, half of the writers' slots are kept for databases
- * that have none in flight.
+ * Each database has a reserve at the server, so any number of busy databases cannot block another one (S21). An older
+ * server has no reserves. There, half of the writers' slots are kept for databases that have none in flight.
  */
 export class RequestWindow {
   readonly #unanswered = new IdTable<Pending>();
@@ -89,16 +114,21 @@ export class RequestWindow {
   waiting = 0;
   /** Number of unanswered requests that the server accepts. */
   size = 1;
-  /** Whether the server has the feature `RESERVES_PER_DATABASE`. */
-  hasReserves = false;
   /** Number of unanswered requests that may be waiting at the server for a database's write lock. */
   #writers = 0;
-  /** The same for each database, and how many of these requests are within the reserves of their databases. */
-  readonly #writersTo = new Map<string, number>();
-  #reserved = 0;
+  /** The same for each database, and all unanswered requests for each. */
+  readonly #writersTo = new Reserves();
+  readonly #allTo = new Reserves();
   /** For each tenant, the number of unanswered requests that may wait for a write lock, and that of all others. */
   readonly #writersOf = new Map<string, number>();
   readonly #othersOf = new Map<string, number>();
+
+  /** Call this before the first request. `hasReserves` is the server's feature `RESERVES_PER_DATABASE`. */
+  open(size: number, hasReserves: boolean): void {
+    this.size = size;
+    this.#writersTo.size = hasReserves ? reserveOf(size) : 0;
+    this.#allTo.size = this.#writersTo.size;
+  }
 
   get unanswered(): number {
     return this.#unanswered.size;
@@ -115,48 +145,33 @@ export class RequestWindow {
   /** Whether a new request may be sent now, without overtaking a queued one. */
   isFree(kind: SenderKind, share: Share): boolean {
     const queues = this.#waiting[kind];
-    return (queues.size === 0 || !queues.has(queueOf(kind, share))) && this.#fits(kind, share);
+    return (queues.size === 0 || !queues.has(queueOf(share))) && this.#fits(kind, share);
   }
 
   #fits(kind: SenderKind, { tenant, database }: Share): boolean {
-    if (mayWait(kind)) {
-      const own = this.#writersTo.get(database) ?? 0;
-      if (this.#addsToLimit(own)) return true;
-      const kept = this.hasReserves || own === 0 ? 0 : 3 * Math.floor(this.size / 8);
-      if (this.#writers - this.#added >= this.#writersMax - kept) return false;
+    const needsWritersSlot = mayWait(kind) && !this.#writersTo.adds(database);
+    if (needsWritersSlot) {
+      const isKept = this.#writersTo.size === 0 && this.#writersTo.counts.has(database);
+      if (this.#freeForWriters <= (isKept ? 3 * Math.floor(this.size / 8) : 0)) return false;
     }
-    const freeSlots = this.#freeSlots(kind);
+    if (this.#allTo.adds(database)) return true;
+    const freeSlots = this.#freeSlots(mayWait(kind) && !needsWritersSlot ? 'reader' : kind);
     if (tenant === '' || kind === 'free') return freeSlots > 0;
     return freeSlots > (this.#countsOf(kind).get(tenant) ?? 0);
   }
 
-  get #reserve(): number {
-    return this.hasReserves ? reserveOf(this.size) : 0;
-  }
-
-  /** Number of requests in flight that do not count against `size`, which includes one reserve. */
-  get #added(): number {
-    return Math.max(0, this.#reserved - this.#reserve);
-  }
-
-  /** Whether the next writer of a database that has `own` in flight would be one of `#added`. */
-  #addsToLimit(own: number): boolean {
+  get #freeForWriters(): number {
     return (
-      own < this.#reserve && this.#reserved >= this.#reserve && this.#writersTo.size < RESERVES_MAX
+      Math.max(1, this.size - Math.ceil(this.size / 4)) + this.#writersTo.added - this.#writers
     );
-  }
-
-  get #writersMax(): number {
-    return Math.max(1, this.size - Math.ceil(this.size / 4));
   }
 
   /** Number of further requests of this priority class that may be sent, besides the reserves of databases. */
   #freeSlots(kind: SenderKind): number {
-    const left = this.size + this.#added - this.#unanswered.size;
+    const left = this.size + this.#allTo.added - this.#unanswered.size;
     if (kind === 'free') return left;
     const unreserved = left - Math.floor(this.size / 8);
-    if (!mayWait(kind)) return unreserved;
-    return Math.min(unreserved, this.#writersMax + this.#added - this.#writers);
+    return mayWait(kind) ? Math.min(unreserved, this.#freeForWriters) : unreserved;
   }
 
   /** Whether a request in flight keeps a queued one from being sent. A tenant at the end of its share blocks itself. */
@@ -166,7 +181,7 @@ export class RequestWindow {
       if (queues.size === 0) return false;
       // A read is in the way of writers only if the whole connection is full, and not just their part of it.
       if (mayWait(kind) && !mayWait(pending.senderKind)) return this.#freeSlots('reader') <= 0;
-      return queues.has(queueOf(kind, pending)) || this.#freeSlots(kind) <= 0;
+      return queues.has(queueOf(pending)) || this.#freeSlots(kind) <= 0;
     });
   }
 
@@ -176,11 +191,10 @@ export class RequestWindow {
 
   #count({ senderKind, tenant, database }: Pending, change: 1 | -1): void {
     if (tenant !== '') addToCount(this.#countsOf(senderKind), tenant, change);
+    this.#allTo.count(database, change);
     if (!mayWait(senderKind)) return;
-    const own = this.#writersTo.get(database) ?? 0;
-    this.#reserved += Math.min(own + change, this.#reserve) - Math.min(own, this.#reserve);
     this.#writers += change;
-    addToCount(this.#writersTo, database, change);
+    this.#writersTo.count(database, change);
   }
 
   sent(request: number, pending: Pending): void {
@@ -190,12 +204,8 @@ export class RequestWindow {
 
   /** Discards the answers to a request. It still counts as in flight until its final answer, which calls `end`. */
   ignore(request: number, end: () => void = NOTHING): void {
-    const {
-      senderKind = 'reader',
-      tenant = '',
-      database = '',
-    } = this.#unanswered.get(request) ?? {};
-    this.#unanswered.set(request, { until: 0, senderKind, tenant, database, rows: NOTHING, end });
+    const { senderKind = 'reader', tenant = '', database = '' } = this.answered(request) ?? {};
+    this.sent(request, { until: 0, senderKind, tenant, database, rows: NOTHING, end });
   }
 
   /** Stops counting an answered request as in flight. Returns the object that waits for its answer. */
@@ -210,7 +220,7 @@ export class RequestWindow {
     const { kind } = sender;
     this.waiting++;
     this.#queuedOf.set(sender, (this.#queuedOf.get(sender) ?? new Set<Waiter>()).add(waiter));
-    const key = queueOf(kind, waiter);
+    const key = queueOf(waiter);
     const queue = this.#waiting[kind].get(key);
     if (queue === undefined) this.#waiting[kind].set(key, [waiter]);
     else queue.push(waiter);
@@ -218,7 +228,7 @@ export class RequestWindow {
 
   leave(waiter: Waiter): void {
     const queues = this.#waiting[waiter.sender.kind];
-    const key = queueOf(waiter.sender.kind, waiter);
+    const key = queueOf(waiter);
     const queue = queues.get(key) ?? [];
     queue.splice(queue.indexOf(waiter), 1);
     // Adding the queue again moves it to the end, so that tenants and databases take turns.

@@ -21,8 +21,7 @@ test.each([2, 3, 16, 70, 256])('a limit of %i admits whatever the client sends',
   const kinds: readonly SenderKind[] = ['free', 'begun', 'writer', 'writer', 'reader'];
   const limit = new ConnectionLimit(size);
   const window = new RequestWindow();
-  window.size = size;
-  window.hasReserves = true;
+  window.open(size, true);
   const inFlight: number[] = [];
   let refused = 0;
   let most = 0;
