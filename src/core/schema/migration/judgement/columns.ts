@@ -57,7 +57,7 @@ function notNullObjection(
     const fix = changeLine(
       object.written,
       written,
-      `${written} TYPE not null set ${written} = VALUE`,
+      (name) => `${name} TYPE not null set ${name} = VALUE`,
     );
     return { why: `it forbids NULL in ${label}, which the older release may still write`, fix };
   }

@@ -139,10 +139,18 @@ function* changedColumn(
     return;
   }
   if (representation(was.type, old) !== representation(type, old)) {
+    const { isNotNull, fallback } = column;
+    const collation = collationOf(column);
+    const parts = [
+      type,
+      isNotNull && 'not null',
+      fallback && `default (${fallback})`,
+      collation !== 'binary' && `collate ${collation}`,
+    ];
     const fix = changeLine(
       object.written,
       written,
-      `NEW_NAME ${type} set NEW_NAME = VALUE, ${written} = VALUE`,
+      (old) => `NEW_NAME ${parts.filter(Boolean).join(' ')} set NEW_NAME = VALUE, ${old} = VALUE`,
     );
     yield {
       why: `it changes the type of ${label} from ${was.type || 'none'} to ${type || 'none'}`,

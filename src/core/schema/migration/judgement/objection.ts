@@ -1,3 +1,5 @@
+import { plainIdentifier } from '../../../../common/sql/index.ts';
+
 /** Why older code cannot keep running after a migration, in the words of the migration's author. */
 export interface Objection {
   /** A clause about the migration: 'it drops the column user.nick'. */
@@ -22,9 +24,10 @@ export interface Subject {
 export const IT_COPES = 'the older release works with that';
 export const NULL_BY_DEFAULT = 'to avoid the downtime, let the new column be NULL by default';
 
-/** Returns the advice to use a column change. `rest` is the line after the column's name. */
-export function changeLine(table: string, column: string, rest: string): string {
-  return `to avoid the downtime, replace the statement with this line: -- quorate: change=${table}.${column} to ${rest}`;
+/** Returns the advice to use a column change. `rest` gets the column's name as SQL, and returns the line after "to". */
+export function changeLine(table: string, column: string, rest: (name: string) => string): string {
+  const name = plainIdentifier(column);
+  return `to avoid the downtime, try a column change, which is refused if the column does not allow one. Replace the statement with this line: -- quorate: change=${plainIdentifier(table)}.${name} to ${rest(name)}`;
 }
 
 export const DROP_LATER =

@@ -23,7 +23,8 @@ interface Access {
 
 /** A statement that writes rows, with its triggers. */
 interface Write {
-  readonly writes: readonly Access[];
+  /** The tables that it writes to while they are new, and so have not replaced an old one yet. */
+  readonly fills: readonly TrackedTable[];
   readonly reads: readonly Access[];
   /** Set if it only copies all rows of one table into another, each column into the one with the same name. */
   readonly copy: Copy | undefined;
@@ -76,7 +77,8 @@ export class RowEffects {
     const isInsert = writes.length === 1 && writes[0].action === ACTION.INSERT;
     const copy = isInsert ? this.#copyOf(statement, writes[0].table, reads) : undefined;
     reads.push(...this.#unreportedReads(statement, writes));
-    this.#writes.push({ writes, reads, copy });
+    const fills = writes.flatMap(({ table }) => (table.origin === undefined ? table : []));
+    this.#writes.push({ fills, reads, copy });
     const old = writes.filter(({ table }) => table.origin !== undefined);
     return old.map((each) => ({ ...this.#changesRows(each), subjects: [subjectOf(each.table)] }));
   }
@@ -107,9 +109,7 @@ export class RowEffects {
         step.replaced !== undefined;
         step = step.replaced.table
       ) {
-        const filling = this.#writes.filter(({ writes }) =>
-          writes.some((each) => each.table === step),
-        );
+        const filling = this.#writes.filter(({ fills }) => fills.includes(step));
         const objection =
           whyNoPlainCopy(step, filling) ??
           (step === table ? undefined : whyConverting(step, filling[0]));
