@@ -95,6 +95,30 @@ test.each([
   await story(6, async (world) => expect(await started(world, migrations)).toMatch(outcome));
 });
 
+test('a journal of Drizzle runs as listed, and a database that has the order of idx still starts', async () => {
+  const files = {
+    '0000_plan.sql': 'create table plan (price); insert into plan values (10)',
+    '0001_cents.sql': 'update plan set price = price * 100',
+    '0002_fee.sql': 'update plan set price = price + 1',
+  };
+  const tags = Object.keys(files).map((name) => name.replace('.sql', ''));
+  const listing = (...order: number[]): Promise<Migrations> => {
+    const entries = order.map((idx, when) => ({ idx, when, tag: tags[idx] }));
+    const journal = JSON.stringify({ dialect: 'sqlite', entries });
+    return migrationsFromFolder(folder({ ...files, 'meta/_journal.json': journal }));
+  };
+  const [merged, sorted] = [await listing(0, 2, 1), await listing(0, 1, 2)];
+  await story(7, async (world) => {
+    const price = (name: string) => undeclared(world, name).query('select price from plan');
+    expect(await started(world, merged, 'new')).toBe('ready');
+    expect(await price('new')).toEqual([{ price: 1100 }]);
+    expect(await started(world, sorted, 'new')).toMatch(/^SCHEMA_DIVERGED/);
+    expect(await started(world, sorted, 'old')).toBe('ready');
+    expect(await started(world, merged, 'old')).toBe('ready');
+    expect(await price('old')).toEqual([{ price: 1001 }]);
+  });
+});
+
 /** Drizzle's migrations: title, second of the journal's time, SQL. A title repeats, a time too, and one is early. */
 const JOURNAL = [
   ['init', 10, 'create table a (id integer primary key, x text);'],

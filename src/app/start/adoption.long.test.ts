@@ -148,6 +148,80 @@ describe('migrations applied by another tool are adopted', () => {
     });
   });
 
+  const KNEX = 'create table knex_migrations (id integer primary key, name text)';
+  const knex = (...names: string[]): string =>
+    `${KNEX}; insert into knex_migrations (name) values ('${names.join("'), ('")}')`;
+
+  test('a skipped migration is applied afterwards', async () => {
+    await holding(`${SQL.user};${SQL.tag};${knex('001_user', '003_tag')}`, async (world) => {
+      expect(await adopt(world, three)).toMatchObject({ migrations: ['001_user', '003_tag'] });
+      expect(await adopt(world, three)).toMatchObject({ outcome: 'already' });
+      const copy = new Copy(world, 'a', three);
+      await copy.schema.ready();
+      expect(await copy.database.query('select * from note')).toEqual([]);
+    });
+  });
+
+  test("the tool's order is recorded, and needs no proof", async () => {
+    const [a, b] = ['a', 'b'].map((name) => `alter table user add ${name}`);
+    const entries = [SQL.user, a, b].map((sql, i) => sqlMigration(`${i + 1}_m`, sql));
+    await holding(`${SQL.user};${b};${a};${knex('1_m', '3_m', '2_m')}`, async (world) => {
+      await adopt(world, defineMigrations({ entries }));
+      const copy = new Copy(world, 'a', defineMigrations({ entries }));
+      await copy.schema.ready();
+      const history = 'select name from __quorate_schema_history order by version';
+      expect((await copy.database.query(history)).map(({ name }) => name).join()).toBe(
+        '1_m,3_m,2_m',
+      );
+    });
+  });
+
+  test.each([
+    ['skipped', 1],
+    ['applied after a skipped one', 2],
+  ])('a contract that is %s is adopted once it has no kind', async (_, at) => {
+    const listed = (kind?: 'contract') => {
+      const entries = Object.values(SQL).map((sql, i) => {
+        return sqlMigration(`${i + 1}_m`, sql, { kind: i === at ? kind : undefined });
+      });
+      return defineMigrations({ entries });
+    };
+    await holding(`${SQL.user};${SQL.tag};${knex('1_m', '3_m')}`, async (world) => {
+      await expect(adopt(world, listed('contract'))).rejects.toThrow(
+        `remove the kind from ${at + 1}_m until`,
+      );
+      await adopt(world, listed());
+      const copy = new Copy(world, 'a', listed('contract'));
+      await copy.schema.up();
+      expect(await copy.database.query('select * from note')).toEqual([]);
+    });
+  });
+
+  test.each([
+    ['--at', "(1, '1', 'SQL', 'V1', 5, 1)", SQL.user],
+    [
+      'update',
+      "(1, '1', 'SQL', 'V1', 5, 1), (2, '3', 'SQL', 'V3', 7, 1)",
+      `${SQL.user};${SQL.tag}`,
+    ],
+  ])('flyway: after placeholders were replaced, the advised %s works', async (way, rows, sql) => {
+    const entries = Object.values(SQL).map((each, i) => {
+      return sqlMigration(`V${i + 1}__m`, each, { origin: { flywayChecksum: 7 } });
+    });
+    const migrations = defineMigrations({ entries });
+    const history = `${FLYWAY}; insert into flyway_schema_history values ${rows}`;
+    await holding(`${sql};${history}`, async (world) => {
+      const message = await adopt(world, migrations).then(String, String);
+      expect(message).toContain(way);
+      const [at, update] = [/--at (\S+)/, /(update .*)$/].map((each) => each.exec(message)?.[1]);
+      if (update !== undefined) await world.client('tool').database('app').execute(update);
+      await adopt(world, migrations, { at });
+      const copy = new Copy(world, 'a', migrations);
+      await copy.schema.ready();
+      expect(await copy.database.query('select * from note, tag')).toEqual([]);
+    });
+  });
+
   test('a long history is adopted once, from a table with another name', async () => {
     const names = Array.from({ length: 45 }, (_, i) => `${1000 + i}_m`);
     const many = defineMigrations({ entries: names.map((name) => sqlMigration(name, 'select 1')) });
@@ -235,12 +309,6 @@ describe('an unsuitable history is refused, and nothing is recorded', () => {
       'HISTORY_MISMATCH',
       /000_lost is applied, but is missing from/,
     ],
-    [
-      'there is a gap',
-      `${kysely}; insert into kysely_migration values ('001_user', '1'), ('003_tag', '2')`,
-      'HISTORY_MISMATCH',
-      /002_note is not applied, but the later migration 003_tag is/,
-    ],
     ['nothing was applied', kysely, 'HISTORY_NOT_FOUND', /kysely has not applied any migration/],
     [
       'a run was killed',
@@ -304,7 +372,7 @@ describe('an unsuitable history is refused, and nothing is recorded', () => {
     [
       'prisma',
       "update _prisma_migrations set checksum = 'other' where finished_at is not null",
-      /20260101000000_user.migration\.sql was edited/,
+      /20260101000000_user.migration\.sql, .*_email.migration\.sql were edited/,
     ],
     [
       'prisma',

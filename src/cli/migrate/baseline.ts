@@ -15,7 +15,7 @@ export const baselineCommand: Command = {
     'Reads the history table of another migration tool, compares it with your migration files (-m), ' +
       'and records in Quorate which migrations that tool has already applied. Run this command once, ' +
       'before the first instance of the new build starts.',
-    'The command fails if an applied migration is missing, was edited afterwards, has failed, or follows one that was skipped.',
+    'The command fails if an applied migration is missing, was edited afterwards, or has failed. One that the tool has skipped stays pending.',
   ].join('\n\n'),
   options: {
     ...COMMON_OPTIONS,

@@ -39,6 +39,8 @@ export interface Footprint {
   readonly writes: readonly string[];
   /** Those of which it changes the definition, an index or a trigger. */
   readonly defines: readonly string[];
+  /** What it does to the schema, including each constraint, in words. Earlier versions of Quorate do not say. */
+  readonly changes?: readonly string[] | undefined;
 }
 
 /** What one migration did in a dry run. */

@@ -147,7 +147,7 @@ function edited(name: string, applied: AppliedMigration | undefined): Incompatib
 function insertedBefore(own: ManifestEntry, applied: AppliedMigration): Incompatibility {
   const message =
     `${own.name} is not applied, but is listed before ${applied.name}, which was applied ${origin(applied)}: ` +
-    'move the new migration to the end of the list, after all applied ones';
+    'make sure that it undoes nothing of the applied migrations, as a table rebuild can, and move it to the end of the list';
   return { code: 'MIGRATION_OUT_OF_ORDER', message };
 }
 

@@ -3,6 +3,7 @@ import type { AnyDatabase } from '../../client/public.ts';
 import { QuorateError } from '../../common/base/index.ts';
 import { OPERATOR } from '../../common/migration-rules/index.ts';
 import type { Migrations } from '../define.ts';
+import { acceptPastOrder } from '../past-order.ts';
 import { historyOf } from '../recorded.ts';
 import { SchemaClient } from '../schema-client.ts';
 import { type ForeignHistory, type HistoryTool, readHistory } from './foreign-history.ts';
@@ -34,12 +35,13 @@ export interface Adoption {
   readonly table?: string;
   /** The migrations that count as applied, in order. */
   readonly migrations: readonly string[];
-  /** Remarks for the user that do not prevent the adoption, such as migrations that were applied out of order. */
+  /** Remarks for the user that do not prevent the adoption, such as migrations that were skipped or applied out of order. */
   readonly notes: readonly string[];
 }
 
 /**
  * Records the migrations that another tool has applied as the beginning of Quorate's history, without executing them.
+ * They keep the tool's order. One that the tool has skipped stays pending, like that of a merged branch.
  * The tool's own table stays. A running instance that failed by trying to apply the first of them again then recovers,
  * even if it uses this `database` handle.
  *
@@ -75,11 +77,11 @@ export async function adoptHistory(
         'the history of another tool can only be imported while no migration is applied';
       throw new QuorateError('BASELINE_REFUSED', why);
     }
+    const ordered = inToolOrder(migrations, found.migrations);
     if (dryRun) return { outcome: 'would-adopt', namespace, ...found };
     // Subscribe to schema events before writing the history, so that the instance's reaction to it is not missed.
     const news = database.schema?.watch();
-    const last = found.migrations.at(-1) ?? '';
-    const version = await record(observer, migrations, last, { by, reason });
+    const version = await record(observer, ordered, found.migrations, { by, reason });
     database.schema?.poke();
     if (news !== undefined && version > 0) await hasSeen(news, namespace);
     return { outcome: 'adopted', namespace, ...found };
@@ -118,17 +120,35 @@ function upTo({ namespace, program }: Migrations, at: string): Found {
   return { migrations: names.slice(0, last + 1), notes: [] };
 }
 
-/** Sends the list to the leader, then marks the migrations up to `last` as applied. Returns the schema version. */
+/** Returns the list with the `applied` migrations first. Throws HISTORY_MISMATCH if a contract is in the way. */
+function inToolOrder(migrations: Migrations, applied: readonly string[]): Migrations {
+  const isNumbered = (name: string): boolean => migrations.program.ordinal(name) !== undefined;
+  const ordered = migrations.beginningWith(applied.filter(isNumbered));
+  const names = ordered.program.manifest.entries.map(({ name }) => name);
+  const first = names.slice(0, applied.length);
+  if (first.every((name) => applied.includes(name))) return ordered;
+  const contracts = names.filter((name) => {
+    return !isNumbered(name) && first.includes(name) !== applied.includes(name);
+  });
+  const why =
+    'a baseline cannot skip a contract migration, nor record one that follows a skipped migration: ' +
+    `remove the kind from ${contracts.join(', ')} until the baseline is recorded`;
+  throw new QuorateError('HISTORY_MISMATCH', why);
+}
+
+/** Sends the list to the leader, then marks its first migrations as `applied`. Returns the schema version. */
 async function record(
   database: AnyDatabase,
   migrations: Migrations,
-  last: string,
+  applied: readonly string[],
   decided: { readonly by: string; readonly reason: string },
 ): Promise<number> {
   const client = new SchemaClient(schemaAccess(database));
   const participant = { id: 'adoption', kind: 'client', boot: 'adoption', release: '' } as const;
   await client.register(participant, [migrations]);
   try {
+    await acceptPastOrder(database, migrations, applied, decided);
+    const last = migrations.program.manifest.entries[applied.length - 1].name;
     return await client.baseline(migrations, last, decided);
   } finally {
     await client.ask({ op: 'leave', ...participant });

@@ -20,7 +20,7 @@ const ENTRY = objectOf({ idx: decimal, when: decimal, tag: text() });
 /** Matches a valid migration name ("tag") in Drizzle's journal. It is used in a file path, so it has no slashes. */
 const TAG = /^[^/\\\p{Cc}]{1,190}$/u;
 
-/** Reads the journal of drizzle-kit 0.x, which lists the migration files in order. */
+/** Reads the journal of drizzle-kit 0.x, which lists the migration files in order. Like Drizzle, it does not sort by `idx`. */
 export async function filesInJournal(contents: Contents): Promise<MigrationFile[]> {
   const { files, directory, texts } = contents;
   const path = `${directory}/meta/_journal.json`;
@@ -32,7 +32,12 @@ export async function filesInJournal(contents: Contents): Promise<MigrationFile[
       "the file is not listed in Drizzle's journal; move it out of the migrations directory, or generate it again with drizzle-kit";
     throw folderError(`${directory}/${stray}`, why);
   }
-  return entries.map(({ tag, when }) => ({ name: tag, file: `${tag}.sql`, when }));
+  return entries.map(({ idx, tag, when }) => ({
+    name: tag,
+    file: `${tag}.sql`,
+    number: [BigInt(idx)],
+    when,
+  }));
 }
 
 /**
@@ -50,7 +55,7 @@ export function withoutBreakpoints(sql: string): string {
     .join(BREAKPOINT);
 }
 
-function journalEntries(path: string, json: string): Shaped<typeof ENTRY>[] {
+function journalEntries(path: string, json: string): readonly Shaped<typeof ENTRY>[] {
   const unreadable = (_?: string, cause?: unknown) =>
     folderError(
       path,
@@ -66,15 +71,16 @@ function journalEntries(path: string, json: string): Shaped<typeof ENTRY>[] {
   for (const { idx, when, tag } of entries) {
     if (!TAG.test(tag) || ![idx, when].every(Number.isSafeInteger)) throw unreadable();
   }
-  const sorted = entries.toSorted((a, b) => a.idx - b.idx);
-  const seen = new Set<string>();
-  for (const [at, { idx, tag }] of sorted.entries()) {
-    const before = sorted[at - 1];
-    if (before?.idx === idx || seen.has(tag)) {
+  const tagsByIndex = new Map<number, string>();
+  const tags = new Set<string>();
+  for (const { idx, tag } of entries) {
+    const twin = tagsByIndex.get(idx) ?? (tags.has(tag) ? tag : undefined);
+    if (twin !== undefined) {
       const what = `have the same index or name in ${printable(path)}; drop the newer migration and generate it again`;
-      throw duplicate(before?.idx === idx ? before.tag : tag, tag, what);
+      throw duplicate(twin, tag, what);
     }
-    seen.add(tag);
+    tagsByIndex.set(idx, tag);
+    tags.add(tag);
   }
-  return sorted;
+  return entries;
 }

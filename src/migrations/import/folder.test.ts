@@ -178,11 +178,11 @@ test('drizzle-kit 0.31: order and times of the journal, unchanged SQL', async ()
   expect(migrations.map(({ sql }) => splitStatements(sql).length)).toEqual([1, 7]);
 });
 
-test('Drizzle: the journal orders, breakpoints end statements without a semicolon', async () => {
+test('Drizzle: the journal runs as listed, breakpoints end statements without a semicolon', async () => {
   const { migrations } = await fold({
     'm/meta/_journal.json': JOURNAL([
-      { idx: 1, when: 5, tag: '0000_b' },
-      { idx: 0, when: 9, tag: '0001_a' },
+      { idx: 1, when: 9, tag: '0001_a' },
+      { idx: 0, when: 5, tag: '0000_b' },
     ]),
     'm/0001_a.sql': 'create table a (x)\n--> statement-breakpoint\ncreate table b (x)',
     'm/0000_b.sql': 'drop table a;--> statement-breakpoint drop table b;',

@@ -56,7 +56,8 @@ const SOURCES: Readonly<Record<HistoryTool, Source>> = {
   drizzle: {
     table: '__drizzle_migrations',
     columns: 'hash created_at',
-    order: 'created_at, rowid',
+    // `created_at` is the time in the journal, not that of the run.
+    order: 'rowid',
     read: readDrizzle,
   },
   prisma: {

@@ -47,9 +47,6 @@ test('versions are numbers with parts, and a checksum of Flyway counts if there 
     NAMES,
   );
   expect(() => match('flyway', first, { version: '2', crc32: 7 })).toThrow(/V2__note was edited/);
-  expect(() => match('flyway', { version: '2' })).toThrow(
-    /V1__user is not applied, but the later migration V2__note/,
-  );
   expect(match('golang-migrate', { version: '2', andBefore: true }).names).toHaveLength(2);
 });
 
@@ -67,9 +64,24 @@ test('a baseline that is not a version includes nothing', () => {
   );
 });
 
-test('migrations that the tool applied out of order yield a note, as long as none is missing', () => {
+test('migrations that the tool applied out of order keep that order, and yield a note', () => {
   expect(match('kysely', { name: 'V2__note' }, { name: 'V1__user.ts' })).toEqual({
-    names: NAMES.slice(0, 2),
+    names: ['V2__note', 'V1__user'],
     notes: ['V1__user was applied after V2__note, although it is listed before it'],
   });
+});
+
+test('a migration that the tool has skipped stays pending', () => {
+  expect(match('flyway', { version: '2' })).toEqual({
+    names: ['V2__note'],
+    notes: [expect.stringContaining('flyway has skipped V1__user')],
+  });
+});
+
+test('--at is advised for an edited file of Flyway only if it records the same history', () => {
+  const edited = { version: '2', crc32: 7 };
+  expect(() => match('flyway', { version: '1' }, edited)).toThrow(/placeholders .* --at V2__note/);
+  expect(() => match('flyway', edited)).toThrow(
+    /placeholders .*: update "its_table" set checksum = -7 where version = '2'$/,
+  );
 });

@@ -30,7 +30,7 @@ export function inOrder<T extends Numbered>(all: readonly T[]): T[] {
     throw duplicate(
       before.file,
       each.file,
-      `have the same ${each.number.length > 2 ? 'date; add the time of day to their names' : 'number; give the newer migration the next free number'}`,
+      `have the same ${each.number.length > 2 ? 'date; add the time of day to their names' : 'number; give the newer migration the next free number, and run quorate migrate check, because a table rebuild drops the columns that it does not know'}`,
     );
   }
   return sorted;

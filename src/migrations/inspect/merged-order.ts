@@ -1,5 +1,5 @@
 import { type AnyDatabase, type CallOptions, schemaAccess } from '../../client/index.ts';
-import { ignore, QuorateError, shellCommand } from '../../common/base/index.ts';
+import { ignore, type QuorateError } from '../../common/base/index.ts';
 import {
   ACCEPTED_ORDER,
   digestOf,
@@ -11,11 +11,12 @@ import {
   type Swap,
 } from '../../common/migration-rules/index.ts';
 import type { Migrations } from '../define.ts';
+import { historyOf } from '../recorded.ts';
 import { dryRunRequest, requestDryRun } from './dry-run-request.ts';
 import { knownEntries } from './goal.ts';
+import { type BothOrders, type Doubt, orderRefusal } from './order-refusal.ts';
 
 const ACCEPTED = 'select value from __quorate_schema_control where ns = ?1 and key glob ?2';
-const IS_APPLIED = 'select 1 from __quorate_schema_history where ns = ?1 and name = ?2';
 const OBJECTS = `select type, name, lower(tbl_name) as owner, sql from sqlite_schema where type <> 'index'`;
 
 export interface OrderVerdict {
@@ -43,59 +44,77 @@ export async function judgeOrder(
   recorded: Migrations,
   call: CallOptions,
 ): Promise<OrderVerdict> {
-  const { namespace, program } = recorded;
+  const { namespace } = recorded;
   const known = new Set(before.swaps.map((swap) => swap.join('\n')));
   const swaps = recorded.swaps.filter((swap) => !known.has(swap.join('\n')));
   if (swaps.length === 0) return {};
   const rows = await database.query(ACCEPTED, [namespace, `${ACCEPTED_ORDER}*`], call);
   const accepted = rows.map(({ value }) => new Set(String(value).split('\n')));
-  // An operator accepts names, but a proof holds only for the SQL that it has seen.
-  const proofOf = (swap: Swap): string =>
-    digestOf(swap.map((name) => `${name} ${program.entry(name)?.checksum}`).join('\n'));
+  const applied = new Set((await historyOf(database, namespace, 0, call)).map(({ name }) => name));
   const open = swaps.filter((swap) => {
+    if (applied.has(swap[0]) && isOrderOfIndexes(recorded, swap)) return false;
     return !accepted.some(
-      (lines) => swap.every((name) => lines.has(name)) || lines.has(proofOf(swap)),
+      (lines) => swap.every((name) => lines.has(name)) || lines.has(acceptanceOf(recorded, [swap])),
     );
   });
   if (open.length === 0) return {};
-  const doubt = await whyOrderMatters(database, recorded, open, call);
-  if (doubt === undefined) return { proof: open.map(proofOf).join('\n') };
-  const [first, second] = doubt.swap;
-  const isApplied = (await database.first(IS_APPLIED, [namespace, first], call)) !== undefined;
-  const accept = shellCommand`quorate migrate accept-order ${[...new Set(open.flat())]}`;
-  const message =
-    `${first} is listed before ${second}, which this database has applied first. The order may matter, because ${doubt.why}. ` +
-    (isApplied
-      ? 'If no database has applied them in the listed order, restore the original order. '
-      : `If no database has applied ${first} yet, move it to the end of the list. `) +
-    `Otherwise make sure that ${first} works after ${second} and undoes none of its changes, and then run ${accept}`;
-  return {
-    refusal: new QuorateError(isApplied ? 'SCHEMA_DIVERGED' : 'MIGRATION_OUT_OF_ORDER', message),
-  };
+  const runs = await bothOrders(database, recorded, open, call);
+  const objects = await database.query<SchemaRow>(OBJECTS, [], call);
+  const doubt = whyOrderMatters(recorded, open, runs, objects);
+  if (doubt === undefined) return { proof: acceptanceOf(recorded, open) };
+  return { refusal: orderRefusal(recorded, applied, open, doubt, runs) };
 }
 
-/** Replays the list in both orders on an empty database. Returns undefined if that proves the swaps harmless. */
-async function whyOrderMatters(
+/**
+ * Returns the value of an `accept-order` for these pairs. An operator accepts names, but this value holds only for the
+ * SQL that the list has now.
+ */
+export function acceptanceOf({ program }: Migrations, swaps: readonly Swap[]): string {
+  const lineOf = (swap: Swap): string =>
+    digestOf(swap.map((name) => `${name} ${program.entry(name)?.checksum}`).join('\n'));
+  return swaps.map(lineOf).join('\n');
+}
+
+/** Up to version 0.3.0, Quorate has applied a journal of Drizzle in the order of `idx`. Those databases must still start. */
+function isOrderOfIndexes(list: Migrations, swap: Swap): boolean {
+  const [overtaken, overtaking] = swap.map((name) => {
+    const { when, version } = list.step(name)?.origin ?? {};
+    return when === undefined ? Number.NaN : Number(version);
+  });
+  return overtaking < overtaken;
+}
+
+/** Replays the list on an empty database, as it is declared and in the database's order. */
+async function bothOrders(
   database: AnyDatabase,
   recorded: Migrations,
   swaps: readonly Swap[],
   call: CallOptions,
-): Promise<{ readonly swap: Swap; readonly why: string } | undefined> {
+): Promise<BothOrders> {
   const { program } = recorded;
-  for (const swap of swaps) {
-    const code = swap.find((name) => recorded.step(name)?.step === 'code');
-    if (code !== undefined) return { swap, why: `${code} is a function, which cannot be examined` };
-  }
   const positions = swaps.flat().map((name) => (program.ordinal(name) ?? 0) - program.base);
   const line = program.line.map(({ name }) => name);
   const listed = recorded.beginningWith(
     line.slice(0, positions.reduce((a, b) => Math.min(a, b)) - 1),
   );
-  const runs = [
+  return [
     await replay(database, listed, swaps, call),
     await replay(database, recorded, swaps, call),
   ];
-  const objects = await database.query<SchemaRow>(OBJECTS, [], call);
+}
+
+/** Returns undefined if the replays prove the swaps harmless. */
+function whyOrderMatters(
+  recorded: Migrations,
+  swaps: readonly Swap[],
+  runs: BothOrders,
+  objects: readonly SchemaRow[],
+): Doubt | undefined {
+  const { program } = recorded;
+  for (const swap of swaps) {
+    const code = swap.find((name) => recorded.step(name)?.step === 'code');
+    if (code !== undefined) return { swap, why: `${code} is a function, which cannot be examined` };
+  }
   const [swap] = swaps;
   const footprintOf = (name: string): Footprint[] =>
     runs.flat().flatMap((each) => (each.name === name ? (each.footprint ?? []) : []));

@@ -258,8 +258,11 @@ function historyFindings(migrations: Migrations, code: string, text: string): Li
   // The error has no field for the offending migration, so take the first migration name in its message.
   const named = text.split(' ').find((word) => migrations.program.entry(word) !== undefined);
   const migration = named ?? migrations.namespace;
+  if (code === 'MIGRATION_OUT_OF_ORDER') {
+    const merge = 'merge the branches as docs/migrations/hot-fixes.md describes';
+    return [finding('O1', 'error', migration, text, merge)];
+  }
   const fix =
     'restore the applied migrations as they were, and add new migrations at the end of the list';
-  if (code === 'MIGRATION_OUT_OF_ORDER') return [finding('O1', 'error', migration, text, fix)];
   return code === 'SCHEMA_DIVERGED' ? [finding('O2', 'error', migration, text, fix)] : [];
 }

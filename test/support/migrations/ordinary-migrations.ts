@@ -20,7 +20,24 @@ export interface OrdinaryMigration {
   readonly hotFix: string;
   /** Returns the next statement of the older release. */
   draw(): string;
+  /** Returns another release, leaving out the changes with these names. Call it once, before `draw`. */
+  tangled(without: readonly string[]): TangledRelease;
 }
+
+/** One file that makes several changes at once, as a schema tool generates it after a week's work. */
+export interface TangledRelease {
+  readonly sql: string;
+  /** Its last statement, if that is a rename; otherwise ''. */
+  readonly rename: string;
+  /** The migration of another branch. It often changes the same table. */
+  readonly hotFix: string;
+  /** Drops the column that some rebuilds leave out. */
+  readonly dropColumn: string;
+  /** Inserts a row that has the values `MARKS`, and that no generated statement selects. */
+  readonly markedRow: string;
+}
+
+export const MARKS = ['marked title', 'marked code'];
 
 interface Rebuild {
   columns: string[];
@@ -32,6 +49,8 @@ interface Rebuild {
   objects: string[];
 }
 
+/** These changes of a rebuild move columns, so they are made last. */
+const SHIFTING = ['other order', 'dropped column', 'optional column'];
 const OWNER = 'foreign key (owner) references person (id)';
 const RULES: readonly (readonly string[])[] = [
   [],
@@ -274,7 +293,38 @@ export function ordinaryMigration(seed: number): OrdinaryMigration {
     'delete from person where id = 2',
     'delete from log',
   ];
+  const sameTable = [
+    "alter table item add note text default 'n'",
+    'create index fixed on item (qty)',
+    'create unique index fixed on item (id, qty)',
+    'alter table item add check (qty > 0)',
+    'create trigger fixed after delete on item begin select 1; end',
+    'update item set qty = 1 where qty is null',
+  ];
+  const tangled = (without: readonly string[]): TangledRelease => {
+    const hotFix = pick(chance(0.7) ? sameTable : hotFixes);
+    const drawn = new Set([0, 1, 2].map(() => pick(Object.keys(rebuilds))));
+    const changes = [...drawn].sort((a, b) => SHIFTING.indexOf(a) - SHIFTING.indexOf(b));
+    const isRebuilt = chance(0.8);
+    const last = [
+      ...(isRebuilt && chance(0.7) ? [] : [[other, others[other]()]]),
+      ...(chance(0.15) ? [[renamed, renames[renamed]()]] : []),
+    ].filter(([name]) => !without.includes(name));
+    const changeAll = (it: Rebuild): void => {
+      // A change that is left out still draws its random numbers.
+      for (const name of changes) rebuilds[name](without.includes(name) ? structuredClone(it) : it);
+    };
+    const statements = [...(isRebuilt ? [rebuild(changeAll)] : []), ...last.map(([, sql]) => sql)];
+    return {
+      sql: hard.sql(statements.join(';\n') || 'select 1'),
+      rename: hard.sql(last.find(([name]) => name === renamed)?.[1] ?? ''),
+      hotFix: hard.sql(hotFix),
+      dropColumn: hard.sql('alter table item drop column title'),
+      markedRow: hard.sql(`insert into item values (50, '${MARKS.join("', '")}', 1, 1)`),
+    };
+  };
   return {
+    tangled,
     risky: hard.sql(risky[seed % risky.length]),
     hotFix: hard.sql(hotFixes[seed % hotFixes.length]),
     first: hard.sql(first),

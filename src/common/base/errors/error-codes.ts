@@ -353,8 +353,8 @@ export type KnownErrorCode =
   // The other migration tool is still running, or failed in the middle of a migration. Finish that migration with the
   // other tool.
   | 'HISTORY_DIRTY'
-  // A migration that the other tool applied is missing, was edited afterwards, or follows one that was skipped. Restore
-  // the file.
+  // A migration that the other tool applied is missing, or was edited afterwards. Restore the file, or see
+  // [the baseline](docs/migrations/import-migrations.md#baseline-an-existing-database).
   | 'HISTORY_MISMATCH'
   // The migrations directory is missing or empty, or it contains a file that is not UTF-8 or does not belong there.
   | 'MIGRATION_FOLDER'

@@ -1,7 +1,11 @@
 import { type Footprint, isInternalName, namesOf } from '../../../common/migration-rules/index.ts';
 import { classify, createsFromQuery, firstKeyword, foldCase } from '../../../common/sql/index.ts';
 import type { InternalSql } from '../../engine/index.ts';
+import type { Catalog } from './catalog.ts';
 import { compile, whileCompiling } from './judgement/compile.ts';
+import type { LostColumns } from './lost-columns.ts';
+import { exactDifference } from './schema-difference.ts';
+import type { TableTracker } from './table-tracker.ts';
 
 const OBJECTS = 'select lower(tbl_name), sql from main.sqlite_schema where sql is not null';
 const SHADOWS = "select lower(name) from pragma_table_list where type = 'shadow'";
@@ -14,6 +18,7 @@ export class FootprintWatch {
   readonly #defines = new Set<string>();
   readonly #reads = new Set<string>();
   readonly #writes = new Set<string>();
+  #changes: readonly string[] = [];
 
   constructor(sql: InternalSql) {
     this.#sql = sql;
@@ -53,12 +58,28 @@ export class FootprintWatch {
     }
   };
 
+  /** Call this after the migration's statements, in its transaction. */
+  compare(before: Catalog, after: Catalog, lost: LostColumns, tracker: TableTracker): void {
+    const emptied = [...before.userTables.values()].flatMap(({ name, written }) => {
+      const kept = lost
+        .of(name)
+        .filter((column) => after.tables.get(name)?.columns.has(foldCase(column)));
+      return kept.map((column) => `the values of column ${written}.${column} lost`);
+    });
+    this.#changes = [...exactDifference(before, after, tracker), ...emptied];
+  }
+
   /** Call this after the migration. */
   footprint(): Footprint {
     this.#noteDefinitions();
     const own = (tables: ReadonlySet<string>): string[] =>
       [...tables].filter((table) => !isInternalName(table));
-    return { reads: own(this.#reads), writes: own(this.#writes), defines: own(this.#defines) };
+    return {
+      reads: own(this.#reads),
+      writes: own(this.#writes),
+      defines: own(this.#defines),
+      changes: this.#changes,
+    };
   }
 
   /** Notes the tables whose definitions have changed since the last call. */

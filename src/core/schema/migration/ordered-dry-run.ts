@@ -350,7 +350,13 @@ class OrderedDryRun {
     const program = this.#request.manifest;
     const author = { run: 'rehearsal', by: 'rehearsal', release: '' };
     const request = { ...step, ...author, namespace: store.namespace, manifest: program.digest };
-    const onSchemas = (before: Catalog, after: Catalog, lost: LostColumns): void => {
+    const onSchemas = (
+      before: Catalog,
+      after: Catalog,
+      lost: LostColumns,
+      tracker: TableTracker,
+    ): void => {
+      watch?.compare(before, after, lost, tracker);
       this.#before = before;
       const names = new Set(namesOf(step.batch?.step ?? step.sql));
       result.tables = tableFacts(before, after, names, lost);

@@ -1,5 +1,15 @@
-import { canonicalSchema, foldCase } from '../../../common/sql/index.ts';
+import {
+  canonicalSchema,
+  find,
+  findOutside,
+  foldCase,
+  partsIn,
+  type Word,
+  wordsOf,
+} from '../../../common/sql/index.ts';
 import type { Catalog, Column, SchemaObject, Table } from './catalog.ts';
+import { spelling } from './generated-columns.ts';
+import { tableAfter } from './row-counts.ts';
 import type { NewNames, TableTracker } from './table-tracker.ts';
 
 /** Returns an object's CREATE statement in a normalised form, so that two objects are equal if these strings are. */
@@ -41,6 +51,47 @@ export function schemaDifference(before: Catalog, after: Catalog, tracker: Table
       ? lines
       : `${labelOf(now)} changed`;
   });
+}
+
+/**
+ * Like `schemaDifference`, but also names each constraint and option that a table loses or gains. No pragma describes all
+ * of them, so they are taken from the table's definition.
+ */
+export function exactDifference(before: Catalog, after: Catalog, tracker: TableTracker): string[] {
+  const clauses = [...before.userTables.values()].flatMap((then) => {
+    const now = tableAfter(then, after, tracker.tableNames);
+    if (now === undefined || now.definition === then.definition) return [];
+    const [was, is] = [before.tables.get(then.name), after.tables.get(now.name)];
+    const [old, current] = [clausesOf(then, was, is), clausesOf(now, is, was)];
+    const only = (these: Clauses, others: Clauses): string[] =>
+      [...these].flatMap(([key, text]) => (others.has(key) ? [] : text));
+    return [
+      ...only(old, current).map((text) => `table ${then.written} loses \`${text}\``),
+      ...only(current, old).map((text) => `table ${then.written} gets \`${text}\``),
+    ];
+  });
+  return [...schemaDifference(before, after, tracker), ...clauses];
+}
+
+/** SQL as it is written, by its `spelling`. */
+type Clauses = ReadonlyMap<string, string>;
+
+/** Returns a table's constraints and options, and the definitions of the columns that it has in the `other` schema too. */
+function clausesOf({ definition }: SchemaObject, own?: Table, other?: Table): Clauses {
+  const words = wordsOf(definition);
+  const open = find(words, ['(']);
+  const columns = [...(own?.columns.keys() ?? [])];
+  const parts = partsIn(words, open).filter((_, at) => {
+    return at >= columns.length || other?.columns.has(columns[at]);
+  });
+  const options = words.slice(findOutside(words, [')'], open + 1) + 1);
+  const textOf = (part: readonly Word[]): string =>
+    definition.slice(part[0].start, part.at(-1)?.end);
+  return new Map(
+    [...parts, options].flatMap((part) =>
+      part.length === 0 ? [] : [[spelling(part), textOf(part)]],
+    ),
+  );
 }
 
 function labelOf({ type, written, writtenTable }: SchemaObject): string {

@@ -56,7 +56,9 @@ export interface MigrationContext extends CompatibilityContext {
   /** Called with what the migration's statements have done, before it is recorded. */
   readonly onEffects?: ((tracker: TableTracker, cautions: readonly string[]) => void) | undefined;
   /** Called with the schemas before and after the migration's statements, and what these have not copied. */
-  readonly onSchemas?: ((before: Catalog, after: Catalog, lost: LostColumns) => void) | undefined;
+  readonly onSchemas?:
+    | ((before: Catalog, after: Catalog, lost: LostColumns, tracker: TableTracker) => void)
+    | undefined;
   /** Called after the migration is recorded, in its transaction. */
   readonly afterRecord?: (() => void) | undefined;
   /** Set if the migration runs online. */
@@ -221,7 +223,7 @@ export class SchemaTransaction {
     const after = isDefining ? readCatalog(store.sql, this.#script?.names) : this.#before;
     compatibility.judge(after, request.change !== undefined);
     const { entry, renames, cautions, step } = compatibility;
-    this.context.onSchemas?.(this.#before, after, this.#lostColumns);
+    this.context.onSchemas?.(this.#before, after, this.#lostColumns, this.#tracker);
     this.context.onEffects?.(this.#tracker, cautions);
     compatibility.attempt(() => this.#checkSafety(after, tableNames));
     if (entry.kind === 'expand') this.#keepCounters(after, tableNames);

@@ -1,0 +1,417 @@
+import sqliteAsItIs, { type Database as Plain } from '@sqlite.org/sqlite-wasm';
+import { expect, test } from 'vitest';
+import type { World } from '../../proof/sim/world/world.ts';
+import { Copy, story, undeclared } from '../../test/support/migrations/copies.ts';
+import {
+  MARKS,
+  ordinaryMigration,
+  type TangledRelease,
+} from '../../test/support/migrations/ordinary-migrations.ts';
+import {
+  type Fact,
+  factsMissingIn,
+  factsOf,
+  isNamedIn,
+} from '../../test/support/migrations/schema-facts.ts';
+import { checkWithoutCluster } from '../app/index.ts';
+import { must, type QuorateError } from '../common/base/index.ts';
+import { quoteIdentifier } from '../common/sql/index.ts';
+import {
+  adoptHistory,
+  changeColumns,
+  defineMigrations,
+  type LintFinding,
+  operate,
+  type SqlStep,
+  type Step,
+  type StepOptions,
+  sqlMigration,
+} from './index.ts';
+
+/*
+ * Follows the remedies in findings and errors mechanically. Each must end what it answers, and may lose or change only what
+ * its message has named. Plain SQLite says what that is.
+ */
+
+/** `ADVISED_RELEASES=1000` runs the full search. */
+const RELEASES = Number(process.env.ADVISED_RELEASES ?? 12);
+const FIRST_SEED = Number(process.env.ADVISED_FIRST_SEED ?? 1);
+const OWN = `name not glob '__quorate_*' and name not glob 'sqlite_*' and name <> 'knex_migrations'`;
+
+const library = await sqliteAsItIs();
+library.config.warn = () => undefined;
+const followed: Record<string, number> = {};
+
+function count(remedy: string): void {
+  followed[remedy] = (followed[remedy] ?? 0) + 1;
+}
+
+/** Looks at the result of some SQL in plain SQLite. Returns undefined if the SQL fails. */
+function inPlain<T>(files: readonly string[], look: (plain: Plain) => T): T | undefined {
+  const plain = new library.oo1.DB(':memory:', 'c');
+  try {
+    try {
+      plain.exec(`pragma foreign_keys = off; ${files.join(';\n')}`);
+    } catch {
+      return undefined;
+    }
+    return look(plain);
+  } finally {
+    plain.close();
+  }
+}
+
+function hasAllMarks(plain: Plain): boolean {
+  const tables = plain.selectValues(`select name from sqlite_schema where type = 'table'`);
+  const values = tables.flatMap((table) => {
+    const columns = plain.selectValues('select name from pragma_table_info(?)', [table]);
+    const list = columns.map((column) => quoteIdentifier(String(column)));
+    return plain.selectArrays(`select ${list} from ${quoteIdentifier(String(table))}`).flat();
+  });
+  return MARKS.every((mark) => values.includes(mark));
+}
+
+function file(name: string, sql: string, options: StepOptions = {}): SqlStep {
+  return sqlMigration(name, sql, { kind: 'auto', ...options });
+}
+
+/** One database, on which releases start one after another. */
+class Deployments {
+  readonly #world: World;
+  readonly #name: string;
+  #starts = 0;
+
+  constructor(world: World, name: string) {
+    this.#world = world;
+    this.#name = name;
+  }
+
+  start(entries: readonly Step[]): Copy {
+    const id = `${this.#name}-${this.#starts++}`;
+    return new Copy(this.#world, id, defineMigrations({ entries }), {}, 'client', this.#name);
+  }
+
+  /** Lets a release start and stop. Returns its error; undefined = it has served. */
+  async run(entries: readonly Step[]): Promise<QuorateError | undefined> {
+    const { schema } = this.start(entries);
+    const error = await schema.ready().catch((thrown: QuorateError) => thrown);
+    await schema.close();
+    return error ?? undefined;
+  }
+
+  get tool() {
+    return undeclared(this.#world, this.#name);
+  }
+
+  async facts(): Promise<Fact[]> {
+    const rows = await this.tool.query(
+      `select sql from sqlite_schema where sql not null and ${OWN} order by type <> 'table'`,
+    );
+    return must(
+      inPlain(
+        rows.map(({ sql }) => String(sql)),
+        factsOf,
+      ),
+    );
+  }
+
+  async rowCounts(): Promise<Map<string, number>> {
+    const { tool } = this;
+    const counts = new Map<string, number>();
+    for (const { name } of await tool.query(
+      `select name from sqlite_schema where type = 'table' and ${OWN}`,
+    )) {
+      const rows = await tool.query(`select 1 from ${quoteIdentifier(String(name))}`);
+      counts.set(String(name), rows.length);
+    }
+    return counts;
+  }
+}
+
+// ---- findings ----
+
+/** A generated release, and a finding about it. `match` is that of the remedy's `advice`. */
+interface Case {
+  readonly seed: number;
+  readonly first: SqlStep;
+  readonly release: TangledRelease;
+  readonly finding: LintFinding;
+  readonly match: RegExpExecArray;
+}
+
+interface Remedy {
+  readonly advice: RegExp;
+  /** Returns the migrations that take the place of the release's. Missing if the remedy needs a person's judgement. */
+  readonly follow?: (it: Case) => readonly Step[];
+  /** What no finding may say afterwards. */
+  readonly ends?: RegExp;
+  /** An error that the advice has announced. */
+  readonly mayFail?: RegExp;
+}
+
+/** Follows a remedy by generating the release again without some of its changes. */
+function without(...changes: readonly string[]): (it: Case) => SqlStep[] {
+  return ({ seed }) => [file('2_next', ordinaryMigration(seed).tangled(changes).sql)];
+}
+
+const PAUSE = /counts as breaking/;
+const NOT_COPIED = ['values left out', 'dropped column'];
+/** With another order, `select *` swaps values. */
+const COMPUTED = [
+  'required column',
+  'filled column',
+  'swapped values',
+  'coalesce',
+  'some rows',
+  'other order',
+];
+
+/** All remedies that the findings about generated releases give. Any other fails the test. */
+const REMEDIES: Readonly<Record<string, Remedy>> = {
+  'kind=expand': {
+    advice: /add -- quorate: kind=expand/,
+    follow: ({ release }) => [file('2_next', release.sql, { kind: 'expand' })],
+    ends: PAUSE,
+  },
+  'kind=breaking': {
+    advice: /add -- quorate: kind=breaking/,
+    follow: ({ release }) => [file('2_next', release.sql, { kind: 'breaking' })],
+    ends: /older release/,
+  },
+  'kind=contract': {
+    advice: /in a migration of its own and add -- quorate: kind=contract/,
+    follow: (it) => [
+      ...without('dropped column', 'drop and add column', 'rename table')(it),
+      file('3_drop', it.release.dropColumn, { kind: 'contract' }),
+    ],
+    ends: /it drops .*, which the older release may use/,
+  },
+  recreate: {
+    advice: /add (-- quorate: recreate ?= ?[^;]*)/,
+    follow: ({ release, match }) => [file('2_next', `${match[1]}\n${release.sql}`)],
+    ends: /it drops the trigger|is rebuilt without/,
+  },
+  'column change': {
+    advice: /this line: -- quorate: change=([^;]*)/,
+    follow: ({ match }) => {
+      const line = match[1].replaceAll('NEW_NAME', 'changed').replace('TYPE', 'text');
+      const [, old = "'1'"] = /VALUE, (.*) = VALUE/.exec(line) ?? [];
+      return changeColumns('2_next', line.replace('VALUE', old).replace('VALUE', 'changed'));
+    },
+    ends: PAUSE,
+    mayFail: /cannot change .* uses /,
+  },
+  'own file for the rename': {
+    advice: /put the rename into a file of its own/,
+    follow: (it) => [
+      ...without('rename column', 'rename table')(it),
+      file('3_rename', it.release.rename),
+    ],
+    ends: /old name/,
+  },
+  'keep the order': { advice: /keep the order/, follow: without('other order'), ends: /order of/ },
+  'keep the default': {
+    advice: /keep the default of/,
+    follow: without('no default'),
+    ends: /may not give/,
+  },
+  'give a default': {
+    advice: /a default, or allow NULL/,
+    follow: without('required column'),
+    ends: /do not give/,
+  },
+  'default instead of a fill': {
+    advice: /give the new column a default instead/,
+    follow: without('fill'),
+    ends: /it fills/,
+  },
+  'copy everything': {
+    advice: /copy every row and column/,
+    follow: without(...NOT_COPIED, ...COMPUTED),
+    ends: /computes or selects|without the values/,
+  },
+  'copy the column': {
+    advice: /keep the column in the new table and copy it/,
+    follow: without(...NOT_COPIED),
+    ends: /does not copy/,
+  },
+  'accept the pause': { advice: /no action is needed/ },
+  'accept the loss': { advice: /make sure that the (?:column's|overwritten) values/ },
+  'NULL by default': { advice: /let the new column be NULL by default/ },
+};
+
+function findingsAbout(first: SqlStep, steps: readonly Step[]): LintFinding[] {
+  const migrations = defineMigrations({ entries: [first, ...steps] });
+  return checkWithoutCluster([migrations], [new Set(steps.map(({ name }) => name))]);
+}
+
+/** Returns what older code would notice: the facts of its tables and columns that differ after the release. */
+function noticeable(first: string, { sql }: TangledRelease): Fact[] {
+  const [before, after] = [[first], [first, sql]].map((files) => must(inPlain(files, factsOf)));
+  const isOld = ({ table, subject }: Fact): boolean =>
+    before.some((each) => each.table === table) && !/^(?:added|fresh|shop)\b/.test(subject);
+  // New foreign keys that only reject rows count as constraint errors, which need no pause.
+  const gained = factsMissingIn(before, after).filter(({ kind, value }) => {
+    return kind !== 'foreign key' || !value.endsWith('NO ACTION');
+  });
+  return [...factsMissingIn(after, before), ...gained].filter(
+    (fact) => fact.kind !== 'index' && isOld(fact),
+  );
+}
+
+/** The release serves beside the older one, which keeps its names. */
+async function expectNoPause(world: World, first: SqlStep, steps: readonly Step[]): Promise<void> {
+  const app = new Deployments(world, 'expanded');
+  const old = app.start([first]);
+  await old.schema.ready();
+  const columns = (await app.facts()).filter(({ kind }) => kind === 'column');
+  const next = app.start([first, ...steps]);
+  while (next.count('blocked') + next.count('failed') + next.count('serving') === 0)
+    await world.sleep(100);
+  expect(next.count('blocked'), 'still waits').toBe(0);
+  for (const { table, subject } of columns) {
+    const [from, column] = [table, subject].map(quoteIdentifier);
+    await old.database.query(`select ${from}.${column} from ${from}`);
+  }
+}
+
+async function followFindings(world: World, seed: number): Promise<void> {
+  const generated = ordinaryMigration(seed);
+  const release = generated.tangled([]);
+  const first = file('1_first', generated.first);
+  const findings = findingsAbout(first, [file('2_next', release.sql)]);
+  if (findings.some(({ level }) => level === 'error')) return;
+  const keeps = inPlain([first.sql, release.markedRow, release.sql], hasAllMarks);
+  if (keeps !== undefined) {
+    const isReported = findings.some(({ code }) => code === 'D2');
+    expect(isReported, 'D2 is reported exactly if values are lost').toBe(!keeps);
+  }
+  for (const finding of findings) {
+    const remedies = Object.entries(REMEDIES).filter(([, { advice }]) => advice.test(finding.fix));
+    expect(remedies, `an unknown remedy: ${finding.fix}`).not.toEqual([]);
+    for (const [name, { advice, follow, ends, mayFail }] of remedies) {
+      if (follow === undefined) continue;
+      const steps = follow({
+        seed,
+        first,
+        release,
+        finding,
+        match: must(advice.exec(finding.fix) ?? undefined),
+      });
+      const left = findingsAbout(first, steps).filter(({ level, text }) => {
+        return level === 'error' ? !mayFail?.test(text) : ends?.test(text);
+      });
+      expect(left, `after "${finding.fix}"`).toEqual([]);
+      count(name);
+      if (name !== 'kind=expand') continue;
+      // A rename changes the subject of every fact.
+      const facts = release.rename === '' ? noticeable(first.sql, release) : [];
+      const unnamed = facts.filter((fact) => !isNamedIn(`${finding.text} ${finding.fix}`, fact));
+      expect(unnamed, `waived by the advice of "${finding.text}"`).toEqual([]);
+      await expectNoPause(world, first, steps);
+    }
+  }
+}
+
+// ---- errors ----
+
+/** Lists the tables that ROWCOUNT_TRIPWIRE names in `mayLoseRows`, until the release is applied. */
+async function followTripwire(world: World, seed: number): Promise<void> {
+  const generated = ordinaryMigration(seed);
+  const { sql, markedRow, rename } = generated.tangled([]);
+  if (rename !== '' || !/delete from|where qty < 4/.test(sql)) return;
+  const first = file(
+    '1_first',
+    `${generated.first}; ${markedRow.replace(', 1, 1)', ', 7, null)')}`,
+  );
+  const app = new Deployments(world, 'tripped');
+  if (await app.run([first])) return;
+  const before = await app.rowCounts();
+  const mayLoseRows: string[] = [];
+  for (;;) {
+    const error = await app.run([first, file('2_next', sql, { mayLoseRows })]);
+    const [, table] =
+      /table (.*) had \d+ rows .* list the table in mayLoseRows/.exec(error?.message ?? '') ?? [];
+    if (table === undefined) break;
+    expect(mayLoseRows, 'the refusal stays').not.toContain(table);
+    mayLoseRows.push(table);
+    count('mayLoseRows');
+  }
+  const after = await app.rowCounts();
+  const shrunk = [...before].flatMap(([table, rows]) =>
+    (after.get(table) ?? 0) < rows ? table : [],
+  );
+  expect(mayLoseRows).toEqual(expect.arrayContaining(shrunk));
+}
+
+/** Production has a hot-fix, from Quorate or from another tool, and the merged list has the feature before it. */
+async function followMerge(world: World, seed: number): Promise<void> {
+  const generated = ordinaryMigration(seed);
+  const release = generated.tangled(['rename column', 'rename table']);
+  const [first, feature, hotFix] = [
+    file('1_first', generated.first),
+    file('2_feature', release.sql, { mayLoseRows: true }),
+    file('3_fix', release.hotFix, { mayLoseRows: true }),
+  ];
+  const merged = [first, feature, hotFix];
+  const production = new Deployments(world, 'production');
+  if (seed % 4 === 0) {
+    await production.tool.executeMultiple(`${first.sql}; ${hotFix.sql};
+      create table knex_migrations (id, name); insert into knex_migrations values (1, '1_first'), (2, '3_fix')`);
+    await adoptHistory(production.tool, defineMigrations({ entries: merged }));
+    count('baseline');
+  } else expect(await production.run([first, hotFix])).toBeUndefined();
+  const fixed = factsMissingIn(must(inPlain([first.sql], factsOf)), await production.facts());
+  const refusal = await production.run(merged);
+  if (refusal?.code !== 'MIGRATION_OUT_OF_ORDER') return;
+  const { message } = refusal;
+  const isMove = message.includes('move it to the end');
+  if (!isMove) {
+    const value = message.split('quorate migrate accept-order ')[1].replaceAll(' ', '\n');
+    await operate(production.tool, {
+      action: 'accept-order',
+      namespace: 'app',
+      value,
+      by: 'operator',
+      reason: '',
+    });
+  }
+  count(isMove ? 'move' : 'accept-order');
+  const error = await production.run(
+    isMove ? [first, hotFix, { ...feature, name: '4_feature' }] : merged,
+  );
+  expect(error?.code ?? '', `after "${message}"`).not.toMatch(/OUT_OF_ORDER|DIVERGED/);
+  const facts = await production.facts();
+  const undone = factsMissingIn(facts, fixed);
+  // What belongs to a column goes with it.
+  const gone = undone.filter(({ kind }) => kind === 'column').map(({ subject }) => subject);
+  const unnamed = undone.filter((fact) => {
+    return !isNamedIn(message, fact) && (fact.kind === 'column' || !gone.includes(fact.subject));
+  });
+  expect(unnamed, `lost after "${message}"`).toEqual([]);
+  if (isMove) expect(undone, `lost after "${message}"`).toEqual([]);
+}
+
+test(
+  'following a remedy ends the refusal, and loses or changes only what its message has named',
+  async () => {
+    const faults: string[] = [];
+    for (let seed = FIRST_SEED; seed < FIRST_SEED + RELEASES; seed++) {
+      const followAll = async (world: World): Promise<void> => {
+        for (const follow of [followFindings, followTripwire, followMerge]) {
+          await follow(world, seed).catch((error) => {
+            const { sql, hotFix } = ordinaryMigration(seed).tangled([]);
+            const details = JSON.stringify([error.actual, hotFix, sql]);
+            faults.push(`seed ${seed}, ${follow.name}: ${error}, with ${details}`);
+          });
+        }
+      };
+      await story(seed, followAll, { nodes: 1, addresses: 1 });
+    }
+    if (process.env.ADVISED_RELEASES !== undefined) console.log(followed);
+    expect(faults.join('\n')).toBe('');
+    const usual = ['kind=expand', 'copy the column', 'baseline', 'move', 'accept-order'];
+    expect(Object.keys(followed)).toEqual(expect.arrayContaining(usual));
+  },
+  60_000 + RELEASES * 10_000,
+);
