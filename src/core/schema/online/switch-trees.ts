@@ -1,4 +1,4 @@
-import { must, type Value } from '../../../common/base/index.ts';
+import { assert, must, type Value } from '../../../common/base/index.ts';
 import { find, quoteIdentifier, quoteText, wordsOf } from '../../../common/sql/index.ts';
 import { executeUnchecked, type InternalSql } from '../../engine/index.ts';
 import type { Shadow } from './shadow.ts';
@@ -12,6 +12,7 @@ type Pair = readonly [string, string];
  * itself writes every definition. The shadows must have caught up, and nothing may have been written since.
  */
 export function switchTrees(sql: InternalSql, shadows: readonly Shadow[], run: () => void): void {
+  for (const { plan } of shadows) assertIndexes(sql, plan.old);
   const counters = shadows.map((shadow) => counterOf(sql, shadow));
   const parked = shadows.flatMap((shadow) =>
     shadow.plan.old.indexes.map((index) => parkedName(shadow, index)),
@@ -23,6 +24,10 @@ export function switchTrees(sql: InternalSql, shadows: readonly Shadow[], run: (
   ]);
   exchangeRoots(sql, shadows.flatMap(parking));
   run();
+  for (const { plan } of shadows) {
+    assertIndexes(sql, plan.now);
+    assertEmpty(sql, plan.now.name);
+  }
   exchangeRoots(sql, shadows.flatMap(filling));
   // A shadow that has only given away its indexes still has rows, which are deleted later like old ones.
   const full = shadows.filter(({ plan }) => plan.kind === 'none');
@@ -30,6 +35,7 @@ export function switchTrees(sql: InternalSql, shadows: readonly Shadow[], run: (
     sql,
     full.map(({ name, oldRows }) => [name, oldRows]),
   );
+  for (const { name } of shadows) assertEmpty(sql, name);
   const unused = [...parked, ...shadows.map(({ name }) => name)];
   execute(
     sql,
@@ -59,16 +65,35 @@ function filling(shadow: Shadow): Pair[] {
   return [[now.name, kind === 'none' ? shadow.oldRows : shadow.name], ...indexes];
 }
 
+/** An index that the plan does not know would keep a b-tree that no longer fits its table. */
+function assertIndexes(sql: InternalSql, { name, indexes }: TableShape): void {
+  const found = sql.texts`select name from pragma_index_list(${name}, 'main')`.flat();
+  const isSame =
+    found.length === indexes.length && indexes.every((each) => found.includes(each.name));
+  assert(isSame, `the indexes of ${name} are not those of its online migration's plan`);
+}
+
+function assertEmpty(sql: InternalSql, table: string): void {
+  const hasRows = sql.has(`select 1 from main.${quoteIdentifier(table)} not indexed`);
+  assert(!hasRows, `the switch of an online migration would lose rows of ${table}`);
+}
+
+/** Returns the root page of a table or index, and whether its b-tree has keys instead of rowids. */
+function treeOf(sql: InternalSql, name: string): { root: Value; hasKeys: boolean } {
+  const roots = sql.rows`select rootpage from main.sqlite_schema where rootpage <> 0 and name = ${name}`;
+  assert(roots.length === 1, `${name} does not have exactly one b-tree`);
+  return { root: roots[0][0], hasKeys: sql.has`select 1 from pragma_index_info(${name}, 'main')` };
+}
+
 /** Other connections notice this, because the transaction also creates and drops tables. */
 function exchangeRoots(sql: InternalSql, pairs: readonly Pair[]): void {
+  assert(new Set(pairs.flat()).size === 2 * pairs.length, 'a b-tree would get two owners');
   const updates = pairs.flatMap((pair) => {
-    const objects = pair.map((name) => `rootpage <> 0 and name = ${quoteText(name)}`);
-    const roots = objects.map(
-      (object) => must(sql.first(`select rootpage from main.sqlite_schema where ${object}`))[0],
-    );
-    return objects.map(
-      (object, i) => `update main.sqlite_schema set rootpage = ${roots[1 - i]} where ${object}`,
-    );
+    const trees = pair.map((name) => treeOf(sql, name));
+    assert(trees[0].hasKeys === trees[1].hasKeys, `${pair.join(' and ')} have unlike b-trees`);
+    return pair.map((name, i) => {
+      return `update main.sqlite_schema set rootpage = ${trees[1 - i].root} where rootpage <> 0 and name = ${quoteText(name)}`;
+    });
   });
   sql.connection.withWritableShadowTables(() => {
     try {
