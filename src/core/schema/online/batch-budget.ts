@@ -17,6 +17,8 @@ export class BatchBudget {
   #pages = 0;
   #leaves = 0;
   rows = 0;
+  /** Number of rowid ranges that were copied. */
+  ranges = 0;
 
   constructor(size: BatchSize, clock: Pick<Clock, 'now'>) {
     this.#size = size;
@@ -50,8 +52,8 @@ export class BatchBudget {
   /** Returns the number of rows for the next batch, given the pages that this one has written. */
   nextRows(written: number): number {
     const { ms, pages, rows } = this.#size;
-    // The time is checked before each leaf, so rows need to be limited for it only if a single leaf takes too long.
-    const isSlow = this.#leaves === 1 && this.#elapsedMs > ms;
+    // The time is checked between ranges, so rows need to be limited for it only if a single range takes too long.
+    const isSlow = this.ranges === 1 && this.#elapsedMs > ms;
     const fitting =
       this.rows *
       Math.min(pages / written, isSlow ? ms / this.#elapsedMs : Number.POSITIVE_INFINITY);

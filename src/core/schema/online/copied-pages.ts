@@ -1,4 +1,4 @@
-import type { RowRange, TableTree, TreeNode } from './table-tree.ts';
+import type { TableTree, TreeNode } from './table-tree.ts';
 
 /** What is known of a subtree. A number is a leaf with that many rows, all copied. Undefined = nothing. */
 type Known = Branch | number | undefined;
@@ -14,13 +14,19 @@ interface Branch {
   rows: number;
 }
 
-/** Makes the shadow equal to the table in the range of one leaf, which has `pages` pages. False = not finished. */
-export type CopyRange = (range: RowRange, pages: number) => boolean;
+/** A leaf of a table. Its `pages` include those of overflow. */
+export interface Leaf extends TreeNode {
+  readonly pages: number;
+  readonly rows: number;
+}
+
+/** Returns true if the leaf counts as copied from now on, until `noteWritten` names it. */
+type CopyLeaf = (leaf: Leaf) => boolean;
 
 interface Walk {
   readonly tree: TableTree;
   readonly from: bigint;
-  readonly copy: CopyRange;
+  readonly copy: CopyLeaf;
   stoppedAt: bigint | undefined;
 }
 
@@ -53,7 +59,7 @@ export class CopiedPages {
    * Calls `copy` for the leaves from rowid `from` on that need it, until it returns false. Returns the rowid at which to
    * go on; undefined = none is left. If the transaction does not commit, this object must not be used again.
    */
-  walk(tree: TableTree, from: bigint, copy: CopyRange): bigint | undefined {
+  walk(tree: TableTree, from: bigint, copy: CopyLeaf): bigint | undefined {
     const walk: Walk = { tree, from, copy, stoppedAt: undefined };
     this.#root = this.#visit(walk, tree.root, this.#root);
     return walk.stoppedAt;
@@ -77,7 +83,7 @@ export class CopiedPages {
       this.#parents[page] = node.page;
       pages++;
     }
-    if (walk.copy(node, pages)) return content.rows;
+    if (walk.copy({ ...node, pages, rows: content.rows })) return content.rows;
     walk.stoppedAt = node.low;
     return undefined;
   }

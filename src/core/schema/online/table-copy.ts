@@ -1,11 +1,14 @@
 import { must, QuorateError, type Value } from '../../../common/base/index.ts';
 import { type InternalSql, inSavepoint, type Statement } from '../../engine/index.ts';
 import type { BatchBudget } from './batch-budget.ts';
-import { CopiedPages } from './copied-pages.ts';
+import { CopiedPages, type Leaf } from './copied-pages.ts';
 import type { Shadow } from './shadow.ts';
 import { type RowRange, TableTree } from './table-tree.ts';
 
 const IN_RANGE = 'between ?1 and ?2';
+/** Starting a statement costs more than a few rows do, so one copies adjacent leaves, up to these limits. */
+const RANGE_LEAVES = 64;
+const RANGE_ROWS = 512;
 
 /** Keeps one shadow up with its table. */
 export class TableCopy {
@@ -48,13 +51,45 @@ export class TableCopy {
       }
     };
     try {
-      return this.pages.walk(new TableTree(sql, shadow.plan.old.name), from, (range, pages) => {
-        return budget.spendPages(pages) && run(purge, range) && fill(range);
-      });
+      const tree = new TableTree(sql, shadow.plan.old.name);
+      return this.#inRanges(tree, from, budget, (range) => run(purge, range) && fill(range));
     } finally {
       purge.release();
       insert.release();
     }
+  }
+
+  /** Calls `copy` for each range of adjacent leaves that need it, until it returns false. Returns where to go on. */
+  #inRanges(
+    tree: TableTree,
+    from: bigint,
+    budget: BatchBudget,
+    copy: (range: RowRange) => boolean,
+  ): bigint | undefined {
+    let waiting: Leaf[] = [];
+    let rows = 0;
+    const copyWaiting = (): boolean => {
+      const last = waiting.at(-1);
+      if (last === undefined) return true;
+      budget.ranges++;
+      if (!copy({ low: waiting[0].low, high: last.high })) return false;
+      [waiting, rows] = [[], 0];
+      return true;
+    };
+    const stoppedAt = this.pages.walk(tree, from, (leaf) => {
+      // A changed row counts twice, since it is deleted and inserted.
+      const rowsMax = Math.min(RANGE_ROWS, budget.rowsLeft / 2);
+      const fits = waiting.length < RANGE_LEAVES && rows + leaf.rows <= rowsMax;
+      const joins = fits && waiting.at(-1)?.high === leaf.low - 1n;
+      if (!(joins || copyWaiting()) || !budget.spendPages(leaf.pages)) return false;
+      waiting.push(leaf);
+      rows += leaf.rows;
+      return true;
+    });
+    if (budget.rowsLeft > 0 && copyWaiting()) return stoppedAt;
+    // The budget has ended inside these leaves, which the walk has counted as copied.
+    this.pages.noteWritten(waiting.map(({ page }) => page));
+    return waiting[0].low;
   }
 
   /**
