@@ -331,6 +331,18 @@ test("one transaction of Knex can take the write lock in spite of its client's m
   await tx.commit();
 });
 
+test('Knex refuses retries, which it would ignore', async () => {
+  const { database } = await openShop();
+  const db = openKnex({ database });
+  const options = { ...CONCURRENT, retries: 3 };
+  const refusal = { code: 'INVALID_ARGUMENT' };
+  await expect(db.transaction((tx) => tx.raw(ADD), options)).rejects.toMatchObject(refusal);
+  await expect(db.transaction(options)).rejects.toMatchObject(refusal);
+  const none = { ...options, retries: 0 };
+  await db.transaction((tx) => tx.raw(ADD), none);
+  expect(await database.first(READ)).toEqual({ n: 1 });
+});
+
 test("Kysely's Migrator refuses the mode", async () => {
   const { database } = await openShop();
   const db = new Kysely({ dialect: new QuorateDialect({ database, transaction: CONCURRENT }) });

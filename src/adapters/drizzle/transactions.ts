@@ -1,4 +1,4 @@
-import { watchMethod } from '../../client/index.ts';
+import { type AttemptKind, watchMethod, withRetries } from '../../client/index.ts';
 import { quorateErrorOf } from '../../common/base/public.ts';
 import type { LibraryClient } from '../libsql/libsql-client.ts';
 import type { NestingTransaction } from '../libsql/libsql-transaction.ts';
@@ -26,23 +26,16 @@ export function adaptTransactions({ session }: DrizzleInternals, client: Library
   watchMethod(session, 'transaction');
   const { transaction } = session;
   // Drizzle passes no mode to its client, which a transaction uses only to begin.
-  const beginningWith = (...args: Parameters<LibraryClient['transaction']>): typeof session =>
+  const concurrentSession = (kind: AttemptKind): typeof session =>
     Object.create(session, {
-      client: { value: { transaction: () => client.transaction(...args) } },
+      client: { value: { transaction: () => client.transaction('concurrent', kind) } },
     });
-  const concurrent = beginningWith('concurrent');
-  const lastRetry = beginningWith('write', 'last-retry');
-  session.transaction = async (run, config) => {
-    const retries = config?.retries ?? 0;
-    for (let retriesLeft = retries; ; retriesLeft--) {
-      const attempt = retries > 0 && retriesLeft <= 0 ? lastRetry : concurrent;
-      const on = config?.mode === 'concurrent' ? attempt : session;
-      try {
-        return await transaction.call(on, (tx) => runOrRollBack(tx, run), config);
-      } catch (error) {
-        if (!(retriesLeft > 0 && mayRunAgain(error))) throw error;
-      }
-    }
+  session.transaction = (run, config) => {
+    const attempt = (kind: AttemptKind): Promise<unknown> => {
+      const on = config?.mode === 'concurrent' ? concurrentSession(kind) : session;
+      return transaction.call(on, (tx) => runOrRollBack(tx, run), config);
+    };
+    return withRetries(config?.retries ?? 0, attempt, mayRunAgain);
   };
 }
 

@@ -3,7 +3,7 @@ import type { Knex } from 'knex';
 import Dialect, { type KnexQuery } from 'knex/lib/dialects/better-sqlite3/index.js';
 import { watchMethod } from '../../client/index.ts';
 import type { Transactional } from '../../client/public.ts';
-import type { Value } from '../../common/base/public.ts';
+import { QuorateError, type Value } from '../../common/base/public.ts';
 import { asNumber, withGetter } from '../connection/index.ts';
 import type { OrmTransactionOptions } from '../connection/transaction-options.ts';
 import { rejectFailedCommits } from './failed-commits.ts';
@@ -89,8 +89,9 @@ export function quorateClient(settings: QuorateClientConfig): typeof Knex.Client
     override transaction(...args: unknown[]): ReturnType<Dialect['transaction']> {
       const made = super.transaction(...args);
       // The requested isolation level is ignored: transactions are always serialisable, which satisfies every level.
-      const begin = beginOf(args[1] as Knex.TransactionConfig | undefined);
-      made.begin = (connection) => made.query(connection, begin, undefined, undefined);
+      const config = args[1] as Knex.TransactionConfig | undefined;
+      made.begin = async (connection) =>
+        await made.query(connection, beginOf(config), undefined, undefined);
       return made;
     }
 
@@ -132,7 +133,14 @@ export function quorateClient(settings: QuorateClientConfig): typeof Knex.Client
   return Client_SQLite3;
 }
 
-function beginOf({ readOnly, mode }: Knex.TransactionConfig = {}): string {
+function beginOf(config: Knex.TransactionConfig & { readonly retries?: number } = {}): string {
+  const { readOnly, mode, retries = 0 } = config;
+  if (retries > 0) {
+    throw new QuorateError(
+      'INVALID_ARGUMENT',
+      'knex.transaction() has no option retries: remove it, and call knex.transaction() again if quorateErrorOf(error).retryable is true',
+    );
+  }
   if (readOnly) return 'BEGIN TRANSACTION READONLY;';
   if (mode === 'concurrent') return 'BEGIN CONCURRENT;';
   return mode === 'write' ? 'BEGIN IMMEDIATE;' : 'BEGIN;';

@@ -1,5 +1,4 @@
 import type { AnyDatabase, PlainRow } from '../../client/public.ts';
-import type { LockReason } from '../../common/base/public.ts';
 import {
   AdapterDatabase,
   executeScript,
@@ -43,9 +42,12 @@ interface LibrarySettings {
   readonly reportsFailedRollback: boolean;
 }
 
+/** The client's `AttemptKind`. A public signature cannot import that. */
+type AttemptKind = 'first' | 'last' | 'ordinary';
+
 /** libSQL's client, and what Drizzle needs for its retries. */
 export interface LibraryClient extends Client {
-  transaction(mode?: TransactionMode | 'concurrent', lockReason?: LockReason): Promise<Transaction>;
+  transaction(mode?: TransactionMode | 'concurrent', attempt?: AttemptKind): Promise<Transaction>;
 }
 
 const INT_MODES: readonly unknown[] = ['number', 'bigint', 'string'];
@@ -151,10 +153,10 @@ class LibsqlClient implements LibraryClient {
 
   async transaction(
     mode: TransactionMode | 'concurrent' = 'write',
-    lockReason?: LockReason,
+    attempt?: AttemptKind,
   ): Promise<Transaction> {
     this.#checkOpen();
-    const begun = await translated(this.#statements.begin(mode, { rows: 'plain', lockReason }));
+    const begun = await translated(this.#statements.begin(mode, { rows: 'plain', attempt }));
     const transaction = libsqlTransaction(begun, this.#rules);
     for (const other of this.#transactions) if (other.closed) this.#transactions.delete(other);
     this.#transactions.add(transaction);

@@ -19,6 +19,7 @@ import type {
 } from '../links/link.ts';
 import { isRead } from '../links/statement-effects.ts';
 import { beginStream } from '../transactions/begin-stream.ts';
+import type { AttemptKind } from '../transactions/retries.ts';
 import { ClientDraft } from './client-draft.ts';
 import { dispatchSteps, stepsOf, stepsRequest } from './step-requests.ts';
 import { deliver } from './step-results.ts';
@@ -26,9 +27,6 @@ import { returnTicket, takeTicket } from './tickets.ts';
 
 const AT_LEADER = { write: false, readFrom: 'leader' } as const;
 const COMMIT = { write: true, readFrom: 'leader' } as const;
-
-/** Which run of a callback a transaction is: its only one, one that may be repeated, or the last of several. */
-export type AttemptKind = 'only' | 'repeatable' | 'last';
 
 /** A request that has been served, or sent under the write lock. The next one may follow it. */
 interface Served {
@@ -46,7 +44,8 @@ export async function beginConcurrent(
   if (attempt === 'last') return beginLocked(context, options, begin, 'last-retry', call);
   const leader = await context.dispatcher.run(AT_LEADER, call, async (endpoint) => endpoint);
   if (leader.runsDrafts !== true) return beginLocked(context, options, begin, 'older-leader', call);
-  return new ConcurrentStream(context, leader, options, begin);
+  // Within the same second, showing the time is no conflict. That is worth a try if another attempt follows.
+  return new ConcurrentStream(context, leader, options, begin, attempt !== 'first');
 }
 
 function beginLocked(
@@ -76,12 +75,18 @@ class ConcurrentStream implements LinkStream {
   #earlier: Promise<void> | undefined;
   #isClosed = false;
 
-  constructor(context: ClientContext, leader: Endpoint, options: StreamOptions, begin: RunRequest) {
+  constructor(
+    context: ClientContext,
+    leader: Endpoint,
+    options: StreamOptions,
+    begin: RunRequest,
+    checksClock: boolean,
+  ) {
     this.#context = context;
     this.#leader = leader;
     this.#options = options;
     this.#begin = begin;
-    this.#script = new DraftScript(context, options.database);
+    this.#script = new DraftScript(context, options.database, checksClock);
     this.#draft = new ClientDraft(context, this.#script);
   }
 
@@ -182,9 +187,11 @@ class ConcurrentStream implements LinkStream {
     const stream = this.#script.isEmpty
       ? await beginLocked(context, this.#options, this.#begin, reason, call)
       : await dispatchSteps(context, AT_LEADER, call, async (leader) => {
+          const isKnown = reason !== 'clock' || leader.knowsClockReason === true;
+          const replay = this.#script.replayWork(isKnown ? reason : 'older-leader');
           const opened = leader.openStream(this.#options);
           try {
-            const done = await opened.run(stepsRequest(run, this.#script.replayWork(reason)), call);
+            const done = await opened.run(stepsRequest(run, replay), call);
             this.#script.replayed(rowidsOf(done));
             return opened;
           } catch (error) {

@@ -115,6 +115,8 @@ export interface Endpoint {
   readonly idleMs?: number | undefined;
   /** True for a node that runs concurrent transactions. */
   readonly runsDrafts?: boolean;
+  /** Whether it takes a replay with the reason `clock`. */
+  readonly knowsClockReason?: boolean;
   run(run: RunRequest, call: Call): Promise<RunResponse>;
   openStream(options: StreamOptions): LinkStream;
   describe(database: string, sql: string, call: Call): Promise<StatementInfo>;

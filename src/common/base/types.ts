@@ -145,7 +145,9 @@ export const NO_ROWID: bigint = -(2n ** 63n);
  * - `connection-state`: it uses settings or temporary tables of its connection;
  * - `script`: a script has transaction control, or parameters for several statements;
  * - `size`: it exceeds `concurrentBytes`, or finds no place among the node's `concurrentTransactions`;
- * - `last-retry`, `contention`: it may be repeated, and this is its last retry, or most of its kind have conflicted lately;
+ * - `clock`: a result shows the time, which would have changed by the commit;
+ * - `last-retry`: it runs for the last time;
+ * - `contention`: most of its kind have conflicted lately;
  * - `older-leader`: the leader runs an older release or C dqlite.
  */
 export type LockReason =
@@ -153,6 +155,7 @@ export type LockReason =
   | 'connection-state'
   | 'script'
   | 'size'
+  | 'clock'
   | 'last-retry'
   | 'contention'
   | 'older-leader';

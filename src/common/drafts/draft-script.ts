@@ -25,6 +25,7 @@ export class RecordedStep implements Step {
   readonly rows: Step['rows'];
   readonly format: Step['format'];
   readonly sequences: Step['sequences'];
+  readonly checksClock: Step['checksClock'];
   readonly random: Uint8Array;
   readonly shown: Shown;
   readonly first: StepResult;
@@ -33,12 +34,13 @@ export class RecordedStep implements Step {
   /** Returns how many rows the application has read, once it has given up the others. */
   rowsRead: (() => number | undefined) | undefined;
 
-  constructor({ sql, parameters, rows, format, sequences }: Step, first: StepResult) {
+  constructor({ sql, parameters, rows, format, sequences, checksClock }: Step, first: StepResult) {
     this.sql = sql;
     this.parameters = parameters;
     this.rows = rows;
     this.format = format;
     this.sequences = sequences;
+    this.checksClock = checksClock;
     this.random = first.random;
     this.first = first;
     this.shown = shownOf(first.result, first.rows, first.failure);
@@ -60,6 +62,7 @@ export class DraftScript {
   readonly #context: ScriptContext;
   readonly #beganAt: number;
   readonly #database: string;
+  readonly #firstStep: Step;
   readonly #steps: RecordedStep[] = [];
   #baseIndex = 0;
   /** Set with the first statement, which says of which kind the transaction is. */
@@ -73,7 +76,9 @@ export class DraftScript {
   /** Number of the transaction's ticket; 0 = it has none. */
   ticket = 0;
 
-  constructor(context: ScriptContext, database: string) {
+  /** Without `checksClock`, the draft may show the time, and conflicts if that has changed by its commit. */
+  constructor(context: ScriptContext, database: string, checksClock = true) {
+    this.#firstStep = { ...SCHEMA_STEP, checksClock };
     this.#context = context;
     this.#database = database;
     this.#beganAt = context.clock.now();
@@ -165,7 +170,7 @@ export class DraftScript {
 
   /** Returns what a new draft must run in order to continue with `steps`. */
   withEarlier(steps: readonly Step[]): readonly Step[] {
-    return [...(this.isEmpty ? [SCHEMA_STEP] : this.#seenSteps()), ...steps];
+    return [...(this.isEmpty ? [this.#firstStep] : this.#seenSteps()), ...steps];
   }
 
   draftWork(steps: readonly Step[], begins: boolean): DraftWork {
@@ -215,7 +220,7 @@ export class DraftScript {
     if (rowids.length > 0) this.replayed(rowids);
     const isFirst = this.isEmpty;
     if (isFirst) this.#baseIndex = index;
-    const sent = isFirst ? [SCHEMA_STEP, ...steps] : steps;
+    const sent = isFirst ? [this.#firstStep, ...steps] : steps;
     const hasFailed = results.at(-1)?.failure !== undefined;
     if (results.length > sent.length || (results.length < sent.length && !hasFailed))
       throw new DecodeError(`the server sent ${results.length} results for ${sent.length} steps`);

@@ -35,6 +35,8 @@ export interface Step extends StatementText {
   readonly format: RowFormat;
   /** Set if the transaction has a ticket for the table into which this statement inserts. */
   readonly sequences?: Ticket['sequences'] | undefined;
+  /** Set on a draft's first step if the transaction should take the write lock rather than show the time. */
+  readonly checksClock?: boolean | undefined;
   /** Set if the statement has run before. It must then show the same again. */
   readonly shown?: Shown | undefined;
   /** The bytes that random() and randomblob() gave it then. */
@@ -133,12 +135,14 @@ const SHOWN: Field<Shown> = {
 const SEQUENCES = listOf(struct({ table: STRING, seq: INTEGER }));
 
 const STEPS = listOf<Step>({
-  write: (writer, { sql, parameters, rows, format, sequences, shown, random = NO_BYTES }) => {
+  write: (writer, step) => {
+    const { sql, parameters, rows, format, sequences, shown, random = NO_BYTES } = step;
     writer.u8(ROW_MODES.indexOf(rows)).u8(FORMATS.indexOf(format));
     writer
       .u8(shown === undefined ? 0 : 1)
       .u8(sequences === undefined ? 0 : 1)
-      .zeros(4);
+      .u8(step.checksClock ? 1 : 0)
+      .zeros(3);
     writeString(writer, sql);
     writeParameters(writer, parameters, true);
     if (sequences !== undefined) SEQUENCES.write(writer, sequences);
@@ -153,7 +157,8 @@ const STEPS = listOf<Step>({
       throw new DecodeError('a step has an unknown mode or format of rows');
     const hasRun = reader.u8() !== 0;
     const hasTicket = reader.u8() !== 0;
-    reader.skip(4);
+    const checksClock = reader.u8() !== 0;
+    reader.skip(3);
     const sql = readName(reader);
     const parameters = readParameters(reader);
     const sequences = hasTicket ? SEQUENCES.read(reader) : undefined;
@@ -164,6 +169,7 @@ const STEPS = listOf<Step>({
       rows,
       format,
       sequences,
+      checksClock,
       random,
       shown: hasRun ? SHOWN.read(reader) : undefined,
     };

@@ -12,6 +12,7 @@ export const NO_LOCKS: Readonly<Record<LockReason, number>> = {
   'connection-state': 0,
   script: 0,
   size: 0,
+  clock: 0,
   'last-retry': 0,
   contention: 0,
   'older-leader': 0,

@@ -131,6 +131,29 @@ describe.each(PLACES)('a draft on %s', (_name, paths) => {
     expect(await db.query('select * from seat')).toEqual(drawn);
   });
 
+  scenario('takes the write lock before it shows the time, and not for storing it', async () => {
+    await db.executeMultiple(`create table post (id text primary key, at default current_timestamp);
+      create table edit (at); create view edited as select max(at) from edit;
+      create trigger noted after update on post begin insert into edit values (unixepoch()); end`);
+    const programs: [string[], string[]][] = [
+      [["insert into post (id) values ('a') returning id", 'select id from post'], []],
+      [['select * from post', "update post set id = 'b'", 'select * from post'], []],
+      [["insert into post (id) values ('c') returning *"], ['clock']],
+      [["update post set id = 'd' where id = 'c'", 'select 1', 'select * from edited'], ['clock']],
+      [['delete from edit', "select datetime('now')"], ['clock']],
+    ];
+    for (const way of ['mode', 'SQL']) {
+      for (const [statements, expected] of programs) {
+        locks = [];
+        await inDraft(way, db, async (on) => {
+          for (const sql of statements) await on.execute(sql).then(() => stack.sleep(1_100));
+        });
+        expect(locks, statements[0]).toEqual(expected);
+      }
+      await db.execute('delete from post');
+    }
+  });
+
   scenario('lets fifty checkouts with keys of their own wait at the same time', async () => {
     let [open, most] = [0, 0];
     const checkOut = async (tx: Transaction, i: number): Promise<void> => {
@@ -296,6 +319,25 @@ describe('a callback', () => {
       [131, 130],
     ]);
   });
+
+  scenario(
+    'may show the time without the write lock in the first of several attempts',
+    async () => {
+      let runs = 0;
+      const stamp = async (tx: Transaction): Promise<unknown[]> => {
+        runs++;
+        const shown = await column(tx, "insert into seat values ('a', unixepoch()) returning who");
+        await stack.sleep(1_100);
+        return shown;
+      };
+      const shown = await db.transaction(stamp, { ...CONCURRENT, retries: 5 });
+      expect([runs, locks, await column(db, 'select who from seat')]).toEqual([
+        2,
+        ['clock'],
+        shown,
+      ]);
+    },
+  );
 
   scenario('cannot write beside its transaction', async () => {
     const stray = db.transaction(() => db.execute("insert into seat values ('a', 'b')"), {

@@ -17,6 +17,7 @@ export const LOCK_REASONS: readonly LockReason[] = [
   'last-retry',
   'contention',
   'older-leader',
+  'clock',
 ];
 
 /** Returns the number of a reason in the protocol; 0 = none. */

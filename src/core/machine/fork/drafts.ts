@@ -11,10 +11,18 @@ import {
   GONE,
   type Step,
   type StepResult,
+  shownOf,
 } from '../../../common/drafts/index.ts';
-import { freshCounters, isConflict, STORED_NAMES } from '../../engine/index.ts';
+import {
+  type Connection,
+  freshCounters,
+  isConflict,
+  type Naming,
+  STORED_NAMES,
+} from '../../engine/index.ts';
 import { errorOf } from '../statement/failure.ts';
 import { NeedsLock, replayStep, runStep } from '../statement/steps.ts';
+import { ClockCheck, DraftClock, type ShownStep } from './clock-check.ts';
 import {
   type ForkConnection,
   ForkConnectionPool,
@@ -27,21 +35,26 @@ const FAST_BYTES_MAX = LIMITS.concurrentBytes;
 const BYTES_MAX = 8 * LIMITS.concurrentBytes;
 /** The share of `engineBytes` that all drafts of one thread may take together. */
 const MEMORY_SHARE = 0.75;
+/** Up to this size, the steps that a draft keeps count no more than the pages in SQLite's cache do. */
+const FREE_STEP_BYTES = 64 * 1024;
 
 /**
  * The drafts of one thread, on a SQLite instance of their own. On a fast path a draft is `GONE` after anything
- * unusual, and the caller goes on with a reader. Only a reader reports errors and asks for the write lock (M22).
+ * unusual, and the caller goes on with a reader. Only a reader reports errors, and asks for the write lock for any
+ * reason but `clock` (M22).
  */
 export class Drafts {
   readonly pool: ForkConnectionPool;
   readonly isFastPath: boolean;
-  /** Size of the private pages of all open drafts, without those that are only in SQLite's caches. */
+  readonly clock: DraftClock;
+  /** Size of the private pages and kept steps of all open drafts, without the pages that are only in SQLite's caches. */
   pageBytes = 0;
   #isClosed = false;
 
   constructor(options: ForksOptions, isFastPath: boolean) {
     const transactionBytes = isFastPath ? FAST_BYTES_MAX : BYTES_MAX;
-    this.pool = new ForkConnectionPool({ ...options, transactionBytes });
+    this.clock = new DraftClock(options.clock);
+    this.pool = new ForkConnectionPool({ ...options, clock: this.clock, transactionBytes });
     this.isFastPath = isFastPath;
   }
 
@@ -77,6 +90,10 @@ export class Draft {
   readonly #database: string;
   readonly #declaration: string;
   #pooled: ForkConnection | undefined;
+  #naming: Naming = STORED_NAMES;
+  #clockCheck: ClockCheck | undefined;
+  /** The connection of that check. It reads the version that `#pooled` has pinned. */
+  #second: ForkConnection | undefined;
   #pageBytes = 0;
   #isOver = false;
   /** Log index of the version on which the draft has begun. */
@@ -108,6 +125,8 @@ export class Draft {
     } catch (error) {
       if (!(error instanceof QuorateError)) pool.abandon(error);
       this.end();
+      if (error instanceof NeedsLock && error.reason === 'clock')
+        return { kind: 'needs-lock', reason: 'clock' };
       if (isFastPath && (error instanceof QuorateError || error instanceof DamagedPage))
         return GONE;
       if (error instanceof NeedsLock) return { kind: 'needs-lock', reason: error.reason };
@@ -134,28 +153,44 @@ export class Draft {
     const naming = pool.naming(source, declaration);
     // Loading the names of an older release takes milliseconds (M24).
     if (isFastPath && naming !== STORED_NAMES) throw new NeedsLock('schema');
-    const { connection } = pooled;
-    connection.names.use(naming);
-    connection.counters = freshCounters();
-    connection.execute('BEGIN');
+    this.#naming = naming;
+    begin(pooled.connection, naming);
     return pooled;
+  }
+
+  #secondConnection(): Connection {
+    if (this.#second !== undefined) return this.#second.connection;
+    const { pool } = this.#drafts;
+    const { source, pin } = must(this.#pooled);
+    const second = pool.take(this.#database, source, PUBLISHED, this.#naming);
+    this.#second = second;
+    second.store.begin(must(pin).version, must(pin));
+    pool.loadSchema(second);
+    begin(second.connection, this.#naming);
+    return second.connection;
   }
 
   #runSteps(steps: readonly Step[]): DraftAnswer {
     const { connection } = must(this.#pooled);
-    const { isFastPath } = this.#drafts;
+    const { isFastPath, clock } = this.#drafts;
     const rowids: bigint[] = [];
     const results: StepResult[] = [];
     let bytes = 0;
     for (const step of steps) {
-      if (step.shown !== undefined) {
-        rowids.push(replayStep(connection, step, step.shown));
+      const { shown, checksClock } = step;
+      if (checksClock) this.#clockCheck ??= new ClockCheck(clock, () => this.#secondConnection());
+      if (shown !== undefined) {
+        const { result, isRead } = clock.during(0, () => replayStep(connection, step, shown));
+        rowids.push(result);
+        this.#clockCheck?.add({ ...step, shown }, isRead);
         continue;
       }
-      const result = runStep(connection, step, !isFastPath);
+      const { result, isRead } = clock.during(0, () => runStep(connection, step, !isFastPath));
+      this.#clockCheck?.add(withResult(step, result), isRead);
       results.push(result);
       bytes += result.rows.reduce((sum, { length }) => sum + length, result.random.length);
       if (bytes > LIMITS.concurrentBytes) throw new NeedsLock('size');
+      if (result.rows.length > 0) this.#clockCheck?.verify();
       if (result.failure === undefined) continue;
       // A limit of a fast path can cause any error but a violated constraint.
       const error = errorOf(result.failure);
@@ -167,7 +202,10 @@ export class Draft {
 
   /** Throws if this draft has outgrown SQLite's cache while the thread has no memory left for drafts. */
   #measure(): void {
-    const bytes = must(this.#pooled).store.memory.ownPages * PAGE_SIZE_BYTES;
+    const pages =
+      must(this.#pooled).store.memory.ownPages + (this.#second?.store.memory.ownPages ?? 0);
+    const stepBytes = Math.max(0, (this.#clockCheck?.bytes ?? 0) - FREE_STEP_BYTES);
+    const bytes = pages * PAGE_SIZE_BYTES + stepBytes;
     const added = bytes - this.#pageBytes;
     this.#pageBytes = bytes;
     this.#drafts.pageBytes += added;
@@ -182,9 +220,25 @@ export class Draft {
     if (pooled === undefined) return;
     const { pool } = this.#drafts;
     this.#drafts.pageBytes -= this.#pageBytes;
-    // A rollback would read the pages of a version that is gone.
-    if (pooled.pin?.usable === false && pool.isUsable(pooled)) pooled.connection.close();
-    pool.release(pooled);
-    pooled.store.dropPages();
+    const isVersionGone = pooled.pin?.usable === false;
+    // The second connection ends first, while the version is still pinned.
+    for (const each of this.#second === undefined ? [pooled] : [this.#second, pooled]) {
+      // A rollback would read the pages of a version that is gone.
+      if (isVersionGone && pool.isUsable(each)) each.connection.close();
+      pool.release(each);
+      each.store.dropPages();
+    }
+    this.#second = undefined;
+    this.#clockCheck = undefined;
   }
+}
+
+function begin(connection: Connection, naming: Naming): void {
+  connection.names.use(naming);
+  connection.counters = freshCounters();
+  connection.execute('BEGIN');
+}
+
+function withResult(step: Step, { result, rows, failure, random }: StepResult): ShownStep {
+  return { ...step, random, shown: shownOf(result, rows, failure) };
 }

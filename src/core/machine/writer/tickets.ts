@@ -1,3 +1,4 @@
+import type { Timer } from '../../../common/base/index.ts';
 import {
   decodeSteps,
   type Ticket,
@@ -35,6 +36,8 @@ interface Issued {
   readonly lines: Map<Line, string>;
   /** Its replay, while that waits for earlier tickets. */
   waiting: WriterJob | undefined;
+  /** Gives it up when its transaction can no longer commit. */
+  expiry?: Timer;
 }
 
 /** Hands out AUTOINCREMENT ids to concurrent transactions, and lets their replays run in the order of these ids. */
@@ -77,7 +80,11 @@ export class Tickets {
       ticket.lines.set(line, table);
       return [{ table, seq }];
     });
-    if (sequences.length > 0) this.#issued.set(ticket.number, ticket);
+    if (sequences.length > 0) {
+      this.#issued.set(ticket.number, ticket);
+      const { transactionTotalMs } = this.#state.limits;
+      ticket.expiry = this.#state.after(transactionTotalMs, () => this.#remove(ticket));
+    }
     if (this.#issued.size > TICKETS_MAX) this.#remove(this.#issued.values().next().value);
     return { number: ticket.number, sequences };
   }
@@ -128,7 +135,10 @@ export class Tickets {
 
   #leave(ticket: Issued, line: Line): void {
     ticket.lines.delete(line);
-    if (ticket.lines.size === 0) this.#issued.delete(ticket.number);
+    if (ticket.lines.size === 0) {
+      this.#issued.delete(ticket.number);
+      ticket.expiry?.cancel();
+    }
     line.tickets.delete(ticket);
     const [next] = line.tickets;
     if (next === undefined) this.#lines.delete(line.key);

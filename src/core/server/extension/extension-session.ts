@@ -25,6 +25,7 @@ import {
   type ExtensionResponse,
   encodeExtensionResponse,
   GOODBYE_REQUEST,
+  KNOWS_CLOCK_REASON,
   REPORTS_CHANGES,
   RESERVES_PER_DATABASE,
   type ReceivedRequest,
@@ -77,7 +78,8 @@ const FEATURES =
   REPORTS_CHANGES |
   RESERVES_PER_DATABASE |
   TAKES_DELAYS |
-  RUNS_DRAFTS;
+  RUNS_DRAFTS |
+  KNOWS_CLOCK_REASON;
 
 /** Number of databases for which a connection's declaration is remembered. */
 const DECLARATIONS_MAX = 1024;
