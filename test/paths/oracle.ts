@@ -63,6 +63,10 @@ export class Oracle {
 
   /** Leaves a gap in the ids of an AUTOINCREMENT table, up to `last`. No id can come again that way. */
   skipIds(table: string, last: number): void {
+    const start = 'insert into sqlite_sequence select ?1, 0 where ?1 not in (select name from sqlite_sequence)';
+    const rowid = capi.sqlite3_last_insert_rowid(this.#database);
+    this.#database.exec({ sql: start, bind: [table] });
+    capi.sqlite3_set_last_insert_rowid(this.#database, rowid);
     const sql = 'update sqlite_sequence set seq = ?2 where name = ?1 and seq < ?2';
     this.#database.exec({ sql, bind: [table, last] });
   }

@@ -12,8 +12,11 @@ import type { MachineDatabase } from './machine-database.ts';
 import type { MachineState } from './machine-state.ts';
 import type { WriterJob } from './writer-session.ts';
 
-/** A replay waits for earlier tickets for this long plus the age of its own transaction, since they are much alike. */
-const WAIT_MS_MIN = 20;
+/**
+ * A replay waits for earlier tickets for this long plus the age of its own transaction, since they are much alike. A
+ * short pause of an application, as for garbage collection, must not fail its transaction.
+ */
+const WAIT_MS_MIN = 200;
 const WAIT_MS_MAX = 1_000;
 /** Beyond this number, the oldest ticket is given up. */
 const TICKETS_MAX = 4_096;
