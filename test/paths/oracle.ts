@@ -63,7 +63,8 @@ export class Oracle {
 
   /** Leaves a gap in the ids of an AUTOINCREMENT table, up to `last`. No id can come again that way. */
   skipIds(table: string, last: number): void {
-    const start = 'insert into sqlite_sequence select ?1, 0 where ?1 not in (select name from sqlite_sequence)';
+    const start =
+      'insert into sqlite_sequence select ?1, 0 where ?1 not in (select name from sqlite_sequence)';
     const rowid = capi.sqlite3_last_insert_rowid(this.#database);
     this.#database.exec({ sql: start, bind: [table] });
     capi.sqlite3_set_last_insert_rowid(this.#database, rowid);

@@ -86,7 +86,7 @@ export interface ResultSet<R = Row> {
   readonly rowsAffected: number;
   /**
    * Id of the row that the statement inserted; 0 if it only changed other rows, undefined if it changed nothing. Reading
-   * it throws if a [concurrent transaction](docs/build/concurrent-transactions.md#row-ids) does not know it.
+   * it throws if a [concurrent transaction](docs/build/concurrent-transactions.md#keys-that-let-transactions-overlap) does not know it.
    */
   readonly lastInsertRowid: bigint | undefined;
   /** Raft log index of a write, or of the state that a read has seen; 0 if the server does not report it. */

@@ -96,7 +96,11 @@ async function check(
 test.each(SEEDS)('M35: only a real conflict fails the orders of an ORM, seed %i', async (seed) => {
   const random = new SeededRandom(seed);
   const shops = Object.keys(ORMS).map(
-    (orm, at): Shop => ({ orm, isAutoincrement: (at + seed) % 4 !== 0, lines: randomBelow(random, 4) }),
+    (orm, at): Shop => ({
+      orm,
+      isAutoincrement: (at + seed) % 4 !== 0,
+      lines: randomBelow(random, 4),
+    }),
   );
   const schema = ['create table commits (number)', ...shops.flatMap(tablesOf)];
   const stack = await Stack.start(seed, seed % 2 === 0);
@@ -132,7 +136,11 @@ test.each(SEEDS)('M35: only a real conflict fails the orders of an ORM, seed %i'
   };
   const work = async (): Promise<void> => {
     await databases[0].batch(schema);
-    for (const phase of [pick(random, [overlapping, oneAfterAnother]), overlapping, oneAfterAnother])
+    for (const phase of [
+      pick(random, [overlapping, oneAfterAnother]),
+      overlapping,
+      oneAfterAnother,
+    ])
       await phase();
     await check(databases[0], schema, committed);
   };
