@@ -49,6 +49,8 @@ export class Drafts {
   readonly clock: DraftClock;
   /** Size of the private pages and kept steps of all open drafts, without the pages that are only in SQLite's caches. */
   pageBytes = 0;
+  /** Number of drafts that have a second connection, for their `ClockCheck`. */
+  secondConnections = 0;
   #isClosed = false;
 
   constructor(options: ForksOptions, isFastPath: boolean) {
@@ -58,6 +60,11 @@ export class Drafts {
     this.isFastPath = isFastPath;
   }
 
+  /** Number of open drafts. */
+  get size(): number {
+    return Math.max(0, this.pool.busy - this.secondConnections);
+  }
+
   get isLowOnMemory(): boolean {
     const { usedBytes, options } = this.pool;
     return usedBytes + this.pageBytes > options.engineBytes * MEMORY_SHARE;
@@ -65,9 +72,9 @@ export class Drafts {
 
   /** Whether a further draft must go to another thread, or else take the write lock. */
   get isFull(): boolean {
-    const { busy, isDamaged } = this.pool;
-    if (this.#isClosed || isDamaged) return true;
-    return THRESHOLDS.drafts.isReachedBy(busy) || (busy > 0 && this.isLowOnMemory);
+    if (this.#isClosed || this.pool.isDamaged) return true;
+    const { size } = this;
+    return THRESHOLDS.drafts.isReachedBy(size) || (size > 0 && this.isLowOnMemory);
   }
 
   /** Returns a draft, which begins on the newest committed version when it runs its first steps. */
@@ -164,6 +171,7 @@ export class Draft {
     const { source, pin } = must(this.#pooled);
     const second = pool.take(this.#database, source, PUBLISHED, this.#naming);
     this.#second = second;
+    this.#drafts.secondConnections++;
     second.store.begin(must(pin).version, must(pin));
     pool.loadSchema(second);
     begin(second.connection, this.#naming);
@@ -228,6 +236,7 @@ export class Draft {
       pool.release(each);
       each.store.dropPages();
     }
+    if (this.#second !== undefined) this.#drafts.secondConnections--;
     this.#second = undefined;
     this.#clockCheck = undefined;
   }
