@@ -151,8 +151,8 @@ class ConcurrentStream implements LinkStream {
     run: RunRequest,
     call: Call,
   ): Promise<readonly RecordedStep[] | LockReason> {
-    const steps = await this.#script.withTicket(given, (wanted) =>
-      takeTicket(this.#context, this.#begin, wanted, call),
+    const steps = await this.#script.withTicket(given, (request) =>
+      takeTicket(this.#context, this.#begin, request, call),
     );
     // The transaction may have been given up before it had a ticket to return.
     if (this.#isClosed) this.#returnTicket();
@@ -167,9 +167,9 @@ class ConcurrentStream implements LinkStream {
     const done = await dispatchSteps(this.#context, COMMIT, call, (leader) =>
       leader.run(stepsRequest(run, this.#script.replayWork()), call),
     );
-    this.close();
     this.#script.replayed(rowidsOf(done));
     this.#script.noteOutcome(false);
+    this.close();
     return {
       index: done.index,
       executedBy: done.executedBy,
@@ -237,15 +237,14 @@ class ConcurrentStream implements LinkStream {
 
   close(): void {
     this.#isClosed = true;
-    // The draft is closed earlier only for a replay, which uses the ticket.
-    if (this.#draft.isOpen) this.#returnTicket();
+    this.#returnTicket();
     this.#draft.close();
     this.#locked?.close();
   }
 
   #returnTicket(): void {
-    const { ticket } = this.#script;
-    if (ticket !== 0) returnTicket(this.#context, this.#begin, ticket);
+    const request = this.#script.giveUpTicket();
+    if (request !== undefined) returnTicket(this.#context, this.#begin, request);
   }
 }
 

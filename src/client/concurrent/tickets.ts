@@ -1,10 +1,4 @@
-import {
-  parseTicket,
-  type Ticket,
-  type TicketRequest,
-  ticketReturn,
-  type WantedIds,
-} from '../../common/drafts/index.ts';
+import { parseTicket, type Ticket, type TicketRequest } from '../../common/drafts/index.ts';
 import { Call } from '../call.ts';
 import type { ClientContext } from '../client-context.ts';
 import { JsonResponse, type RunRequest } from '../links/link.ts';
@@ -18,22 +12,26 @@ const RETURN_MS = 1_000;
 export async function takeTicket(
   context: ClientContext,
   begin: RunRequest,
-  wanted: WantedIds,
+  request: TicketRequest,
   call: Call,
 ): Promise<Ticket> {
   const answer = new JsonResponse();
-  const run = { ...requestOf(begin, { ...wanted, returned: 0 }), rows: answer.rows };
+  const run = { ...requestOf(begin, request), rows: answer.rows };
   await dispatchSteps(context, run, call, (leader) => leader.run(run, call));
   return parseTicket(answer.text);
 }
 
 /** Tells the leader that later replays need not wait for this ticket. Does not wait for the answer. */
-export function returnTicket(context: ClientContext, begin: RunRequest, returned: number): void {
+export function returnTicket(
+  context: ClientContext,
+  begin: RunRequest,
+  request: TicketRequest,
+): void {
   const leader = context.tracker.leading;
   if (leader?.runsDrafts !== true) return;
   const call = new Call(context.deadlines, RETURN_MS);
   const finish = (): void => call.finish();
-  leader.run(requestOf(begin, ticketReturn(returned)), call).then(finish, finish);
+  leader.run(requestOf(begin, request), call).then(finish, finish);
 }
 
 /** A ticket is only a hint, so its answer needs no proof of leadership. */

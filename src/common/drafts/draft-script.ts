@@ -1,4 +1,10 @@
-import { type Clock, DecodeError, type LockReason, THRESHOLDS } from '../base/index.ts';
+import {
+  type Clock,
+  DecodeError,
+  type LockReason,
+  type Random,
+  THRESHOLDS,
+} from '../base/index.ts';
 import { classify, foldCase, insertTarget } from '../sql/index.ts';
 import type { DraftWork, ReplayWork } from '../wire/index.ts';
 import { conflictAt } from './conflict.ts';
@@ -7,13 +13,16 @@ import type { DraftAnswer, StepResult } from './draft-answer.ts';
 import type { IdUses, InsertedRows } from './id-uses.ts';
 import { type Shown, shownOf } from './same-result.ts';
 import { bytesOf, encodeSteps, lockReasonOf, SCHEMA_STEP, type Step } from './step.ts';
-import type { Ticket, WantedIds } from './ticket.ts';
+import { type Ticket, type TicketRequest, ticketReturn, type WantedIds } from './ticket.ts';
 
 const LABEL_LENGTH_MAX = 512;
+/** The numbers that a transaction draws for its ticket begin here, far above those that a leader counts up. */
+const OWN_NUMBERS = 2 ** 52;
 
 /** What the scripts of one client or node share: a clock, and what earlier transactions have taught them. */
 export interface ScriptContext {
   readonly clock: Pick<Clock, 'now'>;
+  readonly random: Random;
   readonly idUses: IdUses;
   readonly contention: Contention;
 }
@@ -74,7 +83,7 @@ export class DraftScript {
   bytes = 0;
   hasWritten = false;
   /** Number of the transaction's ticket; 0 = it has none. */
-  ticket = 0;
+  #ticket = 0;
 
   /** Without `checksClock`, the draft may show the time, and conflicts if that has changed by its commit. */
   constructor(context: ScriptContext, database: string, checksClock = true) {
@@ -116,24 +125,45 @@ export class DraftScript {
    */
   async withTicket(
     steps: readonly Step[],
-    take: (wanted: WantedIds) => Promise<Ticket>,
+    take: (request: TicketRequest) => Promise<Ticket>,
   ): Promise<readonly Step[]> {
     const { idUses } = this.#context;
     const ticketed = [...steps];
     for (const [at, step] of steps.entries()) {
       const table = insertTarget(step.sql)?.table;
       if (table === undefined) continue;
-      const wanted = this.ticket === 0 ? idUses.wanted(this.#database, table) : undefined;
-      if (wanted !== undefined) this.#accept(await take(wanted), table);
+      const wanted = this.#ticket === 0 ? idUses.wanted(this.#database, table) : undefined;
+      if (wanted !== undefined) this.#accept(await this.#take(wanted, take), table);
       const sequence = this.#sequenceOf(table);
       if (sequence !== undefined) ticketed[at] = { ...step, sequences: [sequence] };
     }
     return ticketed;
   }
 
+  async #take(
+    wanted: WantedIds,
+    take: (request: TicketRequest) => Promise<Ticket>,
+  ): Promise<Ticket> {
+    const number = OWN_NUMBERS + this.#context.random.uint32();
+    try {
+      return await take({ ...wanted, number, returned: 0 });
+    } catch (error) {
+      // The leader may have issued it all the same.
+      this.#ticket = number;
+      throw error;
+    }
+  }
+
+  /** Returns the request that gives up the ticket; undefined = there is none, or it has been used or given up (HELD). */
+  giveUpTicket(): TicketRequest | undefined {
+    const number = this.#ticket;
+    this.#ticket = 0;
+    return number === 0 ? undefined : ticketReturn(number);
+  }
+
   #accept({ number, sequences }: Ticket, table: string): void {
     this.#sequences = sequences;
-    if (sequences.length > 0) this.ticket = number;
+    if (sequences.length > 0) this.#ticket = number;
     this.#ticketTable = this.#sequenceOf(table)?.table;
     if (this.#ticketTable === undefined) this.#context.idUses.noteNoSequence(this.#database, table);
   }
@@ -144,6 +174,8 @@ export class DraftScript {
 
   /** Lets later transactions learn from this one. Call this after its replay or its conflict. */
   noteOutcome(isConflict: boolean): void {
+    // A replay has used the ticket up.
+    if (!isConflict) this.#ticket = 0;
     const { idUses, clock } = this.#context;
     this.#rate?.record(isConflict, clock.now());
     idUses.record(this.#database, this.#insertedRows(), isConflict);
@@ -188,7 +220,7 @@ export class DraftScript {
       label: labelOf(this.#steps),
       ageMs: this.#ageMs(),
       baseIndex: this.#baseIndex,
-      ticket: this.ticket,
+      ticket: this.#ticket,
       lockReason,
     };
   }

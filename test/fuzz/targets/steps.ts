@@ -1,4 +1,4 @@
-import { isBytes, logIndex, type Value } from '../../../src/common/base/index.ts';
+import { isBytes, logIndex, SeededRandom, type Value } from '../../../src/common/base/index.ts';
 import {
   Contention,
   DraftScript,
@@ -103,7 +103,12 @@ function ask(cluster: Cluster, session: NodeSession, work: NodeRequest['work']):
 /** Returns the steps of a transaction with what they have shown in a draft. */
 async function recorded(cluster: Cluster, steps: readonly Step[]): Promise<Uint8Array> {
   const session = cluster.node(1n).openSession({ ...LIMITS_OF_SESSION, readOnly: true });
-  const context = { clock: cluster.scheduler, idUses: new IdUses(), contention: new Contention() };
+  const context = {
+    clock: cluster.scheduler,
+    random: new SeededRandom(1),
+    idUses: new IdUses(),
+    contention: new Contention(),
+  };
   const script = new DraftScript(context, 'main');
   const { rows } = await ask(cluster, session, script.draftWork(steps, true));
   session.close();

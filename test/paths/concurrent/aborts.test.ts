@@ -1,6 +1,7 @@
 import { expect, test, vi } from 'vitest';
 import { Call } from '../../../src/client/call.ts';
 import { DraftScript } from '../../../src/common/drafts/index.ts';
+import { Tickets } from '../../../src/core/machine/writer/tickets.ts';
 import { Stack } from '../stack.ts';
 
 test.each(['ABORTED', 'TIMEOUT'])(
@@ -55,5 +56,39 @@ test.each([
       expect(await db.query('select v from item')).toEqual([{ v: 2 }]);
     };
     await stack.run(scenario()).finally(() => stack.close());
+  },
+);
+
+test.each(['mode', 'connection'])(
+  'HELD: a transaction that is aborted at any moment gives its ticket back, by %s',
+  async (way) => {
+    const stack = await Stack.start(1, false);
+    const db = stack.clients[1].database('app');
+    await stack.run(db.execute('create table item (id integer primary key autoincrement)'));
+    const issue = vi.spyOn(Tickets.prototype, 'issue');
+    const add = async (signal?: AbortSignal): Promise<void> => {
+      const connection = way === 'mode' ? undefined : await db.connection();
+      await (connection ?? db)
+        .transaction((tx) => tx.first('insert into item default values returning id'), {
+          mode: 'concurrent',
+          signal,
+        })
+        .finally(() => connection?.close());
+    };
+    // A conflict makes later transactions take tickets.
+    await stack.run(Promise.allSettled([add(), add()]));
+    for (let moment = 0, hasCommitted = false; !hasCommitted; moment++) {
+      const caller = new AbortController();
+      const [end] = await stack.run(Promise.allSettled([add(caller.signal)]), (step) => {
+        if (step === moment) caller.abort();
+      });
+      hasCommitted = end.status === 'fulfilled' && !caller.signal.aborted;
+      await stack.run(stack.sleep(20));
+      const [tickets] = issue.mock.contexts as Tickets[];
+      expect(tickets?.size ?? 0, `at moment ${moment}`).toBe(0);
+    }
+    expect(issue).toHaveBeenCalled();
+    vi.restoreAllMocks();
+    await stack.close();
   },
 );

@@ -63,6 +63,8 @@ export class Tickets {
   /** `connection` reads the newest version of the database, with the names of the caller's release. */
   issue(database: MachineDatabase, connection: Connection, request: TicketRequest): Ticket {
     this.#remove(this.#issued.get(request.returned));
+    // The request may be a repeated one.
+    this.#remove(this.#issued.get(request.number));
     const sql = new InternalSql(connection);
     const wanted = idsByTable(sql, request);
     const renamed = connection.names.sequencesNow();
@@ -71,7 +73,11 @@ export class Tickets {
       const name = renamed.find(({ old }) => old === table)?.stored ?? table;
       return { table, ids, key: `${database.name} ${name}`, stored: sql.count(SEQUENCE, name) };
     });
-    const ticket: Issued = { number: ++this.#last, lines: new Map(), waiting: undefined };
+    const ticket: Issued = {
+      number: request.number || ++this.#last,
+      lines: new Map(),
+      waiting: undefined,
+    };
     const sequences = counters.flatMap(({ table, ids, key, stored }) => {
       const line = this.#lines.get(key) ?? { key, tickets: new Set<Issued>(), lastId: 0 };
       const taken = uncommitted.find((each) => each.key === key)?.lastId ?? 0;

@@ -5,6 +5,7 @@ import {
   IdTable,
   LIMITS,
   type Port,
+  type Random,
   TenantLimit,
   type Term,
   THRESHOLDS,
@@ -87,6 +88,10 @@ export class RequestContext {
     this.shortReads = new ShortReads(shortReader, forcedPaths);
     this.readBatcher = new ReadBatcher(clock);
     this.deadlines = new Deadlines(clock);
+  }
+
+  get random(): Random {
+    return this.node.options.random;
   }
 
   /** Calls `expire` when the clock reaches `deadline`. Returns a function that cancels this timer. */

@@ -20,8 +20,6 @@ import {
   type Step,
   type Ticket,
   type TicketRequest,
-  ticketReturn,
-  type WantedIds,
 } from '../../../../common/drafts/index.ts';
 import { classify, splitStatements } from '../../../../common/sql/index.ts';
 import {
@@ -114,7 +112,7 @@ export class SqlTransaction {
     given: readonly Step[],
   ): Promise<readonly RecordedStep[] | LockReason> {
     const before = await this.#counterSteps(turn);
-    const own = await this.script.withTicket(given, (wanted) => this.#takeTicket(turn, wanted));
+    const own = await this.script.withTicket(given, (request) => this.#takeTicket(turn, request));
     const steps = [...before, ...own];
     const hasDraft = this.#hasDraft;
     // After a failure, the pages must be built again.
@@ -138,17 +136,17 @@ export class SqlTransaction {
     return [{ sql: COUNTERS_QUERY, parameters, rows: 'drop', format: 'extension' }];
   }
 
-  async #takeTicket(turn: Turn, wanted: WantedIds): Promise<Ticket> {
-    const { result, rows } = await turn.ask(this.#services, ticketWork({ ...wanted, returned: 0 }));
+  async #takeTicket(turn: Turn, request: TicketRequest): Promise<Ticket> {
+    const { result, rows } = await turn.ask(this.#services, ticketWork(request));
     if (result.kind === 'failed') throw errorOf(result.failure);
     return parseTicket(String(rowIn(rows)[0]));
   }
 
   /** Lets later replays go on without this one. */
   returnTicket(): void {
-    const returned = this.script.ticket;
-    if (returned === 0) return;
-    this.#services.submit(requestWith(this.#begin, ticketWork(ticketReturn(returned))), IGNORED);
+    const request = this.script.giveUpTicket();
+    if (request === undefined) return;
+    this.#services.submit(requestWith(this.#begin, ticketWork(request)), IGNORED);
   }
 
   async #ask(turn: Turn, steps: readonly Step[], begins: boolean): Promise<DraftAnswer> {
