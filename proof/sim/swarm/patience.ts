@@ -4,9 +4,15 @@ import { betweenMagnitudes } from '../twins/statement-times.ts';
 import { type Actor, CALL_MS } from '../workloads/workload.ts';
 
 /** What a call rejects with when its caller has stopped waiting for it. */
-export const LEFT = new Error('the application has stopped waiting');
+const LEFT = new Error('the application has stopped waiting');
 
 const WAYS = ['stays', 'leaves', 'leaves', 'aborts', 'times out', 'closes'] as const;
+/** What a call may report if it was cut short in any way. */
+const OF_INTERRUPTIONS: ReadonlySet<string> = new Set([
+  'CONNECTION_LOST',
+  'OUTCOME_UNKNOWN',
+  'TX_ABORTED',
+]);
 const CALLS_MAX = 6;
 const MICROTASKS_MAX = 30;
 const DELAY_MS = { lowest: 0.02, highest: 200 };
@@ -44,7 +50,7 @@ export class Patience {
   /** Awaits a call that the application cannot leave, because only its result tells what to clean up. */
   whole<T>(call: Promise<T>): Promise<T> {
     if (this.#calls.length === this.#lastCall) void this.#giveUpSoon();
-    this.#calls.push(call.catch(() => undefined));
+    this.#calls.push(call.catch((error: unknown) => error));
     return call;
   }
 
@@ -53,15 +59,21 @@ export class Patience {
     return Promise.race([this.whole(call), this.#left.promise]);
   }
 
-  /** Resolves when all calls have ended, also those that were left. */
+  /** Resolves when all calls have ended, also those that were left. Throws if one has failed with a defect. */
   async settled(): Promise<void> {
-    await Promise.all(this.#calls);
+    for (const end of await Promise.all(this.#calls)) {
+      if (end instanceof Error && end !== LEFT && !(end instanceof QuorateError)) throw end;
+    }
   }
 
   /** Whether an error is what the application has asked for. */
   explains(error: unknown): boolean {
     if (error === LEFT) return true;
-    if (!this.#hasGivenUp || !(error instanceof QuorateError)) return false;
+    if (!this.#hasGivenUp && this.#way !== 'times out') return false;
+    if (!(error instanceof QuorateError)) return false;
+    if (OF_INTERRUPTIONS.has(error.code)) return true;
+    if (this.#way === 'times out')
+      return error.code === 'TIMEOUT' || error.code === 'WRITE_QUEUE_TIMEOUT';
     if (this.#way === 'aborts') return error.code === 'ABORTED';
     return error.code === 'CLOSED' || error.code === 'TX_CLOSED';
   }

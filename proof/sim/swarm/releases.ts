@@ -35,6 +35,9 @@ const RENAME = sqlMigration(
   { kind: 'expand' },
 );
 
+/** Returns a row once the online migration is applied. */
+export const FIND_INDEX = "SELECT 1 FROM sqlite_schema WHERE name = 'item_sold'";
+
 export const FIRST_RELEASE: Release = {
   name: 'first',
   migrations: defineMigrations({ entries: [TABLES] }),

@@ -8,7 +8,7 @@ import { refuse } from '../workloads/expected-errors.ts';
 import type { Actor } from '../workloads/workload.ts';
 import type { World } from '../world/world.ts';
 import { Instance, SHOP, SHOP_AND_TENANTS } from './instance.ts';
-import { FIRST_RELEASE, type Release, secondRelease } from './releases.ts';
+import { FIND_INDEX, FIRST_RELEASE, type Release, secondRelease } from './releases.ts';
 import { auditOf, checkAudit, Visit } from './visit.ts';
 
 const TENANTS = ['shop-1', 'shop-2'];
@@ -148,5 +148,8 @@ export class SwarmRun {
   async #checkIntegrity(database: Database): Promise<void> {
     const [[verdict]] = await this.#world.persist(() => database.query('PRAGMA integrity_check'));
     if (verdict !== 'ok') throw new Violation('MI17', `${database.name}: ${verdict}`);
+    if (!this.#has('online')) return;
+    const index = await this.#world.persist(() => database.first(FIND_INDEX));
+    if (index === undefined) throw new Violation('ML1', `${database.name} lacks its new index`);
   }
 }

@@ -80,12 +80,13 @@ export class Visit {
     return this.#actor.random.float() < share && this.#has(feature);
   }
 
-  /** Throws errors that neither the application nor a fault explains. */
+  /** Throws errors that neither the application, a conflict nor a fault explains. So no call may hang without a fault. */
   #expect(error: unknown): void {
-    if (this.#patience.explains(error) || isExpected(error)) return;
     const code = error instanceof QuorateError ? error.code : '';
-    if (code === 'CLOSED' && this.#instance.isClosed) return;
-    if (!OF_STALLS.has(code) || !this.#has('faults')) throw error;
+    if (this.#patience.explains(error) || code === 'SQLITE_BUSY') return;
+    const isOfCrash = code === 'CLOSED' && this.#instance.isClosed;
+    const isOfFault = isExpected(error) || OF_STALLS.has(code) || isOfCrash;
+    if (!isOfFault || !this.#has('faults')) throw error;
   }
 
   async #sometimesPause(share: number): Promise<void> {
