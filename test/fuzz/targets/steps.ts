@@ -177,12 +177,13 @@ export const stepsTarget: Target = {
 };
 
 const TICKET_REQUESTS: readonly TicketRequest[] = [
-  { wanted: [{ table: 't', ids: 1 }], others: 0, returned: 0 },
-  { wanted: [], others: 0, returned: 1 },
-  { wanted: [{ table: 't', ids: Number.MAX_SAFE_INTEGER }], others: 0, returned: 2 },
+  { wanted: [{ table: 't', ids: 1 }], others: 0, number: 0, returned: 0 },
+  { wanted: [], others: 0, number: 0, returned: 1 },
+  { wanted: [{ table: 't', ids: Number.MAX_SAFE_INTEGER }], others: 0, number: 0, returned: 2 },
   {
     wanted: ['t', 't', 'T', 'missing', ''].map((table, ids) => ({ table, ids })),
     others: 3,
+    number: 2 ** 52,
     returned: 99,
   },
 ];
