@@ -386,11 +386,7 @@ export class SimulatedProcess {
       clock,
       own,
       ports,
-      (message) => {
-        if (message.kind !== 'submit') return 0;
-        if (message.work.action === 'dry-run') this.onDryRun?.();
-        return reader.take();
-      },
+      (message) => (message.kind === 'submit' ? reader.take() : 0),
     );
     // Half of the processes read on the thread of the node, and half have memory for a few pages only.
     const draw = own.uint32();
@@ -418,7 +414,7 @@ export class SimulatedProcess {
     machine.arena.temporaryFile = spills ? memoryFile : undefined;
     const { directory } = machine;
     const readerThread = new code.Reader({
-      port: readerEnd,
+      port: this.#noticingDryRuns(readerEnd),
       module,
       clock: threadClock(),
       random: own,
@@ -561,6 +557,20 @@ export class SimulatedProcess {
     }
     target.set(image, offset);
   };
+
+  /** Calls `onDryRun` however the request arrives, also when the reader drains its port in the middle of other work. */
+  #noticingDryRuns(port: Port<FromReader, ToReader>): Port<FromReader, ToReader> {
+    return {
+      post: (message, transfer) => port.post(message, transfer),
+      drain: () => port.drain(),
+      close: () => port.close(),
+      onMessage: (handler) =>
+        port.onMessage((message) => {
+          if (message.kind === 'submit' && message.work.action === 'dry-run') this.onDryRun?.();
+          handler(message);
+        }),
+    };
+  }
 
   /** Returns the node's port to its machine, and checks what is applied. */
   #watched(port: Port<ToMachine, FromMachine>): Port<ToMachine, FromMachine> {
