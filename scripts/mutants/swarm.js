@@ -21,4 +21,16 @@ export const swarm = [
       ['client/concurrent/concurrent-stream.ts', 'if (this.#isClosed) stream.close();', ''],
     ],
   },
+  {
+    name: 'aborted-transaction-keeps-its-ticket',
+    rule: 'HELD',
+    patches: [['common/drafts/draft-script.ts', 'this.#ticket = number;\n      throw', 'throw']],
+    directed: ['test/paths/concurrent/aborts.test.ts', 'gives its ticket back'],
+  },
+  {
+    name: 'listener-waits-for-a-second-connection',
+    rule: 'LIVE',
+    patches: [['client/coordination/row-changes.ts', 'await noteShape(table, sample);', 'void 0;']],
+    directed: ['client/coordination/row-changes.long.test.ts', 'with one reader connection'],
+  },
 ];

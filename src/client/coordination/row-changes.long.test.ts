@@ -1,6 +1,6 @@
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { story } from '../../../test/support/migrations/copies.ts';
-import { codeOf } from '../../common/base/index.ts';
+import { codeOf, THRESHOLDS } from '../../common/base/index.ts';
 import type { Database, RowChange, RowChangesOptions } from '../types/index.ts';
 
 /** The next changes of a listener. */
@@ -79,6 +79,22 @@ test('with after: 0 all existing rows come first, and the last one has the index
     const [next] = await take(database, { rows: ['item'], after: told[1].index }, 1);
     expect(next).toMatchObject({ old: { id: 1 }, new: null });
   }));
+
+test('a listener reads the existing rows with one reader connection, so many cannot block each other', async () => {
+  const { readerConnections } = THRESHOLDS;
+  readerConnections.value = 1;
+  onTestFinished(() => {
+    readerConnections.value = readerConnections.usual;
+  });
+  await story(192, async (world) => {
+    const database = world.client('a').database('app');
+    await database.batch([
+      'create table item (body)',
+      'insert into item with n (i) as (select 1 union all select i + 1 from n limit 12) select zeroblob(40000) from n',
+    ]);
+    expect(await take(database, { rows: ['item'], after: 0 }, 12)).toHaveLength(12);
+  });
+});
 
 test('a listener that returns too late is told so, and its table must exist', () =>
   story(193, async (world) => {

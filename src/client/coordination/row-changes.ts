@@ -109,21 +109,24 @@ export function followRows(
     let names = await readNames();
     const tables = given.map((table) => names.stored(table));
     const shapes = new Set<string>();
+    const noteShape = async (table: string, row: object): Promise<void> => {
+      // A row with other columns than those before may be the first after a rename.
+      const shape = JSON.stringify([table, Object.keys(row)]);
+      if (!shapes.has(shape)) names = await readNames();
+      shapes.add(shape);
+    };
     async function* translated(
       stored: Iterable<LoggedChange> | AsyncIterable<LoggedChange>,
     ): AsyncGenerator<RowChange, void, undefined> {
       for await (const { index, table, old, new: fresh } of stored) {
-        // A row with other columns than those before may be the first after a rename.
-        const shape = JSON.stringify([table, Object.keys(fresh ?? old ?? {})]);
-        if (!shapes.has(shape)) names = await readNames();
-        shapes.add(shape);
+        await noteShape(table, fresh ?? old ?? {});
         const rows = { old: names.row(table, old), new: names.row(table, fresh) };
         yield reportedChange({ index, table: names.nameOf(table, given), ...rows });
       }
     }
     const session = reads.sessionAt(seen);
     if (after === 0)
-      yield* translated(existingRows(session, names, tables, position.anchor, signal));
+      yield* translated(existingRows(session, names, tables, position.anchor, noteShape, signal));
     else if (after !== undefined) {
       position = await reads.retry(signal, () => positionAt(session, tables, after));
     }
@@ -149,6 +152,7 @@ async function* existingRows(
   names: FeedNames,
   tables: readonly string[],
   index: number,
+  noteShape: (table: string, row: object) => Promise<void>,
   signal: AbortSignal,
 ): AsyncGenerator<RowChange, void, undefined> {
   let before: RowChange | undefined;
@@ -157,6 +161,9 @@ async function* existingRows(
     const { name: table = wanted } =
       (await session.first<{ name: string }>(FIND_TABLE, [wanted])) ?? {};
     const all = `select * from ${quoteIdentifier(names.nameOf(table, []))}`;
+    // A new shape needs a query. During their scans, listeners could take all reader connections and wait for another.
+    const sample = await session.first(all, [], { ...PLAIN, signal });
+    if (sample !== undefined) await noteShape(table, sample);
     for await (const row of session.stream(all, [], { ...PLAIN, signal })) {
       if (before !== undefined) yield before;
       before = { index: 0, table, old: null, new: row };

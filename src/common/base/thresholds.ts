@@ -3,7 +3,7 @@ import { LIMITS } from './limits.ts';
 /** A size or time at which work takes another path to the same result. */
 export class Threshold {
   readonly usual: number;
-  /** Only tests change it. Read it at each use, and keep no copy in a constant. */
+  /** Only tests change it, before they start a node. So keep no copy of it in a constant. */
   value: number;
   /** How often the other path was taken on this thread. */
   crossings = 0;
