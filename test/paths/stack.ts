@@ -118,6 +118,8 @@ export class Stack {
   /** The clients of the applications on the leader and on the follower. */
   readonly clients: Client[] = [];
   fault: Fault | undefined;
+  /** How often a transaction on the leader's application thread has asked for a proof of leadership. */
+  proofsAsked = 0;
   /** Called with each operation of SQLite: where it runs, and for which statement. */
   onStep: ((thread: Thread, sql: string) => void) | undefined;
 
@@ -301,7 +303,10 @@ export class Stack {
       freshness: new SharedFreshness(),
       forcedPaths,
       statementMs: 0,
-      ask: node.confirm.bind(node),
+      ask: (...[question, done]: Parameters<Node['confirm']>) => {
+        if (typeof question === 'number') this.proofsAsked++;
+        node.confirm(question, done);
+      },
       network: own,
     };
     const at = this.clients.length;

@@ -260,7 +260,10 @@ export class BorrowingStream implements LinkStream {
     const { grant, ...done } = await this.#stream.run({ ...run, borrows: true }, call);
     if (grant !== undefined) {
       this.#loan = { grant, index: done.index, declaration: run.declaration };
+      // The leader counts a transaction as idle only from its grant on.
+      this.#reportedAt = call.clock.now();
       this.#transaction = await this.#beginOn(grant, done.index, run, call);
+      if (grant.isProven) this.#proof = { term: grant.term, index: done.index };
     }
     const isHere = this.#transaction !== undefined;
     if (isHere)

@@ -15,15 +15,15 @@ const runOf = (sql: string): RunRequest =>
   ({ kind: 'statement', statements: [{ sql }] }) as unknown as RunRequest;
 const BEGIN = runOf('begin immediate');
 
-/** Opens a stream from a follower to a leader that grants the write lock. `hear` gets each request that is sent. */
+/** Opens a stream from a follower to a leader that grants the write lock. `hear` gets each request that is sent, and may delay its answer. */
 function openOnFollower(
   follow: InProcessNode['follow'],
-  hear: (run: RunRequest) => void = () => undefined,
+  hear: (run: RunRequest) => unknown = () => undefined,
 ): LinkStream {
   const node: Partial<InProcessNode> = { address: '127.0.0.1:9002', follow };
   const leader: Partial<LinkStream> = {
     run: async (run) => {
-      hear(run);
+      await hear(run);
       const grant = run.borrows === true ? GRANT : undefined;
       return { index: logIndex(7), inTransaction: true, grant } as RunResponse;
     },
@@ -94,6 +94,28 @@ test.each([[[50]], [[170, 690]], [[690]]])(
     stream.close();
   },
 );
+
+test("a follower's transaction sends no keep-alive for the time that it has waited for the write lock", async () => {
+  const clock = new TestClock();
+  const deadlines = new Deadlines(clock);
+  const taken = { columns: [], columnTypes: [], rows: [] };
+  const transaction: Partial<LocalTransaction> = {
+    run: () => ({ taken, result: { ...NO_RESULT, rowsAffected: 1 } }),
+    end: () => undefined,
+  };
+  const heard: RunRequest[] = [];
+  const stream = openOnFollower(
+    async () => ({ transaction: transaction as LocalTransaction, proof: ANY_VERSION }),
+    (run) => {
+      heard.push(run);
+      return pause(clock, 10 * IDLE_MS);
+    },
+  );
+  for (const run of [BEGIN, runOf('insert into t values (1)')])
+    await clock.until(stream.run(run, new Call(deadlines, 60_000)));
+  expect(heard).toHaveLength(1);
+  stream.close();
+});
 
 test('the event loop gets its turn sooner after a write to a virtual table', async () => {
   const clock = new TestClock();

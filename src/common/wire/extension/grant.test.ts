@@ -6,6 +6,7 @@ import { ExtensionRowsReader } from './rows.ts';
 const GRANT: Grant = {
   mayHold: true,
   mayStage: true,
+  isProven: true,
   takesDelta: true,
   turn: 7,
   epoch: 2,

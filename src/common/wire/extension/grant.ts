@@ -34,6 +34,8 @@ export interface Grant extends LentVersion {
   readonly voters: readonly NodeId[];
   /** Whether the leader knows 'commit and hold', which pipelined transactions need. */
   readonly mayHold: boolean;
+  /** Whether a commit since the arrival of its BEGIN has proved that this version is not out of date (M29). */
+  readonly isProven: boolean;
 }
 
 /** Returns the row that carries a grant to the client (docs/spec/protocol-extension.md). */
@@ -71,6 +73,7 @@ export function decodeGrant(text: string): Grant {
     voters: bigintsOf(fields.voters),
     mayStage: fields.mayStage === true,
     mayHold: fields.mayHold === true,
+    isProven: fields.isProven === true,
   };
 }
 

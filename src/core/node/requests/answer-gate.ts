@@ -106,6 +106,12 @@ export class Gate {
     }
   }
 
+  /** The commit of an entry that was appended after a request arrived is a proof too. */
+  proofByCommit(held: GatedRequest): Proof | undefined {
+    const committed = this.#committed;
+    return committed !== undefined && committed.index > held.arrivalIndex ? committed : undefined;
+  }
+
   /** Drops the answers of a request whose caller no longer needs them. */
   forget(held: GatedRequest): void {
     this.#unproven.delete(held);
@@ -125,10 +131,8 @@ export class Gate {
       if (commitState.state !== 'published') break;
       const { index } = commitState;
       if (index > held.index) held.index = index;
-      // The commit of an entry that was appended after the request arrived is a proof too.
-      if (this.#committed !== undefined && this.#committed.index > held.arrivalIndex) {
-        held.proven(this.#committed);
-      }
+      const proof = this.proofByCommit(held);
+      if (proof !== undefined) held.proven(proof);
       // A committed write needs none: its entry follows all that were committed before it, and rests on them (M2).
       if (!hasWritten(answer) && !covers(held.proof, held)) {
         if (held.proof !== undefined) break;

@@ -1,5 +1,7 @@
 import type { Term } from '../../../common/base/index.ts';
-import type { Grant, LentVersion } from '../../../common/wire/index.ts';
+import { covers } from '../../../common/paths/index.ts';
+import type { Grant, LentVersion, NodeRequest } from '../../../common/wire/index.ts';
+import type { GatedRequest } from './answer-gate.ts';
 import type { RequestNode } from './request-context.ts';
 
 /**
@@ -8,5 +10,19 @@ import type { RequestNode } from './request-context.ts';
  */
 export function grantOf({ raft, epochs }: RequestNode, lent: LentVersion, term: Term): Grant {
   const isPaired = epochs.isCurrent(lent.epoch) && raft.partners.length > 0;
-  return { ...lent, term, voters: isPaired ? raft.voters : [], mayHold: true, mayStage: true };
+  const voters = isPaired ? raft.voters : [];
+  return { ...lent, term, voters, mayHold: true, mayStage: true, isProven: false };
+}
+
+/**
+ * Returns the grant as it leaves the output gate, where a commit since the request's arrival may have proved its version
+ * (M29). The write lock that a commit keeps is for a transaction that has not begun yet, and so can have no proof.
+ */
+export function withProof(
+  { gate }: RequestNode,
+  grant: Grant,
+  held: GatedRequest & { readonly request: NodeRequest },
+): Grant {
+  const isProven = held.request.work.action !== 'changes' && covers(gate.proofByCommit(held), held);
+  return { ...grant, isProven };
 }
