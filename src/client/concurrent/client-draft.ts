@@ -72,10 +72,12 @@ export class ClientDraft implements Expiring {
 
   /** Waits until this replica has all that was committed before, as for a linearizable read. */
   async #beginHere({ database, declaration }: RunRequest, call: Call): Promise<void> {
-    const node = must(this.#context.transactions).node;
+    const transactions = must(this.#context.transactions);
+    const { node } = transactions;
     const index = await call.race(
       new Promise<LogIndex | undefined>((resolve) => node.confirm('linearizable', resolve)),
     );
+    await call.race(transactions.takeTurn(call));
     this.#checkOpen();
     if (index === undefined) return;
     this.index = index;

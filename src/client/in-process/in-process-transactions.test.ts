@@ -117,6 +117,23 @@ test("a follower's transaction sends no keep-alive for the time that it has wait
   stream.close();
 });
 
+test('drafts that begin together let the event loop run between them', async () => {
+  const clock = new TestClock();
+  const transactions = new InProcessTransactions({} as InProcessNode, clock);
+  const call = new Call(new Deadlines(clock), 60_000);
+  let begun = 0;
+  const begin = async (): Promise<void> => {
+    await transactions.takeTurn(call);
+    clock.pause(3);
+    begun++;
+  };
+  const all = Promise.all(Array.from({ length: 50 }, begin));
+  await nextTurn();
+  expect(begun).toBeLessThan(5);
+  await clock.until(all);
+  expect(begun).toBe(50);
+});
+
 test('the event loop gets its turn sooner after a write to a virtual table', async () => {
   const clock = new TestClock();
   const transactions = new InProcessTransactions({} as InProcessNode, clock);

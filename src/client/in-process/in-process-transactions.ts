@@ -30,6 +30,7 @@ export class InProcessTransactions implements Borrower {
   readonly #kept = new Map<string, KeptLoan>();
   readonly #pipelines = new Map<string, Pipeline>();
   #busySince = 0;
+  #lastTurn: Promise<void> = Promise.resolve();
 
   constructor(node: InProcessNode, clock: Clock) {
     this.reports = new ProgressReports(clock);
@@ -80,6 +81,15 @@ export class InProcessTransactions implements Borrower {
     const loan = this.#kept.get(database);
     this.#kept.delete(database);
     return loan;
+  }
+
+  /**
+   * Resolves when a draft may begin. Each may have to open a connection and parse the schema, so those that one read index
+   * has confirmed take turns, and let the event loop run in between.
+   */
+  takeTurn(call: Call): Promise<void> {
+    this.#lastTurn = this.#lastTurn.then(() => this.giveWay(call));
+    return this.#lastTurn;
   }
 
   giveWay({ clock }: Call, last?: LocalStatementResult): Promise<void> | undefined {
