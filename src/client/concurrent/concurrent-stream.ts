@@ -151,13 +151,14 @@ class ConcurrentStream implements LinkStream {
     run: RunRequest,
     call: Call,
   ): Promise<readonly RecordedStep[] | LockReason> {
-    const steps = await this.#script.withTicket(given, (request) =>
-      takeTicket(this.#context, this.#begin, request, call),
-    );
-    // The transaction may have been given up before it had a ticket to return.
-    if (this.#isClosed) this.#returnTicket();
-    this.#checkOpen();
-    return this.#draft.run(steps, run, call);
+    const script = this.#script;
+    for (let asked = script.ticketRequest(given); asked; asked = script.ticketRequest(given)) {
+      script.accept(await takeTicket(this.#context, this.#begin, asked, call));
+      // The transaction may have been given up before it had a ticket to return.
+      if (this.#isClosed) this.#returnTicket();
+      this.#checkOpen();
+    }
+    return this.#draft.run(script.withTicket(given), run, call);
   }
 
   async #commit(run: RunRequest, call: Call): Promise<RunResponse> {

@@ -13,7 +13,7 @@ import type { DraftAnswer, StepResult } from './draft-answer.ts';
 import type { IdUses, InsertedRows } from './id-uses.ts';
 import { type Shown, shownOf } from './same-result.ts';
 import { bytesOf, encodeSteps, lockReasonOf, SCHEMA_STEP, type Step } from './step.ts';
-import { type Ticket, type TicketRequest, ticketReturn, type WantedIds } from './ticket.ts';
+import { type Ticket, type TicketRequest, ticketReturn } from './ticket.ts';
 
 const LABEL_LENGTH_MAX = 512;
 /** The numbers that a transaction draws for its ticket begin here, far above those that a leader counts up. */
@@ -76,8 +76,8 @@ export class DraftScript {
   #baseIndex = 0;
   /** Set with the first statement, which says of which kind the transaction is. */
   #rate: ConflictRate | undefined;
-  /** The table for which it has taken its ticket, and the ticket's ids. */
-  #ticketTable: string | undefined;
+  /** The table for which it has last asked for a ticket, in lower case, and the ticket's ids. */
+  #askedTable = '';
   #sequences: Ticket['sequences'] = [];
   /** About how much memory the script takes. */
   bytes = 0;
@@ -120,38 +120,38 @@ export class DraftScript {
   }
 
   /**
-   * Returns the steps, of which each INSERT makes SQLite go on with the ids of the transaction's ticket. Calls `take` if
-   * it needs one. The table is read from the SQL, since a mistake costs no more than a conflict.
+   * Returns the request for a ticket that these steps need; undefined = none. Pass its answer to `accept`, and ask again.
+   * The table is read from the SQL, since a mistake costs no more than a conflict.
    */
-  async withTicket(
-    steps: readonly Step[],
-    take: (request: TicketRequest) => Promise<Ticket>,
-  ): Promise<readonly Step[]> {
-    const { idUses } = this.#context;
-    const ticketed = [...steps];
-    for (const [at, step] of steps.entries()) {
-      const table = insertTarget(step.sql)?.table;
-      if (table === undefined) continue;
-      const wanted = this.#ticket === 0 ? idUses.wanted(this.#database, table) : undefined;
-      if (wanted !== undefined) this.#accept(await this.#take(wanted, take), table);
-      const sequence = this.#sequenceOf(table);
-      if (sequence !== undefined) ticketed[at] = { ...step, sequences: [sequence] };
+  ticketRequest(steps: readonly Step[]): TicketRequest | undefined {
+    if (this.#ticket !== 0) return undefined;
+    const { idUses, random } = this.#context;
+    for (const { sql } of steps) {
+      const table = insertTarget(sql)?.table;
+      const wanted = table === undefined ? undefined : idUses.wanted(this.#database, table);
+      if (table === undefined || wanted === undefined) continue;
+      this.#askedTable = table;
+      // The leader may issue the ticket although its answer never arrives.
+      this.#ticket = OWN_NUMBERS + random.uint32();
+      return { ...wanted, number: this.#ticket, returned: 0 };
     }
-    return ticketed;
+    return undefined;
   }
 
-  async #take(
-    wanted: WantedIds,
-    take: (request: TicketRequest) => Promise<Ticket>,
-  ): Promise<Ticket> {
-    const number = OWN_NUMBERS + this.#context.random.uint32();
-    try {
-      return await take({ ...wanted, number, returned: 0 });
-    } catch (error) {
-      // The leader may have issued it all the same.
-      this.#ticket = number;
-      throw error;
-    }
+  accept({ number, sequences }: Ticket): void {
+    this.#sequences = sequences;
+    this.#ticket = sequences.length > 0 ? number : 0;
+    if (this.#sequenceOf(this.#askedTable) === undefined)
+      this.#context.idUses.noteNoSequence(this.#database, this.#askedTable);
+  }
+
+  /** Returns the steps, of which each INSERT makes SQLite go on with the ids of the transaction's ticket. */
+  withTicket(steps: readonly Step[]): readonly Step[] {
+    if (this.#sequences.length === 0) return steps;
+    return steps.map((step) => {
+      const sequence = this.#sequenceOf(insertTarget(step.sql)?.table);
+      return sequence === undefined ? step : { ...step, sequences: [sequence] };
+    });
   }
 
   /** Returns the request that gives up the ticket; undefined = there is none, or it has been used or given up (HELD). */
@@ -161,14 +161,7 @@ export class DraftScript {
     return number === 0 ? undefined : ticketReturn(number);
   }
 
-  #accept({ number, sequences }: Ticket, table: string): void {
-    this.#sequences = sequences;
-    if (sequences.length > 0) this.#ticket = number;
-    this.#ticketTable = this.#sequenceOf(table)?.table;
-    if (this.#ticketTable === undefined) this.#context.idUses.noteNoSequence(this.#database, table);
-  }
-
-  #sequenceOf(foldedName: string): Ticket['sequences'][number] | undefined {
+  #sequenceOf(foldedName: string | undefined): Ticket['sequences'][number] | undefined {
     return this.#sequences.find(({ table }) => foldCase(table) === foldedName);
   }
 
@@ -196,7 +189,8 @@ export class DraftScript {
       inserted.isRead ||= hasShownIds(step);
     }
     // Its INSERT may have added no row, or have needed the write lock.
-    if (this.#ticketTable !== undefined) rowsOf(this.#ticketTable);
+    const asked = this.#sequenceOf(this.#askedTable);
+    if (asked !== undefined) rowsOf(asked.table);
     return [...tables.values()];
   }
 

@@ -112,8 +112,10 @@ export class SqlTransaction {
     given: readonly Step[],
   ): Promise<readonly RecordedStep[] | LockReason> {
     const before = await this.#counterSteps(turn);
-    const own = await this.script.withTicket(given, (request) => this.#takeTicket(turn, request));
-    const steps = [...before, ...own];
+    const { script } = this;
+    for (let asked = script.ticketRequest(given); asked; asked = script.ticketRequest(given))
+      script.accept(await this.#takeTicket(turn, asked));
+    const steps = [...before, ...script.withTicket(given)];
     const hasDraft = this.#hasDraft;
     // After a failure, the pages must be built again.
     this.#hasDraft = false;
