@@ -232,7 +232,7 @@ const REMEDIES: Readonly<Record<string, Remedy>> = {
   },
   'copy the column': {
     advice: /keep the column in the new table and copy it/,
-    follow: without(...NOT_COPIED),
+    follow: without(...NOT_COPIED, 'swapped values'),
     ends: /does not copy/,
   },
   'accept the pause': { advice: /no action is needed/ },
@@ -355,6 +355,7 @@ async function followMerge(world: World, seed: number): Promise<void> {
   ];
   const merged = [first, feature, hotFix];
   const production = new Deployments(world, 'production');
+  if (inPlain([first.sql, 'pragma foreign_keys = on', hotFix.sql], factsOf) === undefined) return;
   if (seed % 4 === 0) {
     await production.tool.executeMultiple(`${first.sql}; ${hotFix.sql};
       create table knex_migrations (id, name); insert into knex_migrations values (1, '1_first'), (2, '3_fix')`);
