@@ -1,6 +1,8 @@
-import { ignoreFailure, type QuorateError } from '../../common/base/index.ts';
+import { codeOf, ignoreFailure, type QuorateError } from '../../common/base/index.ts';
+import type { Call } from '../call.ts';
 import { hasCode } from '../call-errors.ts';
 import type { ClientContext, DeclaredCode } from '../client-context.ts';
+import type { RunRequest } from '../links/link.ts';
 import type { CallOptions } from '../types/index.ts';
 
 /** A query that is refused like any other while the database lacks a migration. */
@@ -54,6 +56,12 @@ export class Declaration {
     const isBehind = hasCode(failure, 'SCHEMA_TOO_OLD') || hasCode(failure, 'SCHEMA_UNREGISTERED');
     return isBehind ? this.current()?.whenBehind?.(this.#handle.name) : undefined;
   };
+
+  /** Returns the request to send. A database may turn out to need another declaration than its template's. */
+  forRetry(run: RunRequest, { lastFailure }: Call): RunRequest {
+    if (codeOf(lastFailure) !== 'SCHEMA_UNREGISTERED') return run;
+    return { ...run, declaration: this.current()?.declaration ?? run.declaration };
+  }
 
   /**
    * Statements in a transaction or on a dedicated connection are not retried, so they cannot wait for a migration. For

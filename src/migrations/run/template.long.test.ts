@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { World } from '../../../proof/sim/world/world.ts';
-import { story, until } from '../../../test/support/migrations/copies.ts';
+import { Copy, story, until } from '../../../test/support/migrations/copies.ts';
 import { instance } from '../../../test/support/migrations/instance.ts';
 import type { Client, Database, Schema, SchemaOptions } from '../../client/index.ts';
 import { must } from '../../common/base/index.ts';
@@ -266,3 +266,20 @@ test('no request comes between the migration of a database and its repeatable SQ
     }
   });
 });
+
+test('the first request to a database with another order than its template does not time out', () =>
+  story(59, async (world) => {
+    const other = sqlMigration('0003_other', 'create table other (x)', { kind: 'expand' });
+    const migrations = defineMigrations({ entries: [NOTE, STAR, other] });
+    for (const [name, list] of [
+      ['customer-1', migrations],
+      ['customer-template', defineMigrations({ entries: [NOTE, other] })],
+    ] as const) {
+      const { schema } = new Copy(world, name, list, {}, 'client', name);
+      await schema.ready();
+      await schema.close();
+    }
+    const merged = new Service(world, 'merged', migrations, { mode: 'wait' });
+    await merged.schema.up();
+    await merged.client.database('customer-1').execute(INSERT);
+  }));
