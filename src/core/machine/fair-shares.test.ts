@@ -3,7 +3,9 @@ import { createRequire } from 'node:module';
 import { describe, expect, test } from 'vitest';
 import { packed } from '../../../test/support/batches.ts';
 import {
+  onSqlThread,
   ReaderWorld,
+  rowsOf,
   statementWork,
   submission,
   useSqlite,
@@ -168,6 +170,36 @@ describe.each(TENANTS)('%s gets its turn (S21)', (_, greedy, other) => {
   });
 });
 
+describe('beside a long write in another database', () => {
+  const [busy, own] = ['busy', 'own'].map((database) => ({ token: '', database }));
+  const insert = (value: number, rows: number) =>
+    `insert into t select ${value} from (${counted(rows)} select max(n) from c)`;
+
+  function valuesAfter(first: Work, isQueued = false): unknown {
+    const { world } = ready([busy, own]);
+    if (isQueued) world.run('begin immediate', [], { ...own, session: 1 });
+    world.port.put(submit(1_000, insert(0, 300_000), busy));
+    world.port.put(submit(1_001, first, own));
+    for (const value of [2, 3]) world.port.put(submit(1_000 + value, insert(value, 1), own));
+    if (isQueued) world.port.put(submit(1_004, 'commit', { ...own, session: 1 }));
+    world.port.deliver();
+    world.collect();
+    return world.rows(onSqlThread('select x from t'), [], own).flat();
+  }
+
+  test('later writes do not overtake one that is stopped and started again (S18)', () => {
+    for (const isQueued of [false, true])
+      expect(valuesAfter(statementWork(insert(1, 30_000)), isQueued)).toEqual([1, 2, 3]);
+  });
+
+  test('later writes do not overtake the rest of a script', () => {
+    const sql = times(3, () => insert(1, 1_000)).join(';');
+    expect(valuesAfter({ ...statementWork(sql), action: 'script' } as Work)).toEqual([
+      1, 1, 1, 2, 3,
+    ]);
+  });
+});
+
 test('a message does not overtake its request, when that has to let others go first', () => {
   const busy = { token: '', database: 'busy' };
   const { world } = ready([busy]);
@@ -178,6 +210,25 @@ test('a message does not overtake its request, when that has to let others go fi
   world.send({ kind: 'interrupt', request: 1_002 });
   expect(world.code(1_002)).toBe('SQLITE_INTERRUPT');
   expect([world.machine.sessions.size, world.machine.jobs.size]).toEqual([0, 0]);
+});
+
+test('a database that takes tickets without end gives up its own (S21)', () => {
+  const [busy, quiet] = ['busy', 'quiet'].map((database) => ({ token: '', database }));
+  const { world } = ready([]);
+  world.clock.tickMs = 0;
+  const take = (tenant: Tenant): unknown => {
+    const json = JSON.stringify({ wanted: [{ table: 'a', ids: 1 }], returned: 0 });
+    const [[[answer]]] = rowsOf(
+      world.answers.get(world.submit({ action: 'ticket', json }, tenant)) ?? [],
+    );
+    return JSON.parse(String(answer)).sequences;
+  };
+  for (const tenant of [busy, quiet])
+    world.run('create table a(id integer primary key autoincrement)', [], tenant);
+  expect(take(quiet)).toEqual([{ table: 'a', seq: 0 }]);
+  for (let n = 0; n < 4_200; n++) take(busy);
+  expect(world.machine.tickets.size).toBe(4_096 + 1);
+  expect(take(quiet)).toEqual([{ table: 'a', seq: 1 }]);
 });
 
 test('an idle read transaction ends only when its connection is needed, or at its total limit (S2)', () => {

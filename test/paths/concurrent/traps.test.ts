@@ -1,8 +1,8 @@
 // What can go wrong in a concurrent transaction, one example each.
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
-import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { afterEach, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
 import type { Database, Executor, StatementEvent, Transaction } from '../../../src/client/index.ts';
-import { LIMITS } from '../../../src/common/base/index.ts';
+import { LIMITS, THRESHOLDS } from '../../../src/common/base/index.ts';
 import type { FastPath } from '../../../src/common/paths/index.ts';
 import { Stack } from '../stack.ts';
 
@@ -375,7 +375,7 @@ describe('a callback', () => {
     expect(locks).toEqual([]);
   });
 
-  scenario('takes the write lock if too many are open', async () => {
+  scenario('builds the drafts of idle transactions again if too many are open', async () => {
     stack.force(['consensus-transaction']);
     let [open, most] = [0, 0];
     const count = LIMITS.concurrentTransactions + 10;
@@ -384,10 +384,23 @@ describe('a callback', () => {
       most = Math.max(most, ++open);
       await stack.sleep(500);
       open--;
+      expect(await tx.first('select count(*) as n from account')).toEqual({ n: 2 });
     };
     await times(count, () => other.transaction(work, CONCURRENT));
-    expect([most, locks]).toEqual([LIMITS.concurrentTransactions + 1, Array(10).fill('size')]);
+    expect([most, locks]).toEqual([count, []]);
     expect(await column(db, 'select balance from account')).toEqual([100 + count, 100]);
+  });
+
+  scenario('takes the write lock if it finds no place', async () => {
+    const { drafts } = THRESHOLDS;
+    drafts.value = 0;
+    onTestFinished(() => {
+      drafts.value = drafts.usual;
+    });
+    stack.force([]);
+    await other.transaction((tx) => tx.execute('update account set balance = 1'), CONCURRENT);
+    expect(locks).toEqual(['size']);
+    expect(await column(db, 'select balance from account')).toEqual([1, 1]);
   });
 });
 

@@ -350,6 +350,11 @@ export class SqlGuard<S extends SqlSession = SqlSession> {
     return at < 0 ? undefined : this.#preempted.splice(at, 1)[0];
   }
 
+  /** Whether a request of this database waits to be started again. */
+  hasPreempted(database: string): boolean {
+    return this.#preempted.some(({ done, submit }) => !done && submit.database === database);
+  }
+
   /** Returns the preempted requests whose time limit has passed. */
   overduePreempted(nowMs: number): SqlJob<S>[] {
     return this.#preempted.filter(({ done, deadline }) => !done && nowMs >= deadline);

@@ -1,6 +1,7 @@
 import type { Submit } from '../messages.ts';
 import { QUEUE_FULL, TIMED_OUT } from '../statement/failure.ts';
 import type { MachineParts } from './parts.ts';
+import type { WriterJob } from './writer-session.ts';
 
 /**
  * Chooses the request that runs next. While a long statement holds the SQL thread, requests for other databases take
@@ -43,21 +44,35 @@ export class Scheduler {
   }
 
   #nextRequest(): boolean {
-    const job = this.#state.nextJob(({ submit }) => !this.#state.isBusy(submit.database));
+    const job = this.#state.nextJob((each) => this.#isFree(each));
     if (job === undefined) return false;
     this.#state.run(job);
     return true;
   }
 
+  /** A request that was stopped for others keeps its place. Only open transactions go on before it (S18). */
+  #isFree({ submit: { database }, session, preemption }: WriterJob): boolean {
+    if (this.#state.isBusy(database)) return false;
+    const mayGoFirst = preemption !== undefined || session.inTransaction;
+    return mayGoFirst || !this.#state.guard.hasPreempted(database);
+  }
+
+  /** Whether an earlier request of the database is running, or waits only for the thread. */
+  #hasEarlier(database: string): boolean {
+    const { guard, ready } = this.#state;
+    if (this.#state.isBusy(database) || guard.hasPreempted(database)) return true;
+    return ready.some(({ done, submit }) => !done && submit.database === database);
+  }
+
   #nextMessage(): boolean {
     const message = this.#state.nextMessage();
     if (message === undefined) return false;
-    if (message.kind === 'submit' && this.#state.isBusy(message.database)) this.#hold(message);
+    if (message.kind === 'submit' && this.#hasEarlier(message.database)) this.#hold(message);
     else this.#state.handle(message);
     return true;
   }
 
-  /** Accepts a request while another statement runs on the same database. The request continues after that one. */
+  /** Accepts a request that must let an earlier one of its database go first. */
   #hold(submit: Submit): void {
     const { clock, limits, queue, ready } = this.#state;
     const job = this.#state.accept(submit);

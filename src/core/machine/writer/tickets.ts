@@ -1,4 +1,4 @@
-import type { Timer } from '../../../common/base/index.ts';
+import { type Tenant, TenantLimit, type Timer, tenantKey } from '../../../common/base/index.ts';
 import {
   decodeSteps,
   type Ticket,
@@ -18,7 +18,7 @@ import type { WriterJob } from './writer-session.ts';
  */
 const WAIT_MS_MIN = 200;
 const WAIT_MS_MAX = 1_000;
-/** Beyond this number, the oldest ticket is given up. */
+/** Beyond this number, a tenant's oldest ticket is given up (S21). */
 const TICKETS_MAX = 4_096;
 
 /** The table with a name in any case, or all tables for NULL. */
@@ -35,6 +35,7 @@ interface Line {
 
 interface Issued {
   readonly number: number;
+  readonly tenant: Tenant;
   /** Its lines, each with the name under which its transaction knows the table. */
   readonly lines: Map<Line, string>;
   /** Its replay, while that waits for earlier tickets. */
@@ -50,6 +51,7 @@ export class Tickets {
   readonly #issued = new Map<number, Issued>();
   /** The lines of a replay that has kept the write lock. Its ids are not stored until its session commits. */
   readonly #uncommitted = new WeakMap<SqlSession, readonly Line[]>();
+  readonly #limit = new TenantLimit(TICKETS_MAX);
   #last = 0;
 
   constructor(state: MachineState) {
@@ -61,7 +63,12 @@ export class Tickets {
   }
 
   /** `connection` reads the newest version of the database, with the names of the caller's release. */
-  issue(database: MachineDatabase, connection: Connection, request: TicketRequest): Ticket {
+  issue(
+    token: string,
+    database: MachineDatabase,
+    connection: Connection,
+    request: TicketRequest,
+  ): Ticket {
     this.#remove(this.#issued.get(request.returned));
     // The request may be a repeated one.
     this.#remove(this.#issued.get(request.number));
@@ -75,6 +82,7 @@ export class Tickets {
     });
     const ticket: Issued = {
       number: request.number || ++this.#last,
+      tenant: { token, database: database.name },
       lines: new Map(),
       waiting: undefined,
     };
@@ -91,11 +99,18 @@ export class Tickets {
     });
     if (sequences.length > 0) {
       this.#issued.set(ticket.number, ticket);
+      this.#limit.add(ticket.tenant, 1);
       const { transactionTotalMs } = this.#state.limits;
       ticket.expiry = this.#state.after(transactionTotalMs, () => this.#remove(ticket));
     }
-    if (this.#issued.size > TICKETS_MAX) this.#remove(this.#issued.values().next().value);
+    if (!this.#limit.allows(ticket.tenant, 0)) this.#remove(this.#oldestOf(ticket.tenant));
     return { number: ticket.number, sequences };
+  }
+
+  #oldestOf(tenant: Tenant): Issued | undefined {
+    const key = tenantKey(tenant);
+    for (const ticket of this.#issued.values()) if (tenantKey(ticket.tenant) === key) return ticket;
+    return undefined;
   }
 
   /** Returns true if no earlier ticket is missing. Otherwise the replay runs again when that may have changed. */
@@ -146,6 +161,7 @@ export class Tickets {
     ticket.lines.delete(line);
     if (ticket.lines.size === 0) {
       this.#issued.delete(ticket.number);
+      this.#limit.add(ticket.tenant, -1);
       ticket.expiry?.cancel();
     }
     line.tickets.delete(ticket);

@@ -8,7 +8,6 @@ import {
   type Random,
   TenantLimit,
   type Term,
-  THRESHOLDS,
 } from '../../../common/base/index.ts';
 import { Contention, IdUses } from '../../../common/drafts/index.ts';
 import type { Installation, SessionMessage, SqlAnswer } from '../../machine/index.ts';
@@ -19,6 +18,7 @@ import type { NodeRequest, RequestFailure, RunningRequest } from '../contract.ts
 import type { ReadIndex } from '../read-index.ts';
 import type { Replica } from '../replica.ts';
 import type { Gate } from './answer-gate.ts';
+import { DraftPlaces } from './drafts/draft-places.ts';
 import type { SealTracker } from './seal-tracker.ts';
 import { ReadBatcher, ShortReads } from './short-reads.ts';
 
@@ -72,7 +72,7 @@ export class RequestContext {
   readonly awaitingEpoch = new Set<StartedRequest>();
   readonly activity: Activity;
   /** The number of drafts on this node's threads, and the size of the scripts that it keeps for BEGIN CONCURRENT. */
-  readonly openDrafts = new TenantLimit(THRESHOLDS.drafts.value);
+  readonly openDrafts = new DraftPlaces();
   readonly scriptBytes = new TenantLimit(32 * LIMITS.concurrentBytes);
   readonly idUses = new IdUses();
   readonly contention = new Contention();

@@ -7,7 +7,6 @@ import {
   logIndex,
   must,
   type Tenant,
-  THRESHOLDS,
 } from '../../../../common/base/index.ts';
 import {
   type DraftAnswer,
@@ -92,10 +91,7 @@ export class DraftRequest implements StartedRequest, Expiring {
     const leftMs = node.limits.transactionTotalMs - this.#work.ageMs;
     this.session.draft?.end();
     if (leftMs <= 0) this.fail(TRANSACTION_TOO_LONG);
-    else if (!this.#context.openDrafts.allows(this.#tenant)) {
-      THRESHOLDS.drafts.crossed();
-      this.#complete(draftAnswerRows(NO_PLACE));
-    } else {
+    else {
       const draft = new OpenDraft(this.#context, this.#tenant, this.number, leftMs);
       this.#draft = draft;
       this.session.draft = draft;
@@ -103,7 +99,11 @@ export class DraftRequest implements StartedRequest, Expiring {
         if (this.done) return;
         draft.index = index;
         if (index === undefined) this.fail(failures.NOT_LEADER);
-        else this.#run(draft);
+        else if (this.#context.openDrafts.take(draft)) this.#run(draft);
+        else {
+          draft.end();
+          this.#complete(draftAnswerRows(NO_PLACE));
+        }
       });
     }
   }

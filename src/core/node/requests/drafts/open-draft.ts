@@ -1,11 +1,12 @@
 import type { Expiring, LogIndex, Tenant } from '../../../../common/base/index.ts';
 import type { Draft } from '../../../machine/index.ts';
 import type { RequestContext, SqlThread } from '../request-context.ts';
+import type { PlacedDraft } from './draft-places.ts';
 
-/** A session's draft on this node, from its first request until it is dropped. It counts against the node's limit. */
-export class OpenDraft implements Expiring {
+/** A session's draft on this node, from its first request until it is dropped. */
+export class OpenDraft implements Expiring, PlacedDraft {
   readonly #context: RequestContext;
-  readonly #tenant: Tenant;
+  readonly tenant: Tenant;
   /** The number of the draft's own session on a reader. Those of clients' sessions are positive. */
   readonly readerSession: number;
   readonly deadline: number;
@@ -21,11 +22,14 @@ export class OpenDraft implements Expiring {
 
   constructor(context: RequestContext, tenant: Tenant, request: number, leftMs: number) {
     this.#context = context;
-    this.#tenant = tenant;
+    this.tenant = tenant;
     this.readerSession = -request;
     this.deadline = context.clock.now() + leftMs;
     context.deadlines.add(this);
-    context.openDrafts.add(tenant, 1);
+  }
+
+  get isIdle(): boolean {
+    return this.onExpiry === undefined;
   }
 
   expire(): void {
@@ -37,7 +41,7 @@ export class OpenDraft implements Expiring {
   end(): void {
     if (this.isOver) return;
     this.isOver = true;
-    this.#context.openDrafts.add(this.#tenant, -1);
+    this.#context.openDrafts.giveBack(this);
     this.#context.deadlines.remove(this);
     this.here?.end();
     this.reader?.port.post({ kind: 'close-session', session: this.readerSession });
