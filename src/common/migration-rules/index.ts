@@ -19,5 +19,4 @@ export * from './sent-statement.ts';
 export * from './situation.ts';
 export * from './tables.ts';
 export * from './three-step-renames.ts';
-export { allowsRollout, partialTrial, unfinishedTrial } from './trial-text.ts';
 export * from './waits.ts';

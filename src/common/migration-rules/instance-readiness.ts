@@ -5,9 +5,9 @@ import { nextInLine } from './release-compatibility.ts';
 import type { Situation, Trial } from './situation.ts';
 import {
   blockers,
+  dryRunObjection,
   effectiveEntry,
   type Presence,
-  trialObjection,
   type Wait,
   waitsOf,
   waitText,
@@ -16,13 +16,13 @@ import {
 /**
  * Decides whether this instance of the application may replace older instances in a rolling upgrade. 'serving': the
  * schema is new enough. 'waiting': only the older instances block the next migration, and the pending migrations passed
- * a trial on a copy of the data. 'not-ready', in all other cases: the older instances must keep running.
+ * a dry run on a copy of the data. 'not-ready', in all other cases: the older instances must keep running.
  */
 export function schemaReadiness(
   program: Program,
   situation: Situation,
   presence: Presence,
-  trial: Trial | undefined,
+  dryRun: Trial | undefined,
 ): Readiness {
   const { state, jobs } = situation;
   if (state.version >= program.min) return SERVING;
@@ -36,13 +36,13 @@ export function schemaReadiness(
   if (end === undefined) {
     const { done = 0, trials = {} } = jobs.get(name) ?? {};
     const last = done === 0 ? trials[program.digest] : undefined;
-    const objection = last && trialObjection(situation, name, last);
+    const objection = last && dryRunObjection(situation, name, last);
     if (objection !== undefined) return notReady(`${name}: ${objection}`);
     return notReady(
       `migration ${name} is being applied${done === 0 ? '' : `: ${done} rows so far`}`,
     );
   }
-  const objection = trialObjection(situation, name, trial);
+  const objection = dryRunObjection(situation, name, dryRun);
   if (objection !== undefined) return notReady(`${name}: ${objection}`);
   return { state: 'waiting', reason: waitText(end) };
 }

@@ -1,10 +1,10 @@
 import { LIMITS, shellCommand } from '../base/index.ts';
+import { allowsRollout, outageText, unfinishedDryRun } from './dry-run-messages.ts';
 import { graceLeftMs } from './heartbeat.ts';
 import { inLine, type ManifestEntry, WHOLE_CLUSTER } from './manifest.ts';
 import { breaksOlderCode, knowsMigration, neededNext } from './release-compatibility.ts';
 import type { Participant } from './schema-state.ts';
 import { type Attempts, type Job, NO_ATTEMPTS, type Situation, type Trial } from './situation.ts';
-import { allowsRollout, outageText, unfinishedTrial } from './trial-text.ts';
 
 /** Number of failed attempts after which a migration is not tried again automatically (ML4). */
 export const ATTEMPTS_MAX = 3;
@@ -282,14 +282,14 @@ function attemptsAt(job: Job | undefined, { checksum }: ManifestEntry): Attempts
   return job.isOnlyText ? { ...NO_ATTEMPTS, ...job } : NO_ATTEMPTS;
 }
 
-/** Returns the newest dry run of a migration, counting only trials by instances that are still active. */
-export function trialOf({ participants, jobs }: Situation, name: string): Trial | undefined {
+/** Returns the newest dry run of a migration, counting only those by instances that are still active. */
+export function lastDryRunOf({ participants, jobs }: Situation, name: string): Trial | undefined {
   const current = new Set(
     participants.filter(({ state }) => state === 'active').map(({ manifest }) => manifest),
   );
   return Object.entries(jobs.get(name)?.trials ?? {})
     .filter(([program]) => current.has(program))
-    .map(([, trial]) => trial)
+    .map(([, dryRun]) => dryRun)
     .sort((a, b) => b.at - a.at)[0];
 }
 
@@ -307,21 +307,22 @@ function neededBeforeServing(
 }
 
 /** Returns why older instances must keep running, given the dry run of the migration `name`; undefined = they may stop. */
-export function trialObjection(
+export function dryRunObjection(
   situation: Pick<Situation, 'controls' | 'jobs'>,
   name: string,
-  trial: Trial | undefined,
+  dryRun: Trial | undefined,
 ): string | undefined {
-  if (trial?.outcome === 'failed') {
-    return `the migration would fail, so keep the older instances running, and fix the data or the migration. Its dry run reported: ${trial.text}`;
+  if (dryRun?.outcome === 'failed') {
+    return `the migration would fail, so keep the older instances running, and fix the data or the migration. Its dry run reported: ${dryRun.text}`;
   }
   const { online, done = 0 } = situation.jobs.get(name) ?? {};
-  if (online?.isReady !== true && (online !== undefined || trial?.online?.includes(name))) {
+  if (online?.isReady !== true && (online !== undefined || dryRun?.online?.includes(name))) {
     return `its tables are being copied online (${done} rows so far), so keep the older instances running`;
   }
-  if (allowsRollout(trial) || isPermitted(situation, 'skip-dry-run', { name })) return undefined;
-  if (trial === undefined) return 'a dry run of the migration is in progress on a copy of the data';
-  return unfinishedTrial(name, trial.text);
+  if (allowsRollout(dryRun) || isPermitted(situation, 'skip-dry-run', { name })) return undefined;
+  if (dryRun === undefined)
+    return 'a dry run of the migration is in progress on a copy of the data';
+  return unfinishedDryRun(name, dryRun.text);
 }
 
 /**
@@ -400,16 +401,16 @@ export function waitsOf(
   const older = blockers(situation, entry).filter((each) => counts(each, presence));
   if (older.length > 0) {
     const needed = neededBeforeServing(situation, entry);
-    const trial = trialOf(situation, needed ?? name);
+    const dryRun = lastDryRunOf(situation, needed ?? name);
     const cause = found ?? whyBreaking(situation, entry, presence) ?? breaks?.why;
     const reason = cause === undefined ? '' : ` (${cause})`;
-    const objection = trial && trialObjection(situation, needed ?? name, trial);
+    const objection = dryRun && dryRunObjection(situation, needed ?? name, dryRun);
     if (objection !== undefined) add('older-code', objection, [], older, false);
     else {
-      const isUntried = needed !== undefined && trialObjection(situation, needed, trial);
+      const isUntried = needed !== undefined && dryRunObjection(situation, needed, dryRun);
       const advice = isUntried
         ? 'keep them running until the dry run of the new release has passed'
-        : `upgrade them${outageText(trial)}`;
+        : `upgrade them${outageText(dryRun)}`;
       const why = `instances that run older code would break${reason}: ${advice}`;
       add('older-code', why, [], older);
     }

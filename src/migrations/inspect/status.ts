@@ -15,6 +15,7 @@ import {
   ACCEPTED_ORDER,
   blockers,
   effectiveEntry,
+  lastDryRunOf,
   type ManifestEntry,
   openTasks,
   type Presence,
@@ -26,7 +27,6 @@ import {
   type Situation,
   TABLE_QUERIES,
   TABLES_EXIST,
-  trialOf,
   waitsOf,
 } from '../../common/migration-rules/index.ts';
 import { SchemaClient } from '../schema-client.ts';
@@ -198,7 +198,7 @@ function pendingStatus(
     attempts,
     error,
     ...progress,
-    trial: trialOf(situation, name),
+    trial: lastDryRunOf(situation, name),
   };
 }
 

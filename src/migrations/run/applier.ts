@@ -18,12 +18,14 @@ import { checksumOf } from '../define.ts';
 import { asOperator } from '../operate.ts';
 import { changeLineOf, claimOf, optionsOf, REASON_MAX, workOf } from '../schema-client.ts';
 import type { CodeStep, Step } from '../steps.ts';
+import type { DryRuns } from './dry-runs.ts';
 import type { Instance } from './reconciliation.ts';
-import type { DueMigration, ReleaseGate } from './release-gate.ts';
+import type { DueMigration } from './release.ts';
+import { sendThroughGate } from './release-gate.ts';
 
 export interface Applier extends Pick<Instance, 'client' | 'clock' | 'participant' | 'onEvent'> {
   readonly random: Random;
-  readonly gate: ReleaseGate;
+  readonly dryRuns: DryRuns;
   /** Pauses between two batches of a backfill (a batched table update). Ends early when the instance closes. */
   sleep(ms: number): Promise<void>;
   isClosed(): boolean;
@@ -31,11 +33,6 @@ export interface Applier extends Pick<Instance, 'client' | 'clock' | 'participan
   mustServeFirst(due: DueMigration): boolean;
   /** Aborted when the instance closes and does not wait any longer. */
   readonly signal: AbortSignal;
-  /**
-   * True if requests may already be waiting for the migration that lets this code serve. The repeatable SQL then runs
-   * in the same transaction, so that none of them finds the new tables without their triggers and views.
-   */
-  readonly repeatsAtOnce?: boolean | undefined;
 }
 
 interface ApplyResult {
@@ -89,7 +86,7 @@ export async function applyMigration(
   const { participant, random, onEvent } = applier;
   const { program, repeatable } = migrations;
   const repeats =
-    applier.repeatsAtOnce && repeatable !== '' && program.ordinal(step.name) === program.min;
+    due.repeatsAtOnce && repeatable !== '' && program.ordinal(step.name) === program.min;
   const claim = {
     ...claimOf(migrations, step.name, participant, runId(random)),
     repeatable: repeats ? repeatable : undefined,
@@ -101,7 +98,7 @@ export async function applyMigration(
       : await send(applier, step, { ...due, claim });
   if (!result.complete) return 'postponed';
   // A migration of another namespace may have needed this one.
-  applier.gate.forgetFailures();
+  applier.dryRuns.forgetFailures();
   if (result.outcome === 'already') onEvent({ kind: 'superseded', namespace, name });
   else onEvent({ kind: 'committed', namespace, name, ...result });
   return result.outcome === 'already' ? 'other' : 'self';
@@ -113,7 +110,7 @@ async function send(
   step: Exclude<Step, CodeStep>,
   due: DueMigration,
 ): Promise<ApplyResult> {
-  const { client, clock, gate, onEvent, sleep, isClosed, mustServeFirst } = applier;
+  const { client, clock, onEvent, sleep, isClosed, mustServeFirst } = applier;
   const { namespace, name } = due.claim;
   const { renames, auto } = due.migrations.program.entry(name) ?? {};
   const op = step.step === 'batch' ? 'batch' : changeLineOf(step) ? 'change' : 'migrate';
@@ -140,7 +137,7 @@ async function send(
       else if (compared === undefined) await sleep(Math.min(tookMs, ONLINE_BATCH_MS));
     }
   };
-  return parseApplyResult(await gate.send(due, batches));
+  return parseApplyResult(await sendThroughGate(applier, due, batches));
 }
 
 /** Runs a query with which the leader has an online migration's copy compared with its table. */

@@ -5,6 +5,7 @@ import { QuorateError, SERVING } from '../../common/base/index.ts';
 import { defineMigrations } from '../define.ts';
 import { SchemaClient } from '../schema-client.ts';
 import { Coordinator } from './coordinator.ts';
+import { DryRuns } from './dry-runs.ts';
 
 function withoutLeader() {
   const clock = new TestClock();
@@ -24,8 +25,10 @@ function withoutLeader() {
       throw new Error('nothing is looked at');
     },
   };
+  const client = new SchemaClient(access);
   const coordinator = new Coordinator({
-    client: new SchemaClient(access),
+    client,
+    dryRuns: new DryRuns({ client, clock }),
     clock,
     random: { float: () => 0.5, uint32: () => 7 },
     migrations: [defineMigrations({ entries: [] })],

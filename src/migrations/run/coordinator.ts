@@ -23,17 +23,17 @@ import {
   type TaskResult,
   whyWaiting,
 } from './coordinator-state.ts';
-import { pendingElsewhere } from './dry-run-scope.ts';
 import type { InstanceHooks } from './instance-hooks.ts';
 import { next } from './next.ts';
 import type { ReadinessCheck } from './readiness-check.ts';
 import { migrationKey, type SchemaPlatform } from './reconciliation.ts';
-import { ReleaseGate } from './release-gate.ts';
+import { type DueMigration, pendingElsewhere } from './release.ts';
 
 /** How an instance takes part in migrations. */
 export interface CoordinatorOptions
   extends Pick<SchemaPlatform, 'pauses' | 'onReadiness'>,
-    Omit<Applier, 'sleep' | 'isClosed' | 'mustServeFirst' | 'signal' | 'gate'> {
+    Pick<DueMigration, 'repeatsAtOnce'>,
+    Omit<Applier, 'sleep' | 'isClosed' | 'mustServeFirst' | 'signal'> {
   /**
    * The instance's migration lists, shared with its other parts. The coordinator updates the array in place with the
    * kinds, checksums and order that the database stored for applied migrations.
@@ -84,7 +84,6 @@ export class Coordinator {
   constructor(options: CoordinatorOptions) {
     this.#options = options;
     this.#state = initialState(options.mode, options.migrations);
-    const repeats = options.mode === 'coordinate' && options.migrations.length === 1;
     this.#applier = {
       ...options,
       onEvent: (event) => {
@@ -98,7 +97,6 @@ export class Coordinator {
         return !isNeeded && !options.hasOneRound && this.#state.verdict.kind !== 'serving';
       },
       signal: this.#abandon.signal,
-      gate: new ReleaseGate({ ...options, repeats, signal: this.#abandon.signal }),
     };
   }
 
@@ -137,7 +135,7 @@ export class Coordinator {
 
   /** Forgets the error of a migration, because an operator allowed another attempt. */
   clearFailure(namespace: string, name: string): void {
-    this.#applier.gate.forgetFailures();
+    this.#options.dryRuns.forgetFailures();
     this.#dispatch({ kind: 'repaired', key: migrationKey(namespace, name) });
   }
 
@@ -285,7 +283,10 @@ export class Coordinator {
     if (isPrepared === false) return { kind: 'migrated', by: 'postponed' };
     const versionOf = (namespace: string): number => this.report(namespace)?.version ?? 0;
     const others = pendingElsewhere(this.#state.lists, migrations.namespace, versionOf);
-    const due = { migrations, step, version: versionOf(migrations.namespace), others };
+    const { mode, repeatsAtOnce } = this.#options;
+    const repeats = mode === 'coordinate' && this.#state.lists.length === 1;
+    const version = versionOf(migrations.namespace);
+    const due = { migrations, step, version, others, repeats, repeatsAtOnce };
     return { kind: 'migrated', by: await applyMigration(this.#applier, due) };
   }
 

@@ -7,6 +7,7 @@ import { asOperator } from '../operate.ts';
 import { RecordedHistory } from '../recorded.ts';
 import { SchemaClient } from '../schema-client.ts';
 import { Coordinator } from './coordinator.ts';
+import { DryRuns } from './dry-runs.ts';
 import type { Instance, SchemaPlatform } from './reconciliation.ts';
 
 /** How far a namespace of a database is migrated. */
@@ -163,13 +164,15 @@ async function migrate(
   const migrations = template.migrations.map((list, i) => list.applyingOnly(wanted[i]));
   const repeats = goal.applies && migrations.every((list) => repeatsAsTemplate(list, goal));
   const { id, boot, release } = template.participant;
+  const client = new SchemaClient(access);
   let obstacle: QuorateError | undefined;
   const coordinator = new Coordinator({
     clock,
     pauses,
     random,
     migrations,
-    client: new SchemaClient(access),
+    client,
+    dryRuns: new DryRuns({ client, clock }),
     // As a client, so that migrations stop waiting for it by themselves if the process dies.
     participant: { id: `${id}-${boot}`, kind: 'client', boot, release },
     mode: repeats ? 'coordinate' : 'wait',

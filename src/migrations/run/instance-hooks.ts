@@ -29,7 +29,7 @@ export class InstanceHooks {
   constructor(
     instance: Instance,
     { hooks = {}, policy = {} }: SchemaOptions,
-    dryRuns: ReadinessCheck,
+    readinessCheck: ReadinessCheck,
     template?: Followers,
   ) {
     this.#template = template;
@@ -39,7 +39,7 @@ export class InstanceHooks {
     this.#work = new RecordedWork(instance, this.#jobs);
     this.#policies = new Policies(instance, policy, async () => {
       const areTenantsReady = template === undefined || template.readiness.state === 'serving';
-      return areTenantsReady && (await dryRuns.hasPassed());
+      return areTenantsReady && (await readinessCheck.hasPassed());
     });
   }
 

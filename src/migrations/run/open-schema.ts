@@ -14,6 +14,7 @@ import { SchemaClient } from '../schema-client.ts';
 import { SchemaMeter } from '../schema-metrics.ts';
 import { checkSchemaOptions } from './check-options.ts';
 import { Coordinator } from './coordinator.ts';
+import { DryRuns } from './dry-runs.ts';
 import { EventHub } from './event-hub.ts';
 import { sendHeartbeats } from './heartbeats.ts';
 import { InstanceHooks } from './instance-hooks.ts';
@@ -87,7 +88,8 @@ export function openSchema(
       ? undefined
       : new RunningTemplate(instance, platform, databases, applies);
   if (template !== undefined) access.context.templates.add(template);
-  const readinessCheck = new ReadinessCheck(instance, databases, log);
+  const dryRuns = new DryRuns(instance);
+  const readinessCheck = new ReadinessCheck(instance, dryRuns, databases, log);
   const coordinator: Coordinator = new Coordinator({
     ...platform,
     ...instance,
@@ -96,6 +98,7 @@ export function openSchema(
     heartbeats,
     history: new RecordedHistory(observer),
     migrationHooks: new InstanceHooks(instance, options, readinessCheck, template),
+    dryRuns,
     readinessCheck,
     onWaiting: waitLog(log, clock, database.name),
   });

@@ -26,14 +26,14 @@ test('a waiting instance reports that its migration will fail, before the last o
     const copies = ['a', 'b'].map((id) => new Copy(world, id, R2));
     const states = () => copies.map(({ schema }) => schema.readiness.state).join();
     const reason = () => copies[1]?.schema.readiness.reason ?? '';
-    await until(world, 'the trial', () => reason().includes('UNIQUE constraint failed'));
+    await until(world, 'the dry run', () => reason().includes('UNIQUE constraint failed'));
     const [status] = await old.schema.status();
     expect(status?.pending).toMatchObject([{ name: EMAIL.name, trial: { outcome: 'failed' } }]);
     await world.sleep(5_000);
     expect(states()).toBe('not-ready,not-ready');
 
     await old.database.execute("update user set email = 'b@x' where id = 2");
-    await until(world, 'another trial', () => states() === 'waiting,waiting');
+    await until(world, 'another dry run', () => states() === 'waiting,waiting');
     expect(reason()).toMatch(/0002_email is waiting for old/);
     await until(world, 'the time', () => reason().includes('expect about 1 s of downtime'));
     await old.schema.close();

@@ -3,50 +3,47 @@ import {
   notReady,
   onAbort,
   overallReadiness,
-  QuorateError,
   type Readiness,
   type Timer,
 } from '../../common/base/index.ts';
 import {
   blockedOnlyByOlderCode,
+  dryRunObjection,
   graceLeftMs,
   neededNext,
   nextInLine,
   type Presence,
-  partialTrial,
+  partialDryRun,
   type Situation,
   schemaReadiness,
   type Trial,
-  trialObjection,
   whyChangeWaits,
 } from '../../common/migration-rules/index.ts';
 import type { Migrations } from '../define.ts';
 import { readTables } from '../inspect/status.ts';
-import { changeLineOf, claimOf, REASON_MAX } from '../schema-client.ts';
+import { changeLineOf, claimOf } from '../schema-client.ts';
+import type { DryRuns } from './dry-runs.ts';
 import type { Instance } from './reconciliation.ts';
-import { runTrial, VALID_FACTOR } from './trial.ts';
+import { dryRunRollout } from './rollout-dry-run.ts';
 
-/** A dry run's result is reused for at least this long. Then it is repeated, as the data changes. */
-const VALID_MS = 15_000;
 const CALL = { timeoutMs: 10_000 };
 
 /**
- * Finds out what an instance waits for before it may serve. Meanwhile this class tries the migrations on a
- * copy of the data (a "trial"), so that no older instance is stopped for a migration that would fail.
+ * Finds out what an instance waits for before it may serve. Meanwhile its migrations get a dry run on a copy of the
+ * data, so that no older instance is stopped for a migration that would fail.
  */
 export class ReadinessCheck {
   readonly #instance: Instance;
+  readonly #dryRuns: DryRuns;
   readonly #log: Logger;
   readonly #databases: string | undefined;
-  /** Dry-run results by hash of the migration list. A fallback for leaders whose release is too old to store them. */
-  readonly #trials = new Map<string, Trial>();
   /** The lists whose partial dry run was logged. That comes before readiness, and before a policy excludes anybody. */
   readonly #warned = new Set<string>();
-  #isDryRunning = false;
   #wakeUp: Timer | undefined;
 
   /** `databases` is the pattern of the databases that follow this one. */
-  constructor(instance: Instance, databases: string | undefined, log: Logger) {
+  constructor(instance: Instance, dryRuns: DryRuns, databases: string | undefined, log: Logger) {
+    this.#dryRuns = dryRuns;
     this.#log = log;
     this.#databases = databases;
     this.#instance = instance;
@@ -69,9 +66,11 @@ export class ReadinessCheck {
       const upgrade = isChange ? whyChangeWaits(next.name, presence) : undefined;
       if (upgrade !== undefined && situation.state.version < program.min) return notReady(upgrade);
       const blocked = blockedOnlyByOlderCode(program, situation, presence);
-      const trial =
-        blocked === undefined ? undefined : this.#trialOf(list, blocked, situation, presence.nowMs);
-      return schemaReadiness(program, situation, presence, trial);
+      const last =
+        blocked === undefined
+          ? undefined
+          : this.#lastDryRun(list, blocked, situation, presence.nowMs);
+      return schemaReadiness(program, situation, presence, last);
     });
     return overallReadiness(parts);
   }
@@ -85,8 +84,8 @@ export class ReadinessCheck {
       const situation = sight.tables.of(list.namespace);
       const name = neededNext(list.program, situation.state);
       if (name === undefined) return true;
-      const trial = this.#trialOf(list, name, situation, sight.presence.nowMs);
-      return trialObjection(situation, name, trial) === undefined;
+      const last = this.#lastDryRun(list, name, situation, sight.presence.nowMs);
+      return dryRunObjection(situation, name, last) === undefined;
     });
   }
 
@@ -102,57 +101,27 @@ export class ReadinessCheck {
   }
 
   /** Returns the latest dry run that began with the migration `name`, and starts another if that one is outdated. */
-  #trialOf(
+  #lastDryRun(
     list: Migrations,
     name: string,
     { jobs }: Situation,
     nowMs = this.#instance.clock.wallMs(),
   ): Trial | undefined {
+    const instance = this.#instance;
+    const { participant, closing, database } = instance;
     const { digest } = list.program;
-    // An earlier leader refuses to store a partial result, and keeps the one before it.
-    const stored = jobs.get(name)?.trials[digest];
-    const own = this.#trials.get(digest);
-    const trial =
-      stored === undefined || (own?.outcome === 'partial' && own.at > stored.at) ? own : stored;
-    if (trial?.outcome === 'partial' && !this.#warned.has(digest)) {
+    const last = this.#dryRuns.forRollout({
+      claim: claimOf(list, name, participant, participant.boot),
+      stored: jobs.get(name)?.trials[digest],
+      nowMs,
+      signal: closing.signal,
+      dryRun: () => dryRunRollout(instance, list, this.#databases),
+      onResult: instance.poke,
+    });
+    if (last?.outcome === 'partial' && !this.#warned.has(digest)) {
       this.#warned.add(digest);
-      this.#log('warn', partialTrial(trial.text), { database: this.#instance.database.name });
+      this.#log('warn', partialDryRun(last.text), { database: database.name });
     }
-    if (!isStillValid(trial, nowMs)) void this.#dryRun(list, name);
-    return trial;
+    return last;
   }
-
-  async #dryRun(migrations: Migrations, blocked: string): Promise<void> {
-    const { client, participant, clock, poke } = this.#instance;
-    if (this.#isDryRunning) return;
-    this.#isDryRunning = true;
-    const { signal } = this.#instance.closing;
-    const startedAt = clock.now();
-    try {
-      const found = await runTrial(this.#instance, migrations, this.#databases);
-      const text = found.text.slice(0, REASON_MAX);
-      const ms = Math.ceil(clock.now() - startedAt);
-      const trial = {
-        outcome: found.outcome,
-        outageMs: found.outageMs,
-        online: found.online,
-        text,
-        ms,
-      };
-      this.#trials.set(migrations.program.digest, { ...trial, at: clock.wallMs() });
-      poke();
-      // Store the dry run's result at the leader. Older Quorate releases reject this request, which is ignored below.
-      const claim = claimOf(migrations, blocked, participant, participant.boot);
-      await client.ask({ op: 'tried', ...claim, ...trial }, { ...CALL, signal });
-    } catch (error) {
-      if (!(error instanceof QuorateError) && !signal.aborted) throw error;
-    } finally {
-      this.#isDryRunning = false;
-    }
-  }
-}
-
-function isStillValid(trial: Trial | undefined, nowMs: number): boolean {
-  if (trial === undefined) return false;
-  return nowMs < trial.at + Math.max(VALID_MS, trial.ms * VALID_FACTOR);
 }

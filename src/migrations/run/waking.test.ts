@@ -6,6 +6,7 @@ import { defineMigrations } from '../define.ts';
 import { SchemaClient } from '../schema-client.ts';
 import { sqlMigration } from '../steps.ts';
 import { Coordinator } from './coordinator.ts';
+import { DryRuns } from './dry-runs.ts';
 
 const WAITING = { namespace: 'app', version: 0, floor: 0, generation: 0, canServe: false };
 const BLOCKED = { code: 'SCHEMA_TOO_OLD', reason: '1 is to be applied next', pending: ['1'] };
@@ -28,8 +29,10 @@ test('an instance that waits for others registers again as soon as one of them h
       throw new Error('nothing is looked at');
     },
   };
+  const client = new SchemaClient(access);
   const coordinator = new Coordinator({
-    client: new SchemaClient(access),
+    client,
+    dryRuns: new DryRuns({ client, clock }),
     clock,
     random: { float: () => 0.5, uint32: () => 7 },
     migrations: [defineMigrations({ entries: [sqlMigration('1', 'select 1')] })],

@@ -56,7 +56,7 @@ interface Filled extends BatchEffect, Omit<BatchProgress, 'after'> {
 /** Attempts are kept for at most this many versions of a migration's SQL. */
 const TEXTS_MAX = 10;
 /** Maximum number of releases for which a migration's dry-run results are kept. */
-const TRIALS_MAX = 3;
+const DRY_RUNS_MAX = 3;
 /** Wait before retrying a migration that took too long. It doubles with each further slow attempt. */
 const FIRST_PAUSE_MS = 5_000;
 
@@ -146,7 +146,7 @@ export class MigrationJob {
   /** Records how the migration went when `program` tried it on a copy of the data. */
   tried(program: string, trial: Trial): void {
     const { details, ...row } = this.#read();
-    const trials = withNewest(details.trials, program, trial, TRIALS_MAX);
+    const trials = withNewest(details.trials, program, trial, DRY_RUNS_MAX);
     // This version of the SQL may be quick, although another one was not.
     this.#put(row, { ...details, trials, online: this.isOnline ? details.online : undefined });
     if (allowsRollout(trial) && this.attempts.breaks?.isUndecided) this.forgetBreaks();

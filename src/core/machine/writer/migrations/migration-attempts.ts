@@ -131,7 +131,7 @@ export function migrate(work: SchemaWork, request: ScriptRequest, prepared?: Pre
   });
 }
 
-/** Applies the first step of a column change, or asks the client to rehearse it once nothing else is in its way. */
+/** Applies the first step of a column change, or asks the client for its dry run once nothing else is in its way. */
 export function beginColumnChange(work: SchemaWork, request: SchemaRequest<'change'>): object {
   if (request.rehearsal !== undefined) return migrate(work, request);
   const look = (sql: InternalSql): object => {
