@@ -43,8 +43,8 @@ const TENANTS: readonly (readonly [name: string, greedy: (n: number) => Tenant, 
     ],
   ];
 
-function ready(tenants: readonly Tenant[]) {
-  const world = new World();
+function ready(tenants: readonly Tenant[], limits = {}) {
+  const world = new World({ limits });
   world.lead();
   for (const database of new Set(tenants.map((each) => each.database)))
     world.run('create table t(x)', [], { database });
@@ -176,7 +176,8 @@ describe('beside a long write in another database', () => {
     `insert into t select ${value} from (${counted(rows)} select max(n) from c)`;
 
   function valuesAfter(first: Work, isQueued = false): unknown {
-    const { world } = ready([busy, own]);
+    // The first write alone takes less time than this, but its attempts together take more.
+    const { world } = ready([busy, own], { writeQueueMs: 1_000 });
     if (isQueued) world.run('begin immediate', [], { ...own, session: 1 });
     world.port.put(submit(1_000, insert(0, 300_000), busy));
     world.port.put(submit(1_001, first, own));
@@ -229,6 +230,25 @@ test('a database that takes tickets without end gives up its own (S21)', () => {
   for (let n = 0; n < 4_200; n++) take(busy);
   expect(world.machine.tickets.size).toBe(4_096 + 1);
   expect(take(quiet)).toEqual([{ table: 'a', seq: 1 }]);
+});
+
+test("a token's instances cannot make the leader forget those of others (S21)", () => {
+  const { world } = ready([], { schemaClients: 10 });
+  world.clock.tickMs = 0;
+  const ask = (tenant: string, request: object) => {
+    const rights = { holder: 'token', databases: tenant, readOnly: false, tenant } as const;
+    const work = { action: 'schema', json: JSON.stringify(request) } as const;
+    return world.submit(work, { token: tenant, database: tenant, rights });
+  };
+  const beat = (tenant: string, id: string) => world.code(ask(tenant, { op: 'heartbeat', id }));
+  expect(beat('quiet', 'q')).toBe('done');
+  const codes = times(20, (n) => beat('busy', `b${n}`));
+  expect(codes).toEqual([...times(5, () => 'done'), ...times(15, () => 'TOO_MANY_CONNECTIONS')]);
+  expect([beat('busy', 'b0'), beat('quiet', 'q2')]).toEqual(['done', 'done']);
+  const [[[presence]]] = rowsOf(world.answers.get(ask('quiet', { op: 'presence' })) ?? []);
+  expect(JSON.parse(String(presence)).connected).toEqual(['q', 'q2']);
+  world.clock.advance(2 * LIMITS.schemaLeaseMs);
+  expect(beat('busy', 'b19')).toBe('done');
 });
 
 test('an idle read transaction ends only when its connection is needed, or at its total limit (S2)', () => {

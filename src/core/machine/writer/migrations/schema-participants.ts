@@ -1,11 +1,16 @@
-import { LIMITS, matchesDatabase } from '../../../../common/base/index.ts';
+import { LIMITS, matchesDatabase, SharedLimit } from '../../../../common/base/index.ts';
 import {
   type Presence,
   presenceOf,
   type SentStatement,
   SILENT_MS,
 } from '../../../../common/migration-rules/index.ts';
-import { coversDatabase, type Rights } from '../../../../common/rights/index.ts';
+import {
+  coversDatabase,
+  type Rights,
+  ShareExceeded,
+  TOKEN_SHARING,
+} from '../../../../common/rights/index.ts';
 import type { MachineState } from '../machine-state.ts';
 import { type Origin, ReportedStatements } from './reported-statements.ts';
 
@@ -21,6 +26,9 @@ export class SchemaParticipants {
   readonly #connected = new Set<string>();
   /** The databases that each of these instances has registered with, or sent heartbeats for. */
   readonly #databases = new Map<string, Set<string>>();
+  /** The token of each instance that has one, and how many instances each token has. */
+  readonly #tokenOf = new Map<string, string>();
+  readonly #byToken: SharedLimit<string>;
   readonly statements: ReportedStatements;
   /** For each template database, the instances that use it, and the pattern of the databases that follow it. */
   readonly #templates = new Map<string, Map<string, string>>();
@@ -32,6 +40,7 @@ export class SchemaParticipants {
     this.#state = state;
     this.epoch = state.epoch;
     this.#since = state.clock.now();
+    this.#byToken = new SharedLimit(state.limits.schemaClients, TOKEN_SHARING);
     this.statements = new ReportedStatements(state.clock, (id) => this.#isGone(id));
   }
 
@@ -54,17 +63,36 @@ export class SchemaParticipants {
     this.#connected.delete(id);
   }
 
+  /** Counts an instance against its token's share (S21). Throws TOO_MANY_CONNECTIONS. */
+  admit(id: string, { tenant }: Rights): void {
+    if (this.#tokenOf.has(id)) return;
+    const isWithinShare = (): boolean =>
+      this.#byToken.heldBy(tenant) < this.#byToken.allowed(tenant);
+    if (!isWithinShare()) this.#forgetGone();
+    if (!isWithinShare())
+      throw new ShareExceeded('TOO_MANY_CONNECTIONS', 'instances that take part in migrations');
+    this.#tokenOf.set(id, tenant);
+    this.#byToken.add(tenant, 1);
+  }
+
+  /** Forgets the instances whose lease has expired. Those that are not tracked count as silent anyway. */
+  #forgetGone(): void {
+    for (const id of this.#lastContact.keys()) {
+      if (!this.#isGone(id)) continue;
+      this.#lastContact.delete(id);
+      this.#connected.delete(id);
+      this.#databases.delete(id);
+    }
+    for (const [id, token] of this.#tokenOf) {
+      if (this.#lastContact.has(id)) continue;
+      this.#tokenOf.delete(id);
+      this.#byToken.add(token, -1);
+    }
+  }
+
   recordContact(id: string, database?: string): void {
     const most = this.#state.limits.schemaClients;
-    if (this.#lastContact.size >= most) {
-      // Too many instances are tracked. Drop those whose lease has expired: untracked ones count as silent anyway.
-      for (const each of this.#lastContact.keys()) {
-        if (!this.#isGone(each)) continue;
-        this.#lastContact.delete(each);
-        this.#connected.delete(each);
-        this.#databases.delete(each);
-      }
-    }
+    if (this.#lastContact.size >= most) this.#forgetGone();
     if (this.#lastContact.size >= most) {
       // Still too many instances: forget them all. Each then counts as just seen, so no migration can run too early.
       this.#lastContact.clear();

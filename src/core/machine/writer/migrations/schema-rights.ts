@@ -10,12 +10,24 @@ import {
 import type { WriterJob } from '../writer-session.ts';
 import type { SchemaParticipants } from './schema-participants.ts';
 
+/** The requests after which the leader tracks their sender. */
+const CONTACTS: ReadonlySet<SchemaRequest['op']> = new Set([
+  'register',
+  'heartbeat',
+  'migrate',
+  'change',
+  'batch',
+]);
+
 /** Returns the rights of the caller of a schema request. One without a caller comes from the node itself. */
 export function rightsOf({ submit }: WriterJob): Rights {
   return submit.rights ?? ALL_RIGHTS;
 }
 
-/** Throws FORBIDDEN unless the caller may send this request. What it names must not reach into other databases. */
+/**
+ * Throws FORBIDDEN unless the caller may send this request. What it names must not reach into other databases. Throws
+ * TOO_MANY_CONNECTIONS if it comes from one instance too many.
+ */
 export function requireSchemaRights(
   rights: Rights,
   request: SchemaRequest,
@@ -28,6 +40,7 @@ export function requireSchemaRights(
     whyForbidden(rights, pretends ? 'read' : REQUIRED_RIGHTS.schema[request.op], database) ??
     whyOutOfReach(rights, request, participants);
   if (why !== undefined) throw new QuorateError('FORBIDDEN', why, { outcome: 'rolled-back' });
+  if (!pretends && CONTACTS.has(request.op)) participants.admit(senderOf(request), rights);
 }
 
 function whyOutOfReach(
