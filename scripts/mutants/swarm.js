@@ -24,7 +24,7 @@ export const swarm = [
   {
     name: 'aborted-transaction-keeps-its-ticket',
     rule: 'HELD',
-    patches: [['common/drafts/draft-script.ts', 'this.#ticket = number;\n      throw', 'throw']],
+    patches: [['common/drafts/draft-script.ts', 'number: this.#ticket,', 'number: 0,']],
     directed: ['test/paths/concurrent/aborts.test.ts', 'gives its ticket back'],
   },
   {
