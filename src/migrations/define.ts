@@ -233,13 +233,25 @@ export class Migrations {
    */
   asRecorded(history: readonly RecordedMigration[]): Migrations {
     const list = this.#withMovedFiles(history).#withFormerRenames(history).#withRecorded(history);
-    const { program } = list;
+    return list.#withOrder(history);
+  }
+
+  /**
+   * Returns this list with the names and the order that another database has recorded, but with its own checksums.
+   * @internal
+   */
+  inOrderOf(history: readonly RecordedMigration[]): Migrations {
+    return this.#withMovedFiles(history).#withOrder(history);
+  }
+
+  #withOrder(history: readonly RecordedMigration[]): Migrations {
+    const { program } = this;
     const line = history.filter(({ version }) => version > program.base);
-    if (line[0]?.version !== program.base + 1) return list;
+    if (line[0]?.version !== program.base + 1) return this;
     const unknown = line.findIndex(({ name }) => program.ordinal(name) === undefined);
     const known = unknown < 0 ? line : line.slice(0, unknown);
     const isSame = known.every(({ name, version }) => program.ordinal(name) === version);
-    return isSame ? list : list.beginningWith(known.map(({ name }) => name));
+    return isSame ? this : this.beginningWith(known.map(({ name }) => name));
   }
 
   /**

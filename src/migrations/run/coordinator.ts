@@ -28,6 +28,7 @@ import { next } from './next.ts';
 import type { ReadinessCheck } from './readiness-check.ts';
 import { migrationKey, type SchemaPlatform } from './reconciliation.ts';
 import { type DueMigration, pendingElsewhere } from './release.ts';
+import { inTemplateOrder } from './template-order.ts';
 
 /** How an instance takes part in migrations. */
 export interface CoordinatorOptions
@@ -247,8 +248,12 @@ export class Coordinator {
         const known = this.#state.lists;
         const lists = [...known];
         await history.syncLists(lists, task.outcome instanceof QuorateError, call);
+        const isFirst = this.reports.length === 0 && !this.#options.hasOneRound;
+        const template = task.outcome instanceof QuorateError ? undefined : task.outcome.template;
         for (const [i, list] of lists.entries()) {
-          await acceptOrder(this.#options, known[i], list, call);
+          if (isFirst && template !== undefined)
+            lists[i] = await inTemplateOrder(this.#options, template, list, call);
+          await acceptOrder(this.#options, known[i], lists[i], call);
         }
         migrations.splice(0, lists.length, ...lists);
         const hasChanged = lists.some((each, i) => each !== known[i]);

@@ -146,7 +146,9 @@ function onRegistered(draft: Draft, registered: Registered): void {
   const hasNews = registered.namespaces.some(({ generation }, i) => {
     return generation > 0 && before[i]?.generation !== generation;
   });
-  if (hasNews && !task.isCompared) set(draft, { task: { kind: 'compare', outcome: registered } });
+  const mayTakeOrder = before.length === 0 && registered.template !== undefined;
+  if ((hasNews || mayTakeOrder) && !task.isCompared)
+    set(draft, { task: { kind: 'compare', outcome: registered } });
   else accept(draft, registered);
 }
 

@@ -8,6 +8,7 @@ import {
   defineMigrations,
   type Migrations,
   nodeTask,
+  operate,
   planMigrations,
   sqlMigration,
 } from '../index.ts';
@@ -266,6 +267,29 @@ test('no request comes between the migration of a database and its repeatable SQ
     }
   });
 });
+
+const COLOR = sqlMigration('0003_color', 'alter table note add column color text', {
+  kind: 'expand',
+});
+
+test('after a hot-fix, a new database gets the order of its template', () =>
+  story(58, async (world) => {
+    const hotFixed = new Service(world, 'hot-fix', defineMigrations({ entries: [NOTE, COLOR] }));
+    await hotFixed.schema.ready();
+    await hotFixed.schema.close();
+    const value = `${STAR.name}\n${COLOR.name}`;
+    const decision = { namespace: 'app', value, by: 'operator', reason: '' };
+    const template = instance(world, 'tool').database('customer-template');
+    await operate(template, { action: 'accept-order', ...decision });
+    const migrations = defineMigrations({ entries: [NOTE, STAR, COLOR] });
+    const merged = new Service(world, 'merged', migrations);
+    await merged.schema.ready();
+    await world.sleep(10_000);
+    await merged.create('customer-1', migrations);
+    await merged.client.database('customer-1').execute(INSERT);
+    expect(await columnsOf(merged.client.database('customer-1'))).toBe('id,text,color,star');
+    await merged.create('customer-1', migrations);
+  }));
 
 test('the first request to a database with another order than its template does not time out', () =>
   story(59, async (world) => {

@@ -289,7 +289,17 @@ function answerRegistration(work: SchemaWork, sql: InternalSql, request: Registr
     rightsOf(work.job),
   );
   const silent = silentNodes(all, presence);
-  return { declaration, namespaces, silent, ...(isComplete ? {} : { lacksStatements: true }) };
+  const isBehind = namespaces.some(({ pending }) => pending.length > 0);
+  const [template] = isBehind
+    ? participants.templatesToShow(database.name, rightsOf(work.job))
+    : [];
+  return {
+    declaration,
+    namespaces,
+    silent,
+    template,
+    ...(isComplete ? {} : { lacksStatements: true }),
+  };
 }
 
 function changeRecord(work: SchemaWork, store: SchemaStore, request: RecordChange): object {

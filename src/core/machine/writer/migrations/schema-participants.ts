@@ -127,8 +127,13 @@ export class SchemaParticipants {
       members: members.known,
       judges: true,
       runsOnline: true,
-      templates: this.templatesOf(database).filter((name) => coversDatabase(rights, name)),
+      templates: this.templatesToShow(database, rights),
     };
+  }
+
+  /** Returns the templates of a database that the rights cover. */
+  templatesToShow(database: string, rights: Rights): readonly string[] {
+    return this.templatesOf(database).filter((name) => coversDatabase(rights, name));
   }
 
   /** Answers a `statements` request with the SQL that has run in databases which the rights cover. */
