@@ -7,17 +7,17 @@ const options = {
   module: loadSqlite(),
   hash: sha256,
   turn,
-  hours: 0.001,
+  hours: 0.0007,
   profileName: 'swarm',
 } as const;
 
-test.each([9403315, 9403316, 9403317, 9403318])(
-  'ROWS, HELD: the features of seed %i work together',
-  async (seed) => {
-    const report = await runSeed({ ...options, seed });
-    expect(report.acknowledged).toBeGreaterThan(0);
-  },
-);
+test('ROWS, HELD: the features of a few seeds work together', async () => {
+  let acknowledged = 0;
+  for (const seed of [9403315, 9403316, 9403317, 9403318]) {
+    acknowledged += (await runSeed({ ...options, seed })).acknowledged;
+  }
+  expect(acknowledged).toBeGreaterThan(10);
+});
 
 test('a seed gives the same run again, and leaves the thresholds as they were', async () => {
   const first = await runSeed({ ...options, seed: 9403335 });

@@ -346,14 +346,16 @@ export function drawProfile(random: Random, name: ProfileName = 'mixed'): Profil
     case 'swarm': {
       const swarm = drawSwarm(random, pick);
       const hasFaults = swarm.features.includes('faults');
+      const nodes = pick(1, 3, 3);
       return {
         ...profile,
         ...still,
         ...timersOf({ electionTimeoutMs: 800 }),
         swarm,
         isConcurrent: swarm.features.includes('concurrent'),
-        nodes: pick(1, 3, 3),
-        addresses: 3,
+        nodes,
+        // An address without a node is a fault too.
+        addresses: hasFaults ? 3 : nodes,
         clients: pick(2, 4),
         thinkMs: pick(150, 300),
         patience: 1,

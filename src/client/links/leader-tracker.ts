@@ -321,11 +321,12 @@ export class LeaderTracker implements LinkEvents {
     await call.sleep(limitMs / 2 + this.#random.float() * (limitMs / 2), woken);
   }
 
-  /** Returns a random server that is not in `except`; any server if all are. */
-  pick(except: readonly string[]): string | undefined {
+  /** Returns a random one of the servers that are least often in `failed`, so that no server is left out for long. */
+  pick(failed: readonly string[]): string | undefined {
     const servers = this.servers;
-    const left = servers.filter((server) => !except.includes(server));
-    const among = left.length > 0 ? left : servers;
+    const failures = servers.map((server) => failed.filter((each) => each === server).length);
+    const fewest = Math.min(...failures);
+    const among = servers.filter((_, i) => failures[i] === fewest);
     return among[randomBelow(this.#random, among.length)];
   }
 
