@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { expect, test } from 'vitest';
+import { Release, SchemaCluster } from '../../../test/support/machine/schema-cluster.ts';
 import {
   onSqlThread,
   ReaderWorld,
@@ -79,4 +80,33 @@ test('a statement does not get the time zone of the one that is suspended for it
     [20000, '09'],
     [usual],
   ]);
+});
+
+test('a write keeps its size limit while a dry run under the write lock is suspended for it (M13)', () => {
+  const cluster = new SchemaCluster({ limits: { transactionBytes: 256 * 1024 } });
+  const { world } = cluster;
+  const other = { database: 'other.db' };
+  const release = new Release(
+    { name: '0001', kind: 'expand', sql: 'create table t(x); insert into t values (1)' },
+    { name: '0002', kind: 'breaking', sql: `update t set x = ${slow()}` },
+  );
+  world.run('create table t(x)', [], other);
+  cluster.register('1', release);
+  cluster.migrate(release, '0001');
+  world.settle();
+  world.clock.tickMs = 1;
+  const large = {
+    ...submission(100, statementWork('insert into t select zeroblob(1e6)')),
+    ...other,
+  };
+  let drains = 0;
+  world.port.onDrain = () => {
+    if (++drains === 50) world.port.put(large);
+  };
+  const steps = release.steps.map(({ name, sql }) => ({ name, sql }));
+  const again = JSON.stringify({ manifest: release.program.manifest, steps });
+  const passed = { version: 1, index: 0, again };
+  expect(cluster.migrate(release, '0002', { passed }).code).toBe('done');
+  expect([...world.answers.keys()].at(-2)).toBe(100);
+  expect(world.code(100)).toBe('TX_TOO_LARGE');
 });

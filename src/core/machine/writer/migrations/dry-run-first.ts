@@ -62,9 +62,15 @@ export function repeatDryRun(
 ): DryRunReport | undefined {
   const { engine, clock, limits, arena, guard, members } = work.state;
   const { store } = work.database;
-  const interrupted = guard.hooks.progress ?? (() => false);
   const { temporaryFile } = arena;
   const { transactionBytes } = members;
+  // The hook may run the writes of other databases, for which the limit still holds (M13).
+  const interrupted = (mayNest: boolean): boolean => {
+    engine.transactionBytes = members.transactionBytes;
+    const mustStop = guard.hooks.progress?.(mayNest) === true;
+    engine.transactionBytes = Number.MAX_SAFE_INTEGER;
+    return mustStop;
+  };
   const platform = {
     engine,
     clock,
@@ -88,7 +94,7 @@ export function repeatDryRun(
     if (!takeTimeout(work) && failureOf(error).code !== 'REHEARSAL_TOO_LARGE') throw error;
     return undefined;
   } finally {
-    engine.transactionBytes = transactionBytes;
+    engine.transactionBytes = members.transactionBytes;
   }
 }
 
