@@ -179,6 +179,8 @@ export class Leases {
   readonly timing: LockTiming;
   /** Writes in flight that acquire a lock or remove a waiter from its queue. `close` waits for them. */
   readonly #writing = new Set<Promise<unknown>>();
+  /** The waiters that may have a place in a queue, as they are named there. */
+  readonly #queued = new Set<string>();
   #closing = false;
 
   constructor(database: CoordinationDatabase, timing: LockTiming = USUAL_TIMING) {
@@ -203,12 +205,18 @@ export class Leases {
         if (this.#closing) throw closedError('database');
         return token;
       } catch (error) {
-        // Leave the queue, and release the lock in case an attempt took it but the answer was lost.
-        const statements = ABANDON.map((sql): BatchStatement => [sql, [holder]]);
-        this.#write(statements, { timeoutMs: LEAVE_MS }).catch(() => undefined);
+        this.#abandon(holder);
         throw error;
+      } finally {
+        this.#queued.delete(holder);
       }
     });
+  }
+
+  /** Leaves the queue, and releases the lock in case an attempt took it but the answer was lost. */
+  #abandon(holder: string): void {
+    const statements = ABANDON.map((sql): BatchStatement => [sql, [holder]]);
+    this.#write(statements, { timeoutMs: LEAVE_MS }).catch(() => undefined);
   }
 
   /** Runs a batch of writes, and tracks it so that `close` can wait for it. */
@@ -248,6 +256,7 @@ export class Leases {
           clock.now() - waitsSince >= waiterRenewalMs
         ) {
           waitsSince = clock.now();
+          this.#queued.add(holder);
           const statements: readonly BatchStatement[] = [
             [RECORD_SILENCE, [name, gapMs]],
             [RELEASE_EXPIRED, [name, expiryMs]],
@@ -319,6 +328,8 @@ export class Leases {
   /** Stops waiting for locks. Resolves when all writes that take a lock or leave the queue have ended. */
   async close(): Promise<void> {
     this.#closing = true;
+    // A waiter notices only when the database has closed, and can then no longer write.
+    for (const holder of this.#queued) this.#abandon(holder);
     while (this.#writing.size > 0) await Promise.allSettled(this.#writing);
   }
 }

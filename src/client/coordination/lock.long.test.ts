@@ -184,6 +184,18 @@ test('closing the database aborts the holder, and the lock is free at once', () 
     expect(await other.lock('l', { timeoutMs: 1_000 }, async () => 'free')).toBe('free');
   }));
 
+test('closing the database of a waiting instance gives up its place in the queue at once', () =>
+  story(80, async (world) => {
+    const [holder, closed] = ['a', 'b'].map((host) => program(world, host).database);
+    await holder.lock('l', {}, async () => {
+      const waiting = closed.lock('l', {}, async () => 'never').catch(({ code }) => code);
+      await world.sleep(500);
+      await closed.close();
+      expect(await waiting).toBe('CLOSED');
+    });
+    expect(await holder.lock('l', { timeoutMs: 1_000 }, async () => 'free')).toBe('free');
+  }));
+
 test('a lock that is granted while the database is being closed is released at once, and its function does not run', () =>
   story(70, async (world) => {
     const other = program(world, 'other').database;
