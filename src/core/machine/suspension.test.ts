@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { Release, SchemaCluster } from '../../../test/support/machine/schema-cluster.ts';
 import {
   onSqlThread,
@@ -11,6 +11,8 @@ import {
   useSqlite,
   World,
 } from '../../../test/support/machine/world.ts';
+import { THRESHOLDS } from '../../common/base/index.ts';
+import { encodeSteps } from '../../common/drafts/index.ts';
 import type { Work } from './messages.ts';
 
 useSqlite(
@@ -109,4 +111,24 @@ test('a write keeps its size limit while a dry run under the write lock is suspe
   expect(cluster.migrate(release, '0002', { passed }).code).toBe('done');
   expect([...world.answers.keys()].at(-2)).toBe(100);
   expect(world.code(100)).toBe('TX_TOO_LARGE');
+});
+
+test('a draft that is stopped lets go of its version, also if its rollback reaches the progress hook', () => {
+  const { progressOperations } = THRESHOLDS;
+  progressOperations.value = 1;
+  onTestFinished(() => {
+    progressOperations.value = progressOperations.usual;
+  });
+  const { world, reader } = ready();
+  const parameters = { kind: 'positional', values: [] } as const;
+  const steps = encodeSteps([
+    { sql: `select ${slow()}`, parameters, rows: 'send', format: 'extension' },
+  ]);
+  let drains = 0;
+  reader.port.onDrain = () => {
+    if (++drains === 150) reader.port.put({ kind: 'close-session', session: -1 });
+  };
+  const work = { action: 'draft', begins: true, steps, label: '', ageMs: 0 } as const;
+  expect(reader.code(reader.submit(work, { session: -1 }))).toBe('SQLITE_INTERRUPT');
+  expect(world.machine.databases.get('main.db')?.store.pinCount).toBe(0);
 });

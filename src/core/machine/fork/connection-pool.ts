@@ -220,7 +220,7 @@ export class ForkConnectionPool {
     const { connection } = pooled;
     const isUsable = this.isUsable(pooled);
     if (isUsable && !connection.autocommit) {
-      this.callSqlite(() => connection.execute('ROLLBACK'));
+      this.callSqlite(() => connection.uninterrupted(() => connection.execute('ROLLBACK')));
     }
     this.#busy.delete(pooled);
     unpin(pooled);
