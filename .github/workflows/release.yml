@@ -25,7 +25,7 @@ jobs:
       - uses: actions/setup-node@v6
         with:
           node-version: 24
-      - run: node scripts/release-check.js "$GITHUB_REF_NAME"
+      - run: node scripts/check/release-check.js "$GITHUB_REF_NAME"
       - run: sudo .ci/install tools
       - run: .ci/step modules
       - run: .ci/step build

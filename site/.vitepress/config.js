@@ -4,7 +4,7 @@ import { dirname, join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { renderMermaidSVG } from 'beautiful-mermaid';
 import { defineConfig } from 'vitepress';
-import { slug } from '../../scripts/slug.js';
+import { slug } from '../../scripts/docs/slug.js';
 import { SECTIONS } from './pages.js';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));

@@ -44,7 +44,7 @@ export function requireInstalled(name: Bundle): URL {
 /** The shipped files by name, each compressed with gzip and encoded as base64. */
 type EmbeddedFiles = Readonly<Partial<Record<ShippedFile, string>>>;
 
-/** Defined by scripts/bundle.js, in the code that applications load. */
+/** Defined by scripts/build/bundle.js, in the code that applications load. */
 declare const loadEmbeddedFiles: (() => EmbeddedFiles) | undefined;
 
 /** The application's thread loads the embedded files. A node's own thread gets them from the one that started it. */

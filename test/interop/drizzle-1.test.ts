@@ -8,7 +8,7 @@ import { installPackages } from './packages.ts';
 import { interoperabilityRequired } from './peers.ts';
 import { runCommand } from './processes.ts';
 
-/* The manual lists Drizzle 1.0 beside the version of the checkout, with which scripts/pack-check.js runs the sample. */
+/* The manual lists Drizzle 1.0 beside the version of the checkout, with which scripts/check/package/pack-check.js runs the sample. */
 
 const checkout = fileURLToPath(new URL('../..', import.meta.url));
 const root = mkdtempSync(join(tmpdir(), 'quorate-drizzle-1-'));

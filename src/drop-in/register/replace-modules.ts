@@ -10,7 +10,7 @@ import { wrap } from './intercept-function.ts';
 import { noteJest, replaceForJest } from './jest-loader.ts';
 import { driverAt, type Resolved } from './resolve-hooks.ts';
 
-/** The bundle that replaces each module; see scripts/bundle.js. */
+/** The bundle that replaces each module; see scripts/build/bundle.js. */
 const REPLACEMENTS = {
   'better-sqlite3': 'quorate-better-sqlite3.cjs',
   'node:sqlite': 'quorate-node-sqlite.cjs',

@@ -10,9 +10,9 @@ import { rolldown } from 'rolldown';
 import { asCommonJs, asConstants, checkChunks, commonJsName } from './commonjs.js';
 import { gatherTypes } from './gather-types.js';
 
-const source = fileURLToPath(new URL('../src', import.meta.url));
+const source = fileURLToPath(new URL('../../src', import.meta.url));
 // All bundles are in the same folder as the threads, because files are found relative to import.meta.url.
-const target = fileURLToPath(new URL('../dist/app', import.meta.url));
+const target = fileURLToPath(new URL('../../dist/app', import.meta.url));
 const THREADS = {
   'consensus-thread': 'app/node-server/consensus-thread.ts',
   'sql-thread': 'app/threads/sql-thread.ts',
@@ -181,7 +181,7 @@ async function bundleEntries() {
 
 /** Bundles the dashboard for browsers: small, and compressed as it is sent. Returns its files. */
 async function bundlePage() {
-  const page = fileURLToPath(new URL('../dist/dashboard/page', import.meta.url));
+  const page = fileURLToPath(new URL('../../dist/dashboard/page', import.meta.url));
   rmSync(page, { recursive: true, force: true });
   mkdirSync(page, { recursive: true });
   const bundled = await rolldown({
@@ -197,7 +197,7 @@ async function bundlePage() {
     chunkFileNames: '[name].js',
   });
   await bundled.close();
-  const notice = readFileSync(new URL('../NOTICE', import.meta.url), 'utf8');
+  const notice = readFileSync(new URL('../../NOTICE', import.meta.url), 'utf8');
   for (const id of output.flatMap(({ moduleIds }) => moduleIds ?? [])) {
     const [, name] = /node_modules\/((?:@[^/]+\/)?[^/]+)\/(?!.*node_modules)/.exec(id) ?? [];
     if (name !== undefined && !notice.includes(name)) throw new Error(`NOTICE lacks ${name}`);
@@ -223,5 +223,5 @@ write('reader-thread.cjs', readerScript);
 await embedFiles(readerScript, await bundlePage());
 await bundleEntries();
 // The checks run on the sources, so nothing else would notice at once that the package cannot be loaded.
-await import(new URL('../dist/app/quorate.js', import.meta.url).href);
+await import(new URL('../../dist/app/quorate.js', import.meta.url).href);
 gatherTypes(Object.values(IMPORTED));

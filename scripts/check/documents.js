@@ -5,10 +5,10 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join, posix } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
-import { INDEX, SECTIONS } from '../site/.vitepress/pages.js';
-import { slug } from './slug.js';
+import { INDEX, SECTIONS } from '../../site/.vitepress/pages.js';
+import { slug } from '../docs/slug.js';
 
-const root = join(dirname(fileURLToPath(import.meta.url)), '..');
+const root = join(dirname(fileURLToPath(import.meta.url)), '../..');
 const SKIPPED = new Set(['node_modules', 'dist', 'build', 'coverage', '.git', '.tmp']);
 /** Pages that may name commits, which are the releases themselves. */
 const WITH_COMMITS = new Set(['docs/reference/earlier-builds.md']);
@@ -27,10 +27,14 @@ const errors = [];
 function files(folder, pattern) {
   return readdirSync(join(root, folder), { withFileTypes: true }).flatMap((entry) => {
     const name = posix.join(folder, entry.name);
-    if (entry.isDirectory())
-      return SKIPPED.has(entry.name) && !isManual(name) ? [] : files(name, pattern);
+    if (entry.isDirectory()) return isSkipped(name) ? [] : files(name, pattern);
     return pattern.test(name) ? [name] : [];
   });
+}
+
+/** The manual and the scripts each have a folder called `build` that is not the output of one. */
+function isSkipped(folder) {
+  return SKIPPED.has(posix.basename(folder)) && !isManual(folder) && folder !== 'scripts/build';
 }
 
 function isManual(name) {

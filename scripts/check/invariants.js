@@ -1,16 +1,16 @@
 // Checks the invariants, which src/core/DESIGN.md and the DESIGN.md files of the modules explain. Each is explained
 // once, and cited by code that enforces it and by a test that fails without it: `(M5)` in a comment, a test's name or a
 // transcript. A mutant whose rule is M5 is such a test, too.
-// `node scripts/invariants.js M5` lists where M5 is explained and cited.
+// `node scripts/check/invariants.js M5` lists where M5 is explained and cited.
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 
-const root = join(dirname(fileURLToPath(import.meta.url)), '..');
+const root = join(dirname(fileURLToPath(import.meta.url)), '../..');
 const SOURCES = ['src', 'proof', 'bench', 'test', 'scripts'];
 /** This file contains examples of marks. */
-const SELF = join('scripts', 'invariants.js');
+const SELF = join('scripts', 'check', 'invariants.js');
 const ID = /^(?:(?:[RLPENWMS]|M[IL])\d{1,2}|[A-Z]{2,7})$/;
 /** `- **R1** text`, `- **ACK**: text` or `**M1. Text.** text`. */
 const EXPLAINED = /^(?:[-*] )?\*\*([A-Z]+\d*)(?:\*\*|\. )/;

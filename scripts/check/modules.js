@@ -10,9 +10,9 @@ import { dirname, join, posix, relative, sep } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 
-const root = join(dirname(fileURLToPath(import.meta.url)), '..');
+const root = join(dirname(fileURLToPath(import.meta.url)), '../..');
 const { modules, inside, entryPoints, pure, noIo, platform, libraries, escaping } = JSON.parse(
-  readFileSync(join(root, 'scripts', 'modules.json'), 'utf8'),
+  readFileSync(join(root, 'scripts', 'check', 'modules.json'), 'utf8'),
 );
 const IMPURE =
   /\b(Date\.now|new Date\(\)|Math\.random|setTimeout|setInterval|setImmediate|queueMicrotask|process\.|performance\.now|crypto\.)/;

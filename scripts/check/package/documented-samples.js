@@ -2,10 +2,10 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { GENERATED_PART } from './reference/markdown.js';
-import { slug } from './slug.js';
+import { GENERATED_PART } from '../../docs/reference/markdown.js';
+import { slug } from '../../docs/slug.js';
 
-const root = fileURLToPath(new URL('..', import.meta.url));
+const root = fileURLToPath(new URL('../../..', import.meta.url));
 const { devDependencies } = JSON.parse(read('package.json'));
 const HEADING_OR_CODE = /^(#+) (.*)$|^```(\w*)\n([\s\S]*?)^```/gm;
 const PACKAGE =

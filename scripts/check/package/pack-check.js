@@ -15,7 +15,7 @@ import { checkModuleSystems } from './module-check.js';
 import { LINTERS, lintPackage, RUNTIMES, runClients } from './package-lint.js';
 import { install, run as runProgram } from './run-program.js';
 
-const root = fileURLToPath(new URL('..', import.meta.url));
+const root = fileURLToPath(new URL('../../..', import.meta.url));
 const project = mkdtempSync(join(tmpdir(), 'quorate-pack-'));
 const run = (program, args) => runProgram(program, args, project);
 /** Tools are installed elsewhere, so that their dependencies cannot stand in for one that the package lacks. */

@@ -6,7 +6,7 @@ import { existsSync } from 'node:fs';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 
-const root = fileURLToPath(new URL('..', import.meta.url));
+const root = fileURLToPath(new URL('../..', import.meta.url));
 const isBuilt = existsSync(`${root}dist/app/quorate.js`);
 const canBuild = existsSync(`${root}node_modules/typescript`);
 if (!isBuilt && canBuild && process.env.npm_command !== 'ci') {

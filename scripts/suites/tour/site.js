@@ -8,9 +8,9 @@ import { join } from 'node:path';
 import process from 'node:process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import { startNode } from '../../dist/app/quorate.js';
+import { startNode } from '../../../dist/app/quorate.js';
 
-const PROGRAM = fileURLToPath(new URL('../../bin/quorate.js', import.meta.url));
+const PROGRAM = fileURLToPath(new URL('../../../bin/quorate.js', import.meta.url));
 /** Limit of every wait. It only ends a scenario that hangs, so it suits an emulator on a busy machine. */
 export const LIMIT_MS = 180_000;
 

@@ -15,7 +15,7 @@ const RECORD = 'test/public-api.md';
 const COMMENT_OR_TEXT =
   /^ *\/\*[\s\S]*?\*\/\n|\/\*[\s\S]*?\*\/|'(?:\\.|[^'\\])*'|"(?:\\.|[^"\\])*"/gm;
 
-const root = fileURLToPath(new URL('..', import.meta.url));
+const root = fileURLToPath(new URL('../..', import.meta.url));
 const types = join(root, 'dist/types');
 
 function withoutComments(name) {

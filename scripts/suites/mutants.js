@@ -12,8 +12,8 @@ import { ProjectCopy } from './mutants/build.js';
 import { MUTANTS, PROFILES } from './mutants/catalogue.js';
 import { typeErrors } from './mutants/type-errors.js';
 
-const ROOT = join(dirname(fileURLToPath(import.meta.url)), '..');
-const HUNT = join(ROOT, 'scripts', 'mutants', 'hunt.js');
+const ROOT = join(dirname(fileURLToPath(import.meta.url)), '../..');
+const HUNT = join(ROOT, 'scripts', 'suites', 'mutants', 'hunt.js');
 /** A seed that takes this long hangs. That proves nothing, so the next one is tried. */
 const SILENT_MS = 180_000;
 
@@ -25,7 +25,9 @@ function checkTestNames({ name, directed, fallback }) {
   for (const [file, test] of [directed, fallback].filter((each) => each !== undefined)) {
     const text = readFileSync(join(ROOT, testFile(file)), 'utf8');
     if (!test.endsWith('.txt') && !new RegExp(test).test(text)) {
-      throw new Error(`mutant ${name}: ${file} has no test "${test}"; name it in scripts/mutants`);
+      throw new Error(
+        `mutant ${name}: ${file} has no test "${test}"; name it in scripts/suites/mutants`,
+      );
     }
   }
 }

@@ -5,7 +5,7 @@ import { fileURLToPath, pathToFileURL } from 'node:url';
 import { build } from 'rolldown';
 import { parseSync } from 'rolldown/utils';
 
-export const root = fileURLToPath(new URL('../..', import.meta.url));
+export const root = fileURLToPath(new URL('../../..', import.meta.url));
 
 /** Imports a module that imports TypeScript, which Node 20 cannot do by itself. */
 export async function importSource(path) {

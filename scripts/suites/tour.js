@@ -1,4 +1,4 @@
-// A tour of the built package, for any operating system that has Node: `node scripts/tour.js [--short] [SCENARIO...]`.
+// A tour of the built package, for any operating system that has Node: `node scripts/suites/tour.js [--short] [SCENARIO...]`.
 // It uses only what users have, the library and the command line, and needs no other package. Exits with 0 if all
 // scenarios pass.
 import { mkdtempSync, rmSync } from 'node:fs';

@@ -4,7 +4,7 @@ import { join, sep } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 
-const root = join(fileURLToPath(new URL('.', import.meta.url)), '..');
+const root = join(fileURLToPath(new URL('.', import.meta.url)), '../..');
 const TYPE_FILE = 'src/common/base/errors/error-codes.ts';
 /** The demo reports only to developers, and being listed in the type does not count as being reported. */
 const SKIPPED = /\.test\.ts$|^cli.demo\b|\berror-codes\.ts$/;

@@ -1,6 +1,6 @@
 // Finds types that occur in a public signature but that an application cannot import.
-import { declarationOf, entryPoints } from './reference/exports.js';
-import { membersOf, typeNames } from './reference/signatures.js';
+import { declarationOf, entryPoints } from '../docs/reference/exports.js';
+import { membersOf, typeNames } from '../docs/reference/signatures.js';
 
 /** Interfaces of the drop-in drivers that are exported through a type alias, because a constant has the same name. */
 const ALIASED = ['Database', 'SqliteError', 'DatabaseSync', 'StatementSync'];

@@ -11,7 +11,7 @@ import { FOLDER, withParts } from './reference/markdown.js';
 import { metricParts } from './reference/metrics.js';
 import { importSource, root } from './reference/source.js';
 
-const definitions = await importSource('scripts/reference/definitions.js');
+const definitions = await importSource('scripts/docs/reference/definitions.js');
 const pages = {
   ...apiPages(),
   'commands.md': await commandParts(definitions),

@@ -1,8 +1,8 @@
-// Checks that the checkout is ready to be released under a tag: node scripts/release-check.js v1.2.3
+// Checks that the checkout is ready to be released under a tag: node scripts/check/release-check.js v1.2.3
 import { readFileSync } from 'node:fs';
 import process from 'node:process';
 
-const read = (name) => readFileSync(new URL(`../${name}`, import.meta.url), 'utf8');
+const read = (name) => readFileSync(new URL(`../../${name}`, import.meta.url), 'utf8');
 const [tag] = process.argv.slice(2);
 const { version } = JSON.parse(read('package.json'));
 const heading = /^## (.*)$/m.exec(read('CHANGELOG.md'))?.[1] ?? '';

@@ -1,6 +1,6 @@
 // The scenario of the tour with three processes.
 import assert from 'node:assert/strict';
-import { connect } from '../../dist/app/quorate.js';
+import { connect } from '../../../dist/app/quorate.js';
 import { expectNotes, freeAddress, LIMIT_MS, NOTES, waitFor } from './site.js';
 
 /** The leader is killed, the others continue, and it returns so late that it needs a snapshot. */

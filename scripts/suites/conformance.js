@@ -5,9 +5,9 @@ import { basename, join } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { parseArgs } from 'node:util';
-import { Workspace } from '../proof/conformance/tools/workspace.js';
+import { Workspace } from '../../proof/conformance/tools/workspace.js';
 
-const suites = fileURLToPath(new URL('../proof/conformance', import.meta.url));
+const suites = fileURLToPath(new URL('../../proof/conformance', import.meta.url));
 const { values, positionals } = parseArgs({
   allowPositionals: true,
   options: { source: { type: 'string' }, keep: { type: 'boolean' } },

@@ -5,7 +5,7 @@ import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join, posix } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
-const compiled = fileURLToPath(new URL('../dist', import.meta.url));
+const compiled = fileURLToPath(new URL('../../dist', import.meta.url));
 const RELATIVE_IMPORT = /(?<=(?:from |import\()')(\.[^']+)\.[jt]s(?=')/g;
 
 /** The declarations of the default exports that bundle.js adds. */
