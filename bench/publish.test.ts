@@ -50,10 +50,10 @@ test('transactions are shown in the default mode, pipelined and concurrent', () 
   );
 });
 
-test('the headline ends with the row in which Quorate is furthest behind', () => {
+test('the headline ends with the row in which Quorate is furthest behind, in both modes', () => {
   const rates = [
     [200, 0, 1_000, 700, 1_200],
-    [100, 0, 1_000, 1_500],
+    [100, 0, 1_000, 1_500, 900],
     [150, 0, 1_000, 1_400],
   ];
   expect(
@@ -62,9 +62,10 @@ test('the headline ends with the row in which Quorate is furthest behind', () =>
       .split('\n')
       .slice(2),
   ).toEqual([
-    '| 16 transactions at once, with `pipelined` | 1,000 | 700 (0.70×) |',
+    '| 16 transactions at once, in the default mode | 1,000 | 200 (0.20×) |',
     '| the same with `concurrent` | 1,000 | 1,200 (1.2×) |',
-    '| 64 transactions on three instances (our worst row) | 1,000 | 100 (0.10×) |',
+    '| 64 transactions on three instances, in the default mode (our worst row) | 1,000 | 100 (0.10×) |',
+    '| the same with `concurrent` | 1,000 | 900 (0.90×) |',
   ]);
 });
 

@@ -45,7 +45,7 @@ export const PUBLICATIONS: ReadonlyMap<string, Publication> = new Map<string, Pu
         'README.md': { headline },
         'docs/reference/performance.md': {
           'hosts-rates': (run) => `${callsTable(run, HOSTS_CALL_ROWS)}\n\n${concurrentTable(run)}`,
-          hosts: (run) => `${hostsTable(run)}\n\n${setup(run, 'hosts')}`,
+          hosts: (run) => setup(run, 'hosts'),
         },
       },
     },
@@ -183,7 +183,7 @@ const HEADLINE: readonly (readonly [string, string, string])[] = [
   ['hosts-select-lease', onFollower(QUORATE), 'the same with `lease`'],
   ['hosts-orm', onFollower(QUORATE), 'ORM transactions, one after another'],
   ['hosts-insert-64', QUORATE, '64 single INSERTs at once'],
-  ['hosts-transfer-16', PIPELINED, '16 transactions at once, with `pipelined`'],
+  ['hosts-transfer-16', QUORATE, '16 transactions at once, in the default mode'],
   ['hosts-transfer-16', CONCURRENT, 'the same with `concurrent`'],
   ['hosts-transfer-remote', CONCURRENT, 'the same with `concurrent`, through `connect()`'],
 ];
@@ -199,10 +199,11 @@ export function headline({ outcomes }: Collected): string {
   );
   const ratio = (outcome: Outcome): number => rateIn(outcome, QUORATE) / rateIn(outcome, POSTGRES);
   const worst = outcomes.reduce((a, b) => (ratio(b) < ratio(a) ? b : a));
-  return markdown(
-    ['per second', POSTGRES, 'Quorate'],
-    [...typical, line(worst, QUORATE, `${worst.row.title} (our worst row)`)],
-  );
+  const hasModes = resultOf(worst, CONCURRENT) !== undefined;
+  const title = `${worst.row.title}${hasModes ? ', in the default mode' : ''} (our worst row)`;
+  const lines = [...typical, line(worst, QUORATE, title)];
+  if (hasModes) lines.push(line(worst, CONCURRENT, 'the same with `concurrent`'));
+  return markdown(['per second', POSTGRES, 'Quorate'], lines);
 }
 
 function seconds(ms: number): string {
@@ -242,17 +243,6 @@ function latencies(outcome: Outcome, name: string): string {
   if (result === undefined) return '';
   const percentiles = ['p50', 'p99'] as const;
   return percentiles.map((at) => time(medianOf(result, ({ figures }) => figures[at]))).join(', ');
-}
-
-function hostsTable({ outcomes }: Collected): string {
-  const lines = outcomes.map((outcome) => [
-    `${outcome.row.title} (\`${outcome.row.id}\`)`,
-    ...[POSTGRES, QUORATE, onFollower(QUORATE), PIPELINED, CONCURRENT].map((name) =>
-      latencies(outcome, name),
-    ),
-  ]);
-  const head = [POSTGRES, 'Quorate', 'on a follower', 'with `pipelined`', 'with `concurrent`'];
-  return markdown(['median, p99', ...head], lines);
 }
 
 function setup({ settings }: Collected, part: string): string {

@@ -102,7 +102,7 @@ const replacedClient = (client, settings, check = LOST_COMMIT) => ({
  * line imports, and a `command` of such a package that was run. Samples that are not listed are whole programs.
  */
 const SURROUNDINGS = {
-  'pipelined-transactions': {
+  'transactions-tune-the-default-mode-with-pipelined': {
     before: `import { startNode } from 'quorate';
       const node = await startNode({ temporary: true });`,
     after: "await db.transaction((tx) => tx.execute('CREATE TABLE t (x)'));",
@@ -152,7 +152,7 @@ const SURROUNDINGS = {
   queries: { after: "if (recent.length !== 1) throw new Error('the new item is missing');" },
   transactions: TRANSFER,
   'concurrent-transactions': TRANSFER,
-  'concurrent-transactions-with-libsqls-clients': {
+  'http-concurrent-transactions': {
     before: `import { createClient } from '@libsql/client/web';
       ${TRANSFER.before.replace('temporary: true', "dir: 'data', address: '127.0.0.1:9001', http: { address: '127.0.0.1:8080' }")}
       const client = createClient({ url: 'http://127.0.0.1:8080/app/' });`,

@@ -142,12 +142,15 @@ export const NO_ROWID: bigint = -(2n ** 63n);
 /**
  * Why a concurrent transaction has taken the write lock (docs/build/concurrent-transactions.md).
  * - `schema`: it changes the schema, or its database does not exist yet;
- * - `connection-state`: it uses settings or temporary tables of its connection;
- * - `script`: a script has transaction control, or parameters for several statements;
- * - `size`: it exceeds `concurrentBytes`, or finds no place among the node's `concurrentTransactions`;
- * - `clock`: a result shows the time, which would have changed by the commit;
+ * - `connection-state`: it uses a setting or a temporary table of its connection, or runs on a drop-in driver;
+ * - `script`: it sends a script with BEGIN, COMMIT or ROLLBACK in it. With `BEGIN CONCURRENT`, also a batch, or
+ *   parameters for several statements;
+ * - `size`: it exceeds `concurrentBytes`, or begins while `concurrentTransactions` others are running statements, or
+ *   have used up the node's memory for them;
+ * - `clock`: it is about to see a result that would differ a second later. Storing the time takes no lock, nor does a
+ *   first attempt with `retries`;
  * - `last-retry`: it runs for the last time;
- * - `contention`: most of its kind have conflicted lately;
+ * - `contention`: it begins with the same statement as others of which most have just conflicted. This lasts a second;
  * - `older-leader`: the leader runs an older release or C dqlite.
  */
 export type LockReason =
