@@ -23,6 +23,8 @@ export const RELEASE_1 = 'afbc95b';
 export const RELEASE_2 = '1076d65c';
 /** Version 0.2.0, the first that writes log format 2. */
 export const RELEASE_0_2 = 'c983f073';
+/** Version 0.3.0. */
+export const RELEASE_0_3 = 'b82be002';
 
 export interface Release {
   readonly commit: string;
@@ -41,6 +43,7 @@ export const RELEASES: readonly Release[] = [
   { commit: '914cc468', hasScheduledBackups: true, hasEncryption: true, logFormat: 1 },
   { commit: '86e31e1d', hasScheduledBackups: true, hasEncryption: true, logFormat: 1 },
   { commit: RELEASE_0_2, hasScheduledBackups: true, hasEncryption: true, logFormat: 2 },
+  { commit: RELEASE_0_3, hasScheduledBackups: true, hasEncryption: true, logFormat: 2 },
 ];
 
 const CHECKOUT = fileURLToPath(new URL('../..', import.meta.url));
@@ -84,12 +87,17 @@ async function build(commit: string, directory: string): Promise<void> {
   await succeed(['git', '-C', CHECKOUT, 'archive', '--output', archive, commit, ...SOURCES]);
   await succeed(['tar', '-xf', archive, '-C', directory]);
   symlinkSync(join(CHECKOUT, 'node_modules'), join(directory, 'node_modules'));
+  // Up to version 0.3.0 the scripts were not sorted into folders.
+  const scripts = join(
+    directory,
+    existsSync(join(directory, 'scripts/build')) ? 'scripts/build' : 'scripts',
+  );
   // Only the bundles are run, and they are made from the sources. Collecting declarations would need the compiler.
-  const bundler = join(directory, 'scripts/bundle.js');
+  const bundler = join(scripts, 'bundle.js');
   writeFileSync(bundler, readFileSync(bundler, 'utf8').replace(/^gatherTypes\(.*$/m, ''));
   mkdirSync(join(directory, 'dist/app'), { recursive: true });
   for (const script of ['bundle.js', 'copy-wasm.js']) {
-    await succeed([process.execPath, join(directory, 'scripts', script)]);
+    await succeed([process.execPath, join(scripts, script)]);
   }
 }
 

@@ -15,7 +15,7 @@ import { pathToFileURL } from 'node:url';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { type Database as Client, connect, type QuorateError } from '../../src/index.ts';
 import { answerOf } from '../process/program.ts';
-import { buildRelease, RELEASE_0_2, RELEASES } from './earlier-releases.ts';
+import { buildRelease, RELEASES } from './earlier-releases.ts';
 import { convertToFormat1, FORMAT_1, formatsIn } from './log-formats.ts';
 import { lead, oneOfEach, votersAmong } from './members.ts';
 import { eventually, freePort, NodeProcess, runCommand } from './processes.ts';
@@ -201,7 +201,7 @@ describe.each(RELEASES)('commit $commit', (tested) => {
       if (!hasScheduledBackups) return;
       await succeed(...restore, at('from-log'), ...backupKey, at('backups'));
       await expectItems(port, at('from-log'), 55);
-      if (kind !== 'plain' || !['86e31e1d', RELEASE_0_2].includes(commit)) return;
+      if (kind !== 'plain' || (logFormat === 1 && commit !== '86e31e1d')) return;
 
       // This release continues the same archive with deltas, so a release without them then refuses it.
       node = await start(NodeProcess.inPlace(port, at('spanning'), schedule));
