@@ -6,11 +6,11 @@ groups:
         # A target counts as a node if its job is named quorate, or if it has served Quorate's metrics within a week.
         expr: up{job="quorate"} == 0 or (up == 0 and on (job, instance) last_over_time(quorate_state[7d])) or quorate_state{state=~"busy|stopped"} == 1
         for: 1m
-        annotations: { summary: '{{ $labels.instance }} is down or not responding', see: 'operate/host-down.md' }
+        annotations: { summary: '{{ $labels.instance }} is down or not responding', see: 'operate/disk-lost.md' }
       - alert: QuorateMemberSilent
         expr: quorate_member_reachable == 0
         for: 1m
-        annotations: { summary: 'the leader cannot reach the member {{ $labels.address }}', see: 'operate/host-down.md' }
+        annotations: { summary: 'the leader cannot reach the member {{ $labels.address }}', see: 'operate/disk-lost.md' }
       - alert: QuorateNoLeader
         expr: sum by (job) (quorate_is_leader) == 0 or absent(quorate_is_leader)
         for: 30s
