@@ -5,6 +5,7 @@ import {
   type NodeId,
   QuorateError,
   sameAddress,
+  TaskQueue,
   withResolvers,
 } from '../../common/base/index.ts';
 import { classify } from '../../common/sql/index.ts';
@@ -77,7 +78,7 @@ export class PlainLink implements Link {
   readonly #writeQueues = new Map<string, FifoMutex>();
   readonly #idle: OpenDatabase[] = [];
   readonly #sessions = new Set<PlainConnection>();
-  #adminQueue: Promise<unknown> = Promise.resolve();
+  readonly #adminQueue = new TaskQueue();
   /** The node's id; 0 until the node has reported itself as the leader. */
   nodeId: NodeId = 0n;
   closed = false;
@@ -203,9 +204,7 @@ export class PlainLink implements Link {
 
   /** Requests about the node and the cluster use one connection, one after another. */
   #ask<T>(ask: (admin: PlainConnection) => Promise<T>): Promise<T> {
-    const answer = this.#adminQueue.then(() => ask(this.#admin));
-    this.#adminQueue = answer.catch(() => undefined);
-    return answer;
+    return this.#adminQueue.run(() => ask(this.#admin));
   }
 
   async leaderClaim(call: Call): Promise<LeaderClaim> {

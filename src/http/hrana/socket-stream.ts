@@ -1,4 +1,4 @@
-import { withResolvers } from '../../common/base/index.ts';
+import { TaskQueue, withResolvers } from '../../common/base/index.ts';
 import type { MemoryReservation } from '../../common/rights/index.ts';
 import { cursorEntries } from './cursor.ts';
 import type { Step, StreamRequest } from './hrana-request.ts';
@@ -10,8 +10,7 @@ const FETCH_CHARACTERS = 256 * 1024;
 /** A stream of a WebSocket. Its requests run in the order of their arrival. */
 export class SocketStream {
   readonly sql: SqlStream;
-  /** Resolves when all requests so far have run. */
-  #done: Promise<unknown> = Promise.resolve();
+  readonly #queue = new TaskQueue();
   #requests = 0;
   /** Position of the stream's final request, counting from 1; undefined until the client closes the stream. */
   #last: number | undefined;
@@ -48,9 +47,7 @@ export class SocketStream {
   /** Runs `work` after earlier requests, never synchronously: a close received in the same tick must set `isLast`. */
   #enqueue<T>(work: (isLast: boolean) => Promise<T>): Promise<T> {
     const number = ++this.#requests;
-    const result = this.#done.then(() => work(number === this.#last));
-    this.#done = result.catch(() => undefined);
-    return result;
+    return this.#queue.run(() => work(number === this.#last));
   }
 }
 
@@ -58,7 +55,7 @@ export class SocketCursor {
   readonly #entries: AsyncGenerator<string, undefined, undefined>;
   readonly #closed = withResolvers<void>();
   readonly closed = this.#closed.promise;
-  #reading: Promise<unknown> = Promise.resolve();
+  readonly #fetches = new TaskQueue();
   #isDone = false;
 
   constructor(entries: AsyncGenerator<string, undefined, undefined>) {
@@ -67,9 +64,7 @@ export class SocketCursor {
 
   /** Returns the JSON of a response with at most this number of entries. */
   fetch(countMax: number, share: MemoryReservation): Promise<string> {
-    const answer = this.#reading.then(() => this.#fetch(countMax, share));
-    this.#reading = answer.catch(() => undefined);
-    return answer;
+    return this.#fetches.run(() => this.#fetch(countMax, share));
   }
 
   async #fetch(countMax: number, share: MemoryReservation): Promise<string> {
@@ -87,7 +82,7 @@ export class SocketCursor {
 
   /** Ends the running statement, and frees the stream for other requests. */
   async close(): Promise<void> {
-    await this.#reading;
+    await this.#fetches.settled;
     await this.#entries.return(undefined);
     this.#closed.resolve();
   }

@@ -1,3 +1,4 @@
+import { TaskQueue } from '../../../common/base/index.ts';
 import {
   ABILITIES,
   ALLOWS_FORMAT_2,
@@ -40,8 +41,7 @@ export class LogFormat {
   #lastWallMs = 0;
   #lastStampedAt = 0;
   #stored: FormatRecord;
-  /** Settles when the last write of the file has ended. Writes are chained, so that none overtakes another. */
-  written: Promise<void> = Promise.resolve();
+  readonly writes = new TaskQueue();
 
   constructor(node: FormatNode, stored: FormatRecord) {
     this.#node = node;
@@ -134,9 +134,7 @@ export class LogFormat {
 
   /** Call this before a snapshot or checkpoint makes entries unnecessary for a start. Throws DISK_FAILED. */
   store(): Promise<void> {
-    const storing = this.written.then(() => this.#store());
-    this.written = storing.catch(() => undefined);
-    return storing;
+    return this.writes.run(() => this.#store());
   }
 
   async #store(): Promise<void> {

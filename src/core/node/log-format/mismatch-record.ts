@@ -1,3 +1,4 @@
+import { TaskQueue } from '../../../common/base/index.ts';
 import { isFull, storeMismatch } from '../../log/index.ts';
 import type { NodeContext } from '../context.ts';
 
@@ -11,8 +12,7 @@ export class MismatchRecord {
   index: number;
   #backedUpTo = 0;
   #stored: number;
-  /** Settles when the last write of the file has ended. Writes are chained, so that none overtakes another. */
-  written: Promise<void> = Promise.resolve();
+  readonly writes = new TaskQueue();
 
   constructor(node: NodeContext, stored: number) {
     this.#node = node;
@@ -33,9 +33,7 @@ export class MismatchRecord {
 
   /** Call this before a snapshot replaces the replica. Throws DISK_FULL, DISK_FAILED. */
   store(): Promise<void> {
-    const storing = this.written.then(() => this.#store());
-    this.written = storing.catch(() => undefined);
-    return storing;
+    return this.writes.run(() => this.#store());
   }
 
   get #outstanding(): number {

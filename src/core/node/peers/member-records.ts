@@ -1,4 +1,4 @@
-import { type LogIndex, logIndex, type NodeId } from '../../../common/base/index.ts';
+import { type LogIndex, logIndex, type NodeId, TaskQueue } from '../../../common/base/index.ts';
 import type { WhoResponse } from '../../../common/wire/index.ts';
 import { type KnownNode, storeMembers } from '../../log/index.ts';
 import type { NodeContext } from '../context.ts';
@@ -10,7 +10,7 @@ import type { NodeContext } from '../context.ts';
 export class MemberRecords {
   readonly #node: NodeContext;
   readonly #remembered: Map<NodeId, KnownNode>;
-  #written: Promise<void> = Promise.resolve();
+  readonly #writes = new TaskQueue();
   /** True if some acknowledgements have not been written to the file yet. */
   #isDirty = false;
   #stopped = false;
@@ -81,14 +81,14 @@ export class MemberRecords {
   async stop(): Promise<void> {
     this.flush();
     this.#stopped = true;
-    await this.#written;
+    await this.#writes.settled;
   }
 
   #write(durable: boolean): void {
     if (this.#stopped) return;
     this.#isDirty = false;
-    this.#written = this.#written
-      .then(() => storeMembers(this.#node.options.disk, this.#remembered, durable))
+    this.#writes
+      .run(() => storeMembers(this.#node.options.disk, this.#remembered, durable))
       .catch((error: unknown) => this.#node.fatal(error));
   }
 }

@@ -1,4 +1,4 @@
-import { type LogIndex, type NodeId, randomId } from '../../../common/base/index.ts';
+import { type LogIndex, type NodeId, randomId, TaskQueue } from '../../../common/base/index.ts';
 import type { Remembered, StartRecord } from '../../../common/wire/index.ts';
 import { loadAnyStarts, type StartHistory, storeStarts } from '../../log/index.ts';
 import type { VoteRestriction } from '../../raft/index.ts';
@@ -14,8 +14,7 @@ export class RestartTracker {
   #history: StartHistory;
   /** Whether this start is recorded on disk. Peers must not learn of an unrecorded start, which a restart forgets. */
   #isStored: boolean;
-  /** Settles when the last write has ended. Writes are chained, or on a slow disk one could overtake another. */
-  #written: Promise<boolean> = Promise.resolve(true);
+  readonly #writes = new TaskQueue();
 
   private constructor(node: StartingNode, history: StartHistory, isStored: boolean) {
     this.#node = node;
@@ -111,7 +110,6 @@ export class RestartTracker {
 
   #store(history: StartHistory): Promise<boolean> {
     const { disk, id } = this.#node;
-    this.#written = this.#written.then(() => storeStarts(disk, id, history));
-    return this.#written;
+    return this.#writes.run(() => storeStarts(disk, id, history));
   }
 }
