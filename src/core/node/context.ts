@@ -25,8 +25,6 @@ export interface NodeContext {
     readonly isDiskFull: boolean;
     step(event: RaftEvent): void;
   };
-  /** See `FullDisk`. */
-  readonly fullDisk: { lackedSpace(retryMs?: number): void; report(cause?: string): void };
   /** See `LogFormat`. */
   readonly logFormat: {
     readonly abilities: bigint;
@@ -37,8 +35,6 @@ export interface NodeContext {
     sawTime(commitMs: number): void;
     store(): Promise<void>;
   };
-  /** See `MismatchRecord`. */
-  readonly mismatch: { found(index: number): void; store(): Promise<void> };
   readonly members: readonly Member[];
   /** The current leader according to the Raft core. */
   readonly leader: LeaderHint | undefined;

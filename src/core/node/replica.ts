@@ -120,6 +120,10 @@ export class Replica {
   readonly applied: IndexWaiters;
   /** Must be updated before `applied` advances, which answers the clients that wait for changes (TOLD). */
   readonly changedDatabases = new ChangedDatabases();
+  /** The names of the databases. Only this class changes it. */
+  readonly databases = new Set<string>();
+  /** Called when the staleness changes. Separate from the node's events, because that happens on every commit. */
+  readonly freshnessListeners = new Set<(freshness: Staleness) => void>();
   /** Estimate of the data's age from all the leader's messages, including heartbeats, which may have been delayed. */
   readonly #freshness = new Freshness();
   /** Proven age of the data, from the leader's read-index replies or this node's own confirmations of leadership. */
@@ -174,6 +178,14 @@ export class Replica {
     this.#catchUp ??= work.begin('applying the log', 'entries', committed - index);
   }
 
+  /** Called when the SQL thread has created or deleted databases. */
+  databasesChanged(changes: Iterable<readonly [name: string, exists: boolean]>): void {
+    for (const [name, exists] of changes) {
+      if (exists) this.databases.add(name);
+      else this.databases.delete(name);
+    }
+  }
+
   /** Called when a snapshot from the leader is both on disk and loaded into the state machine. */
   installed(info: SnapshotInfo, isRepair: boolean): void {
     if (!isRepair) this.outcomes.snapshot(info.index, info.term);
@@ -191,6 +203,10 @@ export class Replica {
     const committed = Math.max(this.#node.raft.commit, this.#leaderCommit);
     const ageMs = this.#node.options.clock.now() - this.#freshness.at(applied);
     return { applied, ageMs, lag: Math.max(0, committed - applied) };
+  }
+
+  reportFreshness(): void {
+    for (const listener of this.freshnessListeners) listener(this.staleness());
   }
 
   /** Maximum age of the data in ms, judged by read-index replies only, as heartbeats may have been long delayed. */

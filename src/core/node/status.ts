@@ -31,7 +31,7 @@ export function nodeStatus(
     commit: raft.commit,
     applied: parts.replica.applied.index,
     snapshotIndex: logIndex(log.snapshotIndex),
-    databases: [...parts.databases],
+    databases: [...parts.replica.databases],
     quarantined: raft.quarantined,
     diskFull: parts.fullDisk.isFull(),
     space: parts.space.report(),

@@ -5,6 +5,10 @@ import { WriteThrottle } from '../../../src/core/node/snapshots/write-throttle.t
 /** Adds a real `StorageMeter` and `WriteThrottle` to a stand-in for a node. */
 export function withMeter(standIn: object): CuttingNode {
   const node = standIn as CuttingNode;
-  const throttle = new WriteThrottle({ ...node, updateGate: () => undefined });
+  const throttle = new WriteThrottle({
+    ...node,
+    fullDisk: { lackedSpace: () => undefined },
+    updateGate: () => undefined,
+  });
   return { ...node, throttle, storage: new StorageMeter(node) };
 }

@@ -28,6 +28,7 @@ interface MonitoredNode extends NodeContext {
   readonly reads: ReadIndex;
   readonly otherMembers: OtherMembers;
   readonly epochs: { readonly isActive: boolean };
+  readonly fullDisk: { report(): void };
   readonly voterReach: { check(): void };
   readonly succession: { check(isDiskStalled: boolean): Promise<void> };
 }

@@ -48,6 +48,20 @@ export class ClusterName {
     return this.differs(this.#node.otherMembers.last(id)?.who?.cluster ?? '');
   }
 
+  /** Whether the node that has given this answer may belong to this cluster. Adopts the name that the leader reports. */
+  admit(answer: WhoResponse, address: string): boolean {
+    const { raft, notice, options } = this.#node;
+    if (this.differs(answer.cluster)) {
+      // Log a node of another cluster here only if it uses a member's id. `IncomingStream` logs any other such node.
+      if (this.isForeign(answer.id)) {
+        notice.log(foreignMember(answer, address, options.address), undefined, 'error');
+      }
+      return false;
+    }
+    if (answer.id === raft.leader && raft.log.lastIndex > 0) this.learn(answer.cluster);
+    return true;
+  }
+
   /** Called when a barrier (a new leader's first entry) is committed. Adopts the cluster name in it, if any. */
   committed(barrier: Uint8Array): void {
     if (barrier.length === NAMED_BYTES) this.learn(hexadecimal(barrier.subarray(PLAIN_BYTES)));
@@ -106,7 +120,7 @@ export class ClusterName {
   }
 }
 
-export function foreignMember({ id, cluster }: WhoResponse, address: string, own: string): string {
+function foreignMember({ id, cluster }: WhoResponse, address: string, own: string): string {
   return (
     `the node at ${address} has the id of member ${id} but belongs to another cluster (${cluster}), ` +
     'so this node exchanges no data with it. If it is meant to replace that member, ' +

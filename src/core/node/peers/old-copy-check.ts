@@ -26,8 +26,6 @@ const WAS_ONLY_VOTER =
   `To rejoin the cluster, ${REJOIN_ADVICE}`;
 
 interface CheckedNode extends DiallingNode {
-  readonly isDamaged: boolean;
-  readonly hasFollowed: boolean;
   readonly transport: { drop(): void };
   readonly streams: { end(peer: NodeId): void };
 }
@@ -40,6 +38,10 @@ interface CheckedNode extends DiallingNode {
 export class OldCopyCheck {
   readonly #node: CheckedNode;
   readonly #starts: RestartTracker;
+  /** True if the log on disk is missing or incomplete. The node then can never vote or acknowledge under its id. */
+  readonly isDamaged: boolean;
+  /** True if this process has known a leader since it started. */
+  #hasFollowed = false;
   /** For each member, the mark (a random id chosen at startup) of its current process, if known. */
   readonly #marks = new Map<NodeId, bigint>();
   /**
@@ -57,9 +59,10 @@ export class OldCopyCheck {
   #isReadmitting = false;
   #timer: Timer | undefined;
 
-  constructor(node: CheckedNode, starts: RestartTracker) {
+  constructor(node: CheckedNode, starts: RestartTracker, isDamaged: boolean) {
     this.#node = node;
     this.#starts = starts;
+    this.isDamaged = isDamaged;
   }
 
   get question(): WhoRequest {
@@ -70,7 +73,12 @@ export class OldCopyCheck {
   /** Call this when the configuration is known or has changed. */
   start(): void {
     if (this.#isSuspected || this.#node.stopping) return;
-    if (this.#starts.contradictedBy !== 0n && !this.#node.isDamaged) this.#pollMembers();
+    if (this.#starts.contradictedBy !== 0n && !this.isDamaged) this.#pollMembers();
+  }
+
+  /** This node now follows `leader`, or leads itself; 0n = none. */
+  follow(leader: NodeId): void {
+    this.#hasFollowed ||= leader !== 0n;
   }
 
   /** Whether node `id` has asked for this process's identity, which lets it detect an old copy of this node later. */
@@ -127,7 +135,7 @@ export class OldCopyCheck {
    * since it started, the old cluster never ended.
    */
   detectRebuiltCluster(answer: WhoResponse, address: string): boolean {
-    const { raft, notice, cluster, hasFollowed, stopping } = this.#node;
+    const { raft, notice, cluster, stopping } = this.#node;
     const { id } = this.#node.options;
     const { current, index } = raft.configurations;
     const wasMember = current.members.some(
@@ -138,7 +146,7 @@ export class OldCopyCheck {
     // Also compare the configuration indexes, because a starting node may not know its own cluster's name yet.
     const isLater = cluster.differs(answer.cluster) || answer.configurationIndex > index;
     const isRecovered = answer.lastIndex >= FIRST_RESTORED_INDEX && isLater;
-    if (!wasMember || !isOutside || !isRecovered || hasFollowed || stopping) return false;
+    if (!wasMember || !isOutside || !isRecovered || this.#hasFollowed || stopping) return false;
     this.#exclusionMessage =
       `the cluster at ${address} has continued without this node: ` +
       'that cluster was recovered after losing its majority, was restored from a backup, or has removed this node. ' +

@@ -49,7 +49,8 @@ export class Gate {
   readonly #unproven = new Set<GatedRequest>();
   /** Size of all held answers. Only this class changes it. */
   bytes = 0;
-  #full = false;
+  /** True from when `bytes` exceeds the limit until it has fallen to half of it. Only this class changes it. */
+  isFull = false;
   /** The newest entry that was committed in the current epoch. */
   #committed: Proof | undefined;
 
@@ -181,9 +182,9 @@ export class Gate {
     for (const batch of rows) bytes += batch.length;
     this.bytes += sign * bytes;
     assert(this.bytes >= 0, 'the byte count of pending responses became negative');
-    const full = this.#full ? this.bytes > this.#limitBytes / 2 : this.bytes > this.#limitBytes;
-    if (full === this.#full) return;
-    this.#full = full;
+    const full = this.isFull ? this.bytes > this.#limitBytes / 2 : this.bytes > this.#limitBytes;
+    if (full === this.isFull) return;
+    this.isFull = full;
     this.#onFull(full);
   }
 }

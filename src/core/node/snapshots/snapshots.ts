@@ -18,7 +18,11 @@ const LAST_CHECKPOINT_MS = 2_000;
 const SHORTENING_MS = 10_000;
 
 type Content = Uint8Array<ArrayBuffer>;
-type SnapshotNode = CuttingNode & SendingNode;
+type SnapshotNode = CuttingNode &
+  SendingNode & {
+    readonly fullDisk: { lackedSpace(retryMs: number): void };
+    readonly mismatch: { found(index: number): void; store(): Promise<void> };
+  };
 
 const done = (): Promise<void> => Promise.resolve();
 const STORED_ALREADY: SnapshotWriter = {

@@ -4,8 +4,8 @@ import { diskSpareBytes, type StorageFacts, shareBytes } from './policy.ts';
 /** Without spare space, the log still grows by a share of the working space in this time, so that DELETE gets through. */
 const TRICKLE_MS = 8_000;
 
-interface ThrottledNode
-  extends Pick<NodeContext, 'log' | 'raft' | 'options' | 'stopping' | 'fullDisk'> {
+interface ThrottledNode extends Pick<NodeContext, 'log' | 'raft' | 'options' | 'stopping'> {
+  readonly fullDisk: { lackedSpace(): void };
   /** Called when `holdsWriters` has changed. */
   updateGate(): void;
 }
