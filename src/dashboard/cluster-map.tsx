@@ -24,8 +24,8 @@ export function ClusterMap({ members, chosen, choose }: MapProps) {
   const shown = members.slice(0, SHOWN);
   const placed = shown.map((member, index): Placed => {
     if (shown.length === 1) return { member, x: 50, y: 50 };
-    const turn = shown.length === 2 ? Math.PI : -Math.PI / 2;
-    const angle = turn - (index * 2 * Math.PI) / shown.length;
+    const start = shown.length === 2 ? Math.PI : -Math.PI / 2;
+    const angle = start - (index * 2 * Math.PI) / shown.length;
     const isFlat = shown.length === 3;
     return {
       member,

@@ -3,11 +3,11 @@ const COMPLETED = 1;
 const PHASE = 2;
 const WROTE_LATE = 3;
 
-/** Values of `phase`, in their order. It is 0 while the program waits for its turn to start. */
-export const IN_TURN = 1;
+/** Values of `phase`, in their order. It is 0 while the program waits for the startup lock. */
+export const WITH_LOCK = 1;
 /** Still starting, but other instances may start too. */
-export const OUT_OF_TURN = 2;
-/** Out of turn, and listening since before it opened a database. That port may serve requests, or only health checks. */
+export const WITHOUT_LOCK = 2;
+/** Without the lock, and listening since before it opened a database. That port may serve requests, or only health checks. */
 export const MAY_SERVE = 3;
 export const STARTED = 4;
 
@@ -39,14 +39,14 @@ export class Activity {
       Atomics.compareExchange(this.counters, PHASE, earlier, phase);
   }
 
-  /** Whether the program has written while it was starting out of turn. */
+  /** Whether the program has written while it was starting without the lock. */
   get hasWrittenLate(): boolean {
     return Atomics.load(this.counters, WROTE_LATE) === 1;
   }
 
   noteWrite(): void {
     const { phase } = this;
-    if (phase >= OUT_OF_TURN && phase < STARTED) Atomics.store(this.counters, WROTE_LATE, 1);
+    if (phase >= WITHOUT_LOCK && phase < STARTED) Atomics.store(this.counters, WROTE_LATE, 1);
   }
 
   noteCompleted(): void {

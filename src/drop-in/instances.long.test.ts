@@ -7,11 +7,11 @@ import { formed, story } from '../../test/support/migrations/copies.ts';
 import { checkWrites, DriverConnection } from '../adapters/index.ts';
 import { createClient, type Database } from '../client/index.ts';
 import { CLAIMS_DATABASE, type QuorateError, randomBelow } from '../common/base/index.ts';
-import { Activity, IN_TURN, MAY_SERVE, OUT_OF_TURN, STARTED } from './activity.ts';
+import { Activity, MAY_SERVE, STARTED, WITH_LOCK, WITHOUT_LOCK } from './activity.ts';
 import { MigrationFence } from './guards/migration-fence.ts';
 import type { Databases } from './thread/instance-lock.ts';
 import { reasonToExit, Standby } from './thread/standby.ts';
-import { StartupTurn, TURN_LOST } from './thread/startup-turn.ts';
+import { STARTUP_LOCK_LOST, StartupLock } from './thread/startup-lock.ts';
 
 /* Turns, their fence and standby on simulated time. The oracle is what the program does when it runs alone. */
 
@@ -69,7 +69,7 @@ function instanceOn(world: World, host: string) {
     activity,
     warnings,
     below: (limit: number) => randomBelow(random, limit),
-    takeTurn: () => new StartupTurn(clock, warn).take(cluster, 'app', instance, Infinity),
+    takeTurn: () => new StartupLock(clock, warn).take(cluster, 'app', instance, Infinity),
     run: async (sql: string) => (await connection.execute(sql, [])).rows[0]?.[0],
     /** Freezes the process, or only its network. */
     async stall(ms: number): Promise<void> {
@@ -115,7 +115,7 @@ test.each(SEEDS.map((seed) => [seed, HISTORIES[seed % 2], seed % 4 < 2] as const
         if (fault !== 'starts out of turn') await takeTurn();
         if (!(await run(read))) {
           if (fault === 'stalls') await stall(20_000);
-          activity.enter(OUT_OF_TURN);
+          activity.enter(WITHOUT_LOCK);
           // Those that pause wake up together, as if they had waited for the same service.
           await world.sleep(5_000 - (world.scheduler.now() % 5_000));
           for (const sql of script) await run(sql);
@@ -155,7 +155,7 @@ test.each([
       };
       const pause = async (): Promise<void> => {
         if (fault === 'is slow') {
-          a.activity.enter(OUT_OF_TURN);
+          a.activity.enter(WITHOUT_LOCK);
           await world.sleep(10_000);
         }
         if (fault !== 'stalls') return;
@@ -167,19 +167,19 @@ test.each([
       await Promise.all([migrate(a, pause), b.takeTurn().then(() => migrate(b))]);
       await world.sleep(5_000);
       expect(await ask('SELECT price FROM item')).toBe(price);
-      expect([a.warnings, b.warnings]).toEqual([price === 500 ? [] : [TURN_LOST], []]);
+      expect([a.warnings, b.warnings]).toEqual([price === 500 ? [] : [STARTUP_LOCK_LOST], []]);
     }),
 );
 
 test.each([
-  ['is still starting', 5_000, [TURN_LOST]],
+  ['is still starting', 5_000, [STARTUP_LOCK_LOST]],
   ['has started', 20_000, []],
 ])('a write after the next turn gives a warning only while starting: it %s', (_, ms, warnings) =>
   story(1, async (world) => {
     await shop(world);
     const [a, b] = HOSTS.map((host) => instanceOn(world, host));
     await a.takeTurn();
-    a.activity.enter(OUT_OF_TURN);
+    a.activity.enter(WITHOUT_LOCK);
     await b.takeTurn();
     await world.sleep(ms);
     await a.run(SALE);
@@ -241,7 +241,7 @@ test.each(
   ),
 )('a starting instance cannot repeat %j after one that has started', (script, read) =>
   story(1, async (world) => {
-    expect(await repeat(world, [STARTED, OUT_OF_TURN], read, script)).toEqual(REFUSED);
+    expect(await repeat(world, [STARTED, WITHOUT_LOCK], read, script)).toEqual(REFUSED);
   }),
 );
 
@@ -253,7 +253,7 @@ test.each([
 ])('in phase %i, a repeated migration is refused or reported (%#)', (phase, scriptOf, outcome) =>
   story(1, async (world) => {
     const [[read, record]] = HISTORIES;
-    expect(await repeat(world, [IN_TURN, phase], read, scriptOf(record))).toEqual(outcome);
+    expect(await repeat(world, [WITH_LOCK, phase], read, scriptOf(record))).toEqual(outcome);
   }),
 );
 
@@ -281,9 +281,9 @@ test('reading the history again lifts the fence', () =>
   }));
 
 test.each([
-  ['SELECT id FROM applied', "INSERT INTO applied (name) VALUES ('sale')", OUT_OF_TURN],
-  ['SELECT * FROM meta', 'UPDATE meta SET value = value + 1', OUT_OF_TURN],
-  ['SELECT * FROM account_migrations', 'INSERT INTO account_migrations VALUES (1)', OUT_OF_TURN],
+  ['SELECT id FROM applied', "INSERT INTO applied (name) VALUES ('sale')", WITHOUT_LOCK],
+  ['SELECT * FROM meta', 'UPDATE meta SET value = value + 1', WITHOUT_LOCK],
+  ['SELECT * FROM account_migrations', 'INSERT INTO account_migrations VALUES (1)', WITHOUT_LOCK],
   ['SELECT * FROM schema_versions', 'INSERT INTO schema_versions VALUES (1)', STARTED],
   ['PRAGMA user_version', 'PRAGMA user_version = 7', STARTED],
 ])('workers that run %s and then %s are not refused in phase %i', (read, write, phase) =>
@@ -350,9 +350,9 @@ test('a turn, and the wait for one, end after five minutes', async () => {
       await world.sleep(1_000);
     }
     await world.sleep(295_000);
-    expect(phases()).toEqual([STARTED, IN_TURN, 0]);
+    expect(phases()).toEqual([STARTED, WITH_LOCK, 0]);
     await world.sleep(10_000);
-    expect(phases()).toEqual([STARTED, IN_TURN, OUT_OF_TURN]);
+    expect(phases()).toEqual([STARTED, WITH_LOCK, WITHOUT_LOCK]);
     await world.sleep(20_000);
     expect(phases()).toEqual([STARTED, STARTED, STARTED]);
   };

@@ -110,7 +110,7 @@ function chooseKept(older: readonly OwnFolder[], newest: Manifest, keep: number)
   const surplus = extras.slice(Math.max(1, Math.floor(keep / 4)) - (newest.isExtra ? 1 : 0));
   const preferred = intact.filter((folder) => !surplus.includes(folder));
   const kept = [...preferred, ...surplus].slice(0, keep - 1);
-  // A damaged backup does not count, but its other databases and its log are of use for as long as its turn lasts.
+  // A damaged backup does not count, but its other databases and its log are of use for as long as it is retained.
   const damaged = older
     .filter(({ files }) => files.has(MANIFEST))
     .slice(0, keep - 1)

@@ -1,5 +1,5 @@
 import { createHash, getFips } from 'node:crypto';
-import { setImmediate as nextTurn } from 'node:timers/promises';
+import { setImmediate as yieldToEventLoop } from 'node:timers/promises';
 import { AwsV4Signer } from 'aws4fetch';
 import { timeLimit } from '../../common/platform/index.ts';
 import type { S3Request, S3Response, S3Transport } from './s3-client.ts';
@@ -77,7 +77,7 @@ async function md5Header(body: Uint8Array): Promise<Readonly<Record<string, stri
   const hash = createHash('md5');
   for (let at = 0; at < body.length; at += MEGABYTE) {
     hash.update(body.subarray(at, at + MEGABYTE));
-    await nextTurn();
+    await yieldToEventLoop();
   }
   return { 'content-md5': hash.digest('base64') };
 }

@@ -59,7 +59,7 @@ export function firstBigint(rows: LocalResult['rows']): bigint | undefined {
   return rows.flat().find((value) => typeof value === 'bigint');
 }
 
-/** A read-only view of one committed database version. It is valid only until the next turn of the event loop. */
+/** A read-only view of one committed database version. It is valid only until the next iteration of the event loop. */
 export interface LocalView {
   readonly state: LocalState;
   query(query: LocalQuery): LocalResult;

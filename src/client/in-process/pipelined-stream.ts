@@ -9,12 +9,12 @@ import { BEGIN, REPORT_MS } from './progress-reports.ts';
 const SLOW_MS = 3;
 /**
  * The part of a wait for the write lock that a pipeline may make up for. It is small enough that a few instances, each
- * of which waits for the others, do not lengthen the leader's queue from one turn to the next.
+ * of which waits for the others, do not lengthen the leader's queue from one period to the next.
  */
 const CATCH_UP_SHARE = 0.25;
 
 /** One period in which a pipeline has the write lock. */
-interface Turn {
+interface LockPeriod {
   readonly clock: Clock;
   readonly askedAt: number;
   readonly grantedAt: number;
@@ -50,7 +50,7 @@ export class PipelinedStream implements LinkStream {
   #key = '';
   #stream: BorrowingStream | undefined;
   /** Set from the grant of the write lock, and passed on with the stream. Dropped if nobody is left waiting. */
-  #turn: Turn | undefined;
+  #period: LockPeriod | undefined;
   /** Lets the BEGIN of a waiting transaction go on. */
   #wake: (() => void) | undefined;
   /** Runs while the transaction is first: for `#reportQueue` until it has the write lock, then for `#watchPace`. */
@@ -124,7 +124,7 @@ export class PipelinedStream implements LinkStream {
     const askedAt = clock.now();
     if (this.#state === 'first') this.#reportQueue(stream, clock, askedAt);
     const begun = await stream.run(run, call).finally(() => this.#timer?.cancel());
-    if (this.#state === 'first') this.#turn = { clock, askedAt, grantedAt: clock.now() };
+    if (this.#state === 'first') this.#period = { clock, askedAt, grantedAt: clock.now() };
     return begun;
   }
 
@@ -143,9 +143,9 @@ export class PipelinedStream implements LinkStream {
     const outcome = next && stream.endPrivately(run, call);
     if (next === undefined || outcome === undefined) return undefined;
     next.#stream = stream;
-    next.#turn = this.#turn;
+    next.#period = this.#period;
     this.#stream = undefined;
-    this.#turn = undefined;
+    this.#period = undefined;
     this.close();
     return outcome;
   }
@@ -181,7 +181,7 @@ export class PipelinedStream implements LinkStream {
     this.#timer?.cancel();
     pipeline.delete(this);
     if (pipeline.size === 0) pipelines.delete(this.#key);
-    if (next === undefined) this.#turn = undefined;
+    if (next === undefined) this.#period = undefined;
     else {
       next.#state = 'first';
       next.#wake?.();
@@ -189,15 +189,15 @@ export class PipelinedStream implements LinkStream {
   }
 
   /**
-   * A pipeline has only one place in the leader's queue. If that queue is long, and each transaction ends its turn, one
-   * would commit for each pass through the queue. So after a turn that was short for its wait, some of the waiting
+   * A pipeline has only one place in the leader's queue. If that queue is long, and each transaction releases the lock, one
+   * would commit for each pass through the queue. So after a period that was short for its wait, some of the waiting
    * transactions leave the pipeline, in order, and take places of their own.
    */
-  #catchUp({ clock, askedAt, grantedAt }: Turn): void {
+  #catchUp({ clock, askedAt, grantedAt }: LockPeriod): void {
     const heldMs = Math.max(SLOW_MS, clock.now() - grantedAt);
     for (let left = (CATCH_UP_SHARE * (grantedAt - askedAt)) / heldMs; left >= 1; left--) {
       const next = this.#next();
-      if (next === undefined || next.#turn !== undefined) return;
+      if (next === undefined || next.#period !== undefined) return;
       next.#leave();
     }
   }
@@ -206,7 +206,7 @@ export class PipelinedStream implements LinkStream {
     this.#stream?.close();
     this.#leave();
     this.#state = 'over';
-    if (this.#turn !== undefined) this.#catchUp(this.#turn);
-    this.#turn = undefined;
+    if (this.#period !== undefined) this.#catchUp(this.#period);
+    this.#period = undefined;
   }
 }

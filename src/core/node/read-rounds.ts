@@ -41,7 +41,7 @@ export class ReadRounds {
     for (const asker of askers) asker(proof);
   }
 
-  /** Starts a heartbeat round after `times` turns of the event loop, so that more reads can arrive and share it. */
+  /** Starts a heartbeat round after `times` iterations of the event loop, so that more reads can arrive and share it. */
   #gather(times: number): void {
     if (this.#isGathering) return;
     this.#isGathering = true;

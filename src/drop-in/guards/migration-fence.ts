@@ -3,7 +3,7 @@ import { mayWrite, type TransactionCheck, type WriteCheck } from '../../adapters
 import type { Args, Database, Transaction } from '../../client/index.ts';
 import { type Clock, QuorateError } from '../../common/base/index.ts';
 import { sleep } from '../../common/platform/index.ts';
-import { type Activity, IN_TURN, MAY_SERVE, STARTED } from '../activity.ts';
+import { type Activity, MAY_SERVE, STARTED, WITH_LOCK } from '../activity.ts';
 import {
   historyReadBy,
   historyWrittenBy,
@@ -89,7 +89,7 @@ export class MigrationFence {
         ? execute()
         : this.#runPostponable(sql, execute));
     } finally {
-      // The turn may have run out during the statement.
+      // The startup lock may have expired during the statement.
       if (inTransaction || mayWrite(sql)) this.#activity.noteWrite();
     }
   }
@@ -107,9 +107,9 @@ export class MigrationFence {
     return await execute();
   }
 
-  /** A table with an ambiguous name is a history only if the program has read it in its turn. */
+  /** A table with an ambiguous name is a history only if the program has read it under the startup lock. */
   #asHistory(name: string | undefined): string | undefined {
-    if (name === undefined || !mayBeOrdinaryTable(name) || this.#activity.phase === IN_TURN)
+    if (name === undefined || !mayBeOrdinaryTable(name) || this.#activity.phase === WITH_LOCK)
       return name;
     return [...this.#reads.values()].some(({ history }) => history === name) ? name : undefined;
   }

@@ -17,7 +17,7 @@ export function noteJest(name: string): void {
 
 /**
  * Jest resolves and compiles modules by itself, so in its processes a driver's source is one line that asks Node's loader.
- * All test files of a process then share one replacement, and with it the turn and the embedded node.
+ * All test files of a process then share one replacement, and with it the startup lock and the embedded node.
  */
 export function replaceForJest(): void {
   Object.defineProperty(vm, Symbol.for(LOAD), {

@@ -18,7 +18,7 @@ import { BridgedConnection } from './bridged-connection.ts';
 import { ClusterAccess } from './cluster-access.ts';
 import { DatabaseFiles } from './database-files.ts';
 import { Standby } from './standby.ts';
-import { StartupTurn } from './startup-turn.ts';
+import { StartupLock } from './startup-lock.ts';
 
 /* The bridge's thread. It has the node or the client, and a `BridgedConnection` for each connection of the caller. */
 
@@ -31,7 +31,7 @@ type Handlers = {
 const { port, signals }: ThreadData = workerData;
 const connections = new Map<unknown, BridgedConnection>();
 const names = new DatabaseFiles();
-const turn = new StartupTurn(systemClock, (message) => report('warn', message));
+const startupLock = new StartupLock(systemClock, (message) => report('warn', message));
 const standby = new Standby(systemClock);
 const opened = new Set<string>();
 let access: ClusterAccess | undefined;
@@ -50,7 +50,7 @@ async function admit(file: ReplicatedFile): Promise<string> {
   const name = await names.admit(file, cluster);
   if (instance.standbyToken !== undefined)
     await standby.claim(cluster, name, instance.standbyToken, timeoutMs);
-  await turn.take(cluster, name, instance, timeoutMs);
+  await startupLock.take(cluster, name, instance, timeoutMs);
   if (settings.consistency === 'session' && !opened.has(name))
     await catchUp((await cluster.database(name)).database);
   opened.add(name);
@@ -86,7 +86,7 @@ const handlers: Handlers = {
   },
   async leave() {
     await standby.end();
-    await turn.end();
+    await startupLock.end();
   },
   stop: () => access?.close(),
 };

@@ -10,7 +10,7 @@ const LOOK_MS = 250;
 /** Without a pause, a waiter would check the lock after every commit of the holder. */
 const PAUSE_MS = 100;
 
-/** What turns and standby need of a `ClusterAccess`. */
+/** What the startup lock and the standby need of a `ClusterAccess`. */
 export interface Databases {
   /** Name of the database with the locks of the instances. */
   readonly locksDatabase: string;

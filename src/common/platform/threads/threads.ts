@@ -33,7 +33,7 @@ export interface Packing<Out, In> {
 }
 
 /**
- * One end of a `MessageChannel` as a Port. Messages posted in one event loop turn travel as one batch, because each
+ * One end of a `MessageChannel` as a Port. Messages posted in one event-loop iteration travel as one batch, because each
  * `postMessage` costs tens of microseconds. A ring buffer in shared memory would save a sixth of a round trip.
  */
 export class ThreadPort<Out, In> implements Port<Out, In> {
@@ -125,7 +125,7 @@ export class ThreadPort<Out, In> implements Port<Out, In> {
 }
 
 /** Number of messages that a same-thread port delivers in a row before the event loop gets to sockets and timers. */
-const DELIVERIES_PER_TURN = 64;
+const DELIVERIES_IN_A_ROW = 64;
 
 class LocalPort<Out, In> implements Port<Out, In> {
   readonly peer: LocalPort<In, Out>;
@@ -164,15 +164,15 @@ class LocalPort<Out, In> implements Port<Out, In> {
     this.#inbox.length = 0;
   }
 
-  /** Schedules delivery of queued messages: in a microtask, or after many messages in a later event loop turn. */
+  /** Schedules delivery of queued messages: in a microtask, or after many messages in a later event-loop iteration. */
   #schedule(): void {
     if (this.#scheduled || this.#inbox.length === 0 || this.#handler === undefined) return;
     this.#scheduled = true;
-    if (this.#delivered >= DELIVERIES_PER_TURN) setImmediate(() => this.#turn());
+    if (this.#delivered >= DELIVERIES_IN_A_ROW) setImmediate(() => this.#runAfterPause());
     else void RESOLVED.then(this.#run);
   }
 
-  #turn(): void {
+  #runAfterPause(): void {
     this.#delivered = 0;
     this.#run();
   }
@@ -184,7 +184,7 @@ class LocalPort<Out, In> implements Port<Out, In> {
         this.#delivered = 0;
       });
     }
-    while (this.#handler !== undefined && !this.#closed && this.#delivered < DELIVERIES_PER_TURN) {
+    while (this.#handler !== undefined && !this.#closed && this.#delivered < DELIVERIES_IN_A_ROW) {
       const message = this.#inbox.shift();
       if (message === undefined) return;
       this.#delivered++;

@@ -61,7 +61,7 @@ export class ShortReads {
 }
 
 /**
- * Collects the short reads that arrive in this and the next turn of the event loop, and runs them as one batch. A read
+ * Collects the short reads that arrive in this and the next iteration of the event loop, and runs them as one batch. A read
  * in a batch costs half as much as one that runs between socket events.
  */
 export class ReadBatcher {

@@ -20,8 +20,8 @@ import type {
 } from '../../contract.ts';
 import type { RequestContext } from '../request-context.ts';
 import type { RequestSession } from '../request-session.ts';
+import { QueuedRequest } from './queued-request.ts';
 import { type DraftServices, SqlTransaction } from './sql-transaction.ts';
-import { Turn } from './turn.ts';
 
 /**
  * A session that understands the SQL BEGIN CONCURRENT. It passes all other work on to the ordinary session inside it,
@@ -32,7 +32,7 @@ export class ConcurrentSession implements NodeSession {
   readonly #inner: RequestSession;
   readonly #services: DraftServices;
   /** The requests that are not answered or passed on yet. The first one is being served. */
-  readonly #turns: Turn[] = [];
+  readonly #queue: QueuedRequest[] = [];
   #transaction: SqlTransaction | undefined;
   /** Why the transaction has ended without its client. Everything fails until the client ends it too (M12). */
   #aborted: RequestFailure | undefined;
@@ -55,85 +55,85 @@ export class ConcurrentSession implements NodeSession {
 
   submit(request: NodeRequest, sink: AnswerSink): RunningRequest {
     const isOrdinary = this.#transaction === undefined && this.#aborted === undefined;
-    if (isOrdinary && this.#turns.length === 0 && !beginsConcurrent(request)) {
+    if (isOrdinary && this.#queue.length === 0 && !beginsConcurrent(request)) {
       this.#hasCounters ||= mayChangeCounters(request);
       return this.#inner.submit(request, sink);
     }
-    const turn = new Turn(request, sink, () => this.#context.clock.now());
-    if (this.#turns.push(turn) === 1) void this.#serveAll();
-    return turn;
+    const queued = new QueuedRequest(request, sink, () => this.#context.clock.now());
+    if (this.#queue.push(queued) === 1) void this.#serveAll();
+    return queued;
   }
 
   async #serveAll(): Promise<void> {
-    for (let turn = this.#turns.at(0); turn !== undefined; turn = this.#turns.at(0)) {
-      await this.#serve(turn);
-      this.#turns.shift();
+    for (let queued = this.#queue.at(0); queued !== undefined; queued = this.#queue.at(0)) {
+      await this.#serve(queued);
+      this.#queue.shift();
     }
   }
 
-  async #serve(turn: Turn): Promise<void> {
+  async #serve(queued: QueuedRequest): Promise<void> {
     const transaction = this.#transaction;
-    if (turn.request.work.action === 'describe') turn.passOn(this.#inner);
-    else if (this.#aborted !== undefined) this.#whileAborted(turn, this.#aborted);
-    else if (transaction !== undefined) await this.#continue(turn, transaction);
-    else if (beginsConcurrent(turn.request)) await this.#begin(turn);
-    else this.#passOn(turn);
+    if (queued.request.work.action === 'describe') queued.passOn(this.#inner);
+    else if (this.#aborted !== undefined) this.#whileAborted(queued, this.#aborted);
+    else if (transaction !== undefined) await this.#continue(queued, transaction);
+    else if (beginsConcurrent(queued.request)) await this.#begin(queued);
+    else this.#passOn(queued);
   }
 
-  #passOn(turn: Turn): void {
-    this.#hasCounters ||= mayChangeCounters(turn.request);
-    turn.passOn(this.#inner);
+  #passOn(queued: QueuedRequest): void {
+    this.#hasCounters ||= mayChangeCounters(queued.request);
+    queued.passOn(this.#inner);
   }
 
   /** A draft has neither the settings nor the temporary tables of a session. With those, BEGIN takes the write lock. */
-  async #begin(turn: Turn): Promise<void> {
+  async #begin(queued: QueuedRequest): Promise<void> {
     await this.#inner.whenIdle();
-    if (turn.isAbandoned) return;
-    if (!this.#inner.isPlain || !this.#context.node.isLeader || turn.request.inTransaction)
-      this.#passOn(turn);
+    if (queued.isAbandoned) return;
+    if (!this.#inner.isPlain || !this.#context.node.isLeader || queued.request.inTransaction)
+      this.#passOn(queued);
     else {
       this.#transaction = new SqlTransaction(
         this.#context,
         this.#services,
-        turn.request,
+        queued.request,
         this.#hasCounters ? this.#inner : undefined,
       );
-      controlDone(turn, logIndex(0), true);
+      controlDone(queued, logIndex(0), true);
     }
   }
 
-  async #continue(turn: Turn, transaction: SqlTransaction): Promise<void> {
-    const end = endOf(turn.request);
+  async #continue(queued: QueuedRequest, transaction: SqlTransaction): Promise<void> {
+    const end = endOf(queued.request);
     try {
       if (end === undefined) {
-        const reason = await transaction.run(turn);
+        const reason = await transaction.run(queued);
         if (reason === undefined) return;
-        await this.#replay(turn, transaction, reason);
-        this.#passOn(turn);
+        await this.#replay(queued, transaction, reason);
+        this.#passOn(queued);
       } else {
         const commits = end === 'commit' && transaction.script.hasWritten;
-        const index = commits ? await this.#replay(turn, transaction) : transaction.index;
+        const index = commits ? await this.#replay(queued, transaction) : transaction.index;
         if (!commits) this.#rollBack(transaction);
-        controlDone(turn, index, false);
+        controlDone(queued, index, false);
       }
     } catch (error) {
       const reason = failureOf(error);
       if (isDraftConflict(reason)) transaction.script.noteOutcome(true);
       this.#rollBack(transaction);
       if (end === undefined) this.#aborted = abortedBy(reason, this.#context.node.isLeader);
-      fail(turn, { ...reason, outcome: reason.outcome ?? 'rolled-back' });
+      fail(queued, { ...reason, outcome: reason.outcome ?? 'rolled-back' });
     }
   }
 
   /** Commits the transaction, or with a `lockReason` lets it go on in the inner session. Returns the log index. */
   async #replay(
-    turn: Turn,
+    queued: QueuedRequest,
     transaction: SqlTransaction,
     lockReason?: LockReason,
   ): Promise<LogIndex> {
     transaction.end();
     this.#hasCounters = true;
-    const { result } = await turn.ask(this.#inner, transaction.script.replayWork(lockReason));
+    const { result } = await queued.ask(this.#inner, transaction.script.replayWork(lockReason));
     if (result.kind === 'failed') {
       // The answer may have timed out although the inner session has got the write lock.
       if (result.inTransaction) this.#inner.giveUp(true);
@@ -150,11 +150,11 @@ export class ConcurrentSession implements NodeSession {
     this.#transaction = undefined;
   }
 
-  #whileAborted(turn: Turn, reason: RequestFailure): void {
-    const end = endOf(turn.request);
+  #whileAborted(queued: QueuedRequest, reason: RequestFailure): void {
+    const end = endOf(queued.request);
     if (end !== undefined) this.#aborted = undefined;
-    if (end === 'rollback') controlDone(turn, logIndex(0), false);
-    else fail(turn, reason);
+    if (end === 'rollback') controlDone(queued, logIndex(0), false);
+    else fail(queued, reason);
   }
 
   progress(progress: TransactionProgress): void {
@@ -162,7 +162,7 @@ export class ConcurrentSession implements NodeSession {
   }
 
   close(): void {
-    for (const turn of this.#turns) turn.isAbandoned = true;
+    for (const queued of this.#queue) queued.isAbandoned = true;
     if (this.#transaction !== undefined) this.#rollBack(this.#transaction);
     this.#inner.close();
   }
@@ -185,13 +185,13 @@ function endOf(request: NodeRequest): 'commit' | 'rollback' | undefined {
   return plainEnd(sqlOf(request));
 }
 
-function controlDone(turn: Turn, index: LogIndex, inTransaction: boolean): void {
-  const results = turn.request.format === 'dqlite' ? [] : [NO_RESULT];
-  turn.end({ kind: 'done', index, results, inTransaction });
+function controlDone(queued: QueuedRequest, index: LogIndex, inTransaction: boolean): void {
+  const results = queued.request.format === 'dqlite' ? [] : [NO_RESULT];
+  queued.end({ kind: 'done', index, results, inTransaction });
 }
 
-function fail(turn: Turn, reason: RequestFailure): void {
-  turn.end({ kind: 'failed', failure: reason, results: [], inTransaction: false });
+function fail(queued: QueuedRequest, reason: RequestFailure): void {
+  queued.end({ kind: 'failed', failure: reason, results: [], inTransaction: false });
 }
 
 /** Unless it is a conflict, a retryable TX_ABORTED tells a client that its connection is lost with the leadership. */

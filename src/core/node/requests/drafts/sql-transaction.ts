@@ -32,7 +32,7 @@ import {
 import { errorOf } from '../../../machine/index.ts';
 import type { AnswerSink, NodeRequest, NodeSession } from '../../contract.ts';
 import type { RequestContext } from '../request-context.ts';
-import { requestWith, type Turn } from './turn.ts';
+import { type QueuedRequest, requestWith } from './queued-request.ts';
 
 const READ_COUNTERS = {
   action: 'statement',
@@ -83,8 +83,8 @@ export class SqlTransaction {
   }
 
   /** Runs a request in the draft and answers it, or returns why it needs the write lock. What it throws ends the transaction. */
-  async run(turn: Turn): Promise<LockReason | undefined> {
-    const { work, format } = turn.request;
+  async run(queued: QueuedRequest): Promise<LockReason | undefined> {
+    const { work, format } = queued.request;
     if (work.action !== 'statement' && work.action !== 'script') return 'script';
     const texts = work.action === 'script' ? splitStatements(work.sql) : [work.sql];
     // The statements of a script share one list of parameters, which only running them can divide.
@@ -96,31 +96,31 @@ export class SqlTransaction {
     const reason = isFull ? 'size' : this.script.lockReason(given);
     if (reason !== undefined) return reason;
     try {
-      const recorded = await this.#runInDraft(turn, given);
+      const recorded = await this.#runInDraft(queued, given);
       if (typeof recorded === 'string') return recorded;
-      this.#answer(turn, work, recorded);
+      this.#answer(queued, work, recorded);
     } catch (error) {
       const failure = failureOf(error);
       if (isDraftConflict(failure) || !texts.every((sql) => classify(sql).isRead)) throw error;
-      turn.end({ kind: 'failed', failure, results: [], inTransaction: true });
+      queued.end({ kind: 'failed', failure, results: [], inTransaction: true });
     }
     return undefined;
   }
 
   async #runInDraft(
-    turn: Turn,
+    queued: QueuedRequest,
     given: readonly Step[],
   ): Promise<readonly RecordedStep[] | LockReason> {
-    const before = await this.#counterSteps(turn);
+    const before = await this.#counterSteps(queued);
     const { script } = this;
     for (let asked = script.ticketRequest(given); asked; asked = script.ticketRequest(given))
-      script.accept(await this.#takeTicket(turn, asked));
+      script.accept(await this.#takeTicket(queued, asked));
     const steps = [...before, ...script.withTicket(given)];
     const hasDraft = this.#hasDraft;
     // After a failure, the pages must be built again.
     this.#hasDraft = false;
-    let answer = hasDraft ? await this.#ask(turn, steps, false) : GONE;
-    if (answer.kind === 'gone') answer = await this.#ask(turn, steps, true);
+    let answer = hasDraft ? await this.#ask(queued, steps, false) : GONE;
+    if (answer.kind === 'gone') answer = await this.#ask(queued, steps, true);
     if (answer.kind !== 'ran') return answer.kind === 'needs-lock' ? answer.reason : 'size';
     this.#hasDraft = true;
     const recorded = this.script.record(steps, answer, this.index);
@@ -129,17 +129,17 @@ export class SqlTransaction {
   }
 
   /** Returns what must run before the first statement, so that it sees the counters of the client's session. */
-  async #counterSteps(turn: Turn): Promise<readonly Step[]> {
+  async #counterSteps(queued: QueuedRequest): Promise<readonly Step[]> {
     if (this.#withCounters === undefined || !this.script.isEmpty) return [];
-    const { result, rows } = await turn.ask(this.#withCounters, READ_COUNTERS);
+    const { result, rows } = await queued.ask(this.#withCounters, READ_COUNTERS);
     if (result.kind === 'failed') throw errorOf(result.failure);
     const context = { counters: countersIn(rowIn(rows)) };
     const parameters = { ...READ_COUNTERS.parameters, context };
     return [{ sql: COUNTERS_QUERY, parameters, rows: 'drop', format: 'extension' }];
   }
 
-  async #takeTicket(turn: Turn, request: TicketRequest): Promise<Ticket> {
-    const { result, rows } = await turn.ask(this.#services, ticketWork(request));
+  async #takeTicket(queued: QueuedRequest, request: TicketRequest): Promise<Ticket> {
+    const { result, rows } = await queued.ask(this.#services, ticketWork(request));
     if (result.kind === 'failed') throw errorOf(result.failure);
     return parseTicket(String(rowIn(rows)[0]));
   }
@@ -151,8 +151,8 @@ export class SqlTransaction {
     this.#services.submit(requestWith(this.#begin, ticketWork(request)), IGNORED);
   }
 
-  async #ask(turn: Turn, steps: readonly Step[], begins: boolean): Promise<DraftAnswer> {
-    const { result, rows } = await turn.ask(this.#session, this.script.draftWork(steps, begins));
+  async #ask(queued: QueuedRequest, steps: readonly Step[], begins: boolean): Promise<DraftAnswer> {
+    const { result, rows } = await queued.ask(this.#session, this.script.draftWork(steps, begins));
     if (result.kind === 'failed') throw errorOf(result.failure);
     this.index = result.index;
     const [blob] = rowIn(rows);
@@ -160,21 +160,21 @@ export class SqlTransaction {
     return decodeDraftAnswer(blob);
   }
 
-  #answer(turn: Turn, work: TextWork, steps: readonly RecordedStep[]): void {
+  #answer(queued: QueuedRequest, work: TextWork, steps: readonly RecordedStep[]): void {
     const results: StatementResult[] = [];
     for (const [statementIndex, step] of steps.entries()) {
       const { failure: failed, result, rows, writes } = step.first;
       if (failed !== undefined) {
         const reason = work.action === 'script' ? { ...failed, statementIndex } : failed;
-        turn.end({ kind: 'failed', failure: reason, results, inTransaction: true });
+        queued.end({ kind: 'failed', failure: reason, results, inTransaction: true });
         return;
       }
-      for (const batch of rows) turn.sink.rows(batch);
+      for (const batch of rows) queued.sink.rows(batch);
       // A dqlite client gets its connection's counters, which only a write changes.
       if (writes || step.format !== 'dqlite')
         results.push({ ...result, lastInsertRowid: reportedRowid(step) });
     }
-    turn.end({ kind: 'done', index: this.index, results, inTransaction: true });
+    queued.end({ kind: 'done', index: this.index, results, inTransaction: true });
   }
 
   #charge(bytes: number): void {

@@ -14,7 +14,7 @@ interface Answer {
 }
 
 /** A client's request in a `ConcurrentSession`. Other requests may run on its behalf before it is answered or passed on. */
-export class Turn implements RunningRequest {
+export class QueuedRequest implements RunningRequest {
   readonly request: NodeRequest;
   readonly sink: AnswerSink;
   readonly #now: () => number;
