@@ -57,7 +57,7 @@ function instanceOn(world: World, host: string) {
   const connection = new DriverConnection({
     database,
     settleOutcomes: true,
-    replaysTransactions: true,
+    resumesTransactions: true,
     guard: {
       run: ({ inTransaction }, sql, execute) => fence.run(database, sql, inTransaction, execute),
     },

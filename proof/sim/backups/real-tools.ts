@@ -3,8 +3,8 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { gunzipSync, gzipSync } from 'node:zlib';
-import { replayLog } from '../../../src/backups/restore/replay-log.ts';
 import { findRestorePoint } from '../../../src/backups/restore/restore-point.ts';
+import { rollForward } from '../../../src/backups/restore/roll-forward.ts';
 import { openSource } from '../../../src/backups/storage/catalogue.ts';
 import { decryptedPath } from '../../../src/backups/storage/encrypted-files.ts';
 import {
@@ -56,7 +56,7 @@ export class RealTools implements BackupTools {
           throw new QuorateError('BACKUP_DAMAGED', `${path} is damaged`);
         files.push(await decryptedPath(path, temporary, encryptionKey));
       }
-      const restored = stop ? Object.values(await replayLog(backup, files, stop)) : files;
+      const restored = stop ? Object.values(await rollForward(backup, files, stop)) : files;
       return new Set(restored.flatMap((path) => this.#idsIn(readFileSync(path))));
     } finally {
       rmSync(temporary, { recursive: true });

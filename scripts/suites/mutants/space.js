@@ -26,8 +26,8 @@ export const space = [
     patches: [
       [
         'core/node/snapshots/policy.ts',
-        'const REPLAY_FACTOR_MAX = 48;',
-        'const REPLAY_FACTOR_MAX = 1e9;',
+        'const RECOVERY_FACTOR_MAX = 48;',
+        'const RECOVERY_FACTOR_MAX = 1e9;',
       ],
     ],
     directed: ['core/node/snapshots/policy.test.ts', 'bounds the replay'],

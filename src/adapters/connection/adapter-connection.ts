@@ -26,7 +26,7 @@ import { type AdapterTransaction, openSavepoint } from './adapter-transaction.ts
 import { CallOrder } from './call-order.ts';
 import { copiedTable, droppedTable } from './copied-table.ts';
 import { boundArguments } from './driver-parameters.ts';
-import { ReplayingTransaction } from './replaying-transaction.ts';
+import { ResumableTransaction } from './resumable-transaction.ts';
 import { isDatabase, KEYS_OFF, mayChangeState, SessionState } from './session-state.ts';
 import {
   type AdapterResult,
@@ -53,8 +53,8 @@ export interface ConnectionSettings {
   /** Throws if no transaction may begin without the write lock. */
   readonly admitConcurrent?: (() => void) | undefined;
   readonly settleOutcomes?: boolean | undefined;
-  /** Whether transactions are `ReplayingTransaction`s, which always settle their outcomes. */
-  readonly replaysTransactions?: boolean | undefined;
+  /** Whether transactions are `ResumableTransaction`s, which always settle their outcomes. */
+  readonly resumesTransactions?: boolean | undefined;
   /** Whether the library passes a failed ROLLBACK on to the application. Only then can it be pipelined. */
   readonly reportsFailedRollback?: boolean | undefined;
   /** Whether an unknown name in double quotes is a string, as in most builds of SQLite. */
@@ -337,12 +337,12 @@ export class AdapterConnection {
     mode: BeginMode,
     lockReason?: BeginOptions['lockReason'],
   ): Promise<AdapterTransaction> {
-    this.#begun()?.transaction.forgoReplay();
+    this.#begun()?.transaction.stopRecording();
     const outside = this.#begun()?.transaction.handle ?? this.#outside;
     if ('savepoint' in outside) return openSavepoint(outside);
-    const { database, transaction = {}, isReadOnly, replaysTransactions } = this.#settings;
-    const replays =
-      replaysTransactions === true && isDatabase(database) && !outside.session.hasUnrepeatableState;
+    const { database, transaction = {}, isReadOnly, resumesTransactions } = this.#settings;
+    const isResumable =
+      resumesTransactions === true && isDatabase(database) && !outside.session.hasUnrepeatableState;
     const attempt = () =>
       outside.database.begin(
         isReadOnly === true ? 'read' : mode,
@@ -350,7 +350,7 @@ export class AdapterConnection {
         routeOf(outside.session, 'BEGIN'),
       );
     const first = await attempt();
-    return replays ? new ReplayingTransaction(first.handle, database, attempt) : first;
+    return isResumable ? new ResumableTransaction(first.handle, database, attempt) : first;
   }
 
   /** As in SQLite, a savepoint outside of a transaction begins one, and releasing that savepoint commits it. */
@@ -415,7 +415,7 @@ export class AdapterConnection {
     this.#state = IDLE;
     this.#isUnfinished = false;
     this.#copied = undefined;
-    begun?.transaction.forgoReplay();
+    begun?.transaction.stopRecording();
     await begun?.transaction.handle.rollback();
   }
 
@@ -460,7 +460,7 @@ export class AdapterConnection {
         () => this.#isExclusive(sql),
         () => {
           begun = this.#begun();
-          begun?.transaction.forgoReplay();
+          begun?.transaction.stopRecording();
           const outside = begun?.transaction.handle ?? this.#outside;
           if ('savepoint' in outside) return open(outside);
           return outside.database.repeat(options ?? {}, routeOf(outside.session, sql), open);

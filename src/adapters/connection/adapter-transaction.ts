@@ -67,8 +67,8 @@ export class AdapterTransaction<D extends object = Row> {
     }
   }
 
-  /** Must be called before a caller reads or rolls back through `handle`, which a `ReplayingTransaction` cannot see. */
-  forgoReplay(): void {}
+  /** Must be called before a caller reads or rolls back through `handle`, which a `ResumableTransaction` cannot see. */
+  stopRecording(): void {}
 
   /** Goes on in another transaction of the client, in which the same statements have run. */
   protected continueIn(handle: Transaction<D>): void {
@@ -78,7 +78,7 @@ export class AdapterTransaction<D extends object = Row> {
 
   /** Rolls back for a caller that only cleans up, and so need not learn that a pipelined read was not confirmed. */
   abandon(): Promise<void> {
-    this.forgoReplay();
+    this.stopRecording();
     return this.handle.rollback().catch(() => undefined);
   }
 

@@ -54,7 +54,7 @@ export class TransactionRecord {
   }
 
   /** Runs the answered statements again, and returns whether all answers are the same. Throws if `transaction` ends. */
-  async replayIn(transaction: Transaction): Promise<boolean> {
+  async rerunIn(transaction: Transaction): Promise<boolean> {
     for (const { sql, args, options, answer } of this.#statements) {
       if (answer === undefined) continue;
       const outcome = await transaction.execute(sql, args, options).catch((error: unknown) => {

@@ -10,7 +10,7 @@ export interface LogStop extends LogPoint {
 }
 
 /**
- * Returns where a restore stops replaying the Raft log: at `at`, or without `at` at the log's end. It never stops before
+ * Returns where a restore stops applying the Raft log: at `at`, or without `at` at the log's end. It never stops before
  * the index at which the backup finished copying, since only from there on are the databases consistent with each
  * other. Returns undefined if the stored log ends before that index. Throws BACKUP_DAMAGED, and BACKUP_NOT_FOUND if it
  * is unknown which writes to the databases that `isWanted` selects were made before `at`.

@@ -11,9 +11,9 @@ import { temporaryFailure } from '../storage/temporary-directory.ts';
 import type { ChosenSource } from './choose-cluster.ts';
 import { fillNewDirectory } from './new-directory.ts';
 import type { LoggedBackup } from './read-log.ts';
-import { replayLog } from './replay-log.ts';
 import { restoreDatabases } from './restore-databases.ts';
 import { findRestorePoint, type RestorePoint } from './restore-point.ts';
+import { rollForward } from './roll-forward.ts';
 
 const PARALLEL = 8;
 /** If the archived log has not reached a time this close to the present, it probably will in a moment. */
@@ -53,7 +53,7 @@ export interface RestoredBackup extends RestoreResult {
 }
 
 /**
- * Like `restoreCluster`, but restores a scheduled backup: verifies its checksums and replays the Raft log stored with
+ * Like `restoreCluster`, but restores a scheduled backup: verifies its checksums and applies the Raft log stored with
  * it. Throws the errors of `restoreCluster`, and BACKUP_NOT_FOUND, BACKUP_DAMAGED, S3_FAILED, OPTIONS.
  */
 export async function restoreBackup(options: RestoreBackupOptions): Promise<RestoredBackup> {
@@ -205,7 +205,7 @@ function checkReached({ manifest, chain }: LoggedBackup, at: number): void {
   );
 }
 
-/** Decrypts a backup's files and replays its Raft log on them. */
+/** Decrypts a backup's files and applies its Raft log to them. */
 async function databasesAt(
   { backup, stop }: RestorePoint,
   fetched: string[],
@@ -218,7 +218,7 @@ async function databasesAt(
   );
   if (stop === undefined)
     return Object.fromEntries(manifest.databases.map(({ name }, i) => [name, files[i]]));
-  return await replayLog(backup, files, stop, isWanted);
+  return await rollForward(backup, files, stop, isWanted);
 }
 
 async function damagedAmong(

@@ -13,14 +13,14 @@ import { type ChosenSource, chooseCluster } from './choose-cluster.ts';
 import { type LogStop, logPointAt } from './log-point.ts';
 import { isoOf, type LoggedBackup, type LogPoint, lastKnownTime } from './read-log.ts';
 
-/** What a restore uses: a backup, and how far to replay the Raft log that is stored with it. */
+/** What a restore uses: a backup, and how far to apply the Raft log that is stored with it. */
 export interface RestorePoint {
   readonly backup: LoggedBackup;
   /** End of the part of the log to apply; undefined = apply none. */
   readonly stop: LogPoint | undefined;
   readonly notes: readonly string[];
   /**
-   * Fallback for a backup with a damaged file: reaches the same point in time from the previous backup, by replaying
+   * Fallback for a backup with a damaged file: reaches the same point in time from the previous backup, by applying
    * more of the Raft log. Throws `DamagedFiles` if the stored log does not reach far enough.
    */
   fallBack(lost: LostFiles): Promise<RestorePoint>;
@@ -76,7 +76,7 @@ export async function findRestorePoint(
   const notesWith = (stop: LogStop): string[] => [...notes, ...(stop.notes ?? [])];
 
   /**
-   * Tries to reach the requested time by replaying the Raft log on the previous backup instead of the chosen one. This
+   * Tries to reach the requested time by applying the Raft log to the previous backup instead of the chosen one. This
    * can work because the log was copied without a break while the chosen backup was being made.
    */
   const earlier = async (): Promise<RestorePoint | undefined> => {

@@ -66,7 +66,7 @@ export function endOf({ manifest, last }: Archive): LogEnd {
 
 /**
  * Returns the last entry that every database has after a restore, if the log of the backup ends at `end`. A log that
- * ends before all databases had been copied is not replayed.
+ * ends before all databases had been copied is not applied.
  */
 export function restorableIndex({ index, logAfter = 0 }: Manifest, end: number): number {
   return end >= index ? end : logAfter;

@@ -48,13 +48,13 @@ export interface Manifest extends BackupName {
   /** Address of the member that made the backup. */
   readonly node: string;
   readonly databases: readonly BackedUpDatabase[];
-  /** Index after which Raft entries are stored with the backup, to be replayed on its files; undefined = none are. */
+  /** Index after which Raft entries are stored with the backup, to be applied to its files; undefined = none are. */
   readonly logAfter?: number | undefined;
   /** Names of databases that were deleted during the backup, before they were copied. */
   readonly deleted?: readonly string[] | undefined;
   /** Id of the key that encrypts the files and the log. Undefined if there is none, or an older release wrote them. */
   readonly keyId?: string | undefined;
-  /** True if the backup was made outside the schedule, because the previous one was damaged, or its log had a gap or could not be replayed. */
+  /** True if the backup was made outside the schedule, because the previous one was damaged, or its log had a gap or could not be applied. */
   readonly isExtra?: boolean | undefined;
 }
 

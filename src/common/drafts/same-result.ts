@@ -1,4 +1,4 @@
-/* The one definition of "the same result", for concurrent transactions and for the replays of the drop-in drivers. */
+/* The one definition of "the same result", for concurrent transactions and for those that the drop-in drivers resume after a failover. */
 import { isBytes, type RequestFailure, type Value } from '../base/index.ts';
 import {
   type ConnectionCounters,

@@ -75,9 +75,9 @@ export interface NodeStatus extends ProgramReport {
   readonly mismatch?: MismatchReport | undefined;
   /** On a leader: how far the commit time of new writes is ahead of its clock, if it is. */
   readonly commitAheadMs?: number | undefined;
-  /** The last entry that did not fit this replica, or that of a follower. No earlier backup can be replayed beyond it. */
+  /** The last entry that did not fit this replica, or that of a follower. No earlier backup can be rolled forward beyond it. */
   readonly mismatchIndex?: number | undefined;
-  /** After a conversion to log format 1: no entry after this one has format 2, which older releases cannot replay. */
+  /** After a conversion to log format 1: no entry after this one has format 2, which older releases cannot apply. */
   readonly convertedIndex?: number | undefined;
   /** Recent evidence that this node makes progress, from which its health is judged. */
   readonly health: HealthEvidence;

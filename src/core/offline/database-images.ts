@@ -1,5 +1,5 @@
 import { must, PAGE_SIZE_BYTES } from '../../common/base/index.ts';
-import type { ReplayedState, StoredDatabase } from './replay-state.ts';
+import type { RecoveredState, StoredDatabase } from './recover-state.ts';
 
 const CHUNK_PAGES = 64;
 
@@ -14,7 +14,7 @@ export interface PageChunk {
  * Yields all pages of each database in order: from the base state, or as the log has changed them. Throws LOG_DAMAGED,
  * DISK_FAILED, DiskError.
  */
-export async function* databaseImages(state: ReplayedState): AsyncGenerator<PageChunk> {
+export async function* databaseImages(state: RecoveredState): AsyncGenerator<PageChunk> {
   const older = baseImages(state);
   try {
     for (const database of state.databases) {
@@ -42,7 +42,7 @@ export async function* databaseImages(state: ReplayedState): AsyncGenerator<Page
 async function* baseImages({
   base,
   databases,
-}: ReplayedState): AsyncGenerator<Uint8Array, undefined> {
+}: RecoveredState): AsyncGenerator<Uint8Array, undefined> {
   const ranges = new Map(
     databases.map(({ name, overlay }) => [name, { next: 1, last: overlay.basePages }]),
   );

@@ -7,7 +7,7 @@ export {
   removeLog,
 } from '../log/index.ts';
 export { databaseImages, type PageChunk } from './database-images.ts';
-export { FileReplay } from './file-replay.ts';
+export { LogApplier } from './log-applier.ts';
 export { ScratchSpace } from './overlay.ts';
 export {
   type DirectoryContent,

@@ -51,7 +51,7 @@ export class LogSurvey {
       for (const number of outline.pageNumbers) pages.add(number);
       this.#deltaPages.set(outline.database, pages);
     } catch (error) {
-      // The replay reports the entry, if it gets there.
+      // Recovery reports the entry, if it gets there.
       if (!(error instanceof DecodeError)) throw error;
     }
   }

@@ -1,5 +1,5 @@
 import { must, PAGE_SIZE_BYTES, type TemporaryFile } from '../../common/base/index.ts';
-import type { ReplayDisk } from './file-replay.ts';
+import type { ApplierDisk } from './log-applier.ts';
 import type { PagedFile } from './write-back-cache.ts';
 
 /** 32 MiB. */
@@ -91,8 +91,8 @@ export class Overlay implements PagedFile {
   }
 }
 
-/** The files of a replay that must not change the directory. */
-export class Overlays implements ReplayDisk {
+/** The files of a `LogApplier` that must not change the directory. */
+export class Overlays implements ApplierDisk {
   readonly #space: ScratchSpace;
   readonly #files = new Map<string, Overlay>();
 

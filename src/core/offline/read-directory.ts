@@ -14,7 +14,7 @@ import {
 } from '../log/index.ts';
 import { type BaseState, EMPTY_STATE, isIntact } from './base-states.ts';
 import type { KnownConfiguration } from './log-survey.ts';
-import { type ReplayedState, type ReplayOptions, replayState } from './replay-state.ts';
+import { type RecoveredState, type RecoveryOptions, recoverState } from './recover-state.ts';
 import { findSources, type Sources } from './sources.ts';
 
 /** Log entries that a directory once had, and that the databases lack because of damage. */
@@ -27,7 +27,7 @@ export interface MissingEntries {
 }
 
 /** The newest state of the databases that the intact parts of a directory yield. */
-export interface DirectoryContent extends ReplayedState {
+export interface DirectoryContent extends RecoveredState {
   readonly sources: Sources;
   /** What a starting node would find; undefined = it would refuse to start. */
   readonly loaded: LoadedDirectory | undefined;
@@ -43,7 +43,7 @@ export interface DirectoryContent extends ReplayedState {
   readonly members: readonly Member[];
 }
 
-export interface ReadOptions extends ReplayOptions {
+export interface ReadOptions extends RecoveryOptions {
   /** The node that owns the directory. */
   readonly id?: NodeId | undefined;
   readonly committedOnly?: boolean | undefined;
@@ -99,7 +99,7 @@ export function missingText({ first, last, mayBeMore }: MissingEntries): string 
 
 /** This does not depend on signs of damage, since a file that is gone may have left none. */
 function doubtAbout(
-  { base, lastIndex }: ReplayedState,
+  { base, lastIndex }: RecoveredState,
   { unconfirmedFrom }: Sources,
 ): string | undefined {
   if (unconfirmedFrom === undefined || lastIndex < Math.max(unconfirmedFrom, base.index + 1))
@@ -127,14 +127,14 @@ async function loadFromCheckpoint(
 }
 
 interface Choice {
-  readonly state: ReplayedState;
+  readonly state: RecoveredState;
   readonly usableIndex: number;
   /** The damage in the most promising base state that could not be used. */
   readonly rejected: QuorateError | undefined;
 }
 
 /**
- * Replays from the intact base state from which the log leads furthest. The checkpoint comes last among equals, because
+ * Recovers from the intact base state from which the log leads furthest. The checkpoint comes last among equals, because
  * a running node may overwrite its pages.
  */
 async function newestState(sources: Sources, options: ReadOptions): Promise<Choice> {
@@ -152,7 +152,7 @@ async function newestState(sources: Sources, options: ReadOptions): Promise<Choi
     if (best !== undefined && reach <= best.usableIndex) break;
     const end =
       options.committedOnly === true ? lastCommitted(sources, base, reach, options.id) : reach;
-    const state = await replayState(base, end, sources, options).catch(returnDamage);
+    const state = await recoverState(base, end, sources, options).catch(returnDamage);
     if (state instanceof QuorateError) rejected ??= state;
     else if (state.lastIndex === end) return { state, usableIndex: reach, rejected };
     else if (state.lastIndex > (best?.usableIndex ?? -1))

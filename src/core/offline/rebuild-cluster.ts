@@ -14,7 +14,7 @@ import { DirectoryView, finishRecovery, replaceLog } from '../log/index.ts';
 import { databaseImages } from './database-images.ts';
 import type { ScratchSpace } from './overlay.ts';
 import { readDirectory } from './read-directory.ts';
-import type { ReplayedState } from './replay-state.ts';
+import type { RecoveredState } from './recover-state.ts';
 import { refused } from './survivors.ts';
 
 export interface RebuildOptions {
@@ -70,7 +70,7 @@ export async function rebuildCluster(disk: Disk, options: RebuildOptions): Promi
 
 async function* snapshotOf(
   view: DirectoryView,
-  state: ReplayedState,
+  state: RecoveredState,
   progress: RebuildOptions['progress'],
 ): AsyncGenerator<Uint8Array> {
   const totalPages = state.databases.reduce((sum, { pages }) => sum + pages, 0);

@@ -117,7 +117,7 @@ async function open(path: string | undefined, mustExist: boolean): Promise<Opene
     guard: new DatabaseGuard(database, file),
     reportBusy: activity.reporter(),
     settleOutcomes: true,
-    replaysTransactions: true,
+    resumesTransactions: true,
     admitBackup: (copy) => admitBackup(copy, name),
     close: () => database.close(),
   };

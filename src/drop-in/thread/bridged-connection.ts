@@ -94,7 +94,7 @@ export class BridgedConnection {
       guard: this.#guard,
       reportBusy: 'path' in source ? new Activity(source.instance.activity).reporter() : undefined,
       settleOutcomes,
-      replaysTransactions: settleOutcomes,
+      resumesTransactions: settleOutcomes,
       alwaysLocks: true,
       isReadOnly,
       allowsQuotedStrings,

@@ -50,7 +50,7 @@ export class CheckedConnection {
     this.#connection = new AdapterConnection({
       database: actor.database,
       settleOutcomes,
-      replaysTransactions: settleOutcomes && actor.number % 2 === 0,
+      resumesTransactions: settleOutcomes && actor.number % 2 === 0,
       transaction: { mode: actor.number % 4 === 1 ? 'concurrent' : 'write' },
     });
   }

@@ -4,7 +4,7 @@ import type { NodeContext } from '../context.ts';
 
 /**
  * Remembers the last entry that did not fit this replica, or that of a follower, until a later backup exists (M33).
- * After the repair, nothing else in the directory shows that the archived log cannot be replayed.
+ * After the repair, nothing else in the directory shows that the archived log cannot be applied.
  */
 export class MismatchRecord {
   readonly #node: NodeContext;

@@ -5,7 +5,7 @@ import type { Cut } from '../machine-calls.ts';
 import { CutTask, type CuttingNode, pause, reportFailure } from './cut-task.ts';
 import {
   isCheckpointDue,
-  isReplayLong,
+  isRecoveryLong,
   outdatedBytes,
   type StorageFacts,
   shareBytes,
@@ -25,7 +25,7 @@ const SHORTEN_PAUSE_MS = 250;
 const FAILED = 'could not write a checkpoint to the page file (quorate-pages)';
 const REFUSED = 'the checkpoint file could not be replaced; the next checkpoint will try again';
 
-/** Periodically writes changed pages to the page file in the background, so that a restart replays little log. */
+/** Periodically writes changed pages to the page file in the background, so that a restart reapplies little log. */
 export class Checkpointer extends CutTask {
   /** Applied index from which a checkpoint is due regardless of the policy. */
   #dueIndex = Number.POSITIVE_INFINITY;
@@ -79,7 +79,7 @@ export class Checkpointer extends CutTask {
   async prepareRestart(): Promise<void> {
     // The backlog counts from the start of a running checkpoint, so it is short only if that one finishes.
     await this.running;
-    if (!isReplayLong(this.node.storage.facts())) return;
+    if (!isRecoveryLong(this.node.storage.facts())) return;
     if (this.#mayBegin()) this.#occupy(this.#run(false));
     await this.running;
   }

@@ -11,18 +11,18 @@ import type { SnapshotThresholds } from '../options.ts';
 
 /** The open segment, two prepared ones, and the one that a snapshot covers only in part. */
 const FIXED_SEGMENTS = 4;
-/** However short an entry is, it takes memory and time to replay. So it counts as at least this many bytes of log. */
+/** However short an entry is, it takes memory and time to reapply. So it counts as at least this many bytes of log. */
 const ENTRY_BYTES_MIN = 256;
-/** A checkpoint pays once a restart would replay this many changes for each page that the checkpoint has to write. */
+/** A checkpoint pays once a restart would reapply this many changes for each page that the checkpoint has to write. */
 const CHANGES_PER_PAGE = 12;
 /** Whatever a checkpoint costs, it is due when the changed pages add up to this multiple of `checkpointBytes`. */
-const REPLAY_FACTOR_MAX = 48;
+const RECOVERY_FACTOR_MAX = 48;
 
 /** What has been applied since a checkpoint or snapshot. */
 export interface Backlog {
   readonly entries: number;
   readonly logBytes: number;
-  /** Size of the changed pages, counted once for each entry. The time of a replay depends on it in any log format. */
+  /** Size of the changed pages, counted once for each entry. The time of a recovery depends on it in any log format. */
   readonly changedBytes: number;
   /** Size of the distinct changed pages. */
   readonly dirtyBytes: number;
@@ -110,7 +110,7 @@ export function outdatedBytes({ files, dataBytes }: StorageFacts): number {
 }
 
 /** Whether a restart would take noticeably longer than it does right after a checkpoint. */
-export function isReplayLong({ thresholds, files, sinceCheckpoint }: StorageFacts): boolean {
+export function isRecoveryLong({ thresholds, files, sinceCheckpoint }: StorageFacts): boolean {
   return sinceCheckpoint.changedBytes >= Math.max(thresholds.checkpointBytes, files.tableBytes);
 }
 
@@ -125,8 +125,8 @@ export function isCheckpointDue(facts: StorageFacts, isTakingSnapshot: boolean):
   if (logBytes >= Math.max(checkpointBytes, tableBytes)) return true;
   // The page file holds both versions of each dirty page for a while.
   if (dirtyBytes >= shareBytes(facts)) return true;
-  const paysAt = Math.min(CHANGES_PER_PAGE * dirtyBytes, REPLAY_FACTOR_MAX * checkpointBytes);
-  return isReplayLong(facts) && changedBytes >= paysAt + CHANGES_PER_PAGE * tableBytes;
+  const paysAt = Math.min(CHANGES_PER_PAGE * dirtyBytes, RECOVERY_FACTOR_MAX * checkpointBytes);
+  return isRecoveryLong(facts) && changedBytes >= paysAt + CHANGES_PER_PAGE * tableBytes;
 }
 
 /**

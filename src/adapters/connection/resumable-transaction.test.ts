@@ -4,7 +4,7 @@ import { databaseHandleOf } from '../../../dist/client/index.js';
 import { QuorateError, type QuorateNode } from '../../../dist/index.js';
 import { startTestNode } from '../../../test/support/adapters/test-node.ts';
 
-/* When a replay must succeed or fail. proof/sim/adapters and test/process/drop-in/failover.test.ts meet real faults. */
+/* When a transaction must be resumed, and when not. proof/sim/adapters and test/process/drop-in/failover.test.ts meet real faults. */
 
 const LOST = { code: 'CONNECTION_LOST', outcome: 'rolled-back' };
 let node: QuorateNode;
@@ -18,11 +18,11 @@ afterAll(() => node.close());
 
 /** An open transaction that has inserted 'mine'. */
 async function begin() {
-  const database = node.database(`replay-${++number}`);
+  const database = node.database(`resumed-${++number}`);
   await database.executeMultiple(
     'create table own (x); create table t (x unique); insert into t values (1)',
   );
-  const settings = { database, settleOutcomes: true, replaysTransactions: true };
+  const settings = { database, settleOutcomes: true, resumesTransactions: true };
   const connection = new AdapterConnection(settings);
   const run = (sql: string, ...values: unknown[]) => connection.execute(sql, values);
   await run('begin');
@@ -35,7 +35,7 @@ async function begin() {
   return { database, connection, run, lose, stored };
 }
 
-test('savepoints, failed statements and the original bytes of a parameter are replayed', async () => {
+test('savepoints, failed statements and the original bytes of a parameter are run again', async () => {
   const { database, run, lose, stored } = await begin();
   const buffer = Buffer.from('ab');
   await run('insert into own values (cast(? as text))', buffer);
@@ -87,7 +87,7 @@ test('a transaction that SQLite has rolled back does not come back', async () =>
   expect(await stored()).toEqual([]);
 });
 
-test('a rollback during the replay ends the new transaction too', async () => {
+test('a rollback during the rerun ends the new transaction too', async () => {
   const { database, run, lose } = await begin();
   lose();
   const next = await database.transaction('write');

@@ -4,7 +4,7 @@ import { isKnownCommand } from '../../common/wire/index.ts';
 import type { IntactLog } from '../log/index.ts';
 import { headerPages } from '../pages/index.ts';
 import type { BaseState } from './base-states.ts';
-import { FileReplay } from './file-replay.ts';
+import { LogApplier } from './log-applier.ts';
 import type { LogSurvey } from './log-survey.ts';
 import { type Overlay, Overlays, ScratchSpace } from './overlay.ts';
 
@@ -15,7 +15,7 @@ export interface StoredDatabase {
 }
 
 /** The databases that result from a base state and the log after it. */
-export interface ReplayedState {
+export interface RecoveredState {
   readonly base: BaseState;
   /** First those of the base state in its order, then the others in the order of their creation. */
   readonly databases: readonly StoredDatabase[];
@@ -26,7 +26,7 @@ export interface ReplayedState {
   readonly failure: QuorateError | undefined;
 }
 
-export interface ReplayOptions {
+export interface RecoveryOptions {
   /** Holds the pages that the log changes, for as long as the result is used. Default: memory. */
   readonly scratch?: ScratchSpace | undefined;
   /** The only database to read. Default: all. */
@@ -36,34 +36,34 @@ export interface ReplayOptions {
 }
 
 /** Applies the entries up to `end`, which must all be intact, to a state. Throws LOG_DAMAGED if that is damaged. */
-export async function replayState(
+export async function recoverState(
   base: BaseState,
   end: number,
   { log, survey }: { readonly log: IntactLog; readonly survey: LogSurvey },
-  { scratch = new ScratchSpace(), database: only, sizesOnly }: ReplayOptions,
-): Promise<ReplayedState> {
+  { scratch = new ScratchSpace(), database: only, sizesOnly }: RecoveryOptions,
+): Promise<RecoveredState> {
   const isWanted = (name: string): boolean => only === undefined || name === only;
   const overlays = new Overlays(scratch);
   const isKept = sizesOnly === true ? survey.isInDelta : undefined;
-  const replay = new FileReplay(overlays, (name) => !isWanted(name), isKept);
+  const applier = new LogApplier(overlays, (name) => !isWanted(name), isKept);
   const sizes = new Map<string, number>();
   for await (const { database, number, image } of base.pages(isWanted)) {
     const overlay = await overlays.open(fileOf(database));
     if (number === 1) sizes.set(database, headerPages(image));
     const isInOrder = number === overlay.basePages + 1;
     if (isInOrder) overlay.basePages++;
-    // A snapshot can only be read from its start, so copy the pages now that the replay will ask for.
+    // A snapshot can only be read from its start, so copy the pages now that the applier will ask for.
     if (!isInOrder || survey.isInDelta(database, number)) overlay.put(number, image);
   }
   for (const [name, pages] of sizes) {
     (await overlays.open(fileOf(name))).resize(pages);
     // A size of 0 means that the database was deleted when the snapshot was taken, but not removed yet.
-    if (pages > 0) await replay.add(name, fileOf(name), pages);
+    if (pages > 0) await applier.add(name, fileOf(name), pages);
   }
-  const reached = await applyLog(replay, log, base, end);
-  await replay.flush();
+  const reached = await applyLog(applier, log, base, end);
+  await applier.flush();
   const databases: StoredDatabase[] = [];
-  for (const [name, file] of replay.files) {
+  for (const [name, file] of applier.files) {
     const overlay = await overlays.open(file);
     databases.push({ name, pages: overlay.pages, overlay });
   }
@@ -75,11 +75,11 @@ function fileOf(database: string): string {
 }
 
 async function applyLog(
-  replay: FileReplay,
+  applier: LogApplier,
   log: IntactLog,
   base: BaseState,
   end: number,
-): Promise<Omit<ReplayedState, 'base' | 'databases'>> {
+): Promise<Omit<RecoveredState, 'base' | 'databases'>> {
   let { index: lastIndex, term: lastTerm } = base;
   let isNewer = false;
   try {
@@ -88,7 +88,7 @@ async function applyLog(
       for (const entry of entries.slice(lastIndex + 1 - first, end + 1 - first)) {
         isNewer = entry.type === 'command' && !isKnownCommand(entry.data);
         if (entry.type === 'configuration') decodeConfiguration(entry.data);
-        await replay.apply({ first: lastIndex + 1, entries: [entry] });
+        await applier.apply({ first: lastIndex + 1, entries: [entry] });
         lastIndex++;
         lastTerm = entry.term;
       }

@@ -12,19 +12,19 @@ import { isRepeatable, wasIdle } from './failover.ts';
 import { mayChangeState } from './session-state.ts';
 import { TransactionRecord } from './transaction-record.ts';
 
-const REPLAYS_MAX = 5;
+const RERUNS_MAX = 5;
 
 /**
  * A transaction that outlasts a failover if its statements, run again on the new leader, give the same results. The
  * application would then have done the same there, so it is as if the transaction had begun after the failover.
  * Otherwise the interrupted call fails with its own error, and `handle` stays the one that was rolled back.
  */
-export class ReplayingTransaction extends AdapterTransaction {
+export class ResumableTransaction extends AdapterTransaction {
   readonly #begin: () => Promise<AdapterTransaction>;
-  /** Undefined once the transaction cannot be replayed. */
+  /** Undefined once the transaction cannot be resumed. */
   #record: TransactionRecord | undefined = new TransactionRecord();
   #runningCalls = 0;
-  #replays = 0;
+  #reruns = 0;
 
   /** `begin` begins another transaction like that of `handle`. */
   constructor(
@@ -38,7 +38,7 @@ export class ReplayingTransaction extends AdapterTransaction {
 
   override async execute(sql: string, args: Args = [], options?: CallOptions): Promise<ResultSet> {
     // The connection would give the new transaction this state from its beginning.
-    if (mayChangeState(sql)) this.forgoReplay();
+    if (mayChangeState(sql)) this.stopRecording();
     const statement = this.#record?.add(sql, args, options);
     if (statement === undefined) return await super.execute(sql, args, options);
     try {
@@ -46,11 +46,11 @@ export class ReplayingTransaction extends AdapterTransaction {
       this.#record?.answered(statement, result);
       return result;
     } catch (error) {
-      if (this.handle.closed || !(error instanceof QuorateError)) this.forgoReplay();
+      if (this.handle.closed || !(error instanceof QuorateError)) this.stopRecording();
       else this.#record?.answered(statement, error);
       throw error;
     } finally {
-      if (this.#record?.isTooLarge === true) this.forgoReplay();
+      if (this.#record?.isTooLarge === true) this.stopRecording();
     }
   }
 
@@ -58,12 +58,12 @@ export class ReplayingTransaction extends AdapterTransaction {
     statements: readonly BatchStatement[],
     options?: CallOptions,
   ): Promise<ResultSet[]> {
-    this.forgoReplay();
+    this.stopRecording();
     return super.batch(statements, options);
   }
 
   override executeMultiple(sql: string, options?: CallOptions): Promise<void> {
-    this.forgoReplay();
+    this.stopRecording();
     return super.executeMultiple(sql, options);
   }
 
@@ -71,11 +71,11 @@ export class ReplayingTransaction extends AdapterTransaction {
     try {
       await this.#outlasting(() => super.commit());
     } finally {
-      this.forgoReplay();
+      this.stopRecording();
     }
   }
 
-  override forgoReplay(): void {
+  override stopRecording(): void {
     this.#record = undefined;
   }
 
@@ -87,8 +87,8 @@ export class ReplayingTransaction extends AdapterTransaction {
           return await call();
         } catch (error) {
           if (!this.handle.closed) throw error;
-          if (hasLostLeader(error) && (await this.#replay())) continue;
-          this.forgoReplay();
+          if (hasLostLeader(error) && (await this.#resume())) continue;
+          this.stopRecording();
           throw error;
         }
       }
@@ -98,19 +98,19 @@ export class ReplayingTransaction extends AdapterTransaction {
   }
 
   /** Several interrupted calls could not be kept in their order. */
-  #mayReplay(): boolean {
+  #mayResume(): boolean {
     return this.#record !== undefined && this.#runningCalls === 1;
   }
 
   /** Returns whether the transaction is open again. */
-  async #replay(): Promise<boolean> {
-    while (this.#mayReplay() && this.#replays++ < REPLAYS_MAX) {
+  async #resume(): Promise<boolean> {
+    while (this.#mayResume() && this.#reruns++ < RERUNS_MAX) {
       const next = await this.#begin().catch(() => undefined);
       if (next === undefined) return false;
       try {
-        const isSame = await this.#record?.replayIn(next.handle);
+        const isSame = await this.#record?.rerunIn(next.handle);
         // The application may have rolled back or made another call meanwhile.
-        if (isSame !== true || !this.#mayReplay()) return false;
+        if (isSame !== true || !this.#mayResume()) return false;
         this.continueIn(next.handle);
         return true;
       } catch (error) {

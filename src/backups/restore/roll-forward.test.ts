@@ -18,7 +18,7 @@ import { DirectoryStorage } from '../storage/directory-storage.ts';
 import { logFileName, logOf } from '../storage/log-files.ts';
 import { backupName, type Manifest } from '../storage/manifest.ts';
 import { logPointAt } from './log-point.ts';
-import { replayLog } from './replay-log.ts';
+import { rollForward } from './roll-forward.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'quorate-replay-'));
 afterAll(() => rmSync(root, { recursive: true, force: true }));
@@ -83,7 +83,7 @@ async function stateAt(
   const isWanted = (database: string): boolean => database === 'app';
   const stop = await logPointAt(backup, at, isWanted);
   if (stop === undefined) return undefined;
-  const { app } = await replayLog(backup, [join(folder, 'app.sqlite')], stop, isWanted);
+  const { app } = await rollForward(backup, [join(folder, 'app.sqlite')], stop, isWanted);
   return readFileSync(app).at(-1);
 }
 

@@ -12,7 +12,7 @@ import {
   term,
 } from '../../common/base/index.ts';
 import { encodeFrames } from '../../common/wire/index.ts';
-import { FileReplay } from './file-replay.ts';
+import { LogApplier } from './log-applier.ts';
 
 /** Pages by number, from 1; each is identified by the number that fills it. */
 type Databases = ReadonlyMap<string, readonly number[]>;
@@ -23,11 +23,11 @@ function image(pageNumber: number, fill: number, pages: number): Uint8Array {
   return bytes;
 }
 
-async function found(disk: Disk, replay: FileReplay): Promise<Databases> {
-  await replay.flush();
+async function found(disk: Disk, applier: LogApplier): Promise<Databases> {
+  await applier.flush();
   const sizes = new Map((await disk.list()).map(({ name, sizeBytes }) => [name, sizeBytes]));
   const databases = new Map<string, readonly number[]>();
-  for (const [name, fileName] of replay.files) {
+  for (const [name, fileName] of applier.files) {
     const bytes = new Uint8Array(sizes.get(fileName) ?? 0);
     await (await disk.open(fileName, 'read')).read(0, bytes);
     const pages = Array.from({ length: bytes.length / PAGE_SIZE_BYTES }, (_, i) => {
@@ -50,43 +50,43 @@ test.each(Array.from({ length: 60 }, (_, seed) => seed))(
     while (!log[begin].isWhole) begin++;
     // Each database is copied at a different moment.
     const disk = new SimulatedDisk({ random });
-    const replay = new FileReplay(disk.mount(), (name) => name === 'left out');
+    const applier = new LogApplier(disk.mount(), (name) => name === 'left out');
     let copiedTo = begin;
     for (const name of log[begin].after.keys()) {
       copiedTo += randomBelow(random, 10);
       const images = log[copiedTo].after.get(name);
       if (images === undefined) {
-        replay.skipUntilDeleted(name);
+        applier.skipUntilDeleted(name);
         continue;
       }
       disk.put(`${name}.sqlite`, new Uint8Array(Buffer.concat(images)));
       // Older backups do not record the index of a copy. Their entries hold whole pages, which may be applied twice.
-      await replay.add(name, `${name}.sqlite`, images.length, format === 1 ? 0 : copiedTo + 1);
+      await applier.add(name, `${name}.sqlite`, images.length, format === 1 ? 0 : copiedTo + 1);
     }
     const end = copiedTo + randomBelow(random, log.length - copiedTo);
     for (let at = begin + 1; at <= end; at++) {
-      await replay.apply({ first: at + 1, entries: [log[at].entry] });
-      if (randomBelow(random, 10) === 0) await replay.flush();
+      await applier.apply({ first: at + 1, entries: [log[at].entry] });
+      if (randomBelow(random, 10) === 0) await applier.flush();
     }
-    await replay.flush();
+    await applier.flush();
     const files = await filesOf(disk.mount());
     const result = new Map(
-      [...replay.files].map(([name, file]) => [name, [must(files.get(file))]]),
+      [...applier.files].map(([name, file]) => [name, [must(files.get(file))]]),
     );
     expect(digests(result)).toEqual(digests(log[end].after));
-    await replay.close();
+    await applier.close();
   },
 );
 
 test('the file of a database in a backup does not clash with that of a database which the log creates', async () => {
   const disk = new SimulatedDisk({ random: new SeededRandom(1) });
-  const replay = new FileReplay(disk.mount(), () => false);
+  const applier = new LogApplier(disk.mount(), () => false);
   disk.put('new-1.sqlite', image(1, 7, 1));
-  await replay.add('new-1', 'new-1.sqlite', 1);
+  await applier.add('new-1', 'new-1.sqlite', 1);
   const data = encodeFrames('other', [1], (_, target) => target.set(image(1, 8, 1)));
-  await replay.apply({ first: 1, entries: [{ term: term(1), type: 'command', data }] });
-  expect(sorted(await found(disk.mount(), replay))).toEqual({ 'new-1': [7], other: [8] });
-  await replay.close();
+  await applier.apply({ first: 1, entries: [{ term: term(1), type: 'command', data }] });
+  expect(sorted(await found(disk.mount(), applier))).toEqual({ 'new-1': [7], other: [8] });
+  await applier.close();
 });
 
 test('entries of a database that the backup lacks are skipped until the log deletes it', async () => {
@@ -95,11 +95,11 @@ test('entries of a database that the backup lacks are skipped until the log dele
     return { term: term(1), type: 'command', data: encodeFrames('one', [page], copy) };
   };
   const disk = new SimulatedDisk({ random: new SeededRandom(1) }).mount();
-  const replay = new FileReplay(disk, () => false);
-  replay.skipUntilDeleted('one');
-  await replay.apply({ first: 1, entries: [frames(2, 1, 2), frames(1, 2, 2)] });
-  expect(replay.files.size).toBe(0);
-  await replay.apply({ first: 1, entries: [frames(1, 3, 0), frames(1, 4, 1)] });
-  expect(await found(disk, replay)).toEqual(new Map([['one', [4]]]));
-  await replay.close();
+  const applier = new LogApplier(disk, () => false);
+  applier.skipUntilDeleted('one');
+  await applier.apply({ first: 1, entries: [frames(2, 1, 2), frames(1, 2, 2)] });
+  expect(applier.files.size).toBe(0);
+  await applier.apply({ first: 1, entries: [frames(1, 3, 0), frames(1, 4, 1)] });
+  expect(await found(disk, applier)).toEqual(new Map([['one', [4]]]));
+  await applier.close();
 });

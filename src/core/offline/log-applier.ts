@@ -17,25 +17,25 @@ const WAITING = 'unfinished-transaction';
 /** Prefix of the numbered files for databases that the log creates. */
 const CREATED = 'created-database-';
 
-/** The part of a `Disk` that a replay needs. */
-export interface ReplayDisk {
+/** The part of a `Disk` that a `LogApplier` needs. */
+export interface ApplierDisk {
   open(name: string, mode: OpenMode): Promise<PagedFile>;
 }
 
-interface Replayed {
+interface DatabaseFile {
   readonly fileName: string;
   readonly file: PagedFile;
-  /** The last log entry that the file contained before the replay. */
+  /** The last log entry that the file contained at first. */
   readonly index: number;
   pages: number;
 }
 
 /** Applies log entries in place to database files (fsm.md §4), for restores and for the offline tools. */
-export class FileReplay {
-  readonly #disk: ReplayDisk;
+export class LogApplier {
+  readonly #disk: ApplierDisk;
   readonly #isLeftOut: (name: string) => boolean;
   readonly #isKept: (name: string, pageNumber: number) => boolean;
-  readonly #databases = new Map<string, Replayed>();
+  readonly #databases = new Map<string, DatabaseFile>();
   /** Databases that were deleted before the backup could copy them. Their entries are skipped up to the deletion. */
   readonly #untilDeleted = new Set<string>();
   readonly #cache = new WriteBackCache();
@@ -49,7 +49,7 @@ export class FileReplay {
    * that are written with `isKept`, which must select all pages of deltas.
    */
   constructor(
-    disk: ReplayDisk,
+    disk: ApplierDisk,
     isLeftOut: (name: string) => boolean,
     isKept: (name: string, pageNumber: number) => boolean = () => true,
   ) {
@@ -168,7 +168,7 @@ export class FileReplay {
     }
   }
 
-  async #create(name: string): Promise<Replayed> {
+  async #create(name: string): Promise<DatabaseFile> {
     const fileName = `${CREATED}${++this.#made}`;
     const file = await this.#disk.open(fileName, 'create');
     const database = { fileName, file, pages: 0, index: 0 };

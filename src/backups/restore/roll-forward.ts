@@ -2,17 +2,17 @@ import { constants, copyFile, stat } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { CLAIMS_DATABASE, DecodeError, PAGE_SIZE_BYTES } from '../../common/base/index.ts';
 import { openDisk } from '../../common/platform/index.ts';
-import { FileReplay } from '../../core/offline/index.ts';
+import { LogApplier } from '../../core/offline/index.ts';
 import { temporaryFailure } from '../storage/temporary-directory.ts';
 import { damaged, type LoggedBackup, type LogPoint, runsOf } from './read-log.ts';
 
 /**
- * Replays a backup's log on its databases, up to the point `stop`. `files` are local copies of the databases, in the
+ * Applies a backup's log to its databases, up to the point `stop`. `files` are local copies of the databases, in the
  * order of the manifest. Resolves to the resulting file for each database name; the originals in the backup stay
  * unchanged. `isWanted` selects among the databases in the log.
  * If the log is damaged, throws BACKUP_DAMAGED with the last moment that can be restored.
  */
-export async function replayLog(
+export async function rollForward(
   backup: LoggedBackup,
   files: readonly string[],
   stop: LogPoint,
@@ -21,15 +21,15 @@ export async function replayLog(
   const { chain, manifest, temporary } = backup;
   const needed = chain.slice(0, chain.findIndex(({ last }) => last >= stop.last) + 1);
   const isLeftOut = (name: string): boolean => name === CLAIMS_DATABASE || !isWanted(name);
-  const replay = new FileReplay(await openDisk(temporary), isLeftOut);
+  const applier = new LogApplier(await openDisk(temporary), isLeftOut);
   try {
     for (const [i, { name, index }] of manifest.databases.entries()) {
       const { size } = await stat(files[i]);
       const file = join(temporary, basename(files[i]));
       if (file !== files[i]) await copyFile(files[i], file, constants.COPYFILE_FICLONE);
-      await replay.add(name, basename(file), size / PAGE_SIZE_BYTES, index);
+      await applier.add(name, basename(file), size / PAGE_SIZE_BYTES, index);
     }
-    for (const name of manifest.deleted ?? []) replay.skipUntilDeleted(name);
+    for (const name of manifest.deleted ?? []) applier.skipUntilDeleted(name);
     let done: LogPoint = { last: manifest.logAfter ?? 0, time: manifest.time };
     let term = 0;
     for await (const run of runsOf(backup, needed, () => done)) {
@@ -45,7 +45,7 @@ export async function replayLog(
       }
       const entries = run.entries.slice(skipped, stop.last + 1 - run.first);
       if (entries.length === 0) continue;
-      await replay.apply({ first: done.last + 1, entries }).catch((error: unknown) => {
+      await applier.apply({ first: done.last + 1, entries }).catch((error: unknown) => {
         if (!(error instanceof DecodeError)) throw error;
         const what = `the archived log cannot be decoded at or after entry ${run.first}: ${error.message}`;
         // The entry may have a commit time before `done.time`, so only an index is sure to leave it out.
@@ -55,12 +55,12 @@ export async function replayLog(
       const last = done.last + entries.length;
       done = { last, time: last < manifest.index ? manifest.time : run.time };
     }
-    await replay.flush();
-    const databases = [...replay.files].map(([name, file]) => [name, join(temporary, file)]);
+    await applier.flush();
+    const databases = [...applier.files].map(([name, file]) => [name, join(temporary, file)]);
     return Object.fromEntries(databases);
   } catch (error) {
     throw temporaryFailure(error, dirname(temporary));
   } finally {
-    await replay.close();
+    await applier.close();
   }
 }
