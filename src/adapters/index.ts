@@ -4,7 +4,6 @@ export {
   checkWrites,
   claimWrites,
   type ExecuteOptions,
-  fenceWrites,
   hasUnversionedMarkers,
   MARKER_TABLE,
   mayWrite,
@@ -12,6 +11,7 @@ export {
   runScript,
   type TransactionCheck,
   type WriteCheck,
+  writeWithToken,
 } from './connection/index.ts';
 export {
   DriverConnection,

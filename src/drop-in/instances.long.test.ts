@@ -8,12 +8,12 @@ import { checkWrites, DriverConnection } from '../adapters/index.ts';
 import { createClient, type Database } from '../client/index.ts';
 import { CLAIMS_DATABASE, type QuorateError, randomBelow } from '../common/base/index.ts';
 import { Activity, MAY_SERVE, STARTED, WITH_LOCK, WITHOUT_LOCK } from './activity.ts';
-import { MigrationFence } from './guards/migration-fence.ts';
+import { MigrationGuard } from './guards/migration-guard.ts';
 import type { Databases } from './thread/instance-lock.ts';
 import { reasonToExit, Standby } from './thread/standby.ts';
 import { STARTUP_LOCK_LOST, StartupLock } from './thread/startup-lock.ts';
 
-/* Turns, their fence and standby on simulated time. The oracle is what the program does when it runs alone. */
+/* The startup lock, the guard of migrations and the standby on simulated time. The oracle is what the program does when it runs alone. */
 
 const SEEDS = Array.from({ length: process.env.THOROUGH ? 16 : 4 }, (_, at) => at + 1);
 const HOSTS = ['a', 'b', 'c'];
@@ -52,14 +52,14 @@ function instanceOn(world: World, host: string) {
   const activity = new Activity();
   const warnings: string[] = [];
   const warn = (text: string) => warnings.push(text);
-  const fence = new MigrationFence(clock, activity, warn);
-  checkWrites(database, fence.checkFor(database));
+  const guard = new MigrationGuard(clock, activity, warn);
+  checkWrites(database, guard.checkFor(database));
   const connection = new DriverConnection({
     database,
     settleOutcomes: true,
     resumesTransactions: true,
     guard: {
-      run: ({ inTransaction }, sql, execute) => fence.run(database, sql, inTransaction, execute),
+      run: ({ inTransaction }, sql, execute) => guard.run(database, sql, inTransaction, execute),
     },
   });
   const instance = { lineage: [host], standbyToken: undefined, activity: activity.counters };
@@ -268,7 +268,7 @@ test.each([
   }),
 );
 
-test('reading the history again lifts the fence', () =>
+test('reading the history again lifts the refusal', () =>
   story(1, async (world) => {
     await shop(world);
     const [a, b] = HOSTS.map((host) => instanceOn(world, host));

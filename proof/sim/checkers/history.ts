@@ -13,7 +13,7 @@ export interface Operation {
   readonly outcome: Outcome;
 }
 
-/** The promise of src/core/DESIGN.md that each anomaly breaks (ACK, DEF, TX, LIN, RYW, AGE, ONCE, FENCE, TOLD). */
+/** The promise of src/core/DESIGN.md that each anomaly breaks (ACK, DEF, TX, LIN, RYW, AGE, ONCE, LOCK, TOLD). */
 export const BROKEN_BY = {
   'lost write': 'ACK',
   'wrong outcome': 'DEF',
@@ -40,7 +40,7 @@ export const BROKEN_BY = {
   'write took effect twice': 'ONCE',
   'another answer': 'ONCE',
   'job ran twice': 'ONCE',
-  'two holders': 'FENCE',
+  'two holders': 'LOCK',
   'change left out': 'TOLD',
   'change told twice': 'TOLD',
   'copy differs': 'TOLD',

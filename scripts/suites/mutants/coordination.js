@@ -4,7 +4,7 @@
 export const coordination = [
   {
     name: 'late-holder-writes',
-    rule: 'FENCE',
+    rule: 'LOCK',
     patches: [
       ['client/coordination/lease.ts', 'const EXPIRY_MS = 15_000;', 'const EXPIRY_MS = -1;'],
       [

@@ -16,7 +16,7 @@ export {
   isRepeatable,
   repeating,
 } from './failover.ts';
-export { claimWrites, fenceWrites, hasUnversionedMarkers, MARKER_TABLE } from './marker.ts';
+export { claimWrites, hasUnversionedMarkers, MARKER_TABLE, writeWithToken } from './marker.ts';
 export { executeScript, runScript } from './script.ts';
 export { requireWatchedSequelize } from './sequelize.ts';
 export { isDatabase, ObjectsLostError } from './session-state.ts';

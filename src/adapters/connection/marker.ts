@@ -18,7 +18,7 @@ const MARKERS_MIN = 1_000;
 
 /**
  * Leaders of earlier releases let clients write only to some internal tables, among them `__quorate_key_…`. Without a
- * rowid, the table leaves `last_insert_rowid()` alone. `changes` is NULL if write `number` was fenced off. Otherwise it
+ * rowid, the table leaves `last_insert_rowid()` alone. `changes` is NULL if write `number` was cancelled. Otherwise it
  * has both `changes()` and `total_changes()`, since release 86e31e1d needs exactly these columns. Only its writer reads a row.
  */
 const TABLE = '__quorate_key_marker';
@@ -30,7 +30,7 @@ const VERSION = '/* version 2 */';
 const CREATE = `create table if not exists ${TABLE} ( ${VERSION}
   id text primary key, number integer not null, changes integer, last_rowid integer, at_ms integer not null
 ) without rowid`;
-/** Violates NOT NULL, and so fails the whole write, if that write has been fenced off. */
+/** Violates NOT NULL, and so fails the whole write, if that write has been cancelled. */
 const recordOf = (
   number: string,
 ): string => `insert into ${TABLE} values (?, ${number}, changes() || ' ' || total_changes(), last_insert_rowid(), ${NOW_MS})
@@ -42,7 +42,7 @@ const CLAIM = `replace into ${TABLE} values ('claim', ?, null, null, ${Number.MA
 const OWN_CLAIM = `select 1 from ${TABLE} where id = 'claim' and number = ?`;
 const LATER_CLAIM = `select 1 from ${TABLE} where id = 'claim' and number > ?`;
 const RECORD_UNLESS_CLAIMED = recordOf(`(select ? where not exists (${LATER_CLAIM}))`);
-const FENCE = `insert into ${TABLE} values (?, ?, null, null, ${NOW_MS})
+const CANCEL = `insert into ${TABLE} values (?, ?, null, null, ${NOW_MS})
   on conflict (id) do update set number = excluded.number, changes = null, at_ms = excluded.at_ms
   where number < excluded.number`;
 const READ = `select changes, last_rowid from ${TABLE} where id = ?`;
@@ -81,12 +81,12 @@ const idle = new WeakMap<object, Marker[]>();
 const tokens = new WeakMap<object, number>();
 
 /** Makes the recorded writes of a new handle fail with LOCK_LOST once a greater token has claimed the database. */
-export function fenceWrites(database: Transactional, token: number): void {
+export function writeWithToken(database: Transactional, token: number): void {
   tokens.set(databaseHandleOf(database), token);
 }
 
 /**
- * Like `fenceWrites`, and claims the database. `confirm` must throw unless the token is still valid. It runs under the
+ * Like `writeWithToken`, and claims the database. `confirm` must throw unless the token is still valid. It runs under the
  * write lock, so a successor's claim comes later. Keeping the greater token instead would lock everybody out of a
  * database that was restored from another cluster.
  */
@@ -95,7 +95,7 @@ export async function claimWrites(
   token: number,
   confirm: () => Promise<void>,
 ): Promise<void> {
-  fenceWrites(database, token);
+  writeWithToken(database, token);
   // A child process must not need the write lock, which its parent may have.
   const own = await database.first(OWN_CLAIM, [token]).catch(() => undefined);
   if (own !== undefined) return;
@@ -187,7 +187,7 @@ export class Marker {
 
   /**
    * Finds out what became of the write, which has failed with the unknown outcome `unknown`. If it has not been
-   * committed, the same transaction fences it off, since it may still be on its way to the leader.
+   * committed, the same transaction cancels it, since it may still be on its way to the leader.
    *
    * Returns the recorded counters if the write was committed. Otherwise throws an error with the outcome 'rolled-back',
    * or `unknown` itself if no leader answers within the database's `timeoutMs`.
@@ -195,7 +195,7 @@ export class Marker {
   async settle(database: Transactional<object>, unknown: QuorateError): Promise<ResultSet> {
     // A dedicated connection has ended with its leader. A session must learn how far the log has got.
     const place = 'inTransaction' in database ? databaseHandleOf(database) : database;
-    const statements = [CREATE, [FENCE, [this.#id, this.#number]], [READ, [this.#id]]] as const;
+    const statements = [CREATE, [CANCEL, [this.#id, this.#number]], [READ, [this.#id]]] as const;
     const options = { rows: 'plain', integers: 'bigint' } as const;
     const [, , read] = await repeating(database, isTransient, undefined, () =>
       place.batch(statements, 'write', options),

@@ -15,7 +15,7 @@ import type {
   Transaction,
   Transactional,
 } from '../types/index.ts';
-import { FENCE, isTransient, withTables } from './internal-tables.ts';
+import { CHECK_LOCK, isTransient, withTables } from './internal-tables.ts';
 import { packAsOlderRelease } from './key-hash-of-7972d717.ts';
 import { type Packed, packValue, unpackValue } from './packed-value.ts';
 
@@ -56,8 +56,8 @@ interface StoredResult extends Omit<StatementResult, 'lastInsertRowid'> {
   readonly lastInsertRowid: string;
 }
 
-/** An empty result, which stands in for that of the statement that checks whether a lock is still held (`FENCE`). */
-const FENCE_RESULT: StoredResult = { ...NO_RESULT, rows: [], lastInsertRowid: '0' };
+/** An empty result, which stands in for that of the statement that checks whether a lock is still held (`CHECK_LOCK`). */
+const CHECK_LOCK_RESULT: StoredResult = { ...NO_RESULT, rows: [], lastInsertRowid: '0' };
 
 /** The results of a write that has an idempotency key, and the node that executed the write. */
 interface WriteResults {
@@ -83,13 +83,13 @@ export async function idempotentWrite(
     );
   }
   // A hash of the statements detects a key that is reused for a different write. It omits the check that a lock is held
-  // (`FENCE`), since the lock's next holder repeats the same write with another lock token.
-  const fence = texts[0].sql === FENCE ? texts[0] : undefined;
-  const statements = fence === undefined ? texts : texts.slice(1);
+  // (`CHECK_LOCK`), since the lock's next holder repeats the same write with another lock token.
+  const lockCheck = texts[0].sql === CHECK_LOCK ? texts[0] : undefined;
+  const statements = lockCheck === undefined ? texts : texts.slice(1);
   const write = digestOf(JSON.stringify(statements.map(packStatement)));
   const earlier = digestOf(JSON.stringify(texts.map(packAsOlderRelease)));
   const inTransaction = async (tx: Transaction): Promise<WriteResults> => {
-    if (fence !== undefined) await tx.execute(statementOf(fence));
+    if (lockCheck !== undefined) await tx.execute(statementOf(lockCheck));
     return (
       (await findStoredResults(tx, key, [write, earlier])) ??
       (await runAndStoreResults(tx, key, write, statements))
@@ -97,7 +97,8 @@ export async function idempotentWrite(
   };
   // An idempotency key is usually new, so first send the write and the key as one batch, in one round trip. If that
   // fails, perhaps because the key exists, fall back to an interactive transaction that looks the key up.
-  let usesBatch = texts.length === 1 && fence === undefined && returnsOnlyCounters(texts[0].sql);
+  let usesBatch =
+    texts.length === 1 && lockCheck === undefined && returnsOnlyCounters(texts[0].sql);
   let inDoubt: QuorateError | undefined;
   for (;;) {
     const options = { signal, timeoutMs: call.remainingMs, isInternal: true };
@@ -107,7 +108,10 @@ export async function idempotentWrite(
         : database.transaction(inTransaction, options);
     try {
       const { results, executedBy } = await withTables(database, TABLES, attempt);
-      return { results: fence === undefined ? results : [FENCE_RESULT, ...results], executedBy };
+      return {
+        results: lockCheck === undefined ? results : [CHECK_LOCK_RESULT, ...results],
+        executedBy,
+      };
     } catch (error) {
       if (!(error instanceof QuorateError)) throw error;
       // If the key belongs to another write, no attempt of this one can commit.

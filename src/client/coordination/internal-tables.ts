@@ -3,7 +3,7 @@ import type { BatchStatement, Database } from '../types/index.ts';
 import { explainOlderLeader } from './leader-up-to-3a6550a.ts';
 
 /** A statement that fails unless a lock is held with a given token. Parameters: the lock's name, and the token. */
-export const FENCE = 'insert into __quorate_fence values (?, ?)';
+export const CHECK_LOCK = 'insert into __quorate_fence values (?, ?)';
 const MISSING = /no such table: (?:main\.)?__quorate_/;
 
 /**

@@ -60,7 +60,7 @@ const TABLES = [
     token integer primary key autoincrement, name text not null unique, holder text not null, beat integer not null
   )`,
   'create view if not exists __quorate_fence as select name, token from __quorate_lock',
-  // The fence check (FENCE): an INSERT into this view writes nothing, but fails unless the lock is held with the given
+  // `CHECK_LOCK` (LOCK): an INSERT into this view writes nothing, but fails unless the lock is held with the given
   // token. The failure stops the transaction of a holder that has lost its lock.
   `create trigger if not exists __quorate_fence_check instead of insert on __quorate_fence
   when not exists (select 1 from __quorate_lock where name = new.name and token = new.token)

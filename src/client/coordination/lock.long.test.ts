@@ -43,7 +43,7 @@ test('a lock has one holder at a time, each with a higher token, and leaves noth
     expect(await copies[0].query('select token from done')).toHaveLength(6);
   }));
 
-test('a process that stood still has lost its lock: its writes are refused, and its signal is aborted (FENCE)', () =>
+test('a process that stood still has lost its lock: its writes are refused, and its signal is aborted (LOCK)', () =>
   story(62, async (world) => {
     const [frozen, other] = [program(world, 'a'), program(world, 'b')];
     await withTable(other.database);

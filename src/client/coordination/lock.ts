@@ -17,7 +17,7 @@ import type {
   Transaction,
   TransactionOptions,
 } from '../types/index.ts';
-import { FENCE } from './internal-tables.ts';
+import { CHECK_LOCK } from './internal-tables.ts';
 import { explainOlderLeader } from './leader-up-to-3a6550a.ts';
 import { Leases, LOST, type TakeOptions } from './lease.ts';
 
@@ -89,7 +89,7 @@ class HeldLock implements Lock {
   }
 
   get fence(): Lock['fence'] {
-    return { sql: FENCE, args: [this.name, this.token] };
+    return { sql: CHECK_LOCK, args: [this.name, this.token] };
   }
 
   async run<T>(work: (lock: Lock) => Promise<T>): Promise<T> {

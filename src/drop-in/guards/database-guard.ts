@@ -5,11 +5,11 @@ import { classify, foldCase } from '../../common/sql/index.ts';
 import { Activity } from '../activity.ts';
 import type { ReplicatedFile } from '../protocol.ts';
 import { report } from '../standard-error.ts';
-import { MigrationFence } from './migration-fence.ts';
+import { MigrationGuard } from './migration-guard.ts';
 import { OldRows } from './old-rows.ts';
 
 /** By the name of the database. A thread's connections share them, since an ORM may read on one and write on another. */
-const fences = new Map<string, MigrationFence>();
+const migrationGuards = new Map<string, MigrationGuard>();
 const oldRows = new Map<string, OldRows>();
 /** The databases for which the program has asked for an exclusive lock. */
 const notLocked = new Set<string>();
@@ -17,7 +17,7 @@ const notLocked = new Set<string>();
 /** The checks of one connection to a replicated database. */
 export class DatabaseGuard implements StatementGuard {
   readonly #database: Database;
-  readonly #fence: MigrationFence;
+  readonly #migrations: MigrationGuard;
   readonly #oldRows: OldRows | undefined;
   readonly #runsAlone: boolean;
 
@@ -25,13 +25,13 @@ export class DatabaseGuard implements StatementGuard {
     const { name } = database;
     this.#database = database;
     this.#runsAlone = file.instance.standbyToken !== undefined;
-    this.#fence =
-      fences.get(name) ??
-      new MigrationFence(systemClock, new Activity(file.instance.activity), (message) =>
+    this.#migrations =
+      migrationGuards.get(name) ??
+      new MigrationGuard(systemClock, new Activity(file.instance.activity), (message) =>
         report('warn', message),
       );
-    fences.set(name, this.#fence);
-    checkWrites(database, this.#fence.checkFor(database));
+    migrationGuards.set(name, this.#migrations);
+    checkWrites(database, this.#migrations.checkFor(database));
     const deletion = placeholderOf(file.realPath)?.deletion;
     if (deletion === undefined) oldRows.delete(name);
     else if (oldRows.get(name)?.deletion !== deletion)
@@ -46,8 +46,11 @@ export class DatabaseGuard implements StatementGuard {
 
   run<T>(connection: GuardedConnection, sql: string, execute: () => Promise<T>): Promise<T> {
     if (!this.#runsAlone) warnOfExclusiveMode(this.#database.name, sql);
-    const fenced = () => this.#fence.run(this.#database, sql, connection.inTransaction, execute);
-    return this.#oldRows?.areGone === false ? this.#oldRows.run(connection, sql, fenced) : fenced();
+    const guarded = () =>
+      this.#migrations.run(this.#database, sql, connection.inTransaction, execute);
+    return this.#oldRows?.areGone === false
+      ? this.#oldRows.run(connection, sql, guarded)
+      : guarded();
   }
 }
 

@@ -4,10 +4,10 @@ import {
   asRegistered,
   CallbackDatabase,
   cachedOf,
-  fenceWrites,
   OPEN_MODES,
   type OpenedDatabase,
   openInMemory,
+  writeWithToken,
 } from '../../adapters/index.ts';
 import { type ClusterClient, openClient } from '../../app/index.ts';
 import { QuorateError, RESULT_CODES } from '../../common/base/index.ts';
@@ -110,7 +110,7 @@ async function open(path: string | undefined, mustExist: boolean): Promise<Opene
   client ??= openClient({ servers, tls, token, keepsAlive: false });
   const database = client.database(name, { consistency });
   const { standbyToken } = file.instance;
-  if (standbyToken !== undefined) fenceWrites(database, standbyToken);
+  if (standbyToken !== undefined) writeWithToken(database, standbyToken);
   if (consistency === 'session') await catchUp(database);
   return {
     database,

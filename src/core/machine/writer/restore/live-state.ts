@@ -6,7 +6,7 @@ import { SchemaStore } from '../../../schema/index.ts';
 
 /*
  * Locks and the runs of scheduled jobs describe running instances, not data, so a restore must not take them back in
- * time. Otherwise a former holder of a lock could write again (FENCE), the present holder would share the lock with the
+ * time. Otherwise a former holder of a lock could write again (LOCK), the present holder would share the lock with the
  * next one, and a job would run twice for the same time (ONCE). Idempotency keys and the row log do describe the data,
  * and are restored with it.
  */

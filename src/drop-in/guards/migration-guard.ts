@@ -45,7 +45,7 @@ class Postponed extends QuorateError {
  * Records the migrations that a thread applies to a database, and keeps the thread from repeating those of another while it is
  * still starting. DESIGN.md has the rules.
  */
-export class MigrationFence {
+export class MigrationGuard {
   readonly #clock: Clock;
   readonly #activity: Activity;
   readonly #warn: (message: string) => void;
