@@ -10,7 +10,7 @@ export function wantedRolesOf(
   states: readonly NodeStatusReport[],
 ): WantedRoles | undefined {
   if (leader === undefined) return undefined;
-  // A leader of an earlier release does not report its options. All nodes should have the same, so ask another one.
+  // A leader of an older release does not report its options. All nodes should have the same, so ask another one.
   const reporting = [leader, ...states].find(({ profile }) => profile?.startFlags !== undefined);
   return reporting?.profile?.wantedRoles;
 }

@@ -134,7 +134,7 @@ test.each(Object.entries(CASES))(
   },
 );
 
-/** Returns the migrations of a change as an earlier version of Quorate made them: three, even for a rename. */
+/** Returns the migrations of a change as an older version of Quorate made them: three, even for a rename. */
 function threeSteps(name: string, change: string): readonly Step[] {
   return changeColumns(name, change).flatMap(
     (step) => (step.step === 'sql' && step.formerly) || step,

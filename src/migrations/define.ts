@@ -149,7 +149,7 @@ export class Migrations {
       entries: entries.map((step) => {
         const entry = entryOf(step, tasks, resolve);
         const renames = renameTerms(step, entries);
-        // Earlier versions of Quorate see only the kind. They cannot serve old names, and so must wait for older code.
+        // Older versions of Quorate see only the kind. They cannot serve old names, and so must wait for older code.
         const safe =
           renames === undefined ? entry : { ...entry, kind: 'breaking' as const, renames };
         const auto = autoTerms(step, entries);
@@ -182,7 +182,7 @@ export class Migrations {
       };
       return historyEnd(new Migrations(options, variant).program, name);
     };
-    // An earlier version of Quorate may have applied the list up to any of its renames.
+    // An older version of Quorate may have applied the list up to any of its renames.
     const renames = formerRenames(squashed).map((step) => step.name);
     const formerBases = base?.formerly ?? [];
     const formerly = [

@@ -16,9 +16,9 @@ test.each([1, 3, 4])(
         return Reflect.construct(target, args);
       },
     });
-    const earlierCode = { ...released, Machine };
+    const olderCode = { ...released, Machine };
     const plan = { seed, hours: 0.005, profileName: 'migrations' } as const;
-    const report = await runSeed({ ...platform, ...plan, earlierCode });
+    const report = await runSeed({ ...platform, ...plan, olderCode });
     expect(starts).toBeGreaterThan(0);
     expect(report.faults).toBeGreaterThan(0);
     expect(report.acknowledged).toBeGreaterThan(0);

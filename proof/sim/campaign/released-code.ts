@@ -8,7 +8,7 @@ import { DamagedPage, DiskError } from '../../../src/common/base/index.ts';
 import type { NodeCode } from '../world/node-code.ts';
 
 /** The last release that cannot serve old names. */
-export const EARLIER_RELEASE = '1076d65c';
+export const OLDER_RELEASE = '1076d65c';
 
 const ENTRY = `
 export { DamagedPage, DiskError, LIMITS } from './src/common/base/index.ts';
@@ -24,7 +24,7 @@ const DISK_ERRORS = { DamagedPage, DiskError };
 
 let loaded: Promise<NodeCode> | undefined;
 
-/** Returns the node of the earlier release, built from the history of this checkout. Rejects in a shallow clone. */
+/** Returns the node of the older release, built from the history of this checkout. Rejects in a shallow clone. */
 export function releasedCode(): Promise<NodeCode> {
   loaded ??= load();
   return loaded;
@@ -56,7 +56,7 @@ async function bundle(directory: string): Promise<string> {
   const [archive, input, file] = ['src.tar', 'entry.js', 'node.cjs'].map((name) => {
     return join(directory, name);
   });
-  git(checkout, 'archive', '--output', archive, EARLIER_RELEASE, 'src/common', 'src/core');
+  git(checkout, 'archive', '--output', archive, OLDER_RELEASE, 'src/common', 'src/core');
   execFileSync('tar', ['-xf', archive, '-C', directory]);
   writeFileSync(input, ENTRY);
   const { build } = await import('rolldown');

@@ -16,7 +16,7 @@ export interface SeedJob {
   readonly profile: ProfileName;
   readonly reduction: Reduction;
   readonly twice: boolean;
-  /** Whether earlier members run the code of the earlier release, instead of an imitation. */
+  /** Whether older members run the code of the older release, instead of an imitation. */
   readonly released?: boolean;
 }
 
@@ -62,8 +62,8 @@ async function runAwaited(
     atMs = sinceFaultsMs;
   };
   try {
-    const earlierCode = job.released ? await releasedCode() : undefined;
-    const options = { ...platform, seed, hours, profileName, reduction, failedAt, earlierCode };
+    const olderCode = job.released ? await releasedCode() : undefined;
+    const options = { ...platform, seed, hours, profileName, reduction, failedAt, olderCode };
     const startedAt = process.cpuUsage();
     const report = await runSeed({ ...options, trace });
     const { user, system } = process.cpuUsage(startedAt);

@@ -131,7 +131,7 @@ export class SchemaMirror {
         manifest: String(manifest),
         state: String(state),
         release: String(release),
-        looksEarlier: follows === null,
+        looksOlder: follows === null,
       })),
       manifests: this.#knowledge(),
       jobs: jobs.map(([name, attempts, after]) => ({

@@ -15,7 +15,7 @@ export interface StepContext {
   expectedSchema(names: readonly string[]): string | undefined;
   /** Whether migrations wait for a participant, as far as the tables do not say that. */
   present(member: ViewMember): boolean;
-  /** Whether a migration cannot keep older code working, because a member still runs an earlier version of Quorate. */
+  /** Whether a migration cannot keep older code working, because a member still runs an older version of Quorate. */
   needsUpgrade(name: string): boolean;
   /** Name of the only backfill that is written by hand. */
   readonly backfill: string;

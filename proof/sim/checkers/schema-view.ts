@@ -32,7 +32,7 @@ export interface ViewMember {
   /** Differs at each start of a participant of the simulator. */
   readonly release: string;
   /** True if the participant has only registered with leaders that do not store whether it follows renamed tables. */
-  readonly looksEarlier?: boolean;
+  readonly looksOlder?: boolean;
 }
 
 export interface ViewJob {

@@ -16,8 +16,8 @@ export interface SchemaSubject {
   readonly judgedBreaking: ReadonlySet<string>;
   /** The renames and column changes. */
   readonly needAllMembers: ReadonlySet<string>;
-  /** Whether a member runs an earlier version of Quorate, or did so when it last ran. */
-  hasEarlierMember(): boolean;
+  /** Whether a member runs an older version of Quorate, or did so when it last ran. */
+  hasOlderMember(): boolean;
   /** SQL for the tables that exist before the first migration. */
   readonly tables: string;
   knows(release: string): readonly ManifestEntry[] | undefined;
@@ -87,7 +87,7 @@ export class SchemaWitness implements StepContext {
   }
 
   needsUpgrade(name: string): boolean {
-    return this.#subject.needAllMembers.has(name) && this.#subject.hasEarlierMember();
+    return this.#subject.needAllMembers.has(name) && this.#subject.hasOlderMember();
   }
 
   expectedSchema(names: readonly string[]): string | undefined {

@@ -199,7 +199,7 @@ export function definitionOf(name: string): string | undefined {
 }
 
 export const BACKFILL = FILL.name;
-/** The migrations that must not be applied as `expand` while a member runs an earlier version of Quorate. */
+/** The migrations that must not be applied as `expand` while a member runs an older version of Quorate. */
 export const NEED_ALL_MEMBERS: ReadonlySet<string> = new Set([
   ATHLETE.name,
   SQUAD.name,

@@ -312,7 +312,7 @@ export class SchemaUpgrades implements Workload {
       const isSurvived =
         next?.kind === 'expand' || next?.kind === 'data' || next?.renames || isHarmless;
       const renamesTable = next?.renames && definitionOf(next.name)?.includes(' rename to ');
-      if (renamesTable && this.#hasSilentEarlierClient(view)) continue;
+      if (renamesTable && this.#hasSilentOlderClient(view)) continue;
       if (isSurvived) return `${id} could apply ${next.name}`;
       const { entries } = copy.release.migrations.program.manifest;
       const fits = misfit(entries, view.state, appliedOf(view)) === undefined;
@@ -322,12 +322,12 @@ export class SchemaUpgrades implements Workload {
   }
 
   /** An instance that crashed before any upgraded leader heard from it may be an earlier client. A rename waits for it. */
-  #hasSilentEarlierClient({ members }: SchemaView): boolean {
-    return members.some(({ id, state, looksEarlier }) => {
+  #hasSilentOlderClient({ members }: SchemaView): boolean {
+    return members.some(({ id, state, looksOlder }) => {
       const place = this.#places.find((each) => each.id === id);
       // The edited release is refused, so it leaves the registration of its predecessor in place.
       const isGone = place?.copy === undefined || place.copy.release === EDITED_RELEASE;
-      return looksEarlier === true && state === 'active' && isGone;
+      return looksOlder === true && state === 'active' && isGone;
     });
   }
 

@@ -49,7 +49,7 @@ import { Witness } from '../invariants/witness.ts';
 import { routesOf } from '../twins/bottlenecks.ts';
 import { type DiskCall, type DiskFault, type DiskView, SimulatedDisk } from '../twins/disk.ts';
 import { likeC } from '../twins/like-c.ts';
-import { lacking, likeEarlier, withoutDrafts } from '../twins/like-earlier.ts';
+import { lacking, likeOlder, withoutDrafts } from '../twins/like-older.ts';
 import type { SimulatedNetwork } from '../twins/network.ts';
 import { type PortDelays, simulatedPorts } from '../twins/ports.ts';
 import { ProcessClock, type Scheduler } from '../twins/scheduler.ts';
@@ -100,10 +100,10 @@ export interface Environment {
   readonly dqliteReads: 'linearizable' | 'lease';
   /** Whether a node, like a C node, does not say who it is, so that it also gets messages for others. */
   isReticent(id: NodeId): boolean;
-  /** Called when a node starts. Returns whether it behaves like an earlier version of Quorate. */
-  startsEarlier(id: NodeId): boolean;
+  /** Called when a node starts. Returns whether it behaves like an older version of Quorate. */
+  startsOlder(id: NodeId): boolean;
   /** The code of that version; undefined = today's code imitates it. */
-  readonly earlierCode: NodeCode | undefined;
+  readonly olderCode: NodeCode | undefined;
   readonly formats: LogFormats;
   readonly trace: TraceHash;
   log(level: LogLevel, host: string, message: string): void;
@@ -367,8 +367,8 @@ export class SimulatedProcess {
 
   async #assemble(clock: ProcessClock, mode: 'bootstrap' | 'wait' | 'resume'): Promise<Node> {
     const { module, random, ports, network, hash, formats } = this.#environment;
-    const isEarlier = this.#environment.startsEarlier(this.id);
-    const released = isEarlier ? this.#environment.earlierCode : undefined;
+    const isOlder = this.#environment.startsOlder(this.id);
+    const released = isOlder ? this.#environment.olderCode : undefined;
     const code = released ?? CURRENT_CODE;
     const format = formats.starts(this.id);
     const own = new SeededRandom(random.uint32());
@@ -462,7 +462,7 @@ export class SimulatedProcess {
         electionTimeoutMs: this.#environment.electionTimeoutMs(this.id),
         heartbeatMs: this.#environment.heartbeatMs,
         start: mode,
-        raftLogFormat: isEarlier || this.#environment.isReticent(this.id) ? 1 : format,
+        raftLogFormat: isOlder || this.#environment.isReticent(this.id) ? 1 : format,
         hasPeers: this.hasPeers,
         snapshot: {
           entries: this.#environment.snapshotEntries,
@@ -491,7 +491,7 @@ export class SimulatedProcess {
     const watched = watchedServices(node, (database) => this.#arrives(clock, database));
     const services = formats.isOlder(this.id) ? lacking(READS_FORMAT_2, watched) : watched;
     const server = new code.Server({
-      services: isEarlier && !released ? likeEarlier(services) : services,
+      services: isOlder && !released ? likeOlder(services) : services,
       hash,
       limits: code.LIMITS,
       tokens: this.#environment.tokens(this.address, clock),
@@ -504,7 +504,7 @@ export class SimulatedProcess {
       await network.at(this.address).listen(this.address, (connection) => {
         const asks = network.isServer(connection.remoteAddress);
         const reticent = asks && this.#environment.isReticent(this.id);
-        const own = isEarlier && !released ? withoutDrafts(connection) : connection;
+        const own = isOlder && !released ? withoutDrafts(connection) : connection;
         server.accept(reticent ? likeC(own) : own);
       });
       this.started = { node, disk, clock, log, random: own, network: network.at(this.address) };

@@ -30,10 +30,10 @@ import {
   UPGRADES_SUBJECT,
 } from '../workloads/index.ts';
 import { Churn } from './churn.ts';
-import { EarlierMembers } from './earlier-members.ts';
 import { Fleet } from './fleet.ts';
 import { LogFormats } from './log-formats.ts';
 import type { NodeCode } from './node-code.ts';
+import { OlderMembers } from './older-members.ts';
 import type { Environment } from './process.ts';
 import { HostingProgram } from './program.ts';
 
@@ -62,8 +62,8 @@ export interface Platform {
   readonly turn: () => Promise<void>;
   /** Creates encrypted disks; missing = no disk is encrypted. */
   readonly encryptedDisk?: (seed: number) => DiskView;
-  /** The code of an earlier release. With it, every run with migrations or concurrent transactions begins with members that run it. */
-  readonly earlierCode?: NodeCode | undefined;
+  /** The code of an older release. With it, every run with migrations or concurrent transactions begins with members that run it. */
+  readonly olderCode?: NodeCode | undefined;
 }
 
 /** How a client reaches its cluster. By default it knows all addresses of the first one, and has all rights. */
@@ -100,7 +100,7 @@ export class World {
   readonly stalledUntil = new Map<string, number>();
   /** Called after each event and all that it has caused. */
   afterEvent: (() => void) | undefined;
-  readonly #earlier: EarlierMembers;
+  readonly #older: OlderMembers;
   readonly #platform: Platform;
   readonly #print: (line: string) => void;
   #failure: { readonly error: unknown } | undefined;
@@ -126,14 +126,14 @@ export class World {
     this.network = new SimulatedNetwork(scheduler, this.stream('network'), profile.network, trace);
     this.network.calm();
     invariants.wholePages.checksTimes = profile.formats === 'timed';
-    const mayBeEarlier = only === 'upgrades' || only === 'concurrent' ? profile.nodes : 0;
-    this.#earlier = new EarlierMembers(
+    const mayBeOlder = only === 'upgrades' || only === 'concurrent' ? profile.nodes : 0;
+    this.#older = new OlderMembers(
       this.stream('earlier members'),
-      mayBeEarlier,
+      mayBeOlder,
       () => this.fleet.processes,
-      platform.earlierCode !== undefined,
+      platform.olderCode !== undefined,
     );
-    if (only === 'concurrent') scheduler.after(UPGRADE_MS, () => this.#earlier.upgradeOne());
+    if (only === 'concurrent') scheduler.after(UPGRADE_MS, () => this.#older.upgradeOne());
     const environment: Environment = {
       scheduler,
       network: this.network,
@@ -163,9 +163,9 @@ export class World {
       dqliteReads: this.stream('dqlite reads').uint32() % 2 === 0 ? 'linearizable' : 'lease',
       isReticent: (id: NodeId) =>
         profile.secondCluster && this.stream(`reticence of ${id}`).uint32() % 2 === 0,
-      startsEarlier: (id: NodeId) => this.#earlier.starts(id),
+      startsOlder: (id: NodeId) => this.#older.starts(id),
       formats: new LogFormats(this.stream('log formats'), profile),
-      earlierCode: platform.earlierCode,
+      olderCode: platform.olderCode,
       trace,
       log: (level: LogLevel, host: string, message: string) => this.#log(level, host, message),
       note: (host: string, text: string) => this.note(text, host),
@@ -202,14 +202,14 @@ export class World {
     const subject = {
       ...UPGRADES_SUBJECT,
       tables,
-      hasEarlierMember: () => this.#earlier.isAnyLeft,
+      hasOlderMember: () => this.#older.isAnyLeft,
     };
     const witness = new SchemaWitness(this.#platform.module, DATABASE, subject);
     this.invariants.onCommand = (index, command) => witness.applies(index, command);
     return {
       clock: this.scheduler,
       members: new Set(Array.from({ length: this.profile.nodes }, (_, i) => String(i + 1))),
-      earlier: this.#earlier,
+      earlier: this.#older,
       connect: (name) => {
         const client = this.client(name);
         return { database: client.database(DATABASE), close: () => client.close() };

@@ -2,7 +2,7 @@
 const profiles = ['pipelines'];
 const borrowing = 'client/in-process/borrowing-stream.ts';
 const pipelined = 'client/in-process/pipelined-stream.ts';
-const earlier = 'client/in-process/earlier-transactions.ts';
+const group = 'client/in-process/commit-group.ts';
 const tests = 'test/paths/pipelines.test.ts';
 
 /** @type {readonly import('./catalogue.js').Mutant[]} */
@@ -14,8 +14,8 @@ export const pipelines = [
     patches: [
       [
         borrowing,
-        'this.#hasRun = false;\n    return earlier.outcome(call);',
-        'earlier.outcome(call).catch(NOTHING);\n    return Promise.resolve(this.#end(false, NO_RESULTS));',
+        'this.#hasRun = false;\n    return group.outcome(call);',
+        'group.outcome(call).catch(NOTHING);\n    return Promise.resolve(this.#end(false, NO_RESULTS));',
       ],
     ],
   },
@@ -24,7 +24,7 @@ export const pipelines = [
     rule: 'DEF',
     profiles,
     patches: [
-      [earlier, 'new NotAnswered(error.message, true,', 'new NotAnswered(error.message, false,'],
+      [group, 'new NotAnswered(error.message, true,', 'new NotAnswered(error.message, false,'],
     ],
     fallback: [tests, 'an aborted COMMIT has an unknown outcome'],
   },
@@ -35,8 +35,8 @@ export const pipelines = [
     patches: [
       [
         borrowing,
-        'await call.race(earlier.catch(() => this.#failWithEarlier()));',
-        'earlier.catch(NOTHING);',
+        'await call.race(group.catch(() => this.#failWithGroup()));',
+        'group.catch(NOTHING);',
       ],
     ],
     fallback: [tests, 'a rollback returns only when'],
@@ -69,7 +69,7 @@ export const pipelines = [
   {
     name: 'pipeline-waits-for-a-slow-transaction',
     rule: 'M30',
-    patches: [[pipelined, 'stream.commitEarlier();', '']],
+    patches: [[pipelined, 'stream.commitGroup();', '']],
     directed: [tests, 'a slow one does not hold up'],
   },
   {
@@ -81,7 +81,7 @@ export const pipelines = [
   {
     name: 'pipeline-never-ends',
     rule: 'S18',
-    patches: [[earlier, 'const GATHER_MS = 20;', 'const GATHER_MS = 2_000;']],
+    patches: [[group, 'const GATHER_MS = 20;', 'const GATHER_MS = 2_000;']],
     directed: [tests, 'does not starve other writers'],
   },
   {

@@ -17,7 +17,7 @@ const RETENTION_MS = 24 * 3_600_000;
 const MARKERS_MIN = 1_000;
 
 /**
- * Leaders of earlier releases let clients write only to some internal tables, among them `__quorate_key_…`. Without a
+ * Leaders of older releases let clients write only to some internal tables, among them `__quorate_key_…`. Without a
  * rowid, the table leaves `last_insert_rowid()` alone. `changes` is NULL if write `number` was cancelled. Otherwise it
  * has both `changes()` and `total_changes()`, since release 86e31e1d needs exactly these columns. Only its writer reads a row.
  */

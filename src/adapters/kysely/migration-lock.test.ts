@@ -48,7 +48,7 @@ test('instances get the lock one at a time, also if Kysely was given a session o
 test('instances of an earlier release and of this one exclude each other, until the holder stops renewing', () =>
   story(102, async (world) => {
     const [database, earlier] = await copies(world);
-    /** Statements of earlier releases: they take a free lock, or one whose number has not changed for 15 s. */
+    /** Statements of older releases: they take a free lock, or one whose number has not changed for 15 s. */
     const take = async (seen: unknown): Promise<boolean> => {
       const sql = 'update kysely_migration_lock set is_locked = 7340032 where is_locked = ?';
       return (await earlier.execute(sql, [Number(seen)])).rowsAffected === 1;

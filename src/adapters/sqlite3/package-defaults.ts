@@ -8,8 +8,8 @@ import type { OpenedDatabase } from '../driver/index.ts';
 export interface Sqlite3Settings extends OpenedDatabase {
   /** Whether parameters are bound by `packageValues`, and integers beyond 2^53 in a result are rounded. */
   readonly hasPackageNumbers?: boolean;
-  /** Whether they are not, although the data may come from the package (`earlier-numbers.ts`). */
-  readonly hasEarlierNumbers?: boolean;
+  /** Whether they are not, although the data may come from the package (`older-numbers.ts`). */
+  readonly hasOlderNumbers?: boolean;
 }
 
 export function withPackageDefaults(opened: OpenedDatabase): Sqlite3Settings {
@@ -30,11 +30,11 @@ export function withPackageDefaults(opened: OpenedDatabase): Sqlite3Settings {
 /** Returns the settings under `quorate/register`. */
 export async function asRegistered(opened: OpenedDatabase): Promise<Sqlite3Settings> {
   try {
-    const hasEarlierNumbers = await hasUnversionedMarkers(opened.database);
+    const hasOlderNumbers = await hasUnversionedMarkers(opened.database);
     return {
       ...withPackageDefaults(opened),
-      hasPackageNumbers: !hasEarlierNumbers,
-      hasEarlierNumbers,
+      hasPackageNumbers: !hasOlderNumbers,
+      hasOlderNumbers,
       alwaysLocks: true,
     };
   } catch (error) {

@@ -13,7 +13,7 @@ import {
   runScript,
 } from '../connection/index.ts';
 import { DriverConnection, writeCopy } from '../driver/index.ts';
-import { refuseFloatKeys } from './earlier-numbers.ts';
+import { refuseFloatKeys } from './older-numbers.ts';
 import { packageValues, type Sqlite3Settings, withRoundedIntegers } from './package-defaults.ts';
 import { positional } from './parameters.ts';
 import { cannotConnect, sqlite3Error } from './sqlite3-errors.ts';
@@ -91,7 +91,7 @@ export class Sqlite3Connection implements StatementHost {
     const [first = ''] = sql.includes(';') ? splitStatements(sql) : [sql];
     const values = positional(first, parameters);
     if (this.#settings?.hasPackageNumbers === true) return [first, packageValues(values)];
-    if (this.#settings?.hasEarlierNumbers === true)
+    if (this.#settings?.hasOlderNumbers === true)
       await refuseFloatKeys(this.#settings.database, values);
     return [first, values.map(dateAsMilliseconds)];
   }

@@ -71,7 +71,7 @@ export async function restoreBackup(options: RestoreBackupOptions): Promise<Rest
         throw damageRefusal(first);
       for (const finding of damaged.values())
         warnings.push(`${finding}, and was restored unchanged, with the damage`);
-      // A warning and not a refusal, since scripts for earlier releases restore in this way, perhaps on purpose.
+      // A warning and not a refusal, since scripts for older releases restore in this way, perhaps on purpose.
       if (isEncrypted && options.encryptionKey === undefined) {
         warnings.push(
           `the backup is encrypted, but ${options.dir} now holds its data UNENCRYPTED. To encrypt the data, restore into another directory with --key-file, and delete this directory only when the new restore has succeeded`,

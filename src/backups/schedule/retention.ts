@@ -57,7 +57,7 @@ export async function removeOld(
   const needed = foldersThatContinue(newest, [replacement, ...kept], [replacement, ...older]);
   const unwanted = older.filter((folder) => !kept.includes(folder));
   const removable = unwanted.filter(({ name }) => !needed.has(name));
-  // Without a manifest, as after an upload by an earlier release, delete the file names that the newest backup has.
+  // Without a manifest, as after an upload by an older release, delete the file names that the newest backup has.
   for (const folder of removable) await remove(storage, folder, folder.manifest ?? newest, signal);
   return { kept, isDone: removable.length === unwanted.length };
 }

@@ -52,7 +52,7 @@ const USUAL_TIMING: LockTiming = {
 
 export const LOST = 'LOCK_LOST: the lock is not held any more';
 /**
- * The tables behind locks. A lock has a row in `__quorate_lock` only while it is held. Earlier builds of version 0.1.0
+ * The tables behind locks. A lock has a row in `__quorate_lock` only while it is held. Older builds of version 0.1.0
  * know only that table, and may take, renew and release locks concurrently with this build.
  */
 const TABLES = [
@@ -353,7 +353,7 @@ function ignoreMissingTables(error: unknown): undefined {
   if (!isMissingInternalTable(error)) throw error;
 }
 
-/** Returns the instance name that follows the random id in `holder`. Earlier builds of version 0.1.0 write no name. */
+/** Returns the instance name that follows the random id in `holder`. Older builds of version 0.1.0 write no name. */
 function holderName(holder: unknown): string {
   return String(holder).replace(/^\S+ ?/, '') || 'another instance';
 }

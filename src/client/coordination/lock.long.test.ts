@@ -319,7 +319,7 @@ test.each([
   }),
 );
 
-/** Statements of instances with earlier builds of version 0.1.0. */
+/** Statements of instances with older builds of version 0.1.0. */
 const EARLIER = {
   take: `insert into __quorate_lock (name, holder, beat)
     select ?1, ?2, 0 where not exists (select 1 from __quorate_lock where name = ?1)`,

@@ -43,7 +43,7 @@ import type {
 } from '../links/link.ts';
 import { isRead } from '../links/statement-effects.ts';
 import { INTEGER_READERS } from '../rows/results.ts';
-import { EarlierTransactions } from './earlier-transactions.ts';
+import { CommitGroup } from './commit-group.ts';
 import { firstBigint, type LocalResult, localQuery } from './local-reader.ts';
 import type { InProcessNode, LocalStatementResult, LocalTransaction } from './node.ts';
 import { OutgoingPages } from './outgoing-pages.ts';
@@ -82,7 +82,7 @@ const KEEP_ALIVES_PER_LIMIT = 20;
 /** The parts of a transaction may take this much longer to send than the request that moves it may wait, in ms. */
 const MOVE_MS = 30_000;
 const NOT_LEADING = 'the transaction was rolled back: the node is no longer the leader';
-const EARLIER_FAILED =
+const GROUP_FAILED =
   'the transaction was rolled back, because an earlier pipelined transaction, whose changes it could read, failed to commit';
 const NO_RESULTS = [NO_RESULT];
 const NOTHING = (): void => undefined;
@@ -90,7 +90,7 @@ const NOTHING = (): void => undefined;
 /**
  * Wraps an SQLite connection at the leader, and runs its write transactions on this thread while they are fast. It
  * follows the protocol of `common/paths/borrowed-transaction.ts`. Long because each action of that protocol depends on
- * what the others have left: the loan, the private pages, the proof, and earlier transactions of a pipeline.
+ * what the others have left: the loan, the private pages, the proof, and the commit group of a pipeline.
  */
 export class BorrowingStream implements LinkStream {
   readonly #borrower: Borrower;
@@ -203,8 +203,8 @@ export class BorrowingStream implements LinkStream {
     collected?: CollectedChanges,
   ): RunResponse | Promise<RunResponse> {
     const { action, state } = nextStep(this.#state, event);
-    if (action === 'move' && this.#outgoing.earlier !== undefined) {
-      this.commitEarlier();
+    if (action === 'move' && this.#outgoing.group !== undefined) {
+      this.commitGroup();
       return this.#serve(run, call, false, endOf(run));
     }
     this.#state = state;
@@ -416,56 +416,56 @@ export class BorrowingStream implements LinkStream {
     if (transaction === undefined || isBlocked) return undefined;
     const collected = this.#inFork(() => transaction.leave());
     if (collected === undefined || endEvent('commit', collected) !== 'commit') return undefined;
-    const earlier = this.#outgoing.earlier ?? new EarlierTransactions(collected.changes, run, call);
-    if (!earlier.mayGrow(collected.changes)) return undefined;
-    earlier.changes = collected.changes;
-    this.#outgoing.gather(earlier);
+    const group = this.#outgoing.group ?? new CommitGroup(collected.changes, run, call);
+    if (!group.mayGrow(collected.changes)) return undefined;
+    group.changes = collected.changes;
+    this.#outgoing.gather(group);
     transaction.beginNext();
     must(this.#progress).unreported = BEGIN;
     this.#proof = undefined;
     this.#hasRun = false;
-    return earlier.outcome(call);
+    return group.outcome(call);
   }
 
   /** Returns the answer to the BEGIN of the transaction that goes on after `endPrivately`. */
-  begunOnEarlier(): RunResponse {
+  begunOnGroup(): RunResponse {
     return this.#end(true, NO_RESULTS);
   }
 
-  /** Commits the earlier transactions without the open one, which keeps the write lock. */
-  commitEarlier(): void {
-    const { earlier } = this.#outgoing;
-    if (earlier === undefined) return;
-    const renewed = earlier
-      .commit((own) => this.#send(earlier.changes, 'commit and hold', earlier.run, own))
+  /** Commits the group without the open transaction, which keeps the write lock. */
+  commitGroup(): void {
+    const { group } = this.#outgoing;
+    if (group === undefined) return;
+    const renewed = group
+      .commit((own) => this.#send(group.changes, 'commit and hold', group.run, own))
       .then(({ grant, index }) => {
         this.#loan = { ...must(this.#loan), grant: must(grant), index };
         must(this.#transaction, 'the transaction has ended').renew(this.#loan.grant);
         this.#proof = { term: this.#loan.grant.term, index };
       })
-      .catch(() => this.#failWithEarlier());
+      .catch(() => this.#failWithGroup());
     void this.#outgoing.send('hold', renewed);
   }
 
-  #failWithEarlier(): never {
-    throw this.#abort(transactionAborted(EARLIER_FAILED));
+  #failWithGroup(): never {
+    throw this.#abort(transactionAborted(GROUP_FAILED));
   }
 
-  /** Sends the pages as they were before the open transaction. Returns undefined if there are no earlier ones. */
-  #sendEarlier(): Promise<RunResponse> | undefined {
-    const { earlier } = this.#outgoing;
-    const sent = earlier?.commit((own) => this.#send(earlier.changes, 'commit', earlier.run, own));
+  /** Sends the pages as they were before the open transaction. Returns undefined if there is no group. */
+  #sendGroup(): Promise<RunResponse> | undefined {
+    const { group } = this.#outgoing;
+    const sent = group?.commit((own) => this.#send(group.changes, 'commit', group.run, own));
     return sent && this.#outgoing.send('commit', sent);
   }
 
   // — the end of the transaction on this thread —
 
   #proposeAll(changes: TransactionChanges, run: RunRequest, call: Call): Promise<RunResponse> {
-    const { earlier } = this.#outgoing;
-    if (earlier === undefined) return this.#propose(changes, run, call);
-    const sent = earlier.commit((own) => this.#propose(changes, run, own));
+    const { group } = this.#outgoing;
+    if (group === undefined) return this.#propose(changes, run, call);
+    const sent = group.commit((own) => this.#propose(changes, run, own));
     void this.#outgoing.send('commit', sent);
-    return earlier.outcome(call);
+    return group.outcome(call);
   }
 
   async #propose(changes: TransactionChanges, run: RunRequest, call: Call): Promise<RunResponse> {
@@ -497,10 +497,10 @@ export class BorrowingStream implements LinkStream {
   ): Promise<RunResponse> {
     // A connection that outlives the transaction ends it at the leader, which then proves its leadership by itself.
     if (!this.#isStateless) return this.#move(run, call, collected);
-    // The commit of earlier transactions confirms what this one has read, as a proof does.
-    const earlier = this.#sendEarlier();
+    // The commit of the group confirms what this transaction has read, as a proof does.
+    const group = this.#sendGroup();
     try {
-      if (earlier !== undefined) await call.race(earlier.catch(() => this.#failWithEarlier()));
+      if (group !== undefined) await call.race(group.catch(() => this.#failWithGroup()));
       else if (this.#hasRun && !this.#isCovered()) await this.#prove(run, call);
     } finally {
       this.close();
@@ -588,7 +588,7 @@ export class BorrowingStream implements LinkStream {
   close(): void {
     const transaction = this.#detach();
     transaction?.end(false);
-    void this.#sendEarlier();
+    void this.#sendGroup();
     const { underWay } = this.#outgoing;
     if (underWay !== undefined) {
       void underWay.catch(NOTHING).then(() => this.close());

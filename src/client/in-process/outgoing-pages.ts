@@ -1,15 +1,15 @@
 import { must } from '../../common/base/index.ts';
-import type { EarlierTransactions } from './earlier-transactions.ts';
+import type { CommitGroup } from './commit-group.ts';
 
 /** What a stream still owes the leader, apart from the request that its open transaction is running (M30). */
 type State =
   /** Nothing. */
   | 'none'
-  /** Earlier transactions have ended in the private pages. However the open one ends, they will be committed. */
+  /** A commit group has formed in the private pages. However the open transaction ends, the group will be committed. */
   | 'gathering'
-  /** The requests of the open transaction wait, while the earlier ones are committed or its own parts are sent. */
+  /** The requests of the open transaction wait, while the group is committed or its own parts are sent. */
   | 'holding'
-  /** The earlier transactions are being committed, and the open one has ended or is part of that commit. */
+  /** The group is being committed, and the open transaction has ended or is part of that commit. */
   | 'committing'
   /** The pages that were sent ahead are lost, so every request of the open transaction fails. */
   | 'failed';
@@ -27,12 +27,12 @@ const TRANSITIONS: Readonly<Record<State, Partial<Record<Event, State>>>> = {
 /** The pages of a `BorrowingStream` that wait to be sent, or are on their way. An impossible event fails an assertion. */
 export class OutgoingPages {
   #state: State = 'none';
-  #earlier: EarlierTransactions | undefined;
+  #group: CommitGroup | undefined;
   #sent: Promise<unknown> | undefined;
 
   /** The transactions that wait for their common commit to be sent. */
-  get earlier(): EarlierTransactions | undefined {
-    return this.#earlier;
+  get group(): CommitGroup | undefined {
+    return this.#group;
   }
 
   /** What a request of the open transaction must wait for. It rejects if that transaction is lost. */
@@ -45,15 +45,15 @@ export class OutgoingPages {
     return this.#state === 'holding' || this.#state === 'committing' ? this.#sent : undefined;
   }
 
-  gather(earlier: EarlierTransactions): void {
+  gather(group: CommitGroup): void {
     this.#step('gather');
-    this.#earlier = earlier;
+    this.#group = group;
   }
 
   /** Records that pages are on their way. Returns `outcome`, whose later handlers find the state updated. */
   send<T>(event: 'hold' | 'commit', outcome: Promise<T>): Promise<T> {
     this.#step(event);
-    this.#earlier = undefined;
+    this.#group = undefined;
     this.#sent = outcome;
     outcome.then(
       () => this.#step('accepted'),

@@ -113,7 +113,7 @@ export class PipelinedStream implements LinkStream {
     const passed = this.#stream;
     const stream = passed ?? this.#host.openBorrowing();
     this.#stream = stream;
-    const begun = passed?.begunOnEarlier() ?? (await this.#askLeader(stream, run, call));
+    const begun = passed?.begunOnGroup() ?? (await this.#askLeader(stream, run, call));
     if (this.#state === 'first' && stream.isPipelined) this.#watchPace(stream, call, true);
     else this.#leave();
     return begun;
@@ -165,7 +165,7 @@ export class PipelinedStream implements LinkStream {
     this.#timer = call.clock.after(SLOW_MS, () => {
       if (mayYield && stream.isYielding) this.#watchPace(stream, call, false);
       else {
-        stream.commitEarlier();
+        stream.commitGroup();
         this.#leave();
       }
     });

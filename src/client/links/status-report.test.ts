@@ -39,7 +39,7 @@ describe('the status of a node', () => {
       leader: { id: 7n, address: '127.0.0.1:9001' },
       members: [{ id: 7n, address: '127.0.0.1:9001', role: 'voter' }],
       followers: [{ id: 8n, match: 9, state: 'probe', lag: 3 }],
-      // Nodes of earlier releases do not report this.
+      // Nodes of older releases do not report this.
       diskFull: false,
     });
     const { memberRole: _role, leader: _leader, work: _work, ...alone } = REPORT;

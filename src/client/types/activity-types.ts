@@ -12,7 +12,7 @@ export interface StatementEvent {
   /** Time at which the call began, in ms since 1970. */
   readonly startedAt: number;
   readonly durationMs: number;
-  /** The part of `durationMs` in which the call waited for the write lock. Nodes of earlier releases do not report it. */
+  /** The part of `durationMs` in which the call waited for the write lock. Nodes of older releases do not report it. */
   readonly waitedMs: number;
   /** Set if a concurrent transaction has taken the write lock for this call. */
   readonly lockReason: LockReason | undefined;

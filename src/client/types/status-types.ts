@@ -29,7 +29,7 @@ export interface FollowerReport {
   readonly state: string;
   /** Number of entries that the follower lacks. */
   readonly lag: number;
-  /** The leader's evidence that the follower makes progress. Leaders of earlier releases do not report it. */
+  /** The leader's evidence that the follower makes progress. Leaders of older releases do not report it. */
   readonly health?: HealthEvidence | undefined;
 }
 
@@ -49,22 +49,22 @@ export interface NodeStatusReport {
   readonly commit: LogIndex;
   readonly applied: LogIndex;
   readonly snapshotIndex: LogIndex;
-  /** Term of the last log entry. Missing in earlier releases. */
+  /** Term of the last log entry. Missing in older releases. */
   readonly lastTerm?: number | undefined;
   readonly databases: readonly string[];
   /** True if the node may have lost data that it had acknowledged, so that it neither votes nor acknowledges. */
   readonly quarantined: boolean;
-  /** True if the node cannot store writes, or is behind, for lack of disk space. Earlier releases may not report this. */
+  /** True if the node cannot store writes, or is behind, for lack of disk space. Older releases may not report this. */
   readonly diskFull: boolean;
-  /** Missing if the disk cannot be measured, and in earlier releases. */
+  /** Missing if the disk cannot be measured, and in older releases. */
   readonly space?: SpaceReport | undefined;
-  /** Missing in earlier releases, which know only format 1. */
+  /** Missing in older releases, which know only format 1. */
   readonly logDowngrade?: LogDowngradeState | undefined;
   /** The last log entry since the start that did not fit this node's replica. */
   readonly mismatch?: MismatchReport | undefined;
   /** On a leader: how far the commit time of new writes is ahead of its clock, if it is. */
   readonly commitAheadMs?: number | undefined;
-  /** Recent evidence that the node makes progress. Nodes of earlier releases do not report it. */
+  /** Recent evidence that the node makes progress. Nodes of older releases do not report it. */
   readonly health?: HealthEvidence | undefined;
   /** On a follower: the voters that answer the leader but not this node, which would hinder an election. */
   readonly unreachableVoters?: readonly NodeId[] | undefined;
@@ -88,8 +88,8 @@ export interface NodeStatusReport {
   readonly bootstrap?: BootstrapReport | undefined;
   /** Addresses in the node's option `peers` or `join` at which a different cluster answers. */
   readonly otherClusters?: readonly string[] | undefined;
-  /** Long operations in progress. Nodes of earlier releases do not report them. */
+  /** Long operations in progress. Nodes of older releases do not report them. */
   readonly work: readonly WorkProgress[];
-  /** Version, memory, disk space and other facts about the node's process. Missing from nodes of earlier releases. */
+  /** Version, memory, disk space and other facts about the node's process. Missing from nodes of older releases. */
   readonly profile?: ProfileReport | undefined;
 }

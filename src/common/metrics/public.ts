@@ -44,7 +44,7 @@ export interface NodeMeasurements {
   readonly events: readonly LogRecord[];
   /** Number of messages that the node has logged, by level. */
   readonly logged: { readonly info: number; readonly warn: number; readonly error: number };
-  /** Number of messages that could not be written to the log. Earlier releases do not report it. */
+  /** Number of messages that could not be written to the log. Older releases do not report it. */
   readonly droppedLogMessages?: number | undefined;
 }
 
@@ -57,11 +57,11 @@ export interface NodeProfile {
   readonly certificateEndsAt?: number | undefined;
   /** Why the node cannot use its current certificate or token files; missing if it can. */
   readonly credentialsProblem?: string | undefined;
-  /** Id of the key that encrypts the data directory; '' = not encrypted. Earlier releases do not report it. */
+  /** Id of the key that encrypts the data directory; '' = not encrypted. Older releases do not report it. */
   readonly encryptionKeyId?: string | undefined;
   /** Flags of `quorate start` that match the node's options, with placeholders for paths and secrets. */
   readonly startFlags?: readonly string[] | undefined;
-  /** Values of the settings in which members must agree, by flag. Earlier releases do not report them. */
+  /** Values of the settings in which members must agree, by flag. Older releases do not report them. */
   readonly sharedSettings?: Readonly<Record<string, string>> | undefined;
   /** Numbers of voters and stand-bys that the node maintains as leader; missing if roles are assigned manually. */
   readonly wantedRoles?: { readonly voters: number; readonly standbys: number } | undefined;

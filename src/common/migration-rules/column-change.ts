@@ -50,7 +50,7 @@ export function changeObjectName({ table, fresh }: ColumnChange, suffix?: string
 }
 
 /**
- * Returns why a column change may not begin: a member runs an earlier version of Quorate, which could not continue the
+ * Returns why a column change may not begin: a member runs an older version of Quorate, which could not continue the
  * change if it became the leader, hangs, or has not been reached. C dqlite is no obstacle: it applies no migrations.
  */
 export function whyChangeWaits(migration: string, presence: Presence): string | undefined {

@@ -22,13 +22,13 @@ export interface DryRunReport {
 export interface TableFacts {
   readonly name: string;
   readonly hasTrigger: boolean;
-  /** Whether the table is STRICT. Earlier versions of Quorate do not say. */
+  /** Whether the table is STRICT. Older versions of Quorate do not say. */
   readonly isStrict?: boolean | undefined;
   /** The other tables whose rows are deleted or updated when a row of this one is deleted. */
   readonly dependents: readonly string[];
   /** The indexes and triggers that are gone after the migration, although it does not name them. */
   readonly lost: readonly string[];
-  /** The columns whose values a rebuild does not copy, as they are written. Earlier versions of Quorate do not say. */
+  /** The columns whose values a rebuild does not copy, as they are written. Older versions of Quorate do not say. */
   readonly lostColumns?: readonly string[] | undefined;
 }
 
@@ -39,7 +39,7 @@ export interface Footprint {
   readonly writes: readonly string[];
   /** Those of which it changes the definition, an index or a trigger. */
   readonly defines: readonly string[];
-  /** What it does to the schema, including each constraint, in words. Earlier versions of Quorate do not say. */
+  /** What it does to the schema, including each constraint, in words. Older versions of Quorate do not say. */
   readonly changes?: readonly string[] | undefined;
 }
 
@@ -56,7 +56,7 @@ export interface MigrationDryRun {
   readonly fix?: string | undefined;
   /** How a migration that needs no pause still affects older code. */
   readonly cautions?: readonly string[] | undefined;
-  /** The tables that the migration names, and that existed before it. Earlier versions of Quorate do not say. */
+  /** The tables that the migration names, and that existed before it. Older versions of Quorate do not say. */
   readonly tables?: readonly TableFacts[] | undefined;
   /** Set only when two orders of the migrations are compared. */
   readonly footprint?: Footprint | undefined;

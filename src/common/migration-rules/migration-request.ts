@@ -31,7 +31,7 @@ const PARTICIPANT = objectOf({ id: ID, kind: oneOf('node', 'client'), boot: ID, 
 /** Identifies the instance that sends a request. */
 export type ParticipantClaim = Shaped<typeof PARTICIPANT>;
 
-/** Repeatable SQL to run in the migration's own transaction. An earlier version ignores it. */
+/** Repeatable SQL to run in the migration's own transaction. An older version ignores it. */
 const WITH_REPEATABLE = { repeatable: optional(SQL) };
 
 const CLAIM = {
@@ -72,7 +72,7 @@ const OPTIONS = {
   lenient: optional(flag),
   /** `ManifestEntry.renames`, which the stored manifest lacks. */
   renames: optional(objectOf({ after: listOf(WORD), until: optional(WORD) })),
-  /** `ManifestEntry.auto`. An earlier version ignores it, and takes the migration for a breaking one. */
+  /** `ManifestEntry.auto`. An older version ignores it, and takes the migration for a breaking one. */
   auto: AUTO,
 };
 
@@ -161,7 +161,7 @@ const CONTROL_ACTIONS = [
 
 export type ControlAction = (typeof CONTROL_ACTIONS)[number];
 
-/** How far the release's dry run has come. Earlier versions neither send nor read these fields. */
+/** How far the release's dry run has come. Older versions neither send nor read these fields. */
 const DRY_RUN_STATE = {
   /**
    * Set if the migration has not passed a dry run. The answer is then 'rehearse' instead of a commit: always, or, for the
@@ -206,9 +206,9 @@ const REQUESTS = {
     pretend: FLAG,
     statements: optional(STATEMENTS),
     databases: optional(WORD),
-    /** Whether the client's change feeds follow a renamed table. Those of earlier versions would fall silent. */
+    /** Whether the client's change feeds follow a renamed table. Those of older versions would fall silent. */
     followsRenames: FLAG,
-    /** Whether the client sends `heartbeat` requests. Those of earlier versions do not. */
+    /** Whether the client sends `heartbeat` requests. Those of older versions do not. */
     heartbeats: FLAG,
   },
   /** Reports statements that an application has just begun to use, ahead of its next `register`. Nothing is written. */
@@ -228,7 +228,7 @@ const REQUESTS = {
   statements: {},
   /**
    * Applies a migration, or does one batch of it if it runs online. That needs `online`, with which a client says that
-   * it runs the queries that compare a copy with its table. Earlier versions neither send nor read it.
+   * it runs the queries that compare a copy with its table. Older versions neither send nor read it.
    */
   migrate: {
     ...CLAIM,
@@ -242,7 +242,7 @@ const REQUESTS = {
   sweep: {},
   /**
    * Applies the first step of a column change, which the leader derives from the line `change`. It is no `migrate`
-   * request, because an earlier version would run `sql` instead. Without `rehearsal`, nothing is applied: if the step may
+   * request, because an older version would run `sql` instead. Without `rehearsal`, nothing is applied: if the step may
    * run, the answer is 'rehearse'. `failure` is why the dry run failed; '' = it passed.
    */
   change: {
@@ -326,7 +326,7 @@ const DRY_RUN_LIST = { manifest: PROGRAM, steps: listOf(DRY_RUN_STEP) };
 /** `statements` is SQL that running releases send. The dry run checks whether the migrations break it. */
 const DRY_RUN = objectOf({
   ...DRY_RUN_LIST,
-  /** The pending migrations of other namespaces, which one that fails may need. Earlier versions ignore them. */
+  /** The pending migrations of other namespaces, which one that fails may need. Older versions ignore them. */
   others: optional(listOf(objectOf(DRY_RUN_LIST)), []),
   statements: optional(listOf(SENT), []),
   long: optional(listOf(SENT), []),
@@ -337,7 +337,7 @@ const DRY_RUN = objectOf({
   /** Counts no rows, tries no other order and stops at `stallMs`, so that the dry run costs no more than the migrations. */
   withoutCounts: optional(flag),
   repeatable: optional(SQL),
-  /** Runs `repeatable` after the migrations. Earlier clients send that SQL too, but expect no report on it. */
+  /** Runs `repeatable` after the migrations. Older clients send that SQL too, but expect no report on it. */
   repeats: optional(flag),
   /** Runs it before the last contracts instead, as a database that follows a template does. */
   repeatsAtOnce: optional(flag),

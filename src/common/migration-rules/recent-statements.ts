@@ -1,6 +1,6 @@
 /** Longest statement, in characters and without its values, that migrations are checked against. */
 export const STATEMENT_MAX = 1_000_000;
-/** Longest statement that earlier releases of Quorate accept in a request. */
+/** Longest statement that older releases of Quorate accept in a request. */
 const SHORT_MAX = 8192;
 /** How much is remembered of one release. */
 const RECENT_MAX = 1000;

@@ -44,7 +44,7 @@ export interface Attempts {
   readonly replaced: boolean;
   /**
    * Set if the migration timed out: how many `times` without getting beyond `done` rows, and when it is tried `again`, in
-   * ms since 1970. Earlier versions do not record `done`.
+   * ms since 1970. Older versions do not record `done`.
    */
   readonly late?:
     | { readonly times: number; readonly again: number; readonly done?: number }
@@ -98,7 +98,7 @@ export interface DryRunDemand {
   readonly outcome: 'rehearse';
   /** Whether an operator has waived the dry run. */
   readonly maySkip: boolean;
-  /** Whether the database is empty, so that there is no release to protect. Earlier versions say no more than `maySkip`. */
+  /** Whether the database is empty, so that there is no release to protect. Older versions say no more than `maySkip`. */
   readonly isNew?: boolean | undefined;
   readonly isBesideOlderCode?: boolean | undefined;
   /** The last dry run that an instance with the same migrations has reported. */
@@ -218,7 +218,7 @@ export function knownProgram(digest: string, body: string): Program {
 /** The JSON in column `x` of `__quorate_schema_state`. */
 interface StateDetails extends Partial<Pick<SchemaState, 'contracts'>> {
   /**
-   * After a rename, the column `floor` has the rename's `version`. Earlier versions of Quorate cannot serve old names,
+   * After a rename, the column `floor` has the rename's `version`. Older versions of Quorate cannot serve old names,
    * and so lock out the code that needs them. This key has the `floor` that applies to later versions.
    */
   readonly renamed?: { readonly version: number; readonly floor: number } | undefined;
@@ -240,7 +240,7 @@ export function stateOf(row: Row): SchemaState {
   return {
     namespace: text(row[0]),
     version: Number(row[1]),
-    // `renamed` is outdated if an earlier version of Quorate has applied a breaking migration since.
+    // `renamed` is outdated if an older version of Quorate has applied a breaking migration since.
     ...(renamed?.version === floor ? { floor: renamed.floor, renamed: floor } : { floor }),
     chain: text(row[3]),
     fingerprint: text(row[4]),

@@ -9,7 +9,7 @@ interface Listed<E> {
   readonly formerly?: readonly E[] | undefined;
 }
 
-/** Returns the renames of a list that an earlier version would have applied in three steps, in their order. */
+/** Returns the renames of a list that an older version would have applied in three steps, in their order. */
 export function formerRenames<E extends Listed<E>>(entries: readonly E[]): E[] {
   return entries.filter(({ formerly }) => formerly !== undefined);
 }

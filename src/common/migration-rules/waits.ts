@@ -21,7 +21,7 @@ export interface Presence {
   readonly unfenced: ReadonlyMap<string, 'c' | 'silent' | 'unknown'>;
   /** Addresses of the members that are not known to serve the old names of renamed tables and columns. */
   readonly withoutOldNames: readonly string[];
-  /** Whether the leader is known to judge migrations without a stated kind. Earlier versions take them for breaking. */
+  /** Whether the leader is known to judge migrations without a stated kind. Older versions take them for breaking. */
   readonly judges?: boolean | undefined;
   /** Ids of the silent members that ran Quorate when they last answered. */
   readonly hanging?: ReadonlySet<string> | undefined;

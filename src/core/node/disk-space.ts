@@ -165,7 +165,7 @@ export class DiskSpace {
   }
 }
 
-/** C dqlite and earlier releases report no limit. */
+/** C dqlite and older releases report no limit. */
 function limitOf(space: Pick<SpaceReport, 'limitBytes' | 'workingBytes'> | undefined): DataLimit {
   if (space === undefined) return NO_DATA_LIMIT;
   return {

@@ -67,9 +67,9 @@ export interface NodeStatus extends ProgramReport {
   readonly quarantined: boolean;
   /** True if the node cannot store writes, or has fallen behind, because its disk has too little free space. */
   readonly diskFull: boolean;
-  /** Missing if the disk cannot be measured, and in earlier releases. */
+  /** Missing if the disk cannot be measured, and in older releases. */
   readonly space?: SpaceReport | undefined;
-  /** Missing in earlier releases, which know only format 1. */
+  /** Missing in older releases, which know only format 1. */
   readonly logDowngrade?: LogDowngradeState | undefined;
   /** The last log entry since the start that did not fit this node's replica. */
   readonly mismatch?: MismatchReport | undefined;

@@ -8,7 +8,7 @@ export { type Release, releasesWithout } from './migration/judgement/releases.ts
 export { baseline, control } from './migration/operator-commands.ts';
 export { readiness, waitError } from './migration/readiness.ts';
 export { leave, programUpTo, pruneRegistrations, register, report } from './migration/register.ts';
-export { findEarlierClient, waitForLockOut } from './migration/renames/lock-out.ts';
+export { findOlderClient, waitForLockOut } from './migration/renames/lock-out.ts';
 export { type LostRenames, lostRenames } from './migration/renames/lost-renames.ts';
 export {
   inheritOlderReleases,

@@ -3,7 +3,7 @@ import { isArrayBuffer, isInt64, SQLITE, type Value } from '../../common/base/in
 import { bytesOf } from '../bridge/index.ts';
 import { invalidState, invalidType, invalidValue, sqliteErrorOf } from './node-errors.ts';
 
-/** Earlier versions of Node throw instead. */
+/** Older versions of Node throw instead. */
 const BINDS_UNDEFINED = Number.parseInt(process.versions.node, 10) >= 26;
 
 type Names = readonly (string | undefined)[];

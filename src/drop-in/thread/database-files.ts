@@ -123,7 +123,7 @@ async function databaseOf(
     return file.name;
   }
   const placeholder = placeholderOf(file.realPath);
-  // The placeholders of earlier releases have neither a name nor a path.
+  // The placeholders of older releases have neither a name nor a path.
   if (
     content === 'placeholder' &&
     (placeholder === undefined || placeholder.path === file.realPath)
@@ -133,7 +133,7 @@ async function databaseOf(
   let record = await records.find(file.name);
   if (placeholder !== undefined && placeholder.database !== (record?.name ?? file.name))
     throw strayPlaceholder(file, placeholder.database);
-  if (record === undefined) await checkNoEarlierDatabase(file, records);
+  if (record === undefined) await checkNoOlderDatabase(file, records);
   await checkExists(record?.name ?? file.name);
   // Such a file may be a backup, which must not take the name from the database's own file.
   if (record === undefined && content === 'data' && (await records.hasObjects(file.name)))
@@ -151,8 +151,8 @@ async function admitSecondFile(
 ): Promise<void> {
   const mayShare =
     (await records.isOfSamePackage(name)) ||
-    // In the earlier release only a file's name counted, so its instances may keep the file anywhere.
-    ((isOwn || file.namedBy === 'file name') && (await records.isOfEarlierRelease(name)));
+    // In the older release only a file's name counted, so its instances may keep the file anywhere.
+    ((isOwn || file.namedBy === 'file name') && (await records.isOfOlderRelease(name)));
   if (!mayShare) {
     if (isOwn) throw otherDirectory(file, other, name);
     throw isPlaceholder(file.realPath)
@@ -190,11 +190,11 @@ async function confirmed(
 }
 
 /** Setting QUORATE_FILES must not give an empty database to a file whose data is stored under its bare name. */
-async function checkNoEarlierDatabase(file: ReplicatedFile, records: FileRecords): Promise<void> {
-  const earlier = nameOfFile(file.realPath);
-  if (earlier === file.name) return;
+async function checkNoOlderDatabase(file: ReplicatedFile, records: FileRecords): Promise<void> {
+  const older = nameOfFile(file.realPath);
+  if (older === file.name) return;
   // A database that the token does not cover is not this application's.
-  if (!(await records.hasObjects(earlier).catch(ignore('FORBIDDEN')))) return;
-  if ((await records.find(earlier)) === undefined && !(await records.hasObjects(file.name)))
-    throw unclearDatabase(file, earlier);
+  if (!(await records.hasObjects(older).catch(ignore('FORBIDDEN')))) return;
+  if ((await records.find(older)) === undefined && !(await records.hasObjects(file.name)))
+    throw unclearDatabase(file, older);
 }

@@ -113,7 +113,7 @@ export class FileRecords {
   }
 
   /** Whether release 86e31e1d was the first to write to the database. */
-  isOfEarlierRelease(name: string): Promise<boolean> {
+  isOfOlderRelease(name: string): Promise<boolean> {
     return this.#ask(name, hasUnversionedMarkers);
   }
 

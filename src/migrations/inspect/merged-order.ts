@@ -158,7 +158,7 @@ async function replay(
     ...call,
     readFrom: 'leader',
   })
-    // An earlier version begins with the database's history instead.
+    // An older version begins with the database's history instead.
     .catch(ignore('MIGRATION_OUT_OF_ORDER', 'SCHEMA_DIVERGED', 'SCHEMA_TOO_NEW'));
   return report?.migrations ?? [];
 }

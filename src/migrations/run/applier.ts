@@ -123,7 +123,7 @@ async function send(
       const answer = await client.access
         .schemaRequest(json, callFor(step))
         .catch((error: unknown) => {
-          throw fromEarlierLeader(op, name, error);
+          throw fromOlderLeader(op, name, error);
         });
       const { complete, done, isReady, isElsewhere, compare } = parseApplyResult(answer);
       if (complete) return answer;
@@ -156,8 +156,8 @@ async function compareOnReader(
   }
 }
 
-/** Translates the errors with which a leader of an earlier version answers a migration. */
-function fromEarlierLeader(op: string, name: string, error: unknown): unknown {
+/** Translates the errors with which a leader of an older version answers a migration. */
+function fromOlderLeader(op: string, name: string, error: unknown): unknown {
   if (!(error instanceof QuorateError)) return error;
   // Release 1 returns a failed batch's raw SQLite error.
   if (error.code.startsWith('SQLITE_')) return codeFailure(name, error);

@@ -130,7 +130,7 @@ export class DryRuns {
   forRollout(rollout: Rollout): Trial | undefined {
     const { claim, stored, nowMs } = rollout;
     const own = this.#rollouts.get(claim.manifest);
-    // An earlier leader refuses to store a partial result, and keeps the one before it.
+    // An older leader refuses to store a partial result, and keeps the one before it.
     const last =
       stored === undefined || (own?.outcome === 'partial' && own.at > stored.at) ? own : stored;
     const isValid = last !== undefined && nowMs < last.at + validMs(last.ms, ROLLOUT_MS);
@@ -147,7 +147,7 @@ export class DryRuns {
       const ms = Math.ceil(this.#clock.now() - startedAt);
       this.#rollouts.set(claim.manifest, { ...result, ms, at: this.#clock.wallMs() });
       onResult();
-      // Earlier versions reject this request, which is ignored below.
+      // Older versions reject this request, which is ignored below.
       await this.#report(claim, result, ms, signal);
     } catch (error) {
       if (!(error instanceof QuorateError) && !signal.aborted) throw error;

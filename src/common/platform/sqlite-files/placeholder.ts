@@ -77,7 +77,7 @@ function knowsCreationTimes(): boolean {
   });
 }
 
-/** Returns what a placeholder says; undefined for one of an earlier release, and for any other file. */
+/** Returns what a placeholder says; undefined for one of an older release, and for any other file. */
 export function placeholderOf(path: string): Placeholder | undefined {
   const text = shortText(path);
   if (!text.startsWith(PLACEHOLDER_START)) return undefined;

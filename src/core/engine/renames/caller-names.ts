@@ -7,9 +7,9 @@ import { changesSchema } from '../statements/bytecode.ts';
 import type { DoubleQuotes } from '../statements/exact-names.ts';
 import { type Compile, orSqlError, type PlainConnection } from '../statements/plain-connection.ts';
 import type { Statement, WrittenAs } from '../statements/statement.ts';
-import { EARLIER_ROW_QUERY, rowQueryWithOldNames } from './earlier-row-reader.ts';
 import { hasOldNames, type Naming, STORED_NAMES } from './naming.ts';
 import { OldSchema } from './old-schema.ts';
+import { OLDER_ROW_QUERY, rowQueryWithOldNames } from './older-row-reader.ts';
 import { hasUncommittedSchema } from './private-tables.ts';
 import { olderReading, renamed } from './readings.ts';
 import { guarded } from './statement-guard.ts';
@@ -124,7 +124,7 @@ export class CallerNames {
   #withNames(compile: Compile, quotes: DoubleQuotes): Statement | undefined {
     if (this.areStored) return compile(this.#connection, quotes);
     const statement = this.#prepare(compile, quotes);
-    if (statement?.sql !== EARLIER_ROW_QUERY) return statement;
+    if (statement?.sql !== OLDER_ROW_QUERY) return statement;
     const { undone, alternatives } = this.#naming;
     const sql = rowQueryWithOldNames(alternatives.at(-1) ?? undone);
     return this.#standIn(sql, release(statement), quotes);

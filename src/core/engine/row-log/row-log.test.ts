@@ -164,7 +164,7 @@ test('the log keeps its newest 64 MiB, and a tombstone for the last deleted entr
     ['quiet', lastQuiet],
   ]);
 
-  // This is the first thing that a leader of an earlier release deletes.
+  // This is the first thing that a leader of an older release deletes.
   pair.write(
     `delete from __quorate_row where number = ${TOMBSTONES_VALID}; ${fill(2, 'zeroblob(400000)')}`,
   );

@@ -17,7 +17,7 @@ import {
 import { type InternalSql, text } from '../../engine/index.ts';
 import { refuseUnfitRelease } from './judgement/releases.ts';
 import { putRow } from './put-row.ts';
-import { retryAfterEarlierClients } from './renames/lock-out.ts';
+import { retryAfterOlderClients } from './renames/lock-out.ts';
 import { dropGoneReleases } from './renames/older-releases.ts';
 import { SchemaStore } from './store.ts';
 
@@ -85,7 +85,7 @@ export function register(
     where id = ${participant.id} and ifnull(x ->> 'heartbeats', 0) <> ${Number(heartbeats)}`;
   for (const program of manifests) {
     const store = new SchemaStore(sql, program.manifest.namespace);
-    if (retryAfterEarlierClients(store, program, presence)) changed = true;
+    if (retryAfterOlderClients(store, program, presence)) changed = true;
   }
   const declaration = declarationOf(digests);
   if (SchemaStore.declaration(sql, declaration.id) === undefined) {

@@ -54,7 +54,7 @@ export function repeat(
   const before = readCatalog(sql, script.names);
   const checkSafety = watchSafety(sql, before, script, []);
   try {
-    // SQL that has run before may rely on double-quoted strings, which earlier releases allowed, so allow them for it.
+    // SQL that has run before may rely on double-quoted strings, which older releases allowed, so allow them for it.
     runScript(sql, REPEATABLE, script, isSameText ? 'names-and-texts' : 'names');
     checkSafety(readCatalog(sql, script.names), new Map());
     keepChangesExact(store, REPEATABLE, before);

@@ -39,7 +39,7 @@ import type { LockOut } from '../../../schema/index.ts';
 import {
   applyBatch,
   applyScript,
-  findEarlierClient,
+  findOlderClient,
   judgeWithoutRows,
   type MigrationContext,
   type PreparedWork,
@@ -291,8 +291,8 @@ export function contextOf(
   if (readiness(store, program, effective, presence, attemptsMax, ignored) === 'applied')
     return undefined;
   const mayRename = renames !== undefined || auto?.mayRename === true;
-  const earlierClient = mayRename ? findEarlierClient(store, entry, presence) : undefined;
-  const context = { store, program, entry: effective, request, clock, startedMs, earlierClient };
+  const olderClient = mayRename ? findOlderClient(store, entry, presence) : undefined;
+  const context = { store, program, entry: effective, request, clock, startedMs, olderClient };
   const beforeLockOut = (lockOut: LockOut): void => {
     const found = waitForLockOut(context, lockOut, presence);
     if (found !== undefined) throw new BreaksOlderCode(name, found.broken, found.wait);

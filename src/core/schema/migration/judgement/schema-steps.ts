@@ -31,7 +31,7 @@ export interface LaterMigration {
   readonly name: string;
   readonly version: number;
   readonly renames: readonly Rename[];
-  /** Undefined if an earlier version of Quorate has applied it, or a baseline has recorded it. */
+  /** Undefined if an older version of Quorate has applied it, or a baseline has recorded it. */
   readonly step: SchemaStep | undefined;
   /** Whether an operator has allowed it to break statements. */
   readonly isReleased: boolean;

@@ -16,7 +16,7 @@ import { SchemaStore } from '../store.ts';
 
 /** Returns why a running migration must wait before it locks out older code; undefined = it need not. */
 export function waitForLockOut(
-  { store, entry, earlierClient }: CompatibilityContext,
+  { store, entry, olderClient }: CompatibilityContext,
   { namespace, version, why, isBreaking, isUndecided }: LockOut,
   presence: Presence,
 ): { readonly broken: BrokenCode; readonly wait?: Wait } | undefined {
@@ -28,14 +28,13 @@ export function waitForLockOut(
     const wait = waits.find(({ obstacle }) => obstacle !== 'drift');
     if (wait === undefined) return undefined;
     const manifests = olderParticipants(situation, entry).map(({ manifest }) => manifest);
-    const hadEarlierClient = earlierClient !== undefined;
     return {
       broken: {
         manifests: [...new Set(manifests)],
         why,
         isBreaking,
         isUndecided,
-        hadEarlierClient,
+        hadEarlierClient: olderClient !== undefined,
       },
       wait,
     };
@@ -52,31 +51,31 @@ export function waitForLockOut(
 }
 
 /** Returns the id of a running instance that lacks a migration, and whose client's feeds do not follow a renamed table. */
-export function findEarlierClient(
+export function findOlderClient(
   store: SchemaStore,
   entry: ManifestEntry,
   presence: Presence,
 ): string | undefined {
-  const earlier = store.sql.texts`select id from __quorate_schema_member
+  const older = store.sql.texts`select id from __quorate_schema_member
     where ns = ${store.namespace} and x ->> 'followsRenames' is not 1`.flat();
   return olderParticipants(store.situation(), entry).find((each) => {
-    return earlier.includes(each.id) && counts(each, presence);
+    return older.includes(each.id) && counts(each, presence);
   })?.id;
 }
 
 /**
- * Lets the renames of an instance be tried again if they have waited for an earlier client, and none is left. An
- * instance also looks like one if it has last registered with a leader of an earlier version. Returns whether there was
+ * Lets the renames of an instance be tried again if they have waited for an older client, and none is left. An
+ * instance also looks like one if it has last registered with a leader of an older version. Returns whether there was
  * any.
  */
-export function retryAfterEarlierClients(
+export function retryAfterOlderClients(
   store: SchemaStore,
   program: Program,
   presence: Presence,
 ): boolean {
   const freed = pending(program, store.stateFor(program)).filter((entry) => {
     const hasWaited = store.job(entry).attempts.breaks?.hadEarlierClient === true;
-    return hasWaited && findEarlierClient(store, entry, presence) === undefined;
+    return hasWaited && findOlderClient(store, entry, presence) === undefined;
   });
   for (const entry of freed) store.job(entry).forgetBreaks();
   return freed.length > 0;

@@ -21,7 +21,7 @@ export function watchOwnRenames(
   sql: InternalSql,
   before: Catalog,
   script: SchemaScript,
-  earlierClient: string | undefined,
+  olderClient: string | undefined,
 ): (after: Catalog, renames: readonly Rename[]) => string | undefined {
   const columnsBefore = derivedColumns(sql, before);
   const changedByUndoing = (columnsAfter: DerivedColumns): string | undefined => {
@@ -40,15 +40,15 @@ export function watchOwnRenames(
   return (after, renames) => {
     if (renames.length === 0) return undefined;
     if (script.legacyAlterTable) return 'the migration sets PRAGMA legacy_alter_table';
-    if (earlierClient !== undefined && renames.some(({ table }) => table === undefined)) {
-      return `${earlierClient} may use an earlier version of Quorate, whose change feeds do not follow a renamed table`;
+    if (olderClient !== undefined && renames.some(({ table }) => table === undefined)) {
+      return `${olderClient} may use an earlier version of Quorate, whose change feeds do not follow a renamed table`;
     }
     const columnsAfter = derivedColumns(sql, after);
     const broken = firstUnreadable(columnsBefore, columnsAfter);
     const indexed = renames.find(({ table, to }) => hasVectorIndex(after, foldCase(table ?? to)));
     try {
       return (
-        // A caller that declares nothing, or a node of an earlier version, would silently get the wrong data.
+        // A caller that declares nothing, or a node of an older version, would silently get the wrong data.
         whyReused(renames, after) ??
         (indexed && `${indexed.table ?? indexed.from} has a vector index`) ??
         (broken && `the virtual table ${broken} reads the old name, and must be recreated`) ??

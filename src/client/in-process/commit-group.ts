@@ -11,7 +11,7 @@ const BYTES_MAX = 512 * 1024;
 const COMMIT_MS = 30_000;
 
 /** Pipelined transactions that have ended in private pages, and wait for their common commit (M30). */
-export class EarlierTransactions {
+export class CommitGroup {
   readonly #outcome = withResolvers<RunResponse>();
   readonly #since: number;
   /** The pages of all of them. */

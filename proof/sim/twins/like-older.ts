@@ -14,9 +14,9 @@ import type { NodeRequest, NodeServices, NodeSession } from '../../../src/core/n
  * It does not announce that it serves old names. As the leader it ignores the terms of a rename and of a migration without
  * a kind, which are then breaking ones, and does not know the request that begins a column change. All else is the present code.
  */
-export function likeEarlier(services: NodeServices): NodeServices {
+export function likeOlder(services: NodeServices): NodeServices {
   return lacking(OLD_NAMES | READS_FORMAT_2, services, {
-    execute: (request, sink) => services.execute(asEarlier(request), sink),
+    execute: (request, sink) => services.execute(asOlder(request), sink),
     openSession: (options) => earlierSession(services.openSession(options)),
   });
 }
@@ -70,12 +70,12 @@ function earlierSession(session: NodeSession): NodeSession {
     get inTransaction() {
       return session.inTransaction;
     },
-    submit: (request, sink) => session.submit(asEarlier(request), sink),
+    submit: (request, sink) => session.submit(asOlder(request), sink),
     close: () => session.close(),
   };
 }
 
-function asEarlier(request: NodeRequest): NodeRequest {
+function asOlder(request: NodeRequest): NodeRequest {
   const { work } = request;
   const hasSteps = work.action === 'draft' || work.action === 'replay';
   assert(!hasSteps, 'steps are sent to a node that has not announced drafts');

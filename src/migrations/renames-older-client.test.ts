@@ -10,7 +10,7 @@ const STEPS = [
 ].map((sql, i) => sqlMigration(`000${i + 1}`, sql, { kind: 'expand' }));
 
 test("a table's rename stops waiting once every older instance is known to follow it", async () => {
-  // An earlier client does not send this field, and an earlier leader does not store it.
+  // An older client does not send this field, and an older leader does not store it.
   const { ask } = SchemaClient.prototype;
   const earlier = vi.spyOn(SchemaClient.prototype, 'ask').mockImplementation(function (
     this: SchemaClient,

@@ -1,6 +1,6 @@
 import { type NodeId, type Random, randomBelow } from '../../../src/common/base/index.ts';
 
-/** Share of the runs with migrations or concurrent transactions in which some members begin with an earlier version. */
+/** Share of the runs with migrations or concurrent transactions in which some members begin with an older version. */
 const SHARE_OF_RUNS = 0.4;
 
 /** A machine that can be restarted with another version. */
@@ -11,9 +11,9 @@ interface Machine {
   start(mode: 'resume'): Promise<void>;
 }
 
-/** A rolling upgrade of Quorate itself. It knows which machines still run the earlier version. */
-export class EarlierMembers {
-  /** The machines whose next start is one of the earlier version. */
+/** A rolling upgrade of Quorate itself. It knows which machines still run the older version. */
+export class OlderMembers {
+  /** The machines whose next start is one of the older version. */
   readonly #installed = new Set<NodeId>();
   /** The machines whose last start was. */
   readonly #started = new Set<NodeId>();
@@ -31,7 +31,7 @@ export class EarlierMembers {
     return this.#started.size > 0;
   }
 
-  /** Called when a machine starts. Returns whether it runs the earlier version. */
+  /** Called when a machine starts. Returns whether it runs the older version. */
   starts(id: NodeId): boolean {
     if (this.#installed.has(id)) this.#started.add(id);
     else this.#started.delete(id);

@@ -1,7 +1,7 @@
 import { quoteText, type Rename, ROW_LOG } from '../../../common/sql/index.ts';
 
 /** The query with which the client of release 1076d65c reads changed rows. It knows nothing of renames. */
-export const EARLIER_ROW_QUERY = `select number, name, columns, old, new from ${ROW_LOG} where number >= ? order by number limit 200`;
+export const OLDER_ROW_QUERY = `select number, name, columns, old, new from ${ROW_LOG} where number >= ? order by number limit 200`;
 
 /**
  * Returns a query to run in its place, in which each row also has the old names of its columns, as it had when a rename
@@ -19,5 +19,5 @@ export function rowQueryWithOldNames(undone: readonly Rename[]): string {
     return `select number, name, iif(at is null, columns, json_insert(columns, '$[#]', ${quoteText(from)})) as columns,
       ${extended('old')}, ${extended('new')}
       from (select *, iif(${isRenamed}, ${position(to)}, null) as at from (${entries})) order by number`;
-  }, EARLIER_ROW_QUERY);
+  }, OLDER_ROW_QUERY);
 }
