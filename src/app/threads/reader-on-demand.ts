@@ -38,7 +38,7 @@ export interface ReaderOnDemandOptions {
   readonly clock: Clock;
   /** Starts a thread that receives its requests on `port`. */
   start(port: MessagePort): Worker;
-  /** Called if a thread dies after it has started. It may have pinned versions, so the node must stop (M8). */
+  /** Called if a thread dies after it has started. It may have pinned versions, so the node must stop. */
   failed(error: Error): void;
 }
 

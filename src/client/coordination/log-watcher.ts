@@ -34,7 +34,8 @@ export class LogWatcher {
 
   /**
    * Waits until `database` may have changed after the log index `index` (0 at first), or for `limitMs`. Returns a log
-   * index. The caller must then read a state at least that new, and pass that state's index to the next call (TOLD).
+   * index. The caller must then read a state at least that new, and pass that state's index to the next call, so that no
+   * change is missed (TOLD).
    */
   async after(index: number, database: string, call: Call, limitMs?: number): Promise<number> {
     if (this.#isClosed) throw closedError('client');

@@ -103,7 +103,7 @@ export class BorrowingStream implements LinkStream {
   #transaction: LocalTransaction | undefined;
   #loan: Loan | undefined;
   #progress: OpenTransaction | undefined;
-  /** A proof of a moment after BEGIN (M6). */
+  /** A proof that the leader still led after BEGIN, so that reads are not stale (M6). */
   #proof: Proof | undefined;
   /** True once a statement has run here. From then on, even a ROLLBACK needs the proof. */
   #hasRun = false;
@@ -378,7 +378,7 @@ export class BorrowingStream implements LinkStream {
     await this.#send(noChanges(must(this.#loan).grant), 'ask', run, call);
   }
 
-  /** Whether the proof covers the version that was lent (M29). */
+  /** Whether the proof shows that the lent version is not out of date, so that answers may leave (M29). */
   #isCovered(): boolean {
     const { grant, index } = must(this.#loan);
     return covers(this.#proof, { term: grant.term, index });
@@ -404,7 +404,7 @@ export class BorrowingStream implements LinkStream {
     }
   }
 
-  // — pipelined transactions (M30) —
+  // — pipelined transactions —
 
   /**
    * Carries out a COMMIT in the private pages only, so that the next transaction can go on with them. Returns the

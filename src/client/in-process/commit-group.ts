@@ -10,7 +10,7 @@ const BYTES_MAX = 512 * 1024;
 /** The common commit may take this much longer than the caller that sends it is willing to wait, in ms. */
 const COMMIT_MS = 30_000;
 
-/** Pipelined transactions that have ended in private pages, and wait for their common commit (M30). */
+/** Pipelined transactions that have ended in private pages. Their common commit confirms what they have read (M30). */
 export class CommitGroup {
   readonly #outcome = withResolvers<RunResponse>();
   readonly #since: number;

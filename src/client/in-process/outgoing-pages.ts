@@ -1,7 +1,7 @@
 import { must } from '../../common/base/index.ts';
 import type { CommitGroup } from './commit-group.ts';
 
-/** What a stream still owes the leader, apart from the request that its open transaction is running (M30). */
+/** What a stream still owes the leader, apart from the request that its open transaction is running. */
 type State =
   /** Nothing. */
   | 'none'

@@ -32,9 +32,9 @@ export interface PipelineHost {
 }
 
 /**
- * One write transaction of a handle with the option `pipelined` (M30). It queues in this process. At its COMMIT it
+ * One write transaction of a handle with the option `pipelined`. It queues in this process. At its COMMIT it
  * passes the stream that has the write lock and the private pages to the next transaction, if one is waiting. The last
- * one sends the pages of all as one log entry.
+ * one sends the pages of all as one log entry, which confirms what each has read (M30).
  */
 export class PipelinedStream implements LinkStream {
   readonly endpoint: Endpoint;

@@ -14,8 +14,8 @@ export interface ScriptProgress {
 }
 
 /**
- * Turns the error of a statement into that of its script (S4). Every way of running a script ends here, whether it sends
- * the script whole or in parts.
+ * Turns a statement's error into that of its script, which says what stays in effect (S4). Every way of running a script
+ * ends here, whether it sends the script whole or in parts.
  */
 export function scriptFailure(error: QuorateError, progress: ScriptProgress): QuorateError {
   const isPartial = error.outcome !== 'unknown' && mayHaveLeftChanges(progress);

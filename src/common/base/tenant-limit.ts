@@ -13,8 +13,9 @@ export function tenantKey({ token, database }: Tenant): string {
 }
 
 /**
- * A limit of a node's threads (S21). One database alone can use all of it, and each further database, or token, has a
- * reserve. A token with many databases gets twice the limit, so it cannot multiply that reserve.
+ * A limit of a node's threads that no tenant can use up for the others (S21). One database alone can use all of it, and
+ * each further database, or token, has a reserve. A token with many databases gets twice the limit, so it cannot
+ * multiply that reserve.
  */
 export class TenantLimit {
   readonly #byDatabase: SharedLimit<string>;

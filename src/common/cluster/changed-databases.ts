@@ -11,7 +11,8 @@ export interface DatabaseChanges {
 
 /**
  * Remembers by which log index each database was last written or deleted. An index may be later than the change, but
- * never earlier (TOLD). A node fills it from the entries that it applies, and a client from the nodes' answers.
+ * never earlier, or a feed would miss it (TOLD). A node fills it from the entries that it applies, and a client from the
+ * nodes' answers.
  */
 export class ChangedDatabases {
   readonly #indexes = new Map<string, number>();

@@ -7,8 +7,8 @@ import {
 } from '../sql/index.ts';
 
 /**
- * Which connection a statement of a session outside a transaction needs (M11). All threads classify statements alike,
- * so a statement that one thread passes on is accepted by the other.
+ * Which connection a statement outside a transaction needs, so that no session sees another's state (M11). All threads
+ * classify statements alike, so a statement that one thread passes on is accepted by the other.
  * - `reader`: may run on a reader thread if SQLite says that it only reads;
  * - `shared`: the connection that all autocommit writes to the database share;
  * - `begin`: opens a transaction, so the session needs its own connection until the transaction ends;
@@ -35,7 +35,7 @@ const STORED_PRAGMAS = new Set([
   'optimize',
 ]);
 
-/** Judges by the text. If SQLite then finds otherwise, the statement is rerouted or refused (M12). */
+/** Judges by the text. If SQLite then finds otherwise, the statement is rerouted or refused. */
 export function placementOf(statement: Classification): Placement {
   // EXPLAIN executes nothing, but some pragmas act while they are compiled.
   if (statement.pragma !== undefined) return pragmaPlacement(statement.pragma);

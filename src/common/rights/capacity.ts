@@ -1,6 +1,6 @@
 import { addToCount, type Limits, QuorateError, SharedLimit, type Sharing } from '../base/index.ts';
 
-/** A token may hold only as much of a port's limit as it leaves free (S21). */
+/** A token may hold only as much of a port's limit as it leaves free, so that others still get in (S21). */
 export const TOKEN_SHARING: Sharing = { share: 1 / 2 };
 
 /** Who asks for a connection or stream. */

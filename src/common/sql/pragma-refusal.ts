@@ -3,7 +3,7 @@ const OFF = /^(?!on$|yes$|true$|0*[1-9])/i;
 const MEMORY = 'the limit would also apply to other clients';
 const FILES = 'SQL statements have no access to the file system';
 
-/** Pragmas with a fixed value: a pattern of the accepted values, and the reason to refuse others (fsm.md §7.1, M17). */
+/** Pragmas that protect the pages (fsm.md §7.1, M17): a pattern of the accepted values, and why others are refused. */
 const FIXED: ReadonlyMap<string, readonly [holds: RegExp, reason: string]> = new Map([
   ['journal_mode', [/^wal$/i, 'the journal mode is always "wal"']],
   ['page_size', [/^4096$/, 'the page size is always 4096']],
@@ -20,7 +20,7 @@ const FIXED: ReadonlyMap<string, readonly [holds: RegExp, reason: string]> = new
   ['data_store_directory', [NEVER, FILES]],
 ]);
 
-/** Returns why this pragma is refused, or undefined. The name is in lower case (E6). */
+/** Returns why a pragma, in lower case, is refused, or undefined. SQL must reach no file and no raw page (E6). */
 export function pragmaRefusal(name: string, argument: string | undefined): string | undefined {
   const fixed = FIXED.get(name);
   if (argument === undefined || fixed === undefined || fixed[0].test(argument)) return undefined;

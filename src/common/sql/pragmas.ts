@@ -24,7 +24,7 @@ export function describesTables(name: string): boolean {
   return DESCRIBING.has(foldCase(name));
 }
 
-/** Whether a pragma leaves session state in the connection (M11). The name is in lower case. */
+/** Whether a pragma, in lower case, leaves state in the connection that no other session may see (M11). */
 export function pragmaMakesState(name: string, argument: string | undefined): boolean {
   return (
     argument !== undefined && !STATELESS.has(name) && answerPragma(name, argument) === undefined

@@ -86,7 +86,7 @@ function isDefinition(action: number): boolean {
   );
 }
 
-/** Returns why a statement is refused (fsm.md §7, M17, S20); undefined = this action is allowed (E6). */
+/** Returns why an action is refused, if it is: SQL reaches no file, raw page or reserved table (fsm.md §7, E6, M17, S20). */
 export function refusalOf(
   request: AuthorizerRequest,
   context: AuthorizerContext,
@@ -151,7 +151,7 @@ export function definesSchema(request: AuthorizerRequest): boolean {
   return changesObjects(request) && !COORDINATION.test(request.first ?? '');
 }
 
-/** Whether a statement leaves session state in its connection, such as a temporary table or a setting (M11). */
+/** Whether a statement leaves state that no other session may see, such as a temporary table or a setting (M11). */
 export function makesSessionState(request: AuthorizerRequest): boolean {
   const { action, first, second, schema } = request;
   if (action === ACTION.PRAGMA) {
@@ -179,7 +179,7 @@ export function keepsOf({ action, first, schema }: AuthorizerRequest): Keeps {
   return action === ACTION.DELETE ? 'fewer objects' : 'nothing';
 }
 
-/** Whether a pragma could keep pages in memory that belong in a temporary file. It is ignored for every schema (E12). */
+/** Whether a pragma could keep temporary pages in memory, beyond their bound (E12). It is ignored for every schema. */
 export function setsSpilling({ action, first = '', second }: AuthorizerRequest): boolean {
   return action === ACTION.PRAGMA && second !== undefined && SPILLING.has(foldCase(first));
 }

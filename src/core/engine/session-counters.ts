@@ -1,4 +1,4 @@
-/** A session's own results of last_insert_rowid(), changes() and total_changes() (M11). */
+/** A session's own results of last_insert_rowid(), changes() and total_changes(), which no other session sees (M11). */
 export interface SessionCounters {
   lastInsertRowid: bigint;
   changes: bigint;

@@ -73,7 +73,7 @@ export class DurableLog {
   readonly #queue: PersistQueue;
   #snapshotWriter: SnapshotFileWriter | undefined;
   #closed: Promise<void> | undefined;
-  /** Whether the log may have lost durable entries. Cleared when a leader's snapshot replaces the log (M15). */
+  /** Whether the log may have lost durable entries, so that the node must not vote (M15). A leader's snapshot clears it. */
   #mayHaveLostEntries: boolean;
   /** The newest entry that is certainly committed. The caller sets it, and it is stored from time to time. */
   committed: CommittedEntry | undefined;
@@ -84,8 +84,8 @@ export class DurableLog {
   /** Index of the last entry applied to the databases, set by the caller. Freeing disk space spares later entries. */
   applied = Number.POSITIVE_INFINITY;
   /**
-   * Runs appends, truncations and writes of term and vote in order, and resolves when they are durable. A rejection
-   * also fails all later queued calls. Throws DISK_FULL (retry from the log's end), DISK_FAILED, LOG_CLOSED (L1).
+   * Runs appends, truncations and writes of term and vote in order, and resolves when they are durable (L1). A rejection
+   * also fails all later queued calls. Throws DISK_FULL (retry from the log's end), DISK_FAILED, LOG_CLOSED.
    */
   readonly persist: PersistQueue['persist'];
   /** The page file: a recent state of all databases, from which the next startup begins. */
@@ -167,7 +167,7 @@ export class DurableLog {
     return this.#segments.appendedBytes;
   }
 
-  /** Makes commands wait while `appendedBytes` exceeds `bytes` (L16). */
+  /** Makes commands wait while `appendedBytes` exceeds `bytes`, so that they leave space for a snapshot (L16). */
   limitAppends(bytes: number): void {
     this.#queue.limitAppends(bytes);
   }
@@ -216,9 +216,10 @@ export class DurableLog {
   }
 
   /**
-   * Starts writing a snapshot of exactly `contentBytes`. Entry `info.index` must be durable (S19). `finish` removes all
-   * but two snapshots, and the closed segments that end at or before `info.index` − `trailing` (L5). Without
-   * `keepsPrevious`, the previous snapshot stays only if the log still leads from it to the new one.
+   * Starts writing a snapshot of exactly `contentBytes`. Entry `info.index` must be durable (S19). `finish` shows it
+   * only when all entries are in closed segments (L5), and removes all but two snapshots, and the segments that end at
+   * or before `info.index` − `trailing`. Without `keepsPrevious`, the previous snapshot stays only if the log still
+   * leads from it to the new one.
    */
   async beginSnapshot(
     info: SnapshotInfo,
@@ -246,8 +247,8 @@ export class DurableLog {
   }
 
   /**
-   * Starts receiving a leader's snapshot. Finishing it replaces the whole log, after which the caller restores its
-   * databases (S14).
+   * Starts receiving a leader's snapshot. Finishing it replaces the whole log, after which the caller swaps in the
+   * restored databases (S14).
    */
   async beginInstall(
     info: SnapshotInfo,
@@ -427,7 +428,7 @@ export class DurableLog {
     this.#queue.full = false;
   }
 
-  /** Writes term and vote, or truncates the log after lowering its recorded durable end (the floor) to match (L7). */
+  /** Writes term and vote, or truncates the log. The floor is lowered first, so that it demands no removed entry (L7). */
   async #runAlone(operation: Exclude<PersistOperation, { kind: 'append' }>): Promise<void> {
     if (operation.kind === 'metadata') {
       await this.#writeMetadata(operation.term, operation.vote);

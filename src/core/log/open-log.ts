@@ -23,8 +23,9 @@ interface LogOptions {
 }
 
 /**
- * Locks the directory, reads it, and cleans up after a crash (L2). If there is damage that a crash cannot explain, it
- * changes nothing. Throws DIRECTORY_LOCKED, LOG_DAMAGED, FORMAT_UNSUPPORTED, DISK_FULL, DISK_FAILED.
+ * Locks the directory, reads it, and cleans up after a crash, keeping every acknowledged write (L2). If there is damage
+ * that a crash cannot explain, it changes nothing. Throws DIRECTORY_LOCKED, LOG_DAMAGED, FORMAT_UNSUPPORTED, DISK_FULL,
+ * DISK_FAILED.
  */
 export async function openLog(
   disk: Disk,

@@ -3,7 +3,7 @@ import type { ReadStoredPage } from '../../common/cluster/index.ts';
 import { SharedPageReader, SlotMemory } from '../pages/index.ts';
 import type { DirectoryMessage, ReadableStore, ReaderDirectory } from './store-directory.ts';
 
-/** Gives a reader thread access to the SQL thread's databases, through shared memory (S7). */
+/** Gives a reader thread the SQL thread's databases, in shared memory that is announced before it is used (S7). */
 export class SharedDirectory implements ReaderDirectory {
   readonly #port: Port<never, DirectoryMessage>;
   readonly #memory = new SlotMemory();

@@ -83,7 +83,7 @@ function factsOf(recovered: Recovered): DirectoryFacts {
   };
 }
 
-/** Returns why node `id` must ask its peers before it leads; undefined = its cluster has had other members (M27). */
+/** Returns why node `id` must ask whether its peers have another cluster (M27); undefined = it has had other members. */
 export function holdOf(recovered: Recovered, id: NodeId): Hold | undefined {
   const { hasInitialMembers, members, isRestored } = factsOf(recovered);
   if (!hasInitialMembers || members[0]?.id !== id) return undefined;

@@ -9,7 +9,7 @@ import type { ChangeError, MembershipChange } from '../raft/index.ts';
 import type { NodeContext } from './context.ts';
 import type { LeaderHint } from './contract.ts';
 
-/** After a request to transfer leadership, open transactions may go on for this long, in ms (S1). */
+/** After a request to transfer leadership, open transactions may go on for this long, in ms. */
 const TRANSFER_GRACE_MS = 100;
 
 const RETRYABLE = { retryable: true };

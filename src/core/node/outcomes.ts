@@ -1,6 +1,6 @@
 import { assert, type LogIndex, type Term } from '../../common/base/index.ts';
 
-/** Outcome of a write and of the database version that it produced (M1). */
+/** Outcome of a write and of the database version that it produced. Only the commit index decides it (M1). */
 export type WriteOutcome =
   | { readonly state: 'published'; readonly index: LogIndex }
   | { readonly state: 'dropped' }

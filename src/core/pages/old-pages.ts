@@ -1,7 +1,7 @@
 import type { PageMemory } from './contract.ts';
 import { ABSENT } from './slot-memory.ts';
 
-/** Copies a page of the version at `root`, as the base of a delta. Leaves `target` alone if there is no such page (P7). */
+/** Copies a page of the version at `root`, as the base of a delta. Leaves `target` alone if there is no such page. */
 export function copyOldPage(
   memory: PageMemory,
   root: number,

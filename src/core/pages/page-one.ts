@@ -29,12 +29,12 @@ export function setHeaderSchema(pageOne: Uint8Array, schema: number): void {
   new DataView(pageOne.buffer, pageOne.byteOffset).setUint32(40, schema);
 }
 
-/** Returns the text encoding from page 1 (offset 56): 1 = UTF-8; 2, 3 = UTF-16, which this SQLite cannot open (S12). */
+/** Returns the text encoding from page 1 (offset 56): 1 = UTF-8; 2, 3 = UTF-16, which this SQLite cannot open. */
 export function headerTextEncoding(pageOne: Uint8Array): number {
   return header(pageOne, 56);
 }
 
-/** Returns what is wrong with page 1 of a database with `pages` pages; undefined = nothing (M10, P4). */
+/** Page 1 must fit the size and format of a database with `pages` pages (M10, P4). Returns the problem, if any. */
 export function pageOneProblem(image: Uint8Array, pages: number): string | undefined {
   for (let i = 0; i < SQLITE_MAGIC.length; i++) {
     if (image[i] !== SQLITE_MAGIC.charCodeAt(i)) return 'the SQLite header is missing';
@@ -53,8 +53,8 @@ export function pageOneProblem(image: Uint8Array, pages: number): string | undef
 }
 
 /**
- * Checks the size and page 1 that a transaction would commit, and returns the problem; undefined = none (M10, M17).
- * Pass `final` = false if SQLite may still truncate the database.
+ * Checks the size and page 1 that a transaction would commit, since SQL must not leave invalid pages (M10, M17). Returns
+ * the problem, if any. Pass `final` = false if SQLite may still truncate the database.
  */
 export function writeProblem(
   { writeSet, memory, head }: WritableSource,

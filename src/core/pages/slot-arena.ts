@@ -166,7 +166,7 @@ export class SlotArena extends SlotMemory {
     return this.#slabsInFile * SLOTS_PER_SLAB - this.#freeInFile.length;
   }
 
-  /** Returns a slot in memory with undefined content. Throws QuorateError SQLITE_NOMEM (P2). */
+  /** Returns a slot with undefined content, which must be freed exactly once (P2). Throws QuorateError SQLITE_NOMEM. */
   allocate(born: number): number {
     if (this.#free.length === 0) this.#grow(this.#free);
     const slot = must(this.#free.pop(), 'no slot in a new slab');
@@ -239,7 +239,7 @@ export class SlotArena extends SlotMemory {
     this.#free.push(entry);
   }
 
-  /** Returns the generation in which a page was written. Pages of older generations are copied before a change (P1). */
+  /** Returns the generation in which a page was written. Older pages may be pinned, so a change copies them (P1). */
   born(entry: number): number {
     return entry >= STORED ? this.#storedBorn.table[entry - STORED] : this.#born.table[entry];
   }

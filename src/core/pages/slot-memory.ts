@@ -56,7 +56,7 @@ export type MemoryPart =
 /**
  * Read access to numbered page slots, in slabs that several threads share, and to pages in the page file. Any thread
  * can create an instance. `SlotArena` adds allocation for the writing thread. Slabs have a fixed size, because growable
- * shared buffers are read 3–4 times as slowly (S7).
+ * shared buffers are read 3–4 times as slowly. So each is announced before its use (S7).
  */
 export class SlotMemory {
   /** The shared buffers that another thread must receive in order to read these pages. */

@@ -156,7 +156,7 @@ export class LiveVersions {
     published.held = published.held.filter((held) => -held < STORED);
   }
 
-  /** Yields the positions in the page file whose pages only old versions still use (P10). */
+  /** Yields the positions in the page file that must be kept only because old versions still see them (P10). */
   *retainedPlaces(): Iterable<number> {
     for (const { held } of this.list)
       for (const one of held) {

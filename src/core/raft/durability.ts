@@ -80,7 +80,7 @@ export class Durability {
     this.truncateFrom = (this.issued + 1) as LogIndex;
   }
 
-  /** Called when the log in memory is truncated from index `from` on (R5). */
+  /** Called when the log is truncated from `from` on: running writes must not count for the entries that follow (R5). */
   truncate(from: LogIndex): void {
     const end = (from - 1) as LogIndex;
     if (end >= this.issued) return;

@@ -33,7 +33,7 @@ export function checkMessage(message: PlainMessage): void {
 
 /**
  * Answers AppendEntries. `rejected` is the previous index of a refused message, or 0 to accept. `lastIndex` is the last
- * accepted index, or a hint where the leader should try next (M15).
+ * accepted index, or a hint where the leader should try next. A node that may have lost data acknowledges nothing (M15).
  */
 export function respond(
   raft: RaftState,
@@ -55,7 +55,7 @@ export function accept(raft: RaftState, to: Peer): void {
   if (!raft.quarantined) respond(raft, to, 0, Math.min(raft.durability.stored, raft.verified));
 }
 
-/** Handles AppendEntries of the current term. This node already follows the leader (R2). */
+/** Handles AppendEntries from the leader that this node follows. No committed entry may be truncated (R2). */
 export function onAppendEntries(raft: RaftState, from: Peer, message: AppendEntries): void {
   const { previousIndex, previousTerm, entries } = message;
   if (raft.quarantined) {

@@ -29,8 +29,8 @@ export function partners(raft: RaftState): readonly Member[] {
 }
 
 /**
- * Makes the promise on which a partner's read lease rests (M26). A follower takes the request for a heartbeat, after
- * which it refuses votes anyway. A leader enters the follower as a lease holder.
+ * Makes the promise on which a partner's read lease rests: no commit may bypass it (M26). A follower takes the request
+ * for a heartbeat, after which it refuses votes anyway. A leader enters the follower as a lease holder.
  */
 export function onLeaseRequested(raft: RaftState, peer: NodeId): void {
   if (!partners(raft).some(({ id }) => id === peer)) return;

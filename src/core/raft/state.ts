@@ -309,7 +309,7 @@ export class RaftState {
     queue.push({ to, address, message });
   }
 
-  /** Enters a term, or records the vote in this term (R1). */
+  /** Enters a term, or records the one vote in it, so that the term has at most one leader (R1). */
   setTerm(term: Term, vote: NodeId): void {
     assert(term > this.term || (term === this.term && (this.vote === 0n || this.vote === vote)));
     if (term > this.term) {
@@ -355,7 +355,7 @@ export class RaftState {
     this.effect({ kind: 'configuration', configuration, index, committed });
   }
 
-  /** Marks everything up to `index` as committed (R6). */
+  /** Marks everything up to `index` as committed. A follower must have stored it (R6). */
   commitTo(index: LogIndex): void {
     assert(
       index >= this.commit && index <= this.log.lastIndex,
@@ -404,7 +404,7 @@ export class RaftState {
     this.log.evict(this.tailBytes, index);
   }
 
-  /** Ends a step and returns what the caller must do (R4). */
+  /** Ends a step and returns what the caller must do. Answers wait until their term and vote are durable (R4). */
   takeOutput(nextTick: number): RaftOutput {
     if (this.log.bytes > this.#recentBytes) this.#evictEntries();
     let persist: readonly PersistOperation[] = NONE;

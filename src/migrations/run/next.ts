@@ -47,7 +47,7 @@ export interface Transition {
 
 /**
  * The coordinator's logic, without clock or I/O. A round relies only on the leader's latest answer, so a lost message,
- * a race or an unknown outcome costs only another round (ML1, ML2, ML3).
+ * a race or an unknown outcome costs only another round, and due migrations do run (ML1, ML2, ML3).
  *
  *     register ⇄ compare
  *        ↓

@@ -65,7 +65,7 @@ export type DecodedRequest =
   /** A request of unknown type or format version (`schema`). It gets error 1005, and the connection stays open. */
   | { readonly type: 'unknown'; readonly code: number; readonly schema: number };
 
-/** Encodes a request, header included (W1). Throws RangeError for values the protocol cannot carry. */
+/** Encodes a request and its header with C's exact bytes (W1). Throws RangeError for values the protocol cannot carry. */
 export function encodeClientRequest(request: ClientRequest): Uint8Array<ArrayBuffer> {
   const schema = 'schema' in request ? (request.schema ?? 0) : 0;
   const writer = beginMessage(new ByteWriter(128), REQUEST[request.type], schema);

@@ -28,7 +28,7 @@ export interface LentVersion {
   readonly counters: TransactionChanges['counters'];
 }
 
-/** The write lock as the leader grants it to a client, with its term and the voters that can confirm it (M25). */
+/** The write lock as granted to a client, with its term and the voters that can confirm the leader in it (M25). */
 export interface Grant extends LentVersion {
   readonly term: Term;
   readonly voters: readonly NodeId[];

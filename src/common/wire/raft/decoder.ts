@@ -8,7 +8,7 @@ import {
   RAFT_PREAMBLE_BYTES,
 } from './message.ts';
 
-/** Events of a RaftDecoder, in the order of the stream (W5). */
+/** Events of a RaftDecoder, in the order of the stream. */
 export interface RaftDecoderEvents {
   /** Called for each message. The snapshot content of an InstallSnapshot follows in calls of `payload`. */
   message(message: RaftMessage): void;

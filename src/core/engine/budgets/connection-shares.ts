@@ -4,8 +4,8 @@ import { SharedLimit } from '../../../common/base/index.ts';
 const SHARE = 2 / 3;
 
 /**
- * A limit that the connections of one engine share (E12). A connection alone may use all of it. The connections to one
- * database may use 1.5 times as much together, and all databases 2.25 times as much.
+ * A limit on memory or temporary files that an engine's connections share (E12). A connection alone may use all of it.
+ * The connections to one database may use 1.5 times as much together, and all databases 2.25 times as much.
  *
  * For example, with a limit of 90, four connections to one database can hold 30 each. That leaves 10 for a fifth one,
  * and 37 for a connection to another database.

@@ -53,7 +53,7 @@ import { KeptMemory } from './kept-memory.ts';
 import { TemporaryTables } from './temporary-tables.ts';
 
 const NO_FUNCTIONS: readonly SqlFunction[] = [];
-/** Functions whose results depend on the earlier statements of a connection (M11). */
+/** Functions whose results depend on earlier statements, which must be those of the same session (M11). */
 const COUNTER_FUNCTIONS = new Set(['last_insert_rowid', 'changes', 'total_changes']);
 /** Position of the authorizer's argument that names the trigger or view which causes an action. */
 const SOURCE = 3;
@@ -84,7 +84,7 @@ interface ConnectionSetup extends ConnectionOptions {
  * This class is long because compiling, the statement cache and the authorizer share the state of one compilation.
  */
 export class Connection extends Execution {
-  /** If true, statements may write to the engine's own tables (`__quorate_…`, S20), and are not cached. */
+  /** If true, statements are not cached, and may write to the tables `__quorate_…`, which users cannot reach (S20). */
   privileged = false;
   /** True once a temporary object, attached database or setting ties the connection to one client session (M11). */
   hasSessionState = false;
@@ -593,7 +593,7 @@ export class Connection extends Execution {
     return writeSet.numbers.length + growth;
   }
 
-  /** Lets go of the last request's SQL, which can be a long script (E12). */
+  /** Lets go of the last request's SQL, which can be a long script, so that memory stays bounded (E12). */
   endRequest(): void {
     this.#heapSql.free();
     this.running = undefined;

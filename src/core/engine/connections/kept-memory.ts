@@ -16,7 +16,7 @@ interface KeepingStatement {
 }
 
 /**
- * Counts the memory that one connection keeps between statements: its savepoints, and its parsed temporary
+ * Bounds the memory that one connection keeps between statements: its savepoints, and its parsed temporary
  * schemas (E12). The size of a definition is known only afterwards, so it is the next one that is refused.
  */
 export class KeptMemory {

@@ -61,7 +61,7 @@ export class Statement {
   readonly quotes: DoubleQuotes | undefined;
   /** Text under which the connection caches the statement while it is unused; undefined = not cached. */
   readonly cacheKey: string | undefined;
-  /** True if the statement leaves session state in the connection: temporary objects, pragmas, ATTACH (M11). */
+  /** True if the statement leaves state that no other session may see: temporary objects, pragmas, ATTACH (M11). */
   readonly makesSessionState: boolean;
   readonly keeps: Traits['keeps'];
   /** True if the statement changes the application's schema: CREATE, ALTER or DROP of a non-temporary object. */
@@ -227,7 +227,7 @@ export class Statement {
       Object.assign(this.#execution.counters, context?.counters);
   }
 
-  /** Binds parameter `index`, from 1. NaN becomes NULL. Throws SQLITE_RANGE (25), SQLITE_TOOBIG (18) (E7). */
+  /** Binds parameter `index`, from 1. Every value survives (E7) but NaN, which is NULL. Throws SQLITE_RANGE, SQLITE_TOOBIG. */
   bind(index: number, value: Value): void {
     if (this.#running) this.reset();
     const at = this.#pointer();

@@ -69,8 +69,8 @@ function damaging(problem: string): FileRefusal {
  * rollback, and if that fails, it clears its cache only after these codes. After any other code the transaction's pages
  * would stay in the cache, and a later commit would include them.
  *
- * This class is long because SQLite calls its functions in sequence, and each depends on the state that the previous
- * one left (E8).
+ * This class is long because SQLite calls its functions in sequence, and each depends on the state that the previous one
+ * left. Time and randomness are injected, so that the same inputs give the same pages (E8).
  */
 export class PageVfs {
   readonly #library: SqliteLibrary;
@@ -209,7 +209,7 @@ export class PageVfs {
     return SQLITE.OK;
   }
 
-  /** Fails a write so that SQLite rolls back, even during a flush, which would leave the transaction open (E5). */
+  /** Fails a write so that SQLite rolls back, even in a flush, which would leave an oversized transaction open (E5). */
   #refuse(file: FileHandle, code: number, refusal = file.refusal): number {
     file.refusal = refusal;
     file.flushing = false;
@@ -267,7 +267,7 @@ export class PageVfs {
 
   // ---- commit ----
 
-  /** The last point at which a commit can be refused. The returned code reaches the caller unchanged (E1, E4). */
+  /** The last chance to refuse a commit, as after a lost write lock (E1, E4). The code reaches the caller unchanged. */
   #beforeCommit(file: FileHandle): number {
     if (!file.pin?.writes) return file.lock >= LOCK.reserved ? SQLITE.IOERR_WRITE : SQLITE.OK;
     if (!file.dirty) return SQLITE.OK;

@@ -97,7 +97,7 @@ export interface Cleanup {
   readonly segments: string[];
   /** Closed segments that still end in unused zeroes after a crash, each with the length to truncate it to. */
   shorten: ClosedSegment[];
-  /** Open segments that have entries. Startup turns them into closed segments (L2). */
+  /** Open segments that have entries. Startup closes them, and so keeps all that was acknowledged (L2). */
   close: { readonly name: string; readonly closed: ClosedSegment }[];
   /** Files that are written in place. They are rewritten because the last process's write may not be durable. */
   rewrite: FileInfo[];
@@ -433,7 +433,7 @@ class LogLoader {
     for (const entry of found) this.entries.push(isLeft ? withoutCommandData(entry) : entry);
   }
 
-  /** Whether `found` contains the entry that `position` records as committed. If so, raises the commit index (L12). */
+  /** Whether `found` has the committed entry at `position`, as a checkpoint needs (L12). If so, raises the commit index. */
   #findCommitted(
     position: CommittedPosition | undefined,
     first: number,

@@ -248,7 +248,8 @@ export class PageFile {
   }
 
   /**
-   * Publishes the checkpoint, with the databases `names`, for the next startup. Throws DiskError (L11).
+   * Publishes the checkpoint, with the databases `names`, for the next startup. The pages of the last one are not
+   * overwritten before that (L11). Throws DiskError.
    *
    * Windows refuses to replace the last checkpoint while a process reads it. The call then ends like `keep`, and
    * returns the refusal.
@@ -346,8 +347,9 @@ export class PageFile {
   }
 
   /**
-   * Overwrites some free positions from `from` on with zeroes, and cuts off the free end of the file, durably (L15).
-   * Returns where to continue, or undefined at the end. No checkpoint may run meanwhile. Throws DiskError.
+   * Overwrites some free positions from `from` on with zeroes, and cuts off the free end of the file, so that deleted
+   * data is durably gone (L15). Returns where to continue, or undefined at the end. No checkpoint may run meanwhile.
+   * Throws DiskError.
    */
   async erase(from: number): Promise<number | undefined> {
     assert(

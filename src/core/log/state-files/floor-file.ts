@@ -20,7 +20,7 @@ const FIELDS = {
 };
 export const FLOOR_FILE = new RecordFile('quorate-floor', struct(FIELDS));
 
-/** A durable log position. A log that ends before it has lost entries (M15). */
+/** A durable log position. A log that ends before it has lost entries, and its node must not vote (M15). */
 export type Floor = Values<typeof FIELDS>;
 
 /**

@@ -68,7 +68,7 @@ export class PersistQueue {
     };
   }
 
-  /** Holds commands back while `SegmentWriter.appendedBytes` exceeds `bytes`, unless other work waits for them (L16). */
+  /** Leaves space for a snapshot (L16): commands wait while `appendedBytes` exceeds `bytes`, unless work waits for them. */
   limitAppends(bytes: number): void {
     this.#appendLimit = bytes;
     if (this.#segments.appendedBytes <= bytes) this.#wake?.();

@@ -171,7 +171,7 @@ export class SegmentWriter {
   /**
    * Removes the entries from `from` on (disk-format.md §7). Works backwards in durable steps, so a crash leaves a
    * prefix of the old log. A full disk can also stop it midway: the log then ends at `lastIndex`, and the call can be
-   * retried (L8).
+   * retried. After any other failure nothing is written any more (L8).
    */
   async truncate(from: number): Promise<void> {
     if (from > this.#lastIndex) return;
@@ -337,7 +337,7 @@ export class SegmentWriter {
     }
   }
 
-  /** Gives a segment its final length and name. May be tried again after a full disk (L3). */
+  /** Gives a segment its final length and name. The log stays contiguous (L3), so this can be retried after a full disk. */
   async #finalize(segment: OpenSegment): Promise<void> {
     const { name, file, first, last, usedBytes } = segment;
     if (!segment.cut) {

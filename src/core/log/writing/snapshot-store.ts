@@ -64,7 +64,7 @@ export class SnapshotStore {
     return this.newest !== undefined && this.#isIntact.get(this.newest) === true;
   }
 
-  /** Verifies the newest snapshot, once. Returns false if it is damaged or was replaced meanwhile (L10). */
+  /** Verifies the newest snapshot once, before what it replaces is removed (L10). False = it is damaged or was replaced. */
   async verifyNewest(): Promise<boolean> {
     const { newest } = this;
     if (newest === undefined) return false;

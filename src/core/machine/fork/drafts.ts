@@ -41,7 +41,7 @@ const FREE_STEP_BYTES = 64 * 1024;
 /**
  * The drafts of one thread, on a SQLite instance of their own. On a fast path a draft is `GONE` after anything
  * unusual, and the caller goes on with a reader. Only a reader reports errors, and asks for the write lock for any
- * reason but `clock` (M22).
+ * reason but `clock`, so that a fast path's limits never show (M22).
  */
 export class Drafts {
   readonly pool: ForkConnectionPool;
@@ -158,7 +158,7 @@ export class Draft {
     const refused = pool.schemaRefusal(pooled, declaration, true);
     if (refused !== undefined) throw errorOf(refused);
     const naming = pool.naming(source, declaration);
-    // Loading the names of an older release takes milliseconds (M24).
+    // An older release must see the names that it knows (M24), and loading them takes milliseconds.
     if (isFastPath && naming !== STORED_NAMES) throw new NeedsLock('schema');
     this.#naming = naming;
     begin(pooled.connection, naming);

@@ -17,7 +17,7 @@ export function movedChanges(
   return { turn, counters, commands, savepoints };
 }
 
-/** Collects what a client sends of a transaction that moves to the SQL thread, and checks it for that thread (M17). */
+/** Collects a transaction that moves to the SQL thread, and checks it, since no client may write arbitrary pages (M17). */
 export class StagedChanges {
   readonly #database: string;
   readonly #lent: LentVersion | undefined;

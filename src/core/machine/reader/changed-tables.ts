@@ -139,7 +139,7 @@ class Watched {
     if (isReported(name)) this.#changed.set(name, index);
   }
 
-  /** Records the tables that differ in the newer version `next`. The caller keeps both versions pinned (TOLD). */
+  /** Records the tables that differ in `next`, so that no feed misses a change (TOLD). Both versions must be pinned. */
   advance(next: Pin, tables: string): void {
     const before = this.pin.version;
     const { index } = next.version;

@@ -54,7 +54,10 @@ export class ClusterState {
     this.#state.epoch = epoch;
   }
 
-  /** Ends leadership period `epoch`, if current (M18, E3), and drops all uncommitted changes (M2, M3, M12). */
+  /**
+   * Ends leadership period `epoch`, if current. Drops all uncommitted changes (M2), also half-sent ones (M18), closes
+   * the connections that may have seen them (M3, E3), and aborts their transactions (M12).
+   */
   endEpoch(epoch: number): void {
     const state = this.#state;
     if (state.epoch !== epoch) return;
@@ -160,7 +163,8 @@ export class ClusterState {
 
   /**
    * Applies a committed command from another leader, or from this node's earlier leadership (fsm.md §4). Throws
-   * QuorateError if the command is malformed or would leave an invalid database; the node must then stop (M2).
+   * QuorateError if the command is malformed or would leave an invalid database; the node must then stop, since later
+   * entries would be applied to the wrong pages (M2).
    */
   apply({ index, command: bytes }: DecisionOf<'apply'>): void {
     assert(
@@ -236,7 +240,7 @@ export class ClusterState {
     );
   }
 
-  /** Removes a database (S11). Its name disappears, and a later command creates it again. */
+  /** Applies the command that deletes a database (S11). Its name disappears, and a later command creates it again. */
   #remove(database: MachineDatabase): void {
     const { engine, databases, directory } = this.#state;
     const { name, store } = database;

@@ -50,7 +50,7 @@ export class SnapshotCuts {
     }
   }
 
-  /** Takes the requested snapshots, unless a multi-entry transaction or a checkpoint's cleanup is under way (M18). */
+  /** Takes the requested snapshots, but not of half a multi-entry transaction (M18), nor during a checkpoint's cleanup. */
   takeWaiting(): void {
     if (this.#waiting.size === 0) return;
     if (this.#state.unfinished !== undefined || this.#isRecordingCheckpoint) return;
@@ -60,7 +60,7 @@ export class SnapshotCuts {
     }
   }
 
-  /** Holds the databases' committed versions for snapshot `id`, and posts their sizes. Skips empty databases (M10). */
+  /** Holds the databases' committed versions for snapshot `id`, and posts their sizes. Skips empty databases. */
   #take(id: number, all: Iterable<MachineDatabase>, retainedPlaces = new Int32Array()): void {
     assert(!this.#cuts.has(id), () => `cut ${id} exists already`);
     const parts: Part[] = [];

@@ -49,9 +49,10 @@ export interface GuardOptions {
 }
 
 /**
- * Supervises running statements from SQLite's progress hook, every thousand operations (M8). It reads the messages of
- * other threads, and interrupts the statement if one of them or a time limit demands it. It calls SQLite from a hook in
- * one case only: a long statement is suspended from time to time, so that other requests can run.
+ * Supervises running statements from SQLite's progress hook, every thousand operations, so that none blocks its thread
+ * (M8). It reads the messages of other threads, and interrupts the statement if one of them or a time limit demands it.
+ * It calls SQLite from a hook in one case only: a long statement is suspended from time to time, so that other requests
+ * can run.
  */
 export class SqlGuard<S extends SqlSession = SqlSession> {
   readonly #clock: Clock;

@@ -20,7 +20,7 @@ import { DEFINITIONS, Fence, type OnlineMigrations } from '../../schema/index.ts
 import type { RequestFailure } from '../messages.ts';
 import type { SqlSession } from '../statement/sql-session.ts';
 
-/** SQLite cache sizes in pages: for the connection that autocommit writes share, and for a session's own (M11). */
+/** SQLite cache sizes in pages: for the connection that autocommit writes share, and for a session's own. */
 const WRITER_CACHE_PAGES = 1024;
 const SESSION_CACHE_PAGES = 64;
 
@@ -174,7 +174,7 @@ export class MachineDatabase {
     return connection;
   }
 
-  /** Closes the connections that no session holds, and discards the cached checks of schema compatibility (M3). */
+  /** Closes the connections that no session holds, and resets the fence. Both may have seen dropped pages (M3). */
   forgetConnections(): void {
     this.closeIdle();
     this.#fence = new Fence();

@@ -33,9 +33,9 @@ export abstract class MachineState extends RequestLoop<WriterSession> implements
   readonly #connected = new Set<MachineDatabase>();
   /** Databases that may have changes not yet in a log entry. Saves the sealer from scanning all databases. */
   readonly unsealed = new Set<MachineDatabase>();
-  /** Names of the UTF-16 databases that were already reported as unreadable for this SQLite build (S12). */
+  /** Names of the UTF-16 databases that were already reported as unreadable for this SQLite build. */
   readonly #unreadable = new Set<string>();
-  /** Number of the current period of leadership, in which writes may run; undefined = they may not run now (M2). */
+  /** Number of the current period of leadership, in which writes may run; undefined = they may not run now. */
   epoch: number | undefined;
   applied: LogIndex = logIndex(0);
   /** The database, if any, whose multi-entry transaction has only some of its log entries committed. */
@@ -132,7 +132,7 @@ export abstract class MachineState extends RequestLoop<WriterSession> implements
     return database;
   }
 
-  /** Checks page 1 from another node, and reports a UTF-16 database, which this node's SQLite cannot open (S12). */
+  /** Checks page 1 from another node. Reports a UTF-16 database, so that a node which can open it takes the lead (S12). */
   sawPageOne(name: string, image: Uint8Array): void {
     if (headerTextEncoding(image) < 2) this.#unreadable.delete(name);
     else if (!this.#unreadable.has(name)) {
@@ -141,7 +141,7 @@ export abstract class MachineState extends RequestLoop<WriterSession> implements
     }
   }
 
-  /** Closes the page store of a deleted or replaced database. Its pages are freed after the last reader (M3). */
+  /** Closes the page store of a deleted or replaced database. Its pages are freed after the last reader. */
   retire(store: PageStore): void {
     // Announce the new page store first, because a reader that finds the old store closed looks for the new one.
     this.directory.send();
@@ -168,7 +168,7 @@ export abstract class MachineState extends RequestLoop<WriterSession> implements
     return this.guard.findActive(({ submit }) => submit.database === name) !== undefined;
   }
 
-  /** Whether a transaction may begin on this database (M13, S1). */
+  /** Whether a transaction may begin: pending changes are bounded (M13), and a transfer needs them all proposed (S1). */
   mayBegin(database: MachineDatabase): boolean {
     return (
       this.epoch !== undefined &&

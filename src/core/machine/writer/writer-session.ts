@@ -14,7 +14,7 @@ import { SqlSession } from '../statement/sql-session.ts';
 import type { MachineDatabase } from './machine-database.ts';
 import type { Staging } from './restore/staging.ts';
 
-/** A transaction that the server ended (M12). */
+/** A transaction that the server ended. Its session refuses everything until ROLLBACK (M12). */
 export interface Aborted {
   readonly failure: RequestFailure;
   /** True if SQLite itself rolled back. A dqlite client's ROLLBACK then fails with "no transaction", as on C dqlite. */
@@ -38,7 +38,7 @@ export interface WriteLockLoan {
 
 /** A session on the SQL thread. */
 export class WriterSession extends SqlSession {
-  /** The session's own connection, kept while it has a transaction or the connection has state (M11). */
+  /** The session's own connection, kept while it has a transaction or state, which no other session may see (M11). */
   ownConnection: Connection | undefined;
   /** Database of `ownConnection`. */
   database: MachineDatabase | undefined;

@@ -39,8 +39,8 @@ export type BootstrapStep =
     };
 
 /**
- * Decides what an empty node does, given the answers of all nodes on its peer list, itself included (M27). The founder
- * is the node whose address sorts first, so the order of the list does not matter.
+ * Decides what an empty node does, given the answers of all nodes on its peer list, itself included. There must never be
+ * a second cluster (M27). The founder is the node whose address sorts first, so the order of the list does not matter.
  */
 export function nextStep(answers: ReadonlyMap<string, PeerAnswer>): BootstrapStep {
   // Accepting a node that has data keeps the empty ones from creating a cluster, even if that data is lost.
@@ -78,7 +78,7 @@ export function nextStep(answers: ReadonlyMap<string, PeerAnswer>): BootstrapSte
   return accept(founder, empty);
 }
 
-/** Decides what the held node `id` does, given the answers of all nodes on its peer list (M27). */
+/** Decides from the answers of all its peers what the held node `id` does, so that no second cluster arises (M27). */
 export function nextHeldStep(
   answers: ReadonlyMap<string, PeerAnswer>,
   id: NodeId,

@@ -10,9 +10,9 @@ interface StoringNode extends Pick<NodeContext, 'options' | 'consensus' | 'log' 
 }
 
 /**
- * Decides whether a node reports a full disk (M31). It does while its log cannot grow, and also while it is behind for
- * lack of space. No write to the log need fail for that: appends are held back before they take the space of the next
- * snapshot, and the leader's snapshot may not fit where a log segment does.
+ * Decides whether a node reports a full disk, and so does not count as healthy (M31). It does while its log cannot grow,
+ * and also while it is behind for lack of space. No write to the log need fail for that: appends are held back before
+ * they take the space of the next snapshot, and the leader's snapshot may not fit where a log segment does.
  */
 export class FullDisk {
   readonly #node: StoringNode;

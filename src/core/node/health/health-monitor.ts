@@ -33,7 +33,7 @@ interface MonitoredNode extends NodeContext {
   readonly succession: { check(isDiskStalled: boolean): Promise<void> };
 }
 
-/** Collects the evidence by which this node, and on a leader each follower, is judged (M31). It writes nothing. */
+/** Collects the recent evidence of progress that health needs (M31), of this node and its followers. It writes nothing. */
 export class HealthMonitor {
   readonly #node: MonitoredNode;
   readonly #disk: WatchedDisk;

@@ -29,7 +29,7 @@ interface FormatNode extends NodeContext {
   readonly cluster: { readonly name: string };
 }
 
-/** Decides in which format a leader writes its entries, and gives those of format 2 their commit time (M32). */
+/** Lets a leader write log format 2 only while all members allow it (M32), and gives such entries their commit time. */
 export class LogFormat {
   readonly #node: FormatNode;
   #isFromDqlite: boolean;

@@ -187,7 +187,7 @@ class IncomingStream implements ConnectionEvents, RaftDecoderEvents {
     }
   }
 
-  /** Whether to pass the sender's messages to Raft: it is a member, or its cluster lists this node (M20). */
+  /** Keeps the messages of other clusters from Raft (M20): the sender must be a member, or its cluster list this node. */
   #isAccepted(): boolean {
     if (this.#isKnown()) return true;
     if (this.#node.raft.knowsAllLeaders) {

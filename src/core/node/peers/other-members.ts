@@ -80,7 +80,7 @@ export class OtherMembers {
     return this.#others.find(({ member }) => member.id === id)?.known;
   }
 
-  /** Whether all other members are known to be Quorate nodes (S11). */
+  /** Whether all other members are known to be Quorate nodes, and so can delete a database (S11). */
   get allQuorate(): boolean {
     return this.#others.every(({ known }) => known.make === 'quorate');
   }

@@ -6,7 +6,8 @@ import { probeTarget } from './probe.ts';
 
 /**
  * Asks the node `whom` for this node's role in its cluster. 'none' = this node is no member there, a different node
- * answered, or `whom` cannot be the legitimate leader; undefined = no answer. Never rejects (M20).
+ * answered, or `whom` cannot be the legitimate leader; undefined = no answer. So no node follows another cluster (M20).
+ * Never rejects.
  */
 export async function askRole(node: DiallingNode, whom: Peer): Promise<Role | 'none' | undefined> {
   const { otherMembers, cluster, raft, options } = node;

@@ -42,7 +42,7 @@ export class ApplicationReads {
     return readUnderLease(this.#options.shared, this.#options.applied, database, read);
   }
 
-  /** Calls `done` with a read index once this node has applied it; with undefined if none was obtained (M25). */
+  /** Calls `done` with a read index that a majority has confirmed (M25), once it is applied here; undefined = none. */
   confirm(level: 'linearizable' | 'lease', done: ReadIndexCallback): void {
     const { shared, clock, ask } = this.#options;
     // A leader's commit index is read now: later entries need not be seen, so the reads need not wait for them.

@@ -119,7 +119,7 @@ export class Gate {
     for (const answer of held.answers.splice(0)) this.#charge(answer, -1);
   }
 
-  /** Sends the answers of a request in order, up to the first that must wait (N4). */
+  /** Sends the answers of a request in order, up to the first that must wait for a commit or a proof (N4). */
   #advance(held: GatedRequest): void {
     while (!held.isLost) {
       const answer = held.answers[0];
@@ -176,7 +176,7 @@ export class Gate {
     held.lost(answers, commitState);
   }
 
-  /** Counts an answer as held (1) or no longer held (-1) (N8). */
+  /** Counts an answer as held (1) or no longer held (-1), since the gate is bounded in bytes (N8). */
   #charge({ rows }: SqlAnswer, sign: 1 | -1): void {
     let bytes = ANSWER_BYTES;
     for (const batch of rows) bytes += batch.length;

@@ -15,7 +15,7 @@ export interface LostRequest {
   fail(reason: RequestFailure): void;
 }
 
-/** Answers a request by the outcome of its last write (M1); `written` undefined = it wrote nothing. */
+/** Answers a request by what the commit index says of its last write (M1); `written` undefined = it wrote nothing. */
 export function settleLoss(
   context: RequestContext,
   lost: LostRequest,

@@ -50,7 +50,7 @@ interface Epoch {
   readonly databases: Map<string, DatabaseSeals>;
 }
 
-/** Records which seals (batches of page changes) this node appended as leader, and which were committed (M2). */
+/** Records which seals this leader appended and which were committed, since each fits only its predecessor (M2). */
 export class SealTracker {
   readonly #outcomes: OutcomeTracker;
   readonly #epochs = new Map<number, Epoch>();

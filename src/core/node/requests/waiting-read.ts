@@ -23,7 +23,7 @@ export interface WaitingRead {
   readonly isShort: boolean;
   readonly isWaiting: boolean;
   readonly done: boolean;
-  /** The term of the version that the read gets, and the proof that must cover that version (M29). */
+  /** The term of the version that the read gets, and the proof that this version is not out of date (M29). */
   term: Term;
   proof: Proof | undefined;
   cancelWait: (() => void) | undefined;

@@ -7,8 +7,8 @@ import { LONG_POLL_MS } from './waiting-read.ts';
 
 /**
  * Tells a client which databases have changed, as soon as this replica has applied an entry after the index `after`, and
- * after `LONG_POLL_MS` at the latest. The node keeps nothing between two requests, so the next may go to any node (TOLD).
- * Returns a function that ends the wait, which is then answered at once.
+ * after `LONG_POLL_MS` at the latest. The node keeps nothing between two requests, so the next may go to any node and
+ * still miss no change (TOLD). Returns a function that ends the wait, which is then answered at once.
  */
 export function watch(context: RequestContext, after: number, sink: WatchSink): () => void {
   const { node, clock } = context;

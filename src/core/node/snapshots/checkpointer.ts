@@ -96,7 +96,7 @@ export class Checkpointer extends CutTask {
       log.applied >= this.#dueIndex ||
       isCheckpointDue(facts, this.#taker.isRunning) ||
       this.#isShorteningDue(facts) ||
-      // A checkpoint needs an entry in the log (L12).
+      // A start uses a checkpoint only if the log has the entry that it names (L12).
       (log.applied >= log.firstIndex && this.#isCutOff(facts));
     return (
       isWanted && (options.clock.now() >= this.#retryAt || log.snapshot?.index !== this.#failedWith)

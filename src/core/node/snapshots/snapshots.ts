@@ -123,7 +123,7 @@ export class Snapshots {
     else this.#repair(from, value);
   }
 
-  /** Sends a member a snapshot that covers `index`. If there is none, takes one, and the member asks again (M33). */
+  /** Sends a snapshot to a member that the delta at `index` does not fit (M33), or takes one, and the member asks again. */
   #repair(id: NodeId, index: number): void {
     const { members, isLeader, replica, log, mismatch } = this.#node;
     const member = members.find((each) => each.id === id);

@@ -279,7 +279,7 @@ export class SnapshotTaker extends CutTask {
     const wanted = isForShrinking
       ? Math.min(fitting, index - this.#neighbours.archivedTo())
       : fitting;
-    // A checkpoint needs an entry in the log (L12).
+    // A start uses a checkpoint only if the log has the entry that it names (L12).
     return Math.min(thresholds.trailing, Math.max(1, wanted));
   }
 }

@@ -30,10 +30,10 @@ export interface BatchReport {
 export type RangeChange = (after: Value, upto: Value) => number;
 
 /**
- * Runs one batch of a backfill and moves its cursor in one transaction, so each range of keys is processed once. A pass
+ * Runs one batch of a backfill and moves its cursor in one transaction, so each range of keys is processed once (MI11). A pass
  * ends at the highest key that existed when it began, so new rows cannot keep it going forever. If rows then remain,
  * another pass begins. Throws MIGRATION_FAILED, MIGRATION_STUCK, ROWCOUNT_TRIPWIRE, and BACKFILL_INCOMPLETE if a pass
- * changed none of the remaining rows, or cannot reach their keys (MI11).
+ * changed none of the remaining rows, or cannot reach their keys.
  */
 export function runBackfill(
   store: SchemaStore,

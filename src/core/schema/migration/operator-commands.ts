@@ -13,7 +13,7 @@ import { rerecord } from './rerecord.ts';
 import { record } from './schema-transaction.ts';
 import { SchemaStore, schemaFingerprint } from './store.ts';
 
-/** Runs an operator's command on migrations, such as hold or repair, and records who gave it and why (MI10). */
+/** Runs an operator's command, such as hold or repair, which needs only a leader (MI10). Records who gave it and why. */
 export function control(
   store: SchemaStore,
   request: SchemaRequest<'control'>,

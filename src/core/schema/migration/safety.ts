@@ -24,8 +24,9 @@ const EVIDENCE_ROWS = 5;
 const EVIDENCE_CHARACTERS = 200;
 
 /**
- * Records row counts, foreign key violations and broken views before a migration (MI7); no `script` = a migration in
- * code. Call the returned function afterwards: it throws ROWCOUNT_TRIPWIRE, FK_VIOLATION or DANGLING_OBJECT.
+ * Records row counts, foreign key violations and broken views before a migration, which must lose no rows unasked (MI7);
+ * no `script` = a migration in code. Call the returned function afterwards: it throws ROWCOUNT_TRIPWIRE, FK_VIOLATION or
+ * DANGLING_OBJECT.
  */
 export function watchSafety(
   sql: InternalSql,

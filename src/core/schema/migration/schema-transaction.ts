@@ -262,7 +262,7 @@ interface Recorded {
   readonly step?: SchemaStep | undefined;
 }
 
-/** Records a migration as applied and invalidates cached schema checks. Returns the schema version (MI2, MI3). */
+/** Extends the gapless history and its chain (MI2, MI3), and invalidates cached schema checks. Returns the version. */
 export function record(
   store: SchemaStore,
   program: Program,

@@ -108,7 +108,7 @@ export class SchemaStore implements History {
     throw new QuorateError('FORMAT_UNSUPPORTED', why);
   }
 
-  /** Updates the migration state, keeping JSON keys that a newer release added. Throws FORMAT_UNSUPPORTED (MI5). */
+  /** Updates the state and raises its generation (MI5). Keeps a newer release's JSON keys. Throws FORMAT_UNSUPPORTED. */
   putState(changes: Partial<SchemaState>): void {
     this.checkFormat();
     const state = { ...this.state(), ...changes };

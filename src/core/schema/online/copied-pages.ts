@@ -31,7 +31,7 @@ interface Walk {
 }
 
 /**
- * Knows which leaves of a table's b-tree are copied, and have not been written since (MI17).
+ * Knows which leaves of a table's b-tree are copied, and have not been written since, so that no write is lost (MI17).
  *
  * It is told the numbers of the pages that each commit writes. That catches every change, whichever statement, trigger,
  * thread or client has made it, and costs writers no SQL. A row that was never copied and one that has changed are the

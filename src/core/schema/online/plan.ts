@@ -28,8 +28,9 @@ export interface TablePlan {
 }
 
 /**
- * Decides from the schema alone how a migration runs online (MI17). Returns what prevents that, as a string, if anything
- * does. `sql` is connected to the real database, whose schema is or was `before`.
+ * Decides from the schema alone how a migration runs online, with the same result as its SQL (MI17). Returns what
+ * prevents that, as a string, if anything does. `sql` is connected to the real database, whose schema is or was
+ * `before`.
  */
 export function planOnline(
   sql: InternalSql,

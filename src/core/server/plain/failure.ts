@@ -57,7 +57,7 @@ const DQLITE_CODES: Readonly<Record<string, number>> = {
 
 const SCHEMA_ERRORS = /^(SCHEMA_|DDL_REFUSED|RESERVED_TABLE)/;
 
-/** Converts a statement's error to a dqlite Failure, using C dqlite's text if any (S3, client-protocol.md §10.4). */
+/** Converts a statement's error to a dqlite Failure, using C dqlite's text if any (client-protocol.md §10.4). */
 export function executionFailure({ code, rawCode, message }: RequestFailure): Failure {
   if (code === 'STATEMENT_TAIL') return STATEMENT_TAIL;
   const plain = rawCode || (DQLITE_CODES[code] ?? FAILURE.error);

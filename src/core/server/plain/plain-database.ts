@@ -31,7 +31,7 @@ export type SqlRequest = Extract<
 >;
 type Prepare = Extract<SqlRequest, { readonly type: 'prepare' }>;
 
-/** The prepared statements of a connection. Only their SQL is kept, and is compiled when the statement runs (M11). */
+/** A client's prepared statements. Sessions share SQLite's connections (M11), so only the SQL is kept until it runs. */
 export class PreparedStatements {
   readonly #texts: (string | undefined)[] = [];
   readonly #max: number;

@@ -39,8 +39,9 @@ interface RestoreWork {
 
 /**
  * Runs one step of a restore or copy into the running cluster. The source is staged beside the database, without a
- * lock. Only the last step waits for the write lock, and commits one ordinary transaction, so that replicas, snapshots
- * and the backup log need to know nothing of restores (M18). A step that fails ends the restore. Always returns false.
+ * lock. Only the last step waits for the write lock, and commits one ordinary transaction, whole or not at all (M18), so
+ * that replicas, snapshots and the backup log need to know nothing of restores. A step that fails ends the
+ * restore. Always returns false.
  */
 export function advanceRestore(work: RestoreWork, step: RestoreStep): boolean {
   const { state, job, database } = work;
@@ -53,7 +54,7 @@ export function advanceRestore(work: RestoreWork, step: RestoreStep): boolean {
     job.answerJson(perform(work, step));
   } catch (error) {
     session.dropRestore();
-    // The reason may be a write that is not committed yet, such as the one that has created the database (M5).
+    // The answer must wait for the commit of what it saw (M5), such as the write that has created the database.
     job.observe(state.observedHead(database));
     throw error;
   }

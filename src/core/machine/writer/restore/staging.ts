@@ -25,7 +25,7 @@ export class Staging {
     this.#original = isSent ? undefined : { store: source, pin: source.pinPublished() };
   }
 
-  /** Throws SNAPSHOT_TOO_OLD if a version that the restore reads was revoked (S5). */
+  /** Throws SNAPSHOT_TOO_OLD if a version that the restore reads was revoked to free memory (S5). */
   checkUsable(): void {
     if (!this.staged.usable || this.#original?.pin.usable === false) throw errorOf(TOO_OLD);
   }

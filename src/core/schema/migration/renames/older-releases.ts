@@ -73,7 +73,7 @@ export function dropGoneReleases(sql: InternalSql, presence: Presence): boolean 
   for (const ns of olderReleases(sql).keys()) {
     const query = `select ${PARTICIPANT} from __quorate_schema_member where ns = ?1 and state = 'active'`;
     for (const participant of sql.rows(query, ns).map(participantOf)) {
-      // A node that is not a member does not count either, but may still be running (MI9).
+      // A node that is not a member does not count either, but may still be running on its old registration (MI9).
       const isHeard = (presence.silentMs(participant.id) ?? 0) <= LIMITS.schemaLeaseMs;
       if (isHeard || isExpected(participant, presence)) continue;
       sql.rows`delete from __quorate_schema_member where id = ${participant.id} and ns = ${ns}`;
