@@ -5,10 +5,10 @@ import {
   type Random,
   THRESHOLDS,
 } from '../base/index.ts';
-import { classify, foldCase, insertTarget } from '../sql/index.ts';
+import { classify, foldCase } from '../sql/index.ts';
 import type { DraftWork, ReplayWork } from '../wire/index.ts';
 import { conflictAt } from './conflict.ts';
-import type { ConflictRate, Contention } from './contention.ts';
+import type { Contention, WasteRate } from './contention.ts';
 import type { DraftAnswer, StepResult } from './draft-answer.ts';
 import type { IdUses, InsertedRows } from './id-uses.ts';
 import { type Shown, shownOf } from './same-result.ts';
@@ -75,7 +75,7 @@ export class DraftScript {
   readonly #steps: RecordedStep[] = [];
   #baseIndex = 0;
   /** Set with the first statement, which says of which kind the transaction is. */
-  #rate: ConflictRate | undefined;
+  #rate: WasteRate | undefined;
   /** The table for which it has last asked for a ticket, in lower case, and the ticket's ids. */
   #askedTable = '';
   #sequences: Ticket['sequences'] = [];
@@ -106,17 +106,17 @@ export class DraftScript {
       bytes += bytesOf(step);
     }
     if (THRESHOLDS.draftBytes.isExceededBy(bytes)) return 'size';
-    return this.#isContended(steps) ? 'contention' : undefined;
+    return this.#rate === undefined ? this.#lockReasonOfKind(steps) : undefined;
   }
 
-  #isContended(steps: readonly Step[]): boolean {
-    if (this.#rate !== undefined) return false;
+  /** Finds out from the first statement what recent transactions of this kind have met. */
+  #lockReasonOfKind(steps: readonly Step[]): LockReason | undefined {
     // A savepoint, with which every batch begins, says nothing about the kind of transaction.
     const first = steps.find(({ sql }) => classify(sql).kind !== 'savepoint');
-    if (first === undefined) return false;
+    if (first === undefined) return undefined;
     const { contention, clock } = this.#context;
     this.#rate = contention.rateOf(this.#database, first.sql);
-    return this.#rate.isHigh(clock.now());
+    return this.#rate.lockReason(clock.now());
   }
 
   /**
@@ -127,7 +127,7 @@ export class DraftScript {
     if (this.#ticket !== 0) return undefined;
     const { idUses, random } = this.#context;
     for (const { sql } of steps) {
-      const table = insertTarget(sql)?.table;
+      const table = insertedTable(sql);
       const wanted = table === undefined ? undefined : idUses.wanted(this.#database, table);
       if (table === undefined || wanted === undefined) continue;
       this.#askedTable = table;
@@ -149,7 +149,7 @@ export class DraftScript {
   withTicket(steps: readonly Step[]): readonly Step[] {
     if (this.#sequences.length === 0) return steps;
     return steps.map((step) => {
-      const sequence = this.#sequenceOf(insertTarget(step.sql)?.table);
+      const sequence = this.#sequenceOf(insertedTable(step.sql));
       return sequence === undefined ? step : { ...step, sequences: [sequence] };
     });
   }
@@ -165,12 +165,13 @@ export class DraftScript {
     return this.#sequences.find(({ table }) => foldCase(table) === foldedName);
   }
 
-  /** Lets later transactions learn from this one. Call this after its replay or its conflict. */
-  noteOutcome(isConflict: boolean): void {
+  /** Lets later transactions learn from this one. Call this after its conflict, or once it has committed or has the lock. */
+  noteOutcome(isConflict: boolean, lockReason?: LockReason): void {
     // A replay has used the ticket up.
     if (!isConflict) this.#ticket = 0;
     const { idUses, clock } = this.#context;
-    this.#rate?.record(isConflict, clock.now());
+    if (isConflict) this.#rate?.record('contention', clock.now());
+    else this.#rate?.record(lockReason === 'clock' ? lockReason : undefined, clock.now());
     idUses.record(this.#database, this.#insertedRows(), isConflict);
   }
 
@@ -268,6 +269,12 @@ export class DraftScript {
       if (seen !== undefined && seen !== step.rowid) throw conflictAt(step.sql, 'row-id');
     }
   }
+}
+
+/** Returns the table of an INSERT, in lower case; undefined for any other statement. */
+function insertedTable(sql: string): string | undefined {
+  const { kind, target } = classify(sql);
+  return kind === 'insert' ? target?.name : undefined;
 }
 
 function hasShownIds({ shown }: RecordedStep): boolean {

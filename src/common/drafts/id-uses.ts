@@ -47,8 +47,8 @@ export class IdUses {
     if (uses === undefined) return { wanted: [{ table, ids: FIRST_IDS }], others: FIRST_IDS };
     if (uses === 'no-sequence' || !uses.some(([own]) => own.isRead)) return undefined;
     const most = new Map<string, number>();
-    for (const { table: name, rows } of uses.flat())
-      most.set(name, Math.max(rows, most.get(name) ?? 0));
+    for (const use of uses)
+      for (const { table: name, rows } of use) most.set(name, Math.max(rows, most.get(name) ?? 0));
     return { wanted: [...most].map(([name, ids]) => ({ table: name, ids })), others: 0 };
   }
 
