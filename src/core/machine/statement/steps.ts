@@ -70,7 +70,7 @@ function isRepeatable(error: unknown): error is QuorateError {
 }
 
 const NOTHING_DONE = { ...NO_RESULT, lastInsertRowid: NO_ROWID };
-const RAISE = 'UPDATE sqlite_sequence SET seq = max(seq, ?2) WHERE name = ?1 RETURNING 1';
+const RAISE = 'UPDATE sqlite_sequence SET seq = max(seq, ?2) WHERE name = ?1';
 const START = 'INSERT INTO sqlite_sequence (name, seq) VALUES (?1, ?2)';
 const hiddenRowids = new WeakMap<Statement, boolean>();
 
@@ -105,9 +105,11 @@ export function runStep(connection: Connection, step: Step, mayFail: boolean): S
 
 /** Makes AUTOINCREMENT go on after `seq`, as SQLite allows. This does not count for changes(). */
 function skipIds(connection: Connection, table: string, seq: number): void {
+  if (seq === 0) return;
   const sql = new InternalSql(connection);
-  if (seq === 0 || sql.has(RAISE, table, BigInt(seq))) return;
-  if (hasAutoincrement(connection, table)) sql.rows(START, table, BigInt(seq));
+  sql.rows(RAISE, table, BigInt(seq));
+  if (connection.changes === 0n && hasAutoincrement(connection, table))
+    sql.rows(START, table, BigInt(seq));
 }
 
 function failed(failure: StepResult['failure'], random: Uint8Array, writes: boolean): StepResult {

@@ -5,8 +5,9 @@ import {
   type TicketRequest,
   type WantedIds,
 } from '../../../common/drafts/index.ts';
+import { foldCase } from '../../../common/sql/index.ts';
 import type { ReplayWork } from '../../../common/wire/index.ts';
-import { type Connection, hasAutoincrement, InternalSql } from '../../engine/index.ts';
+import { autoincrementTables, type Connection, InternalSql } from '../../engine/index.ts';
 import type { SqlSession } from '../statement/sql-session.ts';
 import type { MachineDatabase } from './machine-database.ts';
 import type { MachineState } from './machine-state.ts';
@@ -21,8 +22,6 @@ const WAIT_MS_MAX = 1_000;
 /** Beyond this number, a tenant's oldest ticket is given up (S21). */
 const TICKETS_MAX = 4_096;
 
-/** The table with a name in any case, or all tables for NULL. */
-const TABLES = "SELECT name FROM pragma_table_list(?1) WHERE schema = 'main' AND type = 'table'";
 const SEQUENCE = 'SELECT seq FROM sqlite_sequence WHERE name = ?1';
 
 /** The tickets for one table that are not replayed yet, the oldest first. */
@@ -73,7 +72,7 @@ export class Tickets {
     // The request may be a repeated one.
     this.#remove(this.#issued.get(request.number));
     const sql = new InternalSql(connection);
-    const wanted = idsByTable(sql, request);
+    const wanted = idsByTable(autoincrementTables(connection), request);
     const renamed = connection.names.sequencesNow();
     const uncommitted = (database.owner && this.#uncommitted.get(database.owner)) ?? [];
     const counters = [...wanted].map(([table, ids]) => {
@@ -179,14 +178,16 @@ export class Tickets {
 }
 
 /** Returns the AUTOINCREMENT tables of a request, as the schema spells them, each with its number of ids. */
-function idsByTable(sql: InternalSql, { wanted, others }: WantedIds): Map<string, number> {
+function idsByTable(
+  all: ReadonlyMap<string, string>,
+  { wanted, others }: WantedIds,
+): Map<string, number> {
   const tables = new Map<string, number>();
-  const add = (named: string | null, ids: number): void => {
-    for (const [table] of sql.texts(TABLES, named))
-      if (!tables.has(table) && hasAutoincrement(sql.connection, table)) tables.set(table, ids);
+  const add = (table: string | undefined, ids: number): void => {
+    if (table !== undefined && !tables.has(table)) tables.set(table, ids);
   };
-  for (const { table, ids } of wanted) add(table, ids);
-  if (tables.size > 0 && others > 0) add(null, others);
+  for (const { table, ids } of wanted) add(all.get(foldCase(table)), ids);
+  if (tables.size > 0 && others > 0) for (const table of all.values()) add(table, others);
   return tables;
 }
 
