@@ -315,3 +315,18 @@ test('calls that are not awaited run in their order', async () => {
   await run('COMMIT');
   expect(await names()).toEqual(['desk']);
 });
+
+test('foreign keys that are on already are turned on with one request for all connections', async () => {
+  const { database } = await open();
+  const execute = vi.spyOn(database, 'execute');
+  const ON = 'PRAGMA FOREIGN_KEYS=ON';
+  for (let i = 0; i < 3; i++) await new AdapterConnection({ database }).execute(ON, []);
+  expect(execute).toHaveBeenCalledTimes(1);
+  const connection = new AdapterConnection({ database });
+  const keys = async (sql: string) => {
+    await connection.execute(sql, []);
+    return (await connection.arrays('PRAGMA foreign_keys', [])).rows[0][0];
+  };
+  const OFF = 'PRAGMA foreign_keys = OFF';
+  expect([await keys(OFF), await keys(ON), await keys(OFF), await keys(ON)]).toEqual([0, 1, 0, 1]);
+});

@@ -236,6 +236,7 @@ export class AdapterConnection {
 
   async #statement(sql: string, args: Args, options: CallOptions): Promise<ResultSet | undefined> {
     const begun = this.#begun();
+    if (begun === undefined && this.#session?.isRedundant(sql) === true) return undefined;
     const sent = this.#textToSend(sql);
     const isCopied = this.#copied !== undefined && droppedTable(sql) === this.#copied;
     if (begun !== undefined) this.#session?.sendsIn(begun.transaction, sql);

@@ -24,6 +24,12 @@ export const KEYS_OFF = 'PRAGMA foreign_keys = OFF';
 /** Pragmas that have no effect beyond a transaction in which they are set. */
 const END_WITH_TRANSACTION: ReadonlySet<string> = new Set(['foreign_keys', 'defer_foreign_keys']);
 
+/**
+ * For each database, the statement about `foreign_keys` that its leader has last accepted as setting the default.
+ * Sequelize opens a connection for every transaction, and sends that statement first.
+ */
+const defaultKeys = new WeakMap<Transactional, string>();
+
 /** Reports the loss of temporary objects. It is thrown only once, so it must reach the application. */
 export class ObjectsLostError extends QuorateError {}
 
@@ -66,6 +72,11 @@ export class SessionState {
     return this.#hasObjects || this.#hasOtherState;
   }
 
+  /** Whether a statement outside a transaction is known to change nothing, so that it need not be sent. */
+  isRedundant(sql: string): boolean {
+    return this.isEmpty && defaultKeys.get(this.#database) === sql;
+  }
+
   /** Makes one attempt of the statement `sql` outside a transaction, with this state, and notes what it changes. */
   async run<T>(
     sql: string,
@@ -83,6 +94,8 @@ export class SessionState {
       try {
         // Without a connection, the leader accepts a setting only if it is the default.
         const result = await attempt(this.#database);
+        if (setting === 'foreign_keys' && isDatabase(this.#database))
+          defaultKeys.set(this.#database, sql);
         if (wasEmpty) return result;
         if (setting !== undefined && this.#dedicated === undefined) {
           this.#settings.delete(setting);
