@@ -5,7 +5,7 @@ import { probed, type Sample } from './probes/probe.ts';
 import { callsTable, concurrentTable, publish } from './publish.ts';
 import { type Collected, save } from './save.ts';
 import { contest, type Run } from './table/contest.ts';
-import { CALL_ROWS, CONCURRENT_ROWS, HOSTS_CALL_ROWS } from './table/postgres-rows.ts';
+import { CALL_ROWS, CONCURRENT_ROWS, HOSTS_CALL_ROWS, ORM_ROWS } from './table/postgres-rows.ts';
 import type { Outcome } from './table/report.ts';
 import { short } from './table/report.ts';
 import type { Row } from './table/row.ts';
@@ -96,6 +96,7 @@ async function main(): Promise<void> {
   const summaries = [
     [HOSTS_CALL_ROWS, callsTable(collected, HOSTS_CALL_ROWS)],
     [CONCURRENT_ROWS, concurrentTable(collected)],
+    [ORM_ROWS, concurrentTable(collected, ORM_ROWS)],
     [CALL_ROWS, callsTable(collected)],
   ] as const;
   for (const [rows, table] of summaries) {

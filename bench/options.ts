@@ -4,7 +4,7 @@ import type { Probe, Scale } from './probes/probe.ts';
 import { ALL_PROBES } from './probes/probes.ts';
 import { PUBLICATIONS, type Publication } from './publish.ts';
 import { givenOf, PEERS, peersOf } from './servers/peer-name.ts';
-import { CALL_ROWS, HOSTS_ROWS } from './table/postgres-rows.ts';
+import { CALL_ROWS, HOSTS_ROWS, ORM_ROWS } from './table/postgres-rows.ts';
 import type { Row } from './table/row.ts';
 import { ALL_ROWS } from './table/rows.ts';
 import type { StageOptions } from './table/stage.ts';
@@ -22,6 +22,7 @@ const QUICK =
 const SETS = new Map<string, readonly string[]>([
   ['calls', CALLS],
   ['hosts', HOSTS_ROWS.map(({ id }) => id)],
+  ['orms', ORM_ROWS.map(({ id }) => id)],
   [
     'concurrent',
     'transfer-16 transfer-64 transfer-remote wait-16 generated-id-16 hot-16 order-entry-16'
@@ -54,8 +55,8 @@ const USAGE = `usage: npm run bench -- [options]
 Measures a cluster of three nodes as processes on this machine beside its peers, in turn, and prints tables of medians: rates, then
 what is no rate, then how each contestant was set up.
   --rows ID,ID      only these rows; calls: the single awaited calls; hosts: those with a delay between the hosts
-                    and a slow disk; concurrent: those of them that show the mode of that name; peers: those that
-                    compare with all peers. Of:
+                    and a slow disk; concurrent: those of them that show the mode of that name; orms: an order
+                    through four ORMs, on the same hosts; peers: those that compare with all peers. Of:
                     ${inLines(IDS)}
   --compare P,P     peers that may take part (default ${PEERS.join(',')}; none for none)
   --with NAME=PATH  who takes part too; may be given several times:

@@ -160,8 +160,8 @@ export function callsTable(run: Collected, rows = CALL_ROWS): string {
 }
 
 /** Returns the rates of concurrent clients, with each kind of transaction. */
-export function concurrentTable(run: Collected): string {
-  const lines = outcomesOf(run, CONCURRENT_ROWS).map((outcome) => [
+export function concurrentTable(run: Collected, rows = CONCURRENT_ROWS): string {
+  const lines = outcomesOf(run, rows).map((outcome) => [
     outcome.row.title,
     ...[POSTGRES, QUORATE, PIPELINED, CONCURRENT].map((name) => compared(outcome, name, rounded)),
   ]);

@@ -1,10 +1,11 @@
 import type { Figures } from './figures.ts';
 import type { Transactions } from './order-entry.ts';
+import type { OrmWork } from './orms.ts';
 import type { WorkName } from './works.ts';
 
 /** What the clients in one process do, and for how long. */
 export interface Load {
-  readonly work: WorkName;
+  readonly work: WorkName | OrmWork;
   readonly clients: number;
   /** Number of the first client, if other processes have clients too. */
   readonly firstClient?: number;

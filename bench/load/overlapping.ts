@@ -49,14 +49,17 @@ export function numberIn(result: unknown, column: string): number {
   return Number(rows[0][column]);
 }
 
+export function anyArticle(): number {
+  return 1 + Math.floor(Math.random() * ARTICLES);
+}
+
 async function sell(query: Query, customer: number): Promise<void> {
   const sql = 'INSERT INTO sale(customer, total) VALUES (?, 0) RETURNING id, created';
   const id = numberIn(await query(sql, [customer]), 'id');
   let total = 0;
   for (let line = 0; line < LINES; line++) {
-    const article = 1 + Math.floor(Math.random() * ARTICLES);
     const price = numberIn(
-      await query('SELECT price FROM article WHERE id = ?', [article]),
+      await query('SELECT price FROM article WHERE id = ?', [anyArticle()]),
       'price',
     );
     await query('INSERT INTO sale_line VALUES (?, ?, ?, ?)', [id, line, customer, price]);

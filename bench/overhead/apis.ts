@@ -1,9 +1,8 @@
 import { createRequire } from 'node:module';
-import { join, resolve } from 'node:path';
+import { join } from 'node:path';
 import process from 'node:process';
-import { pathToFileURL } from 'node:url';
 import type { Database, QuorateNode } from 'quorate';
-import type { Build } from '../servers/build.ts';
+import { type Build, entryOf } from '../servers/build.ts';
 import { freeAddresses } from '../servers/ports.ts';
 import type { Api, Execute, Handle, Values } from './scenario.ts';
 
@@ -20,11 +19,6 @@ interface SyncStatement {
 interface SyncDriver {
   prepare(sql: string): SyncStatement;
   exec(sql: string): unknown;
-}
-
-/** Returns the URL of an entry point of a build, such as 'knex'. */
-export function entryOf({ directory }: Build, name: string): string {
-  return pathToFileURL(resolve(directory, `dist/app/quorate-${name}.js`)).href;
 }
 
 export async function embeddedNode(build: Build, dir: string): Promise<QuorateNode> {

@@ -2,9 +2,8 @@ import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Database, Transaction } from 'quorate';
-import type { Build } from '../servers/build.ts';
+import { type Build, entryOf } from '../servers/build.ts';
 import { install } from '../servers/peer-packages.ts';
-import { entryOf } from './apis.ts';
 import { untilQuiet } from './cpu-time.ts';
 import type { Execute } from './scenario.ts';
 

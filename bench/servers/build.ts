@@ -47,3 +47,9 @@ export function buildOf(revision: string): Build {
   execFileSync('npm', ['run', '--silent', 'build'], { cwd: directory });
   return { ...buildIn(directory), name: `release ${revision}`, commit: `commit ${commit}` };
 }
+
+/** Returns what to import for an entry point of a build, such as `knex`. */
+export function entryOf({ module }: Pick<Build, 'module'>, name: string): string {
+  if (module === OWN_BUILD.module) return `${module}/${name}`;
+  return new URL(`quorate-${name}.js`, module).href;
+}

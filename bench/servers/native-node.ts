@@ -3,7 +3,7 @@ import { createRequire } from 'node:module';
 import process from 'node:process';
 import { answerOrders, ownUsage } from '../load/answering.ts';
 import { tightLoop } from '../load/closed-loop.ts';
-import type { Answer, Order } from '../load/order.ts';
+import type { Answer, Load, Order } from '../load/order.ts';
 import {
   anyLarge,
   BODY,
@@ -17,7 +17,6 @@ import {
   TABLES,
   TRANSACTIONS,
   UPDATE,
-  type WorkName,
 } from '../load/works.ts';
 
 /**
@@ -74,7 +73,7 @@ function main(text: string): void {
   });
 }
 
-function operationOn(native: Native, work: WorkName): () => void {
+function operationOn(native: Native, work: Load['work']): () => void {
   let sequence = 0;
   const key = (): number => 1 + Math.floor(Math.random() * ROWS);
   switch (work) {

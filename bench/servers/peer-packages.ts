@@ -22,13 +22,17 @@ export async function startPackage(name: PackageName, directory: string): Promis
   return WorkerProcess.start('../servers/native-node.js', argument);
 }
 
-/** Installs a package from npm beside the project, unless it is there already, and returns the directory. */
-export async function install(name: string, version: string): Promise<string> {
+/** Installs a package from npm and its `companions` beside the project, unless it is there already. Returns the directory. */
+export async function install(
+  name: string,
+  version: string,
+  companions: readonly string[] = [],
+): Promise<string> {
   const directory = join(tmpdir(), `quorate-bench-${name}-${version}`);
   if (existsSync(join(directory, 'node_modules', name))) return directory;
   mkdirSync(directory, { recursive: true });
   writeFileSync(join(directory, 'package.json'), '{"private":true}');
-  await run('npm', ['install', '--no-audit', '--no-fund', `${name}@${version}`], {
+  await run('npm', ['install', '--no-audit', '--no-fund', `${name}@${version}`, ...companions], {
     cwd: directory,
     timeout: INSTALL_MS,
   });

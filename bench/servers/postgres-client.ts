@@ -4,6 +4,7 @@ import { answerOrders, ownUsage } from '../load/answering.ts';
 import { closedLoop } from '../load/closed-loop.ts';
 import type { Answer, Load } from '../load/order.ts';
 import { runTransactions, type SqlConnection } from '../load/order-entry.ts';
+import { isOrmWork, ormWork } from '../load/orms.ts';
 import { postgresWork } from '../load/postgres-works.ts';
 import type { Query } from '../load/transfers.ts';
 
@@ -62,6 +63,10 @@ function main(installed: string): void {
     return client;
   };
   const load = async (order: Load): Promise<Answer> => {
+    if (isOrmWork(order.work)) {
+      const figures = await closedLoop(order, await ormWork(order.work, 'postgres'));
+      return { answer: 'figures', figures };
+    }
     const operations: (() => Promise<unknown>)[] = [];
     for (let i = 0; i < order.clients; i++) {
       const operation = postgresWork(order.work, queryOn(await connection(i)), i);

@@ -4,6 +4,7 @@ import { answerOrders, ownUsage } from '../load/answering.ts';
 import { closedLoop, openLoop, tightLoop } from '../load/closed-loop.ts';
 import type { Answer, Load } from '../load/order.ts';
 import { runTransactions, type SqlConnection } from '../load/order-entry.ts';
+import { isOrmWork, ormWork } from '../load/orms.ts';
 import { connectionTo, SELECT, workOn } from '../load/works.ts';
 
 const HOLDING_TRANSACTIONS = 4;
@@ -37,7 +38,9 @@ async function main(module: string, text: string): Promise<void> {
       ...(pipelined && { pipelined }),
     });
     if (order.remote) client ??= connect({ servers: [node.address], database: 'bench', timeoutMs });
-    const operation = workOn((order.remote && client) || database, work, order.concurrent);
+    const operation = isOrmWork(work)
+      ? await ormWork(work, { module, database, isConcurrent: order.concurrent === true })
+      : workOn((order.remote && client) || database, work, order.concurrent);
     if (work === 'select-local') {
       const reader = database.local;
       if (reader === undefined) throw new Error('a node has a local reader');
@@ -51,7 +54,7 @@ async function main(module: string, text: string): Promise<void> {
     const figures =
       perSecond === undefined
         ? await closedLoop(order, operation)
-        : await openLoop(order, perSecond, operation);
+        : await openLoop(order, perSecond, () => operation(0));
     return { answer: 'figures', figures };
   };
   let connection: SqlConnection | undefined;

@@ -1,15 +1,17 @@
+import type { Load } from '../load/order.ts';
+import { isOrmWork, ORM_AUDIT } from '../load/orms.ts';
 import { isOverlapping, numberIn, OVERLAPPING } from '../load/overlapping.ts';
-import type { WorkName } from '../load/works.ts';
 import type { Contestant } from './contest.ts';
 
 /** Returns the check of a work's invariants; undefined = it has none. `query` gives a result with `rows`. */
 export function auditOf(
-  work: WorkName,
+  work: Load['work'],
   query: (sql: string) => Promise<unknown>,
 ): Contestant['audit'] {
-  if (!isOverlapping(work)) return undefined;
+  if (!isOverlapping(work) && !isOrmWork(work)) return undefined;
+  const audit = isOrmWork(work) ? ORM_AUDIT : OVERLAPPING[work].audit;
   const committed = async (): Promise<number> => {
-    const result = await query(OVERLAPPING[work].audit);
+    const result = await query(audit);
     if (numberIn(result, 'broken') !== 0) throw new Error(`the sums of ${work} do not agree`);
     return numberIn(result, 'committed');
   };

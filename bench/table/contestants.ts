@@ -1,5 +1,6 @@
 import type { Figures } from '../load/figures.ts';
 import type { Load } from '../load/order.ts';
+import { isOrmWork } from '../load/orms.ts';
 import { isPostgresWork } from '../load/postgres-works.ts';
 import type { ClientLoad } from '../load/programs.ts';
 import { type PeerWork, ROWS, type WorkName } from '../load/works.ts';
@@ -13,7 +14,9 @@ import type { Contestant } from './contest.ts';
 import type { Stage } from './stage.ts';
 
 /** A load through the programming interface, in the process of a node. */
-export interface InProcess extends Omit<Load, 'seconds' | 'firstClient'> {
+export interface InProcess<Work extends Load['work'] = WorkName>
+  extends Omit<Load, 'seconds' | 'firstClient'> {
+  readonly work: Work;
   readonly on?: 'leader' | 'follower' | 'all';
 }
 
@@ -33,7 +36,7 @@ export async function allBuilds(stage: Stage, start: Start): Promise<QuorateClus
 /** Quorate through its programming interface. */
 export function inProcess(
   cluster: QuorateCluster,
-  { on = 'leader', ...load }: InProcess,
+  { on = 'leader', ...load }: InProcess<Load['work']>,
   name = cluster.name,
 ): Contestant {
   const run = async (seconds: number): Promise<Figures> => {
@@ -86,10 +89,10 @@ export async function others(
 /** PostgreSQL, asked over loopback by a Node process with one connection for each client. */
 export async function postgres(
   stage: Stage,
-  { work, clients }: InProcess,
+  { work, clients }: InProcess<Load['work']>,
   start = () => stage.postgres(),
 ): Promise<Contestant[]> {
-  const cluster = isPostgresWork(work) ? await start() : undefined;
+  const cluster = isOrmWork(work) || isPostgresWork(work) ? await start() : undefined;
   if (cluster === undefined) return [];
   return [
     {

@@ -1,3 +1,5 @@
+import type { Load } from '../load/order.ts';
+import { installOrms, type OrmWork, ormSchema } from '../load/orms.ts';
 import { isOverlapping, overlappingSchema } from '../load/overlapping.ts';
 import { OWN_BUILD } from '../servers/build.ts';
 import { POSTGRES } from '../servers/postgres-cluster.ts';
@@ -9,7 +11,12 @@ import { HOSTS, type Stage } from './stage.ts';
 
 const QUORATE = OWN_BUILD.name;
 export const PIPELINED = `${QUORATE}, pipelined`;
-export const CONCURRENT = `${QUORATE}, concurrent`;
+export const CONCURRENT = concurrently(QUORATE);
+
+/** Name of a build's contestant whose transactions run in the mode `concurrent`. */
+function concurrently(name: string): string {
+  return `${name}, concurrent`;
+}
 
 /** Name of a build's contestant when the application runs in a follower's process. */
 export function onFollower(name: string): string {
@@ -21,7 +28,7 @@ interface Setting {
   readonly prefix: string;
   readonly purposes: readonly string[];
   quorate(stage: Stage): Promise<QuorateCluster[]>;
-  postgres(stage: Stage, how: InProcess): Promise<Contestant[]>;
+  postgres(stage: Stage, how: InProcess<Load['work']>): Promise<Contestant[]>;
 }
 
 const ON_LOOPBACK: Setting = {
@@ -82,15 +89,19 @@ function callRow(setting: Setting, [id, title, call]: Call): Row {
 }
 
 /** Adds the tables that only the last rows need, so that the others run on a small database. */
-function addTables(stage: Stage): Promise<void> {
-  return stage.once('the tables of overlapping transactions', async () => {
+function addTables(stage: Stage, what: string, schema: (key: string) => string[]): Promise<void> {
+  return stage.once(`the tables of ${what}`, async () => {
     for (const cluster of await ON_HOSTS.quorate(stage)) {
-      const sql = overlappingSchema('integer primary key autoincrement');
+      const sql = schema('integer primary key autoincrement');
       await (await cluster.leader()).ask({ order: 'run', sql });
     }
-    const sql = [...overlappingSchema('serial primary key'), 'vacuum analyze'];
+    const sql = [...schema('serial primary key'), 'vacuum analyze'];
     await (await stage.postgresOnHosts())?.client.ask({ order: 'run', sql });
   });
+}
+
+function inDrafts(cluster: QuorateCluster, how: InProcess<Load['work']>): Contestant {
+  return inProcess(cluster, { ...how, concurrent: true }, concurrently(cluster.name));
 }
 
 /** Many clients at once. Transactions also run in the mode `concurrent`, and in the process of a node with `pipelined`. */
@@ -103,13 +114,42 @@ function concurrentRow(id: string, title: string, how: InProcess): Row {
     who: [QUORATE, POSTGRES],
     contestants: async (stage) => {
       const own = await stage.quorateOnHosts(OWN_BUILD);
-      if (isTransaction && how.work !== 'transfer') await addTables(stage);
+      if (isTransaction && how.work !== 'transfer')
+        await addTables(stage, 'overlapping transactions', overlappingSchema);
+      const clusters = await ON_HOSTS.quorate(stage);
       return [
-        ...(await ON_HOSTS.quorate(stage)).map((cluster) => inProcess(cluster, how)),
+        ...clusters.map((cluster) => inProcess(cluster, how)),
         ...(mayPipeline ? [inProcess(own, { ...how, pipelined: true }, PIPELINED)] : []),
-        ...(isTransaction ? [inProcess(own, { ...how, concurrent: true }, CONCURRENT)] : []),
+        ...(isTransaction ? clusters.map((cluster) => inDrafts(cluster, how)) : []),
         ...(await ON_HOSTS.postgres(stage, how)),
       ];
+    },
+    purposes: ON_HOSTS.purposes,
+  };
+}
+
+/** The order of an ORM, in a database with many tables. Its code is cold, so each contestant first has a warm-up. */
+function ormRow(work: OrmWork, title: string): Row {
+  const how = { ...EVERYWHERE, work };
+  return {
+    id: `${HOSTS}-${work}-16`,
+    title,
+    who: [QUORATE, POSTGRES],
+    contestants: async (stage) => {
+      await installOrms();
+      await addTables(stage, 'overlapping transactions', overlappingSchema);
+      await addTables(stage, 'the ORMs', (key) =>
+        ormSchema(key, key.replace(' autoincrement', '')),
+      );
+      const clusters = await ON_HOSTS.quorate(stage);
+      const contestants = [
+        ...clusters.map((cluster) => inProcess(cluster, how)),
+        ...clusters.map((cluster) => inDrafts(cluster, how)),
+        ...(await ON_HOSTS.postgres(stage, how)),
+      ];
+      // One that fails here fails again in the contest, which says so.
+      for (const { run } of contestants) await run(stage.warmUpSeconds / 2).catch(() => undefined);
+      return contestants;
     },
     purposes: ON_HOSTS.purposes,
   };
@@ -162,6 +202,16 @@ export const CONCURRENT_ROWS: readonly Row[] = [
     ...EVERYWHERE,
     work: 'order-entry',
   }),
+];
+
+export const ORM_ROWS: readonly Row[] = [
+  ormRow('drizzle', '16 orders through Drizzle'),
+  ormRow('knex', '16 orders through Knex'),
+  ormRow('typeorm', '16 orders through TypeORM'),
+  ormRow('sequelize', '16 orders through Sequelize'),
+  ormRow('knex-plain', 'Knex, lines without AUTOINCREMENT'),
+  ormRow('typeorm-plain', 'TypeORM, lines without AUTOINCREMENT'),
+  ormRow('sequelize-plain', 'Sequelize, lines without AUTOINCREMENT'),
 ];
 
 /** The rows with a delay between the hosts and a slow disk, for both systems. */

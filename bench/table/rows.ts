@@ -31,7 +31,7 @@ import {
   type Start,
   shared,
 } from './contestants.ts';
-import { CALL_ROWS, HOSTS_ROWS } from './postgres-rows.ts';
+import { CALL_ROWS, HOSTS_ROWS, ORM_ROWS } from './postgres-rows.ts';
 import type { Row } from './row.ts';
 import type { Stage } from './stage.ts';
 
@@ -281,6 +281,7 @@ function distanceRows(roundTripMs: number): Row[] {
 /** The rows of the table, in order. */
 export const ALL_ROWS: readonly Row[] = [
   ...HOSTS_ROWS,
+  ...ORM_ROWS,
   ...CALL_ROWS,
   insertRow('insert-1', 'single-row INSERT, 1 client in process', { work: 'insert', clients: 1 }, [
     ...OTHERS,

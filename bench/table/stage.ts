@@ -206,10 +206,9 @@ export class Stage {
       await cluster.warmUp(seconds);
       const transfers = { work: 'transfer', clients: 16, seconds: seconds / 2 } as const;
       await cluster.loadEverywhere(transfers);
-      if (build === OWN_BUILD) {
-        await cluster.loadEverywhere({ ...transfers, pipelined: true });
-        await cluster.loadEverywhere({ ...transfers, concurrent: true });
-      }
+      if (build === OWN_BUILD) await cluster.loadEverywhere({ ...transfers, pipelined: true });
+      // A build without this mode fails again in its rows, which say so.
+      await cluster.loadEverywhere({ ...transfers, concurrent: true }).catch(() => undefined);
       const delays = await cluster.hosts.delaysOf(() => leader.load(COUNTED));
       const settings = {
         ...(await this.#quorateSettings(cluster)),
