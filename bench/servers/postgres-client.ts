@@ -4,9 +4,10 @@ import { answerOrders, ownUsage } from '../load/answering.ts';
 import { closedLoop } from '../load/closed-loop.ts';
 import type { Answer, Load } from '../load/order.ts';
 import { runTransactions, type SqlConnection } from '../load/order-entry.ts';
-import { isOrmWork, ormWork } from '../load/orms.ts';
+import { isOrmWork } from '../load/orms.ts';
 import { postgresWork } from '../load/postgres-works.ts';
 import type { Query } from '../load/transfers.ts';
+import { ormWork } from './orm-clients.ts';
 
 /** The parts of the package `pg` that are used here. It is not a dependency, and is installed only for the bench. */
 interface Client {

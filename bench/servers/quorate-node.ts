@@ -4,8 +4,9 @@ import { answerOrders, ownUsage } from '../load/answering.ts';
 import { closedLoop, openLoop, tightLoop } from '../load/closed-loop.ts';
 import type { Answer, Load } from '../load/order.ts';
 import { runTransactions, type SqlConnection } from '../load/order-entry.ts';
-import { isOrmWork, ormWork } from '../load/orms.ts';
+import { isOrmWork } from '../load/orms.ts';
 import { connectionTo, SELECT, workOn } from '../load/works.ts';
+import { ormWork } from './orm-clients.ts';
 
 const HOLDING_TRANSACTIONS = 4;
 

@@ -1,7 +1,8 @@
 import type { Load } from '../load/order.ts';
-import { installOrms, type OrmWork, ormSchema } from '../load/orms.ts';
+import { type OrmWork, ormSchema } from '../load/orms.ts';
 import { isOverlapping, overlappingSchema } from '../load/overlapping.ts';
 import { OWN_BUILD } from '../servers/build.ts';
+import { installOrms } from '../servers/orm-clients.ts';
 import { POSTGRES } from '../servers/postgres-cluster.ts';
 import type { QuorateCluster } from '../servers/quorate-cluster.ts';
 import type { Contestant } from './contest.ts';
