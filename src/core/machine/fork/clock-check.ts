@@ -1,5 +1,6 @@
 import { type Clock, QuorateError } from '../../../common/base/index.ts';
 import { bytesOf, isDraftConflict, type Shown, type Step } from '../../../common/drafts/index.ts';
+import { classify } from '../../../common/sql/index.ts';
 import type { Connection } from '../../engine/index.ts';
 import { NeedsLock, replayStep } from '../statement/steps.ts';
 
@@ -65,8 +66,10 @@ export class ClockCheck {
   }
 
   add(step: ShownStep, hasReadClock: boolean): void {
-    this.#steps.push(step);
     this.#hasReadClock ||= hasReadClock;
+    // A query leaves nothing behind for later steps, and cannot show a time that nobody has read.
+    if (!this.#hasReadClock && classify(step.sql).kind === 'select') return;
+    this.#steps.push(step);
     this.bytes += bytesOf(step) + (step.random?.length ?? 0);
     for (const batch of step.shown.rows) this.bytes += batch.length;
   }
