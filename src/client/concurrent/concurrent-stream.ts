@@ -201,7 +201,7 @@ class ConcurrentStream implements LinkStream {
           }
         });
     this.#locked = stream;
-    this.#script.noteOutcome(false, reason);
+    this.#script.noteOutcome(false);
     // The transaction may have been given up while it waited for the lock.
     if (this.#isClosed) stream.close();
     this.#checkOpen();

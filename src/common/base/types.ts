@@ -148,9 +148,9 @@ export const NO_ROWID: bigint = -(2n ** 63n);
  * - `size`: it exceeds `concurrentBytes`, or begins while `concurrentTransactions` others are running statements, or
  *   have used up the node's memory for them;
  * - `clock`: it is about to see a result that would differ a second later. Storing the time takes no lock, nor does a
- *   first attempt with `retries`. If most that begin with the same statement have just done so, it begins with the lock;
+ *   first attempt with `retries`;
  * - `last-retry`: it runs for the last time;
- * - `contention`: it begins with the same statement as others of which most have just conflicted. This lasts 1 to 8 s;
+ * - `contention`: it begins with the same statement as others of which most have just conflicted. This lasts 1 to 4 s;
  * - `older-leader`: the leader runs an older release or C dqlite.
  */
 export type LockReason =

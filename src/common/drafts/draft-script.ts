@@ -8,7 +8,7 @@ import {
 import { classify, foldCase } from '../sql/index.ts';
 import type { DraftWork, ReplayWork } from '../wire/index.ts';
 import { conflictAt } from './conflict.ts';
-import type { Contention, WasteRate } from './contention.ts';
+import type { ConflictRate, Contention } from './contention.ts';
 import type { DraftAnswer, StepResult } from './draft-answer.ts';
 import type { IdUses, InsertedRows } from './id-uses.ts';
 import { type Shown, shownOf } from './same-result.ts';
@@ -75,7 +75,7 @@ export class DraftScript {
   readonly #steps: RecordedStep[] = [];
   #baseIndex = 0;
   /** Set with the first statement, which says of which kind the transaction is. */
-  #rate: WasteRate | undefined;
+  #rate: ConflictRate | undefined;
   /** The table for which it has last asked for a ticket, in lower case, and the ticket's ids. */
   #askedTable = '';
   #sequences: Ticket['sequences'] = [];
@@ -106,17 +106,17 @@ export class DraftScript {
       bytes += bytesOf(step);
     }
     if (THRESHOLDS.draftBytes.isExceededBy(bytes)) return 'size';
-    return this.#rate === undefined ? this.#lockReasonOfKind(steps) : undefined;
+    return this.#isContended(steps) ? 'contention' : undefined;
   }
 
-  /** Finds out from the first statement what recent transactions of this kind have met. */
-  #lockReasonOfKind(steps: readonly Step[]): LockReason | undefined {
+  #isContended(steps: readonly Step[]): boolean {
+    if (this.#rate !== undefined) return false;
     // A savepoint, with which every batch begins, says nothing about the kind of transaction.
     const first = steps.find(({ sql }) => classify(sql).kind !== 'savepoint');
-    if (first === undefined) return undefined;
+    if (first === undefined) return false;
     const { contention, clock } = this.#context;
     this.#rate = contention.rateOf(this.#database, first.sql);
-    return this.#rate.lockReason(clock.now());
+    return this.#rate.isHigh(clock.now());
   }
 
   /**
@@ -165,13 +165,12 @@ export class DraftScript {
     return this.#sequences.find(({ table }) => foldCase(table) === foldedName);
   }
 
-  /** Lets later transactions learn from this one. Call this after its conflict, or once it has committed or has the lock. */
-  noteOutcome(isConflict: boolean, lockReason?: LockReason): void {
+  /** Lets later transactions learn from this one. Call this after its replay or its conflict. */
+  noteOutcome(isConflict: boolean): void {
     // A replay has used the ticket up.
     if (!isConflict) this.#ticket = 0;
     const { idUses, clock } = this.#context;
-    if (isConflict) this.#rate?.record('contention', clock.now());
-    else this.#rate?.record(lockReason === 'clock' ? lockReason : undefined, clock.now());
+    this.#rate?.record(isConflict, clock.now());
     idUses.record(this.#database, this.#insertedRows(), isConflict);
   }
 

@@ -623,29 +623,17 @@ describe('BEGIN CONCURRENT', () => {
   });
 });
 
-for (const way of ['mode', 'SQL']) {
-  scenario(`with the ${way}, those that keep showing the time begin with the lock`, async () => {
-    // Only a transaction that has had the lock since its first statement keeps out a write that follows it.
-    const beginsLocked = (query: string): Promise<boolean> =>
-      inDraft(way, db, async (on) => {
-        await on.execute('insert into ledger (balance) values (1)');
-        const write = other.execute('update account set balance = 1', [], { timeoutMs: 20 });
-        const isLocked = await write.then(
-          () => false,
-          () => true,
-        );
-        await on.query(query);
-        return isLocked;
-      });
-    for (let i = 0; i < 30; i++) expect(await beginsLocked('select 1')).toBe(false);
-    const locked: boolean[] = [];
-    for (let i = 0; i < 30; i++) locked.push(await beginsLocked('select current_timestamp'));
-    expect([locked[0], locked.at(-1)]).toEqual([false, true]);
-    expect(new Set(locks)).toEqual(new Set(['clock']));
-    await stack.sleep(1_000);
-    expect(await beginsLocked('select 1')).toBe(false);
-  });
-}
+scenario('transactions that show the time give no lock to others that begin alike', async () => {
+  const run = (query: string): Promise<unknown> =>
+    db.transaction(async (tx) => {
+      await tx.query('select balance from account where id = 1');
+      await tx.query(query);
+    }, CONCURRENT);
+  for (let i = 0; i < 40; i++) await run('select current_timestamp');
+  expect(new Set(locks.splice(0))).toEqual(new Set(['clock']));
+  await run('select 1');
+  expect(locks).toEqual([]);
+});
 
 scenario('tickets follow a table that is created again with another spelling', async () => {
   const order = (): Promise<unknown> =>

@@ -139,7 +139,7 @@ export class ConcurrentSession implements NodeSession {
       if (result.inTransaction) this.#inner.giveUp(true);
       throw errorOf(result.failure);
     }
-    transaction.script.noteOutcome(false, lockReason);
+    transaction.script.noteOutcome(false);
     this.#transaction = undefined;
     return result.index;
   }
