@@ -12,6 +12,8 @@ permissions:
 jobs:
   tests:
     uses: ./.github/workflows/ci.yml
+    with:
+      release: true
 
   package:
     needs: tests
@@ -19,9 +21,6 @@ jobs:
     timeout-minutes: 40
     steps:
       - uses: actions/checkout@v6
-        with:
-          # The upgrade tests build the released commits.
-          fetch-depth: 0
       - uses: actions/setup-node@v6
         with:
           node-version: 24
@@ -30,7 +29,6 @@ jobs:
       - run: .ci/step modules
       - run: .ci/step build
       - run: .ci/step package
-      - run: .ci/step upgrade
       - run: npm pack --ignore-scripts
       - uses: actions/upload-artifact@v7
         with:

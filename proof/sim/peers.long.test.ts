@@ -1,13 +1,18 @@
 import process from 'node:process';
 import { expect, test } from 'vitest';
 import { SeededRandom } from '../../src/common/base/index.ts';
+import { IS_FULL_RUN } from '../../test/support/full-run.ts';
 import { loadSqlite, sha256, turn } from './platform.ts';
 import { drawProfile, type Profile } from './profile/profile.ts';
 import { Peers } from './world/peers.ts';
 import { World } from './world/world.ts';
 
 /* More seeds: PEERS_SEEDS=FIRST,COUNT npx vitest run proof/sim/peers.long.test.ts. PEERS_TRACE=1 prints the events. */
-const [first, count] = (process.env.PEERS_SEEDS ?? '1,40').split(',').map(Number);
+const [first, count] = (process.env.PEERS_SEEDS ?? (IS_FULL_RUN ? '1,40' : '1,10'))
+  .split(',')
+  .map(Number);
+/** It is odd, so that both kinds of kill occur. */
+const CALL_STEP = IS_FULL_RUN ? 1 : 5;
 const platform = { module: loadSqlite(), hash: sha256, turn };
 
 function peersOf(seed: number, nodes: number, changes: Partial<Profile> = {}): Peers {
@@ -45,7 +50,7 @@ async function killAtEachCall(victim: number, restored: number): Promise<number>
   // The disk is so slow that the peers ask several times while an entry is being written.
   const slow = { diskLatencyMs: { min: 40, max: 80 } };
   let call = 0;
-  for (let wasKilled = true; wasKilled; call++) {
+  for (let wasKilled = true; wasKilled; call += CALL_STEP) {
     // A power loss and a kill take turns. The next seed swaps them.
     const kind = (first + call) % 2 === 0 ? 'crash-before' : 'kill-after';
     const run = peersOf(first, 3, slow).runKilling(victim, call, { kind }, restored);

@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { operate } from '../../src/migrations/index.ts';
+import { IS_FULL_RUN } from '../../test/support/full-run.ts';
 import { EMPTY_VIEW } from './checkers/index.ts';
 import { loadSqlite, sha256, turn } from './platform.ts';
 import type { Profile } from './profile/profile.ts';
@@ -65,24 +66,27 @@ describe('rolling upgrades', () => {
     await expect(refused).rejects.toThrow('MI10');
   });
 
-  test('ML1: an operator who holds all migrations again and again (ML3)', async () => {
-    const held = run(6, 0.002, CALM, (host) => {
-      host.settleMs = 5000;
-      const { database } = host.connect('stubborn');
-      const hold = (): void => {
-        const decision = { action: 'hold', value: '', by: 'nobody', reason: '' } as const;
-        // Before that, the next migration is a breaking one, which may have to wait.
-        const expandIsNext = (host.witness?.view.state?.version ?? 0) >= 2;
-        if (expandIsNext)
-          operate(database, { ...decision, namespace: 'app' }).catch(() => undefined);
-        host.clock.after(20, hold);
-      };
-      hold();
-    });
-    await expect(held).rejects.toThrow('ML1');
-  });
+  test.runIf(IS_FULL_RUN)(
+    'ML1: an operator who holds all migrations again and again (ML3)',
+    async () => {
+      const held = run(6, 0.002, CALM, (host) => {
+        host.settleMs = 5000;
+        const { database } = host.connect('stubborn');
+        const hold = (): void => {
+          const decision = { action: 'hold', value: '', by: 'nobody', reason: '' } as const;
+          // Before that, the next migration is a breaking one, which may have to wait.
+          const expandIsNext = (host.witness?.view.state?.version ?? 0) >= 2;
+          if (expandIsNext)
+            operate(database, { ...decision, namespace: 'app' }).catch(() => undefined);
+          host.clock.after(20, hold);
+        };
+        hold();
+      });
+      await expect(held).rejects.toThrow('ML1');
+    },
+  );
 
-  test('ML2: a copy of the first release that never ends', async () => {
+  test.runIf(IS_FULL_RUN)('ML2: a copy of the first release that never ends', async () => {
     const blocked = run(1, 0.001, CALM, (host) => {
       host.settleMs = 8000;
       new SchemaCopy(host, 'z', 'client', 999, V1_RELEASE);

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { afterAll, expect, test } from 'vitest';
 import { connect, type Database, type RowChange } from '../../dist/index.js';
+import { IS_FULL_RUN } from '../support/full-run.ts';
 import { buildRelease, RELEASE_2 } from './earlier-releases.ts';
 import { votersAmong } from './members.ts';
 import { eventually, freePort, NodeProcess } from './processes.ts';
@@ -34,85 +35,90 @@ function listen(db: Database, after: number): string[] {
   return heard;
 }
 
-test('listeners of both releases get each change once, whichever release leads', async () => {
-  const release = join(root, 'release');
-  await buildRelease(RELEASE_2, release);
-  const ports = [await freePort(), await freePort(), await freePort()];
-  const servers = ports.map((port) => `127.0.0.1:${port}`);
-  const start = async (i: number, program?: string): Promise<void> => {
-    const joins = i === 0 ? [] : ['--join', servers[0]];
-    nodes[i] = NodeProcess.inPlace(ports[i], join(root, `n${i}`), joins, program);
-    await nodes[i].start();
-  };
-  for (const i of ports.keys()) await start(i, join(release, 'bin/quorate.js'));
-  await votersAmong(servers.join(), 3);
-  const earlier: { connect: typeof connect } = await import(
-    pathToFileURL(join(release, 'dist/app/quorate.js')).href
-  );
-  const [old, db] = [earlier.connect, connect].map((open) => open({ servers, database: 'app' }));
-  clients.push(old, db);
-  const lead = async (i: number): Promise<void> => {
-    await eventually(`${servers[i]} leads`, async () => {
-      if ((await db.cluster.leader())?.address === servers[i]) return true;
-      const members = await db.cluster.members();
-      await db.cluster.transfer(members.find(({ address }) => address === servers[i])?.id);
-      return undefined;
-    });
-  };
+test.runIf(IS_FULL_RUN)(
+  'listeners of both releases get each change once, whichever release leads',
+  async () => {
+    const release = join(root, 'release');
+    await buildRelease(RELEASE_2, release);
+    const ports = [await freePort(), await freePort(), await freePort()];
+    const servers = ports.map((port) => `127.0.0.1:${port}`);
+    const start = async (i: number, program?: string): Promise<void> => {
+      const joins = i === 0 ? [] : ['--join', servers[0]];
+      nodes[i] = NodeProcess.inPlace(ports[i], join(root, `n${i}`), joins, program);
+      await nodes[i].start();
+    };
+    for (const i of ports.keys()) await start(i, join(release, 'bin/quorate.js'));
+    await votersAmong(servers.join(), 3);
+    const earlier: { connect: typeof connect } = await import(
+      pathToFileURL(join(release, 'dist/app/quorate.js')).href
+    );
+    const [old, db] = [earlier.connect, connect].map((open) => open({ servers, database: 'app' }));
+    clients.push(old, db);
+    const lead = async (i: number): Promise<void> => {
+      await eventually(`${servers[i]} leads`, async () => {
+        if ((await db.cluster.leader())?.address === servers[i]) return true;
+        const members = await db.cluster.members();
+        await db.cluster.transfer(members.find(({ address }) => address === servers[i])?.id);
+        return undefined;
+      });
+    };
 
-  // The earlier release begins the log.
-  await old.executeMultiple(`create table item (id integer primary key, v text unique);
+    // The earlier release begins the log.
+    await old.executeMultiple(`create table item (id integer primary key, v text unique);
     create table other (v); insert into item values (1, 'first'); insert into other values (1)`);
-  let after = 0;
-  for await (const { index } of old.changes({ rows: ['item', 'other'], after: 0 })) {
-    after = index;
-    if (after > 0) break;
-  }
-  const heard = [listen(old, after), listen(db, after)];
-  const expected: string[] = [];
-  let last = 'first';
-  /** Writes with the triggers that the previous leader has left, changes the schema, and writes again. */
-  const turn = async (name: string, change: string): Promise<void> => {
-    await db.execute('update item set v = ?', [`${name} 1`]);
-    await db.executeMultiple(`begin; ${change}; commit`);
-    await db.execute('replace into item (id, v) values (1, ?)', [`${name} 2`]);
-    expected.push(`${last}>${name} 1`, `${name} 1>`, `>${name} 2`);
-    last = `${name} 2`;
-    await expect.poll(() => heard, { timeout: 60_000 }).toEqual([expected, expected]);
-  };
-  const rebuild = `create table copy (id integer primary key, v text unique);
+    let after = 0;
+    for await (const { index } of old.changes({ rows: ['item', 'other'], after: 0 })) {
+      after = index;
+      if (after > 0) break;
+    }
+    const heard = [listen(old, after), listen(db, after)];
+    const expected: string[] = [];
+    let last = 'first';
+    /** Writes with the triggers that the previous leader has left, changes the schema, and writes again. */
+    const turn = async (name: string, change: string): Promise<void> => {
+      await db.execute('update item set v = ?', [`${name} 1`]);
+      await db.executeMultiple(`begin; ${change}; commit`);
+      await db.execute('replace into item (id, v) values (1, ?)', [`${name} 2`]);
+      expected.push(`${last}>${name} 1`, `${name} 1>`, `>${name} 2`);
+      last = `${name} 2`;
+      await expect.poll(() => heard, { timeout: 60_000 }).toEqual([expected, expected]);
+    };
+    const rebuild = `create table copy (id integer primary key, v text unique);
     insert into copy select id, v from item; drop table item; alter table copy rename to item`;
-  await turn('old', 'alter table item add column a');
+    await turn('old', 'alter table item add column a');
 
-  await nodes[1].stop();
-  await start(1);
-  await lead(1);
-  await turn('new', rebuild);
-  await lead(0);
-  await turn('old again', 'alter table item add column b default 1');
-  await lead(1);
-  await turn('new again', 'alter table item drop column b');
-  for (const client of [old, db]) {
-    const late = listen(client, after);
-    await expect.poll(() => late).toEqual(expected);
-  }
+    await nodes[1].stop();
+    await start(1);
+    await lead(1);
+    await turn('new', rebuild);
+    await lead(0);
+    await turn('old again', 'alter table item add column b default 1');
+    await lead(1);
+    await turn('new again', 'alter table item drop column b');
+    for (const client of [old, db]) {
+      const late = listen(client, after);
+      await expect.poll(() => late).toEqual(expected);
+    }
 
-  // This release overflows the log with another table, and leaves a tombstone for the last change of `item`.
-  const { value: present } = await db.changes({ rows: ['item'], after: 0 }).next();
-  const overflow = async (count: number): Promise<void> => {
-    await db.execute('update other set v = zeroblob(999000)');
-    for (let i = 0; i < count; i++) await db.execute('update other set v = v');
-  };
-  await overflow(18);
-  await db.execute("update item set v = 'quiet'");
-  await expect.poll(() => heard[1].at(-1), { timeout: 60_000 }).toBe(`${last}>quiet`);
-  const resumed = listen(db, present.index);
-  await expect.poll(() => resumed).toEqual([`${last}>quiet`]);
+    // This release overflows the log with another table, and leaves a tombstone for the last change of `item`.
+    const { value: present } = await db.changes({ rows: ['item'], after: 0 }).next();
+    const overflow = async (count: number): Promise<void> => {
+      await db.execute('update other set v = zeroblob(999000)');
+      for (let i = 0; i < count; i++) await db.execute('update other set v = v');
+    };
+    await overflow(18);
+    await db.execute("update item set v = 'quiet'");
+    await expect.poll(() => heard[1].at(-1), { timeout: 60_000 }).toBe(`${last}>quiet`);
+    const resumed = listen(db, present.index);
+    await expect.poll(() => resumed).toEqual([`${last}>quiet`]);
 
-  // The earlier release deletes entries without tombstones, so those that exist no longer prove anything.
-  await lead(0);
-  await overflow(1);
-  await expect(db.changes({ rows: ['item'], after: present.index }).next()).rejects.toMatchObject({
-    code: 'CHANGES_LOST',
-  });
-});
+    // The earlier release deletes entries without tombstones, so those that exist no longer prove anything.
+    await lead(0);
+    await overflow(1);
+    await expect(db.changes({ rows: ['item'], after: present.index }).next()).rejects.toMatchObject(
+      {
+        code: 'CHANGES_LOST',
+      },
+    );
+  },
+);

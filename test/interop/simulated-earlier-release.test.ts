@@ -2,10 +2,11 @@ import { expect, test } from 'vitest';
 import { releasedCode } from '../../proof/sim/campaign/released-code.ts';
 import { encryptedDisk, loadSqlite, sha256, turn } from '../../proof/sim/platform.ts';
 import { runSeed } from '../../proof/sim/run.ts';
+import { IS_FULL_RUN } from '../support/full-run.ts';
 
 const platform = { module: loadSqlite(), hash: sha256, turn, encryptedDisk };
 
-test.each([1, 3, 4])(
+test.runIf(IS_FULL_RUN).each([1, 3, 4])(
   'the simulator renames under faults, beside nodes with the code of 1076d65c: seed %i',
   async (seed) => {
     const released = await releasedCode();

@@ -6,13 +6,14 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type QuorateNode, startNode } from '../../dist/index.js';
 import { DropInProject, quiet } from '../process/drop-in-project.ts';
 import { Program } from '../process/program.ts';
+import { IS_FULL_RUN } from '../support/full-run.ts';
 import { INSTALLING, installPackages } from './packages.ts';
 import { interoperabilityRequired } from './peers.ts';
 import { type CommandResult, freePort, runCommand } from './processes.ts';
 
 /* The replacements of better-sqlite3, node:sqlite and libsql beside the real drivers. QUORATE_RUNS sets the number of seeds. */
 
-const SEEDS = process.env.QUORATE_RUNS ?? '8';
+const SEEDS = process.env.QUORATE_RUNS ?? (IS_FULL_RUN ? '8' : '3');
 /** This version of the driver has its binaries in the package, so nothing is compiled. */
 const PACKAGES = [
   '@libsql/client@0.18.0',

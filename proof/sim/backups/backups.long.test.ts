@@ -1,5 +1,6 @@
 import process from 'node:process';
 import { afterAll, expect, test } from 'vitest';
+import { IS_FULL_RUN } from '../../../test/support/full-run.ts';
 import { loadSqlite, sha256, turn } from '../platform.ts';
 import {
   CALL_FAULTS,
@@ -15,7 +16,10 @@ import { RealTools } from './real-tools.ts';
  * More seeds: BACKUP_SEEDS=FIRST,COUNT npx vitest run proof/sim/backups -t seeds; add BACKUP_TRACE=1 to see what happens.
  * Every fault at every call, and not one fault at every seventh: BACKUP_CALLS=all npx vitest run proof/sim/backups -t call
  */
-const [first, count] = (process.env.BACKUP_SEEDS ?? '1,6').split(',').map(Number);
+const [first, count] = (process.env.BACKUP_SEEDS ?? (IS_FULL_RUN ? '1,6' : '1,2'))
+  .split(',')
+  .map(Number);
+const CALL_STEP = IS_FULL_RUN ? 7 : 21;
 const LIMIT_MS = 3_600_000;
 const module = loadSqlite();
 const tools = new RealTools(module);
@@ -60,7 +64,7 @@ test(
   async () => {
     const isAll = process.env.BACKUP_CALLS === 'all';
     let n = 1;
-    for (let isReached = true; isReached; n += isAll ? 1 : 7) {
+    for (let isReached = true; isReached; n += isAll ? 1 : CALL_STEP) {
       const faults = isAll ? CALL_FAULTS : [CALL_FAULTS[n % CALL_FAULTS.length]];
       for (const fault of faults)
         isReached = await runWithFaultAtCall(options, n, fault).catch(failure(`${fault} at ${n}`));

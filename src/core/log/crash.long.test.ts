@@ -8,6 +8,7 @@ import {
   type DiskView,
   SimulatedDisk,
 } from '../../../proof/sim/twins/disk.ts';
+import { IS_FULL_RUN } from '../../../test/support/full-run.ts';
 import {
   applies,
   diskWith,
@@ -33,8 +34,8 @@ import { forgetNode } from './state-files/forget.ts';
 
 /** Random draws per call and kind of failure (npm run test:crash). 0: the kinds take turns from call to call. */
 const DRAWS = Number(process.env.CRASH_DRAWS ?? 0);
-/** In the short run, one kind of failure hits every fourth call. */
-const TURN = 4;
+/** Without draws, one kind of failure hits one call out of so many. */
+const TURN = IS_FULL_RUN ? 4 : WAYS.length;
 /** Errors that a fault may cause; anything else is a defect. */
 const EXPECTED = new Set(['DISK_FAILED', 'DISK_FULL', 'LOG_CLOSED', 'ECRASHED']);
 

@@ -15,6 +15,7 @@ import { PrismaQuorate } from '../../../dist/adapters/prisma/index.js';
 import { sqlite3 } from '../../../dist/adapters/sqlite3/index.js';
 import { typeormDriver } from '../../../dist/adapters/typeorm/index.js';
 import { connect, type Database, quorateErrorOf } from '../../../dist/index.js';
+import { IS_FULL_RUN } from '../../support/full-run.ts';
 import { FailingCluster } from '../failing-cluster.ts';
 
 /*
@@ -22,7 +23,7 @@ import { FailingCluster } from '../failing-cluster.ts';
  * teller who keeps a record of what was acknowledged. QUORATE_RUNS sets the number of leaders that are killed.
  */
 
-const KILLS = Number(process.env.QUORATE_RUNS ?? 3);
+const KILLS = Number(process.env.QUORATE_RUNS ?? (IS_FULL_RUN ? 3 : 1));
 /** `booking` has no unique column, so a write that ran twice shows. Its foreign key is violated on purpose. */
 const TABLES = `create table account (id integer primary key, balance integer); insert into account values (1, 0), (2, 0);
   create table booking (number integer, kind text, branch integer references account)`;

@@ -6,6 +6,7 @@ import { fileURLToPath } from 'node:url';
 import { afterAll, afterEach, expect, it, vi } from 'vitest';
 import { votersAmong } from '../../interop/members.ts';
 import { freePort } from '../../interop/processes.ts';
+import { IS_FULL_RUN } from '../../support/full-run.ts';
 import { Program } from '../program.ts';
 
 /* What examples/ shows. The stories, with shorter pauses, end with 1 when a request fails or the story takes another way. */
@@ -42,16 +43,19 @@ it('three instances go from release 1 to 3 under load, and no request fails', as
   expect(code).toBe(0);
 });
 
-it('an instance that is lost is named, excluded, refused with its old code and let in with the new', async () => {
-  const { code, stdout } = await story('absent-node.mjs');
-  expect(stdout).toMatch(/c1 \(v2\): blocked 0005_drop_full_name/);
-  expect(stdout).toMatch(/\$ quorate migrate exclude \d+/);
-  expect(stdout).toMatch(
-    /c3 \(v1\): turned away[\s\S]*SCHEMA_TOO_NEW[\s\S]*with v2 it serves again/,
-  );
-  expect(stdout).toMatch(/\n[1-9]\d* requests, 0 failed/);
-  expect(code).toBe(0);
-});
+it.runIf(IS_FULL_RUN)(
+  'an instance that is lost is named, excluded, refused with its old code and let in with the new',
+  async () => {
+    const { code, stdout } = await story('absent-node.mjs');
+    expect(stdout).toMatch(/c1 \(v2\): blocked 0005_drop_full_name/);
+    expect(stdout).toMatch(/\$ quorate migrate exclude \d+/);
+    expect(stdout).toMatch(
+      /c3 \(v1\): turned away[\s\S]*SCHEMA_TOO_NEW[\s\S]*with v2 it serves again/,
+    );
+    expect(stdout).toMatch(/\n[1-9]\d* requests, 0 failed/);
+    expect(code).toBe(0);
+  },
+);
 
 it('an application is tested with nodes that leave nothing behind', async () => {
   const readme = readFileSync(`${EXAMPLES}/testing/README.md`, 'utf8');

@@ -2,15 +2,16 @@ import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { connect } from '../../../dist/index.js';
+import { IS_FULL_RUN } from '../../support/full-run.ts';
 import { DropInProject, quiet } from '../drop-in-project.ts';
 import { FailingCluster } from '../failing-cluster.ts';
 import { Program } from '../program.ts';
 
 /* Unchanged programs for the synchronous drivers, while real leaders are killed. */
 
-const WRITES = 5_000;
+const WRITES = IS_FULL_RUN ? 5_000 : 500;
 const KILLS = 3;
-/** The 10,000 commits follow one another. They take a minute on two idle CPUs, and over five on very busy ones. */
+/** The 10,000 commits of a full run follow one another. They take a minute on two idle CPUs, and over five on very busy ones. */
 const WRITING_MS = 900_000;
 const PATIENT = { timeout: 120_000, interval: 20 };
 /** The default wait for a leader may be too short for an election on a busy machine. */
@@ -56,7 +57,7 @@ const writer = (who: string, opening: string): string => `
   }
   console.log(n);`;
 
-test('two programs that catch no error make 10,000 writes while three leaders are killed', {
+test('two programs that catch no error keep writing while three leaders are killed', {
   timeout: WRITING_MS,
 }, async () => {
   const openings = {

@@ -2,6 +2,7 @@ import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, afterEach, expect, test } from 'vitest';
 import { freePort } from '../../interop/processes.ts';
+import { IS_FULL_RUN } from '../../support/full-run.ts';
 import { DropInProject } from '../drop-in-project.ts';
 import { Program } from '../program.ts';
 
@@ -44,37 +45,40 @@ const instance = (name: string): string => `
     }
   }`;
 
-test('no query misses an acknowledged write, also after its instance was frozen', async () => {
-  const addresses: string[] = [];
-  for (const name of NAMES) {
-    addresses.push(`127.0.0.1:${await freePort()}`);
-    writeFileSync(join(project.root, name), '');
-  }
-  const programs = NAMES.map((name, at) =>
-    project.start(instance(name), {
-      QUORATE_DIR: `node-${name}`,
-      QUORATE_ADDRESS: addresses[at],
-      QUORATE_PEERS: addresses.join(),
-      QUORATE_CONSISTENCY: 'lease',
-    }),
-  );
-  const readLocally = async (running: readonly Program[]): Promise<void> => {
-    const before = running.map(({ stdout }) => stdout.length);
-    const failures = () =>
-      programs.map(({ stderr }) => stderr).filter((text) => text.includes('Error'));
-    const haveRead = () => running.every(({ stdout }, at) => stdout.length > before[at] + 1);
-    await expect.poll(() => failures().length > 0 || haveRead(), { timeout: 120_000 }).toBe(true);
-    expect(failures()).toEqual([]);
-  };
-  await readLocally(programs);
-  // One of them is the leader. Each wakes up with a lease that has expired, and a replica that lacks the others' writes.
-  for (const frozen of programs) {
-    frozen.signal('SIGSTOP');
-    await readLocally(programs.filter((program) => program !== frozen));
-    frozen.signal('SIGCONT');
+test.runIf(IS_FULL_RUN)(
+  'no query misses an acknowledged write, also after its instance was frozen',
+  async () => {
+    const addresses: string[] = [];
+    for (const name of NAMES) {
+      addresses.push(`127.0.0.1:${await freePort()}`);
+      writeFileSync(join(project.root, name), '');
+    }
+    const programs = NAMES.map((name, at) =>
+      project.start(instance(name), {
+        QUORATE_DIR: `node-${name}`,
+        QUORATE_ADDRESS: addresses[at],
+        QUORATE_PEERS: addresses.join(),
+        QUORATE_CONSISTENCY: 'lease',
+      }),
+    );
+    const readLocally = async (running: readonly Program[]): Promise<void> => {
+      const before = running.map(({ stdout }) => stdout.length);
+      const failures = () =>
+        programs.map(({ stderr }) => stderr).filter((text) => text.includes('Error'));
+      const haveRead = () => running.every(({ stdout }, at) => stdout.length > before[at] + 1);
+      await expect.poll(() => failures().length > 0 || haveRead(), { timeout: 120_000 }).toBe(true);
+      expect(failures()).toEqual([]);
+    };
     await readLocally(programs);
-  }
-});
+    // One of them is the leader. Each wakes up with a lease that has expired, and a replica that lacks the others' writes.
+    for (const frozen of programs) {
+      frozen.signal('SIGSTOP');
+      await readLocally(programs.filter((program) => program !== frozen));
+      frozen.signal('SIGCONT');
+      await readLocally(programs);
+    }
+  },
+);
 
 test("a query on the caller's thread follows the rules in TZ, or is refused", async () => {
   const program = `

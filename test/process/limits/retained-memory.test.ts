@@ -9,6 +9,7 @@ import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { afterAll, expect, test } from 'vitest';
 import { freePort } from '../../interop/processes.ts';
+import { IS_FULL_RUN } from '../../support/full-run.ts';
 import { Program } from '../program.ts';
 
 const APPLICATION = fileURLToPath(new URL('retained-memory/application.mjs', import.meta.url));
@@ -36,25 +37,29 @@ afterAll(async () => {
   rmSync(cwd, { recursive: true, force: true });
 });
 
-test('retained memory is flat over thousands of calls', { timeout: LIMIT_MS }, async () => {
-  const ports = [await freePort(), await freePort(), await freePort()];
-  const addresses = ports.map((port) => `127.0.0.1:${port}`);
-  const settings = { addresses, rounds: ROUNDS, turns: TURNS, only: process.env.USES ?? '' };
-  const command = [process.execPath, ...V8_FLAGS, APPLICATION, JSON.stringify(settings)];
-  const { code, stdout, stderr } = await new Program(command, { cwd }).finish(LIMIT_MS);
-  expect(code, stderr).toBe(0);
-  const rounds = stdout
-    .trim()
-    .split('\n')
-    .map((line): Record<string, NodeJS.MemoryUsage> => JSON.parse(line));
-  const threads = Object.keys(rounds[0]).filter((name) => rounds.every((round) => name in round));
-  expect(threads.join()).toMatch(/main.*consensus-thread.*sql-thread/);
-  for (const thread of threads) {
-    const bytes = rounds.map((round) => round[thread].heapUsed + round[thread].arrayBuffers);
-    const growths = bytes.slice(1).map((after, i) => after - bytes[i]);
-    // A leak shows in every round, unlike a cache that fills or a table that doubles.
-    expect
-      .soft(Math.min(...growths), `${thread} grew by ${growths.join(', ')} bytes`)
-      .toBeLessThan(GROWTH_BYTES_MAX);
-  }
-});
+test.runIf(IS_FULL_RUN)(
+  'retained memory is flat over thousands of calls',
+  { timeout: LIMIT_MS },
+  async () => {
+    const ports = [await freePort(), await freePort(), await freePort()];
+    const addresses = ports.map((port) => `127.0.0.1:${port}`);
+    const settings = { addresses, rounds: ROUNDS, turns: TURNS, only: process.env.USES ?? '' };
+    const command = [process.execPath, ...V8_FLAGS, APPLICATION, JSON.stringify(settings)];
+    const { code, stdout, stderr } = await new Program(command, { cwd }).finish(LIMIT_MS);
+    expect(code, stderr).toBe(0);
+    const rounds = stdout
+      .trim()
+      .split('\n')
+      .map((line): Record<string, NodeJS.MemoryUsage> => JSON.parse(line));
+    const threads = Object.keys(rounds[0]).filter((name) => rounds.every((round) => name in round));
+    expect(threads.join()).toMatch(/main.*consensus-thread.*sql-thread/);
+    for (const thread of threads) {
+      const bytes = rounds.map((round) => round[thread].heapUsed + round[thread].arrayBuffers);
+      const growths = bytes.slice(1).map((after, i) => after - bytes[i]);
+      // A leak shows in every round, unlike a cache that fills or a table that doubles.
+      expect
+        .soft(Math.min(...growths), `${thread} grew by ${growths.join(', ')} bytes`)
+        .toBeLessThan(GROWTH_BYTES_MAX);
+    }
+  },
+);

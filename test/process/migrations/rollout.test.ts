@@ -1,5 +1,6 @@
 import process from 'node:process';
 import { afterEach, expect, it } from 'vitest';
+import { IS_FULL_RUN } from '../../support/full-run.ts';
 import { Program } from '../program.ts';
 import { type Release, Service } from './rollout/service.ts';
 
@@ -33,7 +34,7 @@ const fill = `-- quorate: kind=data
 -- quorate: pauseMs=1000
 update user set email = name || '@example.org' where id > :after and id <= :upto and email is null;`;
 
-it('a release with a backfill and a contract', async () => {
+it.runIf(IS_FULL_RUN)('a release with a backfill and a contract', async () => {
   const service = await Service.start(release('1'));
   const drop = '-- quorate: kind=contract\nalter table user drop column old;';
   const add = 'alter table user add column phone text;';
@@ -59,20 +60,23 @@ it('a release whose migration fails stops at its first copy, and the others serv
   expect([service.fewest, service.dips]).toEqual([2, [expect.any(String)]]);
 });
 
-it('a release that breaks older code goes through, unless it would fail: then older copies serve on', async () => {
-  const service = await Service.start(release('1'));
-  const unique = { '0002_name': 'create unique index user_name on user (name);' };
-  const failing = release('2', unique);
-  const { replaced, why } = await service.rollOut(failing);
-  expect(replaced).toBe(1);
-  expect(why).toMatch(
-    /^503 app: .*would fail, so keep the older instances running.*UNIQUE constraint/,
-  );
-  expect([service.fewest, service.failures]).toEqual([2, []]);
+it.runIf(IS_FULL_RUN)(
+  'a release that breaks older code goes through, unless it would fail: then older copies serve on',
+  async () => {
+    const service = await Service.start(release('1'));
+    const unique = { '0002_name': 'create unique index user_name on user (name);' };
+    const failing = release('2', unique);
+    const { replaced, why } = await service.rollOut(failing);
+    expect(replaced).toBe(1);
+    expect(why).toMatch(
+      /^503 app: .*would fail, so keep the older instances running.*UNIQUE constraint/,
+    );
+    expect([service.fewest, service.failures]).toEqual([2, []]);
 
-  const breaking = '-- quorate: kind=breaking\nalter table user drop column old;';
-  const good = release('2', { '0002_old': breaking });
-  expect(await service.rollOut(good)).toEqual({ replaced: 3, why: '' });
-  await service.serve();
-  await service.end();
-});
+    const breaking = '-- quorate: kind=breaking\nalter table user drop column old;';
+    const good = release('2', { '0002_old': breaking });
+    expect(await service.rollOut(good)).toEqual({ replaced: 3, why: '' });
+    await service.serve();
+    await service.end();
+  },
+);

@@ -1,5 +1,6 @@
 import process from 'node:process';
 import { afterEach, expect, it } from 'vitest';
+import { IS_FULL_RUN } from '../../support/full-run.ts';
 import { Program } from '../program.ts';
 import { type Release, type Rollout, Service } from './rollout/service.ts';
 
@@ -102,48 +103,54 @@ function stopped(why: RegExp): object {
   return { replaced: 1, why: expect.stringMatching(why) };
 }
 
-it('ten releases of a service', async () => {
-  const service = await Service.start({ version: '1.0', files: FIRST, ...OLD_CODE });
-  const release = async (
-    version: string,
-    files: Release['files'],
-    code: typeof OLD_CODE,
-    count?: number,
-  ) => {
-    const began = performance.now();
-    const result = await service.rollOut({ version, files, ...code }, count);
-    const ms = Math.round(performance.now() - began);
-    console.log(
-      `${version}: ${result.replaced} copies in ${ms} ms ${result.why}; ${service.fewest} served`,
+it.runIf(IS_FULL_RUN)(
+  'ten releases of a service',
+  async () => {
+    const service = await Service.start({ version: '1.0', files: FIRST, ...OLD_CODE });
+    const release = async (
+      version: string,
+      files: Release['files'],
+      code: typeof OLD_CODE,
+      count?: number,
+    ) => {
+      const began = performance.now();
+      const result = await service.rollOut({ version, files, ...code }, count);
+      const ms = Math.round(performance.now() - began);
+      console.log(
+        `${version}: ${result.replaced} copies in ${ms} ms ${result.why}; ${service.fewest} served`,
+      );
+      return result;
+    };
+    expect(await release('1.1', STATE, STATE_CODE)).toEqual(ALL);
+    expect(await release('2.0', RENAMED, BUYER_CODE)).toEqual(ALL);
+
+    expect(await release('2.1', DOUBLED, BUYER_CODE)).toEqual(stopped(/UNIQUE constraint failed/));
+    expect(await release('2.0', RENAMED, BUYER_CODE, 1)).toMatchObject({ why: '' });
+    expect(await release('2.1', CORRECTED, BUYER_CODE)).toEqual(ALL);
+
+    expect(await release('2.2', FILLED, BUYER_CODE)).toEqual(ALL);
+
+    expect(await release('2.3', EDITED, BUYER_CODE)).toEqual(
+      stopped(/0002_state was changed after/),
     );
-    return result;
-  };
-  expect(await release('1.1', STATE, STATE_CODE)).toEqual(ALL);
-  expect(await release('2.0', RENAMED, BUYER_CODE)).toEqual(ALL);
+    expect(await release('2.3', FILLED, BUYER_CODE)).toEqual(ALL);
 
-  expect(await release('2.1', DOUBLED, BUYER_CODE)).toEqual(stopped(/UNIQUE constraint failed/));
-  expect(await release('2.0', RENAMED, BUYER_CODE, 1)).toMatchObject({ why: '' });
-  expect(await release('2.1', CORRECTED, BUYER_CODE)).toEqual(ALL);
+    expect(await release('3.0', CENTS, CENTS_CODE)).toEqual(ALL);
+    expect(await release('2.3', FILLED, BUYER_CODE)).toEqual(ALL);
+    expect(await release('3.0', CENTS, CENTS_CODE)).toEqual(ALL);
 
-  expect(await release('2.2', FILLED, BUYER_CODE)).toEqual(ALL);
+    expect(await release('3.1', WITHOUT_NOTE, CENTS_CODE)).toEqual(ALL);
+    expect(await release('3.0', CENTS, CENTS_CODE)).toEqual(stopped(/0009_note was applied/));
+    expect(await release('3.1', WITHOUT_NOTE, CENTS_CODE, 1)).toMatchObject({ why: '' });
 
-  expect(await release('2.3', EDITED, BUYER_CODE)).toEqual(stopped(/0002_state was changed after/));
-  expect(await release('2.3', FILLED, BUYER_CODE)).toEqual(ALL);
+    if (IS_LONG) {
+      expect(await release('4.0', INDEXED, CENTS_CODE, 2)).toMatchObject({ why: '' });
+      expect(await release('4.1', LAST, CENTS_CODE)).toEqual(ALL);
+    }
 
-  expect(await release('3.0', CENTS, CENTS_CODE)).toEqual(ALL);
-  expect(await release('2.3', FILLED, BUYER_CODE)).toEqual(ALL);
-  expect(await release('3.0', CENTS, CENTS_CODE)).toEqual(ALL);
-
-  expect(await release('3.1', WITHOUT_NOTE, CENTS_CODE)).toEqual(ALL);
-  expect(await release('3.0', CENTS, CENTS_CODE)).toEqual(stopped(/0009_note was applied/));
-  expect(await release('3.1', WITHOUT_NOTE, CENTS_CODE, 1)).toMatchObject({ why: '' });
-
-  if (IS_LONG) {
-    expect(await release('4.0', INDEXED, CENTS_CODE, 2)).toMatchObject({ why: '' });
-    expect(await release('4.1', LAST, CENTS_CODE)).toEqual(ALL);
-  }
-
-  await service.end();
-  expect(service.failures).toEqual([]);
-  expect([service.fewest, service.dips]).toEqual([2, [expect.any(String)]]);
-}, 1_500_000);
+    await service.end();
+    expect(service.failures).toEqual([]);
+    expect([service.fewest, service.dips]).toEqual([2, [expect.any(String)]]);
+  },
+  1_500_000,
+);
