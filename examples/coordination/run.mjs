@@ -2,32 +2,24 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
-import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { connect } from 'quorate';
+import { freePorts } from '../free-ports.mjs';
 
 const seconds = Number(process.argv[2] ?? 30);
 const root = mkdtempSync(join(tmpdir(), 'quorate-queue-'));
 const queue = fileURLToPath(new URL('queue.mjs', import.meta.url));
-const addresses = await Promise.all([0, 1, 2].map(freeAddress));
+const addresses = (await freePorts(3)).map((port) => `127.0.0.1:${port}`);
 const workers = new Map();
 const ready = new Set();
 let isOver = false;
 process.on('exit', () => {
   for (const worker of workers.values()) worker.kill('SIGKILL');
 });
-
-async function freeAddress() {
-  const server = createServer().listen(0, '127.0.0.1');
-  await once(server, 'listening');
-  const { port } = server.address();
-  server.close();
-  return `127.0.0.1:${port}`;
-}
 
 function start(address) {
   if (isOver) return;

@@ -36,6 +36,17 @@ export async function votersAmong(servers: string, count: number): Promise<Liste
   });
 }
 
+/** Waits until a member has stored all that the leader has committed so far. The leader lists a member before that. */
+export async function caughtUp(address: string): Promise<void> {
+  await using client = connect({ servers: [address], database: 'app' });
+  const leader = await eventually('a leader', () => client.cluster.leader());
+  const { commit } = await client.cluster.status(leader.address);
+  await eventually(`the log of ${address}`, async () => {
+    const own = await client.cluster.status(address);
+    return Math.min(own.stored, own.commit) >= commit || undefined;
+  });
+}
+
 /** During a rolling upgrade: the member that was replaced last, and the next, which runs the other release if any does. */
 export function oneOfEach(addresses: readonly string[], replaced: number): readonly string[] {
   return [addresses[replaced], addresses[(replaced + 1) % addresses.length]];

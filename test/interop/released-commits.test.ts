@@ -15,6 +15,8 @@ import { pathToFileURL } from 'node:url';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { type Database as Client, connect, type QuorateError } from '../../src/index.ts';
 import { answerOf } from '../process/program.ts';
+import { ONE_BACKUP } from '../support/backup-interval.ts';
+import { IS_FULL_RUN } from '../support/full-run.ts';
 import { buildRelease, RELEASES } from './earlier-releases.ts';
 import { convertToFormat1, FORMAT_1, formatsIn } from './log-formats.ts';
 import { lead, oneOfEach, votersAmong } from './members.ts';
@@ -132,6 +134,7 @@ async function expectItems(port: number, dir: string, count: number, flags: stri
 
 describe.each(RELEASES)('commit $commit', (tested) => {
   const { commit, hasScheduledBackups, hasEncryption, logFormat } = tested;
+  const runsBeside = IS_FULL_RUN || tested === RELEASES[0] || tested === RELEASES.at(-1);
   const release = join(root, commit);
   const old = join(release, 'bin', 'quorate.js');
   let earlier: { connect: typeof connect };
@@ -147,7 +150,13 @@ describe.each(RELEASES)('commit $commit', (tested) => {
       const at = (name: string): string => join(root, `${commit}-${kind}-${name}`);
       const key = kind === 'plain' ? [] : ['--key-file', keyFile];
       const backupKey = kind === 'plain' ? [] : ['--backup-key-file', keyFile];
-      const schedule = ['--backup-every', '1d', '--backup-to', at('backups'), ...backupKey];
+      const schedule = [
+        '--backup-every',
+        ONE_BACKUP.flag,
+        '--backup-to',
+        at('backups'),
+        ...backupKey,
+      ];
       const port = await freePort();
       const startOld = (flags: readonly string[]): Promise<NodeProcess> =>
         start(
@@ -228,145 +237,166 @@ describe.each(RELEASES)('commit $commit', (tested) => {
   );
 
   if (hasScheduledBackups) {
-    it('it restores a log that this release has archived in its format across a kill', async () => {
-      const at = (name: string): string => join(root, `${commit}-newer-${name}`);
-      const format = logFormat === 1 ? FORMAT_1 : [];
-      const schedule = ['--backup-every', '1d', '--backup-to', at('backups'), ...format];
-      const port = await freePort();
-      let node = await start(NodeProcess.inPlace(port, at('data'), schedule));
-      const client = connect({ servers: [node.address], ...PATIENT });
-      for (const statement of SCHEMA) await client.execute(statement);
-      await eventually('a backup', async () =>
-        filesIn(at('backups')).find((name) => /^[^.]+\/quorate-backup\.json$/.test(name)),
-      );
-      await addItems(client, 1, 5);
-      // The restarted node does not know when its last entries were committed, and its log says so.
-      await node.stop('SIGKILL');
-      node = await start(NodeProcess.inPlace(port, at('data'), schedule));
-      await addItems(client, 6, 10);
-      const { commit: index } = await client.cluster.status(node.address);
-      await eventually('its log', async () => loggedUpTo(at('backups')) >= index || undefined);
-      await client.close();
-      await node.stop();
+    it.runIf(runsBeside)(
+      'it restores a log that this release has archived in its format across a kill',
+      async () => {
+        const at = (name: string): string => join(root, `${commit}-newer-${name}`);
+        const format = logFormat === 1 ? FORMAT_1 : [];
+        const schedule = [
+          '--backup-every',
+          ONE_BACKUP.flag,
+          '--backup-to',
+          at('backups'),
+          ...format,
+        ];
+        const port = await freePort();
+        let node = await start(NodeProcess.inPlace(port, at('data'), schedule));
+        const client = connect({ servers: [node.address], ...PATIENT });
+        for (const statement of SCHEMA) await client.execute(statement);
+        await eventually('a backup', async () =>
+          filesIn(at('backups')).find((name) => /^[^.]+\/quorate-backup\.json$/.test(name)),
+        );
+        await addItems(client, 1, 5);
+        // The restarted node does not know when its last entries were committed, and its log says so.
+        await node.stop('SIGKILL');
+        node = await start(NodeProcess.inPlace(port, at('data'), schedule));
+        await addItems(client, 6, 10);
+        const { commit: index } = await client.cluster.status(node.address);
+        await eventually('its log', async () => loggedUpTo(at('backups')) >= index || undefined);
+        await client.close();
+        await node.stop();
 
-      const restore = ['restore', '--address', node.address, '--dir', at('restored')];
-      const restored = await runCommand([process.execPath, old, ...restore, at('backups')]);
-      expect(restored).toMatchObject({ code: 0 });
-      await expectItems(port, at('restored'), 10);
-    });
+        const restore = ['restore', '--address', node.address, '--dir', at('restored')];
+        const restored = await runCommand([process.execPath, old, ...restore, at('backups')]);
+        expect(restored).toMatchObject({ code: 0 });
+        await expectItems(port, at('restored'), 10);
+      },
+    );
   }
 
   if (commit === '86e31e1d') {
-    it('it joins a cluster of log format 2, and opens its directory once that is converted', async () => {
-      const [port, dir] = [await freePort(), join(root, 'converted')];
-      const manual = ['--roles', 'manual'];
-      const first = await start(NodeProcess.inPlace(port, dir, manual));
-      const client = connect({ servers: [first.address], ...PATIENT });
-      for (const statement of SCHEMA) await client.execute(statement);
-      await addItems(client, 1, 5);
-      // A checkpoint is due after 16 MiB of log, so this write starts one that covers all entries.
-      await client.execute('insert into bulk values (randomblob(9000000)), (randomblob(9000000))');
-      const { lastIndex } = await client.cluster.status(first.address);
-      await eventually('a checkpoint', async () =>
-        filesIn(dir).find((name) => name === 'quorate-checkpoint'),
-      );
-      await first.stop();
-      const { checkpointIndex } = JSON.parse(await succeed('inspect', dir, '--json'));
-      expect(checkpointIndex).toBe(lastIndex);
-      expect(await formatsIn(dir)).toEqual([2]);
-      const refused = await runCommand([
-        process.execPath,
-        old,
-        'start',
-        '--dir',
-        dir,
-        '--address',
-        first.address,
-      ]);
-      expect(refused.output).toContain('FORMAT_UNSUPPORTED');
-
-      const again = await start(NodeProcess.inPlace(port, dir, manual));
-      const flags = [...manual, '--id', '2', '--start', 'wait'];
-      const joiner = await start(
-        NodeProcess.inPlace(await freePort(), `${dir}-joiner`, flags, old),
-      );
-      await succeed('cluster', 'add', '-s', first.address, '2', joiner.address);
-      await client.cluster.assign(2n, 'voter');
-      await addItems(client, 6, 10);
-      await again.stop();
-      await convertToFormat1(await start(NodeProcess.inPlace(port, dir, [...manual, ...FORMAT_1])));
-
-      await start(NodeProcess.inPlace(port, dir, manual, old));
-      await addItems(client, 11, 12);
-      for (const readFrom of [first.address, joiner.address]) {
-        const rows = await client.query('select name from item order by id', [], { readFrom });
-        expect(rows.map(({ name }) => name)).toEqual(
-          Array.from({ length: 12 }, (_, i) => item(i + 1).name),
+    it.runIf(runsBeside)(
+      'it joins a cluster of log format 2, and opens its directory once that is converted',
+      async () => {
+        const [port, dir] = [await freePort(), join(root, 'converted')];
+        const manual = ['--roles', 'manual'];
+        const first = await start(NodeProcess.inPlace(port, dir, manual));
+        const client = connect({ servers: [first.address], ...PATIENT });
+        for (const statement of SCHEMA) await client.execute(statement);
+        await addItems(client, 1, 5);
+        // A checkpoint is due after 16 MiB of log, so this write starts one that covers all entries.
+        await client.execute(
+          'insert into bulk values (randomblob(9000000)), (randomblob(9000000))',
         );
-      }
-      await client.close();
-    });
+        const { lastIndex } = await client.cluster.status(first.address);
+        await eventually('a checkpoint', async () =>
+          filesIn(dir).find((name) => name === 'quorate-checkpoint'),
+        );
+        await first.stop();
+        const { checkpointIndex } = JSON.parse(await succeed('inspect', dir, '--json'));
+        expect(checkpointIndex).toBe(lastIndex);
+        expect(await formatsIn(dir)).toEqual([2]);
+        const refused = await runCommand([
+          process.execPath,
+          old,
+          'start',
+          '--dir',
+          dir,
+          '--address',
+          first.address,
+        ]);
+        expect(refused.output).toContain('FORMAT_UNSUPPORTED');
+
+        const again = await start(NodeProcess.inPlace(port, dir, manual));
+        const flags = [...manual, '--id', '2', '--start', 'wait'];
+        const joiner = await start(
+          NodeProcess.inPlace(await freePort(), `${dir}-joiner`, flags, old),
+        );
+        await succeed('cluster', 'add', '-s', first.address, '2', joiner.address);
+        await client.cluster.assign(2n, 'voter');
+        await addItems(client, 6, 10);
+        await again.stop();
+        await convertToFormat1(
+          await start(NodeProcess.inPlace(port, dir, [...manual, ...FORMAT_1])),
+        );
+
+        await start(NodeProcess.inPlace(port, dir, manual, old));
+        await addItems(client, 11, 12);
+        for (const readFrom of [first.address, joiner.address]) {
+          const rows = await client.query('select name from item order by id', [], { readFrom });
+          expect(rows.map(({ name }) => name)).toEqual(
+            Array.from({ length: 12 }, (_, i) => item(i + 1).name),
+          );
+        }
+        await client.close();
+      },
+    );
   }
 
-  it('its cluster is upgraded node by node under load, led by either release on the way', async () => {
-    const key = hasEncryption ? ['--key-file', keyFile] : [];
-    const ports = [await freePort(), await freePort(), await freePort()];
-    const addresses = ports.map((port) => `127.0.0.1:${port}`);
-    const place = (i: number): string => join(root, `${commit}-rolling-${i}`);
-    const nodes: NodeProcess[] = [];
-    for (const [i, port] of ports.entries()) {
-      const joins = i === 0 ? [] : ['--join', addresses[0]];
-      nodes.push(await start(NodeProcess.inPlace(port, place(i), [...key, ...joins], old)));
-    }
-    await votersAmong(addresses.join(), 3);
-    const client = connect({ servers: addresses, ...PATIENT });
-    await client.execute('create table t (id text primary key)');
-    const firsts = Array.from({ length: 100 }, (_, n) => `first ${n}`);
-    const insertAll = (ids: readonly string[]): Promise<unknown> =>
-      client.transaction((tx) => tx.batch(ids.map((id) => ['insert into t values (?)', [id]])));
-    await insertAll(firsts);
-    const again = insertAll([...firsts.map((id) => `again ${id}`), 'first 0']);
-    await expect(again).rejects.toMatchObject({ statementIndex: 100 });
-    const writers = [
-      new Writer(connect({ servers: addresses, database: 'app' }), 'new'),
-      new Writer(earlier.connect({ servers: addresses, database: 'app' }), 'old'),
-    ];
-    const progress = async (): Promise<void> => {
-      const before = writers.map(({ acknowledged }) => acknowledged.length);
-      await eventually('both clients write', async () => {
-        const moved = writers.every(({ acknowledged }, i) => acknowledged.length > before[i] + 20);
-        return moved || undefined;
-      });
-    };
-    const concurrent: string[] = [];
-    for (const [i, node] of nodes.entries()) {
-      await node.stop();
-      nodes[i] = await start(NodeProcess.inPlace(ports[i], place(i), key));
-      await votersAmong(addresses.join(), 3);
-      for (const address of oneOfEach(addresses, i)) {
-        await lead(client, address);
-        const id = `concurrent ${i} ${address}`;
-        // A transaction that began under the previous leader may conflict.
-        const options = { mode: 'concurrent', retries: 3 } as const;
-        await client.transaction((tx) => tx.execute('insert into t values (?)', [id]), options);
-        concurrent.push(id);
-        await progress();
+  it.runIf(runsBeside)(
+    'its cluster is upgraded node by node under load, led by either release on the way',
+    async () => {
+      const key = hasEncryption ? ['--key-file', keyFile] : [];
+      const ports = [await freePort(), await freePort(), await freePort()];
+      const addresses = ports.map((port) => `127.0.0.1:${port}`);
+      const place = (i: number): string => join(root, `${commit}-rolling-${i}`);
+      const nodes: NodeProcess[] = [];
+      for (const [i, port] of ports.entries()) {
+        const joins = i === 0 ? [] : ['--join', addresses[0]];
+        nodes.push(await start(NodeProcess.inPlace(port, place(i), [...key, ...joins], old)));
       }
-    }
-    await Promise.all(writers.map((writer) => writer.stop()));
-    const acknowledged = writers.flatMap((writer) => writer.acknowledged);
-    const refused = new Set(writers.flatMap((writer) => writer.refused));
-    for (const address of addresses) {
-      const options = { readFrom: address };
-      const rows = await client.query<{ id: string }>('select id from t', [], options);
-      const stored = new Set(rows.map(({ id }) => id));
-      expect([...firsts, ...concurrent, ...acknowledged].filter((id) => !stored.has(id))).toEqual(
-        [],
-      );
-      expect([...stored].filter((id) => refused.has(id) || id.startsWith('again'))).toEqual([]);
-    }
-    await client.close();
-    await nodes[0].stop('SIGKILL');
-    expect(await formatsIn(place(0), hasEncryption ? KEY : undefined)).toContain(2);
-  });
+      await votersAmong(addresses.join(), 3);
+      const client = connect({ servers: addresses, ...PATIENT });
+      await client.execute('create table t (id text primary key)');
+      const firsts = Array.from({ length: 100 }, (_, n) => `first ${n}`);
+      const insertAll = (ids: readonly string[]): Promise<unknown> =>
+        client.transaction((tx) => tx.batch(ids.map((id) => ['insert into t values (?)', [id]])));
+      await insertAll(firsts);
+      const again = insertAll([...firsts.map((id) => `again ${id}`), 'first 0']);
+      await expect(again).rejects.toMatchObject({ statementIndex: 100 });
+      const writers = [
+        new Writer(connect({ servers: addresses, database: 'app' }), 'new'),
+        new Writer(earlier.connect({ servers: addresses, database: 'app' }), 'old'),
+      ];
+      const progress = async (): Promise<void> => {
+        const before = writers.map(({ acknowledged }) => acknowledged.length);
+        await eventually('both clients write', async () => {
+          const moved = writers.every(
+            ({ acknowledged }, i) => acknowledged.length > before[i] + 20,
+          );
+          return moved || undefined;
+        });
+      };
+      const concurrent: string[] = [];
+      for (const [i, node] of nodes.entries()) {
+        await node.stop();
+        nodes[i] = await start(NodeProcess.inPlace(ports[i], place(i), key));
+        await votersAmong(addresses.join(), 3);
+        for (const address of oneOfEach(addresses, i)) {
+          await lead(client, address);
+          const id = `concurrent ${i} ${address}`;
+          // A transaction that began under the previous leader may conflict.
+          const options = { mode: 'concurrent', retries: 3 } as const;
+          await client.transaction((tx) => tx.execute('insert into t values (?)', [id]), options);
+          concurrent.push(id);
+          await progress();
+        }
+      }
+      await Promise.all(writers.map((writer) => writer.stop()));
+      const acknowledged = writers.flatMap((writer) => writer.acknowledged);
+      const refused = new Set(writers.flatMap((writer) => writer.refused));
+      for (const address of addresses) {
+        const options = { readFrom: address };
+        const rows = await client.query<{ id: string }>('select id from t', [], options);
+        const stored = new Set(rows.map(({ id }) => id));
+        expect([...firsts, ...concurrent, ...acknowledged].filter((id) => !stored.has(id))).toEqual(
+          [],
+        );
+        expect([...stored].filter((id) => refused.has(id) || id.startsWith('again'))).toEqual([]);
+      }
+      await client.close();
+      await nodes[0].stop('SIGKILL');
+      expect(await formatsIn(place(0), hasEncryption ? KEY : undefined)).toContain(2);
+    },
+  );
 });

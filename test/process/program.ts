@@ -10,6 +10,7 @@ import { freePort } from '../interop/processes.ts';
 /** Quorate's command line. */
 export const PROGRAM = fileURLToPath(new URL('../../bin/quorate.js', import.meta.url));
 const GATE = fileURLToPath(new URL('gate.mjs', import.meta.url));
+const INTERRUPT = new URL('interrupt-at-first-file.mjs', import.meta.url).href;
 
 /** What a finished program left. */
 export interface Finished {
@@ -157,6 +158,12 @@ export class Program {
 /** Runs Quorate's command line to its end. */
 export function quorate(args: readonly string[], input = ''): Promise<Finished> {
   return Program.quorate(args, input).finish();
+}
+
+/** Runs the command line to its end, with a Ctrl-C at the moment when it begins to write into a directory. */
+export function quorateInterrupted(args: readonly string[], directory: string): Promise<Finished> {
+  const command = [process.execPath, '--import', INTERRUPT, PROGRAM, ...args];
+  return new Program(command, { env: { WATCHED: directory } }).finish();
 }
 
 /** Runs the command line several times, beginning at the same moment. */

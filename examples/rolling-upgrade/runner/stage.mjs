@@ -1,8 +1,8 @@
 import { mkdtempSync, rmSync } from 'node:fs';
-import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
+import { freePorts } from '../../free-ports.mjs';
 import { Instance } from './instance.mjs';
 import { Load } from './load.mjs';
 import { Screen } from './screen.mjs';
@@ -127,17 +127,4 @@ export class Stage {
     await Promise.all(this.instances.map((instance) => instance.kill()));
     rmSync(this.#root, { recursive: true, force: true });
   }
-}
-
-/** Returns distinct free ports. Each stays bound until all have been chosen. */
-async function freePorts(count) {
-  const servers = await Promise.all(
-    Array.from({ length: count }, () => {
-      const server = createServer();
-      return new Promise((resolve) => server.listen(0, '127.0.0.1', () => resolve(server)));
-    }),
-  );
-  const ports = servers.map((server) => server.address().port);
-  await Promise.all(servers.map((server) => new Promise((resolve) => server.close(resolve))));
-  return ports;
 }

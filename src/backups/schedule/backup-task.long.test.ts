@@ -10,11 +10,12 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { ONE_BACKUP } from '../../../test/support/backup-interval.ts';
 import type { QuorateNode } from '../../app/options.ts';
 import { startNode } from '../../app/start-node.ts';
 import type { Client } from '../../client/index.ts';
-import { type BackupReport, CLAIMS_DATABASE } from '../../common/base/index.ts';
+import { type BackupReport, CLAIMS_DATABASE, type Clock } from '../../common/base/index.ts';
 import { systemClock } from '../../common/platform/index.ts';
 import type { NodeStatus } from '../../core/node/index.ts';
 import { DirectoryStorage } from '../storage/directory-storage.ts';
@@ -38,6 +39,8 @@ afterAll(async () => {
 interface Given {
   readonly storage: DirectoryStorage;
   readonly everyMs?: number;
+  /** How far the task's clock is ahead. */
+  aheadMs?(): number;
   status?(): Promise<NodeStatus>;
   /** Whether to wait for a problem only. */
   readonly isProblem?: boolean;
@@ -50,7 +53,8 @@ interface Given {
 /** Runs a task until it tells the backup of the current period, or a problem. */
 async function outcomeOf({
   storage,
-  everyMs = 86_400_000,
+  everyMs = ONE_BACKUP.everyMs,
+  aheadMs = () => 0,
   status,
   isProblem = false,
   log = false,
@@ -68,10 +72,15 @@ async function outcomeOf({
     database: (name) => node.database(name),
     close: () => Promise.resolve(),
   };
+  const clock: Clock = {
+    now: () => systemClock.now() + aheadMs(),
+    wallMs: () => systemClock.wallMs() + aheadMs(),
+    after: (ms, run) => systemClock.after(ms, run),
+  };
   const task = new BackupTask({
     schedule: { everyMs, to: storage.url, log },
     storage,
-    platform: hostPlatform(root, storage),
+    platform: { ...hostPlatform(root, storage), clock },
     client,
     node: {
       id: node.id,
@@ -92,6 +101,25 @@ async function outcomeOf({
   await task.close();
   return text;
 }
+
+test('nothing to save is no failure', async () => {
+  let checks = 0;
+  const status = (): Promise<NodeStatus> => {
+    checks++;
+    return node.status();
+  };
+  const reported = new Set<string>();
+  await outcomeOf({
+    storage: new DirectoryStorage(root),
+    everyMs: 1_000,
+    status,
+    isEnd: ({ last, problem }) => {
+      reported.add(last + problem);
+      return checks >= 3;
+    },
+  });
+  expect([...reported]).toEqual(['']);
+});
 
 test('the backup of a lagging member includes databases that it did not know yet', async () => {
   for (const name of ['old', 'new']) await node.database(name).execute('create table t (v)');
@@ -129,19 +157,16 @@ test('a database deleted during a backup is left out and named', async () => {
 
 test('a spare with a schedule reports that nobody makes the backups', async () => {
   await node.database('old').execute('create table if not exists t (v)');
+  let minutes = 0;
+  // A minute passes with each check, so the backups of other tests are older than two periods.
   const status = async (): Promise<NodeStatus> => {
+    minutes++;
     return { ...(await node.status()), memberRole: 'spare' };
   };
-  const now = systemClock.now.bind(systemClock);
-  let laterMs = 0;
-  vi.spyOn(systemClock, 'now').mockImplementation(() => now() + laterMs);
   const storage = new DirectoryStorage(join(root, 'unused'));
-  const problem = outcomeOf({ storage, everyMs: 1_000, status, isProblem: true });
-  // Backups of other tests are older than two periods by then.
-  await delay(5_000);
-  laterMs = 60_000;
-  expect(await problem).toContain('no member is making the scheduled backups');
-  vi.restoreAllMocks();
+  const aheadMs = (): number => minutes * 60_000;
+  const problem = await outcomeOf({ storage, everyMs: 1_000, aheadMs, status, isProblem: true });
+  expect(problem).toContain('no member is making the scheduled backups');
 });
 
 test('nothing is written into the empty directory of an unmounted disk', async () => {
@@ -210,20 +235,15 @@ test('a missing disk is reported before the next backup is due', async () => {
 
 test('a backup storage that hangs is reported, and a closing node does not wait for it', async () => {
   await node.database('old').execute('create table if not exists t (v)');
+  let hours = 0;
   class Away extends DirectoryStorage {
     override mount(): Promise<string> {
+      hours++;
       return new Promise(() => undefined);
     }
   }
-  let laterMs = 0;
-  for (const clock of [systemClock, Date]) {
-    const now = clock.now.bind(clock);
-    vi.spyOn(clock, 'now').mockImplementation(() => now() + laterMs);
-  }
   const storage = new Away(join(root, 'away'));
-  const problem = outcomeOf({ storage, everyMs: 1_000, isProblem: true });
-  await delay(3_000);
-  laterMs = 3_600_000;
-  expect(await problem).toContain('no backup has finished');
-  vi.restoreAllMocks();
+  const aheadMs = (): number => hours * 3_600_000;
+  const problem = await outcomeOf({ storage, everyMs: 1_000, aheadMs, isProblem: true });
+  expect(problem).toContain('no backup has finished');
 });

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { type NodeOptions, type QuorateNode, startNode } from '../../../dist/index.js';
 import { eventually, freePort } from '../../interop/processes.ts';
+import { ONE_BACKUP } from '../../support/backup-interval.ts';
 import { answerOf, quorate, stopAll } from '../program.ts';
 
 /* Nodes start on empty directories, while the destination has a backup that the last of the peers has taken. */
@@ -70,7 +71,7 @@ test('quorate start exits, even if the newest manifest is damaged, and starts an
   await expect(start(to, { dir })).rejects.toMatchObject({ code: 'ALREADY_BOOTSTRAPPED' });
   const place = ['--dir', dir, '--address', address, '--peers', address];
   expect(
-    await quorate(['start', ...place, '--backup-every', '1d', '--backup-to', to]),
+    await quorate(['start', ...place, '--backup-every', ONE_BACKUP.flag, '--backup-to', to]),
   ).toMatchObject({
     code: 1,
     stdout: '',

@@ -6,6 +6,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { afterAll, afterEach, expect, test, vi } from 'vitest';
 import { type QuorateNode, startNode } from '../../../dist/index.js';
 import { eventually, freePort } from '../../interop/processes.ts';
+import { ONE_BACKUP } from '../../support/backup-interval.ts';
 import { S3Server } from '../../support/s3-server.ts';
 import { Program, quorate, quorateInProcess } from '../program.ts';
 
@@ -69,7 +70,7 @@ async function restoredAt(place: string, at: number, names: readonly string[]): 
 
 test('every moment is restored exactly, whichever member writes the log or dies', async () => {
   const place = file('shared');
-  const backup = { everyMs: DAY_MS, to: place };
+  const backup = { everyMs: ONE_BACKUP.everyMs, to: place };
   const start = async (name: string, join: readonly string[], address?: string) => {
     const node = await startNode({
       dir: file(name),
@@ -144,14 +145,22 @@ async function writeLog(place: string, s3?: S3Server): Promise<Map<number, numbe
   const founded = await startNode({ ...at, threads: false });
   await founded.database('app').execute('create table t (v)');
   await founded.close();
-  const backup = { everyMs: DAY_MS, to: place, ...(s3 === undefined ? {} : { s3: s3.options }) };
+  const backup = {
+    everyMs: ONE_BACKUP.everyMs,
+    to: place,
+    ...(s3 === undefined ? {} : { s3: s3.options }),
+  };
   const node = await startNode({ ...at, threads: false, backup });
   nodes.push(node);
   await eventually('a backup', async () => (await node.status()).backup?.last || undefined);
   const rows = new Map<number, number>();
   for (let row = 1; row <= 4; row++) {
     await node.database('app').execute('insert into t values (randomblob(300000))');
-    await delay(MARK_MS);
+    const writtenAt = Date.now();
+    await eventually('the write in the log', async () => {
+      const { loggedTo = 0 } = (await node.status()).backup ?? {};
+      return loggedTo > writtenAt || undefined;
+    });
     rows.set(Date.now(), row);
     // A write in the same millisecond would count as one before that moment.
     await delay(2);

@@ -5,6 +5,7 @@ import process from 'node:process';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { connect } from '../../../src/app/index.ts';
 import { eventually, freePort } from '../../interop/processes.ts';
+import { ONE_BACKUP } from '../../support/backup-interval.ts';
 import { BALANCED, LedgerLoad, type LedgerMark } from '../../support/ledger-load.ts';
 import { PROGRAM, Program, quorateInProcess, startProgram } from '../program.ts';
 
@@ -38,7 +39,7 @@ function open(database: string) {
 
 async function start(address: string): Promise<void> {
   const joining = address === servers[0] && !nodes.has(address) ? [] : ['--join', servers.join()];
-  const options = [...joining, '--backup-every', '1d', '--backup-to', backups];
+  const options = [...joining, '--backup-every', ONE_BACKUP.flag, '--backup-to', backups];
   const directory = join(root, address.replace(':', '-'));
   nodes.set(address, (await startProgram(directory, options, address)).program);
 }

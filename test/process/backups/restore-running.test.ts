@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { connect, defineMigrations, type QuorateNode, sqlMigration } from '../../../dist/index.js';
 import { eventually } from '../../interop/processes.ts';
+import { ONE_BACKUP } from '../../support/backup-interval.ts';
 import { answerOf, startInProcess, stopAll } from '../program.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'quorate-restore-running-'));
@@ -15,7 +16,7 @@ let files = 0;
 
 beforeAll(async () => {
   writeFileSync(keyFile, KEY, { mode: 0o600 });
-  const backup = { everyMs: 86_400_000, to: backups, encryptionKey: KEY };
+  const backup = { everyMs: ONE_BACKUP.everyMs, to: backups, encryptionKey: KEY };
   node = await startInProcess(join(root, 'node'), { backup });
 });
 

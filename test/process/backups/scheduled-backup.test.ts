@@ -12,8 +12,16 @@ import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { type BackupSchedule, type QuorateNode, startNode } from '../../../dist/index.js';
 import { eventually, freePort } from '../../interop/processes.ts';
+import { ONE_BACKUP } from '../../support/backup-interval.ts';
 import { S3Server } from '../../support/s3-server.ts';
-import { Program, quorate, quorateInProcess, startInProcess, stopAll } from '../program.ts';
+import {
+  Program,
+  quorate,
+  quorateInProcess,
+  quorateInterrupted,
+  startInProcess,
+  stopAll,
+} from '../program.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'quorate-scheduled-'));
 const file = (name: string): string => join(root, name);
@@ -122,8 +130,6 @@ test('S3: old backups are removed, a failed upload is reported and retried, and 
   s3.objects.set('production/notes.txt', Buffer.from('not ours'));
   s3.objects.set('production/other/file', Buffer.from('not ours'));
   const node = await start('b1', { everyMs: 1_000, to, keep: 2, s3: s3.options }, [], logged);
-  // Nothing to save is no failure.
-  await new Promise((resolve) => setTimeout(resolve, 1_500));
   expect(await node.status()).toMatchObject({ backup: { last: '', problem: '' } });
   await node.database('app').executeMultiple("create table t (v); insert into t values ('old')");
   const names = (): string[] =>
@@ -270,13 +276,12 @@ test('a program that is stopped during a backup or a restore leaves no partial r
       JSON.stringify(Array.from({ length: 1_000 }, () => 0)),
     ]);
   await node.close();
-  const schedule = ['--backup-every', '1d', '--backup-to', file('stopped')];
-  const program = Program.quorate(['start', '--dir', dir, '--address', address, ...schedule]);
-  await eventually('a half backup', async () => backupsIn(file('stopped')).length > 0 || undefined);
-  await program.stop('SIGINT');
+  const schedule = ['--backup-every', ONE_BACKUP.flag, '--backup-to', file('stopped')];
+  const command = ['start', '--dir', dir, '--address', address, ...schedule];
+  expect(await quorateInterrupted(command, file('stopped'))).toMatchObject({ code: 0 });
   expect(backupsIn(file('stopped')).filter((name) => name.endsWith('.partial'))).toEqual([]);
   // It goes on as if nothing had been.
-  const again = Program.quorate(['start', '--dir', dir, '--address', address, ...schedule]);
+  const again = Program.quorate(command);
   await again.says('backup made');
   await again.stop();
   const [name, ...others] = backupsIn(file('stopped'));

@@ -3,8 +3,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { connect, migrationsFromFolder } from '../../../src/app/index.ts';
-import { eventually } from '../../interop/processes.ts';
-import { Program, quorate, quorateInProcess, startProgram } from '../program.ts';
+import {
+  Program,
+  quorate,
+  quorateInProcess,
+  quorateInterrupted,
+  startProgram,
+} from '../program.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'quorate-many-'));
 const CUSTOMERS = 12;
@@ -124,12 +129,10 @@ test('Ctrl-C stops a command on many databases, and leaves no partial file', asy
   await slow.close();
   const files = join(root, 'stopped');
   mkdirSync(files);
-  const program = Program.quorate(['backup', '-s', address, 'large*', files]);
-  await eventually(
-    'a file that is being written',
-    async () => readdirSync(files).length > 0 || undefined,
+  const { code, stderr } = await quorateInterrupted(
+    ['backup', '-s', address, 'large*', files],
+    files,
   );
-  const { code, stderr } = await program.stop('SIGINT');
   expect(code).toBe(130);
   expect(stderr).toContain('stopped; no databases were saved');
   expect(readdirSync(files)).toEqual([]);

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import { listMembers, votersAmong } from '../../interop/members.ts';
+import { caughtUp, listMembers, votersAmong } from '../../interop/members.ts';
 import { eventually, freePort } from '../../interop/processes.ts';
 import {
   Program,
@@ -56,6 +56,7 @@ describe('a cluster of three', () => {
   });
 
   test('a member that starts before the others serves at once, and says whom it waits for', async () => {
+    await caughtUp(second);
     await Promise.all(programs.map((program) => program.stop('SIGKILL')));
     const { program } = await startProgram(join(root, '2'), ['--join', first], second);
     await program.says('there is no leader');
@@ -72,10 +73,11 @@ test('a member that was removed while it was down is told so when it comes back'
   const first = await startInProcess(join(root, 'remaining'));
   const directory = join(root, 'removed');
   const { program, address } = await startProgram(directory, ['--join', first.address]);
-  const removed = await eventually('two members', async () => {
+  const removed = await eventually('a stand-by', async () => {
     const rows = await listMembers(first.address);
-    return rows.find((row) => row.address === address);
+    return rows.find((row) => row.address === address && row.role === 'stand-by');
   });
+  await caughtUp(address);
   await program.stop('SIGKILL');
   const removal = await quorateInProcess(['cluster', 'remove', removed.id, '-s', first.address]);
   expect(removal).toMatchObject({ code: 0 });

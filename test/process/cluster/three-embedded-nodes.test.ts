@@ -125,14 +125,17 @@ describe('three nodes in this process, threads on', () => {
   });
 
   it('an aborted call frees the write slot', async () => {
-    const own = (await leaderNode()).database(DATABASE);
+    const leader = await leaderNode();
+    const own = leader.database(DATABASE);
     const abort = new AbortController();
     const endless =
       "INSERT INTO t (v) WITH RECURSIVE c(x) AS (SELECT 1 UNION ALL SELECT x + 1 FROM c) SELECT 'x' FROM c LIMIT 100000000";
     const blocked = own
       .execute(endless, [], { signal: abort.signal })
       .catch((error: unknown) => error);
-    await new Promise((resolve) => setTimeout(resolve, 300));
+    await expect
+      .poll(async () => (await leader.cluster.activity()).entries)
+      .toMatchObject([{ state: 'holding' }]);
     abort.abort();
     const startedAt = performance.now();
     await own.execute('INSERT INTO t (v) VALUES (?)', ['after the abort']);

@@ -6,6 +6,7 @@ import process from 'node:process';
 import { afterAll, expect, test } from 'vitest';
 import { startNode } from '../../../dist/index.js';
 import { freePort } from '../../interop/processes.ts';
+import { ONE_BACKUP } from '../../support/backup-interval.ts';
 import { answerOf, Program, startInProcess, stopAll } from '../program.ts';
 
 /* A node does not disturb the process and the project in which it runs. */
@@ -32,7 +33,7 @@ test.each([
 ])('a module of %s in %s runs once, and in none of the threads', async (option, where) => {
   const preload = file('preload.cjs', "require('node:fs').writeSync(1, 'preloaded\\n')");
   const dir = mkdtempSync(join(root, 'preload-'));
-  const backup = { everyMs: 86_400_000, to: `${dir}-backups` };
+  const backup = { everyMs: ONE_BACKUP.everyMs, to: `${dir}-backups` };
   const application = file(
     'application.mjs',
     `import { startNode } from ${ENTRY};

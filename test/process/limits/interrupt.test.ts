@@ -36,7 +36,9 @@ describe('Interrupt and going away', () => {
   test('Interrupt ends an endless query, and the connection goes on', async () => {
     const client = await connectPlain();
     client.sendQuery(ENDLESS);
-    await new Promise((resolve) => setTimeout(resolve, 100));
+    await expect
+      .poll(async () => (await node.cluster.activity()).entries)
+      .toMatchObject([{ state: 'running' }]);
     client.send({ type: 'interrupt', db: 0n });
     expect(await client.next()).toEqual({ type: 'empty' });
     expect((await client.query('SELECT 1')).type).toBe('rows');

@@ -49,8 +49,6 @@ it.each(PLATFORMS)(
       version,
       files,
       servers,
-      // A busy machine must not look like a request that hangs.
-      timeoutMs: 30_000,
       policy: probes === 1 ? ONE_PROBE : undefined,
       add: 'insert into user (id, name) values (?1, ?2)',
       find: 'select name from user where id = ?1',

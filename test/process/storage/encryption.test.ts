@@ -6,6 +6,8 @@ import { afterAll, expect, test } from 'vitest';
 import { type QuorateNode, startNode } from '../../../dist/app/index.js';
 import { listBackups, openSource, restoreBackup } from '../../../dist/backups/index.js';
 import { freePort } from '../../interop/processes.ts';
+import { ONE_BACKUP } from '../../support/backup-interval.ts';
+import { IS_FULL_RUN } from '../../support/full-run.ts';
 import { S3Server } from '../../support/s3-server.ts';
 import {
   Program,
@@ -104,35 +106,38 @@ test("a data directory never contains the application's data as plain text", asy
   for (const path of [directory, saved]) rmSync(path, { recursive: true });
 });
 
-test('members change to encryption in new directories, and from one key to the next', async () => {
-  // Without threads, `ROWS` could exceed the time limit of a statement on a busy machine.
-  const plain = await startInProcess(join(root, 'plain'), { threads: true });
-  const run = (address: string, sql: string) =>
-    quorateInProcess(['shell', '-s', address, '--mode', 'csv', 'app', sql]);
-  expect(await run(plain.address, ROWS)).toMatchObject({ code: 0 });
-  const directory = join(root, 'encrypted');
-  const joining = ['--join', plain.address, '--key-file', OLD];
-  let { program, address } = await startProgram(directory, joining);
-  await expect
-    .poll(async () => (await run(address, LOOK)).stdout, { timeout: 30_000 })
-    .toMatch(FOUND);
-  await expect
-    .poll(() => ownRows(directory, OLD), { timeout: 60_000, interval: 250 })
-    .toMatch(FOUND);
-  expect(readable(join(root, 'plain'))).not.toEqual([]);
-  for (const key of [NEW, keyFile('newest', readFileSync(NEW, 'utf8').split('\n')[0])]) {
+test.runIf(IS_FULL_RUN)(
+  'members change to encryption in new directories, and from one key to the next',
+  async () => {
+    // Without threads, `ROWS` could exceed the time limit of a statement on a busy machine.
+    const plain = await startInProcess(join(root, 'plain'), { threads: true });
+    const run = (address: string, sql: string) =>
+      quorateInProcess(['shell', '-s', address, '--mode', 'csv', 'app', sql]);
+    expect(await run(plain.address, ROWS)).toMatchObject({ code: 0 });
+    const directory = join(root, 'encrypted');
+    const joining = ['--join', plain.address, '--key-file', OLD];
+    let { program, address } = await startProgram(directory, joining);
+    await expect
+      .poll(async () => (await run(address, LOOK)).stdout, { timeout: 30_000 })
+      .toMatch(FOUND);
+    await expect
+      .poll(() => ownRows(directory, OLD), { timeout: 60_000, interval: 250 })
+      .toMatch(FOUND);
+    expect(readable(join(root, 'plain'))).not.toEqual([]);
+    for (const key of [NEW, keyFile('newest', readFileSync(NEW, 'utf8').split('\n')[0])]) {
+      await program.stop();
+      ({ program, address } = await startProgram(directory, ['--key-file', key], address));
+      expect((await run(address, LOOK)).stdout).toMatch(FOUND);
+      expect(await ownRows(directory, key)).toMatch(FOUND);
+    }
+    expect(readable(directory)).toEqual([]);
     await program.stop();
-    ({ program, address } = await startProgram(directory, ['--key-file', key], address));
-    expect((await run(address, LOOK)).stdout).toMatch(FOUND);
-    expect(await ownRows(directory, key)).toMatch(FOUND);
-  }
-  expect(readable(directory)).toEqual([]);
-  await program.stop();
-  await plain.close();
-  const refused = await quorateInProcess(['inspect', join(root, 'plain'), '--key-file', NEW]);
-  expect(refused.stderr).toMatch(/is not encrypted, but a key was given/);
-  for (const path of [join(root, 'plain'), directory]) rmSync(path, { recursive: true });
-});
+    await plain.close();
+    const refused = await quorateInProcess(['inspect', join(root, 'plain'), '--key-file', NEW]);
+    expect(refused.stderr).toMatch(/is not encrypted, but a key was given/);
+    for (const path of [join(root, 'plain'), directory]) rmSync(path, { recursive: true });
+  },
+);
 
 test.each(['directory', 's3'])('backups have a key of their own: %s', async (kind) => {
   const s3 = kind === 's3' ? await S3Server.start() : undefined;
@@ -142,7 +147,7 @@ test.each(['directory', 's3'])('backups have a key of their own: %s', async (kin
     address: `127.0.0.1:${await freePort()}`,
     encryptionKey: readFileSync(OLD, 'utf8'),
     backup: {
-      everyMs: 3_600_000,
+      everyMs: ONE_BACKUP.everyMs,
       to: place,
       encryptionKey: readFileSync(OTHER, 'utf8'),
       s3: s3?.options,

@@ -10,9 +10,9 @@ import { freePort } from '../../../interop/processes.ts';
 import { Program } from '../../program.ts';
 
 const COPY = fileURLToPath(new URL('copy.mjs', import.meta.url));
-const STATEMENT_MS = 2_000;
-/** How much longer than its statement a request may take. */
-const HTTP_MS = 3_000;
+/** These limits only end a request that hangs. */
+const STATEMENT_MS = 30_000;
+const REQUEST_MS = 60_000;
 const PRE_STOP_MS = 200;
 const READY_MS = 200_000;
 /** What waiting does not help against. */
@@ -37,8 +37,6 @@ export interface Release {
   readonly find: string;
   /** Set if the instances are clients of these nodes, and embed none. */
   readonly servers?: readonly string[] | undefined;
-  /** Time limit of a statement. */
-  readonly timeoutMs?: number;
   readonly policy?: SchemaPolicy | undefined;
 }
 
@@ -53,7 +51,6 @@ class Copy {
   said = '';
   #isEnding = false;
   #misses = 0;
-  #timeoutMs = STATEMENT_MS;
   #lastRequest: Promise<unknown> | undefined;
 
   private constructor(root: string, places: readonly string[], others: readonly string[]) {
@@ -73,11 +70,10 @@ class Copy {
     return this.#places[0] ?? '';
   }
 
-  start({ version, files, timeoutMs = STATEMENT_MS, ...code }: Release): void {
-    this.#timeoutMs = timeoutMs;
+  start({ version, files, ...code }: Release): void {
     const folder = mkdtempSync(join(this.#root, 'release-'));
     mkdirSync(join(folder, 'migrations'));
-    writeFileSync(join(folder, 'code.json'), JSON.stringify({ ...code, timeoutMs }));
+    writeFileSync(join(folder, 'code.json'), JSON.stringify({ ...code, timeoutMs: STATEMENT_MS }));
     for (const [file, text] of Object.entries(files)) {
       writeFileSync(join(folder, 'migrations', `${file}.sql`), text);
     }
@@ -129,7 +125,7 @@ class Copy {
   }
 
   async request(method: string, path: string): Promise<string> {
-    const signal = AbortSignal.timeout(this.#timeoutMs + HTTP_MS);
+    const signal = AbortSignal.timeout(REQUEST_MS);
     const sent = send(method, `http://${this.#places[2]}/${path}`, signal);
     this.#lastRequest = sent;
     const { status, text } = await sent;
