@@ -2,6 +2,7 @@ export { makeTemporary, timeLimit } from '../common/platform/index.ts';
 export { missingText } from '../core/offline/index.ts';
 export { directoryAddress } from '../host/index.ts';
 export { type ClusterClient, type ConnectOptions, connect, openClient } from './connect.ts';
+export { credentialSources } from './credentials/credential-files.ts';
 export type { CredentialSource } from './credentials/watched-credentials.ts';
 export { type DumpResult, dumpDatabase } from './directories/dump-database.ts';
 export { type InspectedDirectory, inspectDirectory } from './directories/inspect.ts';
@@ -19,6 +20,7 @@ export { type ColumnOrigin, columnOrigins, DEFINITIONS } from './in-process/colu
 export { LeasedReader, type SharedReplica } from './in-process/leased-reader.ts';
 export { checkStandardError, recordText } from './logging.ts';
 export { RoleManager } from './members/role-manager.ts';
+export { NODE_VARIABLES, type NodeExtras, nodeExtrasOf, tokenSources } from './node-variables.ts';
 export type { LogRecord, NodeCredentials, NodeOptions, QuorateNode, S3Options } from './options.ts';
 export { READY_MS, startWatchingNode } from './running-node.ts';
 export { startingWork } from './start/starting-answer.ts';

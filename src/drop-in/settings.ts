@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
+import { NODE_VARIABLES, type NodeExtras, nodeExtrasOf } from '../app/index.ts';
 import {
   CLAIMS_DATABASE,
   FILES_DATABASE,
@@ -12,14 +13,7 @@ import {
 } from '../common/base/index.ts';
 import { Credentials } from '../common/platform/index.ts';
 import type { TlsOptions, TlsTrust } from '../common/platform/public.ts';
-import {
-  checkTokenPath,
-  clientTokenIn,
-  NODE_VARIABLES,
-  type NodeExtras,
-  nodeExtrasOf,
-  UsageError,
-} from '../settings/index.ts';
+import { checkTokenPath, clientTokenIn, UsageError } from '../settings/index.ts';
 
 export interface NodeSettings extends NodeExtras {
   readonly dir: string;

@@ -1,4 +1,5 @@
-import type { NodeOptions, S3Options } from '../app/index.ts';
+import type { BackupSchedule } from '../backups/public.ts';
+import type { S3Options } from '../client/public.ts';
 import { type CommandInput, type Options, UsageError } from './command-input.ts';
 import { BACKUP_KEY_OPTION, keyFileOf } from './key-files.ts';
 
@@ -24,7 +25,7 @@ export const BACKUP_OPTIONS: Options = {
 };
 
 /** Returns the settings in `BACKUP_OPTIONS`. Throws UsageError. */
-export function backupOf(input: CommandInput): NodeOptions['backup'] {
+export function backupOf(input: CommandInput): BackupSchedule | undefined {
   const everyMs = input.quantity('backup-every');
   const to = input.text('backup-to');
   if (everyMs === undefined && to === undefined) {

@@ -2,8 +2,8 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
+import { credentialSources } from '../app/credentials/credential-files.ts';
 import { CommandInput } from './command-input.ts';
-import { credentialSources } from './credential-files.ts';
 import { parseTokens, tokensOf } from './http-options.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'quorate-tokens-'));

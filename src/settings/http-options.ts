@@ -1,5 +1,5 @@
-import type { NodeOptions } from '../app/index.ts';
 import { valueLines } from '../common/base/index.ts';
+import type { HttpOptions } from '../http/public.ts';
 import { type CommandInput, checkAddress, type Options, UsageError } from './command-input.ts';
 import { contentOf } from './key-files.ts';
 
@@ -23,7 +23,7 @@ export const HTTP_OPTIONS: Options = {
 };
 
 /** Reads the --http options of `quorate start`. Throws UsageError, for example if the token file is unreadable. */
-export function httpOf(input: CommandInput): NodeOptions['http'] {
+export function httpOf(input: CommandInput): HttpOptions | undefined {
   const address = input.text('http');
   if (address === undefined) {
     input.refuse(HTTP_OPTIONS, 'with --http');

@@ -9,9 +9,8 @@ export {
   parseId,
   UsageError,
 } from './command-input.ts';
-export { credentialSources } from './credential-files.ts';
 export { ENCRYPTION_OPTIONS, encryptionKeyOf } from './encryption-options.ts';
-export { HTTP_OPTIONS, httpOf, tokensOf } from './http-options.ts';
+export { HTTP_OPTIONS, httpOf, parseTokens, tokensOf } from './http-options.ts';
 export {
   BACKUP_KEY_OPTION,
   contentOf,
@@ -19,6 +18,7 @@ export {
   keyFileOf,
   warnIfKeyIsWorldReadable,
 } from './key-files.ts';
-export { NODE_VARIABLES, type NodeExtras, nodeExtrasOf, tokenSources } from './node-variables.ts';
+export { LIMIT_OPTIONS, limitsOf } from './limit-options.ts';
 export { bareUnitNote, formatQuantity, KINDS, type Quantity } from './quantity.ts';
+export { TLS_OPTIONS, type TlsFiles, tlsOf } from './tls-options.ts';
 export { ACCEPT_TOKENS_OPTIONS } from './token-options.ts';

@@ -1,10 +1,10 @@
 // The values of the source that the reference lists. Load this file with `importSource`.
 export { optionRows, unitNotes } from '../../../src/cli/help.ts';
 export { COMMANDS } from '../../../src/cli/main.ts';
-export { limitDefault } from '../../../src/cli/start/limit-options.ts';
 export { FIXED_LIMITS } from '../../../src/common/base/fixed-limits.ts';
 export { LIMITS } from '../../../src/common/base/limits.ts';
 export { exposition } from '../../../src/common/metrics/exposition.ts';
 export { nodeMetrics } from '../../../src/common/metrics/families.ts';
 export { SchemaMeter } from '../../../src/migrations/schema-metrics.ts';
+export { limitDefault } from '../../../src/settings/limit-options.ts';
 export { measured } from '../../../test/support/metrics/measured.ts';

@@ -5,9 +5,16 @@ import process from 'node:process';
 import { text as textOf } from 'node:stream/consumers';
 import { checkServerIdentity, type PeerCertificate } from 'node:tls';
 import { printable, QuorateError } from '../../common/base/index.ts';
-import { type CommandInput, contentOf, tokensOf, UsageError } from '../../settings/index.ts';
+import {
+  type CommandInput,
+  contentOf,
+  TLS_OPTIONS,
+  type TlsFiles,
+  tlsOf,
+  tokensOf,
+  UsageError,
+} from '../../settings/index.ts';
 import type { Command } from '../command.ts';
-import { TLS_OPTIONS, type TlsFiles, tlsOf } from '../connection-options.ts';
 
 const DEFAULT_HTTP_ADDRESS = '127.0.0.1:8080';
 const RESPONSE_TIMEOUT_MS = 10_000;

@@ -1,9 +1,14 @@
 import { directoryAddress, startNode } from '../../app/index.ts';
 import { printable, QuorateError } from '../../common/base/index.ts';
 import { hasNothingToUndo, resetDatabase, undoNewest } from '../../migrations/index.ts';
-import { type CommandInput, KEY_FILE_OPTION, keyFileOf, UsageError } from '../../settings/index.ts';
+import {
+  type CommandInput,
+  KEY_FILE_OPTION,
+  keyFileOf,
+  tlsOf,
+  UsageError,
+} from '../../settings/index.ts';
 import type { Command } from '../command.ts';
-import { tlsOf } from '../connection-options.ts';
 import { DATABASE_OPTIONS, NAMESPACE_OPTION, TIMEOUT_OPTION, withOwnDatabase } from './common.ts';
 import { oneDeclared, SOURCE_OPTIONS } from './source.ts';
 import { upCommand } from './up.ts';

@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { LIMITS, limitFlag } from '../../common/base/index.ts';
+import { LIMIT_OPTIONS, limitsOf } from '../../settings/index.ts';
 import { parseCommand } from '../command.ts';
 import { commandHelp } from '../help.ts';
-import { LIMIT_OPTIONS, limitsOf } from './limit-options.ts';
 import { startCommand } from './start.ts';
 
 test('each limit that docs/reference/limits.md marks as an option is an option of quorate start', () => {

@@ -4,6 +4,7 @@ import process from 'node:process';
 import {
   type CredentialSource,
   checkStandardError,
+  credentialSources,
   directoryAddress,
   type LogRecord,
   type NodeOptions,
@@ -20,20 +21,22 @@ import {
   backupOf,
   type CommandInput,
   checkAddress,
-  credentialSources,
   ENCRYPTION_OPTIONS,
   encryptionKeyOf,
   HTTP_OPTIONS,
   httpOf,
+  LIMIT_OPTIONS,
+  limitsOf,
   type Options,
   parseId,
+  TLS_OPTIONS,
+  tlsOf,
   UsageError,
   warnIfKeyIsWorldReadable,
 } from '../../settings/index.ts';
 import { type Command, groupedOptions } from '../command.ts';
-import { DEFAULT_ADDRESS, TLS_OPTIONS, tlsOf } from '../connection-options.ts';
+import { DEFAULT_ADDRESS } from '../connection-options.ts';
 import { withTlsOptions } from '../terminal/suggested-commands.ts';
-import { LIMIT_OPTIONS, limitsOf } from './limit-options.ts';
 
 /** Longest wait for a newly joined node to receive the cluster's data before the command reports it as ready. */
 const INITIAL_DATA_WAIT_MS = 5_000;

@@ -6,11 +6,11 @@ import {
   READY_MS,
   type SharedReplica,
   startWatchingNode,
+  tokenSources,
 } from '../../app/index.ts';
 import type { Database } from '../../client/index.ts';
 import { QuorateError, sameAddress } from '../../common/base/index.ts';
 import { directoryUser, sleep, systemClock } from '../../common/platform/index.ts';
-import { tokenSources } from '../../settings/index.ts';
 import type { NodeSettings, Settings } from '../settings.ts';
 import { log } from '../standard-error.ts';
 import { LeaderWatch } from './leader-watch.ts';

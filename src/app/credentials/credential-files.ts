@@ -1,8 +1,8 @@
 import { readFile } from 'node:fs/promises';
-import type { CredentialSource, NodeCredentials, NodeOptions } from '../app/index.ts';
-import { messageOf, settingsText } from '../common/base/index.ts';
-import { type CommandInput, UsageError } from './command-input.ts';
-import { parseTokens } from './http-options.ts';
+import { messageOf, settingsText } from '../../common/base/index.ts';
+import { type CommandInput, parseTokens, UsageError } from '../../settings/index.ts';
+import type { NodeCredentials, NodeOptions } from '../options.ts';
+import type { CredentialSource } from './watched-credentials.ts';
 
 /** Returns the files that a running node reloads. Tokens are apart, so that a bad certificate delays no revocation. */
 export function credentialSources(

@@ -4,9 +4,9 @@ import {
   type Limits,
   limitFlag,
   PAGE_SIZE_BYTES,
-} from '../../common/base/index.ts';
-import type { CommandInput, Options } from '../../settings/index.ts';
-import { formatQuantity, KINDS, type Quantity } from '../../settings/index.ts';
+} from '../common/base/index.ts';
+import type { CommandInput, Options } from './command-input.ts';
+import { formatQuantity, KINDS, type Quantity } from './quantity.ts';
 
 /** Help text for each adjustable limit, as in docs/reference/limits.md. */
 const HELP = {

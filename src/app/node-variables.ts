@@ -1,12 +1,20 @@
 /* The flags of `quorate start` that a node inside an unchanged application takes from environment variables. */
-import type { CredentialSource, NodeOptions } from '../app/index.ts';
 import { QuorateError } from '../common/base/index.ts';
-import { BACKUP_OPTIONS, backupOf } from './backup-options.ts';
-import { CommandInput, type Options, UsageError } from './command-input.ts';
-import { credentialSources } from './credential-files.ts';
-import { ENCRYPTION_OPTIONS, encryptionKeyOf } from './encryption-options.ts';
-import { HTTP_OPTIONS, httpOf } from './http-options.ts';
-import { ACCEPT_TOKENS_OPTIONS } from './token-options.ts';
+import {
+  ACCEPT_TOKENS_OPTIONS,
+  BACKUP_OPTIONS,
+  backupOf,
+  CommandInput,
+  ENCRYPTION_OPTIONS,
+  encryptionKeyOf,
+  HTTP_OPTIONS,
+  httpOf,
+  type Options,
+  UsageError,
+} from '../settings/index.ts';
+import { credentialSources } from './credentials/credential-files.ts';
+import type { CredentialSource } from './credentials/watched-credentials.ts';
+import type { NodeOptions } from './options.ts';
 
 export type NodeExtras = Pick<
   NodeOptions,
