@@ -21,7 +21,7 @@ import { openSchema } from '../migrations/index.ts';
 import { backupDestination } from './files/backup-destination.ts';
 import { logOrDrop, recordingLogger, standardErrorSink } from './logging.ts';
 import { SCHEMA_PLATFORM } from './monitoring/schema-channel.ts';
-import { checkClientCredentials } from './option-checks/option-rules.ts';
+import { checkClientCredentials } from './option-checks/tls-rules.ts';
 import type { LogSink } from './options.ts';
 
 /** Options of `connect`. */

@@ -1,25 +1,13 @@
 /* The flags of `quorate start` that a node inside an unchanged application takes from environment variables. */
 import { QuorateError } from '../common/base/index.ts';
-import {
-  ACCEPT_TOKENS_OPTIONS,
-  BACKUP_OPTIONS,
-  backupOf,
-  CommandInput,
-  ENCRYPTION_OPTIONS,
-  encryptionKeyOf,
-  HTTP_OPTIONS,
-  httpOf,
-  type Options,
-  UsageError,
-} from '../settings/index.ts';
+import { CommandInput, encryptionKeyOf, type Options, UsageError } from '../settings/index.ts';
 import { credentialSources } from './credentials/credential-files.ts';
 import type { CredentialSource } from './credentials/watched-credentials.ts';
+import { DECLARATIONS, readNodeOptions } from './node-options/declarations.ts';
 import type { NodeOptions } from './options.ts';
 
-export type NodeExtras = Pick<
-  NodeOptions,
-  'acceptTokens' | 'backup' | 'encryptionKey' | 'encrypt' | 'http'
->;
+/** The options that come from variables. */
+export type NodeExtras = Partial<Omit<NodeOptions, 'dir' | 'address' | 'peers' | 'tls'>>;
 type Variables = Readonly<Record<string, string | undefined>>;
 
 interface NodeVariable {
@@ -30,12 +18,11 @@ interface NodeVariable {
   readonly isPath: boolean;
 }
 
-const OPTIONS: Options = {
-  ...BACKUP_OPTIONS,
-  ...ENCRYPTION_OPTIONS,
-  ...HTTP_OPTIONS,
-  ...ACCEPT_TOKENS_OPTIONS,
-};
+const DECLARED = Object.entries(DECLARATIONS).filter(([, { hasVariables }]) => hasVariables);
+const OPTIONS: Options = Object.assign(
+  {},
+  ...DECLARED.flatMap(([, { flags = {} }]) => Object.values(flags)),
+);
 
 export const NODE_VARIABLES: readonly NodeVariable[] = Object.keys(OPTIONS).map((option) => {
   const [flag, value = ''] = option.split(' ');
@@ -47,13 +34,7 @@ export const NODE_VARIABLES: readonly NodeVariable[] = Object.keys(OPTIONS).map(
 export function nodeExtrasOf(variables: Variables, dir: string): NodeExtras {
   try {
     const input = inputOf(variables);
-    return {
-      acceptTokens: input.has('accept-tokens'),
-      backup: backupOf(input),
-      encryptionKey: encryptionKeyOf(input, dir),
-      encrypt: input.has('encrypt'),
-      http: httpOf(input),
-    };
+    return { ...readNodeOptions(input, DECLARED), encryptionKey: encryptionKeyOf(input, dir) };
   } catch (error) {
     if (!(error instanceof UsageError)) throw error;
     const nameOf = (word: string) => NODE_VARIABLES.find(({ flag }) => flag === word)?.name ?? word;

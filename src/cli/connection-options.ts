@@ -7,13 +7,11 @@ import {
   checkTokenPath,
   clientTokenIn,
   contentOf,
+  DEFAULT_ADDRESS,
   TLS_OPTIONS,
   tlsOf,
   UsageError,
 } from '../settings/index.ts';
-
-/** Address of `quorate start` without options, and of commands without --servers. */
-export const DEFAULT_ADDRESS = '127.0.0.1:9001';
 
 export const CONNECTION_OPTIONS = {
   '-s, --servers HOST:PORT,…': 'addresses of one or more cluster members',

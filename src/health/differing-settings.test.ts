@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { answering, MEMBERS } from '../../test/support/health/answers.ts';
-import { sharedSettingsOf } from '../app/monitoring/shared-settings.ts';
+import { sharedSettingsOf } from '../app/node-options/flags.ts';
 import type { StartOptions } from '../app/options.ts';
 import { LIMITS, type Member } from '../common/base/index.ts';
 import { assessCluster } from './health.ts';

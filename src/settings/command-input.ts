@@ -10,6 +10,9 @@ import { invalidQuantity, parseQuantity, type Quantity } from './quantity.ts';
  */
 export type Options = Readonly<Record<string, string | Quantity>>;
 
+/** Address of `quorate start` without options, and of commands without --servers. */
+export const DEFAULT_ADDRESS = '127.0.0.1:9001';
+
 const OPTION = /^(?:-(?<short>\w), )?--(?<name>[\w-]+)(?<value> .+)?$/;
 
 /** Wrong use of the command line. Shown without a stack; exit code 2. */

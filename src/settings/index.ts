@@ -4,21 +4,21 @@ export {
   addressList,
   CommandInput,
   checkAddress,
+  DEFAULT_ADDRESS,
   type Options,
   parseConfig,
   parseId,
   UsageError,
 } from './command-input.ts';
-export { ENCRYPTION_OPTIONS, encryptionKeyOf } from './encryption-options.ts';
 export { HTTP_OPTIONS, httpOf, parseTokens, tokensOf } from './http-options.ts';
 export {
   BACKUP_KEY_OPTION,
   contentOf,
+  encryptionKeyOf,
   KEY_FILE_OPTION,
   keyFileOf,
   warnIfKeyIsWorldReadable,
 } from './key-files.ts';
-export { LIMIT_OPTIONS, limitsOf } from './limit-options.ts';
-export { bareUnitNote, formatQuantity, KINDS, type Quantity } from './quantity.ts';
+export { LIMIT_OPTIONS, limitsOf, sharedLimits } from './limit-options.ts';
+export { bareUnitNote, KINDS, type Quantity } from './quantity.ts';
 export { TLS_OPTIONS, type TlsFiles, tlsOf } from './tls-options.ts';
-export { ACCEPT_TOKENS_OPTIONS } from './token-options.ts';

@@ -1,4 +1,5 @@
 import { readFileSync, statSync } from 'node:fs';
+import { dirname, resolve } from 'node:path';
 import process from 'node:process';
 import { messageOf, printable, settingsText, shellCommand } from '../common/base/index.ts';
 import { type CommandInput, UsageError } from './command-input.ts';
@@ -49,4 +50,14 @@ export function contentOf(file: string, option: string): string {
       throw new UsageError(`${option} takes the name of a file, not the key or token itself`);
     throw new UsageError(`${option}: cannot read ${file}: ${messageOf(error)}`);
   }
+}
+
+/** Returns the key of the data directory `dir`. Throws UsageError, also if the key file is in that directory. */
+export function encryptionKeyOf(input: CommandInput, dir: string): string | undefined {
+  const key = keyFileOf(input);
+  const file = input.text('key-file');
+  if (file === undefined || dirname(resolve(file)) !== resolve(dir)) return key;
+  throw new UsageError(
+    `--key-file: ${file} is inside the data directory, so anyone who gets the disk also gets the key. Store the key file elsewhere, and keep a copy of it on another host`,
+  );
 }

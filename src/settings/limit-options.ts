@@ -1,5 +1,6 @@
 import {
   type AdjustableLimit,
+  effectiveLimits,
   LIMITS,
   type Limits,
   limitFlag,
@@ -57,6 +58,22 @@ const HELP = {
     'take a snapshot when the log has grown by this many entries; ignored if --snapshot-threshold is set',
 } as const satisfies Record<AdjustableLimit, string>;
 
+/** The limits that decide whether a statement or transaction succeeds. The others adapt a node to its host. */
+const SHARED_LIMITS = [
+  'databasePages',
+  'databaseNameBytes',
+  'transactionBytes',
+  'singleEntryBytes',
+  'clientMessageBytes',
+  'bufferedResultBytes',
+  'statementMemoryBytes',
+  'temporaryBytes',
+  'transactionIdleMs',
+  'transactionTotalMs',
+  'writeQueueMs',
+  'writeQueue',
+] as const;
+
 const NAMES = Object.keys(HELP) as (keyof typeof HELP)[];
 
 interface LimitUnit extends Pick<Quantity, 'kind' | 'bareUnit'> {
@@ -102,4 +119,11 @@ export function limitsOf(input: CommandInput): Partial<Limits> {
     if (value !== undefined) limits[name] = Math.floor(value / (unit?.factor ?? 1));
   }
   return limits;
+}
+
+/** Returns the value in effect of each limit in which members must agree, by its flag. */
+export function sharedLimits(requested: Partial<Limits>): Readonly<Record<string, number>> {
+  // The node logs the limits that it ignores when it starts.
+  const limits = { ...LIMITS, ...effectiveLimits(requested, () => undefined) };
+  return Object.fromEntries(SHARED_LIMITS.map((name) => [limitFlag(name), limits[name]]));
 }

@@ -19,11 +19,10 @@ import {
 } from '../../common/platform/index.ts';
 import type { NodeEvent } from '../../core/node/index.ts';
 import { wantedRoles } from '../members/wanted-roles.ts';
-import { startFlagsOf } from '../node-options/start-flags.ts';
+import { sharedSettingsOf, startFlagsOf } from '../node-options/flags.ts';
 import type { NodeServerHandle } from '../node-server/node-server-handle.ts';
 import type { StartOptions } from '../options.ts';
 import { VERSION } from '../version.ts';
-import { sharedSettingsOf } from './shared-settings.ts';
 
 /** If the node takes longer than this to return its measurements, its state is reported as 'busy'. In ms. */
 const ANSWER_MS = 500;

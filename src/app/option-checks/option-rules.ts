@@ -1,18 +1,28 @@
-import { isClusterToken } from '../../client/index.ts';
 import {
   A_FUNCTION,
   BOOLEAN,
   checkOption,
-  isBytes,
   LIMITS,
   type OptionRule,
   type OptionRules,
   oneWord,
-  QuorateError,
-  shownValue,
 } from '../../common/base/index.ts';
-import type { TlsOptions } from '../../common/platform/index.ts';
 import type { HttpOptions } from '../../http/public.ts';
+import { DECLARATIONS } from '../node-options/declarations.ts';
+import {
+  ADDRESS,
+  atLeast,
+  COUNT,
+  checkObject,
+  ID,
+  invalid,
+  isNonEmptyString,
+  isObject,
+  KEY,
+  POSITIVE,
+  SIGNAL,
+  TEXT,
+} from '../node-options/value-rules.ts';
 import type {
   BackupSchedule,
   NodeCredentials,
@@ -22,76 +32,46 @@ import type {
   StartOptions,
   TemporaryNodeOptions,
 } from '../options.ts';
-import { PAGE_MEMORY_MIN } from '../threads/page-memory.ts';
-
-const isNonEmptyString = (value: unknown): boolean => typeof value === 'string' && value !== '';
-const isId = (value: unknown): boolean =>
-  typeof value === 'bigint' && value > 0n && value < 1n << 64n;
+import { checkTlsOptions } from './tls-rules.ts';
 
 const isToken = (value: unknown): boolean => typeof value === 'string' && /^[!-~]+$/.test(value);
 const isHttpUrl = (value: unknown): boolean =>
   typeof value === 'string' && /^https?:\/\/[^/?#]+[^?#]*$/i.test(value) && URL.canParse(value);
 
-const TEXT: OptionRule = ['a non-empty string', isNonEmptyString];
-const ADDRESS: OptionRule = ["a string of the form 'HOST:PORT'", isNonEmptyString];
-const ADDRESSES: OptionRule = [
-  "an array of addresses: ['HOST:PORT']",
-  (value) => Array.isArray(value) && value.every(isNonEmptyString),
-];
-const COUNT: OptionRule = atLeast(0, 'a whole number, 0 or more');
-const POSITIVE: OptionRule = atLeast(1, 'a whole number, 1 or more');
 /** Bounds the durations that go to Node's own timers, some of them doubled. Those fire at once beyond 2^31 ms. */
 const TIMER: OptionRule = ['at most 1000000000', (value) => Number(value ?? 0) <= 1e9];
-const KEY: OptionRule = [
-  'the contents of a key file, as a string',
-  (value) => typeof value === 'string',
-];
 
-/** Options of every node, temporary or not. */
-const COMMON = {
-  address: ADDRESS,
-  join: ADDRESSES,
-  id: ['a bigint from 1n to 2n ** 64n - 1n', isId],
-  roles: ["'manual' or { voters, standbys }", (value) => value === 'manual' || isObject(value)],
-  electionTimeoutMs: POSITIVE,
-  heartbeatMs: POSITIVE,
-  snapshot: ['{ threshold, trailing }', isObject],
-  dqliteReads: oneWord('linearizable', 'lease'),
-  rows: oneWord('indexed', 'plain'),
-  limits: ['an object whose keys are limits listed in docs/reference/limits.md', isObject],
-  signal: ['an AbortSignal', (value) => typeof Object(value).throwIfAborted === 'function'],
-  log: A_FUNCTION,
-} satisfies Record<string, OptionRule>;
-
-const TEMPORARY: OptionRules<TemporaryNodeOptions> = { temporary: BOOLEAN, ...COMMON };
-
-const OPTIONS: OptionRules<NodeOptions> = {
-  dir: TEXT,
-  ...COMMON,
-  peers: ADDRESSES,
-  raftLogFormat: ['1 or 2', (value) => value === 1 || value === 2],
-  moved: BOOLEAN,
-  bind: ADDRESS,
-  start: oneWord('auto', 'bootstrap', 'wait'),
-  failureDomain: COUNT,
-  weight: COUNT,
-  encryptionKey: KEY,
-  encrypt: BOOLEAN,
-  threads: BOOLEAN,
-  readers: POSITIVE,
-  memoryBytes: atLeast(PAGE_MEMORY_MIN, `a number of bytes, ${PAGE_MEMORY_MIN} (32 MiB) or more`),
-  http: ["{ address: 'HOST:PORT' }", isObject],
-  backup: ["{ everyMs, to: DIRECTORY or 's3://BUCKET/PREFIX' }", isObject],
-  tls: ['{ cert, key, ca }', isObject],
-  acceptTokens: BOOLEAN,
-  insecure: BOOLEAN,
-  temporary: BOOLEAN,
+const TEMPORARY: OptionRules<TemporaryNodeOptions> = {
+  temporary: DECLARATIONS.temporary.rule,
+  address: DECLARATIONS.address.rule,
+  join: DECLARATIONS.join.rule,
+  id: DECLARATIONS.id.rule,
+  roles: DECLARATIONS.roles.rule,
+  electionTimeoutMs: DECLARATIONS.electionTimeoutMs.rule,
+  heartbeatMs: DECLARATIONS.heartbeatMs.rule,
+  snapshot: DECLARATIONS.snapshot.rule,
+  dqliteReads: DECLARATIONS.dqliteReads.rule,
+  rows: DECLARATIONS.rows.rule,
+  limits: DECLARATIONS.limits.rule,
+  signal: DECLARATIONS.signal.rule,
+  log: DECLARATIONS.log.rule,
 };
+
+/** The order in which a message lists the valid options. Those that are not named here follow. */
+const LISTED_FIRST = (
+  'dir address join id roles electionTimeoutMs heartbeatMs snapshot dqliteReads rows limits signal log peers ' +
+  'raftLogFormat moved bind start failureDomain weight encryptionKey encrypt threads readers memoryBytes http backup'
+).split(' ');
+const OPTIONS = Object.fromEntries(
+  Object.entries(DECLARATIONS)
+    .toSorted(([one], [other]) => positionOf(one) - positionOf(other))
+    .map(([name, { rule }]) => [name, rule]),
+);
 
 const RESTORE: OptionRules<RestoreOptions> = {
   dir: TEXT,
   address: ADDRESS,
-  id: COMMON.id,
+  id: ID,
   databases: [
     'an object that maps database names to files, such as { app: FILE }',
     (value) =>
@@ -101,15 +81,10 @@ const RESTORE: OptionRules<RestoreOptions> = {
   ],
   encryptionKey: KEY,
   allowUnusable: BOOLEAN,
-  signal: COMMON.signal,
+  signal: SIGNAL,
   progress: A_FUNCTION,
 };
 
-const PEM: OptionRule = [
-  'PEM data, as a string or a Buffer',
-  (value) => isNonEmptyString(value) || isBytes(value),
-];
-const TLS: OptionRules<TlsOptions> = { cert: PEM, key: PEM, ca: PEM };
 const HTTP: OptionRules<HttpOptions> = {
   address: ADDRESS,
   tokens: [
@@ -121,7 +96,10 @@ const HTTP: OptionRules<HttpOptions> = {
   database: TEXT,
   url: ["a URL: 'http://HOST:PORT'", isHttpUrl],
 };
-const CREDENTIALS: OptionRules<NodeCredentials> = { tls: OPTIONS.tls, tokens: HTTP.tokens };
+const CREDENTIALS: OptionRules<NodeCredentials> = {
+  tls: DECLARATIONS.tls.rule,
+  tokens: HTTP.tokens,
+};
 const BACKUP: OptionRules<BackupSchedule> = {
   everyMs: atLeast(1_000, 'a number of milliseconds, 1000 or more'),
   to: ["a directory or 's3://BUCKET/PREFIX'", isNonEmptyString],
@@ -175,34 +153,6 @@ function checkTemporary(options: TemporaryNodeOptions): void {
   checkObject('', Object.fromEntries(given), TEMPORARY);
 }
 
-function checkTlsOptions(tls: unknown): void {
-  checkObject('tls.', tls, TLS, ['cert', 'key']);
-}
-
-/** Checks the options `tls` and `token` of `connect`. No message quotes the token. */
-export function checkClientCredentials(tls: unknown, token: unknown): void {
-  const { cert, key, ca }: Partial<TlsOptions> = isObject(tls) ? tls : {};
-  const hasCertificate = cert !== undefined || key !== undefined;
-  if (token === undefined) {
-    if (ca !== undefined && !hasCertificate)
-      throw invalid(
-        'the option token is missing: pass a token, or a certificate in tls.cert and tls.key',
-      );
-    if (tls !== undefined) checkTlsOptions(tls);
-    return;
-  }
-  if (typeof token !== 'string' || !isClusterToken(token.trim()))
-    throw invalid(
-      'the token is malformed: it must be the whole string that "quorate token add" has printed, which begins with quorate_',
-    );
-  if (tls === undefined)
-    throw invalid(
-      "a token is never sent without TLS: pass the cluster's certificate or its CA as tls: { ca }",
-    );
-  if (hasCertificate) checkTlsOptions(tls);
-  else checkObject('tls.', tls, TLS, ['ca']);
-}
-
 /** Checks the argument of `updateCredentials`. */
 export function checkCredentialOptions(credentials: NodeCredentials): void {
   checkObject('credentials.', credentials, CREDENTIALS);
@@ -214,47 +164,6 @@ export function checkRestoreOptions(options: RestoreOptions): void {
   checkObject('', options, RESTORE, ['dir', 'address', 'databases']);
 }
 
-function checkObject(
-  prefix: string,
-  values: unknown,
-  rules: Readonly<Record<string, OptionRule>>,
-  required: readonly string[] = [],
-): void {
-  // Error messages do not quote values of the tls, http and S3 options, which may be keys or tokens.
-  const secret = ['tls.', 'http.', 'backup.s3.', 'credentials.'].includes(prefix);
-  if (!isObject(values)) {
-    const name = prefix === '' ? 'the options' : prefix.slice(0, -1);
-    throw invalid(`${name} must be an object, not ${secret ? kindOf(values) : shownValue(values)}`);
-  }
-  for (const name of required) {
-    if (!(name in values))
-      throw invalid(`the option ${prefix}${name} is missing: it must be ${rules[name]?.[0]}`);
-  }
-  for (const [name, value] of Object.entries(values)) {
-    const rule = Object.hasOwn(rules, name) ? rules[name] : undefined;
-    if (rule === undefined) {
-      const known = Object.keys(rules).join(', ');
-      throw invalid(`there is no option ${prefix}${name}; the valid options are ${known}`);
-    }
-    if (value === undefined && !required.includes(name)) continue;
-    const isSecret = secret || ['tls', 'encryptionKey'].includes(name);
-    checkOption(prefix + name, value, rule, isSecret ? kindOf : shownValue);
-  }
-}
-
-function atLeast(least: number, form: string): OptionRule {
-  return [form, (value) => Number.isSafeInteger(value) && Number(value) >= least];
-}
-
-function isObject(value: unknown): value is object {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
-}
-
-function kindOf(value: unknown): string {
-  if (Array.isArray(value)) return 'an array';
-  return typeof value === 'string' ? 'a string' : `of type ${typeof value}`;
-}
-
-function invalid(message: string): QuorateError {
-  return new QuorateError('INVALID_ARGUMENT', message);
+function positionOf(option: string): number {
+  return LISTED_FIRST.includes(option) ? LISTED_FIRST.indexOf(option) : LISTED_FIRST.length;
 }

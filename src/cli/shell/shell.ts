@@ -2,13 +2,9 @@ import process from 'node:process';
 import { connect } from '../../app/index.ts';
 import { QuorateError, shellCommand } from '../../common/base/index.ts';
 import { classify, type StatementKind } from '../../common/sql/index.ts';
-import { type CommandInput, UsageError } from '../../settings/index.ts';
+import { type CommandInput, DEFAULT_ADDRESS, UsageError } from '../../settings/index.ts';
 import type { Command } from '../command.ts';
-import {
-  connectionOrLocal,
-  DEFAULT_ADDRESS,
-  TOKEN_CONNECTION_OPTIONS,
-} from '../connection-options.ts';
+import { connectionOrLocal, TOKEN_CONNECTION_OPTIONS } from '../connection-options.ts';
 import { hintAtMissingDatabase, whyNoLeader } from '../database-hints.ts';
 import { TABLE_MODES } from '../tables/table-options.ts';
 import { interruptible } from '../terminal/interrupt.ts';

@@ -5,120 +5,40 @@ import {
   type CredentialSource,
   checkStandardError,
   credentialSources,
+  DEFAULT_DIRECTORY,
   directoryAddress,
+  flagsIn,
   type LogRecord,
   type NodeOptions,
-  PAGE_MEMORY_MIN,
   type QuorateNode,
+  readNodeOptions,
   recordText,
   startWatchingNode,
 } from '../../app/index.ts';
-import { LIMITS, printable, shellCommand } from '../../common/base/index.ts';
+import { printable, shellCommand } from '../../common/base/index.ts';
 import {
-  ACCEPT_TOKENS_OPTIONS,
-  addressList,
-  BACKUP_OPTIONS,
-  backupOf,
   type CommandInput,
   checkAddress,
-  ENCRYPTION_OPTIONS,
+  DEFAULT_ADDRESS,
   encryptionKeyOf,
-  HTTP_OPTIONS,
-  httpOf,
-  LIMIT_OPTIONS,
-  limitsOf,
   type Options,
-  parseId,
-  TLS_OPTIONS,
-  tlsOf,
   UsageError,
   warnIfKeyIsWorldReadable,
 } from '../../settings/index.ts';
 import { type Command, groupedOptions } from '../command.ts';
-import { DEFAULT_ADDRESS } from '../connection-options.ts';
 import { withTlsOptions } from '../terminal/suggested-commands.ts';
 
 /** Longest wait for a newly joined node to receive the cluster's data before the command reports it as ready. */
 const INITIAL_DATA_WAIT_MS = 5_000;
 /** How long a failed node may take to close its files and connections. */
 const FORCED_EXIT_MS = 3_000;
-/** Default data directory. */
-const DEFAULT_DIRECTORY = 'quorate-data';
 const LEVELS = ['debug', 'info', 'warn', 'error'] as const;
 
 type NodeLocation = Pick<NodeOptions, 'dir' | 'address' | 'encryptionKey'>;
 
-const NODE_OPTIONS: Options = {
-  '--dir D': `data directory, which is created if it is missing; default for a single node: ${DEFAULT_DIRECTORY}`,
-  '--address HOST:PORT': `address at which other nodes and clients reach this node; default for a single node: the address stored in its data directory, or ${DEFAULT_ADDRESS}`,
-  '--bind HOST:PORT': 'address to listen on; default: --address',
-  '--moved': 'confirm that the --address of a single node has changed',
-  '--memory SIZE': {
-    kind: 'size',
-    help: "memory for database pages; default: a quarter of the container's or host's memory",
-    bareUnit: 'bytes',
-    min: PAGE_MEMORY_MIN,
-  },
-};
-
-const CLUSTER_OPTIONS: Options = {
-  '--peers HOST:PORT,…': 'all nodes of the cluster, including this one',
-  '--join HOST:PORT,…': 'members of an existing cluster to join; an alternative to --peers',
-  '--voters N':
-    'number of members that vote; default: 3. With 5, the cluster survives the loss of two. Use the same value on all nodes',
-  '--standbys N': 'number of members that have all the data but do not vote; default: 3',
-  '--failure-domain N':
-    "a number that identifies this node's rack or zone; voters are spread across failure domains",
-};
-
-const MANUAL_MEMBERSHIP_OPTIONS: Options = {
-  '--start MODE':
-    'how a node with an empty data directory starts; an alternative to --peers. "auto" (default): join a cluster if --join is given, otherwise create one. "wait": wait until a client adds the node; needs --id. "bootstrap": create a cluster. Use "bootstrap" for the first start only, because a node that has lost its disk can create a second cluster',
-  '--id N': 'id of a new node; default: random',
-  '--roles auto|manual':
-    'who assigns member roles. "auto" (default): the leader. "manual": you, with quorate cluster assign',
-};
-
-const SECURITY_OPTIONS: Options = {
-  ...TLS_OPTIONS,
-  ...ACCEPT_TOKENS_OPTIONS,
-  '--insecure':
-    'allow listening on a non-loopback address without TLS; anyone who can reach the port can then read and write all data',
-  ...ENCRYPTION_OPTIONS,
-};
-
 const LOG_OPTIONS: Options = {
   '--log-format text|json': 'format of log lines; default: text',
   '--log-level LEVEL': 'debug, info (default), warn or error',
-};
-
-const HOUR_MS = 3_600_000;
-
-const TUNING_OPTIONS: Options = {
-  '--election-timeout DURATION': {
-    kind: 'duration',
-    help: 'how long a voter waits without hearing from the leader before it starts an election; default: 800ms',
-    bareUnit: 'milliseconds',
-    min: LIMITS.electionTimeoutMinMs,
-    max: HOUR_MS,
-  },
-  '--heartbeat DURATION': {
-    kind: 'duration',
-    help: "interval of the leader's heartbeats; default: 150ms, or a quarter of the election timeout if that is less",
-    bareUnit: 'milliseconds',
-    min: 5,
-    max: HOUR_MS,
-  },
-  '--snapshot-threshold N':
-    'number of log entries between snapshots; default: depends on the size of the log',
-  '--snapshot-trailing N':
-    'number of log entries that are kept after a snapshot, so that lagging members can catch up',
-  '--raft-log-format 1|2':
-    'with 1, older releases and C dqlite can read the Raft log; default: 2, or 1 in a cluster that came from C dqlite',
-  '--threads on|off': 'use worker threads; with "off", everything runs on one thread; default: on',
-  '--readers N': 'number of reader threads; default: 2, or 1 if --memory is below 128MiB',
-  '--dqlite-reads LEVEL':
-    'read consistency for clients of the dqlite protocol: linearizable (default) or lease',
 };
 
 export const startCommand: Command = {
@@ -135,15 +55,15 @@ export const startCommand: Command = {
     'error, including what it is waiting for. It reloads the files of --cert, --key, --ca and --http-token-file ' +
     'when they change.',
   ...groupedOptions([
-    { heading: 'node', options: NODE_OPTIONS },
-    { heading: 'cluster', options: CLUSTER_OPTIONS },
-    { heading: 'TLS and encryption', options: SECURITY_OPTIONS },
-    { heading: 'HTTP and dashboard', options: HTTP_OPTIONS },
-    { heading: 'backups', options: BACKUP_OPTIONS },
+    { heading: 'node', options: flagsIn('node') },
+    { heading: 'cluster', options: flagsIn('cluster') },
+    { heading: 'TLS and encryption', options: flagsIn('security') },
+    { heading: 'HTTP and dashboard', options: flagsIn('http') },
+    { heading: 'backups', options: flagsIn('backups') },
     { heading: 'logging', options: LOG_OPTIONS },
-    { heading: 'manual membership', options: MANUAL_MEMBERSHIP_OPTIONS, isAdvanced: true },
-    { heading: 'tuning', options: TUNING_OPTIONS, isAdvanced: true },
-    { heading: 'limits', options: LIMIT_OPTIONS, isAdvanced: true },
+    { heading: 'manual membership', options: flagsIn('manual'), isAdvanced: true },
+    { heading: 'tuning', options: flagsIn('tuning'), isAdvanced: true },
+    { heading: 'limits', options: flagsIn('limits'), isAdvanced: true },
   ]),
   examples: [
     'quorate start',
@@ -286,56 +206,7 @@ async function locationOf(input: CommandInput): Promise<NodeLocation> {
 function nodeOptions(input: CommandInput, location: NodeLocation): NodeOptions {
   if (input.positionals.length > 0)
     throw new UsageError(`unexpected argument "${input.positionals[0]}"`);
-  const roles = input.choice('roles', ['auto', 'manual']) ?? 'auto';
-  const id = input.parsed('id', parseId);
-  return {
-    ...location,
-    moved: input.has('moved'),
-    bind: input.parsed('bind', checkAddress),
-    id,
-    start: startMode(input, roles, id),
-    encrypt: input.has('encrypt'),
-    peers: input.parsed('peers', addressList),
-    join: input.parsed('join', addressList),
-    roles: wantedRoles(input, roles),
-    failureDomain: input.number('failure-domain', 0, Number.MAX_SAFE_INTEGER),
-    electionTimeoutMs: input.quantity('election-timeout'),
-    heartbeatMs: input.quantity('heartbeat'),
-    snapshot: {
-      threshold: input.number('snapshot-threshold', 1, 2 ** 31),
-      trailing: input.number('snapshot-trailing', 0, 2 ** 31),
-    },
-    raftLogFormat: raftLogFormatOf(input),
-    threads: input.choice('threads', ['on', 'off']) !== 'off',
-    readers: input.number('readers', 1, 16),
-    memoryBytes: input.quantity('memory'),
-    dqliteReads: input.choice('dqlite-reads', ['linearizable', 'lease']),
-    limits: limitsOf(input),
-    http: httpOf(input),
-    backup: backupOf(input),
-    tls: tlsOf(input),
-    acceptTokens: input.has('accept-tokens'),
-    insecure: input.has('insecure'),
-  };
-}
-
-function wantedRoles(input: CommandInput, roles: string): NodeOptions['roles'] {
-  const voters = input.number('voters', 1, LIMITS.members);
-  const standbys = input.number('standbys', 0, LIMITS.members);
-  if (roles !== 'manual') return { voters, standbys };
-  if (voters !== undefined || standbys !== undefined) {
-    throw new UsageError('--voters and --standbys cannot be used with --roles manual');
-  }
-  return 'manual';
-}
-
-/** Chooses how to start. With `--roles manual`, id 1 bootstraps and others wait, as in C (roles-and-app.md §13). */
-function startMode(input: CommandInput, roles: string, id?: bigint): NodeOptions['start'] {
-  const mode = input.choice('start', ['auto', 'bootstrap', 'wait']);
-  if (mode === 'wait' && id === undefined) throw new UsageError('--start wait needs --id');
-  if (mode !== undefined) return mode;
-  if (roles === 'manual' && id !== undefined) return id === 1n ? 'bootstrap' : 'wait';
-  return 'auto';
+  return { ...readNodeOptions(input), ...location };
 }
 
 function logSink(input: CommandInput): (record: LogRecord) => void {
@@ -351,9 +222,4 @@ function logSink(input: CommandInput): (record: LogRecord) => void {
     process.stderr.write(`${line}\n`);
     checkStandardError();
   };
-}
-
-function raftLogFormatOf(input: CommandInput): 1 | 2 | undefined {
-  const format = input.choice('raft-log-format', ['1', '2']);
-  return format && (format === '1' ? 1 : 2);
 }

@@ -11,13 +11,12 @@ import {
   type MemberHealth,
   statusReportsOf,
 } from '../../health/index.ts';
-import type { CommandInput } from '../../settings/index.ts';
+import { type CommandInput, DEFAULT_ADDRESS } from '../../settings/index.ts';
 import type { Command } from '../command.ts';
 import {
   CONNECTION_OPTIONS,
   type Connection,
   connectionOrLocal,
-  DEFAULT_ADDRESS,
   withDatabase,
 } from '../connection-options.ts';
 import { formatTable } from '../tables/format-table.ts';

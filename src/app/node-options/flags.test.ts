@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { startFlagsOf } from './start-flags.ts';
+import { startFlagsOf } from './flags.ts';
 
 test.each([
   [3_600_000, '1h'],
