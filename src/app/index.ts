@@ -23,7 +23,7 @@ export { RoleManager } from './members/role-manager.ts';
 export { DEFAULT_DIRECTORY, readNodeOptions } from './node-options/declarations.ts';
 export { flagsIn } from './node-options/flags.ts';
 export { NODE_VARIABLES, type NodeExtras, nodeExtrasOf, tokenSources } from './node-variables.ts';
-export type { LogRecord, NodeCredentials, NodeOptions, QuorateNode, S3Options } from './options.ts';
+export type { LogRecord, NodeOptions, QuorateNode, S3Options } from './options.ts';
 export { READY_MS, startWatchingNode } from './running-node.ts';
 export { startingWork } from './start/starting-answer.ts';
 export { startNode } from './start-node.ts';

@@ -1,7 +1,7 @@
-import type { NodeStatusReport } from '../client/index.ts';
+import type { StatusReport } from '../client/index.ts';
 import { namesText } from '../common/base/index.ts';
 
-type States = readonly Pick<NodeStatusReport, 'backup'>[];
+type States = readonly Pick<StatusReport, 'backup'>[];
 
 /** Returns the names of the backups whose key no member has, by the id of that key. */
 function withoutKey(states: States): ReadonlyMap<string, ReadonlySet<string>> {

@@ -1,4 +1,4 @@
-import type { NodeStatusReport } from '../client/index.ts';
+import type { StatusReport } from '../client/index.ts';
 import { printable } from '../common/base/index.ts';
 import { holderText, queueText } from '../common/metrics/index.ts';
 import type { Availability } from './availability.ts';
@@ -6,7 +6,7 @@ import type { Availability } from './availability.ts';
 /** Corrects the verdict on a cluster that could write, if a transaction or a long queue keeps the writes to a database waiting. */
 export function withBlockedWrites(
   verdict: Availability,
-  leader: Pick<NodeStatusReport, 'blockers' | 'longQueues'> | undefined,
+  leader: Pick<StatusReport, 'blockers' | 'longQueues'> | undefined,
 ): Availability {
   const { blockers = [], longQueues = [] } = leader ?? {};
   const findings = [

@@ -1,4 +1,4 @@
-import type { NodeStatusReport } from '../client/index.ts';
+import type { StatusReport } from '../client/index.ts';
 import type { MemberHealth } from './availability.ts';
 
 /**
@@ -7,7 +7,7 @@ import type { MemberHealth } from './availability.ts';
  */
 export function withBrokenLinks(
   members: readonly MemberHealth[],
-  states: readonly NodeStatusReport[],
+  states: readonly StatusReport[],
 ): { readonly members: readonly MemberHealth[]; readonly separated: number } {
   const voters = members.filter(({ role, stores }) => role === 'voter' && stores);
   const connected = new Set(states.filter(({ id }) => voters.some((voter) => voter.id === id)));

@@ -1,4 +1,4 @@
-import type { FollowerReport, NodeStatusReport } from '../client/index.ts';
+import type { FollowerReport, StatusReport } from '../client/index.ts';
 import type { HealthEvidence, Member } from '../common/base/index.ts';
 import { EVIDENCE_LIMIT_MS } from '../common/cluster/index.ts';
 
@@ -10,7 +10,7 @@ const LAG_MAX = 10_000;
 /** Names those of `members` on which neither they nor the leader report any evidence. */
 export function missingEvidenceWarnings(
   members: readonly Member[],
-  states: readonly NodeStatusReport[],
+  states: readonly StatusReport[],
 ): string[] {
   const reports = [...states, ...states.flatMap(({ followers }) => followers)];
   const addresses = members

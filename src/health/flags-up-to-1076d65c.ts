@@ -1,7 +1,7 @@
-import type { NodeStatusReport } from '../client/index.ts';
+import type { StatusReport } from '../client/index.ts';
 
 /** Releases up to 1076d65c report no flags, so theirs are inferred from the rest of their status. */
-export function inferredFlags({ profile, backup }: NodeStatusReport): readonly string[] {
+export function inferredFlags({ profile, backup }: StatusReport): readonly string[] {
   return [
     ...(profile?.certificateEndsAt ? ['--cert FILE', '--key FILE'] : []),
     ...(backup ? ['--backup-every TIME', '--backup-to DESTINATION'] : []),

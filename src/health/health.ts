@@ -1,4 +1,4 @@
-import type { NodeStatusReport } from '../client/index.ts';
+import type { StatusReport } from '../client/index.ts';
 import { type BackupReport, type Member, roughDuration } from '../common/base/index.ts';
 import { type Availability, availabilityOf, type MemberHealth } from './availability.ts';
 import { backupWarnings, lacksNewestKey } from './backup-findings.ts';
@@ -117,7 +117,7 @@ function splitHealth(
  * Whether the leader has heard from a majority. Until then, a new leader reports even healthy members as unresponsive.
  * This phase is short, since a leader without a majority steps down.
  */
-function hasMajorityContact({ members, followers }: NodeStatusReport): boolean {
+function hasMajorityContact({ members, followers }: StatusReport): boolean {
   const voters = members.filter(({ role }) => role === 'voter');
   const silent = followers.filter(
     ({ id, state }) => state === 'silent' && voters.some((voter) => voter.id === id),
@@ -126,7 +126,7 @@ function hasMajorityContact({ members, followers }: NodeStatusReport): boolean {
 }
 
 /** Returns the newest backup that any member reports (names sort by time), and up to when later writes are saved. */
-function newestBackup(states: readonly NodeStatusReport[]): ClusterHealth['backup'] {
+function newestBackup(states: readonly StatusReport[]): ClusterHealth['backup'] {
   const reports = states.flatMap(({ backup }) => backup ?? []);
   if (reports.length === 0) return undefined;
   const last = reports.reduce((best, each) => (each.last > best ? each.last : best), '');
@@ -186,7 +186,7 @@ function reportedBy(answer: MemberReply) {
 }
 
 /** Describes problems that do not stop a member from replicating, such as clock skew; undefined = none. */
-function minorProblems(state: NodeStatusReport, context: HealthContext): string | undefined {
+function minorProblems(state: StatusReport, context: HealthContext): string | undefined {
   const { last = '', problem = '' } = state.backup ?? {};
   // Ignore this member's backup error if another member has made a newer backup. Its next attempt clears the error.
   const isSuperseded = last < context.lastBackup;
@@ -205,8 +205,8 @@ function minorProblems(state: NodeStatusReport, context: HealthContext): string 
 }
 
 function clockSkewProblem(
-  { profile }: NodeStatusReport,
-  leader: NodeStatusReport | undefined,
+  { profile }: StatusReport,
+  leader: StatusReport | undefined,
 ): readonly string[] {
   if (profile === undefined || leader?.profile === undefined) return [];
   const aheadMs = profile.at - leader.profile.at;
@@ -220,8 +220,8 @@ function clockSkewProblem(
 
 /** Commit times never decrease, so they stand still after a clock was ahead. Only a restore to a time needs them. */
 function commitTimeProblem(
-  { commitAheadMs = 0 }: NodeStatusReport,
-  states: readonly NodeStatusReport[],
+  { commitAheadMs = 0 }: StatusReport,
+  states: readonly StatusReport[],
 ): readonly string[] {
   if (commitAheadMs < CLOCK_SKEW_MS || !states.some(({ backup }) => backup?.keepsLog)) return [];
   return [
@@ -229,7 +229,7 @@ function commitTimeProblem(
   ];
 }
 
-function readinessProblem({ readiness }: NodeStatusReport): readonly string[] {
+function readinessProblem({ readiness }: StatusReport): readonly string[] {
   if (readiness === undefined || readiness.state === 'serving') return [];
   const { state, reason } = readiness;
   return [`${state === 'waiting' ? 'is not serving requests yet' : 'is not ready'}: ${reason}`];
@@ -247,11 +247,8 @@ function nonMemberHealth(
 }
 
 /** A node that was left out of a recovery or restore may have the only copy of the last writes before it. */
-function leftOutWarnings(
-  states: readonly NodeStatusReport[],
-  members: readonly Member[],
-): string[] {
-  const isLeftOut = ({ id, members: own }: NodeStatusReport): boolean =>
+function leftOutWarnings(states: readonly StatusReport[], members: readonly Member[]): string[] {
+  const isLeftOut = ({ id, members: own }: StatusReport): boolean =>
     own.some((member) => member.id === id) && !members.some((member) => member.id === id);
   return states
     .filter(isLeftOut)

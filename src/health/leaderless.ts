@@ -1,4 +1,4 @@
-import type { NodeStatusReport } from '../client/index.ts';
+import type { StatusReport } from '../client/index.ts';
 import { type Member, sameAddress, shellCommand } from '../common/base/index.ts';
 import { conditionOf } from '../common/cluster/index.ts';
 import { assessCluster } from './health.ts';
@@ -20,10 +20,7 @@ const NO_PROBLEM: LeaderlessDiagnosis = { isSpare: undefined, isCertain: false, 
 const NO_LEADER = 'there is no leader, so queries have to wait: ';
 
 /** Diagnoses a node without leader contact. `own` is its status; `asked` has the answers of the other nodes. */
-export function diagnoseLeaderless(
-  own: NodeStatusReport,
-  asked: ClusterReplies,
-): LeaderlessDiagnosis {
+export function diagnoseLeaderless(own: StatusReport, asked: ClusterReplies): LeaderlessDiagnosis {
   const isNew = own.members.length === 0;
   const others = [...asked.answers].filter(([address]) => !sameAddress(address, own.address));
   const refused = others.flatMap(([, answer]) => (answer.kind === 'refused' ? answer : []));
@@ -53,7 +50,7 @@ export function diagnoseLeaderless(
 
 /** Returns the members according to the leader that other nodes report; undefined if they report none. */
 function listedMembers(
-  own: NodeStatusReport,
+  own: StatusReport,
   { members, answers }: ClusterReplies,
 ): readonly Member[] | undefined {
   // Ignore answers from this node and from nodes that name it as leader: they may not know yet that it was deposed.
@@ -65,7 +62,7 @@ function listedMembers(
   return leader && (leader.state?.members ?? members);
 }
 
-function whyNoLeader(own: NodeStatusReport, { members, answers }: ClusterReplies): string {
+function whyNoLeader(own: StatusReport, { members, answers }: ClusterReplies): string {
   const { summary, members: assessed } = assessCluster({
     members: members.length > 0 ? members : own.members,
     answers: new Map([...answers, [own.address, { kind: 'state', state: own }]]),
@@ -76,7 +73,7 @@ function whyNoLeader(own: NodeStatusReport, { members, answers }: ClusterReplies
 
 /** Explains why the cluster has a leader that does not contact this node. */
 function whyNotReached(
-  { id, address: own, members }: NodeStatusReport,
+  { id, address: own, members }: StatusReport,
   listed: readonly Member[],
   { answers }: ClusterReplies,
 ): string {

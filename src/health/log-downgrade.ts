@@ -1,4 +1,4 @@
-import type { NodeStatusReport } from '../client/index.ts';
+import type { StatusReport } from '../client/index.ts';
 import { shellCommand } from '../common/base/index.ts';
 import type { MemberHealth } from './availability.ts';
 
@@ -12,7 +12,7 @@ export interface DowngradeProgress {
 /** Returns undefined unless a member runs with `raftLogFormat: 1`. */
 export function downgradeProgress(
   members: readonly MemberHealth[],
-  states: readonly NodeStatusReport[],
+  states: readonly StatusReport[],
 ): DowngradeProgress | undefined {
   const stateOf = ({ id }: MemberHealth) => states.find((each) => each.id === id)?.logDowngrade;
   if (members.every((member) => (stateOf(member) ?? 'off') === 'off')) return undefined;
@@ -25,7 +25,7 @@ export function downgradeProgress(
 
 function obstacleOf(
   { address, role, answers }: MemberHealth,
-  state: NodeStatusReport['logDowngrade'],
+  state: StatusReport['logDowngrade'],
   servers: string,
 ): string | undefined {
   if (!answers) return `${address} does not answer`;

@@ -1,10 +1,10 @@
-import type { NodeStatusReport } from '../client/index.ts';
+import type { StatusReport } from '../client/index.ts';
 import { shellCommand } from '../common/base/index.ts';
 import { furtherOf, unknownArchiveText } from '../common/cluster/index.ts';
 import { flagsAmong, RESTORE_FLAGS, replacementFlags } from './replacement.ts';
 
 /** Says how to go on if a majority is lost for good: from a survivor or from the backups, whichever has more. */
-export function lostMajorityAdvice(states: readonly NodeStatusReport[]): string {
+export function lostMajorityAdvice(states: readonly StatusReport[]): string {
   const flags = replacementFlags(states);
   const recovery = ['quorate recover DIRECTORY', ...flagsAmong(flags, ['--key-file'])].join(' ');
   const recover = `stop a surviving node and run on its host: ${recovery}`;

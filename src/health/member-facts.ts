@@ -1,4 +1,4 @@
-import type { FollowerReport, NodeStatusReport } from '../client/index.ts';
+import type { FollowerReport, StatusReport } from '../client/index.ts';
 import { conditionOf, type HealthFacts } from '../common/cluster/index.ts';
 import { evidenceWithoutTimes } from './evidence-up-to-86e31e1d.ts';
 
@@ -7,7 +7,7 @@ import { evidenceWithoutTimes } from './evidence-up-to-86e31e1d.ts';
  * it. The leader's view counts where the member reports no evidence, and where it shows what the member has yet to find.
  */
 export function memberFacts(
-  own: Pick<NodeStatusReport, 'health' | 'quarantined' | 'diskFull'> | undefined,
+  own: Pick<StatusReport, 'health' | 'quarantined' | 'diskFull'> | undefined,
   seen: FollowerReport | undefined,
 ): HealthFacts {
   const { health, quarantined, diskFull } = own ?? {};

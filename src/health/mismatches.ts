@@ -1,4 +1,4 @@
-import type { NodeStatusReport } from '../client/index.ts';
+import type { StatusReport } from '../client/index.ts';
 import { printable, shellCommand } from '../common/base/index.ts';
 import type { MismatchReport } from '../common/metrics/index.ts';
 import { flagsAmong, RESTORE_FLAGS, replacementFlags } from './replacement.ts';
@@ -10,7 +10,7 @@ interface Mismatch extends MismatchReport {
   readonly replicas: readonly string[];
 }
 
-function mismatchesOf(states: readonly NodeStatusReport[]): readonly Mismatch[] {
+function mismatchesOf(states: readonly StatusReport[]): readonly Mismatch[] {
   const byIndex = new Map<number, Mismatch>();
   for (const { address, mismatch } of states) {
     if (mismatch === undefined) continue;
@@ -26,15 +26,15 @@ function mismatchesOf(states: readonly NodeStatusReport[]): readonly Mismatch[] 
 }
 
 /** Whether several replicas have contradicted an entry of the process that now reports `state`. */
-function isToBlame({ address, profile }: NodeStatusReport, mismatch: Mismatch): boolean {
+function isToBlame({ address, profile }: StatusReport, mismatch: Mismatch): boolean {
   const uptimeMs = profile === undefined ? Infinity : profile.at - profile.startedAt;
   return mismatch.replicas.length > 1 && mismatch.writer === address && uptimeMs >= mismatch.ageMs;
 }
 
 /** Describes the entries of this member that several replicas have contradicted, until the member is restarted. */
 export function contradictionProblems(
-  state: NodeStatusReport,
-  states: readonly NodeStatusReport[],
+  state: StatusReport,
+  states: readonly StatusReport[],
 ): readonly string[] {
   return mismatchesOf(states)
     .filter((mismatch) => isToBlame(state, mismatch))
@@ -45,7 +45,7 @@ export function contradictionProblems(
 }
 
 /** Reports the other mismatches. They are only warnings, since the replicas agree again. */
-export function mismatchWarnings(states: readonly NodeStatusReport[]): readonly string[] {
+export function mismatchWarnings(states: readonly StatusReport[]): readonly string[] {
   return mismatchesOf(states)
     .filter((mismatch) => !states.some((state) => isToBlame(state, mismatch)))
     .map((mismatch) => {
@@ -59,7 +59,7 @@ function findingOf({ index, database, replicas }: Mismatch): string {
   return `log entry ${index} did not fit the database ${printable(database)} on ${replicas.join(' and ')}, where the leader's data replaces it`;
 }
 
-function dataCheck({ index, database }: Mismatch, states: readonly NodeStatusReport[]): string {
+function dataCheck({ index, database }: Mismatch, states: readonly StatusReport[]): string {
   const check = 'Run pragma integrity_check on that database';
   const archiver = states.find(({ backup }) => backup?.keepsLog === true);
   if (archiver?.backup?.place === undefined) return `${check}, and check its recent data`;

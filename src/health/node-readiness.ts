@@ -1,4 +1,4 @@
-import type { NodeStatusReport } from '../client/index.ts';
+import type { StatusReport } from '../client/index.ts';
 import { notReady, type Readiness, SERVING } from '../common/base/index.ts';
 import { conditionOf, conditionText, type HealthFacts } from '../common/cluster/index.ts';
 
@@ -7,7 +7,7 @@ const SPARE_EXTRA_MS = 8_000;
 
 /** Returns whether a node can answer queries, and whether it is healthy, so that the next node can be restarted. */
 export function nodeReadiness(
-  status: HealthFacts & Pick<NodeStatusReport, 'memberRole' | 'leader' | 'unreachableVoters'>,
+  status: HealthFacts & Pick<StatusReport, 'memberRole' | 'leader' | 'unreachableVoters'>,
 ): Readiness {
   const { memberRole, leader, quarantined, unreachableVoters = [] } = status;
   if (memberRole === 'spare') return spareReadiness(status);

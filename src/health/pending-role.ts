@@ -1,4 +1,4 @@
-import type { NodeStatusReport } from '../client/index.ts';
+import type { StatusReport } from '../client/index.ts';
 import type { Member, Role } from '../common/base/index.ts';
 import type { NodeProfile } from '../common/metrics/index.ts';
 
@@ -6,8 +6,8 @@ export type WantedRoles = NonNullable<NodeProfile['wantedRoles']>;
 
 /** Returns the numbers of voters and stand-bys that the leader maintains; undefined = none, or unknown. */
 export function wantedRolesOf(
-  leader: NodeStatusReport | undefined,
-  states: readonly NodeStatusReport[],
+  leader: StatusReport | undefined,
+  states: readonly StatusReport[],
 ): WantedRoles | undefined {
   if (leader === undefined) return undefined;
   // A leader of an older release does not report its options. All nodes should have the same, so ask another one.

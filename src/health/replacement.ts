@@ -1,4 +1,4 @@
-import type { NodeStatusReport } from '../client/index.ts';
+import type { StatusReport } from '../client/index.ts';
 import { shellCommand } from '../common/base/index.ts';
 import { inferredFlags } from './flags-up-to-1076d65c.ts';
 
@@ -15,7 +15,7 @@ const FILE_PLACEHOLDERS: Readonly<Record<string, string>> = {
  * Returns the flags that a new member needs to match the others. A flag of any member is included, so that a cluster
  * that is only partly encrypted gets no further unencrypted member.
  */
-export function replacementFlags(states: readonly NodeStatusReport[]): readonly string[] {
+export function replacementFlags(states: readonly StatusReport[]): readonly string[] {
   const byName = new Map<string, string>();
   for (const flag of states.flatMap(flagsOf).filter((each) => PLAIN_FLAG.test(each))) {
     const [name] = flag.split(' ');
@@ -52,6 +52,6 @@ export function replacementCommand(
   ].join(' ');
 }
 
-function flagsOf(state: NodeStatusReport): readonly string[] {
+function flagsOf(state: StatusReport): readonly string[] {
   return state.profile?.startFlags ?? inferredFlags(state);
 }

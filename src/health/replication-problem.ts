@@ -1,4 +1,4 @@
-import type { NodeStatusReport } from '../client/index.ts';
+import type { StatusReport } from '../client/index.ts';
 import { type Member, shellCommand } from '../common/base/index.ts';
 import { conditionOf, conditionText } from '../common/cluster/index.ts';
 import { memberFacts } from './member-facts.ts';
@@ -11,7 +11,7 @@ export interface HealthContext {
   readonly members: readonly Member[];
   readonly leader: Leader | undefined;
   /** The status of each member that reports one. */
-  readonly states: readonly NodeStatusReport[];
+  readonly states: readonly StatusReport[];
   /** Whether a majority of the voters is up, counting nodes that are still starting. */
   readonly hasMajority: boolean;
   /** Whether the leader has heard from a majority of the voters. */
@@ -62,7 +62,7 @@ export function replicationProblem(
 /** Describes the condition of a member that answers, and the remedy; undefined if it is healthy. */
 function progressProblem(
   member: Member,
-  state: NodeStatusReport | undefined,
+  state: StatusReport | undefined,
   others: readonly string[],
   { leader, hasMajorityContact }: HealthContext,
 ): string | undefined {

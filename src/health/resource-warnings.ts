@@ -1,4 +1,4 @@
-import type { NodeStatusReport } from '../client/index.ts';
+import type { StatusReport } from '../client/index.ts';
 import { type LogLevel, sizeText } from '../common/base/index.ts';
 import type { ProfileReport } from '../common/metrics/index.ts';
 
@@ -26,7 +26,7 @@ export function resourceWarnings({
   logBytes,
   profile,
   space,
-}: Pick<NodeStatusReport, 'logBytes' | 'profile' | 'space'>): readonly ResourceWarning[] {
+}: Pick<StatusReport, 'logBytes' | 'profile' | 'space'>): readonly ResourceWarning[] {
   if (profile === undefined) return [];
   const certificate = [...certificateWarnings(profile), ...reloadWarnings(profile)];
   const { freeBytes = Number.POSITIVE_INFINITY, diskBytes = 0 } = profile;

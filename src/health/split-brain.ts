@@ -1,12 +1,12 @@
-import type { NodeStatusReport } from '../client/index.ts';
+import type { StatusReport } from '../client/index.ts';
 import { type StatusReply, statusReportsOf } from './status-reply.ts';
 
 /** The answering nodes of one cluster. */
-export type NodeGroup = readonly NodeStatusReport[];
+export type NodeGroup = readonly StatusReport[];
 
 /** Returns the addresses at which a node answers whose cluster does not list the member `id`. */
 export function foreignAddresses(
-  id: NodeStatusReport['id'],
+  id: StatusReport['id'],
   answers: ReadonlyMap<string, StatusReply>,
 ): readonly string[] {
   return [...answers].flatMap(([address, answer]) =>
@@ -31,7 +31,7 @@ export function splitBrainWarning(size: number, foreign: readonly string[]): str
 
 /** Groups the answering members by their cluster. More than one group means a split brain. */
 export function clustersAmong(answers: Iterable<StatusReply>): readonly NodeGroup[] {
-  const groups: NodeStatusReport[][] = [];
+  const groups: StatusReport[][] = [];
   const members = statusReportsOf(answers).filter((state) => lists(state, state.id));
   // Each group begins with its leader, or else with its newest log. The other nodes are compared with that one.
   const ranked = members.toSorted(
@@ -50,16 +50,16 @@ export function clustersAmong(answers: Iterable<StatusReply>): readonly NodeGrou
  * Whether `other` is outside the cluster of `first`. The member lists of two clusters overlap only after `recover`.
  * They also overlap for a node that was removed, but unlike the old cluster that node does not lead.
  */
-function areApart(first: NodeStatusReport, other: NodeStatusReport): boolean {
+function areApart(first: StatusReport, other: StatusReport): boolean {
   if (!first.members.some(({ id }) => lists(other, id))) return true;
   return leads(other) && !lists(first, other.id);
 }
 
-function leads({ role }: NodeStatusReport): boolean {
+function leads({ role }: StatusReport): boolean {
   return role === 'leader';
 }
 
-function lists({ members }: NodeStatusReport, id: NodeStatusReport['id']): boolean {
+function lists({ members }: StatusReport, id: StatusReport['id']): boolean {
   return members.some((member) => member.id === id);
 }
 

@@ -1,10 +1,10 @@
-import type { NodeStatusReport } from '../client/index.ts';
+import type { StatusReport } from '../client/index.ts';
 import type { Member, NodeId } from '../common/base/index.ts';
 import type { WorkProgress } from '../common/metrics/index.ts';
 
 /** A node's answer to a status request, or why there is none. `c`: a C dqlite node, which reports no status. */
 export type StatusReply =
-  | { readonly kind: 'state'; readonly state: NodeStatusReport }
+  | { readonly kind: 'state'; readonly state: StatusReport }
   | { readonly kind: 'c' }
   /** The node is still starting up, and does not accept requests yet. */
   | { readonly kind: 'starting'; readonly work: readonly WorkProgress[] }
@@ -25,7 +25,7 @@ export interface ClusterReplies {
 }
 
 /** Returns the status reports among the answers. Only Quorate nodes send one, C dqlite nodes do not. */
-export function statusReportsOf(answers: Iterable<StatusReply>): readonly NodeStatusReport[] {
+export function statusReportsOf(answers: Iterable<StatusReply>): readonly StatusReport[] {
   return [...answers].flatMap((answer) => (answer.kind === 'state' ? answer.state : []));
 }
 
@@ -40,7 +40,7 @@ export interface Leader {
   /** The leader's id; undefined if only C dqlite nodes answer, since they do not report it. */
   readonly id: NodeId | undefined;
   /** The leader's own status; undefined if it is a C dqlite node or does not answer. */
-  readonly state: NodeStatusReport | undefined;
+  readonly state: StatusReport | undefined;
 }
 
 /** Returns the leader according to the nodes' answers; undefined if there is none. */

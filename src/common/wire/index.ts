@@ -26,6 +26,7 @@ export * from './extension/response.ts';
 export * from './extension/restore-step.ts';
 export * from './extension/rows.ts';
 export type { StatementBatch, TextRun } from './extension/statement-batch.ts';
+export * from './extension/status.ts';
 export * from './extension/value.ts';
 export * from './extension/who.ts';
 export * from './lz4/frame.ts';

@@ -1,5 +1,6 @@
 import { logIndex } from '../../common/base/index.ts';
 import type { NodeProfile } from '../../common/metrics/index.ts';
+import type { StatusFields } from '../../common/wire/index.ts';
 import type { Raft } from '../raft/index.ts';
 import type { NodeStatus, ProgramReport } from './contract.ts';
 import type { HealthMonitor } from './health/health-monitor.ts';
@@ -10,7 +11,7 @@ export function nodeStatus(
   parts: NodeParts,
   program: ProgramReport,
   profile: NodeProfile | undefined,
-): NodeStatus {
+): NodeStatus & Omit<StatusFields, keyof NodeStatus> {
   const { raft, options } = parts;
   const { recorder, clock } = options;
   const log = parts.log.statistics();
