@@ -1,8 +1,7 @@
 import { isBytes } from '../../../common/base/index.ts';
-import { type RequestRecorder, SLOW_MS } from '../../../common/metrics/index.ts';
 import { needsProof } from '../../../common/paths/index.ts';
 import type { RequestEnd, SqlAnswer } from '../../machine/index.ts';
-import type { NodeRequest, RequestResult } from '../contract.ts';
+import type { NodeRequest } from '../contract.ts';
 
 /* Functions that inspect requests and answers. */
 
@@ -37,26 +36,4 @@ export function contentOf(
   if (result === undefined) return 'data';
   if (wasInTransaction) return needsProof(result) ? 'data' : 'changed';
   return result.columns.length === 0 ? 'begun' : 'data';
-}
-
-/** Records a request's metrics. `result` undefined = the caller is gone. `ranMs` is negative if it never ran. */
-export function recordMetrics(
-  recorder: RequestRecorder,
-  { database, work, consistency, minimumIndex }: NodeRequest,
-  result: RequestResult | undefined,
-  wrote: boolean,
-  { tookMs, ranMs, waitedMs }: Readonly<Record<'tookMs' | 'ranMs' | 'waitedMs', number>>,
-): void {
-  // Skip the latency of reads that deliberately wait for a future entry: it says nothing about read speed.
-  const isLongPoll = consistency === 'local' && minimumIndex > 0;
-  if (result?.kind === 'failed') recorder.failed(result.failure.code);
-  else if (isLongPoll) return;
-  else if (result !== undefined && wrote) recorder.commits.record(tookMs);
-  else if (result?.kind === 'done' && !result.inTransaction) recorder.reads.record(tookMs);
-  const isSql = work.action === 'batch' || work.action === 'statement' || work.action === 'script';
-  if (!isSql || isLongPoll || ranMs < 0) return;
-  const weight = ranMs + waitedMs < SLOW_MS ? recorder.statements.draw() : 1;
-  if (weight === 0) return;
-  const statements = work.action === 'batch' ? work.statements.runs : [work];
-  recorder.statements.record({ database, statements, weight, ranMs, waitedMs });
 }
