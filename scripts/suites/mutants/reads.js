@@ -212,7 +212,7 @@ export const reads = [
     patches: [
       [
         'core/node/requests/consensus-transaction.ts',
-        'if (this.#host.seals.appendedSince(this.#epoch, database, index)) return false;',
+        'if (this.#context.node.seals.appendedSince(this.#epoch, database, index)) return false;',
         '',
       ],
     ],

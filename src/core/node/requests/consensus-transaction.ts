@@ -16,21 +16,21 @@ import {
   takesWriteLock,
 } from '../../../common/paths/index.ts';
 import { classify } from '../../../common/sql/index.ts';
-import type { CommitEnd, LentVersion, TransactionChanges } from '../../../common/wire/index.ts';
+import { type CommitEnd, type LentVersion, NO_RESULT, type TransactionChanges } from '../../../common/wire/index.ts';
 import {
   type Fork,
-  type Forks,
+  type LoanWork,
   type MovedTransaction,
   movedChanges,
   type Observed,
   type RequestEnd,
   type SessionState,
   type ShortWork,
-  type Work,
 } from '../../machine/index.ts';
-import type { NodeRequest } from '../contract.ts';
-import type { SealTracker } from './seal-tracker.ts';
-import type { ShortReads } from './short-reads.ts';
+import type { NodeRequest, RequestFailure } from '../contract.ts';
+import * as failures from './failures.ts';
+import type { RequestContext } from './request-context.ts';
+import { FRESH } from './routing.ts';
 
 const READING: SessionState = { transaction: 'read', aborted: false, ownConnection: false };
 const WRITING: SessionState = { ...READING, transaction: 'write' };
@@ -41,32 +41,51 @@ export interface ConsensusAnswer {
   readonly end: RequestEnd;
 }
 
-/** The parts of the node that a transaction uses. */
-export interface TransactionHost {
-  readonly forks: Pick<Forks, 'read' | 'write'>;
-  readonly shortReads: ShortReads;
-  readonly seals: Pick<SealTracker, 'appendedSince'>;
+export type ThreadWork = NodeRequest['work'] | LoanWork;
+
+/** The part of `RequestSession` that a transaction keeps up to date. */
+interface TransactionSession {
+  readonly isFresh: boolean;
+  consensusTransaction: ConsensusTransaction | undefined;
+  detachTransaction(): ConsensusTransaction | undefined;
+  moved(state: SessionState, isSame: boolean): void;
+  giveUp(wasInTransaction: boolean): void;
 }
 
-/** A request of the transaction, with the means to carry out the protocol's actions on the consensus thread. */
+/** A request of a transaction that runs outside the SQL thread, with the means to carry out the protocol's actions. */
 export interface TransactionRequest {
   readonly request: NodeRequest;
   /** Fails the request and returns true if the disk is full. The transaction then stays as it is. */
   refusesForFullDisk(): boolean;
   /** Passes an answer to the output gate. */
   answerHere(transaction: ConsensusTransaction, answer: ConsensusAnswer, observed: Observed): void;
-  /** Completes a BEGIN, COMMIT or ROLLBACK. `transaction` is undefined if it has ended. */
-  controlStatementDone(transaction: ConsensusTransaction | undefined): void;
-  /** Sends the request to the SQL thread, with the transaction's state so far, and optionally other `work`. */
-  handOver(
-    transaction: ConsensusTransaction,
-    begun: MovedTransaction | undefined,
-    work?: Work,
-  ): void;
-  /** Proposes the transaction's pages. Returns false if its write lock has been revoked. */
-  propose(changes: TransactionChanges, end: CommitEnd): boolean;
-  /** Fails the request, and ends the session's transaction. */
-  abort(): void;
+  /** Sends `work` to the SQL thread, with the state so far of a transaction that has `begun` elsewhere. */
+  handOver(work: ThreadWork, begun?: MovedTransaction, from?: ConsensusTransaction): void;
+  /**
+   * Proposes the transaction's pages. Returns false if its write lock has been revoked. `lentToClient` is the version
+   * on which a client has made the changes; undefined = this thread has made them.
+   */
+  propose(changes: TransactionChanges, end: CommitEnd, lentToClient?: LentVersion): boolean;
+  /** Ends the request without the output gate, so `end` must say nothing about the data. */
+  complete(end: RequestEnd): void;
+  fail(reason: RequestFailure): void;
+}
+
+/** Begins a transaction on the consensus thread if the request is a BEGIN that may run there, or returns false. */
+export function beginOnConsensusThread(
+  context: RequestContext,
+  session: TransactionSession | undefined,
+  pending: TransactionRequest,
+): boolean {
+  const { node, shortReads } = context;
+  const { work } = pending.request;
+  if (node.options.forks === undefined || session?.isFresh !== true) return false;
+  if (work.action !== 'statement' || work.borrows === true) return false;
+  if (!shortReads.takes('consensus-transaction', work, 'leader')) return false;
+  if (!node.isLeader || !node.epochs.isActive || !context.hasHeardMajority()) return false;
+  if (!shortReads.mayBegin(pending.request)) return false;
+  new ConsensusTransaction(context, session).begin(pending, work.sql);
+  return true;
 }
 
 /**
@@ -75,7 +94,9 @@ export interface TransactionRequest {
  * version that it sees.
  */
 export class ConsensusTransaction {
-  readonly #host: TransactionHost;
+  readonly #context: RequestContext;
+  readonly #session: TransactionSession;
+  /** The epoch and the term of the leadership in which the transaction has begun. */
   readonly #epoch: number;
   readonly term: Term;
   #state: BorrowState = 'reading';
@@ -83,11 +104,11 @@ export class ConsensusTransaction {
   /** The database version that the transaction's answers have seen. */
   #observed: Observed | undefined;
 
-  /** `epoch` and `term` are those of the leadership in which the transaction begins. */
-  constructor(host: TransactionHost, epoch: number, term: Term) {
-    this.#host = host;
-    this.#epoch = epoch;
-    this.term = term;
+  constructor(context: RequestContext, session: TransactionSession) {
+    this.#context = context;
+    this.#session = session;
+    this.#epoch = context.node.epochs.epoch;
+    this.term = context.node.epochs.termOf();
   }
 
   get sessionState(): SessionState {
@@ -97,7 +118,7 @@ export class ConsensusTransaction {
   /** Handles the BEGIN of the transaction. */
   begin(pending: TransactionRequest, sql: string): void {
     if (takesWriteLock(classify(sql))) this.#step(pending, 'needs-lock');
-    else pending.controlStatementDone(this);
+    else this.#answerControl(pending, this);
   }
 
   /** Handles a request that arrives while the transaction is open on this thread. */
@@ -105,7 +126,7 @@ export class ConsensusTransaction {
     const { work } = pending.request;
     const end = work.action === 'statement' ? plainEnd(work.sql) : undefined;
     if (end === undefined) {
-      const staysHere = this.#host.shortReads.takes('consensus-transaction', work, 'borrowed');
+      const staysHere = this.#context.shortReads.takes('consensus-transaction', work, 'borrowed');
       this.#step(pending, staysHere ? 'statement' : 'declined');
     } else if (this.#state === 'reading') this.#step(pending, 'discard');
     else if (!pending.refusesForFullDisk()) {
@@ -116,15 +137,19 @@ export class ConsensusTransaction {
   }
 
   /**
-   * Called when the SQL thread has lent this transaction the write lock, with the database version `observed`. Returns
-   * false if this thread can no longer read the database, which was deleted or found damaged meanwhile.
+   * Called when the SQL thread has lent this transaction the write lock, with the database version `observed`. Aborts
+   * and returns false if this thread can no longer read the database, which was deleted or found damaged meanwhile.
    */
-  granted(database: string, lent: LentVersion, observed: Observed): boolean {
+  granted(pending: TransactionRequest, lent: LentVersion, observed: Observed): boolean {
+    this.#session.consensusTransaction = this;
     this.#state = nextStep(this.#state, 'granted').state;
     this.#fork?.grant(lent);
-    this.#fork ??= this.#host.forks.write(database, lent);
+    this.#fork ??= this.#context.node.options.forks?.write(pending.request.database, lent);
     this.#observed = observed;
-    return this.#fork !== undefined;
+    if (this.#fork !== undefined) return true;
+    this.#session.moved(this.sessionState, true);
+    this.#abort(pending);
+    return false;
   }
 
   #step(pending: TransactionRequest, event: BorrowEvent, collected?: CollectedChanges): void {
@@ -144,23 +169,42 @@ export class ConsensusTransaction {
         break;
       case 'borrow':
         assert(work.action === 'statement', 'only a statement can ask for the write lock');
-        pending.handOver(this, begun, { ...work, borrows: true });
+        this.#handOver(pending, { ...work, borrows: true }, begun);
         break;
       // The SQL thread gets the write lock back by running the COMMIT or ROLLBACK itself.
       case 'release':
       case 'move':
-        pending.handOver(this, begun);
+        this.#handOver(pending, work, begun);
         break;
       case 'propose':
         this.#propose(pending, must(collected).changes);
         break;
       case 'answer':
         this.end();
-        pending.controlStatementDone(undefined);
+        this.#answerControl(pending, undefined);
         break;
       case 'abort':
-        pending.abort();
+        this.#abort(pending);
     }
+  }
+
+  /** Answers a BEGIN, COMMIT or ROLLBACK. `open` is the session's transaction after it. */
+  #answerControl(pending: TransactionRequest, open: this | undefined): void {
+    this.#session.consensusTransaction = open;
+    this.#session.moved(open?.sessionState ?? FRESH, open === undefined);
+    const results = pending.request.format === 'dqlite' ? [] : [NO_RESULT];
+    pending.complete({ kind: 'done', results });
+  }
+
+  #handOver(pending: TransactionRequest, work: ThreadWork, begun?: MovedTransaction): void {
+    // A transaction that asks for the write lock in its BEGIN has no state yet that the SQL thread could continue.
+    const hasBegun = this.#session.detachTransaction() !== undefined;
+    pending.handOver(work, hasBegun ? begun : undefined, this);
+  }
+
+  #abort(pending: TransactionRequest): void {
+    this.#session.giveUp(true);
+    pending.fail(failures.TRANSACTION_GIVEN_UP);
   }
 
   #run(pending: TransactionRequest): void {
@@ -179,19 +223,20 @@ export class ConsensusTransaction {
     if (this.#fork === undefined) {
       if (work.action === 'describe') {
         // Describing only compiles the statement, so the transaction need not pin a database version yet.
-        const answer = this.#host.shortReads.answer(request);
+        const answer = this.#context.shortReads.answer(request);
         const isFresh = answer !== undefined && this.#reads(request.database, answer.index);
         return isFresh ? { rows: [], end: answer.end } : 'declined';
       }
       if (classify(work.sql).isDml) return 'needs-lock';
-      this.#fork = this.#host.forks.read(request.database, this.#epoch, request.declaration);
+      const { forks } = this.#context.node.options;
+      this.#fork = forks?.read(request.database, this.#epoch, request.declaration);
       if (this.#fork === undefined || !this.#reads(request.database, logIndex(this.#fork.index))) {
         this.end();
         return 'declined';
       }
     }
     const answer = this.#fork.answer(work, request.format);
-    if (answer === 'declined') this.#host.shortReads.declined(work);
+    if (answer === 'declined') this.#context.shortReads.declined(work);
     return answer;
   }
 
@@ -200,7 +245,7 @@ export class ConsensusTransaction {
    * thread appends and commits the pages of other transactions before a busy SQL thread has even received them.
    */
   #reads(database: string, index: LogIndex): boolean {
-    if (this.#host.seals.appendedSince(this.#epoch, database, index)) return false;
+    if (this.#context.node.seals.appendedSince(this.#epoch, database, index)) return false;
     this.#observed = { kind: 'published', index };
     return true;
   }

@@ -22,6 +22,9 @@ import { DraftPlaces } from './drafts/draft-places.ts';
 import type { SealTracker } from './seal-tracker.ts';
 import { ReadBatcher, ShortReads } from './short-reads.ts';
 
+/** BEGIN is answered without a proof only if a majority has responded within this time, in ms. */
+const HEARD_MS = 500;
+
 /** A thread that runs SQL: the state machine's thread, or a reader thread. */
 export interface SqlThread {
   readonly port: Pick<Port<SessionMessage, unknown>, 'post'>;
@@ -99,6 +102,11 @@ export class RequestContext {
     const limit = { deadlineNumber: 0, deadline, expire };
     this.deadlines.add(limit);
     return () => this.deadlines.remove(limit);
+  }
+
+  /** Proves nothing. If it is false, BEGIN is not answered at once, so that the client can still go elsewhere. */
+  hasHeardMajority(): boolean {
+    return this.node.reads.provenStaleness().ageMs < HEARD_MS;
   }
 
   /** Returns the least busy reader thread. Ties go to the earliest in the list, to avoid starting more threads. */
