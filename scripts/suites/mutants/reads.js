@@ -3,6 +3,7 @@
 const leases = 'core/raft/read-leases.ts';
 const writer = 'core/node/reads/read-state-writer.ts';
 const pending = 'core/node/requests/pending-request.ts';
+const clientLoan = 'core/node/requests/client-loan.ts';
 const slowThread = 'core/node/slow-sql-thread.test.ts';
 const rules = 'core/raft/read-leases.test.ts';
 const profiles = ['reads'];
@@ -237,7 +238,7 @@ export const reads = [
   {
     name: 'proof-outlives-its-transaction-with-a-kept-lock',
     rule: 'M29',
-    patches: [[pending, 'if (session !== undefined) session.proof = undefined;', '']],
+    patches: [[clientLoan, 'if (session !== undefined) session.proof = undefined;', '']],
     directed: [slowThread, 'does not inherit a proof'],
   },
 ];
