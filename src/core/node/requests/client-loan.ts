@@ -12,8 +12,8 @@ import type { RequestSession } from './request-session.ts';
 /* The leader's side of a transaction that runs in a client: it grants the write lock, and takes the changed pages. */
 
 /**
- * Returns what a client is told of the write lock that it has borrowed. Names the voters only if any one of them makes
- * a majority with this leader, in the term of the loan (M25).
+ * Returns what a client is told of the write lock that it has borrowed. The client lets one of the
+ * named voters confirm its reads, so they are named only if each makes a majority with this leader in that term (M25).
  */
 export function grantOf({ raft, epochs }: RequestNode, lent: LentVersion, term: Term): Grant {
   const isPaired = epochs.isCurrent(lent.epoch) && raft.partners.length > 0;
@@ -22,8 +22,9 @@ export function grantOf({ raft, epochs }: RequestNode, lent: LentVersion, term: 
 }
 
 /**
- * Returns the grant as it leaves the output gate, where a commit since the request's arrival may have proved its version
- * (M29). The write lock that a commit keeps is for a transaction that has not begun yet, and so can have no proof.
+ * Returns the grant as it leaves the output gate, where a commit since the request's arrival may have proved that its
+ * version is not out of date (M29). The write lock that a commit keeps is for a transaction that has not begun yet, and
+ * so can have no proof.
  */
 export function withProof(
   { gate }: RequestNode,
@@ -57,7 +58,11 @@ export function takeChanges(
 }
 
 /** Tells a client that has borrowed the write lock whether this node still leads, and renews the lock. */
-function answerLeadershipCheck(node: RequestNode, pending: TransactionRequest, epoch: number): void {
+function answerLeadershipCheck(
+  node: RequestNode,
+  pending: TransactionRequest,
+  epoch: number,
+): void {
   node.options.directory.find(pending.request.database)?.writeLock.recordActivity();
   node.reads.confirmLoan(epoch, (index) => {
     if (index === undefined) pending.fail(failures.NOT_LEADER);

@@ -16,7 +16,12 @@ import {
   takesWriteLock,
 } from '../../../common/paths/index.ts';
 import { classify } from '../../../common/sql/index.ts';
-import { type CommitEnd, type LentVersion, NO_RESULT, type TransactionChanges } from '../../../common/wire/index.ts';
+import {
+  type CommitEnd,
+  type LentVersion,
+  NO_RESULT,
+  type TransactionChanges,
+} from '../../../common/wire/index.ts';
 import {
   type Fork,
   type LoanWork,
@@ -241,8 +246,9 @@ export class ConsensusTransaction {
   }
 
   /**
-   * Adopts the version that the SQL thread has published, if it is the leader's newest (M29). It need not be: this
-   * thread appends and commits the pages of other transactions before a busy SQL thread has even received them.
+   * Adopts the version that the SQL thread has published, if it is the leader's newest, since only that one is sure
+   * to have all acknowledged writes (M29). It need not be the newest: this thread appends and commits the pages of
+   * other transactions before a busy SQL thread has even received them.
    */
   #reads(database: string, index: LogIndex): boolean {
     if (this.#context.node.seals.appendedSince(this.#epoch, database, index)) return false;
