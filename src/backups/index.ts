@@ -17,7 +17,8 @@ export { isFileSource, type RestoreSource, withRestoreSource } from './restore/r
 export { validTokenNotes } from './restore/restored-tokens.ts';
 export { previewTables } from './restore/table-preview.ts';
 export type { BackupPlatform } from './schedule/backup-platform.ts';
-export { BackupTask, DEFAULT_KEEP } from './schedule/backup-task.ts';
+export { BackupTask } from './schedule/backup-task.ts';
+export { DEFAULT_KEEP } from './schedule/retention.ts';
 export { hostPlatform } from './schedule/host-platform.ts';
 export {
   type ListedBackup,

@@ -12,17 +12,16 @@ import {
 import { sleep } from '../../common/platform/index.ts';
 import type { NodeStatus } from '../../core/node/index.ts';
 import { foldersOfCluster, missingFile } from '../storage/catalogue.ts';
-import { isEncryptedBackup, keyIdsOf } from '../storage/encrypted-files.ts';
+import { keyIdsOf } from '../storage/encrypted-files.ts';
 import { backupName, MANIFEST, type Manifest, parseBackupName } from '../storage/manifest.ts';
-import { type BackupFolder, readManifest } from '../storage/storage.ts';
+import { type BackupFolder, findManifest, readManifest } from '../storage/storage.ts';
 import { type Claim, type ClaimResult, Claims, extraPeriod, type LastBackup } from './claims.ts';
 import { LogSupervisor } from './log-supervisor.ts';
 import { type BackupContext, makeBackup, savedDatabases, stagingKey } from './make-backup.ts';
-import { removeOld, removeUnfinished } from './retention.ts';
+import { Retention, removeUnfinished } from './retention.ts';
 import { BackupSurvey, damagedIn } from './survey.ts';
 import { BackupVerifier } from './verifier.ts';
 
-export const DEFAULT_KEEP = 24;
 /** Interval at which a member notes its applied index, updates its status, and looks whether a backup is due. */
 const TICK_MS = 1_000;
 /** Interval at which the archiving member asks the leader how far the log has come. */
@@ -40,8 +39,6 @@ const RETRY_MS = 10_000;
 const RETRY_MS_CHEAP = 20_000;
 const RETRY_FACTOR = 10;
 const RETRY_MS_MAX = 600_000;
-/** Delay before the removal of old backups is tried again after an error. Each attempt lists the whole destination. */
-const RETENTION_RETRY_MS = 60_000;
 /** The same failure is logged again after this time. */
 const REPEAT_WARNING_MS = 600_000;
 /**
@@ -70,8 +67,6 @@ const KEY_CHANGED =
   'the backup encryption key has changed, so a new backup is being made. Keep the old key until that backup is finished';
 const MISMATCH =
   'a replica differed from the leader, so later writes may be impossible to restore from the newest backup. A new backup is being made';
-const UNENCRYPTED =
-  'this member writes unencrypted backups to a destination that holds encrypted ones: start it with the same --backup-key-file as the other members. If you no longer want to encrypt backups, move the encrypted ones elsewhere';
 
 /**
  * Makes the scheduled backups of a cluster. Several members may run this task; one of them makes each backup. Its
@@ -82,6 +77,7 @@ export class BackupTask {
   readonly #clock: Clock;
   readonly #claims: Claims;
   readonly #log: LogSupervisor | undefined;
+  readonly #retention: Retention;
   readonly #survey: BackupSurvey;
   readonly #verifier: BackupVerifier;
   /**
@@ -108,8 +104,6 @@ export class BackupTask {
   #failures = 0;
   /** The last failure that was logged, kept so that the same warning is not logged again and again. */
   #warned = { problem: '', at: 0 };
-  /** The backup after which this member has last removed old ones: whether that is done, and what went wrong. */
-  #retention = { name: '', isDone: false, problem: '', retryAt: 0 };
   /** Whether the files of a backup that this member was making before its restart have been removed. */
   #isStagingClean = false;
   #isClockOff = false;
@@ -133,6 +127,7 @@ export class BackupTask {
       (await this.#statusOf(this.#last?.address))?.backup?.loggedTo;
     const log = { storage, platform, readLog: node.readLog, archivedElsewhereUntil };
     this.#log = schedule.log === false ? undefined : new LogSupervisor(log);
+    this.#retention = new Retention(options);
     this.#survey = new BackupSurvey(storage, platform.clock);
     this.#verifier = new BackupVerifier(storage, platform);
     this.#unconfirmedKey = keyIdsOf(storage.encryptionKey).at(0);
@@ -256,7 +251,7 @@ export class BackupTask {
   async #hasOtherKey(newest: string, signal: AbortSignal): Promise<boolean> {
     if (this.#unconfirmedKey === undefined) return false;
     // If the backup is not here, it is on the disk of the member that made it, which does this check too.
-    const isOther = await this.#manifestOf(newest, signal)
+    const isOther = await findManifest(this.#options.storage, newest, signal)
       .then((manifest) => manifest !== undefined && manifest.keyId !== this.#unconfirmedKey)
       .catch(ignore('BACKUP_DAMAGED'));
     if (isOther !== false) return true;
@@ -275,7 +270,7 @@ export class BackupTask {
     const index = this.#unreplayable;
     // A replica that an entry does not fit stays before that entry until it is repaired.
     if (index <= this.#takenAfter || (this.#status?.applied ?? 0) < index) return false;
-    const manifest = await this.#manifestOf(newest, signal).catch(ignore('BACKUP_DAMAGED'));
+    const manifest = await findManifest(this.#options.storage, newest, signal).catch(ignore('BACKUP_DAMAGED'));
     if (manifest === undefined || firstIndexOf(manifest) < index) return true;
     this.#takenAfter = index;
     return false;
@@ -505,39 +500,9 @@ export class BackupTask {
     return '';
   }
 
-  /**
-   * If this member has made the newest backup, removes those beyond the number to keep, and tries again until that is
-   * done. Never fails.
-   */
+  /** Only the member that has made the newest backup removes old ones. */
   async #removeOld(signal: AbortSignal): Promise<void> {
-    const { storage, schedule, log } = this.#options;
-    const name = this.#lastName;
-    const before = this.#retention;
-    const isWaiting = before.isDone || this.#clock.now() < before.retryAt;
-    if (!this.#isLastOurs || signal.aborted || (before.name === name && isWaiting)) return;
-    let outcome = { isDone: false, problem: '' };
-    try {
-      // The backup is not there if the destination has changed. The log supervisor then asks for a new one.
-      const newest = await this.#manifestOf(name, signal);
-      const { kept = [], isDone = true } = newest
-        ? await removeOld(storage, newest, schedule.keep ?? DEFAULT_KEEP, signal)
-        : {};
-      const isMixed = storage.encryptionKey === undefined && kept.some(isEncryptedBackup);
-      outcome = { isDone, problem: isMixed ? UNENCRYPTED : '' };
-    } catch (error) {
-      if (!signal.aborted) outcome.problem = `old backups cannot be removed: ${messageOf(error)}`;
-    }
-    const isNews = before.name !== name || before.problem === '';
-    if (outcome.problem !== '' && isNews) log('warn', outcome.problem);
-    const pauseMs = outcome.problem === '' ? CHECK_MS : RETENTION_RETRY_MS;
-    this.#retention = { name, ...outcome, retryAt: this.#clock.now() + pauseMs };
-  }
-
-  /** Returns undefined if the destination does not have that backup. */
-  async #manifestOf(name: string, signal: AbortSignal): Promise<Manifest | undefined> {
-    const { storage } = this.#options;
-    const isThere = (await storage.folder(name, signal))?.files.has(MANIFEST) === true;
-    return isThere ? await readManifest(storage, name, signal) : undefined;
+    if (this.#isLastOurs) await this.#retention.apply(this.#lastName, signal);
   }
 
   /** Finds a complete backup for this scheduled time, left by a member that stopped before recording it as done. */
@@ -629,7 +594,7 @@ export class BackupTask {
     const mismatch = this.#hasMismatch ? MISMATCH : '';
     const logProblem =
       this.#missingMount || this.#log?.problem || this.#verifier.problem || mismatch;
-    const removal = this.#retention.name === last ? this.#retention.problem : '';
+    const removal = this.#retention.problemAfter(last);
     const report = {
       last,
       problem: this.#problem || logProblem || removal || this.#lateness,

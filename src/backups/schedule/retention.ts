@@ -1,5 +1,6 @@
-import { ignore, QuorateError } from '../../common/base/index.ts';
+import { ignore, messageOf, QuorateError } from '../../common/base/index.ts';
 import { foldersOfCluster, missingFile } from '../storage/catalogue.ts';
+import { isEncryptedBackup } from '../storage/encrypted-files.ts';
 import { isLogFile, logOf } from '../storage/log-files.ts';
 import {
   type BackupName,
@@ -9,8 +10,15 @@ import {
   parseManifest,
   UPLOAD_PLAN,
 } from '../storage/manifest.ts';
-import type { BackupFolder, BackupStorage } from '../storage/storage.ts';
+import { type BackupFolder, type BackupStorage, findManifest } from '../storage/storage.ts';
+import type { BackupContext } from './make-backup.ts';
 
+export const DEFAULT_KEEP = 24;
+/** Delay before the next attempt if a backup was spared, and after an error. Each lists the whole destination. */
+const SPARED_MS = 10_000;
+const RETRY_MS = 60_000;
+const UNENCRYPTED =
+  'this member writes unencrypted backups to a destination that holds encrypted ones: start it with the same --backup-key-file as the other members. If you no longer want to encrypt backups, move the encrypted ones elsewhere';
 /** Matches the `-journal`, `-wal` and `-shm` files that appear if somebody opens a backup's file with SQLite. */
 const JOURNAL = /-(journal|wal|shm)$/;
 /** The files that list the others. They are removed last, so that an interrupted removal can be finished. */
@@ -28,6 +36,45 @@ export interface Retained {
   readonly kept: readonly BackupFolder[];
   /** False if a backup was spared, because its log still reaches further than that of the newest one. */
   readonly isDone: boolean;
+}
+
+/** Calls `removeOld` after each backup, and again until nothing is left to remove. */
+export class Retention {
+  readonly #context: BackupContext;
+  /** The last attempt: after which backup it was made, whether it has removed everything, and what went wrong. */
+  #attempt = { name: '', isDone: false, problem: '', retryAt: 0 };
+
+  constructor(context: BackupContext) {
+    this.#context = context;
+  }
+
+  /** Message for the operator while the backup `name` is the newest; '' = no problem. */
+  problemAfter(name: string): string {
+    return this.#attempt.name === name ? this.#attempt.problem : '';
+  }
+
+  /** Makes an attempt if one is due. `name` is the newest backup. Never fails. */
+  async apply(name: string, signal: AbortSignal): Promise<void> {
+    const { storage, schedule, platform, log } = this.#context;
+    const before = this.#attempt;
+    const isWaiting = before.isDone || platform.clock.now() < before.retryAt;
+    if (signal.aborted || (before.name === name && isWaiting)) return;
+    let outcome = { isDone: false, problem: '' };
+    try {
+      // The backup is not there if the destination has changed. The log supervisor then asks for a new one.
+      const newest = await findManifest(storage, name, signal);
+      const { kept = [], isDone = true } = newest
+        ? await removeOld(storage, newest, schedule.keep ?? DEFAULT_KEEP, signal)
+        : {};
+      const isMixed = storage.encryptionKey === undefined && kept.some(isEncryptedBackup);
+      outcome = { isDone, problem: isMixed ? UNENCRYPTED : '' };
+    } catch (error) {
+      if (!signal.aborted) outcome.problem = `old backups cannot be removed: ${messageOf(error)}`;
+    }
+    if (outcome.problem !== '' && this.problemAfter(name) === '') log('warn', outcome.problem);
+    const pauseMs = outcome.problem === '' ? SPARED_MS : RETRY_MS;
+    this.#attempt = { name, ...outcome, retryAt: platform.clock.now() + pauseMs };
+  }
 }
 
 /**

@@ -84,3 +84,13 @@ export async function readManifest(
 ): Promise<Manifest> {
   return parseManifest(await storage.text(folder, MANIFEST, signal), folder);
 }
+
+/** Like `readManifest`, but returns undefined if the storage does not have that backup. */
+export async function findManifest(
+  storage: BackupStorage,
+  folder: string,
+  signal: AbortSignal,
+): Promise<Manifest | undefined> {
+  const isThere = (await storage.folder(folder, signal))?.files.has(MANIFEST) === true;
+  return isThere ? await readManifest(storage, folder, signal) : undefined;
+}
