@@ -18,6 +18,7 @@ import { type BackupFolder, findManifest, readManifest } from '../storage/storag
 import { type Claim, type ClaimResult, Claims, extraPeriod, type LastBackup } from './claims.ts';
 import { LogSupervisor } from './log-supervisor.ts';
 import { type BackupContext, makeBackup, savedDatabases, stagingKey } from './make-backup.ts';
+import { MountCheck } from './mount-check.ts';
 import { Retention, removeUnfinished } from './retention.ts';
 import { BackupSurvey, damagedIn } from './survey.ts';
 import { BackupVerifier } from './verifier.ts';
@@ -77,6 +78,7 @@ export class BackupTask {
   readonly #clock: Clock;
   readonly #claims: Claims;
   readonly #log: LogSupervisor | undefined;
+  readonly #mount: MountCheck;
   readonly #retention: Retention;
   readonly #survey: BackupSurvey;
   readonly #verifier: BackupVerifier;
@@ -107,8 +109,6 @@ export class BackupTask {
   /** Whether the files of a backup that this member was making before its restart have been removed. */
   #isStagingClean = false;
   #isClockOff = false;
-  /** Mount point of the disk with the backups when this member last checked. */
-  #mountedAt: string | undefined;
   /** Error message if the disk for backups is no longer mounted; '' = no such problem. */
   #missingMount = '';
   /** On a spare, which has no data to back up: when it noticed that no other member makes the scheduled backups. */
@@ -127,6 +127,7 @@ export class BackupTask {
       (await this.#statusOf(this.#last?.address))?.backup?.loggedTo;
     const log = { storage, platform, readLog: node.readLog, archivedElsewhereUntil };
     this.#log = schedule.log === false ? undefined : new LogSupervisor(log);
+    this.#mount = new MountCheck(storage, this.#claims);
     this.#retention = new Retention(options);
     this.#survey = new BackupSurvey(storage, platform.clock);
     this.#verifier = new BackupVerifier(storage, platform);
@@ -335,7 +336,7 @@ export class BackupTask {
     if (isCheckDue || isArchiving) await this.#askLeader(signal).catch(() => undefined);
     if (!log.isCheckDue) return;
     // Every member records where the backup disk is mounted, so that it can notice later if the disk is unmounted.
-    this.#missingMount = await this.#checkMount(this.#last, signal);
+    this.#missingMount = await this.#mount.check(this.#last, signal);
     if (this.#missingMount !== '') return;
     await log.check(this.#status !== undefined && isAlone(this.#status), signal);
     this.#publishReport();
@@ -350,7 +351,7 @@ export class BackupTask {
     if (!isDue() || this.#status === undefined || !hasData(this.#status)) return;
     // Files are also missing if a newer backup has displaced this one, or if their disk is not mounted.
     if (verifier.hasDoubts) await this.#askLeader(signal);
-    this.#missingMount = await this.#checkMount(this.#last, signal);
+    this.#missingMount = await this.#mount.check(this.#last, signal);
     if (isDue() && this.#missingMount === '') await verifier.verify(signal);
     this.#publishReport();
   }
@@ -431,7 +432,7 @@ export class BackupTask {
     const startedAt = this.#clock.now();
     let made: Manifest;
     try {
-      const missing = await this.#checkMount(last, signal);
+      const missing = await this.#mount.check(last, signal);
       if (missing !== '') throw new QuorateError('FILE_FAILED', missing);
       const folders = await storage.folders(signal).catch(() => []);
       const earlier = claim.beat === 0 ? undefined : await this.#find(folders, taken, signal);
@@ -478,26 +479,6 @@ export class BackupTask {
     if (damaged.length > 0) log('warn', DAMAGED, { name, databases: namesText(damaged) });
     this.#setProblem('');
     return this.#untilNext();
-  }
-
-  /**
-   * Checks that the disk for backups is still mounted. Without it the backup directory just looks empty, and new
-   * backups would fill the parent file system. Returns an error message, or '' if all is well.
-   */
-  async #checkMount(last: LastBackup | undefined, signal: AbortSignal): Promise<string> {
-    const { storage } = this.#options;
-    if (storage.mount === undefined) return '';
-    const point = await storage.mount();
-    const before = this.#mountedAt ?? (await this.#claims.mountOf(storage.url, signal)) ?? point;
-    const isGone = before.length > point.length && before.startsWith(point);
-    // If the backup disk is unmounted but the last backup is still found, the operator has moved the backups.
-    const isMoved = isGone && last !== undefined && (await storage.folder(last.name, signal));
-    if (isGone && !isMoved) {
-      return `the backup disk is no longer mounted at ${before}: mount it again. If you removed the disk on purpose, copy the newest backup into the backup directory, or choose another directory with --backup-to`;
-    }
-    if (point !== this.#mountedAt) await this.#claims.recordMount(storage.url, point, signal);
-    this.#mountedAt = point;
-    return '';
   }
 
   /** Only the member that has made the newest backup removes old ones. */
