@@ -61,7 +61,7 @@ export const backups = [
       [
         TASK,
         'this.#toReplace === last.name',
-        'this.#toReplace === last.name && now - timeOf(last.name) >= 600_000',
+        'this.#toReplace === last.name && now - timeOfBackup(last.name) >= 600_000',
       ],
     ],
     directed: RECOVERY,

@@ -1,26 +1,24 @@
-import { isDeepStrictEqual } from 'node:util';
 import type { NodeStatusReport } from '../../client/index.ts';
 import {
-  type BackupReport,
   CLAIMS_DATABASE,
   type Clock,
   ignore,
   messageOf,
-  namesText,
   QuorateError,
 } from '../../common/base/index.ts';
 import { sleep } from '../../common/platform/index.ts';
 import type { NodeStatus } from '../../core/node/index.ts';
 import { foldersOfCluster, missingFile } from '../storage/catalogue.ts';
 import { keyIdsOf } from '../storage/encrypted-files.ts';
-import { backupName, MANIFEST, type Manifest, parseBackupName } from '../storage/manifest.ts';
+import { backupName, MANIFEST, type Manifest, timeOfBackup } from '../storage/manifest.ts';
 import { type BackupFolder, findManifest, readManifest } from '../storage/storage.ts';
+import { BackupReporter } from './backup-reporter.ts';
 import { type Claim, type ClaimResult, Claims, extraPeriod, type LastBackup } from './claims.ts';
 import { LogSupervisor } from './log-supervisor.ts';
 import { type BackupContext, makeBackup, savedDatabases, stagingKey } from './make-backup.ts';
 import { MountCheck } from './mount-check.ts';
 import { Retention, removeUnfinished } from './retention.ts';
-import { BackupSurvey, damagedIn } from './survey.ts';
+import { BackupSurvey } from './survey.ts';
 import { BackupVerifier } from './verifier.ts';
 
 /** Interval at which a member notes its applied index, updates its status, and looks whether a backup is due. */
@@ -40,8 +38,6 @@ const RETRY_MS = 10_000;
 const RETRY_MS_CHEAP = 20_000;
 const RETRY_FACTOR = 10;
 const RETRY_MS_MAX = 600_000;
-/** The same failure is logged again after this time. */
-const REPEAT_WARNING_MS = 600_000;
 /**
  * Before volunteering for a due backup, a member waits 0 to 3 times this long. The leader waits longest, and the member
  * that made the last backup waits less than others, so the same follower usually does the work.
@@ -53,21 +49,12 @@ const RELEASE_CLAIM_MS = 1_000;
 const PAUSE_MS = 1_000;
 /** Time limit for asking another member for its status. */
 const STATUS_TIMEOUT_MS = 5_000;
-/** The status reports backups as late if the last one is older than twice the backup interval plus this time. */
-const LATE_MS = 600_000;
 /** A closing node waits at most this long for its backup to stop, since the backup storage may hang. */
 const CLOSE_MS = 5_000;
-/** A warning is logged if this node's clock differs from the leader's by more than this. */
-const CLOCK_SKEW_MS = 5_000;
-const MEGABYTE = 1024 * 1024;
 const NO_BACKUPS =
   'no member is making the scheduled backups: this member is a spare and has no data to back up. Start the voters with --backup-every and --backup-to as well';
-const DAMAGED =
-  'some databases in the backup fail pragma integrity_check. They were backed up as they are, and the other databases are not affected';
 const KEY_CHANGED =
   'the backup encryption key has changed, so a new backup is being made. Keep the old key until that backup is finished';
-const MISMATCH =
-  'a replica differed from the leader, so later writes may be impossible to restore from the newest backup. A new backup is being made';
 
 /**
  * Makes the scheduled backups of a cluster. Several members may run this task; one of them makes each backup. Its
@@ -82,6 +69,7 @@ export class BackupTask {
   readonly #retention: Retention;
   readonly #survey: BackupSurvey;
   readonly #verifier: BackupVerifier;
+  readonly #reporter: BackupReporter;
   /**
    * Id of this member's key, until the newest backup is known to be encrypted with it. A key changes only with a
    * restart, so one check is enough, and members with different keys do not answer each other's backups for ever.
@@ -92,25 +80,15 @@ export class BackupTask {
   #isDestinationRecorded = false;
   readonly #abort = new AbortController();
   readonly #running: Promise<void>;
-  /** Why the backup that is due has not been made; '' = no problem. */
-  #problem = '';
-  #published: BackupReport = { last: '', problem: '' };
   /** The backup that this node is making now, if any. `lost` signals that another member has taken that backup over. */
   #inProgress: { readonly period: number; readonly lost: AbortController } | undefined;
   /** The newest backup of any member. */
   #last: LastBackup | undefined;
   /** This node's status, at most a tick old. */
   #status: NodeStatus | undefined;
-  /** Time at which this member became able to make backups; undefined = it is unable, such as without any data. */
-  #eligibleSince: number | undefined;
   #failures = 0;
-  /** The last failure that was logged, kept so that the same warning is not logged again and again. */
-  #warned = { problem: '', at: 0 };
   /** Whether the files of a backup that this member was making before its restart have been removed. */
   #isStagingClean = false;
-  #isClockOff = false;
-  /** Error message if the disk for backups is no longer mounted; '' = no such problem. */
-  #missingMount = '';
   /** On a spare, which has no data to back up: when it noticed that no other member makes the scheduled backups. */
   #idleSince: number | undefined;
   /** Start time of the latest schedule period whose backup is known to be finished, in ms since 1970. */
@@ -131,6 +109,12 @@ export class BackupTask {
     this.#retention = new Retention(options);
     this.#survey = new BackupSurvey(storage, platform.clock);
     this.#verifier = new BackupVerifier(storage, platform);
+    this.#reporter = new BackupReporter(options, {
+      supervisor: this.#log,
+      retention: this.#retention,
+      survey: this.#survey,
+      verifier: this.#verifier,
+    });
     this.#unconfirmedKey = keyIdsOf(storage.encryptionKey).at(0);
     this.#publishReport();
     void this.#repeat(TICK_MS, () => this.#tick());
@@ -169,7 +153,7 @@ export class BackupTask {
       } catch (error) {
         // If the cause is a missing leader, a member making a backup cannot send heartbeats either. Reset its timeout.
         this.#seen = undefined;
-        if (!signal.aborted) this.#failed(error, pauseMs);
+        if (!signal.aborted) this.#setProblem(this.#reporter.logFailure(error, pauseMs));
       }
       await this.#removeOld(signal);
       // Errors are ignored: if the backup storage is down, the lag of the archived log shows that.
@@ -194,14 +178,14 @@ export class BackupTask {
     }
     const status = await node.status();
     if (!hasData(status)) {
-      this.#eligibleSince = undefined;
+      this.#reporter.eligibleSince = undefined;
       if (status.memberRole === 'spare') await this.#checkAsSpare(status, signal);
       return this.#idleMs;
     }
     this.#idleSince = undefined;
     // Check again soon if there is no database: a node that has just started has not loaded its databases yet.
     if (savedDatabases(status).length === 0) return PAUSE_MS;
-    this.#eligibleSince ??= this.#clock.now();
+    this.#reporter.eligibleSince ??= this.#clock.now();
     if (!isAlone(status) && this.#seen === undefined) {
       const rank = (status.role === 'leader' ? 2 : 0) + (this.#isLastOurs ? 0 : 1);
       await sleep(this.#clock, rank * STAGGER_MS, signal);
@@ -211,7 +195,7 @@ export class BackupTask {
     this.#isDestinationRecorded = true;
     const askedAt = this.#clock.wallMs();
     const { began: period, now } = await this.#claims.period(everyMs, signal);
-    this.#compareClocks(askedAt, now);
+    this.#reporter.compareClocks(askedAt, now);
     let taken = await this.#claims.take(period, this.#staleClaim(status), signal);
     this.#log?.noteAcknowledged(taken.index, askedAt);
     this.#setLast(taken.last);
@@ -293,27 +277,12 @@ export class BackupTask {
     if (leaders === undefined || savedDatabases(leaders).length === 0) return;
     this.#setLast((await this.#claims.state(signal)).last);
     const isMade =
-      this.#clock.wallMs() - timeOf(this.#lastName) < 2 * this.#options.schedule.everyMs;
+      this.#clock.wallMs() - timeOfBackup(this.#lastName) < 2 * this.#options.schedule.everyMs;
     const now = this.#clock.now();
     this.#idleSince = isMade ? undefined : (this.#idleSince ?? now);
     const problem = now - (this.#idleSince ?? now) > STALE_MS ? NO_BACKUPS : '';
-    if (problem !== '' && problem !== this.#problem) this.#options.log('warn', problem);
+    if (problem !== '' && problem !== this.#reporter.problem) this.#options.log('warn', problem);
     this.#setProblem(problem);
-  }
-
-  /** Warns if this node's clock differs from the leader's, since point-in-time restores rely on its timestamps. */
-  #compareClocks(askedAt: number, leaders: number): void {
-    // The leader read its clock at some time between `askedAt` and now.
-    const aheadMs = Math.max(0, askedAt - leaders) + Math.min(0, this.#clock.wallMs() - leaders);
-    const isOff = Math.abs(aheadMs) > CLOCK_SKEW_MS;
-    if (isOff && !this.#isClockOff) {
-      const seconds = Math.round(Math.abs(aheadMs) / 1_000);
-      this.#options.log(
-        'warn',
-        `the clock of this host is ${seconds} s ${aheadMs > 0 ? 'ahead of' : 'behind'} the leader's: synchronize both clocks, or a point-in-time restore (--at) may be off by that much`,
-      );
-    }
-    this.#isClockOff = isOff;
   }
 
   async #tick(): Promise<void> {
@@ -336,8 +305,8 @@ export class BackupTask {
     if (isCheckDue || isArchiving) await this.#askLeader(signal).catch(() => undefined);
     if (!log.isCheckDue) return;
     // Every member records where the backup disk is mounted, so that it can notice later if the disk is unmounted.
-    this.#missingMount = await this.#mount.check(this.#last, signal);
-    if (this.#missingMount !== '') return;
+    this.#reporter.missingMount = await this.#mount.check(this.#last, signal);
+    if (this.#reporter.missingMount !== '') return;
     await log.check(this.#status !== undefined && isAlone(this.#status), signal);
     this.#publishReport();
   }
@@ -351,8 +320,8 @@ export class BackupTask {
     if (!isDue() || this.#status === undefined || !hasData(this.#status)) return;
     // Files are also missing if a newer backup has displaced this one, or if their disk is not mounted.
     if (verifier.hasDoubts) await this.#askLeader(signal);
-    this.#missingMount = await this.#mount.check(this.#last, signal);
-    if (isDue() && this.#missingMount === '') await verifier.verify(signal);
+    this.#reporter.missingMount = await this.#mount.check(this.#last, signal);
+    if (isDue() && this.#reporter.missingMount === '') await verifier.verify(signal);
     this.#publishReport();
   }
 
@@ -375,8 +344,8 @@ export class BackupTask {
   #setLast(last: LastBackup | undefined): void {
     // Whoever has made the new backup, this member's failure to do so is over.
     if (last?.name !== this.#last?.name) {
-      this.#problem = '';
-      this.#missingMount = '';
+      this.#reporter.problem = '';
+      this.#reporter.missingMount = '';
     }
     this.#last = last;
     if (last === undefined) return;
@@ -425,7 +394,7 @@ export class BackupTask {
 
   async #make(taken: ClaimResult, isExtra: boolean, closing: AbortSignal): Promise<number> {
     const { period, cluster, claim, last } = taken;
-    const { log, storage } = this.#options;
+    const { storage } = this.#options;
     const lost = new AbortController();
     const signal = AbortSignal.any([closing, lost.signal]);
     this.#inProgress = { period, lost };
@@ -449,7 +418,7 @@ export class BackupTask {
       if (closing.aborted) return 0;
       const longestMs = Math.min(RETRY_MS_MAX, Math.max(RETRY_MS_CHEAP, RETRY_FACTOR * tookMs));
       const pauseMs = Math.min(RETRY_MS * 2 ** this.#failures++, longestMs);
-      this.#failed(reason, pauseMs);
+      this.#setProblem(this.#reporter.logFailure(reason, pauseMs));
       return pauseMs;
     }
     const name = backupName(made);
@@ -469,14 +438,7 @@ export class BackupTask {
     if (period % this.#options.schedule.everyMs === 0) this.#donePeriod = period;
     if (made.keyId === this.#unconfirmedKey) this.#unconfirmedKey = undefined;
     await this.#removeOld(closing);
-    const bytes = made.databases.reduce((sum, database) => sum + database.bytes, 0);
-    const megabytes = Number((bytes / MEGABYTE).toFixed(1));
-    const ms = Math.round(this.#clock.now() - startedAt);
-    const databases = made.databases.length;
-    const deletedMeanwhile = made.deleted && namesText(made.deleted);
-    log('info', 'backup made', { name, databases, megabytes, ms, deletedMeanwhile });
-    const damaged = damagedIn(made);
-    if (damaged.length > 0) log('warn', DAMAGED, { name, databases: namesText(damaged) });
+    this.#reporter.logBackup(made, this.#clock.now() - startedAt);
     this.#setProblem('');
     return this.#untilNext();
   }
@@ -527,70 +489,14 @@ export class BackupTask {
     }
   }
 
-  #failed(error: unknown, pauseMs: number): void {
-    const problem = `the backup to ${this.#options.storage.url} failed: ${messageOf(error)}`;
-    const at = this.#clock.now();
-    if (problem !== this.#warned.problem || at - this.#warned.at >= REPEAT_WARNING_MS) {
-      this.#options.log('warn', `${problem}. Next attempt in ${Math.round(pauseMs / 1_000)} s`);
-      this.#warned = { problem, at };
-    }
-    // The message includes the time of the failure, because it may be read after the cause was fixed.
-    const now = this.#clock.wallMs();
-    const [failedAt, nextAt] = [0, pauseMs].map((ms) => new Date(now + ms).toISOString());
-    this.#setProblem(
-      `${problem}. The failure was at ${failedAt}, and the next attempt is at ${nextAt}`,
-    );
-  }
-
   #setProblem(problem: string): void {
-    this.#problem = problem;
+    this.#reporter.problem = problem;
     this.#publishReport();
   }
 
-  /**
-   * Warning that backups are overdue; '' = the newest one is recent enough. With `log: false`, this is the only
-   * sign of backup storage that hangs, since the member that makes the backup then waits without an error.
-   */
-  get #lateness(): string {
-    const { storage, schedule } = this.#options;
-    const ableMs = this.#clock.now() - (this.#eligibleSince ?? Number.POSITIVE_INFINITY);
-    const lateMs =
-      Math.min(this.#clock.wallMs() - timeOf(this.#lastName), ableMs) - 2 * schedule.everyMs;
-    if (lateMs < LATE_MS) return '';
-    return `no backup has finished for more than two backup intervals: check that ${storage.url} is reachable and is fast enough`;
-  }
-
-  /** How far writes are saved. A damaged backup vouches for none, so the lag then counts from when it was made. */
-  get #progress(): Pick<BackupReport, 'loggedTo' | 'lagMs'> {
-    const { archivedUntil, lagMs } = this.#log ?? {};
-    if (!this.#verifier.isDamaged && !this.#hasMismatch) return { loggedTo: archivedUntil, lagMs };
-    const ageMs = this.#clock.wallMs() - timeOf(this.#lastName);
-    return { lagMs: lagMs === undefined ? undefined : Math.max(lagMs, ageMs) };
-  }
-
-  /** Publishes the state of the backups and of the backup log in this node's status. */
   #publishReport(): void {
-    const last = this.#lastName;
-    const { loggedTo, lagMs } = this.#progress;
-    const mismatch = this.#hasMismatch ? MISMATCH : '';
-    const logProblem =
-      this.#missingMount || this.#log?.problem || this.#verifier.problem || mismatch;
-    const removal = this.#retention.problemAfter(last);
-    const report = {
-      last,
-      problem: this.#problem || logProblem || removal || this.#lateness,
-      ...(loggedTo && { loggedTo: Math.floor(loggedTo) }),
-      ...(lagMs !== undefined && { lagMs: Math.ceil(lagMs) }),
-      keepsLog: this.#log !== undefined,
-      ...(this.#takenAfter > 0 && { takenAfter: this.#takenAfter }),
-      ...this.#survey.findings,
-    };
-    if (isDeepStrictEqual(report, this.#published) || this.#abort.signal.aborted) return;
-    const isNews = report.problem !== this.#published.problem;
-    if (isNews && this.#problem === '' && logProblem !== '') this.#options.log('warn', logProblem);
-    if (isNews && report.problem === '') this.#options.log('info', 'the backup problem has ended');
-    this.#published = report;
-    this.#options.node.updateReport({ backup: report });
+    if (this.#abort.signal.aborted) return;
+    this.#reporter.publish(this.#lastName, this.#takenAfter, this.#hasMismatch);
   }
 }
 
@@ -606,11 +512,6 @@ function firstIndexOf({ logAfter, databases }: Manifest): number {
 /** Whether no other member has the data. */
 function isAlone({ members }: NodeStatus): boolean {
   return members.filter(({ role }) => role !== 'spare').length <= 1;
-}
-
-/** Returns the timestamp in a backup's name, in ms since 1970; 0 if `name` is not the name of a backup. */
-function timeOf(name: string): number {
-  return parseBackupName(name)?.time ?? 0;
 }
 
 function takenOverError(): QuorateError {

@@ -151,3 +151,8 @@ export function parseManifest(json: string, location: string): Manifest {
   if (!isValid) throw damaged('it is not a valid backup manifest');
   return manifest;
 }
+
+/** Returns the timestamp in a backup's name, in ms since 1970; 0 if `name` is not the name of a backup. */
+export function timeOfBackup(name: string): number {
+  return parseBackupName(name)?.time ?? 0;
+}

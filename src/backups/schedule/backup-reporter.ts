@@ -1,0 +1,140 @@
+import { isDeepStrictEqual } from 'node:util';
+import { type BackupReport, type Clock, messageOf, namesText } from '../../common/base/index.ts';
+import { backupName, type Manifest, timeOfBackup } from '../storage/manifest.ts';
+import type { LogSupervisor } from './log-supervisor.ts';
+import type { BackupContext } from './make-backup.ts';
+import type { Retention } from './retention.ts';
+import { type BackupSurvey, damagedIn } from './survey.ts';
+import type { BackupVerifier } from './verifier.ts';
+
+/** The same failure is logged again after this time. */
+const REPEAT_WARNING_MS = 600_000;
+/** The status reports backups as late if the last one is older than twice the backup interval plus this time. */
+const LATE_MS = 600_000;
+/** A warning is logged if this node's clock differs from the leader's by more than this. */
+const CLOCK_SKEW_MS = 5_000;
+const MEGABYTE = 1024 * 1024;
+const DAMAGED =
+  'some databases in the backup fail pragma integrity_check. They were backed up as they are, and the other databases are not affected';
+const MISMATCH =
+  'a replica differed from the leader, so later writes may be impossible to restore from the newest backup. A new backup is being made';
+
+interface Sources {
+  readonly supervisor: LogSupervisor | undefined;
+  readonly retention: Retention;
+  readonly survey: BackupSurvey;
+  readonly verifier: BackupVerifier;
+}
+
+/** Tells the operator how the backups are doing, in this node's status and in its log. It decides nothing. */
+export class BackupReporter {
+  readonly #context: BackupContext;
+  readonly #clock: Clock;
+  readonly #sources: Sources;
+  /** Why the backup that is due has not been made; '' = no problem. */
+  problem = '';
+  /** Error message if the disk for backups is no longer mounted; '' = no such problem. */
+  missingMount = '';
+  /** Time at which this member became able to make backups; undefined = it is unable, such as without any data. */
+  eligibleSince: number | undefined;
+  // What was last said, so that it is not said again and again.
+  #published: BackupReport = { last: '', problem: '' };
+  #warned = { problem: '', at: 0 };
+  #isClockOff = false;
+
+  constructor(context: BackupContext, sources: Sources) {
+    this.#context = context;
+    this.#clock = context.platform.clock;
+    this.#sources = sources;
+  }
+
+  /**
+   * Updates the status. `last` names the newest backup. No backup is outstanding for the log entries up to `takenAfter`,
+   * and `hasMismatch` is true if one is, because a replica has differed from the leader.
+   */
+  publish(last: string, takenAfter: number, hasMismatch: boolean): void {
+    const { log, node } = this.#context;
+    const { supervisor, retention, survey, verifier } = this.#sources;
+    const { loggedTo, lagMs } = this.#progress(last, verifier.isDamaged || hasMismatch);
+    const mismatch = hasMismatch ? MISMATCH : '';
+    const logProblem = this.missingMount || supervisor?.problem || verifier.problem || mismatch;
+    const report = {
+      last,
+      problem: this.problem || logProblem || retention.problemAfter(last) || this.#lateness(last),
+      ...(loggedTo && { loggedTo: Math.floor(loggedTo) }),
+      ...(lagMs !== undefined && { lagMs: Math.ceil(lagMs) }),
+      keepsLog: supervisor !== undefined,
+      ...(takenAfter > 0 && { takenAfter }),
+      ...survey.findings,
+    };
+    if (isDeepStrictEqual(report, this.#published)) return;
+    const isNews = report.problem !== this.#published.problem;
+    if (isNews && this.problem === '' && logProblem !== '') log('warn', logProblem);
+    if (isNews && report.problem === '') log('info', 'the backup problem has ended');
+    this.#published = report;
+    node.updateReport({ backup: report });
+  }
+
+  /** How far writes are saved. A damaged backup vouches for none, so the lag then counts from when it was made. */
+  #progress(last: string, isDamaged: boolean): Pick<BackupReport, 'loggedTo' | 'lagMs'> {
+    const { archivedUntil, lagMs } = this.#sources.supervisor ?? {};
+    if (!isDamaged) return { loggedTo: archivedUntil, lagMs };
+    const ageMs = this.#clock.wallMs() - timeOfBackup(last);
+    return { lagMs: lagMs === undefined ? undefined : Math.max(lagMs, ageMs) };
+  }
+
+  /**
+   * Warning that backups are overdue; '' = the newest one is recent enough. With `log: false`, this is the only
+   * sign of backup storage that hangs, since the member that makes the backup then waits without an error.
+   */
+  #lateness(last: string): string {
+    const { storage, schedule } = this.#context;
+    const ableMs = this.#clock.now() - (this.eligibleSince ?? Number.POSITIVE_INFINITY);
+    const lateMs =
+      Math.min(this.#clock.wallMs() - timeOfBackup(last), ableMs) - 2 * schedule.everyMs;
+    if (lateMs < LATE_MS) return '';
+    return `no backup has finished for more than two backup intervals: check that ${storage.url} is reachable and is fast enough`;
+  }
+
+  logBackup(made: Manifest, tookMs: number): void {
+    const { log } = this.#context;
+    const name = backupName(made);
+    const bytes = made.databases.reduce((sum, database) => sum + database.bytes, 0);
+    const megabytes = Number((bytes / MEGABYTE).toFixed(1));
+    const ms = Math.round(tookMs);
+    const databases = made.databases.length;
+    const deletedMeanwhile = made.deleted && namesText(made.deleted);
+    log('info', 'backup made', { name, databases, megabytes, ms, deletedMeanwhile });
+    const damaged = damagedIn(made);
+    if (damaged.length > 0) log('warn', DAMAGED, { name, databases: namesText(damaged) });
+  }
+
+  /** Logs that a backup has failed, and returns the `problem` that describes it. */
+  logFailure(error: unknown, pauseMs: number): string {
+    const problem = `the backup to ${this.#context.storage.url} failed: ${messageOf(error)}`;
+    const at = this.#clock.now();
+    if (problem !== this.#warned.problem || at - this.#warned.at >= REPEAT_WARNING_MS) {
+      this.#context.log('warn', `${problem}. Next attempt in ${Math.round(pauseMs / 1_000)} s`);
+      this.#warned = { problem, at };
+    }
+    // The message includes the time of the failure, because it may be read after the cause was fixed.
+    const now = this.#clock.wallMs();
+    const [failedAt, nextAt] = [0, pauseMs].map((ms) => new Date(now + ms).toISOString());
+    return `${problem}. The failure was at ${failedAt}, and the next attempt is at ${nextAt}`;
+  }
+
+  /** Warns if this node's clock differs from the leader's, since point-in-time restores rely on its timestamps. */
+  compareClocks(askedAt: number, leaders: number): void {
+    // The leader read its clock at some time between `askedAt` and now.
+    const aheadMs = Math.max(0, askedAt - leaders) + Math.min(0, this.#clock.wallMs() - leaders);
+    const isOff = Math.abs(aheadMs) > CLOCK_SKEW_MS;
+    if (isOff && !this.#isClockOff) {
+      const seconds = Math.round(Math.abs(aheadMs) / 1_000);
+      this.#context.log(
+        'warn',
+        `the clock of this host is ${seconds} s ${aheadMs > 0 ? 'ahead of' : 'behind'} the leader's: synchronize both clocks, or a point-in-time restore (--at) may be off by that much`,
+      );
+    }
+    this.#isClockOff = isOff;
+  }
+}
