@@ -56,6 +56,16 @@ const NO_BACKUPS =
 const KEY_CHANGED =
   'the backup encryption key has changed, so a new backup is being made. Keep the old key until that backup is finished';
 
+/** Who is making a backup now, as far as this member knows. */
+type Maker =
+  | { readonly is: 'nobody' }
+  /** `lost` signals that another member has taken the backup over. */
+  | { readonly is: 'this member'; readonly period: number; readonly lost: AbortController }
+  /** `since` is when the heartbeat of its claim was last seen to advance. */
+  | { readonly is: 'another'; readonly claim: Claim; readonly since: number };
+
+const NOBODY: Maker = { is: 'nobody' };
+
 /**
  * Makes the scheduled backups of a cluster. Several members may run this task; one of them makes each backup. Its
  * activities run independently, so that a backup that takes hours, or a storage that hangs, does not hide a problem.
@@ -80,12 +90,11 @@ export class BackupTask {
   #isDestinationRecorded = false;
   readonly #abort = new AbortController();
   readonly #running: Promise<void>;
-  /** The backup that this node is making now, if any. `lost` signals that another member has taken that backup over. */
-  #inProgress: { readonly period: number; readonly lost: AbortController } | undefined;
   /** The newest backup of any member. */
   #last: LastBackup | undefined;
   /** This node's status, at most a tick old. */
   #status: NodeStatus | undefined;
+  /** Number of this member's attempts that have failed since the last backup was made. */
   #failures = 0;
   /** Whether the files of a backup that this member was making before its restart have been removed. */
   #isStagingClean = false;
@@ -93,8 +102,7 @@ export class BackupTask {
   #idleSince: number | undefined;
   /** Start time of the latest schedule period whose backup is known to be finished, in ms since 1970. */
   #donePeriod = 0;
-  /** The record of a backup that another member is making, and when its heartbeat was last seen to advance. */
-  #seen: { readonly claim: Claim; readonly since: number } | undefined;
+  #maker: Maker = NOBODY;
 
   constructor(options: BackupContext) {
     const { client, node, storage, schedule, platform } = options;
@@ -152,7 +160,7 @@ export class BackupTask {
         pauseMs = await this.#backUpIfDue(signal);
       } catch (error) {
         // If the cause is a missing leader, a member making a backup cannot send heartbeats either. Reset its timeout.
-        this.#seen = undefined;
+        this.#maker = NOBODY;
         if (!signal.aborted) this.#setProblem(this.#reporter.logFailure(error, pauseMs));
       }
       await this.#removeOld(signal);
@@ -186,7 +194,7 @@ export class BackupTask {
     // Check again soon if there is no database: a node that has just started has not loaded its databases yet.
     if (savedDatabases(status).length === 0) return PAUSE_MS;
     this.#reporter.eligibleSince ??= this.#clock.now();
-    if (!isAlone(status) && this.#seen === undefined) {
+    if (!isAlone(status) && this.#maker.is === 'nobody') {
       const rank = (status.role === 'leader' ? 2 : 0) + (this.#isLastOurs ? 0 : 1);
       await sleep(this.#clock, rank * STAGGER_MS, signal);
     }
@@ -215,10 +223,7 @@ export class BackupTask {
         taken = await this.#claims.take(extra, this.#staleClaim(status), signal, last.name);
       }
     }
-    if (taken.isOurs) {
-      this.#seen = undefined;
-      return await this.#make(taken, isExtra, signal);
-    }
+    if (taken.isOurs) return await this.#make(taken, isExtra, signal);
     this.#observeClaim(taken.claim);
     const isMade = taken.claim.state === 'done';
     if (isMade) {
@@ -255,7 +260,9 @@ export class BackupTask {
     const index = this.#unreplayable;
     // A replica that an entry does not fit stays before that entry until it is repaired.
     if (index <= this.#takenAfter || (this.#status?.applied ?? 0) < index) return false;
-    const manifest = await findManifest(this.#options.storage, newest, signal).catch(ignore('BACKUP_DAMAGED'));
+    const manifest = await findManifest(this.#options.storage, newest, signal).catch(
+      ignore('BACKUP_DAMAGED'),
+    );
     if (manifest === undefined || firstIndexOf(manifest) < index) return true;
     this.#takenAfter = index;
     return false;
@@ -332,12 +339,12 @@ export class BackupTask {
 
   /** Learns how far the log has come, and whether another member has made a backup outside the schedule. */
   async #askLeader(signal: AbortSignal): Promise<void> {
-    const [known, wasMaking] = [this.#last, this.#inProgress !== undefined];
+    const [known, wasMaking] = [this.#last, this.#maker.is === 'this member'];
     const askedAt = this.#clock.wallMs();
     const { last, index } = await this.#claims.state(signal);
     this.#log?.noteAcknowledged(index, askedAt);
     // The leader learns last of a backup that this member makes.
-    const isOutdated = wasMaking || this.#inProgress !== undefined || this.#last !== known;
+    const isOutdated = wasMaking || this.#maker.is === 'this member' || this.#last !== known;
     if (!isOutdated) this.#setLast(last);
   }
 
@@ -378,17 +385,18 @@ export class BackupTask {
   }
 
   #observeClaim(claim: Claim): void {
-    const { node, beat } = this.#seen?.claim ?? {};
-    if (claim.state !== 'running') this.#seen = undefined;
-    else if (claim.node !== node || claim.beat !== beat) {
-      this.#seen = { claim, since: this.#clock.now() };
+    const seen = this.#maker.is === 'another' ? this.#maker.claim : undefined;
+    if (claim.state !== 'running') this.#maker = NOBODY;
+    else if (claim.node !== seen?.node || claim.beat !== seen.beat) {
+      this.#maker = { is: 'another', claim, since: this.#clock.now() };
     }
   }
 
   /** Returns another member's claim if its heartbeats have stopped, or if it has left the cluster, as by a recovery. */
   #staleClaim({ members }: NodeStatus): Claim | undefined {
-    const { claim, since = 0 } = this.#seen ?? {};
-    const isMember = members.some(({ id }) => String(id) === claim?.node);
+    if (this.#maker.is !== 'another') return undefined;
+    const { claim, since } = this.#maker;
+    const isMember = members.some(({ id }) => String(id) === claim.node);
     return !isMember || this.#clock.now() - since > STALE_MS ? claim : undefined;
   }
 
@@ -397,7 +405,7 @@ export class BackupTask {
     const { storage } = this.#options;
     const lost = new AbortController();
     const signal = AbortSignal.any([closing, lost.signal]);
-    this.#inProgress = { period, lost };
+    this.#maker = { is: 'this member', period, lost };
     const startedAt = this.#clock.now();
     let made: Manifest;
     try {
@@ -411,7 +419,7 @@ export class BackupTask {
       const job = { ...taken, isExtra, supervisor: this.#log, confirm };
       made = earlier ?? (await makeBackup(this.#options, job, signal));
     } catch (error) {
-      this.#inProgress = undefined;
+      this.#maker = NOBODY;
       const tookMs = this.#clock.now() - startedAt;
       const reason: unknown = signal.aborted ? signal.reason : error;
       await this.#claims.failed(period, messageOf(reason), RELEASE_CLAIM_MS).catch(() => undefined);
@@ -432,7 +440,7 @@ export class BackupTask {
       this.#setLast((await this.#claims.state(closing)).last);
     };
     await this.#untilSuccessful(record, closing).catch(() => undefined);
-    this.#inProgress = undefined;
+    this.#maker = NOBODY;
     this.#failures = 0;
     // An extra backup has a period of its own, and follows a scheduled one that is done.
     if (period % this.#options.schedule.everyMs === 0) this.#donePeriod = period;
@@ -466,10 +474,10 @@ export class BackupTask {
 
   /** While this node makes a backup, sends a heartbeat so that no other member takes over. */
   async #heartbeat(): Promise<void> {
-    const making = this.#inProgress;
+    const maker = this.#maker;
     // If the heartbeat cannot be written, the backup continues: without a leader, no other member can take it over.
-    if (making !== undefined && !(await this.#claims.beat(making.period)))
-      making.lost.abort(takenOverError());
+    if (maker.is === 'this member' && !(await this.#claims.beat(maker.period)))
+      maker.lost.abort(takenOverError());
   }
 
   /** Checks with the leader, waiting for one if needed, that no other member has taken this node's backup over. */
