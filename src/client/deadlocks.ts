@@ -41,6 +41,8 @@ interface Callback {
   earlyWrites: number;
   /** Set once one of its held writes has failed. The others fail with this, since they would commit without that one. */
   refusal: QuorateError | undefined;
+  /** Whether its transaction was rolled back with `refusal`, because it went idle. */
+  wentIdle: boolean;
 }
 
 interface Request {
@@ -81,13 +83,14 @@ export class Deadlocks {
       expiresAt: Number.POSITIVE_INFINITY,
       earlyWrites: 0,
       refusal: undefined,
+      wentIdle: false,
     };
     const outer = enclosing.getStore()?.filter(isLive) ?? [];
     transaction.hasRunningCallback = true;
     try {
       // A query builder that the callback returns starts only when it is awaited, so that must happen in the context.
       const result = await enclosing.run([...outer, callback], async () => await run());
-      if (callback.refusal?.message === WENT_IDLE) throw callback.refusal;
+      if (callback.wentIdle) throw callback.refusal;
       return result;
     } finally {
       // The other branches of a failed `Promise.all` go on, so their writes must fail too. But not for long, since a
@@ -219,6 +222,7 @@ function failIfIdle(holder: Callback | undefined, heldAt: number): number {
   // A timer cannot wait for as long as the largest `idleMs`.
   if (leftMs > 0) return Math.min(leftMs, LIMITS.transactionIdleMs);
   holder.refusal = new QuorateError('TX_DEADLOCK', WENT_IDLE, { outcome: 'rolled-back' });
+  holder.wentIdle = true;
   holder.transaction.callEnded(holder.refusal);
   return 0;
 }

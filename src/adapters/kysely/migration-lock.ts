@@ -1,6 +1,7 @@
 import type { MigrationLockOptions } from 'kysely';
 import {
   databaseHandleOf,
+  hasLostLock,
   isTransient,
   type Lock,
   type Transactional,
@@ -59,7 +60,7 @@ export async function takeMigrationLock(
 }
 
 function explainLoss(cause: unknown): never {
-  if (!(cause instanceof QuorateError) || !cause.message.includes('LOCK_LOST')) throw cause;
+  if (!hasLostLock(cause)) throw cause;
   const text =
     'this instance did not renew the migration lock in time, so another instance has taken over the migrations';
   throw new QuorateError('MIGRATION_LOCK_LOST', text, { cause });

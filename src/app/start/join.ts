@@ -94,11 +94,11 @@ export function joinCluster(
           log('error', error.message, { code: error.code, id });
           return end(error);
         }
-        const reason = isAlone ? undefined : await explain(client.cluster, servers, error);
+        const why = isAlone ? undefined : await explain(client.cluster, servers, error);
         if (isStopped) return;
         // If the cluster has vanished, the peers bootstrap again, and log what they are waiting for.
-        if (reason !== NO_CLUSTER || bootstrap === undefined)
-          notice.log(waitingFor(reason, silent));
+        if (why?.hasNoCluster !== true || bootstrap === undefined)
+          notice.log(waitingFor(why?.reason, silent));
         await sleep(clock, RETRY_MS);
       }
     }
@@ -118,8 +118,8 @@ async function explain(
   cluster: Cluster,
   servers: readonly string[],
   error: unknown,
-): Promise<unknown> {
-  if (!(error instanceof QuorateError) || error.code !== 'TIMEOUT') return error;
+): Promise<{ readonly reason: unknown; readonly hasNoCluster?: boolean }> {
+  if (!(error instanceof QuorateError) || error.code !== 'TIMEOUT') return { reason: error };
   // `servers` may include this node's own address, so one of the answers may be its own.
   const replies = [...(await askAll(cluster, servers))];
   const answers = replies.map(([, answer]) => answer);
@@ -127,13 +127,14 @@ async function explain(
     answer.kind === 'none' ? `${address} (${answer.reason})` : [],
   );
   // Something accepts connections there, such as an HTTP port, but nothing says that a cluster has lost its leader.
-  if (silent.length === replies.length) return `no node answers at ${silent.join(', ')}`;
+  if (silent.length === replies.length)
+    return { reason: `no node answers at ${silent.join(', ')}` };
   const refused = answers.find((answer) => answer.kind === 'refused');
-  if (refused !== undefined) return new QuorateError('TLS_REFUSED', refused.reason);
+  if (refused !== undefined) return { reason: new QuorateError('TLS_REFUSED', refused.reason) };
   // C dqlite nodes do not report their members, so they are assumed to belong to a cluster.
   const isMember = answers.some(({ kind }) => kind === 'c') || newestMembers(answers).length > 0;
-  const isNew = !isMember && statusReportsOf(answers).length > 0;
-  return isNew ? NO_CLUSTER : NO_LEADER;
+  const hasNoCluster = !isMember && statusReportsOf(answers).length > 0;
+  return { reason: hasNoCluster ? NO_CLUSTER : NO_LEADER, hasNoCluster };
 }
 
 /**

@@ -74,7 +74,7 @@ function waitReporter(): (reasons: readonly string[]) => void {
     const now = performance.now();
     const next = new Map<string, number>();
     for (const reason of reasons) {
-      // A reason stays the same while its details in parentheses change.
+      // Members send a reason only as text. It stays the same while its details in parentheses change.
       const key = reason.replace(/\(.*\)/s, '');
       const due = dueAt.get(key) ?? now + NOTICE_DELAY_MS;
       if (now >= due) console.error(printable(`quorate: waiting: ${reason}`));

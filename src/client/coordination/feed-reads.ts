@@ -70,6 +70,7 @@ export class FeedReads {
   }
 }
 
+/** An older node sends no code of its own, only SQLite's text that the table or function is missing. */
 function asNotSupported(error: unknown): unknown {
   if (!(error instanceof QuorateError) || !error.message.includes('quorate_changes')) return error;
   const text =

@@ -4,6 +4,7 @@ import { explainOlderLeader } from './leader-up-to-3a6550a.ts';
 
 /** A statement that fails unless a lock is held with a given token. Parameters: the lock's name, and the token. */
 export const CHECK_LOCK = 'insert into __quorate_fence values (?, ?)';
+export const LOCK_LOST_TEXT = 'LOCK_LOST: the lock is not held any more';
 const MISSING = /no such table: (?:main\.)?__quorate_/;
 
 /**
@@ -42,4 +43,9 @@ export function isMissingInternalTable(error: unknown): boolean {
 export function isTransient(error: unknown): boolean {
   if (!(error instanceof QuorateError)) return false;
   return error.retryable || error.outcome === 'unknown' || error.code === 'TIMEOUT';
+}
+
+/** Whether `CHECK_LOCK` has failed. Its trigger, which older releases have stored too, can raise nothing but a text. */
+export function hasLostLock(error: unknown): error is QuorateError {
+  return error instanceof QuorateError && error.message.includes(LOCK_LOST_TEXT);
 }

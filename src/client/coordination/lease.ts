@@ -11,7 +11,12 @@ import type {
   Session,
 } from '../types/index.ts';
 import type { FeedStarts } from './feed-starts.ts';
-import { isMissingInternalTable, isTransient, withTables } from './internal-tables.ts';
+import {
+  isMissingInternalTable,
+  isTransient,
+  LOCK_LOST_TEXT,
+  withTables,
+} from './internal-tables.ts';
 import type { LogWatcher } from './log-watcher.ts';
 
 /** Interval in ms between the heartbeats by which a holder renews its lock. */
@@ -50,7 +55,6 @@ const USUAL_TIMING: LockTiming = {
   waiterRenewalMs: WAITER_RENEWAL_MS,
 };
 
-export const LOST = 'LOCK_LOST: the lock is not held any more';
 /**
  * The tables behind locks. A lock has a row in `__quorate_lock` only while it is held. Older builds of version 0.1.0
  * know only that table, and may take, renew and release locks concurrently with this build.
@@ -64,7 +68,7 @@ const TABLES = [
   // token. The failure stops the transaction of a holder that has lost its lock.
   `create trigger if not exists __quorate_fence_check instead of insert on __quorate_fence
   when not exists (select 1 from __quorate_lock where name = new.name and token = new.token)
-  begin select raise(abort, '${LOST}'); end`,
+  begin select raise(abort, '${LOCK_LOST_TEXT}'); end`,
   // The queue of instances that wait for a lock. Lower numbers are served first.
   `create table if not exists __quorate_lock_waiter (
     number integer primary key, name text not null, holder text not null unique, seen_ms integer not null

@@ -17,9 +17,9 @@ import type {
   Transaction,
   TransactionOptions,
 } from '../types/index.ts';
-import { CHECK_LOCK } from './internal-tables.ts';
+import { CHECK_LOCK, hasLostLock } from './internal-tables.ts';
 import { explainOlderLeader } from './leader-up-to-3a6550a.ts';
-import { Leases, LOST, type TakeOptions } from './lease.ts';
+import { Leases, type TakeOptions } from './lease.ts';
 
 /** How long closing a database waits for callbacks that hold locks, in ms. */
 const CLOSE_MS = 5_000;
@@ -211,8 +211,7 @@ class HeldLock implements Lock {
     try {
       return await write();
     } catch (error) {
-      if (!(error instanceof QuorateError) || !error.message.includes(LOST))
-        throw explainOlderLeader(error);
+      if (!hasLostLock(error)) throw explainOlderLeader(error);
       const reason = lost();
       this.lose(reason);
       // With an idempotency key, an earlier attempt may have been committed while the lock was still held.

@@ -8,7 +8,7 @@ import { CsvReader, type CsvRow } from '../csv/csv-reader.ts';
 import { danglingRow } from '../csv/dangling-row.ts';
 import { type CellRules, RowWriter } from '../csv/row-writer.ts';
 import { declaredSeparator, hasBlanks, separatorOf } from '../csv/separator.ts';
-import { decodedText, encodingOf } from '../input/encoding.ts';
+import { decodedText, encodingOf, UndecodableFile } from '../input/encoding.ts';
 import {
   describeKey,
   isForeignKeyViolation,
@@ -194,7 +194,7 @@ async function store(
 
 function notImported(error: unknown, path: string): unknown {
   if (!(error instanceof QuorateError)) return unreadable(path, error) ?? error;
-  const where = error.message.startsWith(path) ? '' : `${path} `;
+  const where = error instanceof UndecodableFile ? '' : `${path} `;
   const { outcome, retryable } = error;
   const message = `${where}${error.message}${outcome === 'unknown' ? '' : '; nothing was imported'}`;
   return new QuorateError(error.code, message, { outcome, retryable, cause: error });

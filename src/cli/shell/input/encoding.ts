@@ -19,6 +19,13 @@ export interface TextOptions {
   readonly encoding: string | undefined;
 }
 
+/** An error whose message begins with the file's name. */
+export class UndecodableFile extends QuorateError {
+  constructor(message: string) {
+    super('TEXT_UNREADABLE', message);
+  }
+}
+
 /** Returns the canonical name of an encoding. Throws UsageError. */
 export function encodingOf(name: string): string {
   try {
@@ -56,10 +63,7 @@ export async function* decodedText(
       return text;
     } catch {
       if (decoder.encoding === 'utf-8') throw notUtf8(bytes, name, line, column);
-      throw new QuorateError(
-        'TEXT_UNREADABLE',
-        `${name} line ${line} is not valid ${decoder.encoding}`,
-      );
+      throw new UndecodableFile(`${name} line ${line} is not valid ${decoder.encoding}`);
     }
   };
   // Buffer the first chunks until there are enough bytes to detect the encoding.
@@ -86,8 +90,7 @@ function notUtf8(bytes: Uint8Array, name: string, first: number, column: number)
   const bad = Buffer.from(lines[at], 'latin1');
   const character = (at === 0 ? column : 0) + Math.max(0, bad.toString().indexOf('\ufffd')) + 1;
   const shown = new TextDecoder('windows-1252').decode(bad).trim().slice(0, SHOWN_LENGTH);
-  return new QuorateError(
-    'TEXT_UNREADABLE',
+  return new UndecodableFile(
     `${name} line ${first + at} is not valid UTF-8 at character ${character}. Read as Windows-1252, the line is "${shown}". If that looks right, pass --encoding windows-1252 (or type .encoding windows-1252 in the shell). Otherwise specify the correct encoding, or save the file as UTF-8`,
   );
 }
@@ -97,11 +100,10 @@ function refuseOtherFiles(head: Uint8Array, name: string): void {
   if (typeof kind === 'object') {
     const command = shellCommand`${kind.command.split(' ')} ${name} | quorate shell …`;
     const message = `${name} is compressed with ${kind.name}. To load it, run: ${command}`;
-    throw new QuorateError('TEXT_UNREADABLE', message);
+    throw new UndecodableFile(message);
   }
   if (kind === 'database') {
-    throw new QuorateError(
-      'TEXT_UNREADABLE',
+    throw new UndecodableFile(
       `${name} is a SQLite database, not a text file. Load it as a whole with quorate restore, or add its tables to this database with: sqlite3 FILE .dump | quorate shell …`,
     );
   }

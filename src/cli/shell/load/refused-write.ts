@@ -116,6 +116,7 @@ async function columnAtFault(
     );
     return key && `the column ${key.name} is an INTEGER PRIMARY KEY, which accepts only integers`;
   }
+  // Vector errors have libSQL's texts and general codes, so every release tells them apart only by the text.
   if (error.message.startsWith('vector')) return await vectorColumns(connection, table);
   if (!isForeignKeyViolation(error)) return undefined;
   const before = await violatedForeignKeys(connection, table);

@@ -174,6 +174,7 @@ export class VectorSearch {
     try {
       this.#advance(cursor);
     } catch (error) {
+      // Of a function's error, SQLite passes on only the text.
       if (!(error instanceof SqlError) || !error.message.startsWith('vector_distance:'))
         throw error;
       // Older versions could store a vector of another length. Skipping its row would hide the row silently.

@@ -25,7 +25,10 @@ export function actOf({ database, work }: NodeRequest): Act | undefined {
   return database === TOKENS_DATABASE ? tokenAct(work) : undefined;
 }
 
-/** Clients send a batch that creates the table, and then adds or removes the token that its first parameter names. */
+/**
+ * Clients of all releases send only SQL, so the act is read from it: a batch that creates the table, and then adds or
+ * removes the token that its first parameter names. A field that named the act could differ from what the batch does.
+ */
 function tokenAct(work: NodeRequest['work']): Act {
   if (work.action !== 'batch' || work.statements.runs.length !== 2) return TOKENS_CHANGED;
   const { runs, parameters } = work.statements;
