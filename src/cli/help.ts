@@ -1,5 +1,4 @@
-import type { Options } from '../settings/index.ts';
-import { bareUnitNote, KINDS, type Quantity } from '../settings/index.ts';
+import { bareUnitNote, KINDS, type Options, type Quantity } from '../settings/index.ts';
 import type { Command, OptionGroup } from './command.ts';
 import { type Row, wrapExample, wrapTable, wrapText, wrapUsage } from './terminal/line-wrapping.ts';
 

@@ -1,10 +1,10 @@
-import type { LockReason } from '../common/base/index.ts';
 import {
   type Clock,
   codeOf,
   type Deadlines,
   type Expiring,
   isError,
+  type LockReason,
   onAbort,
   QuorateError,
   raceAgainst,

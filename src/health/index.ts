@@ -1,7 +1,7 @@
 export { type AskStarting, askAll, askMembers, askNode } from './ask.ts';
 export type { MemberHealth } from './availability.ts';
 export { assessCluster, type ClusterHealth } from './health.ts';
-export { diagnoseLeaderless, type LeaderlessDiagnosis } from './leaderless.ts';
+export { diagnoseLeaderless } from './leaderless.ts';
 export { memberFacts } from './member-facts.ts';
 export { nodeReadiness } from './node-readiness.ts';
 export { resourceWarnings } from './resource-warnings.ts';

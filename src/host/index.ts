@@ -1,10 +1,8 @@
 export {
   directoryAddress,
   type Identity,
-  INFO,
   readIdentity,
   readText,
-  removeText,
   replaceText,
   writeIdentity,
 } from './identity.ts';

@@ -1,12 +1,10 @@
 import { type Args, ExactValues, withContext } from '../../client/index.ts';
-import { QuorateError, type Value } from '../../common/base/index.ts';
+import { isPlainObject, QuorateError, type Value } from '../../common/base/index.ts';
 import { processTimeZone } from '../../common/platform/index.ts';
 import { parameterNames } from '../../common/sql/index.ts';
 import { type Parameters, toArguments } from './values.ts';
 
 /* Parameters as `better-sqlite3` and libSQL take and bind them. */
-
-type Named = Readonly<Record<string, unknown>>;
 
 /** Returns the client's arguments. With `driverDefaults`, every number is a REAL, and NaN is NULL. */
 export function boundArguments(sql: string, values: Parameters, driverDefaults = false): Args {
@@ -27,7 +25,7 @@ export function inOwnTimeZone<T extends object>(carrier: T): T {
  * the parameters without a name, and one plain object all others. Throws PARAMETERS if it lacks a name.
  */
 export function spreadParameters(sql: string, args: readonly unknown[]): unknown[] {
-  const named = args.find(isNamed);
+  const named = args.find(isPlainObject);
   const unnamed = (named === undefined ? args : args.filter((arg) => arg !== named)).flat();
   if (named === undefined) return unnamed;
   const values = parameterNames(sql).map((name, at) => {
@@ -39,10 +37,4 @@ export function spreadParameters(sql: string, args: readonly unknown[]): unknown
   });
   // The leader refuses surplus values.
   return [...values, ...unnamed];
-}
-
-function isNamed(value: unknown): value is Named {
-  if (typeof value !== 'object' || value === null) return false;
-  const prototype: unknown = Object.getPrototypeOf(value);
-  return prototype === null || Object.getPrototypeOf(prototype) === null;
 }

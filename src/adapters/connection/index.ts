@@ -1,6 +1,5 @@
 export {
   AdapterConnection,
-  type AdapterTarget,
   type ConnectionSettings,
   type ExecuteOptions,
   isStreamable,

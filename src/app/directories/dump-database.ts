@@ -9,8 +9,7 @@ import {
   printable,
   QuorateError,
 } from '../../common/base/index.ts';
-import type { DirectoryOptions } from '../../common/platform/index.ts';
-import { checkAborted, directoryUser } from '../../common/platform/index.ts';
+import { checkAborted, type DirectoryOptions, directoryUser } from '../../common/platform/index.ts';
 import {
   type DirectoryContent,
   databaseImages,

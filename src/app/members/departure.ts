@@ -1,5 +1,5 @@
 import type { Cluster } from '../../client/index.ts';
-import { type Member, type Role, withResolvers } from '../../common/base/index.ts';
+import { type Member, type Role, waitAtMost } from '../../common/base/index.ts';
 import { systemClock } from '../../common/platform/index.ts';
 import { handoverRole, type Node, type RoleChange } from '../../core/node/index.ts';
 import { probeMembers } from './probe.ts';
@@ -30,10 +30,8 @@ export interface Departing extends Grace {
  * regardless, and the cluster recovers as after a crash. Never rejects.
  */
 export async function depart(departing: Departing): Promise<void> {
-  const late = withResolvers<void>();
-  const timer = systemClock.after(DEPARTURE_MS, late.resolve);
-  await Promise.race([handOver(departing).catch(() => undefined), late.promise]);
-  timer.cancel();
+  const handedOver = handOver(departing).catch(() => undefined);
+  await waitAtMost(systemClock, DEPARTURE_MS, handedOver);
 }
 
 async function handOver(departing: Departing): Promise<void> {

@@ -3,8 +3,7 @@ import { MessageChannel, type MessagePort, parentPort, workerData } from 'node:w
 import { isError, type LogIndex, must, withResolvers } from '../../common/base/index.ts';
 import { setTimeout, startFileThread } from '../../common/platform/index.ts';
 import type { NodeEvent, ReadQuestion } from '../../core/node/index.ts';
-import type { Identity } from '../../host/index.ts';
-import { type SqliteSettings, sqliteSettings } from '../../host/index.ts';
+import { type Identity, type SqliteSettings, sqliteSettings } from '../../host/index.ts';
 import { SharedFreshness } from '../in-process/shared-freshness.ts';
 import { recordingLogger } from '../logging.ts';
 import type { LogRecord } from '../options.ts';

@@ -10,8 +10,7 @@ import {
 import { sleep } from '../../common/platform/index.ts';
 import type { Node, NodePlatform, PeerBootstrap } from '../../core/node/index.ts';
 import { askAll, newestMembers, statusReportsOf } from '../../health/index.ts';
-import type { Identity } from '../../host/index.ts';
-import { clearFlag, readFlags, setFlag } from '../../host/index.ts';
+import { clearFlag, type Identity, readFlags, setFlag } from '../../host/index.ts';
 import { FormerMember, JoinRefused } from './former-member.ts';
 import { whyUnreachable } from './unreachable-servers.ts';
 

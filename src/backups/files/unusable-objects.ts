@@ -1,4 +1,4 @@
-import { must, PAGE_SIZE_BYTES, QuorateError, utf8 } from '../../common/base/index.ts';
+import { firstFew, must, PAGE_SIZE_BYTES, QuorateError, utf8 } from '../../common/base/index.ts';
 import { classify, foldCase, quoteIdentifier } from '../../common/sql/index.ts';
 import type { Connection, Engine } from '../../core/engine/index.ts';
 import { PageStore, RESERVED_BYTES_AT, SlotArena, TreePage } from '../../core/pages/index.ts';
@@ -38,11 +38,9 @@ export function refuseUnusableObjects(files: readonly DatabaseFile[]): void {
     const store = schemaStore(file);
     const found = withEngine((engine) => unusableObjects(engine, store));
     if (found.length === 0) continue;
-    const description = found.slice(0, LISTED_MAX).join('; ');
-    const more = found.length > LISTED_MAX ? `; and ${found.length - LISTED_MAX} more` : '';
     throw new QuorateError(
       'SCHEMA_UNUSABLE',
-      `${file.path} has schema objects that this build of SQLite cannot run: ${description}${more}. Change or drop them in a copy of the file (fts5 replaces fts3 and fts4), or restore them anyway (allowUnusable, --allow-unusable), in which case they fail when they are used`,
+      `${file.path} has schema objects that this build of SQLite cannot run: ${firstFew(found, LISTED_MAX)}. Change or drop them in a copy of the file (fts5 replaces fts3 and fts4), or restore them anyway (allowUnusable, --allow-unusable), in which case they fail when they are used`,
     );
   }
 }

@@ -11,10 +11,10 @@ import {
   removeFolder,
   SystemRandom,
 } from '../../common/platform/index.ts';
-import type { Identity } from '../../host/index.ts';
 import {
   checkReachable,
   diskFailure,
+  type Identity,
   IGNORE_FILE,
   LockedDisk,
   openDirectory,

@@ -1,7 +1,6 @@
 import { type InspectedDirectory, inspectDirectory } from '../../app/index.ts';
 import { PAGE_SIZE_BYTES, printable, sizeText } from '../../common/base/index.ts';
-import type { CommandInput } from '../../settings/index.ts';
-import { KEY_FILE_OPTION, keyFileOf } from '../../settings/index.ts';
+import { type CommandInput, KEY_FILE_OPTION, keyFileOf } from '../../settings/index.ts';
 import type { Command } from '../command.ts';
 import { formatTable } from '../tables/format-table.ts';
 import { printResult } from '../terminal/output.ts';

@@ -1,9 +1,9 @@
-import type { LockReason } from '../../common/base/index.ts';
 import {
   DecodeError,
   type Expiring,
   isBytes,
   LIMITS,
+  type LockReason,
   type LogIndex,
   logIndex,
   must,

@@ -46,7 +46,7 @@ export interface RestoreRequest extends RestoreGoal, Pick<CopyOptions, 'signal' 
 interface RestoreCaller {
   readonly context: { readonly dispatcher: Pick<Dispatcher, 'run'> };
   readonly position: { saw(index: LogIndex): void };
-  begin(options: CallOptions, timeoutMs?: number): Call;
+  begin(options: CallOptions): Call;
   finish(call: Call): void;
 }
 

@@ -138,8 +138,10 @@ export function rowFactory(columns: readonly string[], form: RowForm): RowFactor
 /** The prototypes of all result rows, so that `isRow` can recognise a row without a marker property. */
 const prototypes = new WeakSet<object>();
 
-export function isRow(value: object): boolean {
-  return prototypes.has(Object.getPrototypeOf(value));
+export function isRow(value: unknown): boolean {
+  return (
+    typeof value === 'object' && value !== null && prototypes.has(Object.getPrototypeOf(value))
+  );
 }
 
 /**

@@ -3,6 +3,7 @@ import {
   isBlobParameter,
   isDate,
   isInt64,
+  isPlainObject,
   QuorateError,
   type Value,
 } from '../../common/base/index.ts';
@@ -104,7 +105,7 @@ export function toParameters(args: Args | undefined, dates?: DateFormat): Extens
     if (exact) return { kind: 'positional', values, exact };
     return { kind: 'positional', values };
   }
-  if (!isPlainObject(args)) {
+  if (!isPlainObject(args) && !isRow(args)) {
     throw invalidArgument(
       `the SQL parameters are of type ${describeType(args)}; pass an array (even for a single value), or a plain object for named parameters`,
     );
@@ -114,16 +115,6 @@ export function toParameters(args: Args | undefined, dates?: DateFormat): Extens
     toValue(value, name, dates),
   ]);
   return context ? { kind: 'named', values, context } : { kind: 'named', values };
-}
-
-/**
- * Whether a value can hold named parameters: an object literal, also from another realm (`node:vm`, some test runners),
- * an object without a prototype, or a result row.
- */
-function isPlainObject(value: unknown): boolean {
-  if (typeof value !== 'object' || value === null) return false;
-  const prototype: unknown = Object.getPrototypeOf(value);
-  return prototype === null || Object.getPrototypeOf(prototype) === null || isRow(value);
 }
 
 /**

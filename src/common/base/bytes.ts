@@ -6,7 +6,7 @@ export class DecodeError extends QuorateError {
     super('MALFORMED', message);
   }
 
-  /** Without this override, the inherited `instanceof` check would accept every QuorateError as a DecodeError. */
+  /** Any QuorateError with the code MALFORMED counts, whoever has made it. */
   static override [Symbol.hasInstance](value: unknown): boolean {
     return value instanceof QuorateError && value.code === 'MALFORMED';
   }
@@ -337,4 +337,14 @@ export function utf8(text: string): Uint8Array {
 /** Text of UTF-8 bytes. An initial U+FEFF is kept (W7), and invalid sequences become U+FFFD. */
 export function fromUtf8(bytes: Uint8Array): string {
   return decoder.decode(bytes);
+}
+
+export function viewOf({ buffer, byteOffset, length }: Uint8Array): DataView {
+  return new DataView(buffer, byteOffset, length);
+}
+
+export function totalLength(chunks: readonly Uint8Array[]): number {
+  let length = 0;
+  for (const chunk of chunks) length += chunk.length;
+  return length;
 }

@@ -1,5 +1,4 @@
-import type { Clock, Logger } from '../base/index.ts';
-import { sizeText } from '../base/index.ts';
+import { type Clock, type Logger, sizeText } from '../base/index.ts';
 import type { WorkProgress } from './public.ts';
 
 /** Shortest interval between log messages about progress, in ms. Work that ends sooner is not logged. */

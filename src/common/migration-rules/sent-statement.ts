@@ -1,4 +1,4 @@
-import { shortened } from '../base/index.ts';
+import { firstFew, shortened } from '../base/index.ts';
 
 /** An SQL statement that a release of the application sent recently, with its values blanked (`statementShape`). */
 export interface SentStatement {
@@ -30,7 +30,7 @@ const MINUTE_MS = 60 * SECOND_MS;
 
 /** Says which release sends which statement, and why it does not work after the migration. */
 export function brokenText(migration: string, broken: readonly BrokenStatement[]): string {
-  const told = broken.slice(0, STATEMENTS_SHOWN).map((statement) => {
+  return firstFew(broken, STATEMENTS_SHOWN, (statement) => {
     const { sql, release, by, ageMs, reason } = statement;
     const who = release === '' ? 'an older instance' : `release ${release}`;
     if (statement.isHidden)
@@ -38,8 +38,6 @@ export function brokenText(migration: string, broken: readonly BrokenStatement[]
     const text = shortened(sql, CHARACTERS_SHOWN);
     return `${who} runs \`${text}\` (last seen ${agoText(ageMs)} on ${by}); after ${migration}, ${reason}`;
   });
-  const more = broken.length - told.length;
-  return told.join('; ') + (more > 0 ? `; and ${more} more` : '');
 }
 
 function agoText(ms: number): string {

@@ -5,8 +5,7 @@ import { find, findOutside, isAt, nameAt, partsIn, partsOf, type Word } from './
  * the spelling of the name that the statement replaces.
  */
 export type Change =
-  /** CREATE TABLE. `definition` holds the tokens after the table's name. */
-  | To<'create-table', { definition: readonly Word[] }>
+  | To<'create-table'>
   /** CREATE INDEX or CREATE TRIGGER. For an index, `columns` lists the indexed columns. */
   | To<'create-object', CreatedObject>
   | { readonly kind: 'drop-object'; readonly name: string }
@@ -101,10 +100,10 @@ function creation(words: readonly Word[]): Change {
     return { kind: 'create-object', object: 'trigger', name, table, columns: [] };
   }
   const at = ['virtual', 'temp', 'temporary'].some((word) => isAt(words, 1, word)) ? 2 : 1;
-  const { name, end } = nameAt(words, at + 1);
+  const { name } = nameAt(words, at + 1);
   if (isAt(words, at, 'view')) return { kind: 'create-view', name };
   if (!isAt(words, at, 'table')) return OTHER;
-  return { kind: 'create-table', table: name, definition: words.slice(end) };
+  return { kind: 'create-table', table: name };
 }
 
 /** Returns the first word of each item in the parenthesized list at `at`, such as the columns of an index. */

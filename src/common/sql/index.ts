@@ -19,7 +19,7 @@ export * from './quote.ts';
 export * from './quoted-strings.ts';
 export * from './renames.ts';
 export * from './row-log.ts';
-export type { Pragma, StatementKind, Target, TransactionControl } from './statement-head.ts';
+export type { Pragma, StatementKind, TransactionControl } from './statement-head.ts';
 export * from './statement-reader.ts';
 export * from './statement-shape.ts';
 export * from './statements.ts';

@@ -1,4 +1,4 @@
-export { DurableLog, type LogStatistics, type SnapshotWriter } from './durable-log.ts';
+export { DurableLog, type SnapshotWriter } from './durable-log.ts';
 export {
   type DirectoryListing,
   type SnapshotFile,
@@ -29,14 +29,11 @@ export type { PageFile } from './snapshots/page-file.ts';
 export {
   loadSnapshotInfo,
   openSnapshotContent,
-  type SnapshotContent,
   type SnapshotSink,
-  type StoredSnapshot,
 } from './snapshots/snapshot-reader.ts';
 export { loadClusterName, storeClusterName } from './state-files/cluster-file.ts';
 export {
   COMMIT_FILE,
-  type CommittedEntry,
   type CommittedPosition,
   isCommitted,
 } from './state-files/commit-file.ts';

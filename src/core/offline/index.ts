@@ -6,7 +6,7 @@ export {
   readRuns,
   removeLog,
 } from '../log/index.ts';
-export { databaseImages, type PageChunk } from './database-images.ts';
+export { databaseImages } from './database-images.ts';
 export { LogApplier } from './log-applier.ts';
 export { ScratchSpace } from './overlay.ts';
 export {
@@ -16,6 +16,6 @@ export {
   missingText,
   readDirectory,
 } from './read-directory.ts';
-export { type RebuildOptions, rebuildCluster } from './rebuild-cluster.ts';
+export { rebuildCluster } from './rebuild-cluster.ts';
 export { type DirectoryOwner, type DirectoryReport, inspectDirectory } from './report.ts';
 export { newestSurvivor, refused, type Survivor } from './survivors.ts';

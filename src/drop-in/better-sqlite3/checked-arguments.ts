@@ -1,4 +1,4 @@
-import { isInt64, type Value } from '../../common/base/index.ts';
+import { isInt64, isPlainObject, type Value } from '../../common/base/index.ts';
 import { bytesOf } from '../bridge/index.ts';
 
 /* Checks of arguments. The messages are those of the package, because programs and their tests match them. */
@@ -60,7 +60,7 @@ export function boundValues(
   for (const arg of args) {
     if (Array.isArray(arg)) for (const value of arg) bindNext(value);
     else if (Object(arg) !== arg || ArrayBuffer.isView(arg)) bindNext(arg);
-    else if (isPlain(arg)) {
+    else if (isPlainObject(arg)) {
       if (hasObject)
         throw new TypeError('You cannot specify named parameters in two different objects');
       hasObject = true;
@@ -85,11 +85,6 @@ function bindNamed(names: readonly (string | undefined)[], from: Options, values
     count++;
   }
   return count;
-}
-
-function isPlain(value: unknown): value is Options {
-  const prototype: unknown = Object.getPrototypeOf(value);
-  return prototype === null || Object.getPrototypeOf(prototype) === null;
 }
 
 function toValue(value: unknown): Value {

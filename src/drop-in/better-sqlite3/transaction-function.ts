@@ -9,22 +9,28 @@ const BEGIN = {
   exclusive: 'BEGIN EXCLUSIVE',
 } as const;
 
-/** Returns the result of `database.transaction(run)`: a function for each mode, each with all others as properties. */
 export function transactionOf<Args extends unknown[], Result>(
   database: Database,
   handle: Handle,
   run: (...args: Args) => Result,
 ): Transaction<Args, Result> {
+  return withModes(database, (begin) => {
+    return function variant(this: unknown, ...args: Args): Result {
+      return within(handle, begin, () => Reflect.apply(run, this, args));
+    };
+  }) as Transaction<Args, Result>;
+}
+
+/** Returns the result of `database.transaction(run)`: a function for each mode, each with all others as properties. */
+export function withModes<F>(database: object, variantFor: (begin: string) => F): F {
   const properties: PropertyDescriptorMap = { database: { value: database, enumerable: true } };
   const variants = Object.entries(BEGIN).map(([mode, begin]) => {
-    function variant(this: unknown, ...args: Args): Result {
-      return within(handle, begin, () => Reflect.apply(run, this, args));
-    }
+    const variant = variantFor(begin);
     properties[mode] = { value: variant };
     return variant;
   });
   for (const variant of variants) Object.defineProperties(variant, properties);
-  return variants[0] as Transaction<Args, Result>;
+  return variants[0];
 }
 
 /** `run` is never repeated, not even after a failover, since it may have effects outside the database. */

@@ -1,5 +1,6 @@
 import { classify, foldCase, piecesOf, splitStatements } from '../../common/sql/index.ts';
 import { checkString } from '../better-sqlite3/checked-arguments.ts';
+import { withModes } from '../better-sqlite3/transaction-function.ts';
 import { fileOf, refusal, SyncConnection } from '../bridge/index.ts';
 import { notSupported, SqliteError, sqliteErrorOf } from './libsql-errors.ts';
 import { checkOpen, LibsqlStatement } from './libsql-statement.ts';
@@ -16,12 +17,6 @@ const CACHE_SIZE = -2_000;
 const REMOTE = /^(?:libsql|https?):\/\//;
 /** The pragmas and URI parameters that give libSQL a key. SQLite would ignore them, and leave the data unencrypted. */
 const KEY = /^(?:hex|text)?(?:re)?key$/;
-const BEGIN = {
-  default: 'BEGIN',
-  deferred: 'BEGIN DEFERRED',
-  immediate: 'BEGIN IMMEDIATE',
-  exclusive: 'BEGIN EXCLUSIVE',
-} as const;
 
 /** Returns the file that the constructor's first argument names; undefined for a remote database, or one in memory. */
 export function pathOf(given: unknown): string | undefined {
@@ -96,14 +91,9 @@ export class LibsqlDatabase {
   /** Unlike in better-sqlite3, transactions do not nest. `run` is never repeated, not even after a failover. */
   transaction(run: (...args: unknown[]) => unknown): unknown {
     if (typeof run !== 'function') throw new TypeError('Expected first argument to be a function');
-    const properties: PropertyDescriptorMap = { database: { value: this, enumerable: true } };
-    const variants = Object.entries(BEGIN).map(([mode, begin]) => {
-      const variant = (...args: unknown[]): unknown => this.#within(begin, () => run(...args));
-      properties[mode] = { value: variant };
-      return variant;
+    return withModes(this, (begin) => {
+      return (...args: unknown[]): unknown => this.#within(begin, () => run(...args));
     });
-    for (const variant of variants) Object.defineProperties(variant, properties);
-    return variants[0];
   }
 
   #within(begin: string, run: () => unknown): unknown {

@@ -1,7 +1,6 @@
 import type { RawData, WebSocket } from 'ws';
 import { LIMITS, must, QuorateError, type Timer } from '../../common/base/index.ts';
-import type { Rights } from '../../common/rights/index.ts';
-import { MemoryReservation } from '../../common/rights/index.ts';
+import { MemoryReservation, type Rights } from '../../common/rights/index.ts';
 import type { HttpContext } from '../http-context.ts';
 import { BUFFERS_FULL, HttpError } from '../http-error.ts';
 import { piecesOf } from '../pieces.ts';

@@ -7,7 +7,7 @@ import type {
   PlainRow,
   Transaction,
 } from '../../client/index.ts';
-import { type Member, QuorateError } from '../../common/base/index.ts';
+import { firstFew, type Member, QuorateError } from '../../common/base/index.ts';
 import { DRIFTED, type SchemaTables, TABLES_EXIST } from '../../common/migration-rules/index.ts';
 import type { Migrations } from '../define.ts';
 import { type HistoryRow, historyOf } from '../recorded.ts';
@@ -124,7 +124,7 @@ function declaredText(migrations: Migrations, applied: readonly HistoryRow[]): s
   const { program } = migrations.asRecorded(applied);
   const open = program.manifest.entries.filter(({ name }) => !names.has(name));
   if (open.length === 0) return 'the declared migrations match the applied ones';
-  return `the applied migrations are unchanged; pending: ${shown(open.map(({ name }) => name))}`;
+  return `the applied migrations are unchanged; pending: ${firstFew(open, SHOWN, ({ name }) => name)}`;
 }
 
 function finding(
@@ -135,12 +135,7 @@ function finding(
   commands: Finding['commands'] = [],
 ): Finding {
   const ok = problems.length === 0;
-  return { check, ok, subject, text: ok ? fine : shown(problems), commands };
-}
-
-function shown(problems: readonly string[]): string {
-  const more = problems.length - SHOWN;
-  return `${problems.slice(0, SHOWN).join('; ')}${more > 0 ? `; and ${more} more` : ''}`;
+  return { check, ok, subject, text: ok ? fine : firstFew(problems, SHOWN), commands };
 }
 
 function drift({ isDrifted }: SchemaTables): Finding {

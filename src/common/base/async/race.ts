@@ -1,3 +1,5 @@
+import type { Clock } from '../interfaces/clock.ts';
+
 /** The races that wait for each promise. An entry goes when its promise settles. */
 const races = new WeakMap<Promise<unknown>, Set<() => void>>();
 
@@ -23,4 +25,15 @@ function watch(lasting: Promise<unknown>): Set<() => void> {
   races.set(lasting, waiting);
   lasting.then(notify, notify);
   return waiting;
+}
+
+/** Waits for `work`, which must not reject, but no longer than `limitMs`. The work itself goes on. */
+export function waitAtMost(clock: Clock, limitMs: number, work: Promise<unknown>): Promise<void> {
+  return new Promise((resolve) => {
+    const timer = clock.after(limitMs, resolve);
+    void work.then(() => {
+      timer.cancel();
+      resolve();
+    });
+  });
 }

@@ -7,3 +7,13 @@ export function namesText(names: readonly string[]): string {
   if (rest <= 1) return names.join(', ');
   return `${names.slice(0, SHOWN).join(', ')} and ${rest} more`;
 }
+
+/** Joins the first `shown` items for a message, and counts the rest. */
+export function firstFew<T>(
+  items: readonly T[],
+  shown: number,
+  format: (item: T) => string = String,
+): string {
+  const more = items.length > shown ? `; and ${items.length - shown} more` : '';
+  return items.slice(0, shown).map(format).join('; ') + more;
+}

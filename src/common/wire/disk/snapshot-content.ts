@@ -7,6 +7,7 @@ import {
   PAGE_SIZE_BYTES,
   pad8,
   utf8,
+  viewOf,
 } from '../../base/index.ts';
 import { type FieldParser, ParsedStream } from '../field-stream.ts';
 import { encodeField, format, INTEGER, struct } from '../message-table.ts';
@@ -163,8 +164,4 @@ function* databaseName(): FieldParser<string> {
     if (word.includes(0)) return readDatabaseName(new ByteReader(name.subarray(0, at + 8)));
   }
   throw new DecodeError('a database name in the snapshot is too long');
-}
-
-function viewOf({ buffer, byteOffset, length }: Uint8Array): DataView {
-  return new DataView(buffer, byteOffset, length);
 }

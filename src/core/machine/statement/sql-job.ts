@@ -9,8 +9,7 @@ import {
   type Timer,
   utf8,
 } from '../../../common/base/index.ts';
-import type { Classification } from '../../../common/sql/index.ts';
-import { classify } from '../../../common/sql/index.ts';
+import { type Classification, classify } from '../../../common/sql/index.ts';
 import type { LentVersion } from '../../../common/wire/index.ts';
 import type { Connection, SessionCounters, Statement } from '../../engine/index.ts';
 import type {

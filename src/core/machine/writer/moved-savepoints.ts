@@ -1,6 +1,5 @@
 import { must, QuorateError } from '../../../common/base/index.ts';
-import type { Connection } from '../../engine/index.ts';
-import { InternalSql } from '../../engine/index.ts';
+import { type Connection, InternalSql } from '../../engine/index.ts';
 import type { MovedSavepoint } from '../messages.ts';
 import { resultOfControl } from '../statement/sql-job.ts';
 import { beginWithPages } from './moved-pages.ts';

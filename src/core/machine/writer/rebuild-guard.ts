@@ -6,8 +6,7 @@ import {
   quoteIdentifier,
   REFERRING_TABLES,
 } from '../../../common/sql/index.ts';
-import type { Connection, Statement } from '../../engine/index.ts';
-import { InternalSql } from '../../engine/index.ts';
+import { type Connection, InternalSql, type Statement } from '../../engine/index.ts';
 import type { WriterSession } from './writer-session.ts';
 
 /**

@@ -5,6 +5,7 @@ import {
   DiskLayer,
   type FileInfo,
   type OpenMode,
+  totalLength,
 } from '../../../common/base/index.ts';
 
 /** An operation counts as waiting only after the time that its bytes take at this rate, that of a poor SD card. */
@@ -79,9 +80,10 @@ export class WatchedDisk extends DiskLayer {
     };
     return {
       read: (offset, target) => this.#watch(file.read(offset, target), queue, target.length),
-      write: (offset, chunks) => cached(file.write(offset, chunks), sizeOf(chunks)),
+      write: (offset, chunks) => cached(file.write(offset, chunks), totalLength(chunks)),
       allocate: (sizeBytes) => cached(file.allocate(sizeBytes), sizeBytes),
-      writeDurable: (offset, chunks) => durable(file.writeDurable(offset, chunks), sizeOf(chunks)),
+      writeDurable: (offset, chunks) =>
+        durable(file.writeDurable(offset, chunks), totalLength(chunks)),
       sync: () => durable(file.sync(), 0),
       truncate: (sizeBytes) => this.#watch(file.truncate(sizeBytes), queue),
       close: () => this.#watch(file.close(), queue),
@@ -105,10 +107,4 @@ export class WatchedDisk extends DiskLayer {
 
 function emptyQueue(): Queue {
   return { sizes: [], since: 0 };
-}
-
-function sizeOf(chunks: readonly Uint8Array[]): number {
-  let bytes = 0;
-  for (const { length } of chunks) bytes += length;
-  return bytes;
 }

@@ -7,6 +7,7 @@ import {
   type NodeId,
   sameAddress,
   type Timer,
+  totalLength,
 } from '../../../common/base/index.ts';
 import {
   encodeRaftMessage,
@@ -214,11 +215,11 @@ export class PeerConnection {
     } else if (this.unheard > SILENT_MESSAGES) this.#checkSilence();
     if (this.#connection !== undefined) {
       const isFull = this.#connection.bufferedBytes > BUFFER_BYTES;
-      if (isFull && lengthOf(chunks) > SHORT_BYTES) this.#node.transport.unreachable(this.#id);
+      if (isFull && totalLength(chunks) > SHORT_BYTES) this.#node.transport.unreachable(this.#id);
       else this.#connection.writeAll(chunks);
       return;
     }
-    this.#waitingBytes += lengthOf(chunks);
+    this.#waitingBytes += totalLength(chunks);
     this.#waiting.push(chunks);
     if (this.#waitingBytes > BUFFER_BYTES || this.#waiting.length > BUFFER_MESSAGES) this.#drop();
     else this.#connect();
@@ -314,8 +315,4 @@ export class PeerConnection {
     this.#waitingBytes = 0;
     this.#node.transport.unreachable(this.#id);
   }
-}
-
-function lengthOf(chunks: readonly Uint8Array[]): number {
-  return chunks.reduce((sum, chunk) => sum + chunk.length, 0);
 }

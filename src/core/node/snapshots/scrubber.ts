@@ -1,4 +1,4 @@
-import { messageOf, namesText } from '../../../common/base/index.ts';
+import { messageOf, namesText, waitAtMost } from '../../../common/base/index.ts';
 import type { Checkpointer } from './checkpointer.ts';
 import type { CuttingNode } from './cut-task.ts';
 import type { SnapshotTaker } from './taker.ts';
@@ -103,14 +103,7 @@ export class Scrubber {
           this.#running = undefined;
         });
     }
-    const running = this.#running;
-    await new Promise<void>((resolve) => {
-      const timer = this.#node.options.clock.after(ANSWER_MS, resolve);
-      void running.then(() => {
-        timer.cancel();
-        resolve();
-      });
-    });
+    await waitAtMost(this.#node.options.clock, ANSWER_MS, this.#running);
   }
 
   async #attempt(job: ScrubJob): Promise<string> {

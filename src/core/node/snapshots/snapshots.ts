@@ -1,4 +1,10 @@
-import { assert, type LogIndex, type NodeId, QuorateError } from '../../../common/base/index.ts';
+import {
+  assert,
+  type LogIndex,
+  type NodeId,
+  QuorateError,
+  waitAtMost,
+} from '../../../common/base/index.ts';
 import { isFull, type SnapshotWriter } from '../../log/index.ts';
 import type { SnapshotInfo } from '../../raft/index.ts';
 import type { SnapshotReceiver } from '../peers/incoming-streams.ts';
@@ -82,18 +88,9 @@ export class Snapshots {
   }
 
   prepareRestart(): Promise<void> {
-    return this.#waitAtMost(LAST_CHECKPOINT_MS, this.#checkpointer.prepareRestart());
-  }
-
-  /** A checkpoint waits for the end of a large transaction, which may never come. */
-  #waitAtMost(ms: number, checkpoints: Promise<void>): Promise<void> {
-    return new Promise((resolve) => {
-      const timer = this.#node.options.clock.after(ms, resolve);
-      void checkpoints.then(() => {
-        timer.cancel();
-        resolve();
-      });
-    });
+    // A checkpoint waits for the end of a large transaction, which may never come.
+    const { clock } = this.#node.options;
+    return waitAtMost(clock, LAST_CHECKPOINT_MS, this.#checkpointer.prepareRestart());
   }
 
   /** Call this after loading the databases at startup or from the leader's snapshot. `bytes` is their total size. */
@@ -186,7 +183,7 @@ export class Snapshots {
       await this.#node.mismatch.store();
       replica.applyQueue.pause();
       if (!fitsTwice(this.#node.storage.facts(), contentBytes))
-        await this.#waitAtMost(SHORTENING_MS, this.#checkpointer.shortened());
+        await waitAtMost(this.#node.options.clock, SHORTENING_MS, this.#checkpointer.shortened());
       await this.cancel();
       const facts = this.#node.storage.facts();
       loadsLater = !fitsTwice(facts, contentBytes);

@@ -1,5 +1,4 @@
-import type { RequestFailure } from '../../../common/base/index.ts';
-import { failure, utf8 } from '../../../common/base/index.ts';
+import { failure, type RequestFailure, utf8 } from '../../../common/base/index.ts';
 import {
   declaresNoMigrations,
   OPERATOR,
@@ -9,8 +8,7 @@ import {
   whyIncompatible,
 } from '../../../common/migration-rules/index.ts';
 import { type Connection, InternalSql, type Naming, STORED_NAMES } from '../../engine/index.ts';
-import type { PageMemory, PageSource, Version } from '../../pages/index.ts';
-import { TOO_OLD } from '../../pages/index.ts';
+import { type PageMemory, type PageSource, TOO_OLD, type Version } from '../../pages/index.ts';
 import { namingOf } from '../migration/renames/naming.ts';
 import { SchemaStore } from '../migration/store.ts';
 import { statementFenceOf } from './statement-fence.ts';

@@ -1,8 +1,7 @@
 import { assert, QuorateError, shellCommand } from '../../../common/base/index.ts';
 import { RecentStatements } from '../../../common/migration-rules/index.ts';
 import { copiedQuery, statementShape } from '../../../common/sql/index.ts';
-import type { InternalSql } from '../../engine/index.ts';
-import { Connection, type StatementGuard } from '../../engine/index.ts';
+import { Connection, type InternalSql, type StatementGuard } from '../../engine/index.ts';
 import type { SchemaObject } from '../migration/catalog.ts';
 import { OlderCode, touchesOldTables } from '../migration/judgement/older-code.ts';
 import {

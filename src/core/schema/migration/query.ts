@@ -1,7 +1,6 @@
 import { DQLITE, QuorateError, type Value } from '../../../common/base/index.ts';
 import { firstKeyword, splitStatements } from '../../../common/sql/index.ts';
-import type { Statement } from '../../engine/index.ts';
-import { type InternalSql, rowOf } from '../../engine/index.ts';
+import { type InternalSql, rowOf, type Statement } from '../../engine/index.ts';
 
 const QUERIES = new Set(['SELECT', 'VALUES', 'WITH', 'PRAGMA']);
 const CHANGES = new Set(['UPDATE', 'INSERT', 'REPLACE', 'DELETE', 'WITH']);

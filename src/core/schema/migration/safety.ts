@@ -1,4 +1,4 @@
-import { QuorateError, type Value } from '../../../common/base/index.ts';
+import { firstFew, QuorateError, shortened, type Value } from '../../../common/base/index.ts';
 import {
   type Check,
   checkPasses,
@@ -70,12 +70,10 @@ export function runChecks(
 }
 
 function evidence(rows: readonly Value[][]): string {
-  const shown = rows.slice(0, EVIDENCE_ROWS).map((row) => {
+  return firstFew(rows, EVIDENCE_ROWS, (row) => {
     const line = row.map((value) => formatLiteral(value)).join(', ');
-    return line.length > EVIDENCE_CHARACTERS ? `${line.slice(0, EVIDENCE_CHARACTERS)}…` : line;
+    return shortened(line, EVIDENCE_CHARACTERS);
   });
-  const more = rows.length - shown.length;
-  return shown.join('; ') + (more > 0 ? `; and ${more} more` : '');
 }
 
 /** Rows of `table` whose foreign key refers to a missing row of `parent`. Names are in lower case. */

@@ -1,6 +1,5 @@
 import { quoteIdentifier } from '../../../common/sql/index.ts';
-import type { Connection, ConnectionHooks } from '../../engine/index.ts';
-import { InternalSql } from '../../engine/index.ts';
+import { type Connection, type ConnectionHooks, InternalSql } from '../../engine/index.ts';
 import { ForkStore } from '../../pages/index.ts';
 import { type Catalog, readCatalog } from './catalog.ts';
 import { SchemaStore } from './store.ts';

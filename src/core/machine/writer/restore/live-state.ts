@@ -1,7 +1,6 @@
 import { QuorateError, SQLITE, type Value } from '../../../../common/base/index.ts';
 import { quoteIdentifier } from '../../../../common/sql/index.ts';
-import type { Connection } from '../../../engine/index.ts';
-import { InternalSql } from '../../../engine/index.ts';
+import { type Connection, InternalSql } from '../../../engine/index.ts';
 import { SchemaStore } from '../../../schema/index.ts';
 
 /*

@@ -1,8 +1,7 @@
 import { QuorateError } from '../../../../common/base/index.ts';
 import { namesOf } from '../../../../common/migration-rules/index.ts';
 import { foldCase, type Rename } from '../../../../common/sql/index.ts';
-import type { InternalSql } from '../../../engine/index.ts';
-import { type Connection, orSqlError } from '../../../engine/index.ts';
+import { type Connection, type InternalSql, orSqlError } from '../../../engine/index.ts';
 import type { SchemaObject } from '../catalog.ts';
 import type { SchemaChange, Tolerance } from './comparison.ts';
 import { EmptyDatabase } from './empty-database.ts';

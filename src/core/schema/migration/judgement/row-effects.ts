@@ -7,8 +7,7 @@ import {
   insertTarget,
   quoteIdentifier,
 } from '../../../../common/sql/index.ts';
-import type { InternalSql } from '../../../engine/index.ts';
-import { ACTION, bytecodeOf } from '../../../engine/index.ts';
+import { ACTION, bytecodeOf, type InternalSql } from '../../../engine/index.ts';
 import type { Catalog } from '../catalog.ts';
 import type { TableTracker, TrackedTable } from '../table-tracker.ts';
 import { accessRequests, refusalIn } from './compile.ts';

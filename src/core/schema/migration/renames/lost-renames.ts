@@ -1,6 +1,5 @@
 import type { SchemaScript } from '../../../../common/migration-rules/index.ts';
-import type { Rename } from '../../../../common/sql/index.ts';
-import { foldCase } from '../../../../common/sql/index.ts';
+import { foldCase, type Rename } from '../../../../common/sql/index.ts';
 import { type InternalSql, inSavepoint, isSqlError } from '../../../engine/index.ts';
 import { readCatalog } from '../catalog.ts';
 import { TableTracker } from '../table-tracker.ts';

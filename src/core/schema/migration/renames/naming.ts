@@ -1,7 +1,7 @@
 import { changeObjectName, type Program } from '../../../../common/migration-rules/index.ts';
-import type { InternalSql } from '../../../engine/index.ts';
 import {
   eitherNames,
+  type InternalSql,
   type Naming,
   oldNames,
   STORED_NAMES,

@@ -1,7 +1,6 @@
 import type { SchemaScript } from '../../../../common/migration-rules/index.ts';
 import { foldCase, type Rename } from '../../../../common/sql/index.ts';
-import type { InternalSql } from '../../../engine/index.ts';
-import { isSqlError } from '../../../engine/index.ts';
+import { type InternalSql, isSqlError } from '../../../engine/index.ts';
 import { type Catalog, readCatalog } from '../catalog.ts';
 import {
   type DerivedColumns,
