@@ -190,12 +190,8 @@ export class FakeMachine {
       case 'statistics': {
         const databases = [{ name: 'main', pages: this.store.pages, transactions: 0, seals: 0 }];
         const rest = { slots: 0, slotsFree: 0, pagesCached: 0, pagesRead: 0, wasmBytes: 0 };
-        const statistics = { applied: this.store.index, databases, ...rest, queue: 0 };
-        this.#port.post({
-          kind: 'statistics',
-          id: message.id,
-          statistics: { ...statistics, connections: 0 },
-        });
+        const statistics = { databases, ...rest, queue: 0 };
+        this.#port.post({ kind: 'statistics', id: message.id, statistics });
         break;
       }
       case 'restore-surplus':

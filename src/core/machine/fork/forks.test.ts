@@ -122,7 +122,7 @@ it('a transaction whose instance of SQLite is lost or closed says that it was ro
   expect(client.begin()).toBe(true);
   const lent = must(client.lent);
   // Another node lends its own write lock.
-  const { applied } = world.machine.statistics();
+  const { applied } = world.machine;
   const followed = must(forks.follow('main.db', { ...lent, turn: lent.turn + 1 }, applied));
   const overflow = (): never => {
     throw new RangeError('the stack is full');
