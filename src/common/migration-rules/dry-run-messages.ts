@@ -27,8 +27,8 @@ export function partialDryRun(cause: string): string {
 }
 
 /** Whether a dry run has passed as far as any can. Waiting for more would stop every rollout that has a function. */
-export function allowsRollout(trial: Trial | undefined): boolean {
-  return trial?.outcome === 'passed' || trial?.outcome === 'partial';
+export function allowsRollout(dryRun: Trial | undefined): boolean {
+  return dryRun?.outcome === 'passed' || dryRun?.outcome === 'partial';
 }
 
 /** Describes the downtime expected while a migration runs. Rounded coarsely, since the estimate varies each time. */

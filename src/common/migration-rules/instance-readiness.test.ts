@@ -40,11 +40,11 @@ function situation(more: Partial<Situation> = {}): Situation {
 
 function judged(
   more: Partial<Situation> = {},
-  trial?: Trial,
+  dryRun?: Trial,
   { members = MEMBERS, code = NEW } = {},
 ): string {
   const presence = presenceOf(members, 1_000, () => undefined);
-  const { state, reason } = schemaReadiness(code, situation(more), presence, trial);
+  const { state, reason } = schemaReadiness(code, situation(more), presence, dryRun);
   return `${state}: ${reason}`;
 }
 

@@ -116,12 +116,12 @@ test('a C node, or a member as silent as one, blocks what breaks older code, eve
 });
 
 test('a wait for older code states the downtime that the dry run measured', () => {
-  const trial = (outageMs?: number) =>
+  const dryRun = (outageMs?: number) =>
     ({ outcome: 'passed', text: '', at: 0, ms: 1, outageMs }) as const;
   const why = (outageMs?: number) => {
     const before = situation();
     const job = before.jobs.get('2');
-    const jobs = new Map(job && [['3', { ...job, trials: { [OLD.digest]: trial(outageMs) } }]]);
+    const jobs = new Map(job && [['3', { ...job, trials: { [OLD.digest]: dryRun(outageMs) } }]]);
     return waitsOf({ ...before, jobs }, DROP, presence())[0]?.why;
   };
   const before = 'instances that run older code would break: upgrade them';

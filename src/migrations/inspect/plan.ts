@@ -126,15 +126,15 @@ async function plansOf(
       plans.push(refusal(each, answer));
       continue;
     }
-    const rehearsal =
+    const report =
       dryRun && (await dryRunOf(database, each, { ...dryRun, timeoutMs }, { statements }));
     const missing = missingEntries(each, answer);
     const isJudged = missing.length > 0 && (sight === undefined || sight.presence.judges);
-    const tried = rehearsal?.migrations ?? (isJudged ? await verdictsOf(database, each, call) : []);
+    const tried = report?.migrations ?? (isJudged ? await verdictsOf(database, each, call) : []);
     const names = missing.map(({ name }) => name);
     const anywhere: CallOptions = { readFrom: 'any', ...call, timeoutMs };
     const checks = await runPrechecks(database, each, names, anywhere);
-    plans.push(planOf(each, answer, sight, tried, { rehearsal, checks }));
+    plans.push(planOf(each, answer, sight, tried, { rehearsal: report, checks }));
   }
   return plans;
 }

@@ -144,12 +144,12 @@ export class MigrationJob {
   }
 
   /** Records how the migration went when `program` tried it on a copy of the data. */
-  tried(program: string, trial: Trial): void {
+  tried(program: string, dryRun: Trial): void {
     const { details, ...row } = this.#read();
-    const trials = withNewest(details.trials, program, trial, DRY_RUNS_MAX);
+    const trials = withNewest(details.trials, program, dryRun, DRY_RUNS_MAX);
     // This version of the SQL may be quick, although another one was not.
     this.#put(row, { ...details, trials, online: this.isOnline ? details.online : undefined });
-    if (allowsRollout(trial) && this.attempts.breaks?.isUndecided) this.forgetBreaks();
+    if (allowsRollout(dryRun) && this.attempts.breaks?.isUndecided) this.forgetBreaks();
   }
 
   /** Whether the migration is known to be too large for one transaction, and to be one that can run online. */

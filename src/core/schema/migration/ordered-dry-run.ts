@@ -156,7 +156,7 @@ class OrderedDryRun {
     const { repeatable: sql, manifest } = this.#request;
     if (sql === undefined || this.#store.state().version < manifest.max) return [];
     this.#reconnect();
-    const request = { namespace: this.#store.namespace, sql, by: 'rehearsal', again: false };
+    const request = { namespace: this.#store.namespace, sql, by: 'dry run', again: false };
     try {
       const presence = presenceOf([], 0, () => 0);
       const limitMs = LIMITS.schemaStallMs;
@@ -348,7 +348,7 @@ class OrderedDryRun {
     const clock = this.#clock;
     const { sql } = store;
     const program = this.#request.manifest;
-    const author = { run: 'rehearsal', by: 'rehearsal', release: '' };
+    const author = { run: 'dry run', by: 'dry run', release: '' };
     const request = { ...step, ...author, namespace: store.namespace, manifest: program.digest };
     const onSchemas = (
       before: Catalog,

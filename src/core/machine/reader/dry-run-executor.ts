@@ -15,8 +15,8 @@ const DRY_RUNS_MAX = 3;
 
 type Steps = Generator<undefined, DryRunReport | undefined>;
 
-/** The dry runs of migrations on a reader, at most one for each tenant. Other requests may run between their steps. */
-export class DryRuns {
+/** Executes dry runs of migrations on a reader, at most one for each tenant. Other requests may run between their steps. */
+export class DryRunExecutor {
   readonly #reader: RequestLoop<ReaderSession>;
   readonly #directory: ReaderDirectory;
   readonly #running = new Map<ReaderJob, Steps>();
