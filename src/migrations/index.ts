@@ -4,7 +4,7 @@ export { readFolder } from './import/folder.ts';
 export { HISTORY_TOOLS } from './import/foreign-history.ts';
 export { holdsModules, readModules } from './import/modules.ts';
 export { FOLDER_FORMATS, type FolderMigration } from './import/types.ts';
-export { lintReplayed, replayFindings } from './inspect/dry-run-findings.ts';
+export { findingsFromScratch, lintFromScratch } from './inspect/dry-run-findings.ts';
 export { dryRunRequest } from './inspect/dry-run-request.ts';
 export { readOverviewWithFailures } from './inspect/failures.ts';
 export { allowedNames, type Goal, goalState } from './inspect/goal.ts';

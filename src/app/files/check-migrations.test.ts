@@ -342,7 +342,7 @@ test('repeatable SQL is run, and later lists see the tables of earlier ones', ()
   ]);
 });
 
-test('a function ends the replay, which says so', () => {
+test('a function ends the dry run from scratch, which says so', () => {
   const code = codeMigration('2', { kind: 'expand', revision: 1, run: () => Promise.resolve() });
   const found = check(auto('1', FIRST), code, auto('3', 'alter table made_by_code add x'));
   expect(found).toMatchObject([{ code: 'T4', level: 'info', migration: '2' }]);

@@ -1,7 +1,7 @@
 import { systemClock } from '../../common/platform/index.ts';
-import { replay } from '../../core/machine/index.ts';
+import { dryRunFromScratch } from '../../core/machine/index.ts';
 import { withEngine } from '../../host/index.ts';
-import { dryRunRequest, lintReplayed, replayFindings } from '../../migrations/index.ts';
+import { dryRunRequest, findingsFromScratch, lintFromScratch } from '../../migrations/index.ts';
 import type { LintFinding, Migrations } from '../../migrations/public.ts';
 
 /**
@@ -14,8 +14,8 @@ export function checkWithoutCluster(
 ): LintFinding[] {
   return withEngine((engine) => {
     const requests = lists.map((list) => dryRunRequest(list, 'without rows', { repeats: true }));
-    return replay(engine, systemClock, requests).flatMap((tried, i) => {
-      return replayFindings(lists[i], tried, only[i]);
+    return dryRunFromScratch(engine, systemClock, requests).flatMap((tried, i) => {
+      return findingsFromScratch(lists[i], tried, only[i]);
     });
   });
 }
@@ -31,6 +31,6 @@ export function lintMigrations(
   { only }: { readonly only?: ReadonlySet<string> | undefined } = {},
 ): LintFinding[] {
   const request = dryRunRequest(migrations, 'without rows', { passesFunctions: true });
-  const [tried] = withEngine((engine) => replay(engine, systemClock, [request]));
-  return lintReplayed(migrations, tried, only);
+  const [tried] = withEngine((engine) => dryRunFromScratch(engine, systemClock, [request]));
+  return lintFromScratch(migrations, tried, only);
 }

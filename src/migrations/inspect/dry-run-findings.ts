@@ -64,10 +64,10 @@ export function verdictFindings(migrations: Migrations, tried: MigrationDryRun):
 }
 
 /**
- * Returns lint's findings and those of a replay, which has applied the list to an empty database. `only` are the migrations
- * to report; undefined = all. A failure is always reported, because nothing after it could be checked.
+ * Returns lint's findings and those of a dry run from scratch, that is, on an empty database. `only` are the
+ * migrations to report; undefined = all. A failure is always reported, because nothing after it could be checked.
  */
-export function replayFindings(
+export function findingsFromScratch(
   migrations: Migrations,
   tried: readonly MigrationDryRun[],
   only: ReadonlySet<string> | undefined,
@@ -85,11 +85,11 @@ export function replayFindings(
   });
   const position = new Map(names.map((name, i) => [name, i]));
   const at = ({ migration }: LintFinding): number => position.get(migration) ?? names.length;
-  return [...linted, ...found, ...notReplayed(migrations, tried)].sort((a, b) => at(a) - at(b));
+  return [...linted, ...found, ...notTried(migrations, tried)].sort((a, b) => at(a) - at(b));
 }
 
-/** Returns only lint's findings, including those for which it needs a replay to know the schema (D4, D5, V1). */
-export function lintReplayed(
+/** Returns only lint's findings, including those for which it needs a dry run to know the schema (D4, D5, V1). */
+export function lintFromScratch(
   migrations: Migrations,
   tried: readonly MigrationDryRun[],
   only: ReadonlySet<string> | undefined,
@@ -135,8 +135,8 @@ function withoutName(name: string, message: string): string {
   return message.startsWith(`${name}: `) ? message.slice(name.length + 2) : message;
 }
 
-/** Says from where on a replay has checked nothing, unless a failure is the reason. */
-function notReplayed({ program }: Migrations, tried: readonly MigrationDryRun[]): LintFinding[] {
+/** Says from where on a dry run has checked nothing, unless a failure is the reason. */
+function notTried({ program }: Migrations, tried: readonly MigrationDryRun[]): LintFinding[] {
   const fix = 'to run their SQL, check against a database, with --servers and --dry-run';
   const [first] = program.line;
   if (program.base > 0 && program.snapshot === undefined && first !== undefined) {

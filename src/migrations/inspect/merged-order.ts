@@ -84,7 +84,7 @@ function isOrderOfIndexes(list: Migrations, swap: Swap): boolean {
   return overtaking < overtaken;
 }
 
-/** Replays the list on an empty database, as it is declared and in the database's order. */
+/** Runs the list on an empty database, as it is declared and in the database's order. */
 async function bothOrders(
   database: AnyDatabase,
   recorded: Migrations,
@@ -98,12 +98,12 @@ async function bothOrders(
     line.slice(0, positions.reduce((a, b) => Math.min(a, b)) - 1),
   );
   return [
-    await replay(database, listed, swaps, call),
-    await replay(database, recorded, swaps, call),
+    await runFromScratch(database, listed, swaps, call),
+    await runFromScratch(database, recorded, swaps, call),
   ];
 }
 
-/** Returns undefined if the replays prove the swaps harmless. */
+/** Returns undefined if the dry runs prove the swaps harmless. */
 function whyOrderMatters(
   recorded: Migrations,
   swaps: readonly Swap[],
@@ -141,7 +141,7 @@ function whyOrderMatters(
 }
 
 /** Runs a list as far as the swaps reach. A function counts as changing nothing. */
-async function replay(
+async function runFromScratch(
   database: AnyDatabase,
   list: Migrations,
   swaps: readonly Swap[],

@@ -8,7 +8,7 @@ export interface Doubt {
   readonly why: string;
 }
 
-/** The replays of a list on an empty database. The second has the database's order, which a move would give the list. */
+/** The dry runs of a list on an empty database. The second has the database's order, which a move would give the list. */
 export type BothOrders = readonly [
   listed: readonly MigrationDryRun[],
   moved: readonly MigrationDryRun[],
@@ -16,7 +16,7 @@ export type BothOrders = readonly [
 
 /**
  * Returns the error for a list whose order may matter. Moving the overtaken migrations and accepting the order both apply
- * them late, so neither is advised without what that does in the replay. `open` are the pairs that nothing has accepted.
+ * them late, so neither is advised without what that does in the dry run. `open` are the pairs that nothing has accepted.
  */
 export function orderRefusal(
   recorded: Migrations,

@@ -4,7 +4,7 @@ import { scratchFailure } from '../../host/index.ts';
 
 /**
  * Returns SQLite's error if ALTER TABLE ADD COLUMN fails on a table that has rows, whatever these rows are. SQLite accepts
- * some of these statements if the table is empty, so a replay does not show the problem. If `isStrict` is unknown, the
+ * some of these statements if the table is empty, so a dry run without rows does not show the problem. If `isStrict` is unknown, the
  * statement must fail on both kinds of table.
  */
 export function whyCannotAdd(

@@ -102,7 +102,7 @@ function* tryAmongOthers(
  * Applies lists of migrations, one after another, to a database in memory that is empty at first. Each request is the
  * JSON of a dry run without rows. Returns the results of each list.
  */
-export function replay(
+export function dryRunFromScratch(
   engine: Engine,
   clock: Clock,
   requests: readonly string[],
