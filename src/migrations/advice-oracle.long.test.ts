@@ -1,8 +1,31 @@
-import sqliteAsItIs, { type Database as Plain } from '@sqlite.org/sqlite-wasm';
 import { expect, test } from 'vitest';
 import type { World } from '../../proof/sim/world/world.ts';
-import { Copy, story, undeclared } from '../../test/support/migrations/copies.ts';
 import {
+  followEdit,
+  followFence,
+  followHolds,
+  followRepair,
+  followRestart,
+} from '../../test/support/migrations/advice/commands.ts';
+import {
+  count,
+  Deployments,
+  file,
+  followed,
+  hasValue,
+  inPlain,
+  rowsOf,
+} from '../../test/support/migrations/advice/deployments.ts';
+import {
+  followSize,
+  LARGE,
+  type Scale,
+  TOO_LARGE,
+  TOO_SLOW,
+} from '../../test/support/migrations/advice/sizes.ts';
+import { story } from '../../test/support/migrations/copies.ts';
+import {
+  FIXED,
   MARKS,
   ordinaryMigration,
   type TangledRelease,
@@ -14,18 +37,15 @@ import {
   isNamedIn,
 } from '../../test/support/migrations/schema-facts.ts';
 import { checkWithoutCluster } from '../app/index.ts';
-import { must, type QuorateError } from '../common/base/index.ts';
+import { must } from '../common/base/index.ts';
 import { quoteIdentifier } from '../common/sql/index.ts';
 import {
   adoptHistory,
   changeColumns,
   defineMigrations,
   type LintFinding,
-  operate,
   type SqlStep,
   type Step,
-  type StepOptions,
-  sqlMigration,
 } from './index.ts';
 
 /*
@@ -36,97 +56,7 @@ import {
 /** `ADVISED_RELEASES=1000` runs the full search. */
 const RELEASES = Number(process.env.ADVISED_RELEASES ?? 12);
 const FIRST_SEED = Number(process.env.ADVISED_FIRST_SEED ?? 1);
-const OWN = `name not glob '__quorate_*' and name not glob 'sqlite_*' and name <> 'knex_migrations'`;
-
-const library = await sqliteAsItIs();
-library.config.warn = () => undefined;
-const followed: Record<string, number> = {};
-
-function count(remedy: string): void {
-  followed[remedy] = (followed[remedy] ?? 0) + 1;
-}
-
-/** Looks at the result of some SQL in plain SQLite. Returns undefined if the SQL fails. */
-function inPlain<T>(files: readonly string[], look: (plain: Plain) => T): T | undefined {
-  const plain = new library.oo1.DB(':memory:', 'c');
-  try {
-    try {
-      plain.exec(`pragma foreign_keys = off; ${files.join(';\n')}`);
-    } catch {
-      return undefined;
-    }
-    return look(plain);
-  } finally {
-    plain.close();
-  }
-}
-
-function hasAllMarks(plain: Plain): boolean {
-  const tables = plain.selectValues(`select name from sqlite_schema where type = 'table'`);
-  const values = tables.flatMap((table) => {
-    const columns = plain.selectValues('select name from pragma_table_info(?)', [table]);
-    const list = columns.map((column) => quoteIdentifier(String(column)));
-    return plain.selectArrays(`select ${list} from ${quoteIdentifier(String(table))}`).flat();
-  });
-  return MARKS.every((mark) => values.includes(mark));
-}
-
-function file(name: string, sql: string, options: StepOptions = {}): SqlStep {
-  return sqlMigration(name, sql, { kind: 'auto', ...options });
-}
-
-/** One database, on which releases start one after another. */
-class Deployments {
-  readonly #world: World;
-  readonly #name: string;
-  #starts = 0;
-
-  constructor(world: World, name: string) {
-    this.#world = world;
-    this.#name = name;
-  }
-
-  start(entries: readonly Step[]): Copy {
-    const id = `${this.#name}-${this.#starts++}`;
-    return new Copy(this.#world, id, defineMigrations({ entries }), {}, 'client', this.#name);
-  }
-
-  /** Lets a release start and stop. Returns its error; undefined = it has served. */
-  async run(entries: readonly Step[]): Promise<QuorateError | undefined> {
-    const { schema } = this.start(entries);
-    const error = await schema.ready().catch((thrown: QuorateError) => thrown);
-    await schema.close();
-    return error ?? undefined;
-  }
-
-  get tool() {
-    return undeclared(this.#world, this.#name);
-  }
-
-  async facts(): Promise<Fact[]> {
-    const rows = await this.tool.query(
-      `select sql from sqlite_schema where sql not null and ${OWN} order by type <> 'table'`,
-    );
-    return must(
-      inPlain(
-        rows.map(({ sql }) => String(sql)),
-        factsOf,
-      ),
-    );
-  }
-
-  async rowCounts(): Promise<Map<string, number>> {
-    const { tool } = this;
-    const counts = new Map<string, number>();
-    for (const { name } of await tool.query(
-      `select name from sqlite_schema where type = 'table' and ${OWN}`,
-    )) {
-      const rows = await tool.query(`select 1 from ${quoteIdentifier(String(name))}`);
-      counts.set(String(name), rows.length);
-    }
-    return counts;
-  }
-}
+const ONE_NODE = { nodes: 1, addresses: 1 };
 
 // ---- findings ----
 
@@ -281,8 +211,9 @@ async function followFindings(world: World, seed: number): Promise<void> {
   const first = file('1_first', generated.first);
   const findings = findingsAbout(first, [file('2_next', release.sql)]);
   if (findings.some(({ level }) => level === 'error')) return;
-  const keeps = inPlain([first.sql, release.markedRow, release.sql], hasAllMarks);
-  if (keeps !== undefined) {
+  const rows = inPlain([first.sql, release.markedRow, release.sql], rowsOf);
+  if (rows !== undefined) {
+    const keeps = MARKS.every((mark) => hasValue(rows, mark));
     const isReported = findings.some(({ code }) => code === 'D2');
     expect(isReported, 'D2 is reported exactly if values are lost').toBe(!keeps);
   }
@@ -326,7 +257,7 @@ async function followTripwire(world: World, seed: number): Promise<void> {
   );
   const app = new Deployments(world, 'tripped');
   if (await app.run([first])) return;
-  const before = await app.rowCounts();
+  const before = await app.rows();
   const mayLoseRows: string[] = [];
   for (;;) {
     const error = await app.run([first, file('2_next', sql, { mayLoseRows })]);
@@ -337,9 +268,9 @@ async function followTripwire(world: World, seed: number): Promise<void> {
     mayLoseRows.push(table);
     count('mayLoseRows');
   }
-  const after = await app.rowCounts();
-  const shrunk = [...before].flatMap(([table, rows]) =>
-    (after.get(table) ?? 0) < rows ? table : [],
+  const after = await app.rows();
+  const shrunk = Object.keys(before).filter(
+    (table) => (after[table]?.length ?? 0) < before[table].length,
   );
   expect(mayLoseRows).toEqual(expect.arrayContaining(shrunk));
 }
@@ -349,7 +280,7 @@ async function followMerge(world: World, seed: number): Promise<void> {
   const generated = ordinaryMigration(seed);
   const release = generated.tangled(['rename column', 'rename table']);
   const [first, feature, hotFix] = [
-    file('1_first', generated.first),
+    file('1_first', `${generated.first}; ${release.markedRow}`),
     file('2_feature', release.sql, { mayLoseRows: true }),
     file('3_fix', release.hotFix, { mayLoseRows: true }),
   ];
@@ -364,23 +295,17 @@ async function followMerge(world: World, seed: number): Promise<void> {
   } else expect(await production.run([first, hotFix])).toBeUndefined();
   const fixed = factsMissingIn(must(inPlain([first.sql], factsOf)), await production.facts());
   const refusal = await production.run(merged);
+  if (refusal === undefined) await followEdit(production, merged, seed);
   if (refusal?.code !== 'MIGRATION_OUT_OF_ORDER') return;
   const { message } = refusal;
   const isMove = message.includes('move it to the end');
   if (!isMove) {
     const value = message.split('quorate migrate accept-order ')[1].replaceAll(' ', '\n');
-    await operate(production.tool, {
-      action: 'accept-order',
-      namespace: 'app',
-      value,
-      by: 'operator',
-      reason: '',
-    });
+    await production.operate('accept-order', value);
   }
   count(isMove ? 'move' : 'accept-order');
-  const error = await production.run(
-    isMove ? [first, hotFix, { ...feature, name: '4_feature' }] : merged,
-  );
+  const entries = isMove ? [first, hotFix, { ...feature, name: '4_feature' }] : merged;
+  const error = await production.run(entries);
   expect(error?.code ?? '', `after "${message}"`).not.toMatch(/OUT_OF_ORDER|DIVERGED/);
   const facts = await production.facts();
   const undone = factsMissingIn(facts, fixed);
@@ -391,6 +316,19 @@ async function followMerge(world: World, seed: number): Promise<void> {
   });
   expect(unnamed, `lost after "${message}"`).toEqual([]);
   if (isMove) expect(undone, `lost after "${message}"`).toEqual([]);
+  const listed = inPlain([first.sql, feature.sql, hotFix.sql], rowsOf) ?? {};
+  if (hasValue(listed, FIXED) && !hasValue(await production.rows(), FIXED)) {
+    expect(message, 'the values of the hot-fix are lost').toMatch(/the values that 3_fix/);
+    count('accept the loss of values');
+  }
+  if (error === undefined && seed % 5 === 0) await followEdit(production, entries, seed);
+}
+
+/** These depend little on the release, so each seed follows one of them. */
+const COMMANDS = [followRepair, followHolds, followFence, followRestart, followFence];
+
+function scaleOf(seed: number): Scale | undefined {
+  return seed % 100 === 50 ? LARGE : [TOO_LARGE, TOO_SLOW][seed % 7];
 }
 
 test(
@@ -398,21 +336,29 @@ test(
   async () => {
     const faults: string[] = [];
     for (let seed = FIRST_SEED; seed < FIRST_SEED + RELEASES; seed++) {
-      const followAll = async (world: World): Promise<void> => {
-        for (const follow of [followFindings, followTripwire, followMerge]) {
-          await follow(world, seed).catch((error) => {
-            const { sql, hotFix } = ordinaryMigration(seed).tangled([]);
-            const details = JSON.stringify([error.actual, hotFix, sql]);
-            faults.push(`seed ${seed}, ${follow.name}: ${error}, with ${details}`);
-          });
-        }
+      const noteFault = (where: string) => (error: Error & { actual?: unknown }) => {
+        const { sql, hotFix } = ordinaryMigration(seed).tangled([]);
+        const details = JSON.stringify([error.actual, hotFix, sql]).slice(0, 3000);
+        faults.push(`seed ${seed}, ${where}: ${error}, with ${details}`);
       };
-      await story(seed, followAll, { nodes: 1, addresses: 1 });
+      const command = COMMANDS[seed % COMMANDS.length];
+      const followAll = async (world: World): Promise<void> => {
+        for (const follow of [followFindings, followTripwire, followMerge, command])
+          await follow(world, seed).catch(noteFault(follow.name));
+      };
+      await story(seed, followAll, ONE_NODE).catch(noteFault('the story'));
+      const scale = scaleOf(seed);
+      if (scale === undefined) continue;
+      const settings = { ...ONE_NODE, transactionBytes: scale.transactionBytes };
+      await story(seed, (world) => followSize(world, seed, scale), settings).catch(
+        noteFault('followSize'),
+      );
     }
     if (process.env.ADVISED_RELEASES !== undefined) console.log(followed);
     expect(faults.join('\n')).toBe('');
-    const usual = ['kind=expand', 'copy the column', 'baseline', 'move', 'accept-order'];
-    expect(Object.keys(followed)).toEqual(expect.arrayContaining(usual));
+    const edits = ['kind=expand', 'copy the column', 'move'];
+    const commands = ['baseline', 'accept-order', 'rerecord', 'repair', 'release'];
+    expect(Object.keys(followed)).toEqual(expect.arrayContaining([...edits, ...commands]));
   },
   60_000 + RELEASES * 10_000,
 );

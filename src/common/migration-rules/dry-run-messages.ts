@@ -1,5 +1,6 @@
 import { shellCommand } from '../base/index.ts';
 import type { MigrationDryRun } from './dry-run-report.ts';
+import { IN_BATCHES } from './migration-request.ts';
 import type { Trial } from './situation.ts';
 
 /** Returns the end of a sentence about an exceeded limit: what keeps the migration from running online, if that is known. */
@@ -13,7 +14,7 @@ export function tooSlowText(
   howLong: string,
   found: Pick<MigrationDryRun, 'whyNotOnline'>,
 ): string {
-  return `${name} would block writers for ${howLong}${notOnlineText(found)}: do the work in batches, or raise the migration's stallMs`;
+  return `${name} would block writers for ${howLong}${notOnlineText(found)}: ${IN_BATCHES}, or raise the migration's stallMs`;
 }
 
 /** Returns the message for a dry run that could not finish. */

@@ -84,9 +84,13 @@ export function stallLimit({ stallMs }: { readonly stallMs?: number | undefined 
   return stallMs || LIMITS.schemaStallMs;
 }
 
+/** The remedy for a migration that is too large or too slow. Unlike one transaction, batches run beside the application. */
+export const IN_BATCHES =
+  'do the work in batches (these miss what running instances write to a row after its batch)';
+
 /** Returns the message for a migration that exceeded its `stallLimit`. */
 export function stallText(name: string, limitMs: number): string {
-  return `${name} blocked all writers for more than ${limitMs} ms and was rolled back: do the work in batches, or raise the migration's stallMs`;
+  return `${name} blocked all writers for more than ${limitMs} ms and was rolled back: ${IN_BATCHES}, or raise the migration's stallMs`;
 }
 
 /**

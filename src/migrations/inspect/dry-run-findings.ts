@@ -2,6 +2,7 @@ import { LIMITS, limitNamed, PAGE_SIZE_BYTES } from '../../common/base/index.ts'
 import {
   brokenText,
   type DryRunReport,
+  IN_BATCHES,
   isTooSlow,
   type MigrationDryRun,
   notOnlineText,
@@ -26,7 +27,7 @@ const FAILURES: Readonly<Record<string, keyof typeof FIXES>> = {
 };
 const FIXES = {
   V1: 'drop or update the broken view, trigger or foreign key in the same migration',
-  S4: 'do the work in batches (batchMigration)',
+  S4: IN_BATCHES,
   C3: 'fix the data in an earlier migration',
 };
 
@@ -175,9 +176,7 @@ function findingsOf(migration: MigrationDryRun): LintFinding[] {
   const largest = Math.ceil(entryPages / Math.max(1, batches));
   if (isTooSlow(migration)) {
     const text = `the migration would block writers for ${stallMs} ms, but the limit is ${stallLimitMs} ms${notOnlineText(migration)}`;
-    findings.push(
-      about('S3', 'error', text, "do the work in batches, or raise the migration's stallMs"),
-    );
+    findings.push(about('S3', 'error', text, `${IN_BATCHES}, or raise the migration's stallMs`));
   }
   if (migration.exceeds === 'transactionBytes') {
     findings.push(
@@ -187,20 +186,12 @@ function findingsOf(migration: MigrationDryRun): LintFinding[] {
     const text =
       `the migration changes ${largest * PAGE_SIZE_BYTES} bytes in one transaction; ` +
       `the limit is ${LIMITS.singleEntryBytes} bytes while a member runs C dqlite or an older version of Quorate`;
-    findings.push(
-      about(
-        'S4',
-        'warn',
-        text,
-        'do the work in batches, because the data may grow beyond the limit',
-      ),
-    );
+    findings.push(about('S4', 'warn', text, `the data may grow beyond that, so ${IN_BATCHES}`));
   }
   if (batches === 0 && entryPages > LARGE_PAGES) {
     const index = migration.changes.some((line) => /^index .* added$/.test(line));
     const text = `the migration writes ${entryPages} pages in one transaction`;
-    const fix =
-      'apply the migration when write traffic is low; if it changes rows, do that in batches';
+    const fix = `apply the migration when write traffic is low; if it changes rows, ${IN_BATCHES}`;
     findings.push(about(index ? 'S2' : 'S1', 'warn', text, fix));
   }
   return findings;

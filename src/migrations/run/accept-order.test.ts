@@ -49,7 +49,22 @@ test.each([
   [
     'alter table tag drop title; alter table tag add title',
     'update tag set title = 1',
-    'both may touch tag',
+    'the values that 0003_fix may have written to tag.title lost',
+  ],
+  [
+    'create table fresh (id integer primary key, title); insert into fresh (id) select id from tag; drop table tag; alter table fresh rename to tag',
+    'update tag set title = 1',
+    'the values that 0003_fix may have written to tag.title lost',
+  ],
+  [
+    'drop table tag; create table tag (id integer primary key, title)',
+    "insert into tag values (1, 'a')",
+    'the values that 0003_fix may have written to tag.title lost',
+  ],
+  [
+    'alter table tag add fresh text; update tag set fresh = title; alter table tag drop title; alter table tag rename fresh to title',
+    'update tag set title = 1',
+    'move it to the end',
   ],
   ['insert into tag select * from post', 'update post set title = 1', 'both may touch post'],
   [

@@ -1,5 +1,6 @@
 import { type Clock, QuorateError } from '../../common/base/index.ts';
 import {
+  IN_BATCHES,
   isTooSlow,
   type MigrationDryRun,
   notOnlineText,
@@ -60,7 +61,7 @@ export function outcomeOfSql(migrations: readonly MigrationDryRun[]): DryRunOutc
       continue;
     }
     if (exceeds === 'transactionBytes') {
-      const text = `${name} ${TOO_LARGE}${notOnlineText(migration)}: do the work in batches`;
+      const text = `${name} ${TOO_LARGE}${notOnlineText(migration)}: ${IN_BATCHES}`;
       return { ...failed, code: 'MIGRATION_TOO_LARGE', text };
     }
     if (isTooSlow(migration)) {

@@ -27,6 +27,8 @@ export interface OrdinaryMigration {
 /** One file that makes several changes at once, as a schema tool generates it after a week's work. */
 export interface TangledRelease {
   readonly sql: string;
+  /** The table that it changes, as it is written in SQL. */
+  readonly table: string;
   /** Its last statement, if that is a rename; otherwise ''. */
   readonly rename: string;
   /** The migration of another branch. It often changes the same table. */
@@ -38,6 +40,8 @@ export interface TangledRelease {
 }
 
 export const MARKS = ['marked title', 'marked code'];
+/** The value that some hot-fixes write. */
+export const FIXED = 'fixed title';
 
 interface Rebuild {
   columns: string[];
@@ -300,6 +304,7 @@ export function ordinaryMigration(seed: number): OrdinaryMigration {
     'alter table item add check (qty > 0)',
     'create trigger fixed after delete on item begin select 1; end',
     'update item set qty = 1 where qty is null',
+    `update item set title = '${FIXED}' where id = 50`,
   ];
   const tangled = (without: readonly string[]): TangledRelease => {
     const hotFix = pick(chance(0.7) ? sameTable : hotFixes);
@@ -317,6 +322,7 @@ export function ordinaryMigration(seed: number): OrdinaryMigration {
     const statements = [...(isRebuilt ? [rebuild(changeAll)] : []), ...last.map(([, sql]) => sql)];
     return {
       sql: hard.sql(statements.join(';\n') || 'select 1'),
+      table: hard.sql('item'),
       rename: hard.sql(last.find(([name]) => name === renamed)?.[1] ?? ''),
       hotFix: hard.sql(hotFix),
       dropColumn: hard.sql('alter table item drop column title'),

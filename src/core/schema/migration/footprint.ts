@@ -1,4 +1,9 @@
-import { type Footprint, isInternalName, namesOf } from '../../../common/migration-rules/index.ts';
+import {
+  type Footprint,
+  isInternalName,
+  type MigrationDryRun,
+  namesOf,
+} from '../../../common/migration-rules/index.ts';
 import { classify, createsFromQuery, firstKeyword, foldCase } from '../../../common/sql/index.ts';
 import type { InternalSql } from '../../engine/index.ts';
 import type { Catalog } from './catalog.ts';
@@ -14,14 +19,17 @@ const DEFINING = new Set(['CREATE', 'ALTER', 'DROP']);
 /** Collects the tables that one migration touches, from SQLite's authorizer and from the changes of the schema. */
 export class FootprintWatch {
   readonly #sql: InternalSql;
+  readonly #tried: ReadonlyMap<string, MigrationDryRun>;
   #objects: readonly string[][];
   readonly #defines = new Set<string>();
   readonly #reads = new Set<string>();
   readonly #writes = new Set<string>();
   #changes: readonly string[] = [];
 
-  constructor(sql: InternalSql) {
+  /** `tried` are the migrations that have run before this one. */
+  constructor(sql: InternalSql, tried: ReadonlyMap<string, MigrationDryRun>) {
     this.#sql = sql;
+    this.#tried = tried;
     this.#objects = sql.texts(OBJECTS);
   }
 
@@ -61,10 +69,18 @@ export class FootprintWatch {
   /** Call this after the migration's statements, in its transaction. */
   compare(before: Catalog, after: Catalog, lost: LostColumns, tracker: TableTracker): void {
     const emptied = [...before.userTables.values()].flatMap(({ name, written }) => {
-      const kept = lost
-        .of(name)
-        .filter((column) => after.tables.get(name)?.columns.has(foldCase(column)));
-      return kept.map((column) => `the values of column ${written}.${column} lost`);
+      // A column that is emptied in either order loses the values of another migration in only one of them.
+      const writers = [...this.#tried.values()].filter(({ footprint }) =>
+        footprint?.writes.includes(name),
+      );
+      return lost
+        .emptied(name, after)
+        .flatMap((column) => [
+          `the values of column ${written}.${column} lost`,
+          ...writers.map(
+            (each) => `the values that ${each.name} may have written to ${written}.${column} lost`,
+          ),
+        ]);
     });
     this.#changes = [...exactDifference(before, after, tracker), ...emptied];
   }

@@ -76,6 +76,19 @@ export class LostColumns {
     return lost.flatMap(([, { written, formula }]) => (formula === undefined ? written : []));
   }
 
+  /** Returns the columns that an old table still has, but without their values: not copied, or dropped and added again. */
+  emptied(name: string, after: Catalog): string[] {
+    const table = this.#old.get(name);
+    if (table === undefined) return [];
+    const columns = [...(this.#before.tables.get(name)?.columns ?? [])];
+    return columns.flatMap(([column, { written, formula }]) => {
+      if (formula !== undefined || !after.tables.get(name)?.columns.has(column)) return [];
+      const isDropped = table.origin?.columns?.has(written) === false;
+      const isRead = this.#copies.some(({ sources }) => sources.get(table)?.has(column));
+      return this.#survives(table, column, 0) && (isRead || !isDropped) ? [] : written;
+    });
+  }
+
   /** `column` is undefined once the values have got another name. Only the copies from position `first` on count. */
   #survives(table: Holder, column: string | undefined, first: number): boolean {
     if (typeof table !== 'string' && this.#tracker.named(table.name) === table) return true;

@@ -14,6 +14,7 @@ import {
   type DryRunReport,
   type DryRunRequest,
   type DryRunStep,
+  IN_BATCHES,
   inLine,
   isApplied,
   type ManifestEntry,
@@ -102,6 +103,7 @@ class OrderedDryRun {
   readonly #copy: ForkStore;
   readonly #request: DryRunRequest;
   readonly #open: () => Connection;
+  readonly #tried = new Map<string, MigrationDryRun>();
   #sql: InternalSql;
   /** Number of pages that the last commit wrote. */
   #written = 0;
@@ -180,12 +182,12 @@ class OrderedDryRun {
     this.#sql.transaction(() => SchemaStore.create(this.#sql));
     const { manifest, steps, repeats, repeatsAtOnce } = this.#request;
     const state = this.#store.stateFor(manifest);
-    const tried = new Map<string, MigrationDryRun>();
+    const tried = this.#tried;
     const due = steps.filter(({ name }) => !isApplied(manifest, state, name));
     const measure = isMeasuring(this.#request) ? measuring(this.#sql, due) : undefined;
     let before = measure?.(this.#sql);
     let repeated: MigrationDryRun[] | undefined;
-    for (let next = this.#next(order, tried); next; next = this.#next(order, tried)) {
+    for (let next = this.#next(order); next; next = this.#next(order)) {
       yield;
       const result = yield* this.#migration(next);
       const after = measure?.(this.#sql);
@@ -200,7 +202,7 @@ class OrderedDryRun {
       if (repeats && repeatsAtOnce && manifest.ordinal(next.name) === manifest.min)
         repeated = this.#tryRepeatable();
     }
-    const migrations = [...tried.values(), ...this.#skipped(tried)];
+    const migrations = [...tried.values(), ...this.#skipped()];
     const sum = before?.catalog.objects.map(meaningOf) ?? [];
     for (const [table, count] of before?.rows ?? []) sum.push(`${table}: ${count} rows`);
     for (const { name, outcome, code } of migrations) {
@@ -212,20 +214,20 @@ class OrderedDryRun {
     return { migrations, version: state.version, index, sum };
   }
 
-  #next(order: Order, tried: ReadonlyMap<string, MigrationDryRun>): ManifestEntry | undefined {
+  #next(order: Order): ManifestEntry | undefined {
     const all = pending(this.#request.manifest, this.#store.state());
-    const due = all.filter(({ name }) => !tried.has(name));
+    const due = all.filter(({ name }) => !this.#tried.has(name));
     return order === 'early' ? due[0] : (due.find(inLine) ?? due[0]);
   }
 
   /** Returns reports for the migrations that were skipped because an earlier one did not complete. */
-  #skipped(tried: ReadonlyMap<string, MigrationDryRun>): MigrationDryRun[] {
-    const last = [...tried.values()].findLast(({ outcome }) => outcome !== 'applied');
+  #skipped(): MigrationDryRun[] {
+    const last = [...this.#tried.values()].findLast(({ outcome }) => outcome !== 'applied');
     if (last === undefined) return [];
     const { contracts, version } = this.#store.state();
     const program = this.#request.manifest;
     return program.manifest.entries
-      .filter(({ name }) => !tried.has(name) && !Object.hasOwn(contracts, name))
+      .filter(({ name }) => !this.#tried.has(name) && !Object.hasOwn(contracts, name))
       .filter(({ name }) => (program.ordinal(name) ?? Number.POSITIVE_INFINITY) > version)
       .map((entry) => skipped(entry, `the earlier migration ${last.name} failed or was skipped`));
   }
@@ -259,7 +261,9 @@ class OrderedDryRun {
     this.#reconnect();
     this.#tracker = undefined;
     const result: Result = { ...skipped(entry, ''), outcome: 'applied' };
-    const watch = this.#request.fromScratch ? new FootprintWatch(this.#sql) : undefined;
+    const watch = this.#request.fromScratch
+      ? new FootprintWatch(this.#sql, this.#tried)
+      : undefined;
     if (step.batch !== undefined) watch?.inspect(step.batch.step);
     const ending = changeOfStep({ store: this.#store, entry }, 'drop');
     const isScript = (step.batch ?? step.change ?? ending) === undefined;
@@ -425,7 +429,7 @@ class OrderedDryRun {
     const { code, message, rawCode, retryable } = failureOf(error);
     if (rawCode === SQLITE.INTERRUPT || retryable) throw error;
     if (!this.#sql.connection.tooLarge) return { code, message };
-    const why = 'the migration exceeds the size limit of a transaction: do the work in batches';
+    const why = `the migration exceeds the size limit of a transaction: ${IN_BATCHES}`;
     return { code: 'MIGRATION_TOO_LARGE', message: why };
   }
 }

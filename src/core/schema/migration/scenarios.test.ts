@@ -268,7 +268,7 @@ describe('what a migration does to the data', () => {
     cluster.migrate(release, ONE.name);
     const result = cluster.migrate(release, '0002');
     expect(result.code).toBe('MIGRATION_TOO_LARGE');
-    expect(result.answer.message).toMatch(/into batches/);
+    expect(result.answer.message).toMatch(/in batches/);
     expect(cluster.look("select count(*) from sqlite_schema where name = 'big'")).toBe(0);
     expect(cluster.use(release, 'insert into p(id) values (99)')).toBe('SCHEMA_TOO_OLD');
     expect(cluster.look('select count(*) from p')).toBe(2);

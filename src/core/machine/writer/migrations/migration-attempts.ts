@@ -17,6 +17,7 @@ import {
   counts,
   type DryRunState,
   effectiveEntry,
+  IN_BATCHES,
   isApplied,
   type ManifestEntry,
   MIGRATION_FAILURES,
@@ -358,7 +359,7 @@ export function reasonOf(work: SchemaWork, request: Request, error: unknown): Re
   const { state, job, connection, limitMs = stallLimit(request) } = work;
   const { name } = request;
   if (connection.tooLarge) {
-    const message = `${name}: ${state.members.tooLarge}; split the migration into batches`;
+    const message = `${name}: ${state.members.tooLarge}; ${IN_BATCHES}`;
     return { ...failureOf(error), code: 'MIGRATION_TOO_LARGE', message, rawCode: SQLITE.FULL };
   }
   const plain = explain(job, connection, state, error);

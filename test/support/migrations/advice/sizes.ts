@@ -1,0 +1,127 @@
+import { isDeepStrictEqual } from 'node:util';
+import { expect } from 'vitest';
+import type { World } from '../../../../proof/sim/world/world.ts';
+import { must } from '../../../../src/common/base/index.ts';
+import { splitStatements } from '../../../../src/common/sql/index.ts';
+import {
+  batchMigration,
+  defineMigrations,
+  type LintFinding,
+  planMigrations,
+  type Step,
+  type StepOptions,
+} from '../../../../src/migrations/index.ts';
+import { dryRunFindings } from '../../../../src/migrations/inspect/dry-run-findings.ts';
+import { ordinaryMigration, type TangledRelease } from '../ordinary-migrations.ts';
+import { count, Deployments, file, inPlain, rowsOf } from './deployments.ts';
+
+/* Follows the remedies of the findings about size, S1 to S4, with a table that exceeds one of the limits. */
+
+export interface Scale {
+  /** The size of each of the table's rows. */
+  readonly rowBytes: number;
+  readonly transactionBytes?: number;
+  readonly stallMs?: number;
+}
+
+export const TOO_LARGE: Scale = { rowBytes: 2_000, transactionBytes: 192 * 1024 };
+export const TOO_SLOW: Scale = { rowBytes: 2_000, stallMs: 8 };
+/** Above the 16 MiB from which a migration gets warnings. */
+export const LARGE: Scale = { rowBytes: 145_000 };
+
+const BATCHES = 8;
+const BATCH_ROWS = 15;
+
+/** Returns the statements that fill the table, each small enough for one transaction. */
+function fills({ table }: TangledRelease, { rowBytes }: Scale): string[] {
+  return Array.from({ length: BATCHES }, (_, batch) => {
+    const first = 100 + batch * BATCH_ROWS;
+    return `with recursive n(i) as (select ${first} union all select i + 1 from n limit ${BATCH_ROWS})
+      insert into ${table} select i, '"' || i || printf('%.${rowBytes}c', 'x') || '"', 'k' || i, 1 + i % 3, 1 from n`;
+  });
+}
+
+/** Turns each statement that writes the table's rows, or copies them, into a backfill. An index or a dropped column gets its own file. */
+function inBatches({ sql, table }: TangledRelease, options: StepOptions): Step[] {
+  const steps: Step[] = [];
+  const name = (): string => `${steps.length + 2}_part`;
+  let waiting: string[] = [];
+  const endFile = (): void => {
+    if (waiting.length > 0) steps.push(file(name(), waiting.join(';\n'), options));
+    waiting = [];
+  };
+  for (const statement of splitStatements(sql).map((each) => each.trim().replace(/;$/, ''))) {
+    const copies = /^insert into .* select (?!count)/.test(statement);
+    if (copies ? statement.includes(`from ${table}`) : /^(?:update|delete) /.test(statement)) {
+      endFile();
+      const run = `${statement} ${statement.includes(' where ') ? 'and' : 'where'} id > :after and id <= :upto`;
+      const batch = { table: table.replace(/^"(.*)"$/, '$1').replaceAll('""', '"'), key: 'id' };
+      steps.push(batchMigration(name(), { ...options, ...batch, rows: BATCH_ROWS, run }));
+      continue;
+    }
+    const isAlone = /^create (?:unique )?index | drop column /.test(statement);
+    if (isAlone) endFile();
+    waiting.push(statement);
+    if (isAlone) endFile();
+  }
+  endFile();
+  return steps;
+}
+
+/** Returns the findings about size; undefined if a migration fails. */
+async function sizeFindings(
+  app: Deployments,
+  entries: readonly Step[],
+): Promise<LintFinding[] | undefined> {
+  const [plan] = await planMigrations(app.tool, [defineMigrations({ entries })], { dryRun: true });
+  const report = must(plan.rehearsal);
+  if (report.migrations.some(({ outcome }) => outcome !== 'applied')) return undefined;
+  // No simulated time passes while SQL runs, so a migration counts as taking as long as its replication.
+  const migrations = report.migrations.map((each) => ({ ...each, ms: each.stallMs }));
+  return dryRunFindings({ ...report, migrations }).filter(({ code }) => code.startsWith('S'));
+}
+
+export async function followSize(world: World, seed: number, scale: Scale): Promise<void> {
+  const generated = ordinaryMigration(seed);
+  const release = generated.tangled(['some rows', 'delete']);
+  const options = { stallMs: scale.stallMs };
+  const first = file('1_first', generated.first);
+  const filled = [first.sql, ...fills(release, scale)];
+  const expected = inPlain([...filled, release.sql], rowsOf);
+  if (expected === undefined) return;
+  const app = new Deployments(world, 'large');
+  await app.run([first]);
+  for (const sql of fills(release, scale)) await app.tool.execute(sql);
+  const findings = await sizeFindings(app, [first, file('2_next', release.sql, options)]);
+  if (findings === undefined || findings.length === 0) return;
+  for (const { code, text, fix } of findings) {
+    expect(fix, 'an unknown remedy').toMatch(/in batches/);
+    count(code);
+    if (!fix.includes("raise the migration's stallMs")) continue;
+    const stallMs = Number(/block writers for (\d+) ms/.exec(text)?.[1]);
+    const left = await sizeFindings(app, [first, file('2_next', release.sql, { stallMs })]);
+    expect(left, `after "${fix}"`).toEqual([]);
+  }
+  const entries = [first, ...inBatches(release, options)];
+  const left = await sizeFindings(app, entries);
+  // An index or a dropped column cannot be batched. Within the limits, it is only a reason to wait for little traffic.
+  const isBatch = ({ migration }: LintFinding): boolean =>
+    entries.some(({ name, step }) => name === migration && step === 'batch');
+  const unanswered = left?.filter((each) => each.level === 'error' || isBatch(each));
+  expect(unanswered, 'after the work is done in batches').toEqual([]);
+  const firstBatch = entries.findIndex(({ step }) => step === 'batch');
+  const isWritten = seed % 2 === 0 && firstBatch > 0;
+  const write = `update ${release.table} set qty = 1 where id = 100`;
+  if (isWritten) {
+    await app.run(entries.slice(0, firstBatch + 1));
+    await app.tool.execute(write);
+  }
+  expect(await app.run(entries)).toBeUndefined();
+  const rows = await app.rows();
+  if (!isWritten) expect(rows).toEqual(expected);
+  else if (!isDeepStrictEqual(rows, inPlain([...filled, write, release.sql], rowsOf))) {
+    for (const { fix } of findings)
+      expect(fix, 'a write is lost').toMatch(/miss what running instances write/);
+    count('accept missed writes');
+  }
+}
