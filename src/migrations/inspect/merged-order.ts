@@ -22,6 +22,8 @@ const OBJECTS = `select type, name, lower(tbl_name) as owner, sql from sqlite_sc
 export interface OrderVerdict {
   /** Why the list may not follow the database's order; undefined = it may. */
   readonly refusal?: QuorateError;
+  /** The overtaken migration that the refusal is about. */
+  readonly migration?: string;
   /** The value of an `accept-order` that spares later starts the proof; undefined if none was needed. */
   readonly proof?: string;
 }
@@ -62,7 +64,7 @@ export async function judgeOrder(
   const objects = await database.query<SchemaRow>(OBJECTS, [], call);
   const doubt = whyOrderMatters(recorded, open, runs, objects);
   if (doubt === undefined) return { proof: acceptanceOf(recorded, open) };
-  return { refusal: orderRefusal(recorded, applied, open, doubt, runs) };
+  return { refusal: orderRefusal(recorded, applied, open, doubt, runs), migration: doubt.swap[0] };
 }
 
 /**

@@ -120,10 +120,10 @@ async function plansOf(
   const plans: MigrationPlan[] = [];
   for (const declared of migrations) {
     const each = declared.asRecorded(await historyOf(database, declared.namespace, 0, call));
-    const { refusal: misordered } = await judgeOrder(database, declared, each, call);
+    const { refusal: misordered, migration } = await judgeOrder(database, declared, each, call);
     const answer = misordered ?? (await simulateRegistration(client, each, call));
     if (answer instanceof QuorateError) {
-      plans.push(refusal(each, answer));
+      plans.push(refusal(each, answer, migration));
       continue;
     }
     const report =
@@ -179,7 +179,12 @@ async function simulateRegistration(
   }
 }
 
-function refusal(migrations: Migrations, { code, message }: QuorateError): MigrationPlan {
+/** The leader's errors have no field for the `migration`, so by default it is the first one that the message names. */
+function refusal(
+  migrations: Migrations,
+  { code, message }: QuorateError,
+  migration = message.split(' ').find((word) => migrations.program.entry(word) !== undefined),
+): MigrationPlan {
   return {
     namespace: migrations.namespace,
     verdict: 'refused',
@@ -189,7 +194,10 @@ function refusal(migrations: Migrations, { code, message }: QuorateError): Migra
     reason: message,
     pending: [],
     waits: [],
-    findings: [...historyFindings(migrations, code, message), ...lintTried(migrations)],
+    findings: [
+      ...historyFindings(migration ?? migrations.namespace, code, message),
+      ...lintTried(migrations),
+    ],
     checks: [],
     rehearsal: undefined,
     ok: false,
@@ -254,10 +262,7 @@ function isNeeded({ program }: Migrations, name: string): boolean {
 }
 
 /** Returns findings about the order or the texts of migrations that prevent a build from using the database. */
-function historyFindings(migrations: Migrations, code: string, text: string): LintFinding[] {
-  // The error has no field for the offending migration, so take the first migration name in its message.
-  const named = text.split(' ').find((word) => migrations.program.entry(word) !== undefined);
-  const migration = named ?? migrations.namespace;
+function historyFindings(migration: string, code: string, text: string): LintFinding[] {
   if (code === 'MIGRATION_OUT_OF_ORDER') {
     const merge = 'merge the branches as docs/migrations/hot-fixes.md describes';
     return [finding('O1', 'error', migration, text, merge)];
