@@ -61,7 +61,7 @@ export interface MigrationDryRun {
   /** Set only when two orders of the migrations are compared. */
   readonly footprint?: Footprint | undefined;
   /**
-   * True if the failure proves nothing, because a pending migration of another namespace has to run first, or may have to.
+   * True if the failure proves nothing, because another namespace's migration or a contract's code may have to run first.
    * @internal
    */
   readonly needsOthers?: boolean | undefined;

@@ -332,6 +332,8 @@ const DRY_RUN = objectOf({
   ...DRY_RUN_LIST,
   /** The pending migrations of other namespaces, which one that fails may need. Older versions ignore them. */
   others: optional(listOf(objectOf(DRY_RUN_LIST)), []),
+  /** The contracts that are functions, or have hooks or tasks. A later migration that fails may need that code. */
+  contractsWithCode: optional(listOf(WORD), []),
   statements: optional(listOf(SENT), []),
   long: optional(listOf(SENT), []),
   /** Tries the migrations on a copy of the schema alone, which is enough to judge them. Nothing is measured. */

@@ -55,6 +55,7 @@ export function dryRunRequest(
   return JSON.stringify({
     ...listOf(migrations, withoutRows, options),
     others: others?.map((other) => listOf(other.migrations, withoutRows, other)),
+    contractsWithCode: contractsWithCode(migrations),
     statements: short,
     long,
     withoutRows,
@@ -63,6 +64,14 @@ export function dryRunRequest(
     repeatable: migrations.repeatable || undefined,
     repeats,
     repeatsAtOnce,
+  });
+}
+
+function contractsWithCode(migrations: Migrations): string[] {
+  return knownEntries(migrations).flatMap(({ name, kind, tasks }) => {
+    const step = migrations.step(name);
+    const hasCode = step?.step === 'code' || (step?.hooks ?? tasks) !== undefined;
+    return kind === 'contract' && hasCode ? name : [];
   });
 }
 

@@ -21,7 +21,7 @@ const REPORT_MS = 10_000;
 /** The migrations that may be committed, because they have passed a dry run together or need none. */
 export interface Passed {
   readonly names: ReadonlySet<string>;
-  /** The next migration, if it needs another namespace to go first. */
+  /** The next migration, if it needs another namespace or a contract's code to go first. */
   readonly dependent?: string | undefined;
   /** Missing if the dry run was waived. */
   readonly run?: {

@@ -1,9 +1,15 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
 import type { World } from '../../../proof/sim/world/world.ts';
 import { Copy, story, undeclared, until } from '../../../test/support/migrations/copies.ts';
-import { type Database, schemaAccess } from '../../client/index.ts';
+import { type Database, type Executor, schemaAccess } from '../../client/index.ts';
 import type { DryRunReport } from '../../common/migration-rules/index.ts';
-import { batchMigration, defineMigrations, type Step, sqlMigration } from '../index.ts';
+import {
+  batchMigration,
+  codeMigration,
+  defineMigrations,
+  type Step,
+  sqlMigration,
+} from '../index.ts';
 
 const AUTO = { kind: 'auto' } as const;
 const USER = sqlMigration('0001_user', 'create table user (id integer primary key, email, old)');
@@ -190,6 +196,25 @@ test('a later migration may rely on the hook after an earlier one', () =>
     await old.schema.close();
     await until(world, 'the release', () => next.schema.readiness.state === 'serving');
   }));
+
+test.each(['function', 'hook'])('a later migration may rely on the %s of a contract', (code) =>
+  story(80, async (world) => {
+    const old = await start(world, 'old');
+    await old.database.execute(`${ADD_USER}, ('a')`);
+    await old.schema.close();
+    const clean = async (on: Executor = undeclared(world)): Promise<void> =>
+      void (await on.execute('update user set email = id'));
+    const [name, kind] = ['0002b_clean', 'contract'] as const;
+    const contract =
+      code === 'function'
+        ? codeMigration(name, { kind, revision: 1, run: clean })
+        : sqlMigration(name, 'select 1', { kind, hooks: { before: () => clean() } });
+    const entries = [USER, NOTE, contract, sqlMigration(UNIQUE.name, UNIQUE.sql)];
+    const next = new Copy(world, 'new', defineMigrations({ entries }));
+    await until(world, 'the release', () => next.schema.readiness.state === 'serving');
+    expect(next.count('committed')).toBe(3);
+  }),
+);
 
 test('no message advises stopping older instances before the dry run has passed', () =>
   story(76, async (world) => {

@@ -101,7 +101,7 @@ export function stepsOfChange(step: Step): string[] {
   return changeLineOf(step) === undefined ? [] : [name, `${name}.fill`, `${name}.drop`];
 }
 
-/** The release ends before a later migration that needs another namespace. That one gets its own dry run when it is due. */
+/** The release ends before a later migration that `needsOthers`. That one gets its own dry run when it is due. */
 export function provenNames(
   { migrations }: DryRunReport,
   { names }: Release,

@@ -118,7 +118,9 @@ function outcomeOf({ migrations, version }: DryRunReport, declared: Migrations):
   }
   if (later.outcome !== 'failed') return outcomeOfSql(needed);
   const cause =
-    end === dependent ? 'another namespace to go first' : 'a hook or a task to run first';
+    end === dependent
+      ? 'another namespace or a contract to go first'
+      : 'a hook or a task to run first';
   const text = `${later.failing} may need ${cause}, and fails without that: ${later.text}`;
   return { ...proven, outcome: 'partial', text };
 }

@@ -76,7 +76,7 @@ export function* dryRunSteps(
   }
 }
 
-/** Tries the request's migrations on `copy`, and marks a failure that other namespaces may cause. */
+/** Tries the request's migrations on `copy`, and marks a failure that may only be due to what the dry run has left out. */
 function* tryAmongOthers(
   platform: DryRunPlatform,
   copy: ForkStore,
@@ -90,9 +90,12 @@ function* tryAmongOthers(
   );
   if (failed === undefined) return result;
   const started = platform.clock.now();
-  const isNeeded = yield* needsOthers(request, failed.name, function* (each) {
-    return (yield* tryInOrder(platform, copy, each, order)).migrations;
-  });
+  const preceding = migrations.slice(0, migrations.indexOf(failed));
+  const isNeeded =
+    preceding.some(({ name }) => request.contractsWithCode.includes(name)) ||
+    (yield* needsOthers(request, failed.name, function* (each) {
+      return (yield* tryInOrder(platform, copy, each, order)).migrations;
+    }));
   if (!isNeeded) return result;
   const marked = { ...failed, needsOthers: true, ms: failed.ms + platform.clock.now() - started };
   return { ...result, migrations: migrations.map((each) => (each === failed ? marked : each)) };

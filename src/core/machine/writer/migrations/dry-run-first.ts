@@ -105,7 +105,7 @@ export function takeTimeout({ job }: SchemaWork): boolean {
   return true;
 }
 
-/** No release needs a contract, so its failure does not count. Nor does one that another namespace causes. */
+/** No release needs a contract, so its failure does not count. Nor does one that proves nothing. */
 export function hasPassed({ migrations }: DryRunReport): boolean {
   return migrations.every(({ kind, outcome, exceeds, canRunOnline, needsOthers }) => {
     const isTooLarge = exceeds === 'transactionBytes' && !canRunOnline;
