@@ -18,8 +18,8 @@ export { validTokenNotes } from './restore/restored-tokens.ts';
 export { previewTables } from './restore/table-preview.ts';
 export type { BackupPlatform } from './schedule/backup-platform.ts';
 export { BackupTask } from './schedule/backup-task.ts';
+export { DEFAULT_KEEP } from './schedule/default-keep.ts';
 export { hostPlatform } from './schedule/host-platform.ts';
-export { DEFAULT_KEEP } from './schedule/retention.ts';
 export {
   type ListedBackup,
   listBackups,

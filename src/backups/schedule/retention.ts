@@ -11,9 +11,9 @@ import {
   UPLOAD_PLAN,
 } from '../storage/manifest.ts';
 import { type BackupFolder, type BackupStorage, findManifest } from '../storage/storage.ts';
+import { DEFAULT_KEEP } from './default-keep.ts';
 import type { BackupContext } from './make-backup.ts';
 
-export const DEFAULT_KEEP = 24;
 /** Delay before the next attempt if a backup was spared, and after an error. Each lists the whole destination. */
 const SPARED_MS = 10_000;
 const RETRY_MS = 60_000;
