@@ -650,3 +650,20 @@ scenario('tickets follow a table that is created again with another spelling', a
   expect(await column(db, 'select name from sqlite_sequence')).toEqual(['Orders']);
   expect(locks).toEqual([]);
 });
+
+scenario(
+  'a count that depends on the time takes the lock, and a stored time does not',
+  async () => {
+    await other.execute('insert into ledger (balance) values (unixepoch() + 1)');
+    const run = (sql: string): Promise<number> =>
+      db.transaction(async (tx) => {
+        const { rowsAffected } = await tx.execute(sql);
+        await stack.sleep(1_050);
+        return rowsAffected;
+      }, CONCURRENT);
+    expect(await run('delete from ledger where balance between 101 and unixepoch()')).toBe(0);
+    expect(locks.splice(0)).toEqual(['clock']);
+    expect(await run('update account set balance = unixepoch()')).toBe(2);
+    expect(locks).toEqual([]);
+  },
+);

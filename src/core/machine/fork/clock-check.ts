@@ -74,7 +74,7 @@ export class ClockCheck {
     for (const batch of step.shown.rows) this.bytes += batch.length;
   }
 
-  /** Call this before rows are shown. Throws NeedsLock if a step would show something else a second later. */
+  /** Call this before a result is shown. Throws NeedsLock if a step would show something else a second later. */
   verify(): void {
     if (!this.#hasReadClock) return;
     const connection = this.#secondConnection();

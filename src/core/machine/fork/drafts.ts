@@ -13,6 +13,7 @@ import {
   type StepResult,
   shownOf,
 } from '../../../common/drafts/index.ts';
+import { classify } from '../../../common/sql/index.ts';
 import {
   type Connection,
   freshCounters,
@@ -198,7 +199,8 @@ export class Draft {
       results.push(result);
       bytes += result.rows.reduce((sum, { length }) => sum + length, result.random.length);
       if (bytes > LIMITS.concurrentBytes) throw new NeedsLock('size');
-      if (result.rows.length > 0) this.#clockCheck?.verify();
+      const mayCountByTime = isRead && classify(step.sql).kind !== 'insert';
+      if (result.rows.length > 0 || mayCountByTime) this.#clockCheck?.verify();
       if (result.failure === undefined) continue;
       // A limit of a fast path can cause any error but a violated constraint.
       const error = errorOf(result.failure);
