@@ -15,7 +15,12 @@ import { ONE_BACKUP } from '../../../test/support/backup-interval.ts';
 import type { QuorateNode } from '../../app/options.ts';
 import { startNode } from '../../app/start-node.ts';
 import type { Client } from '../../client/index.ts';
-import { type BackupReport, CLAIMS_DATABASE, type Clock } from '../../common/base/index.ts';
+import {
+  type BackupReport,
+  CLAIMS_DATABASE,
+  type Clock,
+  withResolvers,
+} from '../../common/base/index.ts';
 import { systemClock } from '../../common/platform/index.ts';
 import type { NodeStatus } from '../../core/node/index.ts';
 import { DirectoryStorage } from '../storage/directory-storage.ts';
@@ -48,6 +53,8 @@ interface Given {
   readonly log?: boolean;
   /** Replaces the usual condition for the end. */
   isEnd?(report: BackupReport): boolean;
+  /** The outcome, if it comes before the task has reported one. */
+  readonly otherwise?: Promise<string>;
 }
 
 /** Runs a task until it tells the backup of the current period, or a problem. */
@@ -59,6 +66,7 @@ async function outcomeOf({
   isProblem = false,
   log = false,
   isEnd,
+  otherwise,
 }: Given): Promise<string> {
   const claims = new Claims(node.database(CLAIMS_DATABASE), String(node.id), node.address);
   const before = await claims.state(new AbortController().signal);
@@ -66,6 +74,7 @@ async function outcomeOf({
   let told: (text: string) => void;
   const outcome = new Promise<string>((resolve) => {
     told = resolve;
+    void otherwise?.then(resolve);
   });
   const client: Client = {
     cluster: node.cluster as Client['cluster'],
@@ -104,21 +113,14 @@ async function outcomeOf({
 
 test('nothing to save is no failure', async () => {
   let checks = 0;
+  const quiet = withResolvers<string>();
   const status = (): Promise<NodeStatus> => {
-    checks++;
+    if (++checks === 3) quiet.resolve('no report');
     return node.status();
   };
-  const reported = new Set<string>();
-  await outcomeOf({
-    storage: new DirectoryStorage(root),
-    everyMs: 1_000,
-    status,
-    isEnd: ({ last, problem }) => {
-      reported.add(last + problem);
-      return checks >= 3;
-    },
-  });
-  expect([...reported]).toEqual(['']);
+  const storage = new DirectoryStorage(root);
+  const outcome = await outcomeOf({ storage, everyMs: 1_000, status, otherwise: quiet.promise });
+  expect(outcome).toBe('no report');
 });
 
 test('the backup of a lagging member includes databases that it did not know yet', async () => {
