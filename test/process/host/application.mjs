@@ -34,18 +34,6 @@ function takeAll() {
   }
 }
 
-/** Resolves when somebody has tried to read the size of this process. */
-function nextMemoryReading() {
-  const { rss } = process.memoryUsage;
-  return new Promise((resolve) => {
-    process.memoryUsage.rss = () => {
-      process.memoryUsage.rss = rss;
-      resolve();
-      return rss();
-    };
-  });
-}
-
 const TROUBLES = {
   async descriptors() {
     takeAll();
@@ -56,7 +44,7 @@ const TROUBLES = {
     // Measuring the memory needs a descriptor, and the node does that every 10 s.
     takeAll();
     await node.measurements();
-    await nextMemoryReading();
+    await setTimeout(11_000);
     clearInterval(taking);
     for (const descriptor of held) closeSync(descriptor);
     return [await outcomeOf(write()), await outcomeOf(db.query(LONG_QUERY)), ...warnings];
