@@ -19,7 +19,7 @@ import type { WriterJob } from './writer-session.ts';
  */
 const WAIT_MS_MIN = 200;
 const WAIT_MS_MAX = 1_000;
-/** Beyond this number, a tenant's oldest ticket is given up (S21). */
+/** Beyond this number, a tenant's oldest ticket is given up, so that no tenant crowds out the others (S21). */
 const TICKETS_MAX = 4_096;
 
 const SEQUENCE = 'SELECT seq FROM sqlite_sequence WHERE name = ?1';
