@@ -5,6 +5,7 @@ import {
   ignore,
   messageOf,
   QuorateError,
+  waitAtMost,
 } from '../../common/base/index.ts';
 import { sleep } from '../../common/platform/index.ts';
 import type { NodeStatus } from '../../core/node/index.ts';
@@ -135,10 +136,7 @@ export class BackupTask {
   /** Aborts a running backup and removes its files. Another member may then start that backup at once. */
   async close(): Promise<void> {
     this.#abort.abort(new QuorateError('CLOSED', 'the node is shutting down'));
-    await new Promise<void>((resolve) => {
-      const timer = this.#clock.after(CLOSE_MS, resolve);
-      void this.#running.then(() => timer.cancel()).then(resolve);
-    });
+    await waitAtMost(this.#clock, CLOSE_MS, this.#running);
     await this.#log?.close();
     await this.#options.client.close();
   }

@@ -46,11 +46,6 @@ export class NeedsLock extends QuorateError {
     );
     this.reason = reason;
   }
-
-  /** QuorateError's own check would accept every QuorateError. */
-  static override [Symbol.hasInstance](value: unknown): boolean {
-    return value instanceof QuorateError && 'reason' in value;
-  }
 }
 
 const REPEATABLE: ReadonlySet<number> = new Set([
