@@ -86,7 +86,7 @@ export class BackupTask {
    * restart, so one check is enough, and members with different keys do not answer each other's backups for ever.
    */
   #unconfirmedKey: string | undefined;
-  /** The newest value of `#unreplayable` for which no backup is outstanding any more. */
+  /** The newest value of `#unrestorable` for which no backup is outstanding any more. */
   #takenAfter = 0;
   #isDestinationRecorded = false;
   readonly #abort = new AbortController();
@@ -177,7 +177,7 @@ export class BackupTask {
     const { node, storage, schedule } = this.#options;
     const { everyMs } = schedule;
     const isDone = this.#donePeriod === Math.floor(this.#clock.wallMs() / everyMs) * everyMs;
-    const isInDoubt = this.#unconfirmedKey !== undefined || this.#unreplayable > this.#takenAfter;
+    const isInDoubt = this.#unconfirmedKey !== undefined || this.#unrestorable > this.#takenAfter;
     if (isDone && this.#toReplace === undefined && !isInDoubt) {
       this.#setProblem('');
       return this.#untilNext();
@@ -247,15 +247,15 @@ export class BackupTask {
     return false;
   }
 
-  /** The last log entry that a restore may be unable to replay, with this release or after a downgrade; 0 = none. */
-  get #unreplayable(): number {
+  /** The last log entry that a restore may be unable to apply, with this release or after a downgrade; 0 = none. */
+  get #unrestorable(): number {
     const { mismatchIndex = 0, convertedIndex = 0 } = this.#status ?? {};
     return Math.max(mismatchIndex, this.#log === undefined ? 0 : convertedIndex);
   }
 
-  /** Whether the newest backup may have begun before the entry `#unreplayable`, so that this member should make one now. */
+  /** Whether the newest backup may have begun before the entry `#unrestorable`, so that this member should make one now. */
   async #isOutdated(newest: string, signal: AbortSignal): Promise<boolean> {
-    const index = this.#unreplayable;
+    const index = this.#unrestorable;
     // A replica that an entry does not fit stays before that entry until it is repaired.
     if (index <= this.#takenAfter || (this.#status?.applied ?? 0) < index) return false;
     const manifest = await findManifest(this.#options.storage, newest, signal).catch(
