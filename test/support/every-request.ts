@@ -103,7 +103,7 @@ function extensionRequests(database: string, id: bigint): Each<'extension', Sent
 function runRequests(database: string): Omit<Each<'run', SentRun>, 'describe' | 'schema'> {
   const steps = { steps: new Uint8Array(8), label: '', ageMs: 0 };
   const counters = { lastInsertRowid: 0n, changes: 0n, totalChanges: 0n };
-  const changes = { turn: 1, epoch: 1, sequence: 1, command: undefined, counters };
+  const changes = { loanNumber: 1, epoch: 1, sequence: 1, command: undefined, counters };
   const copy = restoreStatement({ step: 'begin copy', from: 'secret', replaces: true, tables: [] });
   return {
     statement: run(database, WRITE),

@@ -3,7 +3,7 @@
 const format = 'core/node/log-format/log-format.ts';
 const formatTest = 'core/node/log-format/log-format.test.ts';
 const repairTest = 'core/node/log-format/repair.test.ts';
-const clientTest = 'core/node/requests/lent-turn.test.ts';
+const clientTest = 'core/node/requests/client-loan.test.ts';
 const pending = 'core/node/requests/pending-request.ts';
 const times = 'commit times never decrease';
 const repaired = 'followers that a delta does not fit';

@@ -109,7 +109,7 @@ export const transactions = [
       [
         'core/machine/fork/fork.ts',
         'const isLent = this.#lent !== undefined && !this.#isPinned;',
-        'const isLent = this.#lent?.turn === 0;',
+        'const isLent = this.#lent?.loanNumber === 0;',
       ],
     ],
     fallback: [file, 'that was taken back leaves no pages that could be read'],

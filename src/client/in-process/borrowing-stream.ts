@@ -120,7 +120,7 @@ export class BorrowingStream implements LinkStream {
    */
   #boundary: Promise<void> | undefined;
   readonly #outgoing = new OutgoingPages();
-  /** True while the result of a statement waits for a turn of the event loop. */
+  /** True while the result of a statement waits for an iteration of the event loop. */
   isYielding = false;
 
   constructor(borrower: Borrower, stream: LinkStream, options: StreamOptions) {
@@ -608,8 +608,8 @@ export function endOf(run: RunRequest): 'commit' | 'rollback' | undefined {
 }
 
 /** Returns the changes of a transaction that has done nothing since the write lock was granted. */
-function noChanges({ turn, epoch, sequence, counters }: Grant): TransactionChanges {
-  return { turn, epoch, sequence, command: undefined, counters };
+function noChanges({ loanNumber, epoch, sequence, counters }: Grant): TransactionChanges {
+  return { loanNumber, epoch, sequence, command: undefined, counters };
 }
 
 function hasNoBigint({ rows }: LocalResult): boolean {

@@ -10,7 +10,7 @@ import { InProcessTransactions } from './in-process-transactions.ts';
 import type { InProcessNode, LocalTransaction } from './node.ts';
 
 const IDLE_MS = 700;
-const GRANT = { turn: 1, epoch: 1, sequence: 1, idleMs: IDLE_MS } as Grant;
+const GRANT = { loanNumber: 1, epoch: 1, sequence: 1, idleMs: IDLE_MS } as Grant;
 const runOf = (sql: string): RunRequest =>
   ({ kind: 'statement', statements: [{ sql }] }) as unknown as RunRequest;
 const BEGIN = runOf('begin immediate');

@@ -42,7 +42,7 @@ it('neither commits without the write lock, nor runs anything after it has moved
 
 it('proposes only changes that exist and fit into one entry', () => {
   const counters = { lastInsertRowid: 0n, changes: 0n, totalChanges: 0n };
-  const none = { turn: 1, epoch: 1, sequence: 1, command: undefined, counters };
+  const none = { loanNumber: 1, epoch: 1, sequence: 1, command: undefined, counters };
   const some = { ...none, command: new Uint8Array(1) };
   expect(endEvent('commit', { changes: some, isSmall: true })).toBe('commit');
   expect(endEvent('commit', { changes: some, isSmall: false })).toBe('declined');

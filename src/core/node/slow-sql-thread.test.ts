@@ -75,7 +75,9 @@ test('a transaction that resumes a kept write lock does not inherit a proof (M29
   const { work } = request('begin immediate', {});
   if (work.action !== 'statement') throw new Error('no statement');
   const begun = await cluster.until(connection.submit('', { work: { ...work, borrows: true } }));
-  const { turn, epoch, sequence, counters } = must(begun.kind === 'done' ? begun.grant : undefined);
+  const { loanNumber, epoch, sequence, counters } = must(
+    begun.kind === 'done' ? begun.grant : undefined,
+  );
   // The application ends that transaction without changes. It keeps the lock, and sends no message.
   cluster.isolate(1n);
   const leads = (id: NodeId) => cluster.node(id).isLeader();
@@ -83,7 +85,7 @@ test('a transaction that resumes a kept write lock does not inherit a proof (M29
   await cluster.execute(leads(2n) ? 2n : 3n, "update seat set owner = 'free'");
   expect(leads(1n)).toBe(true);
   // Its next transaction begins with a query that must run on the SQL thread.
-  const changes = { turn, epoch, sequence, counters, command: undefined };
+  const changes = { loanNumber, epoch, sequence, counters, command: undefined };
   void connection.submit('', { work: { action: 'changes', changes, end: 'go on' } });
   const answer = connection.submit(READ);
   await cluster.run(50);

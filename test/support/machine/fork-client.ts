@@ -132,7 +132,8 @@ export class ForkClient {
   /** Does what the consensus thread does with changes; undefined = the write lock was lost. */
   install(changes: TransactionChanges, keeps = false): SqlAnswer | undefined {
     const { machine } = this.#world;
-    if (machine.directory.find(DATABASE)?.writeLock.claim(changes.turn) !== true) return undefined;
+    if (machine.directory.find(DATABASE)?.writeLock.claim(changes.loanNumber) !== true)
+      return undefined;
     return this.#world.install(changes, { session: this.#of.session ?? 0, keeps });
   }
 

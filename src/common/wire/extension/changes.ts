@@ -4,7 +4,7 @@ import type { StatementText } from './value.ts';
 
 /** Result of a transaction that a client ran itself, while the leader lent it the database's write lock. */
 export interface TransactionChanges {
-  readonly turn: number;
+  readonly loanNumber: number;
   readonly epoch: number;
   /** Number that this transaction gets in the leader's sequence of commits, if it is replicated as one log entry. */
   readonly sequence: number;
@@ -31,9 +31,9 @@ export type CommitEnd = Exclude<ChangesEnd, 'go on' | 'ask' | 'stage'>;
 
 /** Packs a client-run transaction's changes into a statement's parameters, so that a Run request can carry them. */
 export function changesStatement(changes: TransactionChanges, end: ChangesEnd): StatementText {
-  const { turn, epoch, sequence, command, counters } = changes;
+  const { loanNumber, epoch, sequence, command, counters } = changes;
   const counted = [counters.lastInsertRowid, counters.changes, counters.totalChanges];
-  const values: Value[] = [turn, epoch, sequence, command ?? null, ...counted];
+  const values: Value[] = [loanNumber, epoch, sequence, command ?? null, ...counted];
   if (changes.savepoint !== undefined) values.push(changes.savepoint);
   return { sql: end, parameters: { kind: 'positional', values } };
 }
@@ -54,11 +54,11 @@ export function readChanges({ sql, parameters }: StatementText): {
     if (typeof value !== 'bigint') throw malformed();
     return value;
   };
-  const [turn, epoch, sequence] = [integer(0), integer(1), integer(2)].map(Number);
+  const [loanNumber, epoch, sequence] = [integer(0), integer(1), integer(2)].map(Number);
   const command = values[3] ?? undefined;
   if (command !== undefined && !isBytes(command)) throw malformed();
   const counters = { lastInsertRowid: integer(4), changes: integer(5), totalChanges: integer(6) };
-  return { end, changes: { turn, epoch, sequence, command, counters, ...named } };
+  return { end, changes: { loanNumber, epoch, sequence, command, counters, ...named } };
 }
 
 function malformed(): DecodeError {

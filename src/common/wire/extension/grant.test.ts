@@ -8,7 +8,7 @@ const GRANT: Grant = {
   mayStage: true,
   isProven: true,
   takesDelta: true,
-  turn: 7,
+  loanNumber: 7,
   epoch: 2,
   sequence: 3,
   root: 40,
@@ -27,6 +27,8 @@ const GRANT: Grant = {
 /** The same grant from a leader of a release that does not state its idle limit. */
 const OLDER = {
   ...GRANT,
+  loanNumber: undefined,
+  turn: 7,
   idleMs: undefined,
   counters: ['-9223372036854775808', '1', '5'],
   voters: ['1', '18446744073709551615'],

@@ -4,8 +4,8 @@ import { ExtensionRowsWriter } from './rows.ts';
 
 /** The database version on which another thread runs a write transaction, as the SQL thread lends it. */
 export interface LentVersion {
-  /** Number of this loan of the write lock. */
-  readonly turn: number;
+  /** Number of this loan of the write lock. The protocol calls it `turn`. */
+  readonly loanNumber: number;
   readonly epoch: number;
   /** Sequence number that this transaction's log entry gets among those of its database, if it commits. */
   readonly sequence: number;
@@ -39,13 +39,13 @@ export interface Grant extends LentVersion {
 }
 
 /** Returns the row that carries a grant to the client (docs/spec/protocol-extension.md). */
-export function encodeGrant(grant: Grant): Uint8Array {
+export function encodeGrant({ loanNumber: turn, ...grant }: Grant): Uint8Array {
   const { lastInsertRowid, changes, totalChanges } = grant.counters;
   const counters = [lastInsertRowid, changes, totalChanges].map(String);
   const writer = new ExtensionRowsWriter();
   writer.beginFirst(['answer']);
   writer.beginRow();
-  writer.text(utf8(JSON.stringify({ ...grant, counters, voters: grant.voters.map(String) })));
+  writer.text(utf8(JSON.stringify({ turn, ...grant, counters, voters: grant.voters.map(String) })));
   return writer.end(false);
 }
 
@@ -56,7 +56,7 @@ export function decodeGrant(text: string): Grant {
   if (counters.length !== 3) throw malformed();
   const [lastInsertRowid, changes, totalChanges] = counters;
   return {
-    turn: integerOf(fields.turn),
+    loanNumber: integerOf(fields.turn),
     epoch: integerOf(fields.epoch),
     sequence: integerOf(fields.sequence),
     root: integerOf(fields.root),

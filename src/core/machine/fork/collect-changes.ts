@@ -11,10 +11,10 @@ import type { ForkConnection } from './connection-pool.ts';
 
 /** Returns the changes of a transaction that has written nothing, or whose writes are dropped. */
 export function withoutPages(
-  { turn, epoch, sequence }: LentVersion,
+  { loanNumber, epoch, sequence }: LentVersion,
   counters: TransactionChanges['counters'],
 ): CollectedChanges {
-  const changes = { turn, epoch, sequence, command: undefined, counters: { ...counters } };
+  const changes = { loanNumber, epoch, sequence, command: undefined, counters: { ...counters } };
   return { changes, isSmall: true };
 }
 

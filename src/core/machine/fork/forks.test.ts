@@ -123,7 +123,9 @@ it('a transaction whose instance of SQLite is lost or closed says that it was ro
   const lent = must(client.lent);
   // Another node lends its own write lock.
   const { applied } = world.machine;
-  const followed = must(forks.follow('main.db', { ...lent, turn: lent.turn + 1 }, applied));
+  const followed = must(
+    forks.follow('main.db', { ...lent, loanNumber: lent.loanNumber + 1 }, applied),
+  );
   const overflow = (): never => {
     throw new RangeError('the stack is full');
   };

@@ -3,7 +3,13 @@ import { encodeFrames, type LentVersion } from '../../../common/wire/index.ts';
 import { freshCounters } from '../../engine/index.ts';
 import { STAGED_BYTES_MAX, StagedChanges } from './staged-changes.ts';
 
-const NONE = { turn: 3, epoch: 1, sequence: 2, counters: freshCounters(), command: undefined };
+const NONE = {
+  loanNumber: 3,
+  epoch: 1,
+  sequence: 2,
+  counters: freshCounters(),
+  command: undefined,
+};
 const LIMITS = { databasePages: 99, entryPages: 2, takesDelta: false, idleMs: 0 };
 const LENT: LentVersion = { ...NONE, ...LIMITS, root: 1, pages: 9, change: 1, schema: 1, index: 1 };
 const part = (...pages: number[]) => ({ ...NONE, command: encodeFrames('a', pages, () => {}) });
@@ -21,7 +27,7 @@ test.each([
 
 test('refuses the parts of another loan, and those beyond its limit', () => {
   const staged = new StagedChanges('a', LENT);
-  expect(staged.add({ ...part(2), turn: 4 })).toBe(false);
+  expect(staged.add({ ...part(2), loanNumber: 4 })).toBe(false);
   const half = { ...NONE, command: new Uint8Array(STAGED_BYTES_MAX / 2) };
   expect([staged.add(half), staged.add(half)]).toEqual([true, false]);
 });

@@ -9,12 +9,12 @@ const PART_BYTES = 256;
 
 /** Returns a transaction as the SQL thread takes it over. `parts` have the pages that precede those of its last changes. */
 export function movedChanges(
-  { turn, counters, command }: TransactionChanges,
+  { loanNumber, counters, command }: TransactionChanges,
   parts: readonly Uint8Array[] = [],
   savepoints: readonly MovedSavepoint[] = [],
 ): MovedChanges {
   const commands = command === undefined ? parts : [...parts, command];
-  return { turn, counters, commands, savepoints };
+  return { loanNumber, counters, commands, savepoints };
 }
 
 /** Collects a transaction that moves to the SQL thread, and checks it, since no client may write arbitrary pages (M17). */

@@ -31,9 +31,9 @@ export function areValidChanges(
 
 export function isOfLoan(
   lent: LentVersion | undefined,
-  { turn, epoch, sequence }: TransactionChanges,
+  { loanNumber, epoch, sequence }: TransactionChanges,
 ): lent is LentVersion {
-  return turn === lent?.turn && epoch === lent.epoch && sequence === lent.sequence;
+  return loanNumber === lent?.loanNumber && epoch === lent.epoch && sequence === lent.sequence;
 }
 
 /** Whether the commands together turn the lent version into a complete one. Page numbers must ascend through them all. */

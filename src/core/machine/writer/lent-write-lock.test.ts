@@ -81,7 +81,7 @@ describe('a lent write lock', () => {
     const numbers: unknown[] = [];
     for (const client of [first, second]) {
       client.begin();
-      numbers.push(must(must(client.fork).leave()).changes.turn);
+      numbers.push(must(must(client.fork).leave()).changes.loanNumber);
       client.commit();
       for (const sql of ['begin immediate', 'pragma delete_database', 'commit'])
         world.run(sql, [], { session: 3 });
@@ -394,7 +394,9 @@ describe('a transaction with a borrowed write lock', () => {
     const { changes } = must(must(first.fork).leave());
     const { epoch, sequence } = changes;
     const database = 'main.db';
-    expect(must(world.machine.directory.find(database)).writeLock.claim(changes.turn)).toBe(true);
+    expect(must(world.machine.directory.find(database)).writeLock.claim(changes.loanNumber)).toBe(
+      true,
+    );
     const of = { database, epoch, sequence };
     world.port.onDrain = () => {
       world.port.onDrain = undefined;

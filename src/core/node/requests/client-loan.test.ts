@@ -49,14 +49,14 @@ async function begin(session: NodeSession): Promise<Grant> {
 
 /** Begins a transaction that its client runs, and returns its changes. */
 async function borrow(session: NodeSession): Promise<ChangesWork['changes']> {
-  const { turn, epoch, sequence } = await begin(session);
+  const { loanNumber, epoch, sequence } = await begin(session);
   const command = encodeFrames('main', [2], (_, target) => target.fill(0));
   const counters = { lastInsertRowid: 0n, changes: 0n, totalChanges: 0n };
-  return { turn, epoch, sequence, command, counters };
+  return { loanNumber, epoch, sequence, command, counters };
 }
 
 test.each(['commit', 'commit and keep', 'go on'] as const)(
-  'a session cannot use the turn to write of another one: %s',
+  'a session cannot use the write lock of another one: %s',
   async (end) => {
     const [holder, other] = [open(), open()];
     const changes = await borrow(holder);
