@@ -5,8 +5,13 @@ type Control = (
   options: unknown,
 ) => Promise<unknown>;
 
+interface Model {
+  readonly autoIncrementAttribute: string | null;
+  readonly rawAttributes: object;
+}
+
 interface Query {
-  readonly model?: { readonly autoIncrementAttribute: string | null };
+  readonly model?: Model;
   readonly options: { readonly type: string };
   getInsertIdField(): string;
   _handleQueryResponse(statement: object, ...rest: unknown[]): unknown;
@@ -62,10 +67,15 @@ function dropHooksOfFailedCommits(sequelize: Sequelize): void {
 function leaveHiddenRowidsUnread({ dialect }: Sequelize): void {
   dialect.Query = class Query extends dialect.Query {
     override _handleQueryResponse(statement: object, ...rest: unknown[]): unknown {
-      const isUsed = this.model ? this.model.autoIncrementAttribute : this.options.type !== 'RAW';
+      const isUsed = this.model ? hasGeneratedId(this.model) : this.options.type !== 'RAW';
       if (!isUsed && Object.getOwnPropertyDescriptor(statement, 'lastID')?.get !== undefined)
         this.getInsertIdField = () => 'unusedID';
       return super._handleQueryResponse(statement, ...rest);
     }
   };
+}
+
+/** The model of a join table still names the attribute `id`, although Sequelize has removed it. */
+function hasGeneratedId({ autoIncrementAttribute, rawAttributes }: Model): boolean {
+  return autoIncrementAttribute !== null && autoIncrementAttribute in rawAttributes;
 }

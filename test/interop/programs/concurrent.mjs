@@ -124,6 +124,14 @@ async function hiddenRowidsOfSequelize(db, Ticket) {
     deepStrictEqual(await db.query(insert('typed'), { transaction, type: 'INSERT' }), [4, 1]);
   });
   await rejects(typed, /another row id/);
+  // The model that Sequelize makes for a join table has no generated id either.
+  Ticket.belongsToMany(Ticket, { as: 'partner', through: 'pair' });
+  await db.models.pair.sync();
+  const [bulk, raw] = await Ticket.findAll({ where: { id: ['bulk', 'raw'] }, order: ['id'] });
+  const pairing = await db.transaction({ type: 'CONCURRENT' });
+  await bulk.addPartner(raw, { transaction: pairing });
+  await raw.addPartner(bulk);
+  await pairing.commit();
   await database.execute('delete from ticket');
 }
 
