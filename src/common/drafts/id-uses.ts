@@ -32,7 +32,7 @@ export class IdUses {
       if (known === 'no-sequence' && !(isConflict && own.isRead)) continue;
       const use = [own, ...inserted.slice(at + 1).filter(({ isRead }) => isRead)];
       const earlier = typeof known === 'object' ? known : [];
-      this.#set(key, [...earlier, use].slice(-USES_MAX));
+      this.#set(key, withinLimit([...earlier, use]));
     }
   }
 
@@ -59,6 +59,15 @@ export class IdUses {
     const [oldest] = this.#recent.keys();
     this.#recent.delete(oldest);
   }
+}
+
+/** Drops the oldest use that names no table of its own, so that a rare kind of transaction keeps getting its ids. */
+function withinLimit(uses: readonly Use[]): readonly Use[] {
+  if (uses.length <= USES_MAX) return uses;
+  const isNamedLater = (table: string, at: number): boolean =>
+    uses.some((later, i) => i > at && later.some((each) => each.table === table));
+  const oldest = uses.findIndex((use, at) => use.every(({ table }) => isNamedLater(table, at)));
+  return uses.toSpliced(Math.max(0, oldest), 1);
 }
 
 function keyOf(database: string, table: string): string {

@@ -667,3 +667,16 @@ scenario(
     expect(locks).toEqual([]);
   },
 );
+
+scenario('a rare kind of transaction keeps getting ids of its second table', async () => {
+  const order = (hasLine: boolean): Promise<void> =>
+    db.transaction(async (tx) => {
+      await tx.query("insert into orders (who) values ('a') returning id");
+      if (hasLine) await tx.query("insert into line (who) values ('a') returning id");
+      await stack.sleep(2);
+    }, CONCURRENT);
+  await order(true);
+  for (let i = 0; i < 40; i++) await order(false);
+  await times(4, () => order(true));
+  expect(await column(db, 'select count(*) from line')).toEqual([6]);
+});
