@@ -330,3 +330,11 @@ test('foreign keys that are on already are turned on with one request for all co
   const OFF = 'PRAGMA foreign_keys = OFF';
   expect([await keys(OFF), await keys(ON), await keys(OFF), await keys(ON)]).toEqual([0, 1, 0, 1]);
 });
+
+test('a pragma of the schema temp outlasts the reset of another one', async () => {
+  const { connection, run } = await open();
+  await run('pragma case_sensitive_like = 1');
+  await run('pragma temp.foreign_keys = off');
+  await run('pragma case_sensitive_like = 0');
+  expect((await connection.arrays('pragma foreign_keys', [])).rows).toEqual([[0]]);
+});

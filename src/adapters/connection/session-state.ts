@@ -109,8 +109,9 @@ export class SessionState {
     }
     try {
       const result = await this.#onDedicated(sql, attempt);
-      if (setting === undefined)
-        this.#hasOtherState ||= refusal !== undefined && !createsObject(sql);
+      // Without an attempt on the pool, the client says what it would have refused.
+      const makesState = refusal !== undefined || (mayChangeState(sql) && concernsConnection(sql));
+      if (setting === undefined) this.#hasOtherState ||= makesState && !createsObject(sql);
       else if (refusal === undefined) this.#settings.delete(setting);
       else this.#settings.set(setting, sql);
       // An ATTACH outlasts a ROLLBACK, so also ask before the dedicated connection is given up.
