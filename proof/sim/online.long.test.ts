@@ -12,13 +12,15 @@ const options = {
 } as const;
 
 test.each([
-  ['2_index', 1],
-  ['2_rebuild', 4],
-  ['2_drop', 2],
-])('MI17: %s survives a kill in every phase, seed %i', async (name, seed) => {
+  ['2_index', 1, 9],
+  ['2_rebuild', 4, 6],
+  ['2_drop', 2, 6],
+])('MI17: %s survives a kill in every phase, seed %i', async (name, seed, phases) => {
   const lines: string[] = [];
   const report = await runSeed({ ...options, seed, trace: (line) => lines.push(line) });
-  expect(lines.filter((line) => line.includes(`info ${name}: `)).length).toBeGreaterThanOrEqual(6);
+  const kills = lines.filter((line) => line.includes(`info ${name}: `));
+  const hit = new Set(kills.map((line) => line.split('in the phase ')[1]));
+  expect(hit.size).toBeGreaterThanOrEqual(phases);
   expect(report.acknowledged).toBeGreaterThan(10);
 });
 

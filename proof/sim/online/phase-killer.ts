@@ -7,10 +7,15 @@ import { around } from '../profile/fault-plan.ts';
 import type { SimulatedProcess } from '../world/process.ts';
 import { DATABASE, type World } from '../world/world.ts';
 
+const FILL_PHASES = ['filling', 'handing over', 'catching up'] as const;
+
 /**
  * - 'dry run': a reader has been asked for it.
  * - 'created': the shadow is committed, and has no row.
  * - 'copying', 'comparing': the leader has asked for another batch, or for a query on a reader.
+ * - 'filling': an index has some of its keys, in the table in which it is filled.
+ * - 'handing over': the leader has given that table's b-tree to the shadow, which is not committed yet.
+ * - 'catching up': that is committed, and the leader has asked for another batch.
  * - 'ready': the copy is recorded as complete and compared.
  * - 'switching': the leader has run the switch, which is not committed yet.
  * - 'freeing': the migration is committed, and old rows are left.
@@ -20,6 +25,7 @@ const PHASES = [
   'created',
   'copying',
   'comparing',
+  ...FILL_PHASES,
   'ready',
   'switching',
   'freeing',
@@ -30,13 +36,15 @@ export type Phase = (typeof PHASES)[number];
 const AGAIN_SHARE = 0.25;
 const EVENTS_MAX = 60;
 const SHADOWS =
-  "select name from sqlite_schema where type = 'table' and name glob '__quorate_online_*'";
+  "select name from sqlite_schema where type = 'table' and name glob '__quorate_online*'";
+const KEYS = '__quorate_onlinekeys';
 
 /** What the committed entries have made of the database. */
 interface Committed {
   readonly isApplied: boolean;
   readonly hasShadow: boolean;
   readonly hasCopiedRows: boolean;
+  readonly hasKeys: boolean;
   readonly isReady: boolean;
 }
 
@@ -54,8 +62,11 @@ export class PhaseKiller {
     isApplied: false,
     hasShadow: false,
     hasCopiedRows: false,
+    hasKeys: false,
     isReady: false,
   };
+  /** Whether an index was filled in key order. */
+  #hasFilled = false;
   /** What the last answer to the migrating instance has asked for. */
   #told: Phase | undefined;
   #dryRunAt: SimulatedProcess | undefined;
@@ -101,7 +112,8 @@ export class PhaseKiller {
 
   /** Throws Violation unless a leader was killed in every phase. A copy is 'ready' only if something keeps it waiting. */
   end(): void {
-    const missed = PHASES.filter((phase) => phase !== 'ready' && !this.#hit.has(phase));
+    const optional: readonly Phase[] = ['ready', ...(this.#hasFilled ? [] : FILL_PHASES)];
+    const missed = PHASES.filter((phase) => !optional.includes(phase) && !this.#hit.has(phase));
     if (missed.length > 0) {
       throw new Violation('ONLINE', `${this.#migration} had no kill in: ${missed.join(', ')}`);
     }
@@ -126,12 +138,15 @@ export class PhaseKiller {
   #look(): void {
     const sql = this.#sql;
     const shadows = sql.texts(SHADOWS).flat();
+    const withRows = shadows.filter((name) => sql.has(`select 1 from ${name} limit 1`));
     this.#committed = {
       isApplied: sql.has`select 1 from __quorate_schema_history where name = ${this.#migration}`,
       hasShadow: shadows.length > 0,
       isReady: sql.has`select 1 from __quorate_schema_job where x ->> '$.online.isReady'`,
-      hasCopiedRows: shadows.some((name) => sql.has(`select 1 from ${name} limit 1`)),
+      hasCopiedRows: withRows.length > 0,
+      hasKeys: withRows.some((name) => name.startsWith(KEYS)),
     };
+    this.#hasFilled ||= this.#committed.hasKeys;
   }
 
   #checkIntegrity(): void {
@@ -141,16 +156,20 @@ export class PhaseKiller {
   }
 
   #phase(leaders: readonly SimulatedProcess[]): Phase | undefined {
-    const { isApplied, hasShadow, hasCopiedRows, isReady } = this.#committed;
+    const { isApplied, hasShadow, hasCopiedRows, hasKeys, isReady } = this.#committed;
     if (isApplied) return hasShadow ? 'freeing' : undefined;
     if (!hasShadow) return this.#dryRunAt && 'dry run';
     if (!hasCopiedRows) return 'created';
     const changesSchema = leaders.some(({ threads }) => {
       const store = threads?.machine.directory.find(DATABASE);
-      return store !== undefined && store.head.schema !== store.published.schema;
+      // A leader may learn later than the log that its last change of the schema is committed.
+      const { schema } = this.#store.published;
+      return store?.published.schema === schema && store.head.schema !== schema;
     });
+    if (hasKeys) return changesSchema ? 'handing over' : 'filling';
     if (changesSchema) return 'switching';
-    return isReady ? 'ready' : this.#told;
+    if (isReady) return 'ready';
+    return this.#hasFilled && this.#told === 'copying' ? 'catching up' : this.#told;
   }
 
   #strike(): void {

@@ -18,6 +18,7 @@ const NEW_INDEXES = [
   'CREATE INDEX article_note ON article (note)',
   'CREATE UNIQUE INDEX article_note ON article (note DESC, id)',
   'CREATE INDEX article_note ON article (qty, lower(note)) WHERE qty IS NOT 3',
+  'CREATE INDEX article_note ON article (note COLLATE NOCASE, owner DESC)',
 ];
 
 /** A migration whose result does not depend on whether it runs before or after the workload's writes. */
@@ -61,15 +62,15 @@ export function drawPlan(random: Random): Plan {
   const spare = "spare TEXT DEFAULT 'spare',";
   const index = { name: '2_index', sql: pick(random, NEW_INDEXES) };
   const drop = { name: '2_drop', sql: 'ALTER TABLE article DROP COLUMN spare' };
-  const rebuild = {
+  const rebuild = (more: string) => ({
     name: '2_rebuild',
     sql: `PRAGMA foreign_keys = OFF;
       ${article('new_article', `${spare} added REAL NOT NULL DEFAULT 1.5,`)};
       INSERT INTO new_article (${COLUMNS}, spare) SELECT ${COLUMNS}, spare FROM article;
-      DROP TABLE article; ALTER TABLE new_article RENAME TO article; ${OLD_INDEX};
+      DROP TABLE article; ALTER TABLE new_article RENAME TO article; ${OLD_INDEX}; ${more}
       PRAGMA foreign_keys = ON`,
-  };
-  const chosen = pick(random, [index, rebuild, drop]);
+  });
+  const chosen = pick(random, [index, index, rebuild(''), rebuild(`${index.sql};`), drop, drop]);
   return {
     tables: `CREATE TABLE owner (id INTEGER PRIMARY KEY); ${article('article', spare)}; ${OLD_INDEX};
       CREATE TABLE part (article INTEGER PRIMARY KEY REFERENCES article ON DELETE CASCADE ON UPDATE CASCADE);

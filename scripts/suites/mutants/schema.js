@@ -171,8 +171,8 @@ export const schema = [
     patches: [
       [
         'core/schema/online/comparison.ts',
-        'if (missed !== undefined) {',
-        'if (missed?.length === 0) {',
+        'if (missed !== undefined) throw',
+        'if (missed?.length === 0) throw',
       ],
     ],
     directed: [ONLINE, 'is found by the comparison'],

@@ -4,7 +4,7 @@ import { quoteIdentifier } from '../../../src/common/sql/index.ts';
 import { InternalSql } from '../../../src/core/engine/index.ts';
 import { ForkStore, type Pin } from '../../../src/core/pages/index.ts';
 import { Release, SchemaCluster } from './schema-cluster.ts';
-import { ReaderWorld } from './world.ts';
+import { members, ReaderWorld } from './world.ts';
 
 const OWN = "name not glob '__quorate_*' and name not glob 'sqlite_*'";
 
@@ -14,12 +14,16 @@ export class OnlineRun {
   readonly release: Release;
   /** The leader's last answer. */
   answer: Readonly<Record<string, unknown>> = {};
-  #compared: object | undefined;
+  /** The instance that sends the next request. */
+  instance = 'node-1';
+  /** By instance: the result of a query that it has not sent yet. */
+  readonly #compared = new Map<string, object>();
   #reader: ReaderWorld | undefined;
 
   /** Batches are small, so that small tables need many. */
   constructor(schema: string, migration: string, limits: Partial<Limits> = { entryPages: 32 }) {
     this.cluster = new SchemaCluster({ limits });
+    this.world.send({ kind: 'members', members: members('node-1') });
     this.release = new Release(
       { name: '1', kind: 'expand', sql: schema },
       { name: '2', kind: 'breaking', sql: migration },
@@ -50,10 +54,11 @@ export class OnlineRun {
 
   /** Sends the next request. Returns 'copying', 'applied' or an error code. */
   step(): string {
-    const online = { compared: this.#compared };
-    const { code, answer } = this.cluster.migrate(this.release, '2', { online });
+    const by = this.instance;
+    const online = { compared: this.#compared.get(by) };
+    const { code, answer } = this.cluster.migrate(this.release, '2', { online, by });
     this.answer = answer;
-    this.#compared = undefined;
+    this.#compared.delete(by);
     this.settle();
     if (code !== 'done') return code;
     return answer.complete === false ? 'copying' : String(answer.outcome);
@@ -64,7 +69,7 @@ export class OnlineRun {
     if (this.answer.compare === undefined) return;
     const { id, sql } = this.answer.compare as ComparisonQuery;
     this.#reader ??= new ReaderWorld(this.world.machine.directory, this.world.clock);
-    this.#compared = { id, rowids: this.#reader.rows(sql)[0][0] };
+    this.#compared.set(this.instance, { id, rowids: this.#reader.rows(sql)[0][0] });
   }
 
   /** Goes on until the migration is applied or fails, or until `isFarEnough`. */
@@ -96,6 +101,12 @@ export class OnlineRun {
   get leftovers(): string[] {
     const query = "select name from sqlite_schema where name glob '__quorate_online*'";
     return this.read((sql) => sql.texts(query).flat());
+  }
+
+  /** Whether an index is being filled in key order, and has some of its entries. */
+  get isFilling(): boolean {
+    const tables = this.leftovers.filter((name) => name.startsWith('__quorate_onlinekeys'));
+    return this.read((sql) => tables.some((table) => sql.has(`select 1 from ${table}`)));
   }
 
   /** Runs `look` on a private copy of a version, by default the newest, with plain SQLite. */

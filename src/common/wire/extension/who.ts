@@ -33,6 +33,9 @@ export const ALLOWS_FORMAT_2 = 512n;
 /** Set beside `ABILITIES` by a node that knows that its cluster came from C dqlite. */
 export const FROM_DQLITE = 1024n;
 
+/** Capability bit: the node can finish or remove the tables in which an online migration fills an index in key order. */
+export const SORTED_FILL = 2048n;
+
 /**
  * Capability bits of this release: features, such as a new form of log entry, that may be used only once all members
  * have them. Nodes exchange these bits when they identify themselves. A bit never gets another meaning.
@@ -45,7 +48,8 @@ export const ABILITIES =
   VECTOR_DEFINITIONS |
   OLD_NAMES |
   READ_LEASES |
-  READS_FORMAT_2;
+  READS_FORMAT_2 |
+  SORTED_FILL;
 
 /** Identifies one start of a node. Peers remember it, to detect a restart from an outdated copy of its directory. */
 export interface StartRecord {

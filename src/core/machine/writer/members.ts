@@ -18,6 +18,7 @@ import {
   LARGE_TRANSACTIONS,
   NEW_TRIGGERS,
   OLD_NAMES,
+  SORTED_FILL,
   VECTOR_DEFINITIONS,
 } from '../../../common/wire/index.ts';
 import type { MemberSoftware } from '../messages.ts';
@@ -91,6 +92,11 @@ export class Members {
   /** Whether no member counts as a C node. Deleting a database requires this: C nodes before 1.18.3 cannot do it (S11). */
   get allQuorate(): boolean {
     return this.#cNodes.length === 0;
+  }
+
+  /** Whether an online migration may fill its indexes in key order. An older leader would leave a table of that behind. */
+  get knowSortedFill(): boolean {
+    return this.all?.some((member) => mayLack(member, SORTED_FILL)) === false;
   }
 
   /**

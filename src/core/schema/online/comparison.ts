@@ -1,7 +1,8 @@
 import { QuorateError } from '../../../common/base/index.ts';
 import type { ComparisonQuery, ComparisonResult } from '../../../common/migration-rules/index.ts';
 import type { InternalSql } from '../../engine/index.ts';
-import type { Shadow } from './shadow.ts';
+import { IndexKeys } from './index-keys.ts';
+import { IN_LIST, type Shadow } from './shadow.ts';
 import { ALL_ROWS } from './table-tree.ts';
 
 /** Number of rows that one query compares. */
@@ -10,9 +11,9 @@ const ROWS = 10_000;
 const DIFFERENCES_MAX = 2 * ROWS + 1;
 
 /**
- * Compares each shadow with its table, independently of `CopiedPages` (MI17). The client runs the queries on a reader,
- * so that no writer waits. A difference that a reader finds may be a write that the next batch copies. So it counts only
- * if it is still there when the copy has caught up.
+ * Compares each shadow and its indexes with its table, independently of `CopiedPages` and `SortedFill` (MI17). The
+ * client runs the queries on a reader, so that no writer waits. A difference that a reader finds may be a write that the
+ * next batch copies. So it counts only if it is still there when the copy has caught up.
  */
 export class Comparison {
   readonly #id: string;
@@ -51,11 +52,8 @@ export class Comparison {
     this.#suspects = undefined;
     if (suspects === undefined || this.#asked === undefined) return;
     if (sql.count`select json_array_length(${suspects})` >= DIFFERENCES_MAX) return;
-    const missed = sql.first(shadow.differing('in (select value from json_each(?1))'), suspects);
-    if (missed !== undefined) {
-      const why = `the copy of ${shadow.plan.old.name} differs from the table at rowid ${missed[0]}, so it was not used. This is a bug in Quorate: please report it`;
-      throw new QuorateError('MIGRATION_FAILED', why);
-    }
+    const missed = sql.first(differing(sql, shadow, IN_LIST), suspects);
+    if (missed !== undefined) throw wrongCopy(shadow, `at rowid ${missed[0]}`);
     const { high } = this.#asked;
     this.#asked = undefined;
     if (high === ALL_ROWS.high) this.#shadows.shift();
@@ -67,11 +65,22 @@ export class Comparison {
     const low = this.#low;
     const last = `select cast(_rowid_ as text) from ${shadow.name} where _rowid_ >= ?1 order by _rowid_ limit 1 offset ${ROWS - 1}`;
     const high = BigInt(sql.texts(last, low)[0]?.[0] ?? ALL_ROWS.high);
-    const differing = shadow.differing(`between ${low} and ${high}`);
+    const found = differing(sql, shadow, `between ${low} and ${high}`);
     return {
       id: `${this.#id} ${shadow.name} ${low}`,
-      sql: `with found (id) as (${differing} limit ${DIFFERENCES_MAX}) select json_group_array(id) as rowids from found`,
+      sql: `with found (id) as (${found} limit ${DIFFERENCES_MAX}) select json_group_array(id) as rowids from found`,
       high,
     };
   }
+}
+
+/** Returns a query for the rowids at which the shadow differs from its table, or lacks an entry in an index. */
+function differing(sql: InternalSql, shadow: Shadow, among: string): string {
+  const missing = IndexKeys.of(sql, shadow).map((keys) => keys.missing(among));
+  return [shadow.differing(among), ...missing].join(' union ');
+}
+
+export function wrongCopy({ plan }: Shadow, where: string): QuorateError {
+  const why = `the copy of ${plan.old.name} differs from the table ${where}, so it was not used. This is a bug in Quorate: please report it`;
+  return new QuorateError('MIGRATION_FAILED', why);
 }

@@ -6,7 +6,7 @@ import { ONLINE_PREFIX } from './shadow.ts';
 /** Rows that the first DELETE of a batch removes. They may be large, so the number doubles only while there is time. */
 const FIRST_ROWS = 16;
 
-/** Returns the shadows, and the tables with the rows from before a switch. */
+/** Returns the shadows, the tables that they are filled from, and those with the rows from before a switch. */
 export function onlineTables(sql: InternalSql): string[] {
   return sql.texts`select name from main.sqlite_schema where type = 'table' and name glob ${`${ONLINE_PREFIX}*`}`.flat();
 }
@@ -16,17 +16,21 @@ export function onlineTables(sql: InternalSql): string[] {
  * cost as much as building them did.
  */
 export function freeSome(sql: InternalSql, table: string, budget: BatchBudget): void {
-  const [[index] = []] = sql.texts`select name from pragma_index_list(${table}, 'main')`;
+  const name = `main.${quoteIdentifier(table)}`;
+  const [[index, origin] = []] =
+    sql.texts`select name, origin from pragma_index_list(${table}, 'main')`;
   if (index !== undefined) {
-    sql.rows(`drop index ${quoteIdentifier(index)}`);
+    // A table of keys is its own index.
+    sql.rows(origin === 'pk' ? `drop table ${name}` : `drop index ${quoteIdentifier(index)}`);
     return;
   }
-  const name = `main.${quoteIdentifier(table)}`;
-  const some = `delete from ${name} where _rowid_ <= (select _rowid_ from ${name} order by _rowid_ limit 1 offset ?1)`;
+  const nth = `select _rowid_ from ${name} order by _rowid_ limit 1 offset ?1`;
   let free = sql.count('pragma freelist_count');
   for (let rows = FIRST_ROWS; ; rows *= 2) {
-    sql.rows(some, BigInt(rows));
-    if (sql.connection.changes === 0n) break;
+    const [last] = sql.first(nth, BigInt(rows)) ?? [];
+    if (last === undefined) break;
+    // With a subquery, SQLite would collect the rowids first, and then seek each.
+    sql.rows(`delete from ${name} where _rowid_ <= ?1`, last);
     const freed = sql.count('pragma freelist_count') - free;
     free += freed;
     // The next DELETE frees about twice as many pages.

@@ -4,6 +4,7 @@ import type { InternalSql } from '../../engine/index.ts';
 import { BatchBudget, type BatchSize } from './batch-budget.ts';
 import { Comparison } from './comparison.ts';
 import type { Shadow } from './shadow.ts';
+import type { SortedFill } from './sorted-fill.ts';
 import { TableCopy } from './table-copy.ts';
 import { ALL_ROWS } from './table-tree.ts';
 
@@ -39,6 +40,7 @@ export class OnlineCopy {
   readonly shadows: readonly Shadow[];
   readonly #tables: readonly TableCopy[];
   readonly #comparison: Comparison;
+  readonly #fill: SortedFill | undefined;
   /** The table and rowid at which the next batch begins. Going round keeps busy rows from starving the others. */
   #table = 0;
   #from = ALL_ROWS.low;
@@ -50,9 +52,11 @@ export class OnlineCopy {
   #earlierBatches = Number.POSITIVE_INFINITY;
   #last = { by: '', at: Number.NEGATIVE_INFINITY, done: 0 };
 
-  constructor(shadows: readonly Shadow[], id: string) {
+  /** With a `fill`, only that is done. It ends with a change of the schema, after which another object goes on. */
+  constructor(shadows: readonly Shadow[], fill: SortedFill | undefined, id: string) {
     this.shadows = shadows;
-    this.#tables = shadows.map((shadow) => new TableCopy(shadow));
+    this.#fill = fill;
+    this.#tables = (fill ? [fill.staging] : shadows).map((shadow) => new TableCopy(shadow));
     this.#comparison = new Comparison(shadows, id);
   }
 
@@ -76,9 +80,11 @@ export class OnlineCopy {
     const trees = 1 + Math.max(...this.shadows.map(({ plan }) => plan.built.length));
     const rows = Math.min(this.#rows, Math.ceil(limitPages / trees));
     const budget = new BatchBudget({ ms: size.ms * this.#scale, pages, rows }, clock);
-    const hasCaughtUp = this.#copy(sql, budget);
+    const fill = this.#fill;
+    const hasCaughtUp = fill?.hasBegun || this.#copy(sql, budget);
+    if (hasCaughtUp) fill?.advance(sql, budget);
     if (budget.rows > 0) this.#rows = budget.nextRows(sql.connection.flush());
-    const compare = hasCaughtUp ? this.#comparison.advance(sql) : undefined;
+    const compare = hasCaughtUp && !fill ? this.#comparison.advance(sql) : undefined;
     const isReady = this.#comparison.hasPassed;
     const done = this.#tables.reduce((sum, table) => sum + table.pages.rows, 0);
     this.#last = { by, at: clock.now(), done };

@@ -3,7 +3,7 @@ import { createRequire } from 'node:module';
 import { describe, expect, it } from 'vitest';
 import { contentOf, OnlineRun } from '../../../../test/support/machine/online-run.ts';
 import { Release } from '../../../../test/support/machine/schema-cluster.ts';
-import { useSqlite } from '../../../../test/support/machine/world.ts';
+import { members, useSqlite } from '../../../../test/support/machine/world.ts';
 import { schemaScript } from '../../../common/migration-rules/index.ts';
 import { readCatalog } from '../migration/catalog.ts';
 import { ABANDONED_MS } from './online-migrations.ts';
@@ -118,6 +118,7 @@ describe('the copy', () => {
   it('fails at the third slow switch, although the table grows', () => {
     const run = copied();
     run.compare();
+    run.world.send({ kind: 'members', members: members('node-1', 'older') });
     run.cluster.register('older', new Release(run.release.steps[0]));
     expect(run.finish()).toBe('MIGRATION_BLOCKED');
     run.cluster.control('exclude', 'older');

@@ -23,6 +23,7 @@ import { type CopyProgress, OnlineCopy } from './online-copy.ts';
 import { planOnline } from './plan.ts';
 import { isReport } from './script-effects.ts';
 import { OLD_ROWS, Shadow } from './shadow.ts';
+import { createStaging, SortedFill } from './sorted-fill.ts';
 import { checkSpace } from './space.ts';
 import { countCopiedRows, switchTrees } from './switch-trees.ts';
 
@@ -40,6 +41,11 @@ const STALL_SHARE = 0.25;
 const OF_ROWS: readonly number[] = [SQLITE.ERROR, SQLITE.CONSTRAINT, SQLITE.TOOBIG];
 const PREPARING: CopyProgress = { done: 0, isReady: false, maySwitch: false };
 
+/** What all members of the cluster accept. It may change. */
+interface Accepted extends Pick<Limits, 'transactionBytes'> {
+  readonly knowSortedFill: boolean;
+}
+
 /**
  * What a leader knows of the online migrations of one database. `sql` must be in a write transaction.
  *
@@ -48,7 +54,7 @@ const PREPARING: CopyProgress = { done: 0, isReady: false, maySwitch: false };
  */
 export class OnlineMigrations {
   readonly #clock: Clock;
-  readonly #members: Pick<Limits, 'transactionBytes'>;
+  readonly #members: Accepted;
   readonly #size: Omit<BatchSize, 'rows'>;
   /** By `keyOf` the migration. They hold for the schema cookie `#schema`, which VACUUM and restores also change. */
   readonly #copies = new Map<string, OnlineCopy>();
@@ -56,12 +62,7 @@ export class OnlineMigrations {
   /** When each shadow becomes a leftover. */
   readonly #expiries = new Map<string, number>();
 
-  /** The `transactionBytes` that all `members` accept may change. */
-  constructor(
-    clock: Clock,
-    { entryPages }: Pick<Limits, 'entryPages'>,
-    members: Pick<Limits, 'transactionBytes'>,
-  ) {
+  constructor(clock: Clock, { entryPages }: Pick<Limits, 'entryPages'>, members: Accepted) {
     this.#clock = clock;
     this.#members = members;
     this.#size = { ms: ONLINE_BATCH_MS, pages: Math.max(PAGES_MIN, entryPages * ENTRY_SHARE) };
@@ -93,7 +94,12 @@ export class OnlineMigrations {
     try {
       if (!this.#copies.has(key) && !this.#create(sql, shadows, growth)) return PREPARING;
       const copy =
-        this.#copies.get(key) ?? new OnlineCopy(shadows, `${this.#clock.wallMs()} ${change}`);
+        this.#copies.get(key) ??
+        new OnlineCopy(
+          shadows,
+          SortedFill.next(sql, shadows, this.#batchPages),
+          `${this.#clock.wallMs()} ${change}`,
+        );
       this.#copies.set(key, copy);
       const limitMs = stallLimit(request) * STALL_SHARE;
       return copy.step(sql, {
@@ -118,13 +124,14 @@ export class OnlineMigrations {
       sql.count`select count(*) from pragma_index_list(${name}, 'main')` === plan.built.length;
     const missing = shadows.filter((shadow) => !isWhole(shadow));
     if (missing.length === 0) return true;
-    const own = missing.flatMap(({ name, oldRows }) => [name, oldRows]);
+    const own = missing.flatMap((shadow) => [...shadow.tables, shadow.oldRows]);
     const obstacle = tables.find((table) => own.includes(table) || this.#msLeft(table) <= 0);
     if (obstacle !== undefined) freeSome(sql, obstacle, this.#budget());
     else {
       checkSpace(sql, missing, growth);
       for (const statement of missing.flatMap(({ creation }) => creation))
         sql.connection.execute(statement, 'names-and-texts');
+      if (this.#members.knowSortedFill) for (const shadow of missing) createStaging(sql, shadow);
     }
     return false;
   }
@@ -158,7 +165,7 @@ export class OnlineMigrations {
     const leftover = tables.find((_, i) => waits[i] <= 0);
     if (leftover === undefined) return Math.min(...waits);
     for (const [key, { shadows }] of this.#copies) {
-      if (shadows.some(({ name }) => name === leftover)) this.#copies.delete(key);
+      if (shadows.some((shadow) => shadow.tables.includes(leftover))) this.#copies.delete(key);
     }
     if (this.#copies.size === 0) forgetCopies(sql);
     freeSome(sql, leftover, this.#budget());
@@ -166,7 +173,8 @@ export class OnlineMigrations {
   }
 
   #expire(shadows: readonly Shadow[], inMs: number): void {
-    for (const { name } of shadows) this.#expiries.set(name, this.#clock.now() + inMs);
+    for (const table of shadows.flatMap(({ tables }) => tables))
+      this.#expiries.set(table, this.#clock.now() + inMs);
   }
 
   /** A shadow of an earlier leader gets the full time, in which its migration may go on. */
@@ -182,9 +190,12 @@ export class OnlineMigrations {
     return (this.#members.transactionBytes / PAGE_SIZE_BYTES) * TRANSACTION_SHARE;
   }
 
+  get #batchPages(): number {
+    return Math.min(this.#size.pages, this.#limitPages);
+  }
+
   #budget(): BatchBudget {
-    const pages = Math.min(this.#size.pages, this.#limitPages);
-    return new BatchBudget({ ms: this.#size.ms, pages, rows: 0 }, this.#clock);
+    return new BatchBudget({ ms: this.#size.ms, pages: this.#batchPages, rows: 0 }, this.#clock);
   }
 }
 
@@ -213,7 +224,8 @@ function failureOf(migration: string, shadows: readonly Shadow[], error: unknown
     const { built, now } = shadow.plan;
     for (const index of built.toReversed())
       message = message.replaceAll(shadow.indexName(index), () => index.name);
-    message = message.replaceAll(shadow.name, () => now.name);
+    for (const { name } of [shadow.staging, shadow])
+      message = message.replaceAll(name, () => now.name);
   }
   const details = { rawCode: error.rawCode, extendedCode, cause: error };
   return new QuorateError('MIGRATION_FAILED', `${migration}: ${message}`, details);

@@ -63,9 +63,37 @@ class Drawing {
       create trigger delivery after insert on inbox begin update t set a = new.a where id = new.id; end;
       with recursive n(i) as (select 0 union all select i + 1 from n where i < 39) insert into parent select i from n;
       with recursive n(i) as (select -20 union all select i + 1 from n where i < ${this.rows})
-      insert into t select i * ${this.#spread}, 'first' || i, i * 7919 % 1000, i, abs(i) % 40, printf('%.*c', iif(i % 23, ${pad}, 9000), 'x') from n;
+      insert into t select i * ${this.#spread}, 'first' || i, i * 7919 % 1000, iif(i % 9, i, null), abs(i) % 40, printf('%.*c', iif(i % 23, ${pad}, 9000), 'x') from n;
       ${this.#parent && `${child} insert into child select id from t;`}
       alter table t add late default 'first';`;
+  }
+
+  #index(name: string): string {
+    const keys = Array.from({ length: 1 + this.below(3) }, () => {
+      const value = this.pick(
+        'u',
+        'a',
+        'b',
+        'p',
+        'late',
+        'id',
+        'upper(u)',
+        'a + b',
+        'cast(a as text)',
+      );
+      const collation = this.pick('', '', 'collate binary', 'collate nocase', 'collate rtrim');
+      return `${value} ${collation} ${this.pick('', 'asc', 'desc')}`;
+    });
+    const where = this.pick(
+      '',
+      '',
+      'where b is not null',
+      "where a > '500' or u = 'K1'",
+      'where p < 9',
+    );
+    const isUnique = this.below(3) === 0;
+    if (isUnique) keys.push(this.pick('u', 'b'));
+    return `create ${isUnique ? 'unique' : ''} index ${name} on t (${keys.join(', ')}) ${where};`;
   }
 
   get migration(): string {
@@ -83,11 +111,16 @@ class Drawing {
     const rebuild = `${this.#table('n', middle, this.pick('int', 'text', 'real', '', 'int not null'), `, late default 'other' ${rule}`)}
       insert into n (id, u, a, b, p, pad, late) select id, u, a, b, p, pad, late from t;
       drop trigger delivery; drop table t; alter table n rename to t;
-      ${this.pick('create index ta on t (a desc, p);', 'create unique index tu on t (u collate binary);', '')} pragma foreign_key_check`;
+      ${this.pick('create index ta on t (a desc, p);', 'create unique index tu on t (u collate binary);', this.#index('x'), '')} pragma foreign_key_check`;
     return this.pick(
       rebuild,
       rebuild,
       rebuild,
+      rebuild,
+      rebuild,
+      this.#index('x'),
+      this.#index('x'),
+      this.#index('x') + this.#index('y'),
       'alter table t drop column b',
       'drop index ta; alter table t drop column late; alter table t add late default 7; create index ta on t (late)',
       'create index x on t (u desc, late, id, b)',
@@ -218,7 +251,12 @@ function counter(sql: InternalSql): unknown {
 function compare(seed: number, counts: Map<string, number>): void {
   const count = (what: string): unknown => counts.set(what, (counts.get(what) ?? 0) + 1);
   const draw = new Drawing(seed);
-  const run = new OnlineRun(draw.schema, draw.migration);
+  const { schema, migration } = draw;
+  const run = new OnlineRun(schema, migration);
+  const instances = draw.pick(['node-1'], ['node-1', 'second', 'third']);
+  if (migration.includes('rename to t')) count('rebuilds');
+  if (instances.length > 1) count('with several instances');
+  let wasSorted = false;
   const ways = disturbances(run, draw).flatMap(([name, weight, act]) =>
     Array.from({ length: weight }, () => ({ name, act })),
   );
@@ -231,6 +269,10 @@ function compare(seed: number, counts: Map<string, number>): void {
     }
   };
   for (let steps = 0; ; steps++) {
+    run.instance = draw.pick(...instances);
+    // After a second, another instance takes over.
+    if (instances.length > 1 && draw.below(4) === 0) run.world.clock.advance(1_000);
+    wasSorted ||= run.isFilling;
     const before = run.store.pinFrozen();
     const outcome = run.step();
     if (outcome !== 'copying') {
@@ -255,6 +297,7 @@ function compare(seed: number, counts: Map<string, number>): void {
     run.compare();
     if (steps < DISTURBED_STEPS && run.answer.compare !== undefined) disturb();
   }
+  if (wasSorted) count('filled in key order');
   const content = run.read(contentOf);
   run.wait(ABANDONED_MS);
   expect(run.leftovers).toEqual([]);
@@ -274,6 +317,7 @@ test(
     }
     if (process.env.ONLINE_MIGRATIONS !== undefined) console.log(counts);
     expect(counts.get('applied')).toBeGreaterThan(MIGRATIONS / 2);
+    expect(counts.get('filled in key order')).toBeGreaterThan(MIGRATIONS / 4);
   },
   60_000 + MIGRATIONS * 5_000,
 );

@@ -4,9 +4,14 @@ import type { TablePlan } from './plan.ts';
 import type { ColumnShape, IndexShape } from './table-shape.ts';
 
 /** The names of all tables and indexes of online migrations begin with this. */
-export const ONLINE_PREFIX = '__quorate_online_';
+export const ONLINE_PREFIX = '__quorate_online';
 /** The name of a table that waits to be freed ends with this. */
 export const OLD_ROWS = '_old';
+/** The condition for the rowids in a JSON array, which is the first parameter. */
+export const IN_LIST = 'in (select value from json_each(?1))';
+/** The condition for the rowids from the first parameter to the second. */
+export const IN_RANGE = 'between ?1 and ?2';
+const STAGING = '_staging';
 const DIGEST_CHARACTERS = 16;
 
 /**
@@ -21,20 +26,23 @@ export class Shadow {
   readonly oldRows: string;
   /** The name of the real table, as SQL. */
   readonly table: string;
-  readonly #definition: string;
+  /** Whether this is the copy from which `SortedFill` fills the shadow. It lacks the rows that violate a constraint. */
+  readonly isStaging: boolean;
+  readonly #migration: string;
   readonly #copied: readonly ColumnShape[];
 
   /** `migration` tells migrations apart that happen to need the same shadow. */
-  constructor(plan: TablePlan, migration: string) {
+  constructor(plan: TablePlan, migration: string, isStaging = false) {
     this.plan = plan;
+    this.isStaging = isStaging;
+    this.#migration = migration;
     this.table = `main.${quoteIdentifier(plan.old.name)}`;
     this.#copied = plan.columns.filter((column) => {
       return !plan.constants.has(column) && column.name !== plan.now.rowidColumn;
     });
-    this.#definition = definitionOf(plan);
     const indexes = plan.built.map(({ identity }) => identity);
-    const content = JSON.stringify([migration, this.table, this.#definition, indexes]);
-    this.name = ONLINE_PREFIX + digestOf(content).slice(0, DIGEST_CHARACTERS);
+    const content = JSON.stringify([migration, this.table, definitionOf(plan), indexes]);
+    this.name = `${ONLINE_PREFIX}_${digestOf(content).slice(0, DIGEST_CHARACTERS)}${isStaging ? STAGING : ''}`;
     this.oldRows = this.name + OLD_ROWS;
   }
 
@@ -42,17 +50,33 @@ export class Shadow {
     return `${this.name}_${this.plan.built.indexOf(index)}`;
   }
 
+  get staging(): Shadow {
+    return new Shadow(this.plan, this.#migration, true);
+  }
+
+  /** The table in which an index is filled. Version 0.3.0 would fail to drop it, and overlooks it under this name. */
+  keysName(index: IndexShape): string {
+    return this.indexName(index).replace(ONLINE_PREFIX, `${ONLINE_PREFIX}keys`);
+  }
+
+  /** The tables that may exist for the shadow before the switch. */
+  get tables(): string[] {
+    const keys = this.plan.built.map((index) => this.keysName(index));
+    return [this.name, this.name + STAGING, ...keys];
+  }
+
   get creation(): string[] {
     const indexes = this.plan.built.map((index) => {
       return `create ${index.isUnique ? 'unique' : ''} index ${this.indexName(index)} on ${this.name} ${index.body}`;
     });
-    return [`create table ${this.name} ${this.#definition}`, ...indexes];
+    return [`create table ${this.name} ${definitionOf(this.plan)}`, ...indexes];
   }
 
   /** Returns a query for the shadow's rows that the table no longer has. `among` is a condition such as "in (1, 2)". */
   stale(among: string): string {
-    return `select s._rowid_ from ${this.name} s where s._rowid_ ${among}
-      and not exists (select 1 from ${this.table} t where ${this.#isSameRow()})`;
+    // Unlike a subquery, a join does not seek each row from the root.
+    return `select s._rowid_ from ${this.name} s left join ${this.table} t on ${this.#isSameRow()}
+      where s._rowid_ ${among} and t._rowid_ is null`;
   }
 
   /** Returns a query for the rowids at which shadow and table differ. */
@@ -62,14 +86,23 @@ export class Shadow {
 
   /** Returns what follows INSERT INTO in a statement that copies the rows which the shadow lacks. */
   insertion(among: string): string {
+    return this.#insertionOf(this.#missing(among));
+  }
+
+  /** Like `insertion`, where the shadow has no rows. SQLite then needs no temporary table for them. */
+  firstInsertion(among: string): string {
+    return this.#insertionOf(`from ${this.table} t where t._rowid_ ${among}`);
+  }
+
+  #insertionOf(rows: string): string {
     const columns = ['_rowid_', ...this.#copied.map(({ name }) => quoteIdentifier(name))];
     const values = columns.map((column) => `t.${column}`);
-    return `${this.name} (${columns.join(', ')}) select ${values.join(', ')} ${this.#missing(among)}`;
+    return `${this.name} (${columns.join(', ')}) select ${values.join(', ')} ${rows}`;
   }
 
   #missing(among: string): string {
-    return `from ${this.table} t where t._rowid_ ${among}
-      and not exists (select 1 from ${this.name} s where s._rowid_ = t._rowid_)`;
+    return `from ${this.table} t left join ${this.name} s on s._rowid_ = t._rowid_
+      where t._rowid_ ${among} and s._rowid_ is null`;
   }
 
   #isSameRow(): string {
@@ -80,7 +113,8 @@ export class Shadow {
   }
 }
 
-function definitionOf({ now, kind, checks, columns, constants }: TablePlan): string {
+/** Returns what follows the name in CREATE TABLE. */
+export function definitionOf({ now, kind, checks, columns, constants }: TablePlan): string {
   const parts = columns.map((column) => {
     const type = now.isStrict ? column.type : column.affinity;
     const constant = constants.get(column);
@@ -94,7 +128,7 @@ function definitionOf({ now, kind, checks, columns, constants }: TablePlan): str
     ].join(' ');
   });
   // An index need not use any column, but a table needs one.
-  const all = [parts.join(', ') || `${ONLINE_PREFIX} any`, ...checks].join(', ');
+  const all = [parts.join(', ') || `${ONLINE_PREFIX}_ any`, ...checks].join(', ');
   return `(${all}) ${now.isStrict ? 'strict' : ''}`;
 }
 

@@ -5,7 +5,7 @@ import type { Shadow } from './shadow.ts';
 import type { IndexShape, TableShape } from './table-shape.ts';
 
 /** The names of two tables or indexes. */
-type Pair = readonly [string, string];
+export type Pair = readonly [string, string];
 
 /**
  * Runs a migration's statements on empty tables, and then gives these the b-trees that were built for them. So SQLite
@@ -86,7 +86,7 @@ function treeOf(sql: InternalSql, name: string): { root: Value; hasKeys: boolean
 }
 
 /** Other connections notice this, because the transaction also creates and drops tables. */
-function exchangeRoots(sql: InternalSql, pairs: readonly Pair[]): void {
+export function exchangeRoots(sql: InternalSql, pairs: readonly Pair[]): void {
   assert(new Set(pairs.flat()).size === 2 * pairs.length, 'a b-tree would get two owners');
   const updates = pairs.flatMap((pair) => {
     const trees = pair.map((name) => treeOf(sql, name));

@@ -2,10 +2,9 @@ import { must, QuorateError, type Value } from '../../../common/base/index.ts';
 import { type InternalSql, inSavepoint, type Statement } from '../../engine/index.ts';
 import type { BatchBudget } from './batch-budget.ts';
 import { CopiedPages, type Leaf } from './copied-pages.ts';
-import type { Shadow } from './shadow.ts';
+import { IN_RANGE, type Shadow } from './shadow.ts';
 import { type RowRange, TableTree } from './table-tree.ts';
 
-const IN_RANGE = 'between ?1 and ?2';
 /** Starting a statement costs more than a few rows do, so one copies adjacent leaves, up to these limits. */
 const RANGE_LEAVES = 64;
 const RANGE_ROWS = 512;
@@ -30,32 +29,31 @@ export class TableCopy {
       `delete from ${shadow.name} where _rowid_ in (${shadow.stale(IN_RANGE)} limit ?3)`,
     );
     // With FAIL, SQLite need not keep the old content of each page for the statement.
-    const insert = compile(`insert or fail into ${shadow.insertion(IN_RANGE)} limit ?3`);
-    const run = (statement: Statement, { low, high }: RowRange): boolean => {
-      const values: readonly Value[] = [low, high, BigInt(budget.rowsLeft)];
-      for (const [i, value] of values.entries()) statement.bind(i + 1, value);
-      try {
-        statement.step();
-      } finally {
-        statement.reset();
-      }
+    const conflict = shadow.isStaging ? 'ignore' : 'fail';
+    const insert = compile(`insert or ${conflict} into ${shadow.insertion(IN_RANGE)} limit ?3`);
+    const insertFirst = compile(
+      `insert or ${conflict} into ${shadow.firstInsertion(IN_RANGE)} limit ?3`,
+    );
+    const probe = compile(`select 1 from ${shadow.name} where _rowid_ ${IN_RANGE}`);
+    const write = (statement: Statement, { low, high }: RowRange): boolean => {
+      run(statement, [low, high, BigInt(budget.rowsLeft)]);
       return budget.spendRows(Number(sql.connection.changes));
     };
-    const fill = (range: RowRange): boolean => {
-      for (;;) {
+    const copyRange = (range: RowRange): boolean => {
+      const hasRows = run(probe, [range.low, range.high]);
+      if (hasRows && !write(purge, range)) return false;
+      for (let statement = hasRows ? insert : insertFirst; ; statement = insert) {
         try {
-          return run(insert, range);
+          return write(statement, range);
         } catch (error) {
           if (!isDuplicate(error) || !this.#purgeConflicts(sql, range)) throw error;
         }
       }
     };
     try {
-      const tree = new TableTree(sql, shadow.plan.old.name);
-      return this.#inRanges(tree, from, budget, (range) => run(purge, range) && fill(range));
+      return this.#inRanges(new TableTree(sql, shadow.plan.old.name), from, budget, copyRange);
     } finally {
-      purge.release();
-      insert.release();
+      for (const statement of [purge, insert, insertFirst, probe]) statement.release();
     }
   }
 
@@ -103,6 +101,16 @@ export class TableCopy {
     const [[other]] = inSavepoint(sql, () => sql.rows(upsert, low, high));
     sql.rows(`delete from ${name} where _rowid_ in (${this.shadow.stale('= ?1')})`, other);
     return sql.connection.changes > 0n;
+  }
+}
+
+/** Returns whether the statement has a result. */
+function run(statement: Statement, values: readonly Value[]): boolean {
+  for (const [i, value] of values.entries()) statement.bind(i + 1, value);
+  try {
+    return statement.step();
+  } finally {
+    statement.reset();
   }
 }
 

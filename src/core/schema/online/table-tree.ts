@@ -26,7 +26,7 @@ export interface NodeContent {
 const CELL_POINTERS_AT = 12;
 const CELL_COUNT_AT = 3;
 
-/** The b-tree of a table with rowids, as it was when the open transaction began. Throws SQLITE_CORRUPT. */
+/** The b-tree of a table, as it was when the open transaction began. Throws SQLITE_CORRUPT. */
 export class TableTree {
   readonly root: TreeNode;
   readonly #sql: InternalSql;
@@ -40,14 +40,9 @@ export class TableTree {
     this.#usableBytes = header.length - header[RESERVED_BYTES_AT];
   }
 
+  /** Reads a page of a table with rowids. */
   read({ page, low, high }: TreeNode): NodeContent {
-    const image = this.#image(page);
-    const parsed = image && TreePage.read(image, page, this.#usableBytes);
-    if (image === undefined || parsed?.isOfTable !== true) {
-      const why = `the database is damaged: page ${page} does not belong to a table`;
-      throw new QuorateError('SQLITE_CORRUPT', why, { rawCode: SQLITE.CORRUPT });
-    }
-    const view = viewOf(image);
+    const { parsed, view } = this.#parse(page, true);
     const { overflows } = parsed;
     const [last, ...others] = parsed.children;
     if (last === undefined) return { children: [], rows: view.getUint16(CELL_COUNT_AT), overflows };
@@ -60,6 +55,22 @@ export class TableTree {
       return node;
     });
     return { children: [...children, { page: last, low: next, high }], rows: 0, overflows };
+  }
+
+  /** Reads a page of a WITHOUT ROWID table, whose interior pages have rows too. */
+  readKeys(page: number): { children: readonly number[]; rows: number } {
+    const { parsed, view } = this.#parse(page, false);
+    return { children: parsed.children, rows: view.getUint16(CELL_COUNT_AT) };
+  }
+
+  #parse(page: number, hasRowids: boolean): { parsed: TreePage; view: DataView } {
+    const image = this.#image(page);
+    const parsed = image && TreePage.read(image, page, this.#usableBytes);
+    if (image === undefined || parsed?.isOfTable !== hasRowids) {
+      const why = `the database is damaged: page ${page} does not belong to a table`;
+      throw new QuorateError('SQLITE_CORRUPT', why, { rawCode: SQLITE.CORRUPT });
+    }
+    return { parsed, view: viewOf(image) };
   }
 
   /** Returns the numbers of a leaf's overflow pages. */

@@ -1,0 +1,193 @@
+import { assert } from '../../../common/base/index.ts';
+import type { InternalSql } from '../../engine/index.ts';
+import type { BatchBudget } from './batch-budget.ts';
+import { wrongCopy } from './comparison.ts';
+import { IndexKeys } from './index-keys.ts';
+import { type Batch, KeyOrder, type Steps } from './key-order.ts';
+import { onlineTables } from './leftovers.ts';
+import { definitionOf, IN_LIST, type Shadow } from './shadow.ts';
+import { exchangeRoots, type Pair } from './switch-trees.ts';
+import { TableTree } from './table-tree.ts';
+
+/** Most rows that one statement adds to an index. */
+const INSERT_ROWS = 1024;
+/** Number of pages whose entries one step counts. */
+const COUNTED_PAGES = 16;
+/** A step that asks for this has a batch to itself. A `TableTree` does not show what its own transaction has written. */
+const WHOLE_BATCH = Number.POSITIVE_INFINITY;
+
+/** Creates the tables from which a new shadow is filled in key order, if its indexes allow that. */
+export function createStaging(sql: InternalSql, shadow: Shadow): void {
+  const { plan, staging } = shadow;
+  const indexes = IndexKeys.of(sql, shadow);
+  if (indexes.length === 0) return;
+  // A primary key cannot hold NULL. A CHECK also refuses date('now'), as an index does and a query does not.
+  const haveKeys = indexes.map(({ keys, condition }) => {
+    const values = keys.map(({ value }) => `${value} is not null`);
+    return `check (case when ${condition} then ${values.join(' and ')} end)`;
+  });
+  const definition = definitionOf({ ...plan, checks: [...plan.checks, ...haveKeys] });
+  sql.connection.execute(`create table ${staging.name} ${definition}`, 'names-and-texts');
+  // This empty index is dropped before any row is freed. It also keeps VACUUM from renumbering the rows.
+  sql.rows(`create index ${staging.name}_whole on ${staging.name} (0) where 0`);
+  for (const { index, keys, order } of indexes) {
+    const columns = keys.map(({ collation }, i) => `k${i} ${collation}`).join(', ');
+    const key = index.isUnique ? order : `${order}, r`;
+    sql.rows(
+      `create table ${shadow.keysName(index)} (${columns}, r, primary key (${key})) without rowid`,
+    );
+  }
+}
+
+/**
+ * Fills the indexes of an empty shadow in key order, so that each page is written for many keys and not for one.
+ *
+ * An index has the same b-tree as a WITHOUT ROWID table of its keys and rowids. Such tables are filled from the staging
+ * table, and then the shadow gets the b-trees of all of them. Ordinary batches add what it still lacks: later writes,
+ * and the rows with a NULL key. The staging table never changes once a key is stored, so any leader can go on.
+ */
+export class SortedFill {
+  readonly staging: Shadow;
+  /** From then on, the staging table must not change. */
+  hasBegun: boolean;
+  readonly #shadow: Shadow;
+  readonly #indexes: readonly IndexKeys[];
+  readonly #batchPages: number;
+  readonly #steps: Steps = this.#fillAll();
+  #next: IteratorResult<number, void>;
+
+  /** Returns the fill of the first shadow that is waiting for one. */
+  static next(
+    sql: InternalSql,
+    shadows: readonly Shadow[],
+    batchPages: number,
+  ): SortedFill | undefined {
+    const existing = onlineTables(sql);
+    for (const shadow of shadows) {
+      const isWhole =
+        shadow.tables.every((table) => existing.includes(table)) &&
+        sql.has`select 1 from pragma_index_list(${shadow.staging.name}, 'main')`;
+      // A leader of an older version copies into the shadow itself.
+      const indexes = isWhole && !hasRows(sql, shadow.name) ? IndexKeys.of(sql, shadow) : [];
+      if (indexes.length > 0) return new SortedFill(sql, shadow, indexes, batchPages);
+    }
+    return undefined;
+  }
+
+  private constructor(
+    sql: InternalSql,
+    shadow: Shadow,
+    indexes: readonly IndexKeys[],
+    batchPages: number,
+  ) {
+    this.#shadow = shadow;
+    this.staging = shadow.staging;
+    this.#indexes = indexes;
+    this.#batchPages = batchPages;
+    this.hasBegun = this.#indexes.some(({ index }) => hasRows(sql, shadow.keysName(index)));
+    this.#next = this.#steps.next();
+  }
+
+  /** Does one batch. Call this first when the staging table has caught up. Throws MIGRATION_FAILED and SQLite's errors. */
+  advance(sql: InternalSql, budget: BatchBudget): void {
+    assert(!this.#next.done, 'a sorted fill has outlived its tables');
+    this.hasBegun = true;
+    while (!this.#next.done && budget.rowsLeft > 0 && budget.spendPages(this.#next.value))
+      this.#next = this.#steps.next({ sql, budget });
+  }
+
+  *#fillAll(): Steps {
+    yield WHOLE_BATCH;
+    for (const keys of this.#indexes) if (!(yield* this.#fill(keys))) return;
+    this.#handOver(yield WHOLE_BATCH);
+  }
+
+  /** Returns false if the fill was given up. */
+  *#fill(keys: IndexKeys): Steps<boolean> {
+    const order = new KeyOrder(this.staging.name, keys, this.#batchPages);
+    let rows = 0;
+    while (!order.isDone) {
+      const rowids = rowidsOf(yield* order.nextRun());
+      for (;;) {
+        const batch = yield 1;
+        const some = take(rowids, Math.min(INSERT_ROWS, batch.budget.rowsLeft));
+        if (some.length === 0) break;
+        if (!this.#insert(batch, keys, some)) return false;
+        rows += some.length;
+      }
+    }
+    // The comparison finds each row in the index, but would not notice further entries.
+    const entries = yield* this.#countRows(this.#shadow.keysName(keys.index));
+    if (entries !== rows)
+      throw wrongCopy(this.#shadow, `in the number of entries of ${keys.index.name}`);
+    return true;
+  }
+
+  /** Adds the entries that an earlier attempt has not added. Returns false if the fill was given up. */
+  #insert({ sql, budget }: Batch, keys: IndexKeys, rowids: readonly string[]): boolean {
+    const table = this.#shadow.keysName(keys.index);
+    const [entries, list] = [keys.entries(this.staging.name, IN_LIST), `[${rowids.join()}]`];
+    sql.rows(`insert or ignore into ${table} ${entries}`, list);
+    const added = Number(sql.connection.changes);
+    budget.spendRows(added);
+    if (added === rowids.length || !keys.index.isUnique) return true;
+    const equal = keys.keys.map((_, i) => `k.k${i} = +e.k${i}`).join(' and ');
+    const duplicate = sql.first(
+      `select json_array(e.r, k.r) from (${entries}) e cross join ${table} k on ${equal} where k.r <> e.r`,
+      list,
+    );
+    if (duplicate === undefined) return true;
+    // This fails if the two rows still have the same key. If not, the migration begins again with a new shadow.
+    sql.rows(`insert into ${this.#shadow.insertion(IN_LIST)}`, duplicate[0]);
+    sql.rows(`drop table ${this.#shadow.name}`);
+    return false;
+  }
+
+  /** One statement would take too long for this. */
+  *#countRows(table: string): Steps<number> {
+    const first = yield WHOLE_BATCH;
+    const pages = [new TableTree(first.sql, table).root.page];
+    let count = 0;
+    while (pages.length > 0) {
+      const { sql } = yield COUNTED_PAGES;
+      const tree = new TableTree(sql, table);
+      for (const page of pages.splice(-COUNTED_PAGES)) {
+        const { children, rows } = tree.readKeys(page);
+        pages.push(...children);
+        count += rows;
+      }
+    }
+    return count;
+  }
+
+  #handOver({ sql }: Batch): void {
+    const shadow = this.#shadow;
+    assert(!hasRows(sql, shadow.name), `${shadow.name} was written during its sorted fill`);
+    const pairs: Pair[] = [
+      [this.staging.name, shadow.name],
+      ...shadow.plan.built.map((index): Pair => [shadow.keysName(index), shadow.indexName(index)]),
+    ];
+    exchangeRoots(sql, pairs);
+    for (const [table] of pairs) sql.rows(`drop table ${table}`);
+  }
+}
+
+function hasRows(sql: InternalSql, table: string): boolean {
+  return sql.has(`select 1 from ${table}`);
+}
+
+function* rowidsOf(buckets: readonly (readonly string[])[]): Generator<string, void> {
+  for (const pieces of buckets) {
+    for (const piece of pieces) yield* piece.split(',').slice(0, -1);
+  }
+}
+
+function take(items: Iterator<string, void>, most: number): string[] {
+  const taken: string[] = [];
+  while (taken.length < most) {
+    const next = items.next();
+    if (next.done) break;
+    taken.push(next.value);
+  }
+  return taken;
+}

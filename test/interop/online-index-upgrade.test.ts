@@ -1,0 +1,118 @@
+import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { schemaAccess } from '../../src/client/index.ts';
+import { withResolvers } from '../../src/common/base/index.ts';
+import { connect, type Database, defineMigrations, sqlMigration } from '../../src/index.ts';
+import { buildRelease, RELEASE_0_3 } from './earlier-releases.ts';
+import { eventually, freePort, NodeProcess } from './processes.ts';
+
+const root = mkdtempSync(join(tmpdir(), 'quorate-online-index-'));
+const OLD = join(root, 'release/bin/quorate.js');
+
+beforeAll(() => buildRelease(RELEASE_0_3, join(root, 'release')));
+afterAll(() => rmSync(root, { recursive: true, force: true }));
+
+const ROWS = 12_000;
+const TABLE = sqlMigration(
+  '1_item',
+  `create table item (id integer primary key, code text);
+  with recursive n(i) as (select 1 union all select i + 1 from n where i < ${ROWS})
+  insert into item select i, iif(i % 50, hex(randomblob(8)), null) from n`,
+);
+/** No host does this within its `stallMs`. */
+const INDEX = sqlMigration('2_index', 'create unique index item_code on item (code desc)', {
+  kind: 'expand',
+  stallMs: 1,
+});
+const KEYS = /^__quorate_onlinekeys/;
+const SHADOW = /^__quorate_online_[^_]+$/;
+
+function open({ address }: NodeProcess, database: string, entries?: (typeof TABLE)[]) {
+  const schema = entries && { migrations: defineMigrations({ entries }) };
+  const db = connect({
+    servers: [address],
+    database,
+    schema,
+    timeoutMs: 60_000,
+    log: () => undefined,
+  });
+  onTestFinished(() => db.close({ graceMs: 0 }));
+  return db;
+}
+
+async function onlineTables(db: Database): Promise<string[]> {
+  const query =
+    "select name from sqlite_schema where type = 'table' and name glob '__quorate_online*'";
+  return (await db.query<{ name: string }>(query)).map(({ name }) => name);
+}
+
+/** Runs the migration until a table with such a name has rows, and abandons it there. Returns its tables. */
+async function begin(node: NodeProcess, database: string, filled: RegExp): Promise<string[]> {
+  const first = open(node, database, [TABLE]);
+  await first.schema?.ready();
+  await first.close();
+  const [plain, db] = [open(node, database), open(node, database, [TABLE, INDEX])];
+  const stopped = withResolvers<unknown>();
+  const access = schemaAccess(db);
+  const send = access.schemaRequest.bind(access);
+  access.schemaRequest = async (json, options) => {
+    const answer = await send(json, options);
+    const table = (await onlineTables(plain)).find((name) => filled.test(name));
+    if (table !== undefined && (await plain.first(`select 1 from ${table}`)))
+      stopped.resolve(db.schema?.close());
+    return answer;
+  };
+  await stopped.promise;
+  const tables = await onlineTables(plain);
+  expect(tables).toContainEqual(expect.stringMatching(filled));
+  await Promise.all([db.close(), plain.close()]);
+  return tables;
+}
+
+async function finish(node: NodeProcess, database: string): Promise<void> {
+  await open(node, database).execute("update item set code = 'changed' || id where id % 97 = 0");
+  const db = open(node, database, [TABLE, INDEX]);
+  await db.schema?.ready();
+  const count = 'select count(*) as n from (select code from item indexed by item_code order by 1)';
+  expect(await db.first(count)).toEqual({ n: ROWS });
+  expect(await db.query('pragma integrity_check')).toEqual([{ integrity_check: 'ok' }]);
+  await db.close();
+}
+
+async function start(name: string, port: number, program?: string, flags: string[] = []) {
+  const node = NodeProcess.inPlace(port, join(root, name), flags, program);
+  onTestFinished(async () => void (await node.stop('SIGKILL')));
+  await node.start();
+  return node;
+}
+
+test('beside a member of 0.3.0, an online index has only the tables that it knows', async () => {
+  mkdirSync(join(root, 'older'));
+  const current = await start('current', await freePort());
+  const older = await start('older', await freePort(), OLD, ['--id', '2', '--start', 'wait']);
+  const db = open(current, 'app');
+  await db.cluster.add(2n, older.address);
+  await eventually('a stand-by', () => db.cluster.assign(2n, 'stand-by').then(() => true));
+  expect(await begin(current, 'app', /online/)).toEqual([expect.stringMatching(SHADOW)]);
+  await finish(current, 'app');
+  await expect.poll(() => onlineTables(db), { timeout: 60_000 }).toEqual([]);
+});
+
+test('a half-done online index is finished after a downgrade to 0.3.0, and after an upgrade', async () => {
+  const port = await freePort();
+  let node = await start('single', port);
+  await begin(node, 'down', KEYS);
+  await node.stop('SIGKILL');
+
+  node = await start('single', port, OLD);
+  await finish(node, 'down');
+  await begin(node, 'up', SHADOW);
+  await node.stop('SIGKILL');
+
+  node = await start('single', port);
+  await Promise.all([finish(node, 'up'), finish(node, 'down')]);
+  for (const db of [open(node, 'up'), open(node, 'down')])
+    await expect.poll(() => onlineTables(db), { timeout: 90_000 }).toEqual([]);
+});
