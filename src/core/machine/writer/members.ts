@@ -100,8 +100,8 @@ export class Members {
   }
 
   /**
-   * Whether changes to a database of `pages` pages may become a delta (M32). Replicas may disagree about an empty
-   * database: a snapshot of C dqlite has a first page for one that was only opened.
+   * Whether changes to a database of `pages` pages may become a delta, which all members must allow (M32). Replicas may
+   * disagree about an empty database: a snapshot of C dqlite has a first page for one that was only opened.
    */
   takeDelta(pages: number): boolean {
     return pages > 1 && this.all?.every((member) => has(member, ALLOWS_FORMAT_2)) === true;

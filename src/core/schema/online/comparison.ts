@@ -11,7 +11,7 @@ const ROWS = 10_000;
 const DIFFERENCES_MAX = 2 * ROWS + 1;
 
 /**
- * Compares each shadow and its indexes with its table, independently of `CopiedPages` and `SortedFill` (MI17). The
+ * Checks that each shadow and its indexes equal its table (MI17), independently of `CopiedPages` and `SortedFill`. The
  * client runs the queries on a reader, so that no writer waits. A difference that a reader finds may be a write that the
  * next batch copies. So it counts only if it is still there when the copy has caught up.
  */
