@@ -1,4 +1,4 @@
-import { must, QuorateError, SQLITE } from '../../../common/base/index.ts';
+import { must, QuorateError, SQLITE, viewOf } from '../../../common/base/index.ts';
 import type { InternalSql } from '../../engine/index.ts';
 import { RESERVED_BYTES_AT, TreePage } from '../../pages/index.ts';
 
@@ -90,10 +90,6 @@ export class TableTree {
     const { source, pin } = this.#sql.connection;
     return source.memory.pageIn(must(pin, 'no transaction is open').version.root, page);
   }
-}
-
-function viewOf(image: Uint8Array): DataView {
-  return new DataView(image.buffer, image.byteOffset, image.length);
 }
 
 /** Reads a varint of 1 to 9 bytes (7 bits each, 8 in the ninth) as a signed integer. */
