@@ -16,13 +16,7 @@ import {
   inPlain,
   rowsOf,
 } from '../../test/support/migrations/advice/deployments.ts';
-import {
-  followSize,
-  LARGE,
-  type Scale,
-  TOO_LARGE,
-  TOO_SLOW,
-} from '../../test/support/migrations/advice/sizes.ts';
+import { followSize, SCALES } from '../../test/support/migrations/advice/sizes.ts';
 import { story } from '../../test/support/migrations/copies.ts';
 import {
   FIXED,
@@ -327,10 +321,6 @@ async function followMerge(world: World, seed: number): Promise<void> {
 /** These depend little on the release, so each seed follows one of them. */
 const COMMANDS = [followRepair, followHolds, followFence, followRestart, followFence];
 
-function scaleOf(seed: number): Scale | undefined {
-  return seed % 100 === 50 ? LARGE : [TOO_LARGE, TOO_SLOW][seed % 7];
-}
-
 test(
   'following a remedy ends the refusal, and loses or changes only what its message has named',
   async () => {
@@ -347,7 +337,7 @@ test(
           await follow(world, seed).catch(noteFault(follow.name));
       };
       await story(seed, followAll, ONE_NODE).catch(noteFault('the story'));
-      const scale = scaleOf(seed);
+      const scale = SCALES.at(seed % 10);
       if (scale === undefined) continue;
       const settings = { ...ONE_NODE, transactionBytes: scale.transactionBytes };
       await story(seed, (world) => followSize(world, seed, scale), settings).catch(

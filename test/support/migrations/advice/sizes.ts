@@ -18,26 +18,28 @@ import { count, Deployments, file, inPlain, rowsOf } from './deployments.ts';
 /* Follows the remedies of the findings about size, S1 to S4, with a table that exceeds one of the limits. */
 
 export interface Scale {
-  /** The size of each of the table's rows. */
-  readonly rowBytes: number;
   readonly transactionBytes?: number;
   readonly stallMs?: number;
+  /** For how many pages each written one counts. The warnings begin at 16 MiB, which is too much for the simulator. */
+  readonly pageWeight?: number;
 }
 
-export const TOO_LARGE: Scale = { rowBytes: 2_000, transactionBytes: 192 * 1024 };
-export const TOO_SLOW: Scale = { rowBytes: 2_000, stallMs: 8 };
-/** Above the 16 MiB from which a migration gets warnings. */
-export const LARGE: Scale = { rowBytes: 145_000 };
+export const SCALES: readonly Scale[] = [
+  { transactionBytes: 192 * 1024 },
+  { stallMs: 8 },
+  { pageWeight: 100 },
+];
 
+const ROW_BYTES = 2_000;
 const BATCHES = 8;
 const BATCH_ROWS = 15;
 
 /** Returns the statements that fill the table, each small enough for one transaction. */
-function fills({ table }: TangledRelease, { rowBytes }: Scale): string[] {
+function fills({ table }: TangledRelease): string[] {
   return Array.from({ length: BATCHES }, (_, batch) => {
     const first = 100 + batch * BATCH_ROWS;
     return `with recursive n(i) as (select ${first} union all select i + 1 from n limit ${BATCH_ROWS})
-      insert into ${table} select i, '"' || i || printf('%.${rowBytes}c', 'x') || '"', 'k' || i, 1 + i % 3, 1 from n`;
+      insert into ${table} select i, '"' || i || printf('%.${ROW_BYTES}c', 'x') || '"', 'k' || i, 1 + i % 3, 1 from n`;
   });
 }
 
@@ -71,13 +73,18 @@ function inBatches({ sql, table }: TangledRelease, options: StepOptions): Step[]
 /** Returns the findings about size; undefined if a migration fails. */
 async function sizeFindings(
   app: Deployments,
+  { pageWeight = 1 }: Scale,
   entries: readonly Step[],
 ): Promise<LintFinding[] | undefined> {
   const [plan] = await planMigrations(app.tool, [defineMigrations({ entries })], { dryRun: true });
   const report = must(plan.rehearsal);
   if (report.migrations.some(({ outcome }) => outcome !== 'applied')) return undefined;
   // No simulated time passes while SQL runs, so a migration counts as taking as long as its replication.
-  const migrations = report.migrations.map((each) => ({ ...each, ms: each.stallMs }));
+  const migrations = report.migrations.map((each) => ({
+    ...each,
+    ms: each.stallMs,
+    entryPages: each.entryPages * pageWeight,
+  }));
   return dryRunFindings({ ...report, migrations }).filter(({ code }) => code.startsWith('S'));
 }
 
@@ -86,24 +93,24 @@ export async function followSize(world: World, seed: number, scale: Scale): Prom
   const release = generated.tangled(['some rows', 'delete']);
   const options = { stallMs: scale.stallMs };
   const first = file('1_first', generated.first);
-  const filled = [first.sql, ...fills(release, scale)];
+  const filled = [first.sql, ...fills(release)];
   const expected = inPlain([...filled, release.sql], rowsOf);
   if (expected === undefined) return;
   const app = new Deployments(world, 'large');
   await app.run([first]);
-  for (const sql of fills(release, scale)) await app.tool.execute(sql);
-  const findings = await sizeFindings(app, [first, file('2_next', release.sql, options)]);
+  for (const sql of fills(release)) await app.tool.execute(sql);
+  const findings = await sizeFindings(app, scale, [first, file('2_next', release.sql, options)]);
   if (findings === undefined || findings.length === 0) return;
   for (const { code, text, fix } of findings) {
     expect(fix, 'an unknown remedy').toMatch(/in batches/);
     count(code);
     if (!fix.includes("raise the migration's stallMs")) continue;
     const stallMs = Number(/block writers for (\d+) ms/.exec(text)?.[1]);
-    const left = await sizeFindings(app, [first, file('2_next', release.sql, { stallMs })]);
+    const left = await sizeFindings(app, scale, [first, file('2_next', release.sql, { stallMs })]);
     expect(left, `after "${fix}"`).toEqual([]);
   }
   const entries = [first, ...inBatches(release, options)];
-  const left = await sizeFindings(app, entries);
+  const left = await sizeFindings(app, scale, entries);
   // An index or a dropped column cannot be batched. Within the limits, it is only a reason to wait for little traffic.
   const isBatch = ({ migration }: LintFinding): boolean =>
     entries.some(({ name, step }) => name === migration && step === 'batch');
