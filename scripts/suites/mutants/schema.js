@@ -38,8 +38,8 @@ export const schema = [
     patches: [
       [
         'core/machine/writer/migrations/migration-attempts.ts',
-        'const UNTRIED_MS = 100;\n',
-        'const UNTRIED_MS = 100;\nconst opened = new WeakMap<object, Set<string>>();\n',
+        'const UNTRIED_MS = 70;\n',
+        'const UNTRIED_MS = 70;\nconst opened = new WeakMap<object, Set<string>>();\n',
       ],
       [
         'core/machine/writer/migrations/migration-attempts.ts',

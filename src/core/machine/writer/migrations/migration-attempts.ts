@@ -71,8 +71,8 @@ import { type SchemaWork, write, writeWithin } from './schema-work.ts';
 type Request = MigrationClaim & MigrationOptions & DryRunState;
 type ScriptRequest = SchemaRequest<'migrate' | 'change'> & DryRunState;
 
-/** How long a migration that has not passed a dry run may block writers. */
-const UNTRIED_MS = 100;
+/** How long a migration that has not passed a dry run may block writers. With its rollback, that stays below 100 ms. */
+const UNTRIED_MS = 70;
 
 /** Thrown if a running migration turns out to break an older release. With `wait`, it is a breaking migration. */
 class BreaksOlderCode extends QuorateError {
