@@ -29,7 +29,7 @@ test('a change that the journal lacks is noticed', async () => {
     const sql = 'UPDATE article SET qty = 77 WHERE id BETWEEN -200 AND -190';
     await world.persist(() => world.admin.database(DATABASE).execute(sql));
   };
-  await expect(runSeed({ ...options, seed: 1, sabotage })).rejects.toThrow('MI17');
+  await expect(runSeed({ ...options, seed: 2, sabotage })).rejects.toThrow('MI17');
 });
 
 test('a migration that does not go online fails its seed', async () => {
