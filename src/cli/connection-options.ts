@@ -1,5 +1,6 @@
 import process from 'node:process';
 import { type ConnectOptions, connect } from '../app/index.ts';
+import type { Cluster } from '../client/index.ts';
 import type { ClusterDatabase } from '../migrations/index.ts';
 import {
   addressList,
@@ -12,6 +13,7 @@ import {
   tlsOf,
   UsageError,
 } from '../settings/index.ts';
+import { withWaitingNotice } from './terminal/waiting-notice.ts';
 
 export const CONNECTION_OPTIONS = {
   '-s, --servers HOST:PORT,…': 'addresses of one or more cluster members',
@@ -78,4 +80,14 @@ export async function withDatabase<T>(
   } finally {
     await database.close();
   }
+}
+
+/** Calls `run` with the cluster's administration, and tells the user if the servers are slow to answer. */
+export function withCluster<T>(
+  connection: Connection,
+  run: (cluster: Cluster) => Promise<T>,
+): Promise<T> {
+  return withDatabase({ ...connection, database: 'main' }, ({ cluster }) =>
+    withWaitingNotice(connection.servers, () => run(cluster)),
+  );
 }

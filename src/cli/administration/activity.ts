@@ -1,18 +1,16 @@
-import type { Cluster } from '../../client/index.ts';
 import { printable, shortened } from '../../common/base/index.ts';
 import type { ActivityEntry, ConflictEntry } from '../../common/metrics/index.ts';
-import { type CommandInput, UsageError } from '../../settings/index.ts';
+import { UsageError } from '../../settings/index.ts';
 import { commandLine } from '../backups/replacement.ts';
 import type { Command } from '../command.ts';
 import {
   CONNECTION_OPTIONS,
   connectionOrLocal,
   TOKEN_CONNECTION_OPTIONS,
-  withDatabase,
+  withCluster,
 } from '../connection-options.ts';
 import { formatTable } from '../tables/format-table.ts';
 import { printResult } from '../terminal/output.ts';
-import { withWaitingNotice } from '../terminal/waiting-notice.ts';
 
 /** More waiting writes than this would push their holder off the screen. */
 const WAITING_MAX = 10;
@@ -37,7 +35,7 @@ export const activityCommand: Command = {
   examples: ['quorate activity -s 127.0.0.1:9001'],
   maxArguments: 0,
   run: async (input) => {
-    const activity = await withCluster(input, (cluster) => cluster.activity());
+    const activity = await withCluster(connectionOrLocal(input), (cluster) => cluster.activity());
     const { entries, conflicts = [], unknown } = activity;
     const where = unknown.length === 0 ? '' : ' on the members that answered';
     const inProgress =
@@ -67,7 +65,9 @@ export const cancelCommand: Command = {
   run: async (input) => {
     const [id] = input.positionals;
     if (id === undefined) throw new UsageError('this command takes an id from quorate activity');
-    const isCancelled = await withCluster(input, (cluster) => cluster.cancel(id));
+    const isCancelled = await withCluster(connectionOrLocal(input), (cluster) =>
+      cluster.cancel(id),
+    );
     if (isCancelled) console.log(`cancelled ${id}`);
     else
       console.error(
@@ -76,13 +76,6 @@ export const cancelCommand: Command = {
     return isCancelled ? 0 : 1;
   },
 };
-
-function withCluster<T>(input: CommandInput, run: (cluster: Cluster) => Promise<T>): Promise<T> {
-  const connection = connectionOrLocal(input);
-  return withDatabase({ ...connection, database: 'main' }, ({ cluster }) =>
-    withWaitingNotice(connection.servers, () => run(cluster)),
-  );
-}
 
 function textOf(entries: readonly ActivityEntry[]): string {
   const waiting = entries.filter(({ state }) => state === 'waiting');

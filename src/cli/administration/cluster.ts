@@ -3,10 +3,9 @@ import { messageOf, type NodeId, printable, sameAddress } from '../../common/bas
 import { askAll, replyOf } from '../../health/index.ts';
 import { type CommandInput, checkAddress, parseId, UsageError } from '../../settings/index.ts';
 import type { Command } from '../command.ts';
-import { CONNECTION_OPTIONS, connectionOf, withDatabase } from '../connection-options.ts';
+import { CONNECTION_OPTIONS, connectionOf, withCluster } from '../connection-options.ts';
 import { formatTable } from '../tables/format-table.ts';
 import { printResult } from '../terminal/output.ts';
-import { withWaitingNotice } from '../terminal/waiting-notice.ts';
 
 /** Timeout for read-only requests. Membership changes may take longer: a new voter must first get all data. */
 const READ_OPTIONS = { timeoutMs: 10_000 };
@@ -59,9 +58,7 @@ async function runCluster(input: CommandInput): Promise<number> {
   }
   const [run, count] = ACTIONS[action];
   input.checkMaxArguments(1 + count);
-  const result = await withDatabase({ ...connection, database: 'main' }, ({ cluster }) =>
-    withWaitingNotice(connection.servers, () => run(cluster, words, input)),
-  );
+  const result = await withCluster(connection, (cluster) => run(cluster, words, input));
   if (typeof result === 'number') return result;
   console.log(printable(result));
   return 0;

@@ -1,21 +1,8 @@
 import { printable } from '../../common/base/index.ts';
-import {
-  type CommandInput,
-  type Options,
-  S3_OPTIONS,
-  s3Of,
-  UsageError,
-} from '../../settings/index.ts';
+import { type CommandInput, type Options, S3_OPTIONS, UsageError } from '../../settings/index.ts';
 import type { Command } from '../command.ts';
-import {
-  CONNECTION_OPTIONS,
-  type Connection,
-  connectionOf,
-  withDatabase,
-} from '../connection-options.ts';
+import { CONNECTION_OPTIONS, connectionOf, withDatabase } from '../connection-options.ts';
 import { answerTo } from '../terminal/confirm.ts';
-import { stoppable } from '../terminal/interrupt.ts';
-import { withTlsOptions } from '../terminal/suggested-commands.ts';
 import { withWaitingNotice } from '../terminal/waiting-notice.ts';
 import { runPurge } from './purge.ts';
 
@@ -31,7 +18,6 @@ const PURGE_OPTIONS: Options = {
     "with --purge: where to look for backups; default: the members' backup destination",
   ...S3_OPTIONS,
 };
-const UNFINISHED = 'the purge is NOT complete. Run the same command again to resume it';
 
 export const deleteCommand: Command = {
   name: 'delete',
@@ -66,7 +52,7 @@ async function runDelete(input: CommandInput): Promise<number> {
     console.error('nothing was deleted');
     return 1;
   }
-  if (input.has('purge')) return await purge(input, connection, name, timeoutMs);
+  if (input.has('purge')) return await runPurge(input, connection, name, timeoutMs);
   await withDatabase({ ...connection, database: name }, (database) =>
     withWaitingNotice(connection.servers, () => database.deleteDatabase()),
   );
@@ -75,36 +61,6 @@ async function runDelete(input: CommandInput): Promise<number> {
     "quorate: the deleted data stays in the members' logs and snapshots for a while, and the database's tokens stay valid. To remove both, repeat the command with --purge",
   );
   return 0;
-}
-
-function purge(
-  input: CommandInput,
-  connection: Connection,
-  name: string,
-  timeoutMs: number | undefined,
-): Promise<number> {
-  let reasons: readonly string[] = [];
-  const onWaiting = (newest: readonly string[]): void => {
-    reasons = newest;
-  };
-  const run = async (interrupt: AbortSignal): Promise<number> => {
-    const late = timeoutMs === undefined ? undefined : AbortSignal.timeout(timeoutMs);
-    const signal = late === undefined ? interrupt : AbortSignal.any([interrupt, late]);
-    const settings = { backups: input.text('backups'), s3: s3Of(input), signal, onWaiting, input };
-    try {
-      await withDatabase({ ...connection, database: name }, (database) =>
-        runPurge(database, settings),
-      );
-      return 0;
-    } catch (error) {
-      if (late?.aborted !== true) throw error;
-      for (const reason of reasons)
-        console.error(printable(`quorate: ${withTlsOptions(reason, input)}`));
-      console.error(`quorate: --timeout has expired, and ${UNFINISHED}`);
-      return 1;
-    }
-  };
-  return stoppable(run, () => UNFINISHED);
 }
 
 async function isConfirmed(name: string): Promise<boolean> {

@@ -1,4 +1,3 @@
-import type { S3Options } from '../../app/index.ts';
 import {
   backupsHolding,
   clusterBackups,
@@ -8,12 +7,15 @@ import {
 import { type Cluster, type PurgeResult, purgeDatabase } from '../../client/index.ts';
 import { messageOf, namesText, printable } from '../../common/base/index.ts';
 import type { ClusterDatabase } from '../../migrations/index.ts';
-import type { CommandInput } from '../../settings/index.ts';
+import { type CommandInput, s3Of } from '../../settings/index.ts';
+import { type Connection, withDatabase } from '../connection-options.ts';
+import { stoppable } from '../terminal/interrupt.ts';
 import { withTlsOptions } from '../terminal/suggested-commands.ts';
 
 /** A reason for waiting is printed once it has lasted this long, and again after `REPEAT_MS`. */
 const NOTICE_DELAY_MS = 2_000;
 const REPEAT_MS = 30_000;
+const UNFINISHED = 'the purge is NOT complete. Run the same command again to resume it';
 
 const HOLDS: Readonly<Record<HoldingBackup['holds'], string>> = {
   copy: 'contains the database',
@@ -21,32 +23,54 @@ const HOLDS: Readonly<Record<HoldingBackup['holds'], string>> = {
   unknown: 'is incomplete or unreadable, and may contain the data',
 };
 
-export interface PurgeSettings {
-  readonly input: CommandInput;
-  /** Where this machine finds the backups; undefined = where the members say that they write them. */
-  readonly backups: string | undefined;
-  readonly s3: S3Options;
-  readonly signal: AbortSignal;
-  /** Told repeatedly what the purge is waiting for. */
-  readonly onWaiting: (reasons: readonly string[]) => void;
+/** Runs `quorate delete --purge`, and resolves to its exit code. */
+export function runPurge(
+  input: CommandInput,
+  connection: Connection,
+  name: string,
+  timeoutMs: number | undefined,
+): Promise<number> {
+  const report = waitReporter();
+  let reasons: readonly string[] = [];
+  const onWaiting = (newest: readonly string[]): void => {
+    reasons = newest.map((reason) => withTlsOptions(reason, input));
+    report(reasons);
+  };
+  const run = async (interrupt: AbortSignal): Promise<number> => {
+    const late = timeoutMs === undefined ? undefined : AbortSignal.timeout(timeoutMs);
+    const signal = late === undefined ? interrupt : AbortSignal.any([interrupt, late]);
+    try {
+      await withDatabase({ ...connection, database: name }, (database) =>
+        purge(input, database, signal, onWaiting),
+      );
+      return 0;
+    } catch (error) {
+      if (late?.aborted !== true) throw error;
+      for (const reason of reasons) console.error(printable(`quorate: ${reason}`));
+      console.error(`quorate: --timeout has expired, and ${UNFINISHED}`);
+      return 1;
+    }
+  };
+  return stoppable(run, () => UNFINISHED);
 }
 
-/** Runs `quorate delete --purge`, and prints each step when it is done. */
-export async function runPurge(database: ClusterDatabase, settings: PurgeSettings): Promise<void> {
+/** Purges a database, and prints each step when it is done. */
+async function purge(
+  input: CommandInput,
+  database: ClusterDatabase,
+  signal: AbortSignal,
+  onWaiting: (reasons: readonly string[]) => void,
+): Promise<void> {
   const { name, cluster } = database;
-  const report = waitReporter();
   let isDeleted = false;
   const result = await purgeDatabase(database, cluster, {
-    signal: settings.signal,
+    signal,
     onRevoked: (token) => printLine(`revoked the token ${token}`),
     onDeleted: () => {
       isDeleted = true;
       printLine(`deleted ${name}`);
     },
-    onWaiting: (reasons) => {
-      settings.onWaiting(reasons);
-      report(reasons.map((reason) => withTlsOptions(reason, settings.input)));
-    },
+    onWaiting,
   });
   if (!isDeleted)
     printLine(
@@ -61,7 +85,7 @@ export async function runPurge(database: ClusterDatabase, settings: PurgeSetting
       `these tokens were not revoked, because they also give access to other databases: ${namesText(result.sharedTokens)}`,
     );
   }
-  for (const line of await backupLines(cluster, name, result, settings)) printLine(line);
+  for (const line of await backupLines(cluster, name, result, input)) printLine(line);
 }
 
 function printLine(line: string): void {
@@ -88,8 +112,9 @@ async function backupLines(
   cluster: Cluster,
   database: string,
   { index }: PurgeResult,
-  { backups, s3 }: PurgeSettings,
+  input: CommandInput,
 ): Promise<string[]> {
+  const backups = input.text('backups');
   const { reports, newest } = await clusterBackups(cluster);
   const destinations = new Set(
     backups === undefined ? reports.flatMap(({ place }) => place ?? []) : [backups],
@@ -102,7 +127,7 @@ async function backupLines(
   const lines = [];
   for (const from of destinations) {
     try {
-      const { storage } = await openSource(from, s3);
+      const { storage } = await openSource(from, s3Of(input));
       // A directory of the same name on this machine may be another one than that of the members.
       if (backups === undefined && newest !== '' && (await storage.folder(newest)) === undefined) {
         throw new Error(`the newest backup, ${newest}, was not found there`);

@@ -2,11 +2,10 @@ import type { Tokens } from '../../client/index.ts';
 import { printable, withoutSecrets } from '../../common/base/index.ts';
 import { type CommandInput, UsageError } from '../../settings/index.ts';
 import type { Command } from '../command.ts';
-import { CONNECTION_OPTIONS, connectionOf, withDatabase } from '../connection-options.ts';
+import { CONNECTION_OPTIONS, connectionOf, withCluster } from '../connection-options.ts';
 import { commandGroup } from '../subcommand.ts';
 import { formatTable } from '../tables/format-table.ts';
 import { printResult, writeData } from '../terminal/output.ts';
-import { withWaitingNotice } from '../terminal/waiting-notice.ts';
 
 const addCommand: Command = {
   name: 'add',
@@ -86,8 +85,6 @@ async function withTokens(
         : '';
     throw new UsageError(`this command takes ${wanted}, not "${positionals.join(' ')}"${quotes}`);
   }
-  await withDatabase({ ...connection, database: 'main' }, ({ cluster }) =>
-    withWaitingNotice(connection.servers, () => run(cluster.tokens, positionals)),
-  );
+  await withCluster(connection, ({ tokens }) => run(tokens, positionals));
   return 0;
 }
