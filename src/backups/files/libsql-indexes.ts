@@ -1,4 +1,4 @@
-import { LIMITS, must, PAGE_SIZE_BYTES, QuorateError } from '../../common/base/index.ts';
+import { LIMITS, PAGE_SIZE_BYTES, QuorateError } from '../../common/base/index.ts';
 import {
   indexCondition,
   isVectorDefinition,
@@ -10,6 +10,7 @@ import type { Connection } from '../../core/engine/index.ts';
 import { ForkStore, filePages } from '../../core/pages/index.ts';
 import { createEngine } from '../../host/index.ts';
 import type { DatabaseFile } from './database-file.ts';
+import { textRows } from './text-rows.ts';
 
 /*
  * libSQL keeps the content of a vector index in a shadow table, and leaves the index itself empty. SQLite would use the
@@ -64,7 +65,8 @@ export class LibsqlIndexes {
 function shadowedIndexes(connection: Connection): ShadowedIndex[] {
   let objects: string[][];
   try {
-    objects = rowsOf(connection, 'select type, name, tbl_name, sql from sqlite_schema');
+    const query = 'select type, name, tbl_name, sql from sqlite_schema';
+    objects = textRows(connection, query, 'names-and-texts');
   } catch (error) {
     // A schema that SQLite cannot read is the concern of `refuseUnusableObjects`. No query can use its indexes.
     if (error instanceof QuorateError && error.code.startsWith('SQLITE_')) return [];
@@ -87,7 +89,7 @@ function areFilled(connection: Connection, indexes: readonly ShadowedIndex[]): b
     const count = (access: string): string =>
       `(select count(1) from ${quoteIdentifier(table)} ${access} where ${indexCondition(sql) ?? 1})`;
     const query = `select ${count('not indexed')}, ${count(`indexed by ${quoteIdentifier(name)}`)}`;
-    const [[rows, entries]] = rowsOf(connection, query);
+    const [[rows, entries]] = textRows(connection, query, 'names-and-texts');
     return { rows, entries };
   });
   return (
@@ -129,17 +131,4 @@ function withChanges(file: DatabaseFile, store: ForkStore): RestoredDatabase {
       }
     },
   };
-}
-
-function rowsOf(connection: Connection, sql: string): string[][] {
-  const statement = must(connection.prepare(sql, 'names-and-texts'));
-  try {
-    const rows: string[][] = [];
-    while (statement.step()) {
-      rows.push(Array.from({ length: statement.columnCount }, (_, i) => statement.text(i)));
-    }
-    return rows;
-  } finally {
-    statement.release();
-  }
 }

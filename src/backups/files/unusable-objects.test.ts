@@ -18,7 +18,7 @@ async function judge(script: string): Promise<string> {
   execFileSync('sqlite3', [path], { input: `PRAGMA synchronous = OFF;\n${script}` });
   const file = await openDatabaseFile('app', path, () => undefined);
   try {
-    refuseUnusableObjects([file]);
+    refuseUnusableObjects(file);
     return '';
   } catch (error) {
     expect(error).toMatchObject({ code: 'SCHEMA_UNUSABLE' });
@@ -85,7 +85,7 @@ describe.skipIf(!hasSqlite3)('a file made by the sqlite3 program', () => {
     bytes.writeUInt32BE(9_999, 108);
     writeFileSync(path, bytes);
     const file = await openDatabaseFile('app', path, () => undefined);
-    expect(() => refuseUnusableObjects([file])).toThrow(
+    expect(() => refuseUnusableObjects(file)).toThrow(
       expect.objectContaining({
         code: 'NOT_A_DATABASE',
         message: expect.stringMatching(

@@ -1,9 +1,10 @@
-import { firstFew, must, PAGE_SIZE_BYTES, QuorateError, utf8 } from '../../common/base/index.ts';
+import { firstFew, PAGE_SIZE_BYTES, QuorateError, utf8 } from '../../common/base/index.ts';
 import { classify, foldCase, quoteIdentifier } from '../../common/sql/index.ts';
 import type { Connection, Engine } from '../../core/engine/index.ts';
 import { PageStore, RESERVED_BYTES_AT, SlotArena, TreePage } from '../../core/pages/index.ts';
 import { withEngine } from '../../host/index.ts';
 import type { DatabaseFile } from './database-file.ts';
+import { textRows } from './text-rows.ts';
 
 const LISTED_MAX = 20;
 /** Matches the names of SQLite's and Quorate's internal tables. */
@@ -33,21 +34,21 @@ export interface SchemaObject {
  * Throws QuorateError SCHEMA_UNUSABLE if a file has tables, indexes, views or triggers that the SQLite of this package
  * cannot run, since other builds may have more modules and functions. Reads the schema only.
  */
-export function refuseUnusableObjects(files: readonly DatabaseFile[]): void {
-  for (const file of files) {
-    const store = schemaStore(file);
-    const found = withEngine((engine) => unusableObjects(engine, store));
-    if (found.length === 0) continue;
-    throw new QuorateError(
-      'SCHEMA_UNUSABLE',
-      `${file.path} has schema objects that this build of SQLite cannot run: ${firstFew(found, LISTED_MAX)}. Change or drop them in a copy of the file (fts5 replaces fts3 and fts4), or restore them anyway (allowUnusable, --allow-unusable), in which case they fail when they are used`,
-    );
-  }
+export function refuseUnusableObjects(file: DatabaseFile): void {
+  const store = schemaStore(file);
+  const found = withEngine((engine) => unusableObjects(engine, store));
+  if (found.length === 0) return;
+  throw new QuorateError(
+    'SCHEMA_UNUSABLE',
+    `${file.path} has schema objects that this build of SQLite cannot run: ${firstFew(found, LISTED_MAX)}. Change or drop them in a copy of the file (fts5 replaces fts3 and fts4), or restore them anyway (allowUnusable, --allow-unusable), in which case they fail when they are used`,
+  );
 }
 
 /** Returns the tables, indexes, views and triggers of a file. Throws NOT_A_DATABASE and SQLite's errors. */
 export function schemaOfFile(file: DatabaseFile): SchemaObject[] {
-  return withEngine((engine) => objectsOf(engine.open(schemaStore(file))));
+  return withEngine((engine) =>
+    userObjects(textRows(engine.open(schemaStore(file)), SCHEMA_QUERY)),
+  );
 }
 
 /**
@@ -107,7 +108,7 @@ function schemaStore(file: DatabaseFile): PageStore {
 function unusableObjects(engine: Engine, store: PageStore): string[] {
   let objects: readonly SchemaObject[];
   try {
-    objects = objectsOf(engine.open(store));
+    objects = userObjects(textRows(engine.open(store), SCHEMA_QUERY));
   } catch (error) {
     if (error instanceof QuorateError) return [`the whole schema (${error.message})`];
     throw error;
@@ -131,13 +132,6 @@ function checkSchema(
   for (const view of of('view')) check.use(view, [`select * from ${quoteIdentifier(view.name)}`]);
   for (const trigger of of('trigger')) check.trigger(trigger);
   return check;
-}
-
-function objectsOf(connection: Connection): SchemaObject[] {
-  const query = must(connection.prepare(SCHEMA_QUERY));
-  const rows: string[][] = [];
-  while (query.step()) rows.push([0, 1, 2, 3].map((column) => query.text(column)));
-  return userObjects(rows);
 }
 
 /** Returns the objects in the rows of `SCHEMA_QUERY` that are neither SQLite's nor Quorate's own. */

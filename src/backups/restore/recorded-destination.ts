@@ -1,8 +1,7 @@
-import { must } from '../../common/base/index.ts';
-import type { Connection } from '../../core/engine/index.ts';
 import { filePages } from '../../core/pages/index.ts';
 import { withEngine } from '../../host/index.ts';
 import { openDatabaseFile } from '../files/database-file.ts';
+import { textRows } from '../files/text-rows.ts';
 import { CLUSTER_NAME } from '../schedule/claims.ts';
 import type { StorageOptions } from '../storage/storage.ts';
 
@@ -26,27 +25,16 @@ export async function recordedBackups(
   try {
     return withEngine((engine) => {
       const connection = engine.open(filePages(file.pages, file.readPage), { readOnly: true });
-      if (!hasTable(connection, 'cluster')) return undefined;
-      const [cluster] = firstRow(connection, CLUSTER_NAME, 1);
+      const firstRow = (sql: string): (string | undefined)[] => textRows(connection, sql)[0] ?? [];
+      const tables = textRows(connection, 'select name from sqlite_schema').flat();
+      if (!tables.includes('cluster')) return undefined;
+      const [cluster] = firstRow(CLUSTER_NAME);
       const sql = `select place, ifnull(endpoint, ''), ifnull(region, '') from destination order by node = '${id}' desc, rowid desc`;
-      const [to, endpoint, region] = hasTable(connection, 'destination')
-        ? firstRow(connection, sql, 3)
-        : [];
+      const [to, endpoint, region] = tables.includes('destination') ? firstRow(sql) : [];
       const s3 = { endpoint: endpoint || undefined, region: region || undefined };
       return { cluster, destination: to === undefined ? undefined : { to, s3 } };
     });
   } finally {
     await file.close();
   }
-}
-
-function hasTable(connection: Connection, name: string): boolean {
-  return (
-    firstRow(connection, `select name from sqlite_schema where name = '${name}'`, 1).length > 0
-  );
-}
-
-function firstRow(connection: Connection, sql: string, columns: number): (string | undefined)[] {
-  const statement = must(connection.prepare(sql));
-  return statement.step() ? Array.from({ length: columns }, (_, i) => statement.text(i)) : [];
 }

@@ -56,7 +56,7 @@ function checkSchemas(
   let unusable = 0;
   for (const file of files) {
     try {
-      refuseUnusableObjects([file]);
+      refuseUnusableObjects(file);
     } catch (error) {
       const isLast = ++unusable === files.length;
       if (onUnusable === undefined || isLast || !(error instanceof QuorateError)) throw error;

@@ -64,7 +64,7 @@ export async function restoreFromSource(
     const isChecked = !allowUnusable && tables.length === 0;
     const finding = source.damaged?.get(name);
     if (isChecked && finding !== undefined) throw damageRefusal(finding);
-    if (isChecked) refuseUnusableObjects([file]);
+    if (isChecked) refuseUnusableObjects(file);
     const content = new LibsqlIndexes().converted(file);
     // Backups have been checked already, and a file of libSQL fails the check because of the indexes just converted.
     const isSuspect = isChecked && backup === undefined && content === file;
