@@ -117,8 +117,8 @@ export class Exchange {
     this.send(status, { 'content-type': type }, text);
   }
 
-  json(value: object, status = 200): void {
-    this.answer(status, 'application/json', JSON.stringify(value));
+  json(value: object): void {
+    this.answer(200, 'application/json', JSON.stringify(value));
   }
 
   /** Sends a complete response with the given status, headers (`own`) and content. */

@@ -1,35 +1,26 @@
-import type { Consumer, Rights } from '../common/rights/index.ts';
-import { type Identity, requireRight } from './access.ts';
+import { requireRight } from './access.ts';
 import type { Exchange } from './exchange.ts';
 import { HttpError } from './http-error.ts';
 
 /** Maximum length of a text field in a JSON request. It suffices for hand-typed SQL; database dumps go elsewhere. */
 const TEXT_MAX = 1024 * 1024;
 
+type Caller = Pick<Exchange, 'rights' | 'token' | 'client' | 'tenant' | 'certificate'>;
+
 /** The JSON object in a request's body. Methods throw HttpError if a field has the wrong form. */
 export class JsonRequest {
   readonly #fields: ReadonlyMap<string, unknown>;
-  readonly rights: Rights;
-  readonly token: string | undefined;
-  /** `client` is the IP address. */
-  readonly caller: Consumer & Identity;
+  readonly caller: Caller;
 
-  constructor(
-    fields: ReadonlyMap<string, unknown>,
-    rights: Rights,
-    token?: string,
-    caller: Consumer & Identity = { client: '', tenant: rights.tenant },
-  ) {
+  constructor(fields: ReadonlyMap<string, unknown>, caller: Caller) {
     this.#fields = fields;
-    this.rights = rights;
-    this.token = token;
     this.caller = caller;
   }
 
   /** The database that the request names. Throws HttpError unless the token grants access to it. */
   get database(): string {
     const name = this.text('database');
-    requireRight(this.rights, 'sql', name);
+    requireRight(this.caller.rights, 'sql', name);
     return name;
   }
 
@@ -73,7 +64,7 @@ export async function parseJsonRequest(exchange: Exchange): Promise<JsonRequest>
   }
   if (typeof json !== 'object' || json === null)
     throw bad('the request body must be a JSON object');
-  return new JsonRequest(new Map(Object.entries(json)), exchange.rights, exchange.token, exchange);
+  return new JsonRequest(new Map(Object.entries(json)), exchange);
 }
 
 function bad(message: string): HttpError {

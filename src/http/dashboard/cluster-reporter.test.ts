@@ -37,7 +37,13 @@ async function report(measured: object, reported: object = {}): Promise<ClusterR
   };
   const ask = clusterReporter();
   return (await ask(
-    new JsonRequest(new Map(), ALL_RIGHTS),
+    new JsonRequest(new Map(), {
+      rights: ALL_RIGHTS,
+      token: undefined,
+      client: '',
+      tenant: '',
+      certificate: undefined,
+    }),
     { ...options, ...context } as HttpContext,
     new AbortController().signal,
   )) as ClusterReport;

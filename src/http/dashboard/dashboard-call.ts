@@ -9,6 +9,6 @@ export type Call = (
 ) => Promise<object>;
 
 /** Whether both the node's options and the caller's token allow changes through the dashboard. */
-export function mayChange({ rights }: JsonRequest, { dashboard }: HttpContext): boolean {
-  return dashboard === 'write' && !rights.readOnly;
+export function mayChange({ caller }: JsonRequest, { dashboard }: HttpContext): boolean {
+  return dashboard === 'write' && !caller.rights.readOnly;
 }

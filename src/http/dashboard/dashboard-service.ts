@@ -39,7 +39,7 @@ export function dashboardService(context: HttpContext, past: readonly PastMeasur
     sql: reportSql,
     assign: assignRole,
     transfer: transferLeadership,
-    ticket: async ({ token = '' }) => ({ ticket: tickets.issue(token) }),
+    ticket: async ({ caller }) => ({ ticket: tickets.issue(caller.token ?? '') }),
     enter: async (request) => {
       const token = tickets.redeem(request.text('ticket'));
       if (token === undefined) throw new HttpError(401, 'UNAUTHORIZED', OLD_TICKET);

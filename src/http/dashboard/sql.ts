@@ -112,16 +112,12 @@ async function runOne(
   try {
     const [result] = await runRaw(target, request, { ...options, signal, integers: 'bigint' });
     rows.columns = result?.columns ?? [];
-    return changes(sql) ? (result?.rowsAffected ?? 0) : 0;
+    // Only DML updates SQLite's `changes()`. After any other statement, that count is a stale value.
+    return classify(sql).isDml ? (result?.rowsAffected ?? 0) : 0;
   } catch (error) {
     if (enough?.aborted === true && options.signal?.aborted !== true) return 0;
     throw error;
   }
-}
-
-/** Whether the statement updates SQLite's `changes()`. After any other statement, that count is a stale value. */
-function changes(sql: string): boolean {
-  return classify(sql).isDml;
 }
 
 class ShownRows {
