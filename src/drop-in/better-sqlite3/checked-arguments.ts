@@ -1,5 +1,4 @@
-import { isInt64, isPlainObject, type Value } from '../../common/base/index.ts';
-import { bytesOf } from '../bridge/index.ts';
+import { copyOfBytes, isInt64, isPlainObject, type Value } from '../../common/base/index.ts';
 
 /* Checks of arguments. The messages are those of the package, because programs and their tests match them. */
 
@@ -91,7 +90,8 @@ function toValue(value: unknown): Value {
   if (typeof value === 'string') return value;
   if (typeof value === 'number') return Number.isNaN(value) ? null : value;
   if (value === null || value === undefined) return null;
-  if (ArrayBuffer.isView(value)) return bytesOf(value);
+  // Sending the view itself to another thread would copy all of its buffer.
+  if (ArrayBuffer.isView(value)) return copyOfBytes(value);
   if (typeof value !== 'bigint') {
     throw new TypeError('SQLite3 can only bind numbers, strings, bigints, buffers, and null');
   }

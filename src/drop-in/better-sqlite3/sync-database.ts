@@ -1,8 +1,8 @@
 import { existsSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { isBytes } from '../../common/base/index.ts';
+import { copyOfBytes, isBytes } from '../../common/base/index.ts';
 import { splitStatements } from '../../common/sql/index.ts';
-import { bytesOf, parameterNames, refusal, type Steps, SyncConnection } from '../bridge/index.ts';
+import { parameterNames, refusal, type Steps, SyncConnection } from '../bridge/index.ts';
 import type * as Types from './better-sqlite3-types.ts';
 import {
   booleanOption,
@@ -14,7 +14,7 @@ import {
 import { Handle } from './handle.ts';
 import { flatRows } from './row-makers.ts';
 import { sqliteErrorOf } from './sqlite-error.ts';
-import { Statement } from './sync-statement.ts';
+import { Statement, type StatementSource } from './sync-statement.ts';
 import { transactionOf } from './transaction-function.ts';
 
 const BACKUP_RATE = 100;
@@ -32,7 +32,7 @@ export class SyncDatabase implements Types.Database {
   readonly #handle: Handle;
 
   constructor(file?: unknown, given?: unknown) {
-    const content = isBytes(file) ? bytesOf(file) : undefined;
+    const content = isBytes(file) ? copyOfBytes(file) : undefined;
     const name = content === undefined ? (file ?? '') : ':memory:';
     checkString(name);
     const options = optionsOf(given, 'second');
@@ -78,26 +78,18 @@ export class SyncDatabase implements Types.Database {
   }
 
   /** Returns the one statement of a text, and what SQLite says of it. */
-  #compile(source: string): { sql: string; reader: boolean; readonly: boolean } {
+  #compile(source: string): StatementSource {
     this.#handle.checkUsable();
     const [sql, ...others] = splitStatements(source);
     if (sql === undefined) throw new RangeError('The supplied SQL string contains no statements');
     const { reader, readonly } = this.#handle.connection.compile(sql);
-    if (others.length === 0) return { sql, reader, readonly };
+    if (others.length === 0) return { database: this, source, sql, reader, readonly };
     throw new RangeError('The supplied SQL string contains more than one statement');
   }
 
   prepare<Values extends unknown[], Row>(source: string): Types.Statement<Values, Row> {
     checkString(source);
-    const { sql, reader, readonly } = this.#compile(source);
-    const statement = new Statement(this.#handle, {
-      database: this,
-      source,
-      sql,
-      reader,
-      readonly,
-    });
-    return statement as Types.Statement<Values, Row>;
+    return new Statement(this.#handle, this.#compile(source)) as Types.Statement<Values, Row>;
   }
 
   transaction<Args extends unknown[], Result>(
@@ -120,15 +112,8 @@ export class SyncDatabase implements Types.Database {
     checkString(text);
     const isSimple = booleanOption(optionsOf(options, 'second'), 'simple');
     this.#handle.checkWritable();
-    const source = `PRAGMA ${text}`;
-    const { sql, readonly } = this.#compile(source);
-    const statement = new Statement(this.#handle, {
-      database: this,
-      source,
-      sql,
-      reader: true,
-      readonly,
-    });
+    const compiled = this.#compile(`PRAGMA ${text}`);
+    const statement = new Statement(this.#handle, { ...compiled, reader: true });
     return isSimple ? statement.pluck().get() : statement.all();
   }
 

@@ -10,10 +10,4 @@ export { type DriverName, realDrivers } from './real-drivers.ts';
 export { refusal, type SqliteFailure } from './sqlite-failure.ts';
 export { expanded } from './statement-text.ts';
 export type { Steps } from './stepped-copy.ts';
-export {
-  admitBackup,
-  bytesOf,
-  localBackup,
-  NO_ROWS,
-  SyncConnection,
-} from './sync-connection.ts';
+export { admitBackup, localBackup, NO_ROWS, SyncConnection } from './sync-connection.ts';

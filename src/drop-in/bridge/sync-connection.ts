@@ -214,8 +214,3 @@ export class SyncConnection {
     Bridge.get().exchange('close', [this.#id]);
   }
 }
-
-/** Copies the bytes of a view. Sending the view itself to another thread would copy all of its buffer. */
-export function bytesOf({ buffer, byteOffset, byteLength }: ArrayBufferView): Uint8Array {
-  return new Uint8Array(buffer, byteOffset, byteLength).slice();
-}

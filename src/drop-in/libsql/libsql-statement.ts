@@ -1,10 +1,10 @@
 import { performance } from 'node:perf_hooks';
 import { types } from 'node:util';
 import type { ColumnOrigin } from '../../app/index.ts';
-import { isBytes, isInt64, type Value } from '../../common/base/index.ts';
+import { copyOfBytes, isBytes, isInt64, type Value } from '../../common/base/index.ts';
 import { classify } from '../../common/sql/index.ts';
 import { driverValue, flatRows } from '../better-sqlite3/row-makers.ts';
-import { bytesOf, NO_ROWS, parameterNames, type SyncConnection } from '../bridge/index.ts';
+import { NO_ROWS, parameterNames, type SyncConnection } from '../bridge/index.ts';
 import { notSupported, SqliteError } from './libsql-errors.ts';
 
 export function checkOpen(connection: SyncConnection): void {
@@ -105,7 +105,7 @@ function secondsSince(beganAt: number): number {
 
 function withArrayBuffers(row: object): object {
   for (const [name, value] of Object.entries(row))
-    if (isBytes(value)) Reflect.set(row, name, bytesOf(value).buffer);
+    if (isBytes(value)) Reflect.set(row, name, copyOfBytes(value).buffer);
   return row;
 }
 
@@ -125,7 +125,7 @@ function toValue(value: unknown): Value {
   if (typeof value === 'string') return value;
   if (typeof value === 'number') return Number.isNaN(value) ? null : value;
   if (value === null || value === undefined) return null;
-  if (types.isUint8Array(value) || types.isFloat32Array(value)) return bytesOf(value);
+  if (types.isUint8Array(value) || types.isFloat32Array(value)) return copyOfBytes(value);
   if (typeof value !== 'bigint')
     throw new Error('SQLite3 can only bind numbers, strings, bigints, buffers, and null');
   if (isInt64(value)) return value;

@@ -1,6 +1,11 @@
 import process from 'node:process';
-import { isArrayBuffer, isInt64, SQLITE, type Value } from '../../common/base/index.ts';
-import { bytesOf } from '../bridge/index.ts';
+import {
+  copyOfBytes,
+  isArrayBuffer,
+  isInt64,
+  SQLITE,
+  type Value,
+} from '../../common/base/index.ts';
 import { invalidState, invalidType, invalidValue, sqliteErrorOf } from './node-errors.ts';
 
 /** Older versions of Node throw instead. */
@@ -59,8 +64,7 @@ export function toValue(value: unknown, at: number): Value {
   if (value === undefined && BINDS_UNDEFINED) return null;
   if (typeof value === 'number') return Number.isNaN(value) ? null : value;
   if (typeof value === 'boolean') return BigInt(value);
-  if (ArrayBuffer.isView(value)) return bytesOf(value);
-  if (isArrayBuffer(value)) return bytesOf(new Uint8Array(value));
+  if (ArrayBuffer.isView(value) || isArrayBuffer(value)) return copyOfBytes(value);
   if (typeof value !== 'bigint') {
     throw invalidType(`Provided value cannot be bound to SQLite parameter ${at + 1}.`);
   }

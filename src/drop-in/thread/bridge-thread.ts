@@ -1,6 +1,6 @@
 import { workerData } from 'node:worker_threads';
 import { PartialScriptError } from '../../client/index.ts';
-import { isError, must, QuorateError } from '../../common/base/index.ts';
+import { messageOf, must, QuorateError } from '../../common/base/index.ts';
 import { systemClock } from '../../common/platform/index.ts';
 import { catchUp } from '../catch-up.ts';
 import {
@@ -70,7 +70,7 @@ const handlers: Handlers = {
       return void connections.set(id, await BridgedConnection.inMemory(source, options));
     const cluster = clusterOf(source.settings);
     const name = await admit(source);
-    connections.set(id, await BridgedConnection.replicated(cluster, name, options));
+    connections.set(id, new BridgedConnection(await cluster.database(name), options));
     return name;
   },
   compile: (id, sql) => connectionOf(id).compile(sql),
@@ -103,8 +103,7 @@ async function answerOf({ number, call, args }: Request): Promise<Answer> {
 
 function failureOf(error: unknown): Failure {
   if (!(error instanceof QuorateError)) {
-    const message = isError(error) ? error.message : String(error);
-    return { code: 'INTERNAL', message, outcome: 'unknown' };
+    return { code: 'INTERNAL', message: messageOf(error), outcome: 'unknown' };
   }
   if (error instanceof PartialScriptError) return { ...failureOf(error.cause), isPartial: true };
   const { code, message, retryable, outcome, extendedCode, rawCode } = error;

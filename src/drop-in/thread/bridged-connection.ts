@@ -33,7 +33,6 @@ import {
   type RunResult,
   TOTAL_PAGES,
 } from '../protocol.ts';
-import type { ClusterAccess } from './cluster-access.ts';
 import { deserialize, serialized } from './copies.ts';
 import type { LeaderWatch } from './leader-watch.ts';
 
@@ -60,14 +59,6 @@ export class BridgedConnection {
   /** Settles when all copies have ended. */
   #copies: Promise<unknown> = Promise.resolve();
 
-  static async replicated(
-    cluster: ClusterAccess,
-    name: string,
-    options: OpenOptions,
-  ): Promise<BridgedConnection> {
-    return new BridgedConnection(await cluster.database(name), options);
-  }
-
   static async inMemory(content: Uint8Array, options: OpenOptions): Promise<BridgedConnection> {
     const place = await openInMemory();
     try {
@@ -79,7 +70,7 @@ export class BridgedConnection {
     return new BridgedConnection(place, options);
   }
 
-  private constructor(
+  constructor(
     place: Place,
     { source, isReadOnly, allowsQuotedStrings, timeoutMs, cacheSize }: OpenOptions,
   ) {
