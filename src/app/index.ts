@@ -3,7 +3,6 @@ export { missingText } from '../core/offline/index.ts';
 export { directoryAddress } from '../host/index.ts';
 export { type ClusterClient, type ConnectOptions, connect, openClient } from './connect.ts';
 export { credentialSources } from './credentials/credential-files.ts';
-export type { CredentialSource } from './credentials/watched-credentials.ts';
 export { type DumpResult, dumpDatabase } from './directories/dump-database.ts';
 export { type InspectedDirectory, inspectDirectory } from './directories/inspect.ts';
 export { planRecovery, type RecoveryPlan, recoverCluster } from './directories/recover.ts';

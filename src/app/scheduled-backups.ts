@@ -1,4 +1,5 @@
 import {
+  type BackedUpNode,
   BackupTask,
   backupTakenBy,
   type EarlierBackup,
@@ -13,13 +14,12 @@ import {
 import type { Client } from '../client/index.ts';
 import { type Logger, messageOf, shellCommand } from '../common/base/index.ts';
 import { timeLimit, unlessAborted } from '../common/platform/index.ts';
-import type { RunningServer } from './node-server/node-server.ts';
 import { refuseCleartext } from './option-checks/check-options.ts';
 import type { BackupSchedule, StartOptions } from './options.ts';
 import type { BootstrapVeto } from './start/peers.ts';
 
 /** Starts a node's scheduled backups. They get their own `client`, so as not to use up the application's limits. */
-export type StartBackups = (client: Client, node: RunningServer) => Pick<BackupTask, 'close'>;
+export type StartBackups = (client: Client, node: BackedUpNode) => Pick<BackupTask, 'close'>;
 
 export interface PreparedBackups {
   readonly start: StartBackups;

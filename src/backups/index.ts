@@ -20,6 +20,7 @@ export type { BackupPlatform } from './schedule/backup-platform.ts';
 export { BackupTask } from './schedule/backup-task.ts';
 export { DEFAULT_KEEP } from './schedule/default-keep.ts';
 export { hostPlatform } from './schedule/host-platform.ts';
+export type { BackedUpNode } from './schedule/make-backup.ts';
 export {
   type ListedBackup,
   listBackups,

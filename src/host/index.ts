@@ -12,7 +12,7 @@ export { diskFailure, LockedDisk, openDirectory } from './locked-disk.ts';
 export { checkReachable } from './reachable-address.ts';
 export { restoreOwnership } from './restore-ownership.ts';
 export { scratchFailure } from './scratch-database.ts';
-export { readThreadCode, requireInstalled, shippedFile, startThread } from './shipped-file.ts';
+export { requireInstalled, shippedFile, startThread } from './shipped-file.ts';
 export {
   createEngine,
   engineOptions,

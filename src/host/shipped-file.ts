@@ -77,15 +77,7 @@ export function shippedFile(name: ShippedFile): Buffer {
  */
 const resourceLimits = { maxYoungGenerationSizeMb: 6, codeRangeSizeMb: CODE_RANGE_MB };
 
-/**
- * Reads a worker thread's source now, for starting it later. By then an upgrade may have replaced the package, and a
- * thread with the new code would not understand the shared memory of the threads that are already running.
- */
-export function readThreadCode(name: 'reader-thread.cjs'): string {
-  return shippedFile(name).toString();
-}
-
-/** Starts a shipped file, or the result of `readThreadCode`, on a thread of its own. */
+/** Starts a shipped file, or code that was read earlier, on a thread of its own. */
 export function startThread(
   from: ThreadFile | { readonly code: string },
   options: WorkerOptions,

@@ -1,5 +1,5 @@
 import { type Logger, QuorateError } from '../../common/base/index.ts';
-import { backgroundClock, type LiveCredentials } from '../../common/platform/index.ts';
+import { backgroundClock, type LiveCredentials, sleep } from '../../common/platform/index.ts';
 import type { HttpPort } from '../http-port.ts';
 import type { Measurements } from '../monitoring/measurements.ts';
 import type { NodeServerHandle } from '../node-server/node-server-handle.ts';
@@ -57,7 +57,9 @@ export class CredentialUpdates {
     const { handle, log } = this.#users;
     const watched = sources.map((source) => new WatchedCredentials(source));
     let reported: string | undefined;
-    while (await this.#pause()) {
+    for (;;) {
+      await sleep(backgroundClock, POLL_MS);
+      if (this.#isClosed) return;
       for (const each of watched) await each.poll((credentials) => this.update(credentials));
       const problem = watched.flatMap((each) => each.problem ?? []).join('; ') || undefined;
       if (problem === reported || this.#isClosed) continue;
@@ -69,11 +71,6 @@ export class CredentialUpdates {
 
   close(): void {
     this.#isClosed = true;
-  }
-
-  /** Resolves to whether the node still runs. */
-  #pause(): Promise<boolean> {
-    return new Promise((resolve) => backgroundClock.after(POLL_MS, () => resolve(!this.#isClosed)));
   }
 }
 

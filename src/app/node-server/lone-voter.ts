@@ -1,4 +1,4 @@
-import { type Clock, withResolvers } from '../../common/base/index.ts';
+import { type Clock, waitAtMost, withResolvers } from '../../common/base/index.ts';
 import type { Node } from '../../core/node/index.ts';
 
 /** Maximum wait for a sole voter to become leader, in ms. One that has lost data may need to ask others first. */
@@ -13,11 +13,9 @@ export async function untilLoneVoterLeads(node: Node, clock: Clock): Promise<voi
   const voters = members.filter(({ role }) => role === 'voter');
   if (voters.length !== 1 || voters[0].id !== id || node.isLeader()) return;
   const { promise, resolve } = withResolvers<void>();
-  const late = clock.after(WAIT_MS, resolve);
   const stopListening = node.on((event) => {
     if (event.kind === 'stopped' || (event.kind === 'role' && event.role === 'leader')) resolve();
   });
-  await promise;
-  late.cancel();
+  await waitAtMost(clock, WAIT_MS, promise);
   stopListening();
 }

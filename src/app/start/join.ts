@@ -1,5 +1,6 @@
 import { type Cluster, createClient } from '../../client/index.ts';
 import {
+  ignore,
   type Logger,
   type Network,
   Notice,
@@ -177,11 +178,7 @@ async function attempt(
  * which a crash can still undo. It answers a second request only after the commit, and then refuses it as a duplicate.
  */
 async function confirmAdded(cluster: Cluster, { id, address }: Identity): Promise<void> {
-  try {
-    await cluster.add(id, address, { timeoutMs: ATTEMPT_MS });
-  } catch (error) {
-    if (!(error instanceof QuorateError) || error.code !== 'DUPLICATE_ID') throw error;
-  }
+  await cluster.add(id, address, { timeoutMs: ATTEMPT_MS }).catch(ignore('DUPLICATE_ID'));
 }
 
 /** Returns the log message on why this node has not joined yet. `error` is undefined if no server answered. */

@@ -15,7 +15,7 @@ import {
   type ToMachine,
   unpackAnswer,
 } from '../../core/machine/index.ts';
-import { engineOptions, readThreadCode, sqliteSettings, startThread } from '../../host/index.ts';
+import { engineOptions, shippedFile, sqliteSettings, startThread } from '../../host/index.ts';
 import { READER_IDLE_MS, ReaderOnDemand } from './reader-on-demand.ts';
 
 /** A real reader thread beside a state machine that has the database of `submission`, with one table. */
@@ -37,7 +37,7 @@ async function readerBesideMachine() {
   });
   const clock = new TestClock();
   const threads: Worker[] = [];
-  const code = readThreadCode('reader-thread.cjs');
+  const code = shippedFile('reader-thread.cjs').toString();
   const reader = new ReaderOnDemand({
     directory: directory.port2,
     packing: { pack: packRequest, unpack: unpackAnswer },

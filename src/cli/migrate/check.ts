@@ -19,7 +19,6 @@ import {
   type Reporter,
   reportOnEach,
   targetOf,
-  timeoutOf,
   timeoutOption,
   withOwnDatabase,
 } from './common.ts';
@@ -98,7 +97,7 @@ async function checkSql(input: CommandInput): Promise<number> {
 async function check(input: CommandInput): Promise<number> {
   const migrations = await declaredMigrations(input);
   const dryRun = input.has('dry-run');
-  const timeoutMs = timeoutOf(input);
+  const timeoutMs = input.quantity('timeout');
   if (isPattern(input.required('database'))) return await checkEach(input, migrations);
   const target = targetOf(input);
   return await withOwnDatabase(input, async (database, servers) => {
@@ -118,7 +117,7 @@ async function check(input: CommandInput): Promise<number> {
 
 function checkEach(input: CommandInput, migrations: readonly Migrations[]): Promise<number> {
   const dryRun = input.has('dry-run');
-  const timeoutMs = timeoutOf(input);
+  const timeoutMs = input.quantity('timeout');
   let source: Promise<string> | undefined;
   const chooseSource = async (database: ClusterDatabase): Promise<string> =>
     input.text('on') ??

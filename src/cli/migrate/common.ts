@@ -34,11 +34,6 @@ export const TIMEOUT_OPTION = timeoutOption('no limit');
 
 export const COMMON_OPTIONS = { ...DATABASE_OPTIONS, ...NAMESPACE_OPTION, '--json': 'print JSON' };
 
-/** Returns --timeout in milliseconds; undefined if it was not given. */
-export function timeoutOf(input: CommandInput): number | undefined {
-  return input.quantity('timeout');
-}
-
 /** Returns the connection options that the user gave, to append them to the commands that the output suggests. */
 export function targetOf(input: CommandInput): CommandTarget {
   const tls = input.words(['cert', 'key', 'ca', 'token-file']);

@@ -23,7 +23,6 @@ import {
   COMMON_OPTIONS,
   TIMEOUT_OPTION,
   targetOf,
-  timeoutOf,
   withEachDatabase,
   withOwnDatabase,
 } from './common.ts';
@@ -69,7 +68,7 @@ export const upCommand: Command = {
 
 async function runUp(input: CommandInput): Promise<number> {
   const goal = goalOf(input);
-  const timeoutMs = timeoutOf(input);
+  const timeoutMs = input.quantity('timeout');
   const declared = await declaredMigrations(input);
   for (const each of declared) refuseWithoutHandle(each);
   const run = { declared: leadingTo(goal, declared), goal, timeoutMs };

@@ -14,7 +14,6 @@ import { printResult } from '../terminal/output.ts';
 import {
   COMMON_OPTIONS,
   targetOf,
-  timeoutOf,
   timeoutOption,
   withEachDatabase,
   withOwnDatabase,
@@ -41,7 +40,7 @@ export const verifyCommand: Command = {
 };
 
 async function runVerify(input: CommandInput): Promise<number> {
-  const timeoutMs = timeoutOf(input) ?? TIMEOUT_MS;
+  const timeoutMs = input.quantity('timeout') ?? TIMEOUT_MS;
   const migrations = input.has('migrations') ? await declaredMigrations(input) : [];
   const target = targetOf(input);
   const verify = (database: ClusterDatabase): Promise<readonly Finding[]> => {

@@ -13,7 +13,6 @@ import {
   namespaceOf,
   TIMEOUT_OPTION,
   targetOf,
-  timeoutOf,
   withOwnDatabase,
 } from './common.ts';
 import { standardScreen, View } from './display/view.ts';
@@ -41,7 +40,7 @@ export const waitCommand: Command = {
 };
 
 async function runWait(input: CommandInput): Promise<number> {
-  const timeoutMs = timeoutOf(input);
+  const timeoutMs = input.quantity('timeout');
   if (['to', 'ready', 'finalized'].filter((name) => input.has(name)).length > 1) {
     throw new UsageError('--to, --ready and --finalized cannot be combined');
   }

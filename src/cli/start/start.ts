@@ -2,7 +2,6 @@ import { once } from 'node:events';
 import { resolve } from 'node:path';
 import process from 'node:process';
 import {
-  type CredentialSource,
   checkStandardError,
   credentialSources,
   DEFAULT_DIRECTORY,
@@ -82,10 +81,14 @@ async function runStart(input: CommandInput): Promise<number> {
   const stopSignal = nextStopSignal(abort);
   const options = nodeOptions(input, await locationOf(input));
   if (!process.stderr.isTTY) warnIfKeyIsWorldReadable(input);
-  const node = await startUntilStopped(
+  const node = await startWatchingNode(
     { ...options, signal: abort.signal, log: logSink(input) },
     credentialSources(input, options),
-  );
+  ).catch((error: unknown) => {
+    // A start that a signal has aborted has closed whatever it had opened.
+    if (abort.signal.aborted && error === abort.signal.reason) return undefined;
+    throw error;
+  });
   if (node === undefined) return 0;
   const failure = new Promise<string>((resolve) => {
     node.on('stopped', ({ reason }) => resolve(reason));
@@ -139,19 +142,6 @@ async function isServing(node: QuorateNode, options: NodeOptions): Promise<boole
     await node.ready({ timeoutMs: INITIAL_DATA_WAIT_MS }).catch(() => undefined);
   }
   return true;
-}
-
-/** Starts the node. If a signal aborts the start, whatever was opened is closed and the result is undefined. */
-async function startUntilStopped(
-  options: NodeOptions,
-  sources: readonly CredentialSource[],
-): Promise<QuorateNode | undefined> {
-  try {
-    return await startWatchingNode(options, sources);
-  } catch (error) {
-    if (options.signal?.aborted === true && error === options.signal.reason) return undefined;
-    throw error;
-  }
 }
 
 async function closeNode(node: QuorateNode, signal: NodeJS.Signals): Promise<number> {

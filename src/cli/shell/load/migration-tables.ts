@@ -1,17 +1,10 @@
-import { classify, insertValues } from '../../../common/sql/index.ts';
+import { insertValues } from '../../../common/sql/index.ts';
 
+/** Begins the names of Quorate's migration tables, which users cannot write. */
+export const MIGRATION_TABLES = '__quorate_schema_';
 const HISTORY = /^["'`[]?__quorate_schema_history\b/i;
 /** Matches the start of a row of the migration history (seq, ns, version, name) and captures the name. */
 const APPLIED = /^\(\s*\d+\s*,\s*'(?:[^']|'')*'\s*,\s*\d+\s*,\s*'([^']+)'/;
-
-/** Whether a statement of a dump creates or fills one of Quorate's migration tables, which users cannot write. */
-export function isOfMigrations(sql: string): boolean {
-  const { kind, target } = classify(sql);
-  return (
-    (kind === 'create' || kind === 'insert') &&
-    target?.name.startsWith('__quorate_schema_') === true
-  );
-}
 
 /**
  * Returns the higher-numbered of two migrations: `before`, and the one that this INSERT adds to the history table. The

@@ -11,7 +11,7 @@ import { causeOf } from '../script-errors.ts';
 import type { ShellSession } from '../shell-session.ts';
 import { KeptCounters } from './kept-counters.ts';
 import { LibsqlShadows } from './libsql-shadows.ts';
-import { furthestApplied, isOfMigrations } from './migration-tables.ts';
+import { furthestApplied, MIGRATION_TABLES } from './migration-tables.ts';
 import { isForeignKeyViolation, withMissingReferences } from './missing-references.ts';
 import { StatementQueue, type StatementRunner } from './statement-queue.ts';
 import { COUNTING_TABLE, systemStatements } from './system-tables.ts';
@@ -52,8 +52,10 @@ export class ScriptLoader {
   async add(statement: FoundStatement): Promise<void> {
     const { sql } = statement;
     const mayBeDump = this.#hasJustBegun || this.#isDump;
-    if (mayBeDump && isOfRowLog(sql)) return;
-    if (mayBeDump && isOfMigrations(sql)) {
+    // The leader creates the triggers of the log of changed rows itself. The log's entries describe another database,
+    // so a listener must not continue with them.
+    if (mayBeDump && createsOrFills(sql, ROW_LOG)) return;
+    if (mayBeDump && createsOrFills(sql, MIGRATION_TABLES)) {
       this.#applied = furthestApplied(this.#applied, sql);
       return;
     }
@@ -148,13 +150,10 @@ function beginsDump(sql: string): boolean {
   );
 }
 
-/**
- * Whether a statement creates or fills a part of the log of changed rows. The leader creates the log's triggers itself,
- * and the entries describe another database, so a listener must not continue with them.
- */
-function isOfRowLog(sql: string): boolean {
+/** Whether a statement creates or fills an object whose name begins with `prefix`. */
+function createsOrFills(sql: string, prefix: string): boolean {
   const { kind, target } = classify(sql);
-  return (kind === 'create' || kind === 'insert') && target?.name.startsWith(ROW_LOG) === true;
+  return (kind === 'create' || kind === 'insert') && target?.name.startsWith(prefix) === true;
 }
 
 /** Whether a statement must wait for the INSERTs that were postponed for a foreign key. */
