@@ -1,4 +1,4 @@
-import { QuorateError } from '../../common/base/index.ts';
+import { QuorateError, SQLITE } from '../../common/base/index.ts';
 import type { ClientRequest } from '../../common/wire/index.ts';
 
 interface Meaning {
@@ -46,11 +46,9 @@ const MEANINGS: ReadonlyMap<string, Meaning> = new Map([
   ['leadership transfer failed', transient('TRANSFER_FAILED')],
 ]);
 
-const GENERAL_ERROR = 1;
-
 /** Explains a refused change of the membership to the caller. Returns other errors unchanged. */
 export function membershipError(error: unknown, request: ClientRequest['type']): unknown {
-  if (!(error instanceof QuorateError) || error.rawCode !== GENERAL_ERROR) return error;
+  if (!(error instanceof QuorateError) || error.rawCode !== SQLITE.ERROR) return error;
   const meaning = MEANINGS.get(error.message);
   if (meaning === undefined) return error;
   const { code, retryable } = meaning;

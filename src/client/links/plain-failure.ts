@@ -1,16 +1,12 @@
-import { baseName, extendedName, QuorateError } from '../../common/base/index.ts';
+import { baseName, DQLITE, extendedName, QuorateError, SQLITE } from '../../common/base/index.ts';
 
 /** For error codes that C dqlite does not have, a Quorate node puts the code at the start of the failure's text. */
 const OWN_CODE = /^(SCHEMA_[A-Z_]+|DDL_REFUSED|RESERVED_TABLE): /;
 
-const NOT_LEADER: ReadonlySet<number> = new Set([10250, 8202]);
-const LEADERSHIP_LOST: ReadonlySet<number> = new Set([10506, 8458]);
+const NOT_LEADER: ReadonlySet<number> = new Set([DQLITE.NOT_LEADER, 8202]);
+const LEADERSHIP_LOST: ReadonlySet<number> = new Set([DQLITE.LEADERSHIP_LOST, 8458]);
 /** Message of SQLITE_DONE. A C dqlite node fails with it if the statement succeeded but its replication failed. */
 const RAN_TO_ITS_END = 'no more rows available';
-const ERROR = 1;
-const BUSY = 5;
-const IO_ERROR = 10;
-const NOT_FOUND = 12;
 /** The greatest primary SQLite result code that is an error (SQLITE_NOTADB). */
 const LAST_OF_SQLITE = 26;
 
@@ -22,32 +18,36 @@ export function plainFailure(code: number, message: string, committing: boolean)
   const undone = { retryable: true, outcome: 'rolled-back' } as const;
   if (NOT_LEADER.has(code)) return new QuorateError('NOT_LEADER', message, undone);
   const isLost = LEADERSHIP_LOST.has(code);
-  if (isLost || (committing && (code === IO_ERROR || message === RAN_TO_ITS_END))) {
+  if (isLost || (committing && (code === SQLITE.IOERR || message === RAN_TO_ITS_END))) {
     const options = committing ? ({ retryable: false, outcome: 'unknown' } as const) : undone;
     return new QuorateError(
-      code === IO_ERROR ? 'SQLITE_IOERR' : 'LEADERSHIP_LOST',
+      code === SQLITE.IOERR ? 'SQLITE_IOERR' : 'LEADERSHIP_LOST',
       message,
       options,
     );
   }
-  if (code === NOT_FOUND) {
+  if (code === SQLITE.NOTFOUND) {
     return new QuorateError(
       'CONNECTION_LOST',
       `the server no longer has this connection's database or statement open: ${message}`,
       undone,
     );
   }
-  if (code === 0) return new QuorateError('EMPTY_STATEMENT', message);
-  if (code === 1002) return new QuorateError('DATABASE_NOT_FOUND', message);
-  const own = code === ERROR ? OWN_CODE.exec(message) : null;
+  if (code === DQLITE.EMPTY_STATEMENT) return new QuorateError('EMPTY_STATEMENT', message);
+  if (code === DQLITE.DATABASE_NOT_FOUND) return new QuorateError('DATABASE_NOT_FOUND', message);
+  const own = code === SQLITE.ERROR ? OWN_CODE.exec(message) : null;
   if (own !== null) {
     const [prefix, name = ''] = own;
     return new QuorateError(name, message.slice(prefix.length), { outcome: 'rolled-back' });
   }
   const base = code & 255;
-  if (code > 0xffff || base > LAST_OF_SQLITE || code === 1005) {
+  if (code > 0xffff || base > LAST_OF_SQLITE || code === DQLITE.PARSE) {
     return new QuorateError('NOT_SUPPORTED', `${message} (code ${code})`);
   }
   const known = { rawCode: code, extendedCode: extendedName(code) };
-  return new QuorateError(baseName(code), message, base === BUSY ? { ...known, ...undone } : known);
+  return new QuorateError(
+    baseName(code),
+    message,
+    base === SQLITE.BUSY ? { ...known, ...undone } : known,
+  );
 }

@@ -5,6 +5,7 @@ import {
   isInt64,
   isPlainObject,
   QuorateError,
+  SQLITE,
   type Value,
 } from '../../common/base/index.ts';
 import {
@@ -21,8 +22,6 @@ import { contextOf } from '../links/statement-context.ts';
 import type { Args, BatchStatement, DateFormat } from '../types/index.ts';
 import { isRow } from './results.ts';
 
-/** SQLITE_RANGE, the numeric code that both client and server give to the error PARAMETERS (a missing value). */
-const RANGE = 25;
 const NO_PARAMETERS: ExtensionParameters = { kind: 'positional', values: [] };
 
 /**
@@ -174,7 +173,7 @@ export function toScript(sql: string, options?: object): StatementText {
   const placeholder = firstPlaceholder(sql);
   if (placeholder !== undefined) {
     const message = `a script for executeMultiple() cannot have parameters, but this one contains ${placeholder}; use batch() instead`;
-    throw new QuorateError('PARAMETERS', message, { rawCode: RANGE });
+    throw new QuorateError('PARAMETERS', message, { rawCode: SQLITE.RANGE });
   }
   const context = contextOf(options);
   return context ? { sql, parameters: { ...NO_PARAMETERS, context } } : withoutParameters(sql);
@@ -201,7 +200,7 @@ function refuseMissing(
     if (firstKeyword(sql) === 'EXPLAIN') return;
     const parameter = name === '?' ? number : name;
     const message = `parameter ${parameter} has no value; pass null for an SQL NULL`;
-    throw new QuorateError('PARAMETERS', message, { rawCode: RANGE });
+    throw new QuorateError('PARAMETERS', message, { rawCode: SQLITE.RANGE });
   }
 }
 

@@ -3,6 +3,7 @@ import {
   type Connection,
   type ConnectionEvents,
   DecodeError,
+  DQLITE,
   isError,
   type NodeId,
   printable,
@@ -37,7 +38,7 @@ import {
 import type { Caller } from '../node/index.ts';
 import { ExtensionSession, failed } from './extension/extension-session.ts';
 import { MemberWatch } from './member-watch.ts';
-import { FAILURE, failure } from './plain/failure.ts';
+import { failure } from './plain/failure.ts';
 import { PlainSession } from './plain/plain-session.ts';
 import {
   OUTPUT_HIGH_BYTES,
@@ -286,7 +287,7 @@ export class ClientConnection implements SessionOutput, ConnectionEvents {
     if (error instanceof DecodeError) {
       // Explain the malformed message only to Quorate's own clients. Plain dqlite clients are just disconnected.
       if (this.usesExtension)
-        this.send([encodeClientResponse(failure(FAILURE.parse, error.message))]);
+        this.send([encodeClientResponse(failure(DQLITE.PARSE, error.message))]);
       this.end(error.message);
       return;
     }

@@ -1,7 +1,8 @@
+import { DQLITE, SQLITE } from '../../../common/base/index.ts';
 import type { ClientResponse, DecodedRequest } from '../../../common/wire/index.ts';
 import type { Caller } from '../../node/index.ts';
 import type { SessionContext, SessionOutput } from '../session-context.ts';
-import { adminFailure, BAD_SERVER_ID, FAILURE, failure, NOT_LEADER } from './failure.ts';
+import { adminFailure, BAD_SERVER_ID, failure, NOT_LEADER } from './failure.ts';
 
 /** The heartbeat timeout that C dqlite announces; nothing depends on it. */
 const HEARTBEAT_TIMEOUT_MS = 15_000;
@@ -41,14 +42,14 @@ export function nodeAnswer(
     case 'client':
       return { type: 'welcome', heartbeatMs: HEARTBEAT_TIMEOUT_MS };
     case 'cluster':
-      if (request.format > 1n) return failure(FAILURE.parse, 'unrecognized cluster format');
+      if (request.format > 1n) return failure(DQLITE.PARSE, 'unrecognized cluster format');
       return {
         type: 'servers',
         format: request.format === 0n ? 0 : 1,
         servers: services.status().members,
       };
     case 'describe':
-      if (request.format !== 0n) return failure(FAILURE.protocol, 'bad format version');
+      if (request.format !== 0n) return failure(SQLITE.PROTOCOL, 'bad format version');
       return { type: 'metadata', failureDomain: services.failureDomain, weight: services.weight };
     case 'weight':
       services.weight = request.weight;
@@ -62,7 +63,7 @@ export function nodeAnswer(
     case 'transfer':
       return change(context, caller, request, () => services.transfer(request.id));
     default:
-      return failure(FAILURE.parse, 'unrecognized request type');
+      return failure(DQLITE.PARSE, 'unrecognized request type');
   }
 }
 

@@ -4,6 +4,7 @@ import {
   isNewNameAllowed,
   LIMITS,
   NO_ROWID,
+  SQLITE,
   utf8,
   type Value,
 } from '../../../common/base/index.ts';
@@ -15,7 +16,6 @@ import {
   BAD_PARAMETERS,
   EXEC_FAILED,
   executionFailure,
-  FAILURE,
   failure,
   NO_STATEMENT,
   STATEMENT_TAIL,
@@ -135,9 +135,9 @@ export class PlainDatabase {
   }
 
   #beginPrepare({ schema, sql }: Prepare): NodeRequest | ClientResponse {
-    if (schema > 1) return failure(FAILURE.error, 'unrecognized schema version');
+    if (schema > 1) return failure(SQLITE.ERROR, 'unrecognized schema version');
     const refused = this.statements.refusal(sql);
-    if (refused !== undefined) return failure(FAILURE.error, refused);
+    if (refused !== undefined) return failure(SQLITE.ERROR, refused);
     return this.#request({ action: 'describe', sql });
   }
 

@@ -1,6 +1,7 @@
 import {
   assert,
   DecodeError,
+  DQLITE,
   isPromise,
   PAGE_SIZE_BYTES,
   SQLITE,
@@ -25,7 +26,7 @@ import {
   TOO_MANY_CONNECTIONS,
 } from '../session-context.ts';
 import { nodeAnswer } from './admin.ts';
-import { FAILURE, failure, NO_DATABASE, NO_STATEMENT, NOT_LEADER } from './failure.ts';
+import { failure, NO_DATABASE, NO_STATEMENT, NOT_LEADER } from './failure.ts';
 import {
   isQuery,
   openDeclaration,
@@ -47,14 +48,14 @@ const SCHEMAS: ReadonlySet<number> = new Set([
   REQUEST['query-sql'],
 ]);
 
-const NOT_ADMITTED = failure(FAILURE.busy, TOO_MANY_CONNECTIONS);
+const NOT_ADMITTED = failure(SQLITE.BUSY, TOO_MANY_CONNECTIONS);
 const DUMP_ELSEWHERE = failure(
-  FAILURE.error,
+  SQLITE.ERROR,
   "a Dump request needs a connection that does not use Quorate's protocol extension",
 );
-const NOTHING_TO_DUMP = failure(FAILURE.databaseNotFound, 'database does not exists');
+const NOTHING_TO_DUMP = failure(DQLITE.DATABASE_NOT_FOUND, 'database does not exists');
 const BAD_DECLARATION = failure(
-  FAILURE.error,
+  SQLITE.ERROR,
   "the q= parameter in the VFS name of an Open request must be the 32 hexadecimal digits that the 'register' " +
     'schema request returned',
 );
@@ -160,7 +161,7 @@ export class PlainSession implements AnswerSink {
     const why = whyForbidden(this.#output.caller.rights, REQUIRED_RIGHTS.dqlite[request.type]);
     // Reject an unsupported format version. If the request type has several versions, that decodes as `unknown`.
     if (request.type === 'unknown' ? hasSchemas : message.schema !== 0 && !hasSchemas) {
-      this.#finish(failure(FAILURE.parse, 'unrecognized schema version'));
+      this.#finish(failure(DQLITE.PARSE, 'unrecognized schema version'));
     } else if (why !== undefined) this.#finish(failure(SQLITE.AUTH, why));
     else this.#run(request);
   }
@@ -205,11 +206,11 @@ export class PlainSession implements AnswerSink {
   #open(name: string, vfs: string): ClientResponse {
     if (!this.#context.services.isLeader()) return NOT_LEADER;
     if (this.#database !== undefined) {
-      return failure(FAILURE.busy, 'a database for this connection is already open');
+      return failure(SQLITE.BUSY, 'a database for this connection is already open');
     }
     if (!this.#output.admit()) return NOT_ADMITTED;
     const refused = refuseName(this.#context, name);
-    if (refused !== undefined) return failure(FAILURE.cannotOpen, refused);
+    if (refused !== undefined) return failure(SQLITE.CANTOPEN, refused);
     const declaration = openDeclaration(vfs);
     if (declaration === undefined) return BAD_DECLARATION;
     const lost = (): void => this.#lost(database);
