@@ -165,8 +165,3 @@ export class Call implements Expiring {
 function notSent(reason: QuorateError): NotAnswered {
   return new NotAnswered(reason.message, false, reason);
 }
-
-/** Waits for `delayMs`. Unlike `Call.sleep`, no deadline or signal ends the wait. */
-export function pause(clock: Clock, delayMs: number): Promise<void> {
-  return new Promise((resolve) => clock.after(delayMs, resolve));
-}

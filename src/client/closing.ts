@@ -1,5 +1,4 @@
-import { type Clock, checkOption } from '../common/base/index.ts';
-import { pause } from './call.ts';
+import { type Clock, checkOption, pause } from '../common/base/index.ts';
 import { MILLISECONDS } from './options.ts';
 import type { CloseOptions } from './types/index.ts';
 

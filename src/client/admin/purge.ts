@@ -3,10 +3,10 @@ import {
   type Member,
   matchesDatabase,
   messageOf,
+  pause,
   QuorateError,
   shellCommand,
 } from '../../common/base/index.ts';
-import { pause } from '../call.ts';
 import { errorOfAllAttempts, invalidArgument } from '../call-errors.ts';
 import { isTransient } from '../coordination/internal-tables.ts';
 import { databaseHandleOf } from '../handles/access.ts';

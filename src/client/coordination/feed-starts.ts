@@ -1,5 +1,5 @@
-import type { Clock } from '../../common/base/index.ts';
-import { type Call, pause } from '../call.ts';
+import { type Clock, pause } from '../../common/base/index.ts';
+import type { Call } from '../call.ts';
 import { asQuorateError, notExecuted } from '../call-errors.ts';
 
 const WAITS_FOR_FEED =

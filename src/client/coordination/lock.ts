@@ -3,10 +3,11 @@ import {
   type Clock,
   checkOption,
   onAbort,
+  pause,
   QuorateError,
   type Timer,
 } from '../../common/base/index.ts';
-import { Call, pause } from '../call.ts';
+import { Call } from '../call.ts';
 import { atStatement, closedError, hasCode, invalidArgument, withOutcome } from '../call-errors.ts';
 import type {
   Args,

@@ -1,6 +1,6 @@
-import { type Deadlines, withResolvers } from '../../common/base/index.ts';
+import { type Deadlines, pause, withResolvers } from '../../common/base/index.ts';
 import { ChangedDatabases, type DatabaseChanges } from '../../common/cluster/index.ts';
-import { Call, pause } from '../call.ts';
+import { Call } from '../call.ts';
 import { closedError } from '../call-errors.ts';
 import type { Dispatcher, Task } from '../links/dispatcher.ts';
 import type { Endpoint } from '../links/link.ts';

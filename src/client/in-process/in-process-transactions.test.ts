@@ -1,10 +1,10 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import { TestClock } from '../../../test/fakes/test-clock.ts';
-import { Deadlines, logIndex } from '../../common/base/index.ts';
+import { Deadlines, logIndex, pause } from '../../common/base/index.ts';
 import { ANY_VERSION } from '../../common/paths/index.ts';
 import { type Grant, NO_RESULT } from '../../common/wire/index.ts';
-import { Call, pause } from '../call.ts';
+import { Call } from '../call.ts';
 import type { Endpoint, LinkStream, RunRequest, RunResponse } from '../links/link.ts';
 import { InProcessTransactions } from './in-process-transactions.ts';
 import type { InProcessNode, LocalTransaction } from './node.ts';

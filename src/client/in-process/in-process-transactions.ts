@@ -1,7 +1,7 @@
-import type { Clock } from '../../common/base/index.ts';
+import { type Clock, pause } from '../../common/base/index.ts';
 import type { Step } from '../../common/drafts/index.ts';
 import { FastPaths } from '../../common/paths/index.ts';
-import { type Call, pause } from '../call.ts';
+import type { Call } from '../call.ts';
 import type { Endpoint, LinkStream, RunRequest, StreamOptions } from '../links/link.ts';
 import { type Borrower, BorrowingStream, type KeptLoan } from './borrowing-stream.ts';
 import { type InProcessNode, type LocalStatementResult, statementOf } from './node.ts';

@@ -1,3 +1,4 @@
+import { setNewest } from '../base/index.ts';
 import { foldCase } from '../sql/index.ts';
 import type { WantedIds } from './ticket.ts';
 
@@ -32,13 +33,13 @@ export class IdUses {
       if (known === 'no-sequence' && !(isConflict && own.isRead)) continue;
       const use = [own, ...inserted.slice(at + 1).filter(({ isRead }) => isRead)];
       const earlier = typeof known === 'object' ? known : [];
-      this.#set(key, withinLimit([...earlier, use]));
+      setNewest(this.#recent, key, withinLimit([...earlier, use]), TABLES_MAX);
     }
   }
 
   /** Call this if a table has no AUTOINCREMENT. */
   noteNoSequence(database: string, table: string): void {
-    this.#set(keyOf(database, table), 'no-sequence');
+    setNewest(this.#recent, keyOf(database, table), 'no-sequence', TABLES_MAX);
   }
 
   /** Returns what to ask for before an INSERT into this table; undefined = no ticket. */
@@ -50,14 +51,6 @@ export class IdUses {
     for (const use of uses)
       for (const { table: name, rows } of use) most.set(name, Math.max(rows, most.get(name) ?? 0));
     return { wanted: [...most].map(([name, ids]) => ({ table: name, ids })), others: 0 };
-  }
-
-  #set(key: string, uses: readonly Use[] | 'no-sequence'): void {
-    this.#recent.delete(key);
-    this.#recent.set(key, uses);
-    if (this.#recent.size <= TABLES_MAX) return;
-    const [oldest] = this.#recent.keys();
-    this.#recent.delete(oldest);
   }
 }
 

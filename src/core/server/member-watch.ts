@@ -1,4 +1,4 @@
-import { type Clock, failure, type NodeId } from '../../common/base/index.ts';
+import { type Clock, failure, type NodeId, pause } from '../../common/base/index.ts';
 import type { ExtensionSession } from './extension/extension-session.ts';
 import type { SessionContext } from './session-context.ts';
 
@@ -42,7 +42,7 @@ export class MemberWatch {
     this.#isWatching = true;
     while (this.#session.mayBlockWriters) {
       this.#hasReceived = false;
-      await this.#pause(QUIET_MS);
+      await pause(this.#context.clock, QUIET_MS);
       const isSilent = this.#isSuspect() && (await this.#context.services.staysSilent(member));
       if (isSilent && this.#isSuspect()) await this.#dismiss(member);
     }
@@ -58,16 +58,12 @@ export class MemberWatch {
     const session = this.#session;
     const text =
       'a member has stopped answering, so its transactions are rolled back to free the write lock';
-    const { services, logger } = this.#context;
+    const { services, logger, clock } = this.#context;
     const address = services.status().members.find(({ id }) => id === member)?.address;
     logger('warn', text, { member, address });
     session.withdraw(WENT_SILENT);
-    for (let ms = 0; ms < WITHDRAW_MS && !session.idle; ms += POLL_MS) await this.#pause(POLL_MS);
+    for (let ms = 0; ms < WITHDRAW_MS && !session.idle; ms += POLL_MS) await pause(clock, POLL_MS);
     if (session.idle) session.sayGoodbye();
     session.output.end('');
-  }
-
-  #pause(delayMs: number): Promise<void> {
-    return new Promise((resolve) => this.#context.clock.after(delayMs, resolve));
   }
 }

@@ -4,6 +4,7 @@ import {
   failureOf,
   limitNamed,
   Notice,
+  pause,
   type RequestFailure,
   reserveOf,
 } from '../../common/base/index.ts';
@@ -228,7 +229,7 @@ export class Server {
     const { clock } = this.#options;
     const deadline = clock.now() + limitMs;
     while (!holds() && clock.now() < deadline) {
-      await new Promise<void>((resolve) => clock.after(POLL_MS, resolve));
+      await pause(clock, POLL_MS);
     }
   }
 

@@ -14,3 +14,8 @@ export interface Clock {
   /** Calls `run` once after at least `delayMs`, unless cancelled. A delay of 0 runs it after the current events. */
   after(delayMs: number, run: () => void): Timer;
 }
+
+/** Waits for `delayMs`. No deadline or signal ends the wait. */
+export function pause(clock: Clock, delayMs: number): Promise<void> {
+  return new Promise((resolve) => clock.after(delayMs, resolve));
+}

@@ -1,4 +1,4 @@
-import type { DiskFile } from '../../base/index.ts';
+import { type DiskFile, TaskQueue } from '../../base/index.ts';
 import { BLOCK_BYTES, type FileCipher, HEADER_BYTES } from './file-cipher.ts';
 
 /**
@@ -40,7 +40,7 @@ interface Known {
 export class EncryptedFile implements DiskFile {
   readonly #file: DiskFile;
   readonly #cipher: FileCipher;
-  #last: Promise<unknown> = Promise.resolve();
+  readonly #calls = new TaskQueue();
   #known: Known | undefined;
 
   constructor(file: DiskFile, cipher: FileCipher, isNew: boolean) {
@@ -50,23 +50,23 @@ export class EncryptedFile implements DiskFile {
   }
 
   read(offset: number, target: Uint8Array): Promise<number> {
-    return this.#inOrder(() => this.#read(offset, target));
+    return this.#calls.run(() => this.#read(offset, target));
   }
 
   write(offset: number, chunks: readonly Uint8Array[]): Promise<void> {
-    return this.#inOrder(() => this.#write('write', offset, chunks));
+    return this.#calls.run(() => this.#write('write', offset, chunks));
   }
 
   writeDurable(offset: number, chunks: readonly Uint8Array[]): Promise<void> {
-    return this.#inOrder(() => this.#write('writeDurable', offset, chunks));
+    return this.#calls.run(() => this.#write('writeDurable', offset, chunks));
   }
 
   sync(): Promise<void> {
-    return this.#inOrder(() => this.#file.sync());
+    return this.#calls.run(() => this.#file.sync());
   }
 
   allocate(sizeBytes: number): Promise<void> {
-    return this.#inOrder(async () => {
+    return this.#calls.run(async () => {
       await this.#file.allocate(sizeBytes + OVERHEAD_BYTES);
       if (this.#known !== undefined && this.#known.sizeBytes < sizeBytes) {
         this.#known.sizeBytes = sizeBytes;
@@ -75,20 +75,14 @@ export class EncryptedFile implements DiskFile {
   }
 
   truncate(sizeBytes: number): Promise<void> {
-    return this.#inOrder(() => {
+    return this.#calls.run(() => {
       this.#known = undefined;
       return this.#file.truncate(sizeBytes + OVERHEAD_BYTES);
     });
   }
 
   close(): Promise<void> {
-    return this.#inOrder(() => this.#file.close());
-  }
-
-  #inOrder<T>(run: () => Promise<T>): Promise<T> {
-    const result = this.#last.then(run, run);
-    this.#last = result;
-    return result;
+    return this.#calls.run(() => this.#file.close());
   }
 
   async #read(offset: number, target: Uint8Array): Promise<number> {

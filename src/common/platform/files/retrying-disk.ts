@@ -8,6 +8,7 @@ import {
   type Logger,
   messageOf,
   type OpenMode,
+  pause,
   silent,
 } from '../../base/index.ts';
 
@@ -38,7 +39,7 @@ export async function retryWhileHeld<T>(call: () => Promise<T>, options: RetryOp
         log('warn', 'waiting for another process to release a file', { reason: messageOf(error) });
       }
     }
-    await new Promise<void>((resolve) => clock.after(pauseMs, resolve));
+    await pause(clock, pauseMs);
     waitedMs += pauseMs;
   }
 }

@@ -1,3 +1,4 @@
+import { setNewest } from '../../../common/base/index.ts';
 import { type ConflictEntry, withoutValues } from '../../../common/metrics/index.ts';
 import type { Trail } from './trail.ts';
 
@@ -19,10 +20,12 @@ export class RecentConflicts {
     const sql = withoutValues(statement);
     const key = JSON.stringify([database, sql]);
     const count = (this.#known.get(key)?.count ?? 0) + 1;
-    this.#known.delete(key);
-    this.#known.set(key, { database, sql, client: caller.name, count, lastAt: now });
-    const [oldest] = this.#known.keys();
-    if (this.#known.size > STATEMENTS_MAX) this.#known.delete(oldest);
+    setNewest(
+      this.#known,
+      key,
+      { database, sql, client: caller.name, count, lastAt: now },
+      STATEMENTS_MAX,
+    );
   }
 
   /** Returns the latest first. */

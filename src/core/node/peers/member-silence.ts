@@ -1,4 +1,4 @@
-import type { NodeId } from '../../../common/base/index.ts';
+import { type NodeId, pause } from '../../../common/base/index.ts';
 import type { WhoRequest } from '../../../common/wire/index.ts';
 import type { NodeContext } from '../context.ts';
 import { probePeer, probeTarget } from './probe.ts';
@@ -26,7 +26,7 @@ export async function staysSilent(node: ListeningNode, id: NodeId): Promise<bool
     hasAnswered = answer.kind === 'quorate' && answer.id === id;
   };
   for (let waitedMs = STEP_MS; ; waitedMs += STEP_MS) {
-    await new Promise<void>((resolve) => clock.after(STEP_MS, resolve));
+    await pause(clock, STEP_MS);
     const member = node.members.find((each) => each.id === id);
     if (member === undefined || !node.isLeader) return false;
     const heardAt = node.raft.followers.find((each) => each.id === id)?.heardAt;

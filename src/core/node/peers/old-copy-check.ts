@@ -3,6 +3,7 @@ import {
   must,
   type NodeId,
   sameAddress,
+  setNewest,
   type Timer,
 } from '../../../common/base/index.ts';
 import type { WhoRequest, WhoResponse } from '../../../common/wire/index.ts';
@@ -158,11 +159,8 @@ export class OldCopyCheck {
 
   #askedBy({ id, start }: WhoRequest, member: Member | undefined): void {
     const isNewHere = !this.#askers.has(id);
-    this.#askers.delete(id);
-    this.#askers.set(id, start?.mark);
     // A sender can claim any id, so the number of entries is limited, and the oldest is dropped.
-    const [oldest = id] = this.#askers.keys();
-    if (this.#askers.size > ASKERS) this.#askers.delete(oldest);
+    setNewest(this.#askers, id, start?.mark, ASKERS);
     // The member seems to have restarted. Any sender can claim its id, so verify that at the member's address.
     if (member !== undefined && start !== undefined && start.mark !== this.#marks.get(id)) {
       this.#node.otherMembers.askInBackground(member.address);

@@ -5,6 +5,7 @@ import {
   type LogIndex,
   logIndex,
   type NodeId,
+  pause,
   sameAddress,
   type Timer,
   totalLength,
@@ -165,7 +166,7 @@ export function isReadable(node: SendingNode, { to, message }: Envelope): boolea
 async function isLeaderGone(node: SendingNode, peer: NodeId): Promise<boolean> {
   const { clock, network } = node.options;
   for (const pauseMs of GONE_PAUSES_MS) {
-    await new Promise<void>((resolve) => clock.after(pauseMs, resolve));
+    await pause(clock, pauseMs);
     if (node.leader?.id !== peer || node.stopping) continue;
     try {
       hangUp(await network.dial(node.leader.address, node.timers.electionTimeoutMs));

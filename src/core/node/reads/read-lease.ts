@@ -1,4 +1,4 @@
-import { logIndex, type Timer, term } from '../../../common/base/index.ts';
+import { logIndex, pause, type Timer, term } from '../../../common/base/index.ts';
 import type { Proof } from '../../../common/paths/index.ts';
 import type { ConfirmRequest, ConfirmResponse } from '../../../common/wire/index.ts';
 import { SharedReadState } from '../shared-reads/shared-read-state.ts';
@@ -92,7 +92,7 @@ export class ReadLease {
     this.#timer = undefined;
     this.#writer.update(false);
     const leftMs = this.#awaitedUntil - clock.now();
-    if (leftMs > 0) await new Promise<void>((resolve) => clock.after(leftMs, resolve));
+    if (leftMs > 0) await pause(clock, leftMs);
   }
 
   stop(): void {

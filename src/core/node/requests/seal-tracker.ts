@@ -1,4 +1,4 @@
-import { assert, type LogIndex, must, type Term } from '../../../common/base/index.ts';
+import { assert, type LogIndex, must, setNewest, type Term } from '../../../common/base/index.ts';
 import type { Observed } from '../../machine/index.ts';
 import {
   DROPPED,
@@ -69,9 +69,7 @@ export class SealTracker {
     );
     assert(!this.#epochs.has(epoch), () => `leadership epoch ${epoch} began twice`);
     this.#current = { epoch, baseIndex, databases: new Map() };
-    this.#epochs.set(epoch, this.#current);
-    const [oldest] = this.#epochs.keys();
-    if (this.#epochs.size > EPOCHS) this.#epochs.delete(oldest);
+    setNewest(this.#epochs, epoch, this.#current, EPOCHS);
   }
 
   /** Whether a seal (batch of page changes) is from the current leadership and next in its database's order (N2). */

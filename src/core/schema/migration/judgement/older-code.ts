@@ -1,4 +1,4 @@
-import { QuorateError } from '../../../../common/base/index.ts';
+import { QuorateError, setNewest } from '../../../../common/base/index.ts';
 import { namesOf } from '../../../../common/migration-rules/index.ts';
 import { foldCase, type Rename } from '../../../../common/sql/index.ts';
 import { type Connection, type InternalSql, orSqlError } from '../../../engine/index.ts';
@@ -145,10 +145,7 @@ export class OlderCode {
     const database =
       this.#databases.get(key) ??
       new EmptyDatabase(host, this.#definitions(at, side), this.#renamesBefore(at + side), own);
-    this.#databases.delete(key);
-    this.#databases.set(key, database);
-    const [oldest] = this.#databases.keys();
-    if (this.#databases.size > DATABASES_MAX) this.#databases.delete(oldest);
+    setNewest(this.#databases, key, database, DATABASES_MAX);
     return database;
   }
 
