@@ -1,4 +1,11 @@
-import { classify, foldCase, isAt, type Word, wordsOf } from '../../common/sql/index.ts';
+import {
+  classify,
+  foldCase,
+  isAt,
+  ROWID_NAMES,
+  type Word,
+  wordsOf,
+} from '../../common/sql/index.ts';
 import { canShadow, withShadowedTables } from './shadowed-tables.ts';
 
 /** Also true of NULL, which is the name of a table during its CREATE TABLE … AS. */
@@ -11,7 +18,6 @@ const CATALOGS: ReadonlyMap<string, string> = new Map([
 ]);
 /** Spares all other statements the tokenizer. */
 const MAY_LIST = /sqlite_master|sqlite_schema|table_list/i;
-const ROWIDS = ['rowid', '_rowid_', 'oid'];
 
 /**
  * Hides Quorate's tables from a query of the schema, because schema tools drop the tables that they do not know. A query
@@ -38,7 +44,7 @@ export function withoutInternalTables(sql: string): string {
 function queryOf(name: string, own: string, words: readonly Word[]): string | undefined {
   if (!canShadow(name, words)) return undefined;
   // The expression has a rowid only as an ordinary column, which `SELECT *` would return too.
-  const rowids = ROWIDS.filter((rowid) => words.some(({ text }) => text === rowid));
+  const rowids = ROWID_NAMES.filter((rowid) => words.some(({ text }) => text === rowid));
   const selectsAll = words.some((_, at) => isAt(words, at, '*') && !isAt(words, at - 1, '('));
   if (rowids.length > 0 && selectsAll) return undefined;
   const columns = ['*', ...rowids.map((rowid) => `rowid AS ${rowid}`)];

@@ -1,7 +1,7 @@
 import { migrationsFromFolder } from '../../app/index.ts';
 import { schemaAccess } from '../../client/index.ts';
 import type { AnyDatabase, Schema, SchemaOptions } from '../../client/public.ts';
-import { QuorateError } from '../../common/base/index.ts';
+import { ignore, QuorateError } from '../../common/base/index.ts';
 import { adoptHistory, type Migrations } from '../../migrations/public.ts';
 
 export interface MigrateConfig extends Omit<SchemaOptions, 'migrations'> {
@@ -48,10 +48,8 @@ async function takeOver(
 ): Promise<void> {
   const found = await database.first('select 1 from sqlite_schema where name = ?', [table]);
   if (found === undefined) return;
-  try {
-    await adoptHistory(database, migrations, { from: 'drizzle', table, reason: 'migrate()' });
-  } catch (error) {
-    const code = error instanceof QuorateError ? error.code : undefined;
-    if (code !== 'BASELINE_REFUSED' && code !== 'HISTORY_NOT_FOUND') throw error;
-  }
+  const source = { from: 'drizzle', table, reason: 'migrate()' } as const;
+  await adoptHistory(database, migrations, source).catch(
+    ignore('BASELINE_REFUSED', 'HISTORY_NOT_FOUND'),
+  );
 }

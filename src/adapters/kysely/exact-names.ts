@@ -1,4 +1,4 @@
-import { backquoted, tokens } from '../../common/sql/index.ts';
+import { backquoted, tokens, unquoted } from '../../common/sql/index.ts';
 
 /** Maximum number of SQL strings whose requoted form is cached. Applications have few distinct queries. */
 const TEXTS_MAX = 512;
@@ -14,14 +14,10 @@ export function exactNames(sql: string): string {
     exact = '';
     for (const { kind, start, end } of tokens(sql)) {
       const token = sql.slice(start, end);
-      exact += kind === 'quoted' && token.startsWith('"') ? requoted(token) : token;
+      exact += kind === 'quoted' && token.startsWith('"') ? backquoted(unquoted(token)) : token;
     }
     if (known.size >= TEXTS_MAX) known.clear();
     known.set(sql, exact);
   }
   return exact;
-}
-
-function requoted(name: string): string {
-  return backquoted(name.slice(1, -1).replaceAll('""', '"'));
 }

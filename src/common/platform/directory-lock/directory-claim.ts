@@ -3,7 +3,7 @@ import { constants } from 'node:fs';
 import { open, readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { codeOf, DiskError, type Logger, utf8 } from '../../base/index.ts';
+import { codeOf, DiskError, ignore, type Logger, utf8 } from '../../base/index.ts';
 import { closeFile, diskError, openFile, urgentCall } from '../files/file-call.ts';
 import { processName } from '../process-name.ts';
 import { clearInterval, performance, setInterval } from '../timers/real-timers.ts';
@@ -31,6 +31,8 @@ const SILENCE_MS = 5_000;
 const POLL_MS = 100;
 /** If two processes claim the directory at once, one of them backs off. The other waits this long for it to do so. */
 const BACK_OFF_MS = 1_000;
+/** A network file system reports ESTALE for a file that another host has removed. */
+const GONE = ['ENOENT', 'ESTALE'];
 
 export interface ClaimOptions {
   /** Whether this process has the operating system's lock on the directory. */
@@ -231,11 +233,7 @@ async function renew(path: string): Promise<void> {
 
 async function removeClaim(directory: string, name: string): Promise<void> {
   for (const each of [name, name + SOCKET_SUFFIX]) {
-    await urgentCall(`remove ${each}`, ['unlink', join(directory, each)]).catch(
-      (error: unknown) => {
-        if (!isGone(error)) throw error;
-      },
-    );
+    await urgentCall(`remove ${each}`, ['unlink', join(directory, each)]).catch(ignore(...GONE));
   }
 }
 
@@ -263,10 +261,8 @@ async function withSocket<T>(
   );
 }
 
-/** A network file system reports ESTALE for a file that another host has removed. */
 function isGone(error: unknown): boolean {
-  const code = codeOf(error);
-  return code === 'ENOENT' || code === 'ESTALE';
+  return GONE.includes(codeOf(error));
 }
 
 function now(): { readonly running: number; readonly wall: number } {

@@ -1,8 +1,8 @@
 import {
   type HealthEvidence,
+  ignoreFailure,
   type MemberCondition,
   type NodeId,
-  QuorateError,
 } from '../../../common/base/index.ts';
 import { conditionOf } from '../../../common/cluster/index.ts';
 import type { Follower } from '../../raft/index.ts';
@@ -69,12 +69,8 @@ export class Succession {
     const { isLeader, changes, notice } = this.#node;
     if (!isLeader) return;
     notice.log('this node is handing over leadership, because its disk has stalled');
-    try {
-      await changes.transferAtOnce(successor);
-    } catch (error) {
-      // The next check tries again.
-      if (!(error instanceof QuorateError)) throw error;
-    }
+    // If the transfer fails, the next check tries again.
+    await changes.transferAtOnce(successor).catch(ignoreFailure);
   }
 
   /** Judges the other voters, those with the most of the log first. The list is empty unless this node leads. */

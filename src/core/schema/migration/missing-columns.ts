@@ -10,7 +10,7 @@ import {
   wordsOf,
 } from '../../../common/sql/index.ts';
 import type { InternalSql } from '../../engine/index.ts';
-import { isSqlError } from './column-change/column-uses.ts';
+import { rejectionOf } from './column-change/column-uses.ts';
 
 /**
  * Call this after a statement that may have strings in double quotes. Throws MIGRATION_FAILED if it has copied rows, and
@@ -41,11 +41,6 @@ export function refuseCopyOfMissingColumn(sql: InternalSql, statement: string): 
 }
 
 function compiles({ connection }: InternalSql, statement: string): boolean {
-  try {
-    connection.prepare(statement, 'names-and-texts')?.release();
-    return true;
-  } catch (error) {
-    if (isSqlError(error)) return false;
-    throw error;
-  }
+  const compile = (): void => connection.prepare(statement, 'names-and-texts')?.release();
+  return rejectionOf(compile) === undefined;
 }

@@ -86,15 +86,20 @@ export function tableDefinitions(
 
 function readableVirtualTables(sql: InternalSql): string[] {
   const names = sql.texts`select name from pragma_table_list where schema = 'main' and type = 'virtual'`;
-  return names.flat().filter((name) => {
-    try {
-      sql.rows(`select * from ${quoteIdentifier(name)} limit 1`);
-      return true;
-    } catch (error) {
-      if (isSqlError(error)) return false;
-      throw error;
-    }
-  });
+  const isReadable = (name: string): boolean =>
+    rejectionOf(() => sql.rows(`select * from ${quoteIdentifier(name)} limit 1`)) === undefined;
+  return names.flat().filter(isReadable);
+}
+
+/** Runs `work`, and returns SQLite's message if it rejects a statement or its values. Other errors are thrown. */
+export function rejectionOf(work: () => unknown): string | undefined {
+  try {
+    work();
+    return undefined;
+  } catch (error) {
+    if (isSqlError(error)) return error.message;
+    throw error;
+  }
 }
 
 /** Whether SQLite has rejected a statement or its values, as opposed to an interruption or a limit of the node. */

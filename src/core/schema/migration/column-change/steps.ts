@@ -12,7 +12,7 @@ import type { InternalSql } from '../../../engine/index.ts';
 import type { Catalog } from '../catalog.ts';
 import type { SchemaStore } from '../store.ts';
 import { alterColumn, asStep, execute } from './alter-column.ts';
-import { isSqlError } from './column-uses.ts';
+import { rejectionOf } from './column-uses.ts';
 import { checkTable, compareDefinitions } from './definitions.ts';
 import { inexactDependent, refuseOtherInputs, replacedIndexes } from './dependents.ts';
 import { hasUnfilledRows } from './fill.ts';
@@ -200,11 +200,5 @@ function hasOlderCode(store: SchemaStore, first: ManifestEntry): boolean {
 function missingColumn(sql: InternalSql, change: OpenChange): string | undefined {
   const columns = changedColumns(change);
   const query = `select ${matchExpressions(change, columns)} from ${quoteIdentifier(change.table)}`;
-  try {
-    sql.connection.prepare(query)?.release();
-    return undefined;
-  } catch (error) {
-    if (isSqlError(error)) return error.message;
-    throw error;
-  }
+  return rejectionOf(() => sql.connection.prepare(query)?.release());
 }
