@@ -3,7 +3,6 @@ import type {
   Deadlines,
   Disk,
   Network,
-  NodeId,
   QuorateError,
   Random,
 } from '../common/base/index.ts';
@@ -17,6 +16,7 @@ import type { InProcessNode } from './in-process/node.ts';
 import type { InProcessReads } from './in-process/reads.ts';
 import type { Dispatcher } from './links/dispatcher.ts';
 import type { LeaderTracker } from './links/leader-tracker.ts';
+import type { ClientIdentity } from './links/link.ts';
 import type { LinkPool, LocalServer } from './links/pool.ts';
 import type { SentStatements } from './sent-statements.ts';
 import type {
@@ -42,21 +42,14 @@ export interface FileLocation {
   publish(from: string): Promise<boolean>;
 }
 
-export interface ClientOptions {
+export interface ClientOptions extends ClientIdentity {
   readonly network: Pick<Network, 'dial'>;
   readonly clock: Clock;
   readonly random: Random;
   /** HOST:PORT of some members. The client discovers the other members by itself. */
   readonly servers: readonly string[];
-  /** Access token, which is sent to every node. So `network` must encrypt, and verify the node before it connects. */
-  readonly token?: string | undefined;
   /** The node in this process. Reads are sent to this node first. */
   readonly localServer?: LocalServer | undefined;
-  /**
-   * Id of the node in this process, if it has a thread of its own and so answers even while the application is busy. The
-   * leader ends this client's transactions as soon as that node goes silent.
-   */
-  readonly member?: NodeId | undefined;
   /** Read access to the replicas of the node in this process, which `Database.local` queries directly. */
   readonly localPages?: LocalPages | undefined;
   /** Direct access to the node in this process, for write transactions and short reads outside `Database.local`. */
@@ -81,10 +74,6 @@ export interface ClientOptions {
     | undefined;
   /** Whether the client's timers keep the process alive for a while after its last API call. Default true. */
   readonly keepsAlive?: boolean | undefined;
-  /** Name of this application, which is shown as the holder of its locks and in `cluster.activity`. */
-  readonly who?: string | undefined;
-  /** True if errors are passed on to tenants, so that they must say nothing of other clients. */
-  readonly servesTenants?: boolean | undefined;
   /** Called with warnings: likely mistakes in the application that do not make a call fail. */
   readonly warn?: ((error: QuorateError) => void) | undefined;
 }

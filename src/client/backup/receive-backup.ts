@@ -7,11 +7,15 @@ import {
   type Random,
   withResolvers,
 } from '../../common/base/index.ts';
-import { DumpDecoder, encodeClientRequest, INDEXED_DUMP } from '../../common/wire/index.ts';
+import {
+  DumpDecoder,
+  encodeClientRequest,
+  HANDSHAKE,
+  INDEXED_DUMP,
+} from '../../common/wire/index.ts';
 import type { Call, EndListener } from '../call.ts';
 import { connectionLost, NotAnswered } from '../call-errors.ts';
 import type { FileLocation } from '../client-context.ts';
-import { HANDSHAKE } from '../links/plain-connection.ts';
 import { plainFailure } from '../links/plain-failure.ts';
 import type { BackupOptions } from '../types/index.ts';
 import { BackupFile } from './file.ts';

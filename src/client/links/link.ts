@@ -136,11 +136,18 @@ export interface Link extends Endpoint {
   destroy(reason?: Error): void;
 }
 
-/** What a client tells each node about itself. See `ClientOptions`. */
+/** What a client tells each node about itself. */
 export interface ClientIdentity {
+  /**
+   * Id of the node in this process, if it has a thread of its own and so answers even while the application is busy. The
+   * leader ends this client's transactions as soon as that node goes silent.
+   */
   readonly member?: NodeId | undefined;
+  /** Name of this application, which is shown as the holder of its locks and in `cluster.activity`. */
   readonly who?: string | undefined;
+  /** True if errors are passed on to tenants, so that they must say nothing of other clients. */
   readonly servesTenants?: boolean | undefined;
+  /** Access token, which is sent to every node. So the network must encrypt, and verify the node before it connects. */
   readonly token?: string | undefined;
 }
 

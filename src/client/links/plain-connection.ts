@@ -4,6 +4,7 @@ import {
   type ClientResponse,
   decodeClientResponse,
   encodeClientRequest,
+  HANDSHAKE,
   MessageReader,
   ROWS_MORE,
   type WireMessage,
@@ -11,9 +12,6 @@ import {
 import type { Call } from '../call.ts';
 import { NotAnswered } from '../call-errors.ts';
 import { plainFailure } from './plain-failure.ts';
-
-/** Version 1 of dqlite's protocol (client-protocol.md §1). */
-export const HANDSHAKE = Uint8Array.of(1, 0, 0, 0, 0, 0, 0, 0);
 
 interface Waiting {
   readonly afterQuery: boolean;

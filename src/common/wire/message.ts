@@ -8,6 +8,8 @@ export const ROWS_MESSAGE = 7;
 /** Protocol version, sent as a connection's first 8 bytes. The legacy one differs only in the Leader response. */
 export const PROTOCOL_VERSION = 1n;
 export const PROTOCOL_VERSION_LEGACY = 0x86104dd760433fe5n;
+/** The bytes that open a connection: version 1 of dqlite's protocol (client-protocol.md §1). */
+export const HANDSHAKE = Uint8Array.of(1, 0, 0, 0, 0, 0, 0, 0);
 const NO_BYTES: Uint8Array = new Uint8Array(0);
 
 /** A complete message of the client protocol. */

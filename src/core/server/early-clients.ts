@@ -1,8 +1,7 @@
-import { ByteWriter, type Clock, type Connection, LIMITS } from '../../common/base/index.ts';
-import { isExtensionRequest, PROTOCOL_VERSION, REQUEST } from '../../common/wire/index.ts';
+import { type Clock, type Connection, LIMITS } from '../../common/base/index.ts';
+import { HANDSHAKE, isExtensionRequest, REQUEST } from '../../common/wire/index.ts';
 import { AnonymousConnections } from './tokens/anonymous-connections.ts';
 
-const GREETING = new ByteWriter(8).u64(PROTOCOL_VERSION).finish();
 /** Byte offset of the first message's type on a new connection, after the protocol version and the message length. */
 const FIRST_TYPE_AT = 12;
 /** A client that connects and sends nothing is disconnected after this time, in ms. */
@@ -72,7 +71,7 @@ export class EarlyClients {
 }
 
 function isGreeting(bytes: Uint8Array): boolean {
-  return GREETING.every((byte, i) => byte === (bytes[i] ?? byte));
+  return HANDSHAKE.every((byte, i) => byte === (bytes[i] ?? byte));
 }
 
 /** Whether a connection's first message type is that of a plain dqlite client, not a node or a Quorate client. */

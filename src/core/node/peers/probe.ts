@@ -1,5 +1,4 @@
 import {
-  ByteWriter,
   type Clock,
   type Connection,
   DecodeError,
@@ -14,8 +13,8 @@ import {
   EXTENSION_RESPONSE,
   EXTENSION_VERSION,
   encodeExtensionRequest,
+  HANDSHAKE,
   MessageReader,
-  PROTOCOL_VERSION,
   type WhoRequest,
   type WhoResponse,
   type WireMessage,
@@ -61,7 +60,7 @@ export function startProtocol(
     }
   };
   connection.start({ data, close: ended });
-  connection.writeAll([new ByteWriter(8).u64(PROTOCOL_VERSION).finish(), ...requests]);
+  connection.writeAll([HANDSHAKE, ...requests]);
 }
 
 /**
