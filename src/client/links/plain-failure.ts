@@ -1,4 +1,5 @@
 import { baseName, DQLITE, extendedName, QuorateError, SQLITE } from '../../common/base/index.ts';
+import { PROTOCOL_FAILURE } from '../../common/wire/index.ts';
 
 /** For error codes that C dqlite does not have, a Quorate node puts the code at the start of the failure's text. */
 const OWN_CODE = /^(SCHEMA_[A-Z_]+|DDL_REFUSED|RESERVED_TABLE): /;
@@ -33,15 +34,17 @@ export function plainFailure(code: number, message: string, committing: boolean)
       undone,
     );
   }
-  if (code === DQLITE.EMPTY_STATEMENT) return new QuorateError('EMPTY_STATEMENT', message);
-  if (code === DQLITE.DATABASE_NOT_FOUND) return new QuorateError('DATABASE_NOT_FOUND', message);
+  if (code === PROTOCOL_FAILURE.EMPTY_STATEMENT)
+    return new QuorateError('EMPTY_STATEMENT', message);
+  if (code === PROTOCOL_FAILURE.DATABASE_NOT_FOUND)
+    return new QuorateError('DATABASE_NOT_FOUND', message);
   const own = code === SQLITE.ERROR ? OWN_CODE.exec(message) : null;
   if (own !== null) {
     const [prefix, name = ''] = own;
     return new QuorateError(name, message.slice(prefix.length), { outcome: 'rolled-back' });
   }
   const base = code & 255;
-  if (code > 0xffff || base > LAST_OF_SQLITE || code === DQLITE.PARSE) {
+  if (code > 0xffff || base > LAST_OF_SQLITE || code === PROTOCOL_FAILURE.PARSE) {
     return new QuorateError('NOT_SUPPORTED', `${message} (code ${code})`);
   }
   const known = { rawCode: code, extendedCode: extendedName(code) };

@@ -5,6 +5,7 @@ export * from './disk/metadata.ts';
 export * from './disk/snapshot-content.ts';
 export * from './disk/snapshot-meta.ts';
 export * from './dqlite/dump-decoder.ts';
+export * from './dqlite/failure-codes.ts';
 export * from './dqlite/request.ts';
 export * from './dqlite/response.ts';
 export * from './dqlite/row-set.ts';

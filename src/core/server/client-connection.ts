@@ -3,7 +3,6 @@ import {
   type Connection,
   type ConnectionEvents,
   DecodeError,
-  DQLITE,
   isError,
   type NodeId,
   printable,
@@ -30,6 +29,7 @@ import {
   GOODBYE_REQUEST,
   isExtensionRequest,
   MessageReader,
+  PROTOCOL_FAILURE,
   PROTOCOL_VERSION,
   PROTOCOL_VERSION_LEGACY,
   REQUEST,
@@ -287,7 +287,7 @@ export class ClientConnection implements SessionOutput, ConnectionEvents {
     if (error instanceof DecodeError) {
       // Explain the malformed message only to Quorate's own clients. Plain dqlite clients are just disconnected.
       if (this.usesExtension)
-        this.send([encodeClientResponse(failure(DQLITE.PARSE, error.message))]);
+        this.send([encodeClientResponse(failure(PROTOCOL_FAILURE.PARSE, error.message))]);
       this.end(error.message);
       return;
     }

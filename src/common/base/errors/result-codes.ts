@@ -73,14 +73,8 @@ const EXTENDED: Readonly<Record<string, string>> = {
   AUTH: 'USER',
 };
 
-/** dqlite's own codes (client-protocol.md §10). Those about leadership are in SQLite's range of I/O errors. */
-export const DQLITE = {
-  EMPTY_STATEMENT: 0,
-  DATABASE_NOT_FOUND: 1002,
-  PARSE: 1005,
-  NOT_LEADER: 10250,
-  LEADERSHIP_LOST: 10506,
-} as const;
+/** dqlite's own codes, in SQLite's range of I/O errors (client-protocol.md §10). */
+export const DQLITE = { NOT_LEADER: 10250, LEADERSHIP_LOST: 10506 } as const;
 const DQLITE_NAMES: ReadonlyMap<number, string> = new Map([
   [DQLITE.NOT_LEADER, 'SQLITE_IOERR_NOT_LEADER'],
   [DQLITE.LEADERSHIP_LOST, 'SQLITE_IOERR_LEADERSHIP_LOST'],

@@ -1,5 +1,6 @@
-import { DQLITE, SQLITE } from '../../../common/base/index.ts';
+import { SQLITE } from '../../../common/base/index.ts';
 import type { ClientResponse, DecodedRequest } from '../../../common/wire/index.ts';
+import { PROTOCOL_FAILURE } from '../../../common/wire/index.ts';
 import type { Caller } from '../../node/index.ts';
 import type { SessionContext, SessionOutput } from '../session-context.ts';
 import { adminFailure, BAD_SERVER_ID, failure, NOT_LEADER } from './failure.ts';
@@ -42,7 +43,8 @@ export function nodeAnswer(
     case 'client':
       return { type: 'welcome', heartbeatMs: HEARTBEAT_TIMEOUT_MS };
     case 'cluster':
-      if (request.format > 1n) return failure(DQLITE.PARSE, 'unrecognized cluster format');
+      if (request.format > 1n)
+        return failure(PROTOCOL_FAILURE.PARSE, 'unrecognized cluster format');
       return {
         type: 'servers',
         format: request.format === 0n ? 0 : 1,
@@ -63,7 +65,7 @@ export function nodeAnswer(
     case 'transfer':
       return change(context, caller, request, () => services.transfer(request.id));
     default:
-      return failure(DQLITE.PARSE, 'unrecognized request type');
+      return failure(PROTOCOL_FAILURE.PARSE, 'unrecognized request type');
   }
 }
 

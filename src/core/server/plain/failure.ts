@@ -1,5 +1,6 @@
 import { DQLITE, messageOf, QuorateError, SQLITE } from '../../../common/base/index.ts';
 import type { ClientResponse } from '../../../common/wire/index.ts';
+import { PROTOCOL_FAILURE } from '../../../common/wire/index.ts';
 import type { RequestFailure } from '../../node/index.ts';
 
 type Failure = Extract<ClientResponse, { readonly type: 'failure' }>;
@@ -21,7 +22,7 @@ export const NO_STATEMENT = failure(SQLITE.NOTFOUND, 'no statement with the give
  * leader" (10250) or "leadership lost" (10506), since dqlite clients retry those and could apply the write twice.
  */
 const DQLITE_CODES: Readonly<Record<string, number>> = {
-  EMPTY_STATEMENT: DQLITE.EMPTY_STATEMENT,
+  EMPTY_STATEMENT: PROTOCOL_FAILURE.EMPTY_STATEMENT,
   NOT_LEADER: DQLITE.NOT_LEADER,
   LEADERSHIP_LOST: DQLITE.NOT_LEADER,
   OUTCOME_UNKNOWN: SQLITE.IOERR,

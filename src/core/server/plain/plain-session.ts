@@ -1,7 +1,6 @@
 import {
   assert,
   DecodeError,
-  DQLITE,
   isPromise,
   PAGE_SIZE_BYTES,
   SQLITE,
@@ -14,6 +13,7 @@ import {
   encodeClientResponse,
   encodeFilesParts,
   INDEXED_DUMP,
+  PROTOCOL_FAILURE,
   REQUEST,
   RowSetWriter,
   type WireMessage,
@@ -53,7 +53,7 @@ const DUMP_ELSEWHERE = failure(
   SQLITE.ERROR,
   "a Dump request needs a connection that does not use Quorate's protocol extension",
 );
-const NOTHING_TO_DUMP = failure(DQLITE.DATABASE_NOT_FOUND, 'database does not exists');
+const NOTHING_TO_DUMP = failure(PROTOCOL_FAILURE.DATABASE_NOT_FOUND, 'database does not exists');
 const BAD_DECLARATION = failure(
   SQLITE.ERROR,
   "the q= parameter in the VFS name of an Open request must be the 32 hexadecimal digits that the 'register' " +
@@ -161,7 +161,7 @@ export class PlainSession implements AnswerSink {
     const why = whyForbidden(this.#output.caller.rights, REQUIRED_RIGHTS.dqlite[request.type]);
     // Reject an unsupported format version. If the request type has several versions, that decodes as `unknown`.
     if (request.type === 'unknown' ? hasSchemas : message.schema !== 0 && !hasSchemas) {
-      this.#finish(failure(DQLITE.PARSE, 'unrecognized schema version'));
+      this.#finish(failure(PROTOCOL_FAILURE.PARSE, 'unrecognized schema version'));
     } else if (why !== undefined) this.#finish(failure(SQLITE.AUTH, why));
     else this.#run(request);
   }
