@@ -14,7 +14,7 @@ export const pipelines = [
     patches: [
       [
         borrowing,
-        'this.#hasRun = false;\n    return group.outcome(call);',
+        'loan.hasRun = false;\n    return group.outcome(call);',
         'group.outcome(call).catch(NOTHING);\n    return Promise.resolve(this.#end(false, NO_RESULTS));',
       ],
     ],

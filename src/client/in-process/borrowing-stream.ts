@@ -49,11 +49,16 @@ import type { InProcessNode, LocalStatementResult, LocalTransaction } from './no
 import { OutgoingPages } from './outgoing-pages.ts';
 import { BEGIN, type OpenTransaction, type ProgressReports } from './progress-reports.ts';
 
-/** A granted write lock, with the log index and the application's schema version at which it was granted. */
+/** A granted write lock, and what the transaction that has it knows about the version that was lent with it. */
 export interface Loan {
   readonly grant: Grant;
+  /** The log index and the application's schema version at which it was granted. */
   readonly index: LogIndex;
   readonly declaration: string;
+  /** A proof that the leader still led after BEGIN, so that reads are not stale (M6). */
+  proof: Proof | undefined;
+  /** True once a statement has run here. From then on, even a ROLLBACK needs the proof. */
+  hasRun: boolean;
 }
 
 /** A write lock that a finished transaction keeps for the next one. Another writer may take it away. */
@@ -90,7 +95,7 @@ const NOTHING = (): void => undefined;
 /**
  * Wraps an SQLite connection at the leader, and runs its write transactions on this thread while they are fast. It
  * follows the protocol of `common/paths/borrowed-transaction.ts`. Long because each action of that protocol depends on
- * what the others have left: the loan, the private pages, the proof, and the commit group of a pipeline.
+ * what the others have left: the loan, the private pages, and the commit group of a pipeline.
  */
 export class BorrowingStream implements LinkStream {
   readonly #borrower: Borrower;
@@ -99,14 +104,11 @@ export class BorrowingStream implements LinkStream {
   /** True if the leader is this process's node. */
   readonly #isLeaderLocal: boolean;
   #state: BorrowState = 'ended';
-  /** The open transaction, while it runs on this thread. */
+  /** The private pages, in the state 'writing'. A commit takes them away, and puts them back if it is refused. */
   #transaction: LocalTransaction | undefined;
+  /** These two belong to the latest transaction that was granted the write lock, also after its end. */
   #loan: Loan | undefined;
   #progress: OpenTransaction | undefined;
-  /** A proof that the leader still led after BEGIN, so that reads are not stale (M6). */
-  #proof: Proof | undefined;
-  /** True once a statement has run here. From then on, even a ROLLBACK needs the proof. */
-  #hasRun = false;
   /** True if no statement has run outside a transaction, so the next transaction may reuse the leader's connection. */
   #isStateless = true;
   /** True if the write lock was kept for the next transaction, in which case `close` leaves `#stream` open. */
@@ -138,7 +140,7 @@ export class BorrowingStream implements LinkStream {
     return this.#stream.closed;
   }
 
-  /** Whether the open transaction runs here, and its COMMIT confirms what it reads (M30). */
+  /** Whether the open transaction runs here and may read uncommitted rows, which only its COMMIT confirms (M30). */
   get isPipelined(): boolean {
     const mayHold = this.#transaction !== undefined && this.#loan?.grant.mayHold === true;
     // A stream with state has outlived its pipelined transaction, as a dedicated connection.
@@ -250,8 +252,6 @@ export class BorrowingStream implements LinkStream {
   // — borrowing the write lock —
 
   async #borrow(run: RunRequest, call: Call): Promise<RunResponse> {
-    this.#proof = undefined;
-    this.#hasRun = false;
     this.#reportedAt = call.clock.now();
     if (this.#resumes(run)) {
       this.#progress = this.#borrower.reports.begin(this.#stream, this.#reportedAt);
@@ -259,11 +259,13 @@ export class BorrowingStream implements LinkStream {
     }
     const { grant, ...done } = await this.#stream.run({ ...run, borrows: true }, call);
     if (grant !== undefined) {
-      this.#loan = { grant, index: done.index, declaration: run.declaration };
+      const { index } = done;
+      const loan = { grant, index, declaration: run.declaration, proof: undefined, hasRun: false };
+      this.#loan = loan;
       // The leader counts a transaction as idle only from its grant on.
       this.#reportedAt = call.clock.now();
-      this.#transaction = await this.#beginOn(grant, done.index, run, call);
-      if (grant.isProven) this.#proof = { term: grant.term, index: done.index };
+      this.#transaction = await this.#beginOn(loan, run, call);
+      if (grant.isProven) this.#proven();
     }
     const isHere = this.#transaction !== undefined;
     if (isHere)
@@ -296,21 +298,16 @@ export class BorrowingStream implements LinkStream {
     return true;
   }
 
-  async #beginOn(
-    grant: Grant,
-    index: LogIndex,
-    { database }: RunRequest,
-    call: Call,
-  ): Promise<LocalTransaction | undefined> {
+  async #beginOn(loan: Loan, run: RunRequest, call: Call): Promise<LocalTransaction | undefined> {
     const { node } = this.#borrower;
-    if (this.#isLeaderLocal) return node.begin(database, grant);
-    const following = node.follow(database, grant, index);
+    if (this.#isLeaderLocal) return node.begin(run.database, loan.grant);
+    const following = node.follow(run.database, loan.grant, loan.index);
     const followed = await call.race(following).catch((error: unknown) => {
       // The caller has timed out or aborted. If the local transaction still starts later, roll it back.
       following.then((late) => late?.transaction.end(false), NOTHING);
       throw error;
     });
-    this.#proof = followed?.proof;
+    loan.proof = followed?.proof;
     return followed?.transaction;
   }
 
@@ -331,7 +328,7 @@ export class BorrowingStream implements LinkStream {
       recorder?.record({ database, statements, weight, ranMs: call.clock.now() - beganAt });
     must(this.#progress).unreported = statements[0].sql;
     if (!this.#isLeaderLocal) this.#reportActivity(run, call);
-    this.#hasRun = true;
+    must(this.#loan).hasRun = true;
     // A statement that controls a savepoint changes no row, but that says nothing about the data.
     const showsData =
       needsProof(answer.result) && classify(statements[0].sql).control === undefined;
@@ -380,16 +377,20 @@ export class BorrowingStream implements LinkStream {
 
   /** Whether the proof shows that the lent version is not out of date, so that answers may leave (M29). */
   #isCovered(): boolean {
-    const { grant, index } = must(this.#loan);
-    return covers(this.#proof, { term: grant.term, index });
+    const { grant, index, proof } = must(this.#loan);
+    return covers(proof, { term: grant.term, index });
   }
 
   /** Confirms that the node which granted the write lock is still the leader. Throws if that is not certain. */
   async #prove(run: RunRequest, call: Call): Promise<void> {
     if (!this.#isLeaderLocal) await this.#askLeader(run, call);
     else if ((await this.#confirm(run, call)) === undefined) await this.#step('lost', run, call);
-    const { grant, index } = must(this.#loan);
-    this.#proof = { term: grant.term, index };
+    this.#proven();
+  }
+
+  #proven(): void {
+    const loan = must(this.#loan);
+    loan.proof = { term: loan.grant.term, index: loan.index };
   }
 
   async #confirm(run: RunRequest, call: Call): Promise<LogIndex | undefined> {
@@ -422,8 +423,9 @@ export class BorrowingStream implements LinkStream {
     this.#outgoing.gather(group);
     transaction.beginNext();
     must(this.#progress).unreported = BEGIN;
-    this.#proof = undefined;
-    this.#hasRun = false;
+    const loan = must(this.#loan);
+    loan.proof = undefined;
+    loan.hasRun = false;
     return group.outcome(call);
   }
 
@@ -441,7 +443,7 @@ export class BorrowingStream implements LinkStream {
       .then(({ grant, index }) => {
         this.#loan = { ...must(this.#loan), grant: must(grant), index };
         must(this.#transaction, 'the transaction has ended').renew(this.#loan.grant);
-        this.#proof = { term: this.#loan.grant.term, index };
+        this.#proven();
       })
       .catch(() => this.#failWithGroup());
     void this.#outgoing.send('hold', renewed);
@@ -475,8 +477,7 @@ export class BorrowingStream implements LinkStream {
       const end = this.#isStateless && this.#isLeaderLocal ? 'commit and keep' : 'commit';
       const { grant, ...done } = await this.#send(changes, end, run, call);
       event = 'accepted';
-      const { declaration } = run;
-      if (grant !== undefined) this.#keep({ grant, index: done.index, declaration });
+      if (grant !== undefined) this.#keep(grant, done.index, run.declaration);
       return { ...done, inTransaction: false, results: NO_RESULTS };
     } catch (error) {
       // The transaction can outlive a failed commit, as when the leader's disk is full. The caller decides what to do.
@@ -501,7 +502,7 @@ export class BorrowingStream implements LinkStream {
     const group = this.#sendGroup();
     try {
       if (group !== undefined) await call.race(group.catch(() => this.#failWithGroup()));
-      else if (this.#hasRun && !this.#isCovered()) await this.#prove(run, call);
+      else if (must(this.#loan).hasRun && !this.#isCovered()) await this.#prove(run, call);
     } finally {
       this.close();
     }
@@ -579,10 +580,13 @@ export class BorrowingStream implements LinkStream {
     return transaction;
   }
 
-  #keep(loan: Loan): void {
+  /** The next transaction gets a `Loan` of its own, so that no proof for this one can count for it. */
+  #keep(grant: Grant, index: LogIndex, declaration: string): void {
     const { database, idleMs } = this.#options;
+    const stream = this.#stream;
+    const kept = { grant, index, declaration, proof: undefined, hasRun: false, idleMs, stream };
     this.#isKept = true;
-    this.#borrower.keep(database, { ...loan, idleMs, stream: this.#stream });
+    this.#borrower.keep(database, kept);
   }
 
   close(): void {
@@ -597,7 +601,8 @@ export class BorrowingStream implements LinkStream {
     // The leader would take the next transaction for the reported one, and could cancel it in that one's place.
     const mayKeep = this.#isStateless && this.#isLeaderLocal && !this.#progress?.isReported;
     const loan = mayKeep ? this.#loan : undefined;
-    if (loan !== undefined && transaction?.keepWriteLock()) this.#keep(loan);
+    if (loan !== undefined && transaction?.keepWriteLock())
+      this.#keep(loan.grant, loan.index, loan.declaration);
     if (!this.#isKept) this.#stream.close();
   }
 }
