@@ -113,7 +113,7 @@ export class BorrowingStream implements LinkStream {
   #isStateless = true;
   /** True if the write lock was kept for the next transaction, in which case `close` leaves `#stream` open. */
   #isKept = false;
-  /** Time of the last message to the leader about the transaction, and the timer for the next one. */
+  /** Time of the last message to a remote leader about the transaction, and in 'writing' the timer for the next. */
   #reportedAt = 0;
   #keepAlive: Timer | undefined;
   /**
@@ -280,10 +280,14 @@ export class BorrowingStream implements LinkStream {
     return { ...done, results: NO_RESULTS };
   }
 
+  /** Whether this stream may pass its connection and its write lock on to the next transaction, or take them over. */
+  #mayKeepLock(): boolean {
+    return this.#isStateless && this.#isLeaderLocal;
+  }
+
   /** Begins with the write lock that the previous transaction has kept, unless the leader must be told a `lockReason`. */
   #resumes({ database, declaration, lockReason }: RunRequest): boolean {
-    const kept =
-      this.#isStateless && this.#isLeaderLocal ? this.#borrower.take(database) : undefined;
+    const kept = this.#mayKeepLock() ? this.#borrower.take(database) : undefined;
     if (kept === undefined) return false;
     const isSame = kept.declaration === declaration && kept.idleMs === this.#options.idleMs;
     const mayResume = isSame && lockReason === undefined;
@@ -474,7 +478,7 @@ export class BorrowingStream implements LinkStream {
     const transaction = must(this.#detach());
     let event: BorrowEvent = 'lost';
     try {
-      const end = this.#isStateless && this.#isLeaderLocal ? 'commit and keep' : 'commit';
+      const end = this.#mayKeepLock() ? 'commit and keep' : 'commit';
       const { grant, ...done } = await this.#send(changes, end, run, call);
       event = 'accepted';
       if (grant !== undefined) this.#keep(grant, done.index, run.declaration);
@@ -599,7 +603,7 @@ export class BorrowingStream implements LinkStream {
       return;
     }
     // The leader would take the next transaction for the reported one, and could cancel it in that one's place.
-    const mayKeep = this.#isStateless && this.#isLeaderLocal && !this.#progress?.isReported;
+    const mayKeep = this.#mayKeepLock() && !this.#progress?.isReported;
     const loan = mayKeep ? this.#loan : undefined;
     if (loan !== undefined && transaction?.keepWriteLock())
       this.#keep(loan.grant, loan.index, loan.declaration);
