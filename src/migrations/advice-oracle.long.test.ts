@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import type { World } from '../../proof/sim/world/world.ts';
 import {
+  followAcceptance,
   followEdit,
   followFence,
   followHolds,
@@ -178,8 +179,16 @@ function noticeable(first: string, { sql }: TangledRelease): Fact[] {
   const gained = factsMissingIn(before, after).filter(({ kind, value }) => {
     return kind !== 'foreign key' || !value.endsWith('NO ACTION');
   });
+  // If a list of allowed values grows or shrinks, the CHECK with the shorter list is the one that starts or stops rejecting rows.
+  const checks = [...before, ...after].flatMap(({ kind, subject }) =>
+    kind === 'check' ? subject : [],
+  );
+  const isLongerList = ({ subject }: Fact): boolean =>
+    checks.some(
+      (shorter) => shorter.endsWith(')') && subject.startsWith(`${shorter.slice(0, -1)},`),
+    );
   return [...factsMissingIn(after, before), ...gained].filter(
-    (fact) => fact.kind !== 'index' && isOld(fact),
+    (fact) => fact.kind !== 'index' && isOld(fact) && !isLongerList(fact),
   );
 }
 
@@ -293,11 +302,8 @@ async function followMerge(world: World, seed: number): Promise<void> {
   if (refusal?.code !== 'MIGRATION_OUT_OF_ORDER') return;
   const { message } = refusal;
   const isMove = message.includes('move it to the end');
-  if (!isMove) {
-    const value = message.split('quorate migrate accept-order ')[1].replaceAll(' ', '\n');
-    await production.operate('accept-order', value);
-  }
-  count(isMove ? 'move' : 'accept-order');
+  if (isMove) count('move');
+  else await followAcceptance(production, message);
   const entries = isMove ? [first, hotFix, { ...feature, name: '4_feature' }] : merged;
   const error = await production.run(entries);
   expect(error?.code ?? '', `after "${message}"`).not.toMatch(/OUT_OF_ORDER|DIVERGED/);

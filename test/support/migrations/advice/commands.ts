@@ -11,7 +11,7 @@ import { type Copy, until } from '../copies.ts';
 import { ordinaryMigration } from '../ordinary-migrations.ts';
 import { count, Deployments, file } from './deployments.ts';
 
-/* Follows the remedies that are an operator's commands: rerecord, exclude, repair and release. */
+/* Follows the remedies that are an operator's commands: accept-order, rerecord, exclude, repair and release. */
 
 /** Returns the argument of each `quorate migrate COMMAND` in a message; '' if it has none. */
 function suggested(message: string, command: string): string[] {
@@ -36,6 +36,12 @@ async function followRelease(app: Deployments, message: string): Promise<void> {
   await app.operate(name === '' ? 'release' : 'finalize', name);
 }
 
+export async function followAcceptance(app: Deployments, message: string): Promise<void> {
+  const [, names] = message.split('quorate migrate accept-order ');
+  await app.operate('accept-order', names.replaceAll(' ', '\n'));
+  count('accept-order');
+}
+
 function applied(world: World, { events }: Copy, migration: string): Promise<void> {
   return until(world, `the commit of ${migration}`, () =>
     events.some((event) => event.kind === 'committed' && event.name === migration),
@@ -57,7 +63,13 @@ export async function followEdit(
   const entries = original.map((step) => {
     return step === chosen ? { ...step, sql: `${step.sql}; select 1` } : step;
   });
-  const [name] = suggested(must(await app.run(entries)).message, 'rerecord');
+  let { message } = must(await app.run(entries));
+  // A proof that the order does not matter holds only for the SQL before the edit.
+  if (message.includes('accept-order')) {
+    await followAcceptance(app, message);
+    ({ message } = must(await app.run(entries)));
+  }
+  const [name] = suggested(message, 'rerecord');
   const value = `${name}=${defineMigrations({ entries }).program.entry(name)?.checksum}`;
   const refusal = await app.operate('rerecord', value).catch((error: QuorateError) => error);
   expect(refusal !== undefined, 'names the instances that it locks out').toBe(seed % 2 !== 0);
