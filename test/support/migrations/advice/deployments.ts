@@ -18,6 +18,9 @@ import { type Fact, factsOf } from '../schema-facts.ts';
 const OWN = `name not glob '__quorate_*' and name not glob 'sqlite_*' and name <> 'knex_migrations'`;
 const TABLES = `select name from sqlite_schema where type = 'table' and ${OWN}`;
 
+/** Leaves out generated columns, which may fail on the rows. */
+const COLUMNS = 'select name from pragma_table_info(?)';
+
 const library = await sqliteAsItIs();
 library.config.warn = () => undefined;
 
@@ -48,11 +51,17 @@ export type Rows = Record<string, unknown[][]>;
 
 export function rowsOf(plain: Plain): Rows {
   const tables = plain.selectValues(TABLES).map(String);
-  return Object.fromEntries(tables.map((table) => [table, plain.selectArrays(allRowsOf(table))]));
+  return Object.fromEntries(
+    tables.map((table) => [
+      table,
+      plain.selectArrays(allRowsOf(table, plain.selectValues(COLUMNS, [table]))),
+    ]),
+  );
 }
 
-function allRowsOf(table: string): string {
-  return `select * from ${quoteIdentifier(table)} order by 1`;
+function allRowsOf(table: string, columns: readonly unknown[]): string {
+  const list = columns.map((column) => quoteIdentifier(String(column)));
+  return `select ${list} from ${quoteIdentifier(table)} order by 1`;
 }
 
 export function hasValue(rows: Rows, value: string): boolean {
@@ -105,7 +114,12 @@ export class Deployments {
   async rows(): Promise<Rows> {
     const all: Rows = {};
     for (const { name } of await this.tool.query(TABLES)) {
-      const rows = await this.tool.query(allRowsOf(String(name)), [], { rows: 'plain' });
+      const columns = await this.tool.query(COLUMNS, [String(name)]);
+      const sql = allRowsOf(
+        String(name),
+        columns.map((column) => column.name),
+      );
+      const rows = await this.tool.query(sql, [], { rows: 'plain' });
       all[String(name)] = rows.map(Object.values);
     }
     return all;
