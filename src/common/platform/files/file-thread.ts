@@ -20,21 +20,15 @@ export type FileTask =
 
 export type Done = (error: Error | null, value?: unknown) => void;
 type Failure = { readonly failure: Pick<NodeJS.ErrnoException, 'code' | 'errno' | 'message'> };
-/** A number is that of the bytes written. */
-type FileTaskResult = Failure | number | readonly [value: unknown];
+type FileTaskResult = Failure | readonly [value: unknown];
 
 interface FileThreadData {
   readonly port: MessagePort;
   /** Holds the bytes of the running read or write. */
   readonly memory: Uint8Array;
-  /** Descriptor, length and position of the running write. Every commit has one, and a message would cost it more time. */
-  readonly write: Float64Array;
-  /** Its only element says where the next task waits: IN_PORT, IN_MEMORY, or 0 if there is none. */
-  readonly next: Int32Array;
+  /** Its only element is 1 while a task waits in the port. */
+  readonly hasTask: Int32Array;
 }
-
-const IN_PORT = 1;
-const IN_MEMORY = 2;
 
 /**
  * The program of the worker thread. It gets `FileThreadData`, and answers each task with a `FileTaskResult`. It is a
@@ -42,17 +36,18 @@ const IN_MEMORY = 2;
  */
 const SOURCE = `
 const fs = require('node:fs');
-const { receiveMessageOnPort, workerData: { port, memory, write, next } } = require('node:worker_threads');
+const { receiveMessageOnPort, workerData: { port, memory, hasTask } } = require('node:worker_threads');
 const run = (name, ...args) => {
+  if (name === 'writev') return fs.writeSync(args[0], memory, 0, args[1], args[2]);
   if (name === 'read') return fs.readSync(args[0], memory, 0, args[1], args[2]);
   return fs[name + 'Sync'](...args);
 };
 // Waking an event loop would cost each commit more time.
 for (;;) {
-  while (Atomics.load(next, 0) === 0) Atomics.wait(next, 0, 0);
+  while (Atomics.exchange(hasTask, 0, 0) === 0) Atomics.wait(hasTask, 0, 0);
+  const task = receiveMessageOnPort(port).message;
   try {
-    if (Atomics.exchange(next, 0, 0) === ${IN_PORT}) port.postMessage([run(...receiveMessageOnPort(port).message)]);
-    else port.postMessage(fs.writeSync(write[0], memory, 0, write[1], write[2]));
+    port.postMessage([run(...task)]);
   } catch ({ code, errno, message }) {
     port.postMessage({ failure: { code, errno, message } });
   }
@@ -71,8 +66,7 @@ export class FileThread {
   /** Queue of tasks; the first is running. Only one runs at a time, so all can share one buffer. */
   readonly #waiting: (readonly [task: FileTask, done: Done])[] = [];
   readonly #memory = new Uint8Array(new SharedArrayBuffer(COPY_BYTES));
-  readonly #write = new Float64Array(new SharedArrayBuffer(24));
-  readonly #next = new Int32Array(new SharedArrayBuffer(4));
+  readonly #hasTask = new Int32Array(new SharedArrayBuffer(4));
   readonly #port: MessagePort;
   readonly #worker: Worker;
   /** Why the thread has ended. Only this class changes the field. */
@@ -90,8 +84,7 @@ export class FileThread {
       workerData: {
         port: port2,
         memory: this.#memory,
-        write: this.#write,
-        next: this.#next,
+        hasTask: this.#hasTask,
       } satisfies FileThreadData,
       transferList: [port2],
     });
@@ -107,9 +100,7 @@ export class FileThread {
       this.#fail(new Error('the file I/O thread has exited'));
       started.resolve(false);
     });
-    port1.on('message', (result: FileTaskResult) =>
-      this.#finish(typeof result === 'number' ? [result] : result),
-    );
+    port1.on('message', (result: FileTaskResult) => this.#finish(result));
     port1.unref();
   }
 
@@ -136,16 +127,16 @@ export class FileThread {
         this.#memory.set(fitting, length);
         length += fitting.length;
       }
-      this.#write.set([task[1], length, task[3]]);
+      this.#port.postMessage([task[0], task[1], length, task[3]]);
     } else if (task[0] === 'read') {
       this.#port.postMessage([task[0], task[1], Math.min(task[4], COPY_BYTES), task[5]]);
     } else this.#port.postMessage(task);
-    Atomics.store(this.#next, 0, task[0] === 'writev' ? IN_MEMORY : IN_PORT);
-    Atomics.notify(this.#next, 0);
+    Atomics.store(this.#hasTask, 0, 1);
+    Atomics.notify(this.#hasTask, 0);
   }
 
   /** Ends the running task, and starts the next one. */
-  #finish(result: Exclude<FileTaskResult, number>): void {
+  #finish(result: FileTaskResult): void {
     const running = this.#waiting.shift();
     if (running === undefined) return;
     const [task, done] = running;
