@@ -62,10 +62,8 @@ test('the headline ends with the row in which Quorate is furthest behind, in bot
       .split('\n')
       .slice(2),
   ).toEqual([
-    '| 16 transactions at once, in the default mode | 1,000 | 200 (0.20×) |',
-    '| the same with `concurrent` | 1,000 | 1,200 (1.2×) |',
-    '| 64 transactions on three instances, in the default mode (our worst row) | 1,000 | 100 (0.10×) |',
-    '| the same with `concurrent` | 1,000 | 900 (0.90×) |',
+    '| 16 transactions at once | 1,000 | 200 (0.20×) | 1,200 (1.2×) |',
+    '| 64 transactions on three instances (our worst row) | 1,000 | 100 (0.10×) | 900 (0.90×) |',
   ]);
 });
 

@@ -177,33 +177,31 @@ export function concurrentTable(run: Collected, rows = CONCURRENT_ROWS): string 
   );
 }
 
-/** The README's rows: the id, the contestant, and a title. The worst row of the run follows them. */
+/** The README's rows: the id, the contestant in the default mode, and a title. The worst row of the run follows them. */
 const HEADLINE: readonly (readonly [string, string, string])[] = [
   ['hosts-select', onFollower(QUORATE), 'SELECT by key, one after another'],
   ['hosts-select-lease', onFollower(QUORATE), 'the same with `lease`'],
   ['hosts-orm', onFollower(QUORATE), 'ORM transactions, one after another'],
   ['hosts-insert-64', QUORATE, '64 single INSERTs at once'],
-  ['hosts-transfer-16', QUORATE, '16 transactions at once, in the default mode'],
-  ['hosts-transfer-16', CONCURRENT, 'the same with `concurrent`'],
-  ['hosts-transfer-remote', CONCURRENT, 'the same with `concurrent`, through `connect()`'],
+  ['hosts-transfer-16', QUORATE, '16 transactions at once'],
+  ['hosts-transfer-remote', QUORATE, 'the same through `connect()`'],
 ];
 
 /** Returns the rates of a few typical rows, and of the row in which Quorate is furthest behind PostgreSQL. */
 export function headline({ outcomes }: Collected): string {
   const line = (outcome: Outcome, name: string, title: string): string[] => [
     title,
-    ...[POSTGRES, name].map((each) => compared(outcome, each, rounded)),
+    ...[POSTGRES, name, CONCURRENT].map((each) => compared(outcome, each, rounded)),
   ];
   const typical = HEADLINE.flatMap(([id, name, title]) =>
     outcomes.filter(({ row }) => row.id === id).map((outcome) => line(outcome, name, title)),
   );
   const ratio = (outcome: Outcome): number => rateIn(outcome, QUORATE) / rateIn(outcome, POSTGRES);
   const worst = outcomes.reduce((a, b) => (ratio(b) < ratio(a) ? b : a));
-  const hasModes = resultOf(worst, CONCURRENT) !== undefined;
-  const title = `${worst.row.title}${hasModes ? ', in the default mode' : ''} (our worst row)`;
-  const lines = [...typical, line(worst, QUORATE, title)];
-  if (hasModes) lines.push(line(worst, CONCURRENT, 'the same with `concurrent`'));
-  return markdown(['per second', POSTGRES, 'Quorate'], lines);
+  return markdown(
+    ['per second', POSTGRES, 'Quorate, default mode', 'Quorate, `concurrent`'],
+    [...typical, line(worst, QUORATE, `${worst.row.title} (our worst row)`)],
+  );
 }
 
 function seconds(ms: number): string {

@@ -76,18 +76,6 @@ const ENTRIES = [
   .concat("export const db: Database = new Database('app.db');\n")
   .join('');
 
-/**
- * Returns the TypeScript blocks of README.md as modules. One without imports continues with the database of the one
- * before.
- */
-function examples() {
-  const given =
-    "import { startNode } from 'quorate';\nconst db = (await startNode({ dir: 'd', address: 'a:1' })).database('app');\n";
-  return blocks('README.md', 'ts').map((code) =>
-    code.includes('import ') ? code : `${given}${code}\nexport {};\n`,
-  );
-}
-
 function mebibytes(bytes) {
   return `${(bytes / 2 ** 20).toFixed(2)} MiB`;
 }
@@ -109,7 +97,8 @@ function checkTypes() {
   if (!readme.replaceAll(/\s+/g, ' ').includes(named))
     throw new Error(`README.md does not say "${named}"`);
   const programs = { 'program.ts': PROGRAM };
-  for (const [index, code] of examples().entries()) programs[`readme-${index + 1}.ts`] = code;
+  for (const [index, code] of blocks('README.md', 'ts').entries())
+    programs[`readme-${index + 1}.ts`] = code;
   for (const [name, code] of Object.entries(programs)) writeFileSync(join(project, name), code);
   const entries = ['entries.ts', 'entries.cts'];
   for (const name of entries) writeFileSync(join(project, name), ENTRIES);
