@@ -1,6 +1,6 @@
 import { abortCallback } from '../../client/index.ts';
 import type { InValue, ResultSet, Transactional } from '../../client/public.ts';
-import { quoteIdentifier } from '../../common/sql/index.ts';
+import { PARAMETERS_MAX, quoteIdentifier } from '../../common/sql/index.ts';
 import { AdapterDatabase, type AdapterTransaction, executeScript } from '../connection/index.ts';
 import type { OrmTransactionOptions } from '../connection/transaction-options.ts';
 import { DriverAdapterError, prismaError } from './prisma-errors.ts';
@@ -14,8 +14,6 @@ import type {
 import { type TimestampFormat, toArguments, toPrismaResult } from './prisma-values.ts';
 
 const INFO: AdapterInfo = { provider: 'sqlite', adapterName: 'quorate' };
-/** Maximum number of parameters of an SQLite statement. */
-const PARAMETERS_MAX = 32_766;
 const ISOLATION_LEVELS: ReadonlySet<string> = new Set([
   'READ UNCOMMITTED',
   'READ COMMITTED',

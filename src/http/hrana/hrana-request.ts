@@ -1,12 +1,9 @@
 import type { StatementText } from '../../client/index.ts';
 import { QuorateError, type Value } from '../../common/base/index.ts';
-import { classify, placeholdersOf } from '../../common/sql/index.ts';
+import { classify, PARAMETERS_MAX, placeholdersOf } from '../../common/sql/index.ts';
 import { type Fields, integerOf, listOf, ProtocolError, recordOf, textOf } from './fields.ts';
 import type { StoredSql } from './stored-sql.ts';
 import { decodeValue } from './value.ts';
-
-/** SQLite's limit on the number of parameters in a statement. */
-const PARAMETERS_MAX = 32_766;
 
 export interface Statement {
   readonly sql: string;
