@@ -21,12 +21,7 @@ export { BackupTask } from './schedule/backup-task.ts';
 export { DEFAULT_KEEP } from './schedule/default-keep.ts';
 export { hostPlatform } from './schedule/host-platform.ts';
 export type { BackedUpNode } from './schedule/make-backup.ts';
-export {
-  type ListedBackup,
-  listBackups,
-  openSource,
-  type RestoreTarget,
-} from './storage/catalogue.ts';
+export { listBackups, openSource, type RestoreTarget } from './storage/catalogue.ts';
 export { backupTakenBy, type EarlierBackup } from './storage/earlier-backup.ts';
 export { backupsHolding, type HoldingBackup } from './storage/holding-backups.ts';
 export { backupFileName, MANIFEST, parseBackupName, parseManifest } from './storage/manifest.ts';
