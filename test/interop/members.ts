@@ -64,3 +64,8 @@ export async function lead(client: { readonly cluster: Leadable }, address: stri
     return undefined;
   });
 }
+
+/** Makes another voter the leader. A transfer gives up after an election timeout, which a busy machine can exceed. */
+export async function handOver(client: { readonly cluster: Leadable }): Promise<void> {
+  await eventually('a transfer', () => client.cluster.transfer().then(() => true));
+}

@@ -1,5 +1,6 @@
 import { join } from 'node:path';
 import { connect } from '../../dist/index.js';
+import { handOver } from '../interop/members.ts';
 import { eventually, freePort, NodeProcess } from '../interop/processes.ts';
 
 /** Three nodes, each in its own process, whose leader can be taken away. Each fault ends when all three serve again. */
@@ -78,7 +79,7 @@ export class FailingCluster {
   }
 
   async handOver(): Promise<void> {
-    await eventually('a transfer', () => this.#admin.cluster.transfer().then(() => true));
+    await handOver(this.#admin);
   }
 
   async restartOneByOne(): Promise<void> {

@@ -11,6 +11,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { type BackupSchedule, type QuorateNode, startNode } from '../../../dist/index.js';
+import { handOver } from '../../interop/members.ts';
 import { eventually, freePort } from '../../interop/processes.ts';
 import { ONE_BACKUP } from '../../support/backup-interval.ts';
 import { S3Server } from '../../support/s3-server.ts';
@@ -83,7 +84,7 @@ test('three members with one directory make each backup once, whoever leads, and
   let written = 0;
   for (let last = 0; last < 4; last = backupsIn(place).length) {
     await app.execute('insert into t values (?)', [++written]);
-    await first.cluster.transfer();
+    await handOver(first);
     await eventually(`more than ${last} backups`, async () => {
       return (
         backupsIn(place).filter((name) => !name.endsWith('.partial')).length > last || undefined

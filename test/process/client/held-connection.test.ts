@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { connect, type Database, type DatabaseConnection, startNode } from '../../../dist/index.js';
+import { handOver } from '../../interop/members.ts';
 import { freePort } from '../../interop/processes.ts';
 import {
   type LeaderAndFollower,
@@ -92,7 +93,7 @@ it('a change of the leader ends connections, with or without settings', async ()
   const connections: DatabaseConnection[] = [await db.connection(), await db.connection()];
   await connections[0]?.execute('PRAGMA foreign_keys = OFF');
   const before = await db.cluster.leader();
-  await db.cluster.transfer();
+  await handOver(db);
   expect((await db.cluster.leader())?.id).not.toBe(before?.id);
   for (const connection of connections) {
     for (const sql of ['DROP TABLE parent', 'SELECT 1']) {

@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { type QuorateNode, startNode } from '../../../dist/index.js';
+import { handOver } from '../../interop/members.ts';
 import { freePort } from '../../interop/processes.ts';
 
 /* Reads on the application's thread of three voters, whose other threads and sockets are real. */
@@ -69,7 +70,7 @@ test('each read sees the write before it, beside writes to another table and thr
   })();
   try {
     for (let n = 1; n <= 90; n++) {
-      if (n % 30 === 0) await nodes[0].cluster.transfer();
+      if (n % 30 === 0) await handOver(nodes[0]);
       await nodes[n % 3].database('shop').execute('UPDATE stock SET n = ?', [n]);
       const consistency = n % 5 === 0 ? 'linearizable' : 'lease';
       const rows = await Promise.all(
