@@ -1,8 +1,6 @@
 import { expect, test } from 'vitest';
 import type { World } from '../../proof/sim/world/world.ts';
 import {
-  followAcceptance,
-  followEdit,
   followFence,
   followHolds,
   followRepair,
@@ -17,10 +15,10 @@ import {
   inPlain,
   rowsOf,
 } from '../../test/support/migrations/advice/deployments.ts';
+import { followMerge, followOverlap } from '../../test/support/migrations/advice/merges.ts';
 import { followSize, SCALES } from '../../test/support/migrations/advice/sizes.ts';
 import { story } from '../../test/support/migrations/copies.ts';
 import {
-  FIXED,
   MARKS,
   ordinaryMigration,
   type TangledRelease,
@@ -35,7 +33,6 @@ import { checkWithoutCluster } from '../app/index.ts';
 import { must } from '../common/base/index.ts';
 import { quoteIdentifier } from '../common/sql/index.ts';
 import {
-  adoptHistory,
   changeColumns,
   defineMigrations,
   type LintFinding,
@@ -117,13 +114,16 @@ const REMEDIES: Readonly<Record<string, Remedy>> = {
     ends: /it drops the trigger|is rebuilt without/,
   },
   'column change': {
-    advice: /this line: -- quorate: change=([^;]*)/,
-    follow: ({ match }) => {
-      const line = match[1].replaceAll('NEW_NAME', 'changed').replace('TYPE', 'text');
+    advice: /Take only the change of this column out .*? this line: -- quorate: change=([^;]*)/,
+    follow: (it) => {
+      const line = it.match[1].replaceAll('NEW_NAME', 'changed').replace('TYPE', 'text');
       const [, old = "'1'"] = /VALUE, (.*) = VALUE/.exec(line) ?? [];
-      return changeColumns('2_next', line.replace('VALUE', old).replace('VALUE', 'changed'));
+      return [
+        ...without('other affinity', 'not null')(it),
+        ...changeColumns('3_change', line.replace('VALUE', old).replace('VALUE', 'changed')),
+      ];
     },
-    ends: PAUSE,
+    ends: /changes the type|forbids NULL/,
     mayFail: /cannot change .* uses /,
   },
   'own file for the rename': {
@@ -247,6 +247,22 @@ async function followFindings(world: World, seed: number): Promise<void> {
   }
 }
 
+/** Adds VACUUM to the release, and removes the statement that S5 points at. */
+function followVacuum(_: World, seed: number): Promise<void> {
+  const generated = ordinaryMigration(seed);
+  const statements = generated.tangled([]).sql.split(';\n');
+  const about = (list: readonly string[]): LintFinding[] =>
+    findingsAbout(file('1_first', generated.first), [file('2_next', list.join(';\n'))]);
+  const written = statements.toSpliced(seed % (statements.length + 1), 0, 'vacuum');
+  const { fix, line = 0 } = must(about(written).find(({ code }) => code === 'S5'));
+  expect(fix, 'an unknown remedy').toMatch(/^remove the statement/);
+  const left = written.toSpliced(line - 1, 1);
+  expect(left, `after "${fix}"`).toEqual(statements);
+  expect(about(left).map(({ code }) => code)).not.toContain('S5');
+  count('S5');
+  return Promise.resolve();
+}
+
 // ---- errors ----
 
 /** Lists the tables that ROWCOUNT_TRIPWIRE names in `mayLoseRows`, until the release is applied. */
@@ -278,52 +294,7 @@ async function followTripwire(world: World, seed: number): Promise<void> {
   expect(mayLoseRows).toEqual(expect.arrayContaining(shrunk));
 }
 
-/** Production has a hot-fix, from Quorate or from another tool, and the merged list has the feature before it. */
-async function followMerge(world: World, seed: number): Promise<void> {
-  const generated = ordinaryMigration(seed);
-  const release = generated.tangled(['rename column', 'rename table']);
-  const [first, feature, hotFix] = [
-    file('1_first', `${generated.first}; ${release.markedRow}`),
-    file('2_feature', release.sql, { mayLoseRows: true }),
-    file('3_fix', release.hotFix, { mayLoseRows: true }),
-  ];
-  const merged = [first, feature, hotFix];
-  const production = new Deployments(world, 'production');
-  if (inPlain([first.sql, 'pragma foreign_keys = on', hotFix.sql], factsOf) === undefined) return;
-  if (seed % 4 === 0) {
-    await production.tool.executeMultiple(`${first.sql}; ${hotFix.sql};
-      create table knex_migrations (id, name); insert into knex_migrations values (1, '1_first'), (2, '3_fix')`);
-    await adoptHistory(production.tool, defineMigrations({ entries: merged }));
-    count('baseline');
-  } else expect(await production.run([first, hotFix])).toBeUndefined();
-  const fixed = factsMissingIn(must(inPlain([first.sql], factsOf)), await production.facts());
-  const refusal = await production.run(merged);
-  if (refusal === undefined) await followEdit(production, merged, seed);
-  if (refusal?.code !== 'MIGRATION_OUT_OF_ORDER') return;
-  const { message } = refusal;
-  const isMove = message.includes('move it to the end');
-  if (isMove) count('move');
-  else await followAcceptance(production, message);
-  const entries = isMove ? [first, hotFix, { ...feature, name: '4_feature' }] : merged;
-  const error = await production.run(entries);
-  expect(error?.code ?? '', `after "${message}"`).not.toMatch(/OUT_OF_ORDER|DIVERGED/);
-  const facts = await production.facts();
-  const undone = factsMissingIn(facts, fixed);
-  // What belongs to a column goes with it.
-  const gone = undone.filter(({ kind }) => kind === 'column').map(({ subject }) => subject);
-  const unnamed = undone.filter((fact) => {
-    return !isNamedIn(message, fact) && (fact.kind === 'column' || !gone.includes(fact.subject));
-  });
-  expect(unnamed, `lost after "${message}"`).toEqual([]);
-  if (isMove) expect(undone, `lost after "${message}"`).toEqual([]);
-  const listed = inPlain([first.sql, feature.sql, hotFix.sql], rowsOf) ?? {};
-  if (hasValue(listed, FIXED) && !hasValue(await production.rows(), FIXED)) {
-    expect(message, 'the values of the hot-fix are lost').toMatch(/the values that 3_fix/);
-    count('accept the loss of values');
-  }
-  if (error === undefined && seed % 5 === 0) await followEdit(production, entries, seed);
-}
-
+const ALWAYS = [followFindings, followVacuum, followTripwire, followMerge, followOverlap];
 /** These depend little on the release, so each seed follows one of them. */
 const COMMANDS = [followRepair, followHolds, followFence, followRestart, followFence];
 
@@ -339,7 +310,7 @@ test(
       };
       const command = COMMANDS[seed % COMMANDS.length];
       const followAll = async (world: World): Promise<void> => {
-        for (const follow of [followFindings, followTripwire, followMerge, command])
+        for (const follow of [...ALWAYS, command])
           await follow(world, seed).catch(noteFault(follow.name));
       };
       await story(seed, followAll, ONE_NODE).catch(noteFault('the story'));

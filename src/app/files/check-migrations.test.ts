@@ -120,7 +120,7 @@ test.each([
   [
     user(USER.replace('age integer', 'age text')),
     'the type of user.age from integer to text',
-    'change=',
+    'Take only the change of this column out of the migration, and add a file with just this line: -- quorate: change=',
   ],
   [user(USER.replace('age integer', 'age boolean')), 'the type of user.age', ''],
   [user(USER.replace('text', 'text collate nocase')), 'the collation of user.street', ''],
@@ -346,4 +346,11 @@ test('a function ends the dry run from scratch, which says so', () => {
   const code = codeMigration('2', { kind: 'expand', revision: 1, run: () => Promise.resolve() });
   const found = check(auto('1', FIRST), code, auto('3', 'alter table made_by_code add x'));
   expect(found).toMatchObject([{ code: 'T4', level: 'info', migration: '2' }]);
+});
+
+test('a column that a rebuild only sorts by is not said to be copied', () => {
+  const sql = user(USER, '(id, age) select id, age from user order by street');
+  const texts = findingsAfter(sql).map(({ text }) => text);
+  expect(texts.join()).toMatch(/user.street are lost.*it computes or selects values/);
+  expect(texts.join()).not.toContain('it copies');
 });

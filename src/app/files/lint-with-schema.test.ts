@@ -148,6 +148,11 @@ describe('D2 for a rebuild', () => {
     `create temp table o as select * from t; drop table t; create table t(id, a);
      insert into t select id, a from o`,
     `${all}; insert into n select * from t; ${replace}; ${fewer}; insert into n select id, a from t; ${replace}`,
+    `${fewer}; insert into n select id, a from t where b is null or b; ${replace}`,
+    `${all}; insert into n (id, a) select id, a from t order by b; ${replace}`,
+    `${fewer}; insert into n select id, a from t where b union select id, a from t where not b; ${replace}`,
+    'replace into t (id, a) select id, lower(a) from t',
+    'create temp table o as select id, a from t; delete from t; insert into t (id, a) select * from o',
   ])('names the column: %s', (sql) => expect(lostColumns(sql)).toEqual(['D2 b']));
 
   it.each([
@@ -157,6 +162,14 @@ describe('D2 for a rebuild', () => {
     `create table other as select id, b from t; ${fewer}; insert into n select id, a from t; ${replace}`,
     `create temp table o as select * from t; drop table t; create table t(id, a, b);
      insert into t select * from o`,
+    `${fewer}; insert into n select id, a from t where b is null union select id, b from t; ${replace}`,
+    `${fewer}; insert into n select id, (select x.id from t x where x.a = t.b) from t where a; ${replace}`,
+    `delete from t where b; ${all}; insert into n select * from t where a; ${replace}`,
+    'replace into t select id, lower(a), b from t',
+    "replace into t (id, a) values (1, 'a')",
+    'insert into t (a) select a from t; delete from t where b',
+    'delete from t where b; insert into t (a) select a from t',
+    'insert into t (id, a) select id, lower(a) from t where true on conflict do update set a = excluded.a',
   ])('is not reported if the values are kept: %s', (sql) => expect(lostColumns(sql)).toEqual([]));
 
   it.each(['(a, b)', '(a primary key, b) without rowid', '(id integer primary key, a unique)'])(

@@ -28,7 +28,7 @@ export interface TableFacts {
   readonly dependents: readonly string[];
   /** The indexes and triggers that are gone after the migration, although it does not name them. */
   readonly lost: readonly string[];
-  /** The columns whose values a rebuild does not copy, as they are written. Older versions of Quorate do not say. */
+  /** The columns whose values are lost while others of their rows are kept, as they are written. Older versions of Quorate do not say. */
   readonly lostColumns?: readonly string[] | undefined;
 }
 
@@ -39,7 +39,7 @@ export interface Footprint {
   readonly writes: readonly string[];
   /** Those of which it changes the definition, an index or a trigger. */
   readonly defines: readonly string[];
-  /** What it does to the schema, including each constraint, in words. Older versions of Quorate do not say. */
+  /** The definitions that it removes and adds, and the values that it loses, in words. Older versions of Quorate do not say. */
   readonly changes?: readonly string[] | undefined;
 }
 

@@ -1,5 +1,5 @@
-import { QuorateError, shellCommand } from '../../common/base/index.ts';
-import type { MigrationDryRun, Swap } from '../../common/migration-rules/index.ts';
+import { must, QuorateError, shellCommand } from '../../common/base/index.ts';
+import type { Footprint, MigrationDryRun, Swap } from '../../common/migration-rules/index.ts';
 import type { Migrations } from '../define.ts';
 
 /** Why the order of a pair of migrations may matter. */
@@ -38,7 +38,7 @@ export function orderRefusal(
     return refusal(
       `Applied after ${last}, ${harm}. Write or generate it again for the schema that this database has, ` +
         `and list it after ${last}; if another database has applied it, see docs/migrations/hot-fixes.md. ` +
-        `To apply it as it is all the same, run ${accept}`,
+        `To apply it as it is all the same, check what else it does to the rows, and run ${accept}`,
     );
   }
   if (applied.has(first)) {
@@ -50,23 +50,46 @@ export function orderRefusal(
   const names = late.join(', ');
   const isLast = line.every((name) => applied.has(name) || overtaken.has(name));
   const place = isLast ? 'to the end of the list' : `directly behind ${last}`;
+  const risks = late.map((name) => riskOf(recorded, name, runs));
   return refusal(
-    `Make sure that ${names} can run after ${last}, without undoing what this database has applied. ` +
+    `${risks.join('')}Make sure that ${names} can run after ${last}, without undoing what this database has applied. ` +
       `If no database has applied ${names} yet, move ${late.length === 1 ? 'it' : 'them'} ${place}. ` +
       `Otherwise keep the list, and then run ${accept}`,
   );
 }
 
-/** Says what the `late` migrations do in the database's order that they do not in the listed one; undefined = nothing. */
+/** Says what the `late` migrations do differently in the database's order than in the listed one; undefined = nothing. */
 function harmOf(late: readonly string[], [listed, moved]: BothOrders): string | undefined {
-  const harms = moved.flatMap(({ name, outcome, message, footprint }) => {
-    const usual = listed.find((each) => each.name === name && each.outcome === 'applied');
+  const made = new Set(moved.flatMap(({ footprint }) => footprint?.changes ?? []));
+  const harms = moved.flatMap(({ name, outcome, message }) => {
+    const intended = footprintIn(listed, name)?.changes;
     // One that fails in the listed order was not written for it.
-    if (!late.includes(name) || usual === undefined) return [];
+    if (!late.includes(name) || intended === undefined) return [];
     if (outcome === 'failed') return `${name} fails on an empty database (${message})`;
-    const intended = usual.footprint?.changes ?? [];
-    const others = footprint?.changes?.filter((change) => !intended.includes(change)) ?? [];
-    return others.length === 0 ? [] : `${name} would also make these changes: ${others.join('; ')}`;
+    const changes = footprintIn(moved, name)?.changes;
+    if (changes === undefined) return [];
+    const others = changes.filter((change) => !intended.includes(change));
+    if (others.length > 0) return `${name} would also make these changes: ${others.join('; ')}`;
+    // IF NOT EXISTS leaves another definition of the same name as it is.
+    const omitted = intended.filter((change) => !made.has(change));
+    return omitted.length === 0 ? [] : `${name} would not make these changes: ${omitted.join('; ')}`;
   });
   return harms.length === 0 ? undefined : harms.join('; and ');
+}
+
+/** Returns a sentence about what a late migration may lose although `harmOf` has found nothing; '' if it can lose nothing. */
+function riskOf(recorded: Migrations, name: string, [listed, moved]: BothOrders): string {
+  const overtaking = recorded.swaps.flatMap(([first, second]) => (first === name ? second : []));
+  const isKnown = (each: string): boolean =>
+    recorded.step(each)?.step !== 'code' && footprintIn(moved, each)?.changes !== undefined;
+  if (footprintIn(listed, name) === undefined || ![name, ...overtaking].every(isKnown))
+    return `Quorate could not compare the two orders, and so cannot tell what ${name} would undo. `;
+  const { writes } = must(footprintIn(moved, name));
+  if (writes.length === 0) return '';
+  const tables = writes.includes('*') ? 'any table' : writes.join(', ');
+  return `${name} may write to ${tables}, and Quorate cannot tell whether that changes or deletes what was stored by ${overtaking.join(', ')} or its release. `;
+}
+
+function footprintIn(run: readonly MigrationDryRun[], name: string): Footprint | undefined {
+  return run.find((each) => each.name === name && each.outcome === 'applied')?.footprint;
 }

@@ -20,6 +20,8 @@ const INIT = sqlMigration(
 );
 const TAG = sqlMigration('0002_tag', 'alter table tag add color', AUTO);
 const FIX = sqlMigration('0003_fix', 'create index post_title on post (title)', AUTO);
+const ADD_NOTE = 'alter table tag add note';
+const NOTE_LOST = 'the values of column tag.note lost';
 
 let starts = 0;
 
@@ -64,6 +66,54 @@ test.each([
   [
     'alter table tag add fresh text; update tag set fresh = title; alter table tag drop title; alter table tag rename fresh to title',
     'update tag set title = 1',
+    'move it to the end',
+  ],
+  [
+    'create table label (id integer primary key, title); insert into label select id, title from tag; drop table tag',
+    ADD_NOTE,
+    NOTE_LOST,
+  ],
+  [
+    'create table label as select id, title from tag; drop table tag',
+    'alter table tag add check (title > 0)',
+    'table tag loses `check (title > 0)`',
+  ],
+  [
+    'create temp table kept as select id, title from tag; delete from tag; insert into tag (id, title) select * from kept',
+    ADD_NOTE,
+    NOTE_LOST,
+  ],
+  ['replace into tag (id, title) select id, lower(title) from tag', ADD_NOTE, NOTE_LOST],
+  [
+    "insert into tag (title) values ('a')",
+    'drop table tag; create table tag (id integer primary key, title unique on conflict replace, note)',
+    NOTE_LOST,
+  ],
+  [
+    'create temp table kept as select * from tag; delete from tag; insert into tag select * from kept',
+    ADD_NOTE,
+    'move it to the end',
+  ],
+  [
+    "insert into tag (id, title) values (1, 'a') on conflict do update set title = 'a'",
+    ADD_NOTE,
+    'move it to the end',
+  ],
+  ['delete from tag where id = 1', ADD_NOTE, 'may write to tag, and Quorate cannot tell'],
+  ['update tag set note = 1', ADD_NOTE, 'cannot tell what 0002_feature would undo'],
+  [
+    'drop view titles; create view titles as select title from post',
+    'drop view titles; create view titles as select * from post where id > 0',
+    'loses `CREATE VIEW titles as select * from post where id > 0`',
+  ],
+  [
+    'create index if not exists i on tag (id, title)',
+    'create unique index if not exists i on tag (title)',
+    'would not make these changes: the schema gets `CREATE INDEX i on tag (id, title)`',
+  ],
+  [
+    'create index if not exists i on tag (title)',
+    'create index if not exists i on tag (title)',
     'move it to the end',
   ],
   ['insert into tag select * from post', 'update post set title = 1', 'both may touch post'],
@@ -127,8 +177,8 @@ test('a column change and a function in the common history are no obstacle, but 
       ...changeColumns('0001b_t', 'tag.title to name text set name = title, title = name'),
     ];
     await run(world, [...common, FIX]);
-    expect(await run(world, [...common, code('0002_code'), FIX])).toContain(
-      '0002_code is a function',
+    expect(await run(world, [...common, code('0002_code'), FIX])).toMatch(
+      /0002_code is a function.* cannot tell what 0002_code would undo/,
     );
     expect(await run(world, [...common, TAG, FIX])).toBe('serves');
   }));

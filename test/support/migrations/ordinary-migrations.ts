@@ -22,17 +22,24 @@ export interface OrdinaryMigration {
   draw(): string;
   /** Returns another release, leaving out the changes with these names. Call it once, before `draw`. */
   tangled(without: readonly string[]): TangledRelease;
+  /** Returns two branches that redefine the same object, or of which the feature rewrites the rows of the hot-fix's table. */
+  overlapping(): Branches;
+}
+
+/** The migrations of a feature and of a hot-fix, which often change the same table. */
+export interface Branches {
+  readonly sql: string;
+  readonly hotFix: string;
+  /** A statement of the hot-fix's release, which stores `FIXED` in its new column. */
+  readonly fixedWrite?: string | undefined;
 }
 
 /** One file that makes several changes at once, as a schema tool generates it after a week's work. */
-export interface TangledRelease {
-  readonly sql: string;
+export interface TangledRelease extends Branches {
   /** The table that it changes, as it is written in SQL. */
   readonly table: string;
   /** Its last statement, if that is a rename; otherwise ''. */
   readonly rename: string;
-  /** The migration of another branch. It often changes the same table. */
-  readonly hotFix: string;
   /** Drops the column that some rebuilds leave out. */
   readonly dropColumn: string;
   /** Inserts a row that has the values `MARKS`, and that no generated statement selects. */
@@ -318,6 +325,9 @@ export function ordinaryMigration(seed: number): OrdinaryMigration {
     const changeAll = (it: Rebuild): void => {
       // A change that is left out still draws its random numbers.
       for (const name of changes) rebuilds[name](without.includes(name) ? structuredClone(it) : it);
+      const lacksTitle = it.copied.every(([, value]) => !value.includes('title'));
+      if (lacksTitle && seed % 2 === 1 && !without.includes('mentioned column'))
+        it.condition = seed % 4 === 1 ? `${it.condition} order by title` : 'where title is title';
     };
     const statements = [...(isRebuilt ? [rebuild(changeAll)] : []), ...last.map(([, sql]) => sql)];
     return {
@@ -329,8 +339,46 @@ export function ordinaryMigration(seed: number): OrdinaryMigration {
       markedRow: hard.sql(`insert into item values (50, '${MARKS.join("', '")}', 1, 1)`),
     };
   };
+  const overlapping = (): Branches => {
+    const old = names.join(', ');
+    const [kept, keptColumns] = pick([
+      [old, `(${old})`],
+      [old, `(${old})`],
+      ['id, code, qty, owner', '(id, code, qty, owner)'],
+      ['*', ''],
+    ]);
+    const copy = (verb: string, into: string, from: string): string =>
+      `${verb} into ${into} ${keptColumns} select ${kept} from ${from}`;
+    const redefinitions = (variant: number): string[] => [
+      `drop index by_owner; create ${pick(['', 'unique'])} index by_owner on item (owner, ${['id', 'code'][variant]})`,
+      `create index if not exists by_qty on item (qty, ${['id', 'code'][variant]})`,
+      `drop view if exists stock; create view stock as select id, qty from item where qty > ${variant}`,
+      `drop trigger if exists logged; create trigger logged after update on item begin select ${variant}; end`,
+    ];
+    if (chance(0.4)) {
+      const [ofFix, ofFeature] = [0, pick([0, 1, 1])].map(redefinitions);
+      const at = randomBelow(random, ofFix.length);
+      return {
+        hotFix: hard.sql(ofFix[at]),
+        sql: hard.sql(chance(0.8) ? ofFeature[at] : rebuild(rebuilds.nothing)),
+      };
+    }
+    const sql = pick([
+      `create table moved (${columns.join(', ')}); ${copy('insert', 'moved', 'item')}; drop view if exists stock; drop table part; drop table item`,
+      `create temp table held as select ${kept} from item; delete from item ${pick(['', 'where id > 1'])}; ${copy('insert or ignore', 'item', 'held')}`,
+      copy(pick(['replace', 'insert or replace']), 'item', 'item'),
+      `${copy('insert', 'item', 'item')} where true on conflict do update set qty = excluded.qty`,
+    ]);
+    const isNewColumn = chance(0.6);
+    return {
+      sql: hard.sql(sql),
+      hotFix: hard.sql(isNewColumn ? 'alter table item add note text' : pick(sameTable)),
+      fixedWrite: isNewColumn ? hard.sql(`update item set note = '${FIXED}'`) : undefined,
+    };
+  };
   return {
     tangled,
+    overlapping,
     risky: hard.sql(risky[seed % risky.length]),
     hotFix: hard.sql(hotFixes[seed % hotFixes.length]),
     first: hard.sql(first),

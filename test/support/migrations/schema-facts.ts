@@ -16,7 +16,7 @@ export interface Fact {
 }
 
 const WORDS = {
-  column: /drop/,
+  column: /drop|loses/,
   order: /order of the columns/,
   default: /default/,
   'not null': /NULL|requires a value|not null/,
@@ -24,9 +24,9 @@ const WORDS = {
   autoincrement: /AUTOINCREMENT/i,
   check: /CHECK/i,
   'foreign key': /foreign key|what happens to|references/,
-  unique: /unique|second row|index/,
-  index: /index/,
-  trigger: /trigger/,
+  unique: /unique|second row|index/i,
+  index: /index/i,
+  trigger: /trigger/i,
 } as const;
 
 const TABLES = `select name, sql from sqlite_schema where type = 'table' and name not glob 'sqlite_*'`;

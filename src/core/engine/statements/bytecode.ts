@@ -3,10 +3,8 @@ import { isAt, wordsOf } from '../../../common/sql/index.ts';
 import type { DoubleQuotes } from './exact-names.ts';
 import type { PlainConnection } from './plain-connection.ts';
 
-/** Columns of EXPLAIN. */
-const OPCODE = 1;
-const P4 = 5;
-const OPERANDS = [2, 3, 4, 6];
+/** Set in P2 of a Delete that is part of an UPDATE. */
+const IS_UPDATE = 4;
 
 /** Opcodes whose operand P4 is a name, a message or an address, and so differs between equivalent programs. */
 const LABELLED: ReadonlySet<string> = new Set(
@@ -23,16 +21,30 @@ const COUNTER_LOOKUP = ['OpenRead', 'String8', 'Null', 'Rewind', 'Column', 'Ne']
  * columns. Two statements with the same program do the same. Throws SQLite's errors.
  */
 export function bytecodeOf(on: PlainConnection, sql: string, quotes: DoubleQuotes): string[] {
-  const text = utf8(`explain ${withoutExplain(sql)}`);
-  const listing = must(on.prepareAtAsIs(text, 0, quotes));
+  const lines = listingOf(on, sql, quotes).map(([opcode, p1, p2, p3, p4, p5]) =>
+    [opcode, p1, p2, p3, p5, LABELLED.has(opcode) ? '' : p4].join(' '),
+  );
+  return lines.map((line, i) => (isCounterName(lines, i) ? 'String8' : line));
+}
+
+/**
+ * Returns the tables from which a statement may delete rows, also through a trigger or a foreign key. Unlike the authorizer,
+ * the program shows what REPLACE deletes. Throws SQLite's errors.
+ */
+export function tablesLosingRows(on: PlainConnection, sql: string, quotes: DoubleQuotes): string[] {
+  return listingOf(on, sql, quotes).flatMap(([opcode, , flags, , table]) => {
+    const deletes = opcode === 'Clear' || (opcode === 'Delete' && !(Number(flags) & IS_UPDATE));
+    return deletes && table !== '' ? table : [];
+  });
+}
+
+/** Returns the opcode and the operands P1 to P5 of each instruction. */
+function listingOf(on: PlainConnection, sql: string, quotes: DoubleQuotes): string[][] {
+  const listing = must(on.prepareAtAsIs(utf8(`explain ${withoutExplain(sql)}`), 0, quotes));
   try {
-    const lines: string[] = [];
-    while (listing.step()) {
-      const opcode = listing.text(OPCODE);
-      const operands = OPERANDS.map((column) => listing.text(column));
-      lines.push([opcode, ...operands, LABELLED.has(opcode) ? '' : listing.text(P4)].join(' '));
-    }
-    return lines.map((line, i) => (isCounterName(lines, i) ? 'String8' : line));
+    const instructions: string[][] = [];
+    while (listing.step()) instructions.push([1, 2, 3, 4, 5, 6].map((at) => listing.text(at)));
+    return instructions;
   } finally {
     listing.release();
   }

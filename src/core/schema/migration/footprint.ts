@@ -68,13 +68,13 @@ export class FootprintWatch {
 
   /** Call this after the migration's statements, in its transaction. */
   compare(before: Catalog, after: Catalog, lost: LostColumns, tracker: TableTracker): void {
-    const emptied = [...before.userTables.values()].flatMap(({ name, written }) => {
-      // A column that is emptied in either order loses the values of another migration in only one of them.
+    const values = [...before.userTables.values()].flatMap(({ name, written }) => {
+      // A column that loses its values in either order loses those of another migration in only one of them.
       const writers = [...this.#tried.values()].filter(({ footprint }) =>
-        footprint?.writes.includes(name),
+        footprint?.writes.some((table) => table === name || table === '*'),
       );
       return lost
-        .emptied(name, after)
+        .of(name)
         .flatMap((column) => [
           `the values of column ${written}.${column} lost`,
           ...writers.map(
@@ -82,7 +82,7 @@ export class FootprintWatch {
           ),
         ]);
     });
-    this.#changes = [...exactDifference(before, after, tracker), ...emptied];
+    this.#changes = [...exactDifference(before, after, tracker), ...values];
   }
 
   /** Call this after the migration. */

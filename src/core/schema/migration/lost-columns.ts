@@ -1,5 +1,16 @@
-import { createsFromQuery, firstKeyword, foldCase } from '../../../common/sql/index.ts';
-import { ACTION, type AuthorizerRequest, type InternalSql } from '../../engine/index.ts';
+import {
+  createsFromQuery,
+  findOutside,
+  firstKeyword,
+  foldCase,
+  wordsOf,
+} from '../../../common/sql/index.ts';
+import {
+  ACTION,
+  type AuthorizerRequest,
+  type InternalSql,
+  tablesLosingRows,
+} from '../../engine/index.ts';
 import type { Catalog } from './catalog.ts';
 import { accessRequests } from './judgement/compile.ts';
 import type { TableTracker, TrackedTable } from './table-tracker.ts';
@@ -7,13 +18,20 @@ import type { TableTracker, TrackedTable } from './table-tracker.ts';
 /** A table of the main database, or the name of a temporary one. */
 type Holder = TrackedTable | string;
 
-/** The columns that one statement reads, and those of the tables that it writes to. Their names are folded. */
-interface Copy {
+/** What one statement may do to rows, with its triggers. The names of columns are folded. */
+interface Write {
+  /** The columns from which it computes the values that it stores. */
   readonly sources: ReadonlyMap<Holder, ReadonlySet<string>>;
+  /** All columns of the tables that it stores values in. */
   readonly targets: ReadonlyMap<Holder, ReadonlySet<string>>;
+  readonly inserts: readonly (Holder | undefined)[];
+  readonly deletes: readonly (Holder | undefined)[];
 }
 
-const WRITING = new Set(['INSERT', 'REPLACE', 'UPDATE', 'WITH']);
+/** Whether values are safe once the statement at position `at` has stored them in `holder`. */
+type IsSafe = (holder: Holder, at: number) => boolean;
+
+const WRITING = new Set(['INSERT', 'REPLACE', 'UPDATE', 'DELETE', 'WITH']);
 const FILLING: readonly number[] = [
   ACTION.INSERT,
   ACTION.UPDATE,
@@ -22,15 +40,16 @@ const FILLING: readonly number[] = [
 ];
 
 /**
- * Finds the columns whose values a rebuild leaves behind, in whatever order it creates, copies, drops and renames. SQLite's
- * authorizer says which columns each statement reads. Values that reach a remaining table under any name are not lost.
+ * Finds the columns whose values a migration leaves behind, in whatever order it creates, copies, deletes, drops and renames.
+ * SQLite says which columns each statement reads, and where it deletes rows. It does not say which rows these are, nor what an
+ * expression keeps of a value, so a column counts as copied as soon as a stored value depends on it.
  */
 export class LostColumns {
   readonly #sql: InternalSql;
   readonly #before: Catalog;
   readonly #tracker: TableTracker;
   readonly #old: ReadonlyMap<string, TrackedTable | undefined>;
-  readonly #copies: Copy[] = [];
+  readonly #writes: Write[] = [];
 
   /** Call this before the migration's statements. `names` include those of the tables to watch. */
   constructor(
@@ -46,61 +65,96 @@ export class LostColumns {
     this.#old = new Map(tables.map((name) => [name, tracker.named(name)]));
   }
 
-  /** Runs one statement with `execute`, and notes what it copies. */
+  /** Runs one statement with `execute`, and notes what it copies and deletes. */
   follow(statement: string, execute: () => void): void {
     const keyword = firstKeyword(statement);
-    const fills = WRITING.has(keyword) || (keyword === 'CREATE' && createsFromQuery(statement));
-    const matters = fills && this.#old.size > 0;
-    const requests = matters ? accessRequests(this.#sql.connection, statement) : [];
-    execute();
-    const sources = new Map<Holder, Set<string>>();
-    const targets = new Map<Holder, Set<string>>();
-    for (const request of requests) {
-      const table = this.#holderOf(request);
-      if (table === undefined) continue;
-      if (request.action === ACTION.READ) {
-        const read = sources.get(table) ?? new Set<string>();
-        sources.set(table, read.add(formerName(table, request.second ?? '')));
-      } else if (FILLING.includes(request.action)) targets.set(table, this.#columnsOf(request));
+    const isQuery = keyword === 'CREATE' && createsFromQuery(statement);
+    if (this.#old.size === 0 || !(WRITING.has(keyword) || isQuery)) {
+      execute();
+      return;
     }
-    if (sources.size > 0) this.#copies.push({ sources, targets });
+    const { connection } = this.#sql;
+    const requests = accessRequests(connection, statement);
+    const unfiltered = withoutChoiceOfRows(statement);
+    const storing = unfiltered === statement ? [] : accessRequests(connection, unfiltered);
+    execute();
+    const filling = requests.filter(({ action }) => FILLING.includes(action));
+    const inserting = filling.filter(({ action }) => action === ACTION.INSERT);
+    const deleted = isQuery ? [] : tablesLosingRows(connection, statement, 'names-and-texts');
+    this.#writes.push({
+      sources: this.#sourcesOf(storing.length > 0 ? storing : requests),
+      targets: this.#targetsOf(filling),
+      inserts: inserting.map((request) => this.#holderOf(request)),
+      deletes: deleted.map((name) => this.#tracker.named(name)),
+    });
   }
 
-  /** Returns the lost columns of an old table, as they are written. Empty unless some of its values are kept. */
+  /** Returns the stored columns of an old table that lose their values, at least in some rows, as they are written. */
   of(name: string): string[] {
     const table = this.#old.get(name);
     if (table === undefined) return [];
     const columns = [...(this.#before.tables.get(name)?.columns ?? [])];
-    const lost = columns.filter(([column]) => !this.#survives(table, column, 0));
-    if (lost.length === columns.length) return [];
-    return lost.flatMap(([, { written, formula }]) => (formula === undefined ? written : []));
-  }
-
-  /** Returns the columns that an old table still has, but without their values: not copied, or dropped and added again. */
-  emptied(name: string, after: Catalog): string[] {
-    const table = this.#old.get(name);
-    if (table === undefined) return [];
-    const columns = [...(this.#before.tables.get(name)?.columns ?? [])];
     return columns.flatMap(([column, { written, formula }]) => {
-      if (formula !== undefined || !after.tables.get(name)?.columns.has(column)) return [];
-      const isDropped = table.origin?.columns?.has(written) === false;
-      const isRead = this.#copies.some(({ sources }) => sources.get(table)?.has(column));
-      return this.#survives(table, column, 0) && (isRead || !isDropped) ? [] : written;
+      return formula !== undefined || this.#isKept(table, column, written) ? [] : written;
     });
   }
 
-  /** `column` is undefined once the values have got another name. Only the copies from position `first` on count. */
-  #survives(table: Holder, column: string | undefined, first: number): boolean {
-    if (typeof table !== 'string' && this.#tracker.named(table.name) === table) return true;
-    return this.#copies.some(({ sources, targets }, at) => {
-      const read = sources.get(table);
-      if (at < first || read === undefined) return false;
+  /**
+   * The values of a dropped table or column must reach a table that remains. Those of rows that are deleted and inserted
+   * again, as by REPLACE, must have been copied before, and must come back.
+   */
+  #isKept(table: TrackedTable, column: string, written: string): boolean {
+    const remains = (holder: Holder): boolean =>
+      typeof holder !== 'string' && this.#tracker.named(holder.name) === holder;
+    if (!remains(table) || table.origin?.columns?.has(written) === false)
+      return this.#reaches(table, column, remains);
+    const lastInsert = this.#writes.findLastIndex(({ inserts }) => inserts.includes(table));
+    return this.#writes.slice(0, lastInsert + 1).every(({ deletes }, deletion) => {
+      const isBack: IsSafe = (holder, at) => holder === table && at >= deletion;
+      return !deletes.includes(table) || this.#reaches(table, column, isBack, 0, deletion);
+    });
+  }
+
+  /** Only the statements from `first` to `last` find the values in `holder`. `column` is undefined once they have got another name. */
+  #reaches(
+    holder: Holder,
+    column: string | undefined,
+    isSafe: IsSafe,
+    first = 0,
+    last = this.#writes.length,
+  ): boolean {
+    return this.#writes.some(({ sources, targets }, at) => {
+      const read = sources.get(holder);
+      if (at < first || at > last || read === undefined) return false;
       if (column !== undefined && !read.has(column)) return false;
       return [...targets].some(([target, columns]) => {
-        const keepsName = column !== undefined && columns.has(column);
-        return this.#survives(target, keepsName ? column : undefined, at + 1);
+        const name = column !== undefined && columns.has(column) ? column : undefined;
+        return isSafe(target, at) || this.#reaches(target, name, isSafe, at + 1);
       });
     });
+  }
+
+  #sourcesOf(requests: readonly AuthorizerRequest[]): Write['sources'] {
+    const sources = new Map<Holder, Set<string>>();
+    for (const request of requests) {
+      const table = request.action === ACTION.READ ? this.#holderOf(request) : undefined;
+      if (table === undefined) continue;
+      const read = sources.get(table) ?? new Set<string>();
+      sources.set(table, read.add(formerName(table, request.second ?? '')));
+    }
+    return sources;
+  }
+
+  #targetsOf(requests: readonly AuthorizerRequest[]): Write['targets'] {
+    const targets = new Map<Holder, Set<string>>();
+    for (const request of requests) {
+      const { first = '', schema = 'main' } = request;
+      const table = this.#holderOf(request);
+      if (table === undefined) continue;
+      const rows = this.#sql.texts`select name from pragma_table_xinfo(${first}, ${schema})`;
+      targets.set(table, new Set(rows.map(([name]) => foldCase(name))));
+    }
+    return targets;
   }
 
   #holderOf({ first = '', schema }: AuthorizerRequest): Holder | undefined {
@@ -108,11 +162,19 @@ export class LostColumns {
     if (name.startsWith('sqlite_')) return undefined;
     return schema === 'temp' ? name : this.#tracker.named(name);
   }
+}
 
-  #columnsOf({ first = '', schema = 'main' }: AuthorizerRequest): Set<string> {
-    const rows = this.#sql.texts`select name from pragma_table_xinfo(${first}, ${schema})`;
-    return new Set(rows.map(([name]) => foldCase(name)));
-  }
+/**
+ * Returns a statement without its outermost WHERE and ORDER BY clauses. The authorizer does not say what a column is read
+ * for, so it is asked about this statement instead, provided that it compiles.
+ */
+function withoutChoiceOfRows(statement: string): string {
+  const words = wordsOf(statement);
+  const start = findOutside(words, ['where', 'order']);
+  if (start < 0) return statement;
+  const end = findOutside(words, ['group', 'window', 'union', 'intersect', 'except'], start);
+  const rest = end < 0 ? '' : withoutChoiceOfRows(statement.slice(words[end].start));
+  return statement.slice(0, words[start].start) + rest;
 }
 
 /** Returns the folded name that a column had before the migration. */

@@ -402,6 +402,7 @@ class OrderedDryRun {
           ...context,
           entry: tried,
           explains: true,
+          followsColumns: !this.#request.withoutCounts,
           older,
           beforeLockOut,
           onEffects,

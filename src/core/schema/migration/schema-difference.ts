@@ -1,3 +1,4 @@
+import { must } from '../../../common/base/index.ts';
 import {
   canonicalSchema,
   find,
@@ -54,43 +55,40 @@ export function schemaDifference(before: Catalog, after: Catalog, tracker: Table
 }
 
 /**
- * Like `schemaDifference`, but also names each constraint and option that a table loses or gains. No pragma describes all
- * of them, so they are taken from the table's definition.
+ * Lists the definitions that a schema loses and gets: those of a table's columns, constraints and options one by one, and
+ * those of other objects whole. So two changes have the same lines only if they begin and end with the same definitions.
  */
 export function exactDifference(before: Catalog, after: Catalog, tracker: TableTracker): string[] {
-  const clauses = [...before.userTables.values()].flatMap((then) => {
-    const now = tableAfter(then, after, tracker.tableNames);
-    if (now === undefined || now.definition === then.definition) return [];
-    const [was, is] = [before.tables.get(then.name), after.tables.get(now.name)];
-    const [old, current] = [clausesOf(then, was, is), clausesOf(now, is, was)];
-    const only = (these: Clauses, others: Clauses): string[] =>
-      [...these].flatMap(([key, text]) => (others.has(key) ? [] : text));
-    return [
-      ...only(old, current).map((text) => `table ${then.written} loses \`${text}\``),
-      ...only(current, old).map((text) => `table ${then.written} gets \`${text}\``),
-    ];
+  const paired = before.objects.map((from) => {
+    const isTable = from.type === 'table';
+    return { from, to: isTable ? tableAfter(from, after, tracker.tableNames) : after.find(from) };
   });
-  return [...schemaDifference(before, after, tracker), ...clauses];
+  const known = new Set(paired.map(({ to }) => to));
+  const added = after.objects.flatMap((to) => (known.has(to) ? [] : { from: undefined, to }));
+  return [...paired, ...added].flatMap(({ from, to }) => {
+    const { storage, written } = must(from ?? to);
+    if (storage === 'shadow' || from?.definition === to?.definition) return [];
+    const label = storage === 'table' ? `table ${written}` : 'the schema';
+    const [old, current] = [clausesOf(from), clausesOf(to)];
+    const only = (these: Clauses, others: Clauses, verb: string): string[] =>
+      [...these].flatMap(([key, text]) => (others.has(key) ? [] : `${label} ${verb} \`${text}\``));
+    return [...only(old, current, 'loses'), ...only(current, old, 'gets')];
+  });
 }
 
 /** SQL as it is written, by its `spelling`. */
 type Clauses = ReadonlyMap<string, string>;
 
-/** Returns a table's constraints and options, and the definitions of the columns that it has in the `other` schema too. */
-function clausesOf({ definition }: SchemaObject, own?: Table, other?: Table): Clauses {
+function clausesOf(object: SchemaObject | undefined): Clauses {
+  const { definition = '', storage } = object ?? {};
   const words = wordsOf(definition);
   const open = find(words, ['(']);
-  const columns = [...(own?.columns.keys() ?? [])];
-  const parts = partsIn(words, open).filter((_, at) => {
-    return at >= columns.length || other?.columns.has(columns[at]);
-  });
   const options = words.slice(findOutside(words, [')'], open + 1) + 1);
+  const parts = storage === 'table' ? [...partsIn(words, open), options] : [words];
   const textOf = (part: readonly Word[]): string =>
     definition.slice(part[0].start, part.at(-1)?.end);
   return new Map(
-    [...parts, options].flatMap((part) =>
-      part.length === 0 ? [] : [[spelling(part), textOf(part)]],
-    ),
+    parts.flatMap((part) => (part.length === 0 ? [] : [[spelling(part), textOf(part)]])),
   );
 }
 

@@ -55,6 +55,8 @@ export interface MigrationContext extends CompatibilityContext {
   readonly onStatement?: ((statement: string) => void) | undefined;
   /** Called with what the migration's statements have done, before it is recorded. */
   readonly onEffects?: ((tracker: TableTracker, cautions: readonly string[]) => void) | undefined;
+  /** Whether to find out what the statements do not copy, for which each is compiled several times. */
+  readonly followsColumns?: boolean | undefined;
   /** Called with the schemas before and after the migration's statements, and what these have not copied. */
   readonly onSchemas?:
     | ((before: Catalog, after: Catalog, lost: LostColumns, tracker: TableTracker) => void)
@@ -196,7 +198,7 @@ export class SchemaTransaction {
     );
     this.#keepCounters = keepCounters(store.sql, before);
     this.#compatibility = new Compatibility(context, script, before, this.#tracker);
-    const watched = context.onSchemas && script?.names.has('drop') ? script.names : nothing;
+    const watched = context.followsColumns && script ? script.names : nothing;
     this.#lostColumns = new LostColumns(store.sql, before, this.#tracker, watched);
   }
 

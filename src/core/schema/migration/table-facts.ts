@@ -21,6 +21,9 @@ export function tableFacts(
       const keys = before.foreignKeys.filter(({ child, parent, onDelete }) => {
         return parent === name && child !== name && ACTING.includes(onDelete);
       });
+      const columns = [...(before.tables.get(name)?.columns.values() ?? [])];
+      const stored = columns.filter(({ formula }) => formula === undefined);
+      const notCopied = lostColumns.of(name);
       return {
         name,
         hasTrigger: objects.some(({ type }) => type === 'trigger'),
@@ -29,7 +32,8 @@ export function tableFacts(
         lost: objects.flatMap((each) =>
           !names.has(each.name) && isMissed(each, after) ? each.name : [],
         ),
-        lostColumns: lostColumns.of(name),
+        // If nothing is copied, it is the rows that are lost.
+        lostColumns: notCopied.length < stored.length ? notCopied : [],
       };
     });
 }

@@ -17,6 +17,7 @@ import { type Fact, factsOf } from '../schema-facts.ts';
 
 const OWN = `name not glob '__quorate_*' and name not glob 'sqlite_*' and name <> 'knex_migrations'`;
 const TABLES = `select name from sqlite_schema where type = 'table' and ${OWN}`;
+const OBJECTS = `select name, sql from sqlite_schema where type <> 'table' and sql not null and ${OWN}`;
 
 /** Leaves out generated columns, which may fail on the rows. */
 const COLUMNS = 'select name from pragma_table_info(?)';
@@ -44,6 +45,13 @@ export function inPlain<T>(files: readonly string[], look: (plain: Plain) => T):
   } finally {
     plain.close();
   }
+}
+
+/** The CREATE statement of each index, view and trigger, by its name. */
+export type Definitions = Record<string, string>;
+
+export function definitionsOf(plain: Plain): Definitions {
+  return Object.fromEntries(plain.selectArrays(OBJECTS));
 }
 
 /** The values of each row, by table. */
@@ -109,6 +117,11 @@ export class Deployments {
     );
     const definitions = rows.map(({ sql }) => String(sql));
     return must(inPlain(definitions, factsOf));
+  }
+
+  async definitions(): Promise<Definitions> {
+    const rows = await this.tool.query(OBJECTS);
+    return Object.fromEntries(rows.map(({ name, sql }) => [name, sql]));
   }
 
   async rows(): Promise<Rows> {

@@ -90,7 +90,7 @@ async function sizeFindings(
 
 export async function followSize(world: World, seed: number, scale: Scale): Promise<void> {
   const generated = ordinaryMigration(seed);
-  const release = generated.tangled(['some rows', 'delete']);
+  const release = generated.tangled(['some rows', 'delete', 'mentioned column']);
   const options = { stallMs: scale.stallMs };
   const first = file('1_first', generated.first);
   const filled = [first.sql, ...fills(release)];

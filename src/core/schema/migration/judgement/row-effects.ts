@@ -100,7 +100,8 @@ export class RowEffects {
       const table = this.#tracker.successor(written);
       return table?.replaced === undefined ? [] : table;
     });
-    const copies = new Set<Write>();
+    /** What the copies of rebuilds read, if they are plain or have their own objection. */
+    const judged = new Set<Access>();
     const involved = new Set<TrackedTable>();
     for (const table of rebuilt) {
       for (
@@ -113,7 +114,9 @@ export class RowEffects {
           whyNoPlainCopy(step, filling) ??
           (step === table ? undefined : whyConverting(step, filling[0]));
         if (objection !== undefined) yield { ...objection, subjects: [subjectOf(table)] };
-        else copies.add(filling[0]);
+        for (const read of filling.flatMap(({ reads }) => reads)) {
+          if (objection === undefined || read.table === step.replaced.table) judged.add(read);
+        }
         involved.add(step).add(step.replaced.table);
       }
     }
@@ -126,7 +129,7 @@ export class RowEffects {
         waivableIf: LATER_WRITES,
       };
     }
-    const reads = this.#writes.flatMap((write) => (copies.has(write) ? [] : write.reads));
+    const reads = this.#writes.flatMap((write) => write.reads).filter((read) => !judged.has(read));
     const sources = reads.filter(({ table }) => table.origin !== undefined);
     if (sources.length === 0) return;
     const why = `it copies ${namesText(this.#namesOfValues(sources))}, which the older release can still change`;
