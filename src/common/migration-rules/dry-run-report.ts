@@ -61,7 +61,7 @@ export interface MigrationDryRun {
   /** Set only when two orders of the migrations are compared. */
   readonly footprint?: Footprint | undefined;
   /**
-   * True if the failure proves nothing, because another namespace's migration or a contract's code may have to run first.
+   * The protocol's name for `isInconclusive`.
    * @internal
    */
   readonly needsOthers?: boolean | undefined;
@@ -99,6 +99,11 @@ export interface MigrationDryRun {
    * dry run is too old to check them.
    */
   readonly broken?: readonly BrokenStatement[];
+}
+
+/** Whether a failure proves nothing, because another namespace's migration or a contract's code may have to run first. */
+export function isInconclusive({ needsOthers }: MigrationDryRun): boolean {
+  return needsOthers === true;
 }
 
 /** Whether the migration itself takes longer than it may. The leader does not count the time of its replication. */

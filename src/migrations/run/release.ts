@@ -1,6 +1,7 @@
 import {
   type DryRunReport,
   inLine,
+  isInconclusive,
   type MigrationClaim,
   type MigrationDryRun,
 } from '../../common/migration-rules/index.ts';
@@ -101,13 +102,13 @@ export function stepsOfChange(step: Step): string[] {
   return changeLineOf(step) === undefined ? [] : [name, `${name}.fill`, `${name}.drop`];
 }
 
-/** The release ends before a later migration that `needsOthers`. That one gets its own dry run when it is due. */
+/** The release ends before a later migration whose failure `isInconclusive`. That one gets its own dry run when it is due. */
 export function provenNames(
   { migrations }: DryRunReport,
   { names }: Release,
   step: Step,
 ): readonly string[] {
-  const end = names.indexOf(migrations.find(({ needsOthers }) => needsOthers)?.name ?? step.name);
+  const end = names.indexOf(migrations.find(isInconclusive)?.name ?? step.name);
   return end > 0 ? names.slice(0, end) : names;
 }
 

@@ -1,5 +1,5 @@
 import { type Database, schemaAccess } from '../../client/index.ts';
-import { DRY_RUN_MS, type DryRunReport } from '../../common/migration-rules/index.ts';
+import { DRY_RUN_MS, type DryRunReport, isInconclusive } from '../../common/migration-rules/index.ts';
 import type { Migrations } from '../define.ts';
 import { dryRunOf } from '../inspect/dry-run-request.ts';
 import { readTables } from '../inspect/status.ts';
@@ -99,7 +99,7 @@ function outcomeOf({ migrations, version }: DryRunReport, declared: Migrations):
   const needed = migrations.filter(({ kind }) => kind !== 'contract');
   // A function's own result is that of its `checks.before`.
   const steps = provableSteps(declared, version, needed[0]?.name);
-  const dependent = needed.findIndex(({ needsOthers }) => needsOthers);
+  const dependent = needed.findIndex(isInconclusive);
   const [code] = needed.filter(({ name }) => declared.step(name)?.step === 'code');
   // The repeatable SQL follows the last migration, without waiting for its hook.
   const isWhole = code === undefined && needed[steps.length]?.name === 'repeatable';

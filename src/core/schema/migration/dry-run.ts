@@ -29,7 +29,7 @@ import {
   type OrderResult,
   tryInOrder,
 } from './ordered-dry-run.ts';
-import { needsOthers } from './other-namespaces.ts';
+import { needsOtherNamespaces } from './other-namespaces.ts';
 import { copySchema, withScratch } from './schema-copy.ts';
 
 /**
@@ -91,12 +91,12 @@ function* tryAmongOthers(
   if (failed === undefined) return result;
   const started = platform.clock.now();
   const preceding = migrations.slice(0, migrations.indexOf(failed));
-  const isNeeded =
+  const isInconclusive =
     preceding.some(({ name }) => request.contractsWithCode.includes(name)) ||
-    (yield* needsOthers(request, failed.name, function* (each) {
+    (yield* needsOtherNamespaces(request, failed.name, function* (each) {
       return (yield* tryInOrder(platform, copy, each, order)).migrations;
     }));
-  if (!isNeeded) return result;
+  if (!isInconclusive) return result;
   const marked = { ...failed, needsOthers: true, ms: failed.ms + platform.clock.now() - started };
   return { ...result, migrations: migrations.map((each) => (each === failed ? marked : each)) };
 }

@@ -10,7 +10,7 @@ export type TryOnCopy = (
  * are applied in turns, as an instance would, and then it is tried again. If one of them cannot be tried, it may be the
  * one that is needed.
  */
-export function* needsOthers(
+export function* needsOtherNamespaces(
   request: DryRunRequest,
   name: string,
   tryOnCopy: TryOnCopy,

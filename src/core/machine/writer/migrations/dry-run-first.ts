@@ -4,6 +4,7 @@ import {
   counts,
   type DryRunDemand,
   type DryRunReport,
+  isInconclusive,
   isPermitted,
   olderParticipants,
   parseDryRun,
@@ -107,8 +108,9 @@ export function takeTimeout({ job }: SchemaWork): boolean {
 
 /** No release needs a contract, so its failure does not count. Nor does one that proves nothing. */
 export function hasPassed({ migrations }: DryRunReport): boolean {
-  return migrations.every(({ kind, outcome, exceeds, canRunOnline, needsOthers }) => {
+  return migrations.every((tried) => {
+    const { kind, outcome, exceeds, canRunOnline } = tried;
     const isTooLarge = exceeds === 'transactionBytes' && !canRunOnline;
-    return kind === 'contract' || needsOthers || (outcome !== 'failed' && !isTooLarge);
+    return kind === 'contract' || isInconclusive(tried) || (outcome !== 'failed' && !isTooLarge);
   });
 }
