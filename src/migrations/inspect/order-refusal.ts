@@ -72,7 +72,9 @@ function harmOf(late: readonly string[], [listed, moved]: BothOrders): string | 
     if (others.length > 0) return `${name} would also make these changes: ${others.join('; ')}`;
     // IF NOT EXISTS leaves another definition of the same name as it is.
     const omitted = intended.filter((change) => !made.has(change));
-    return omitted.length === 0 ? [] : `${name} would not make these changes: ${omitted.join('; ')}`;
+    return omitted.length === 0
+      ? []
+      : `${name} would not make these changes: ${omitted.join('; ')}`;
   });
   return harms.length === 0 ? undefined : harms.join('; and ');
 }

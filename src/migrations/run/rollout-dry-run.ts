@@ -1,5 +1,9 @@
 import { type Database, schemaAccess } from '../../client/index.ts';
-import { DRY_RUN_MS, type DryRunReport, isInconclusive } from '../../common/migration-rules/index.ts';
+import {
+  DRY_RUN_MS,
+  type DryRunReport,
+  isInconclusive,
+} from '../../common/migration-rules/index.ts';
 import type { Migrations } from '../define.ts';
 import { dryRunOf } from '../inspect/dry-run-request.ts';
 import { readTables } from '../inspect/status.ts';
