@@ -173,8 +173,12 @@ function findingsAbout(first: SqlStep, steps: readonly Step[]): LintFinding[] {
 /** Returns what older code would notice: the facts of its tables and columns that differ after the release. */
 function noticeable(first: string, { sql }: TangledRelease): Fact[] {
   const [before, after] = [[first], [first, sql]].map((files) => must(inPlain(files, factsOf)));
+  const hasQty = new Set(before.flatMap(({ table, subject }) => (subject === 'qty' ? table : [])));
   const isOld = ({ table, subject }: Fact): boolean =>
-    before.some((each) => each.table === table) && !/^(?:added|fresh|shop)\b/.test(subject);
+    before.some((each) => each.table === table) &&
+    !/^(?:added|fresh|shop)\b/.test(subject) &&
+    // If this new column captures a name, the fence refuses the statement, whatever the kind.
+    !(subject === 'qty' && !hasQty.has(table));
   // New foreign keys that only reject rows count as constraint errors, which need no pause.
   const gained = factsMissingIn(before, after).filter(({ kind, value }) => {
     return kind !== 'foreign key' || !value.endsWith('NO ACTION');
@@ -218,7 +222,9 @@ async function followFindings(world: World, seed: number): Promise<void> {
   if (rows !== undefined) {
     const keeps = MARKS.every((mark) => hasValue(rows, mark));
     const isReported = findings.some(({ code }) => code === 'D2');
-    expect(isReported, 'D2 is reported exactly if values are lost').toBe(!keeps);
+    // DROP COLUMN is reported even if another column has the same values.
+    const isLost = !keeps || release.sql.includes(' drop column ');
+    expect(isReported, 'D2 is reported exactly if a column or its values are lost').toBe(isLost);
   }
   for (const finding of findings) {
     const remedies = Object.entries(REMEDIES).filter(([, { advice }]) => advice.test(finding.fix));
