@@ -138,7 +138,7 @@ export function toStatement(
     }
     if (args !== undefined) {
       throw invalidArgument(
-        'a statement that is given as { sql, args } cannot take separate parameters; put them into its `args`',
+        'a statement that is given as { sql, args } cannot take separate parameters; put them into its `args`. Options are the third argument, after undefined',
       );
     }
     text = statement.sql;

@@ -3,7 +3,16 @@ import { FakeCluster } from '../../../test/fakes/fake-cluster.ts';
 import type { Value } from '../../common/base/index.ts';
 import { sql } from '../../common/sql/index.ts';
 import { DatabaseReader, type LocalQuery } from '../in-process/local-reader.ts';
-import type { AnyDatabase, Args, Database, InValue, PlainRow, ResultSet, Row } from './index.ts';
+import type {
+  AnyDatabase,
+  Args,
+  Database,
+  InValue,
+  LocalReader,
+  PlainRow,
+  ResultSet,
+  Row,
+} from './index.ts';
 
 interface User {
   name: string;
@@ -28,6 +37,28 @@ describe('a statement of the template tag', () => {
     expect(await cluster.clock.until(first)).toEqual({ x: 7 });
     expect(await cluster.clock.until(db.stream(STATEMENT).next())).toMatchObject({ done: false });
     expect(new Set(cluster.statements)).toEqual(new Set(['select ? as x', 'select :x as x']));
+  });
+
+  test('takes options, and the types of its rows follow them', async () => {
+    const cluster = new FakeCluster();
+    cluster.a.onRequest = (request, peer) => peer.rows(request.request, ['x'], [[7]]);
+    const typed = (db: Database, local: LocalReader): void => {
+      const call = { key: 'k', timeoutMs: 5 };
+      const plain = { rows: 'plain' } as const;
+      expectTypeOf(db.execute(STATEMENT, undefined, call)).resolves.toEqualTypeOf<ResultSet>();
+      expectTypeOf(db.query<User>(STATEMENT, undefined, call)).resolves.toEqualTypeOf<User[]>();
+      expectTypeOf(db.first(STATEMENT, undefined, call)).resolves.toEqualTypeOf<Row | undefined>();
+      expectTypeOf(db.stream(STATEMENT, undefined, call)).toExtend<AsyncIterable<Row>>();
+      expectTypeOf(db.query(STATEMENT, undefined, plain)).resolves.toEqualTypeOf<PlainRow[]>();
+      expectTypeOf(db.query('', undefined, plain)).resolves.toEqualTypeOf<PlainRow[]>();
+      expectTypeOf(local.all(STATEMENT, undefined, plain)).toEqualTypeOf<PlainRow[]>();
+      expectTypeOf(local.get(STATEMENT, undefined, {})).toEqualTypeOf<Row | undefined>();
+      // @ts-expect-error Options in the place of the parameters would be refused at run time.
+      void db.execute(STATEMENT, call);
+    };
+    expect(typed).toBeTypeOf('function');
+    const rows = cluster.client.database('d').query(STATEMENT, undefined, { integers: 'bigint' });
+    expect(await cluster.clock.until(rows)).toEqual([{ x: 7n }]);
   });
 
   test('is accepted by local reads', () => {
