@@ -1,5 +1,10 @@
 export type { Finding, NamespaceStatus, ParticipantStatus, Wait } from '../client/index.ts';
-export { type ControlAction, isSilent, runsOnline } from '../common/migration-rules/index.ts';
+export {
+  type ControlAction,
+  isSilent,
+  RESERVED_PREFIX,
+  runsOnline,
+} from '../common/migration-rules/index.ts';
 export { readFolder } from './import/folder.ts';
 export { HISTORY_TOOLS } from './import/foreign-history.ts';
 export { holdsModules, readModules } from './import/modules.ts';

@@ -147,6 +147,30 @@ test('names of tables and indexes; for an unknown command a similar one is sugge
   expect(await error('.mode grid')).toContain('one of table, csv');
 });
 
+test("Quorate's own objects are listed only if a pattern matches them", async () => {
+  const db = world.connect('own');
+  await db.executeMultiple('create table item (a unique); create table _quorate_mine (a)');
+  await db.execute('insert into item values (1)', [], { key: 'k' });
+  // A change feed puts triggers on the application's table.
+  const feed = db.changes({ rows: ['item'], after: 0 });
+  await feed.next();
+  await feed.return?.();
+  const triggers = await db.query(
+    "select sql from sqlite_schema where type = 'trigger' and tbl_name = 'item'",
+  );
+  await db.close();
+  const printed = async (line: string): Promise<string> => (await world.run('own', line)).text;
+  const item = 'CREATE TABLE item (a unique);\n';
+  expect(await printed('.tables')).toBe('_quorate_mine|table\nitem|table\n');
+  expect(await printed('.indexes')).toBe('sqlite_autoindex_item_1\n');
+  expect(await printed('.schema')).toBe(`CREATE TABLE _quorate_mine (a);\n${item}`);
+  expect(await printed('.schema item')).toBe(item);
+  expect(await printed('.tables __quorate_key')).toBe('__quorate_key|table\n');
+  expect(await printed('.schema __quorate_key')).toContain('CREATE TRIGGER __quorate_key_limit');
+  expect(triggers).not.toEqual([]);
+  for (const { sql } of triggers) expect(await printed('.schema %')).toContain(sql);
+});
+
 test('.help lists every command', async () => {
   const { text } = await world.run('help', '.help');
   for (const name of ['.import', '.dump', '.read', '.once', '.timer', '.cluster', '.quit']) {

@@ -1,4 +1,5 @@
 import { quoteText } from '../../../common/sql/index.ts';
+import { RESERVED_PREFIX } from '../../../migrations/index.ts';
 import { missingDatabaseHint } from '../../database-hints.ts';
 import { formatTable } from '../../tables/format-table.ts';
 import type { ShellSession } from '../shell-session.ts';
@@ -6,9 +7,14 @@ import type { ShellCommands } from './shell-command.ts';
 
 const LEADER_MS = 3_000;
 
-/** Returns an `AND … LIKE` clause for the pattern; '' if there is no pattern. */
-function matching(column: string, pattern: string | undefined): string {
-  return pattern === undefined ? '' : ` AND ${column} LIKE ${quoteText(pattern)} ESCAPE '\\'`;
+const isReserved = (name: string): string => `instr(lower(${name}), '${RESERVED_PREFIX}') = 1`;
+/** An object is listed under the name of its table, unless Quorate has put it on a table of the application. */
+const LISTED_AS = `iif(${isReserved('name')} AND NOT ${isReserved('tbl_name')}, name, tbl_name)`;
+
+/** Returns the condition for the objects that match a pattern. Without one, it leaves out Quorate's own. */
+function matching(pattern: string | undefined): string {
+  if (pattern === undefined) return `NOT ${isReserved(LISTED_AS)}`;
+  return `${LISTED_AS} LIKE ${quoteText(pattern)} ESCAPE '\\'`;
 }
 
 /** Appends a semicolon to a schema statement, on a new line if the statement ends with a `--` comment. */
@@ -18,7 +24,7 @@ export function withSemicolon(sql: string): string {
 
 async function showSchema(session: ShellSession, [name]: readonly string[]): Promise<void> {
   const result = await session.execute(
-    `SELECT sql FROM sqlite_schema WHERE sql IS NOT NULL${matching('tbl_name', name)} ORDER BY tbl_name, rowid`,
+    `SELECT sql FROM sqlite_schema WHERE sql IS NOT NULL AND ${matching(name)} ORDER BY tbl_name, rowid`,
   );
   for (const row of result.rows) session.output.line(withSemicolon(String(row[0])));
 }
@@ -28,7 +34,7 @@ export const SCHEMA_COMMANDS: ShellCommands = {
     help: 'list tables and views',
     run: async (session, [pattern]) => {
       const found = await session.execute(
-        `SELECT name, type FROM sqlite_schema WHERE type IN ('table', 'view') AND name NOT LIKE 'sqlite\\_%' ESCAPE '\\'${matching('name', pattern)} ORDER BY name`,
+        `SELECT name, type FROM sqlite_schema WHERE type IN ('table', 'view') AND name NOT LIKE 'sqlite\\_%' ESCAPE '\\' AND ${matching(pattern)} ORDER BY name`,
       );
       session.output.show(found);
       const missing = found.rows.length === 0 ? await missingDatabaseHint(session.database) : '';
@@ -47,7 +53,7 @@ export const SCHEMA_COMMANDS: ShellCommands = {
     help: 'list indexes',
     run: async (session, [table]) => {
       const { rows } = await session.execute(
-        `SELECT name FROM sqlite_schema WHERE type = 'index'${matching('tbl_name', table)} ORDER BY name`,
+        `SELECT name FROM sqlite_schema WHERE type = 'index' AND ${matching(table)} ORDER BY name`,
       );
       for (const row of rows) session.output.line(String(row[0]));
     },
