@@ -77,6 +77,10 @@ describe.skipIf(missing !== undefined)(`beside the package (${missing ?? 'built'
     expect(await run('concurrent.mjs')).toEqual({ code: 0, output: '' });
   });
 
+  test('with driverDefaults, every kind of value is bound as in the package', async () => {
+    expect(await run('values.mjs')).toEqual({ code: 0, output: '' });
+  });
+
   test('the differences are those that the manual lists', async () => {
     expect(await run('differences.mjs')).toEqual({ code: 0, output: '' });
   });

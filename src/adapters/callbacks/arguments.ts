@@ -37,14 +37,17 @@ export function notify(
 }
 
 function parametersOf(given: readonly unknown[]): Parameters | undefined {
-  const [first, ...others] = given;
-  const isValue = isDate(first) || isRegExp(first) || isBinary(first);
-  // The package ignores whatever follows an array or an object. Unless that is undefined, the call is refused instead.
-  const isAll = typeof first === 'object' && first !== null && !isValue;
-  const all = isAll && others.every((value) => value === undefined) ? listed(first) : given;
+  const [first] = given;
+  // The package ignores whatever follows an array or an object.
+  const all = isOtherObject(first) ? listed(first) : given;
   if (Object.keys(all).length === 0) return undefined;
   // Libraries pass undefined for "no parameters". It still clears those of a prepared statement.
   return given.every((value) => value === undefined) ? [] : mapParameters(all, converted);
+}
+
+/** Whether a value is an object or a function, and no date, regular expression or blob. */
+export function isOtherObject(value: unknown): value is object {
+  return Object(value) === value && !isDate(value) && !isRegExp(value) && !isBinary(value);
 }
 
 /** The package also binds the properties that an object inherits. */

@@ -1,6 +1,7 @@
 import { ExactValues } from '../../client/index.ts';
 import { isDate, QuorateError } from '../../common/base/index.ts';
 import { processTimeZone } from '../../common/platform/index.ts';
+import { isOtherObject } from '../callbacks/arguments.ts';
 import { hasUnversionedMarkers, isDatabase } from '../connection/index.ts';
 import type { OpenedDatabase } from '../driver/index.ts';
 
@@ -43,13 +44,16 @@ export async function asRegistered(opened: OpenedDatabase): Promise<Sqlite3Setti
   }
 }
 
+/** The package binds any other object as this string, whatever its `toString` returns, and leaves the rest unbound. */
+export function packageFallback(value: unknown, { hasOlderNumbers }: Sqlite3Settings): unknown {
+  if (isOtherObject(value)) return '[object Object]';
+  const isUnbound = typeof value === 'symbol' || (typeof value === 'bigint' && !hasOlderNumbers);
+  return isUnbound ? undefined : value;
+}
+
 /** Binds as the package does: only booleans and whole numbers of 32 bits are integers. */
 export function packageValues(values: readonly unknown[]): unknown[] {
-  return ExactValues.from(values, (value, at) => {
-    if (typeof value === 'bigint') {
-      const text = `parameter ${at + 1} is a bigint, for which the package sqlite3 would silently store NULL: pass a number or a string`;
-      throw new QuorateError('INVALID_ARGUMENT', text);
-    }
+  return ExactValues.from(values, (value) => {
     if (isDate(value)) return value.getTime();
     const isInt32 = typeof value === 'number' && (value | 0) === value;
     return isInt32 || typeof value === 'boolean' ? BigInt(value) : value;

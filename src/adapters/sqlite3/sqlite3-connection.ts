@@ -8,13 +8,19 @@ import {
   type AdapterResult,
   type ExecuteOptions,
   isStreamable,
+  mapParameters,
   type Parameters,
   plainRow,
   runScript,
 } from '../connection/index.ts';
 import { DriverConnection, writeCopy } from '../driver/index.ts';
 import { refuseFloatKeys } from './older-numbers.ts';
-import { packageValues, type Sqlite3Settings, withRoundedIntegers } from './package-defaults.ts';
+import {
+  packageFallback,
+  packageValues,
+  type Sqlite3Settings,
+  withRoundedIntegers,
+} from './package-defaults.ts';
 import { positional } from './parameters.ts';
 import { cannotConnect, sqlite3Error } from './sqlite3-errors.ts';
 
@@ -89,10 +95,14 @@ export class Sqlite3Connection implements StatementHost {
    */
   async #bound(sql: string, parameters: Parameters): Promise<[string, unknown[]]> {
     const [first = ''] = sql.includes(';') ? splitStatements(sql) : [sql];
-    const values = positional(first, parameters);
-    if (this.#settings?.hasPackageNumbers === true) return [first, packageValues(values)];
-    if (this.#settings?.hasOlderNumbers === true)
-      await refuseFloatKeys(this.#settings.database, values);
+    const settings = this.#settings;
+    const given =
+      settings?.isExact === true
+        ? mapParameters(parameters, (value) => packageFallback(value, settings))
+        : parameters;
+    const values = positional(first, given);
+    if (settings?.hasPackageNumbers === true) return [first, packageValues(values)];
+    if (settings?.hasOlderNumbers === true) await refuseFloatKeys(settings.database, values);
     return [first, values.map(dateAsMilliseconds)];
   }
 

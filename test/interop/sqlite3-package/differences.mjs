@@ -43,6 +43,7 @@ const DIFFERENCES = {
   'date parameter': [selected('SELECT typeof(?)', new Date(5)), 'real', 'integer'],
   'bigint parameter': [selected('SELECT ?', 5n), null, 5],
   'object parameter': [selected('SELECT ?', [{}]), '[object Object]', 'INVALID_ARGUMENT'],
+  'ArrayBuffer parameter': [selected('SELECT typeof(?)', [new ArrayBuffer(1)]), 'text', 'blob'],
   'bare name': [selected('SELECT $a', { a: 1 }), 'SQLITE_RANGE', 1],
   'inherited name': [selected('SELECT $a', Object.create({ $a: 1 })), 1, 1],
   counters: [
@@ -90,13 +91,12 @@ const DIFFERENCES = {
 };
 
 /**
- * What remains with `driverDefaults`, and so under quorate/register. In each, one side fails, or no data is concerned.
+ * What remains with `driverDefaults`, and so under quorate/register. In each, one side fails or loses data, or no data is concerned.
  * All other cases must have the package's result.
  */
 const REMAINING = {
   'journal mode': 'wal',
-  'bigint parameter': 'INVALID_ARGUMENT',
-  'object parameter': 'INVALID_ARGUMENT',
+  'ArrayBuffer parameter': 'blob',
   'bare name': 1,
   'ended transaction': ['TX_ABORTED', false],
   'close with a statement': true,
