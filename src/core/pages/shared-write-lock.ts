@@ -34,7 +34,7 @@ export class SharedWriteLock {
 
   /** Takes the write lock away from its holder, even if the holder is committing. */
   end(): void {
-    Atomics.store(this.#words, LOCK_WORD, this.#word() & ~STATE_MASK);
+    Atomics.and(this.#words, LOCK_WORD, ~STATE_MASK);
   }
 
   /** Asks for the write lock. 'waits' = the holder is told to yield; 'busy' = already told, or committing. */
@@ -77,9 +77,13 @@ export class SharedWriteLock {
     return word === ((number << STATE_BITS) | STATE.idle) && this.#move(word, STATE.busy);
   }
 
-  /** Whether loan `number` of the write lock is still valid. If not, its database version may have been freed. */
+  /**
+   * Whether loan `number` of the write lock is still valid. If not, its database version may have been freed. If so, all
+   * pages that were read before this call were intact. An ARM CPU could finish those reads after a mere load, so this
+   * and each end of a loan both read and write the word.
+   */
   holds(number: number): boolean {
-    const word = this.#word();
+    const word = Atomics.add(this.#words, LOCK_WORD, 0);
     return word >>> STATE_BITS === number && (word & STATE_MASK) !== STATE.none;
   }
 

@@ -223,7 +223,10 @@ export class SlotMemory {
   find(root: number, pageNumber: number): number {
     const position = pageNumber - 1;
     const leaf = this.leaf(root, position >>> NODE_SHIFT);
-    return leaf === ABSENT ? ABSENT : this.word(leaf, position & NODE_MASK);
+    if (leaf === ABSENT) return ABSENT;
+    // An atomic load, because `replaceWord` publishes a place in the page file, and its checksum, through this entry.
+    const { words } = this.slab(leaf);
+    return Atomics.load(words, ((leaf & SLOT_MASK) << NODE_SHIFT) | (position & NODE_MASK));
   }
 
   /** Returns the slot of leaf node `number` (counted from 0) of the page table at `root`, or ABSENT. */
