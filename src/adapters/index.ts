@@ -16,6 +16,7 @@ export {
 export {
   DriverConnection,
   type GuardedConnection,
+  maySelectAll,
   type OpenedDatabase,
   openInMemory,
   pragmaTablesIn,

@@ -10,6 +10,7 @@ import { IS_FULL_RUN } from '../support/full-run.ts';
 import { INSTALLING, installPackages } from './packages.ts';
 import { interoperabilityRequired } from './peers.ts';
 import { type CommandResult, freePort, runCommand } from './processes.ts';
+import { recordRequests } from './request-recorder.ts';
 
 /* The replacements of better-sqlite3, node:sqlite and libsql beside the real drivers. QUORATE_RUNS sets the number of seeds. */
 
@@ -118,6 +119,33 @@ describe.skipIf(missing !== undefined)(
       expect(ours).toMatchObject(SUCCESS);
       expect(ours.stdout.split('\n')).toEqual(steps);
       expect(await node.cluster.databases('libsql-*')).toHaveLength(2 * Number(seeds));
+    });
+
+    test('a statement of @libsql/client takes as many requests as the manual says', async () => {
+      const [advertised, bound] = [await freePort(), await freePort()];
+      const address = `127.0.0.1:${advertised}`;
+      /** The requests for the database, with a bar for a boundary. */
+      let requests = '';
+      const proxy = await recordRequests(advertised, bound, (request) => {
+        if (request.includes('counted.db\0')) requests += request.includes('boundary') ? '|' : 'r';
+      });
+      const counted = await startNode({ temporary: true, address, bind: `127.0.0.1:${bound}` });
+      const expected = {
+        'SELECT id, name, count(*) FROM t WHERE id = ?': [2, 1, 1],
+        'SELECT * FROM t WHERE id = ?': [2, 2, 2],
+        'INSERT INTO t (name) VALUES (?)': [2, 1, 1],
+        'INSERT INTO t (name) VALUES (?) RETURNING id': [6, 5, 5],
+        'INSERT INTO t (name) VALUES (?) RETURNING *': [6, 6, 6],
+      };
+      const program = ['--import', 'quorate/register', 'libsql-requests.mjs'];
+      const result = await run([...program, ...Object.keys(expected)], {
+        QUORATE_SERVERS: address,
+      });
+      await counted.close();
+      proxy.close();
+      expect(result).toMatchObject(SUCCESS);
+      const [, ...runs] = requests.split(/\|+/);
+      expect(runs.map(({ length }) => length)).toEqual(Object.values(expected).flat());
     });
 
     test('a database of libSQL is replicated, left to the real package, or refused', async () => {

@@ -187,6 +187,7 @@ export class AdapterConnection {
     const { columns, rows, rowsAffected } = result;
     return {
       columns,
+      columnTypes: result.columnTypes,
       rows: rowArrays(rows, columns),
       rowsAffected,
       ...rowidOf(result),

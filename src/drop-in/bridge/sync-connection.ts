@@ -16,6 +16,7 @@ import type {
   Calls,
   Compiled,
   OpenOptions,
+  QueryResult,
   ReplicatedFile,
   ResultForm,
   RunResult,
@@ -150,11 +151,7 @@ export class SyncConnection {
   }
 
   /** Like `run`, without the counters. A short query needs no other thread if the embedded node has a read lease. */
-  query(
-    sql: string,
-    values: readonly Value[],
-    form: ResultForm,
-  ): Pick<RunResult, 'columns' | 'rows'> {
+  query(sql: string, values: readonly Value[], form: ResultForm): QueryResult {
     const { reader } = Bridge.get();
     if (
       reader !== undefined &&

@@ -60,8 +60,11 @@ export class LibsqlDatabase {
   prepare(text: string): LibsqlStatement {
     checkString(text);
     const [sql = ''] = splitStatements(text);
-    const reader = sql !== '' && this.#checked([sql], () => this.#connection.compile(sql)).reader;
-    return new LibsqlStatement(this.#connection, sql, reader).safeIntegers(this.#safeIntegers);
+    const compiled =
+      sql === ''
+        ? { reader: false, readonly: true }
+        : this.#checked([sql], () => this.#connection.compile(sql));
+    return new LibsqlStatement(this.#connection, sql, compiled).safeIntegers(this.#safeIntegers);
   }
 
   exec(script: string): void {

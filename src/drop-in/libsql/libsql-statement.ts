@@ -1,10 +1,12 @@
 import { performance } from 'node:perf_hooks';
 import { types } from 'node:util';
+import { maySelectAll } from '../../adapters/index.ts';
 import type { ColumnOrigin } from '../../app/index.ts';
 import { copyOfBytes, isBytes, isInt64, type Value } from '../../common/base/index.ts';
-import { classify } from '../../common/sql/index.ts';
+import { classify, wordsOf } from '../../common/sql/index.ts';
 import { driverValue, flatRows } from '../better-sqlite3/row-makers.ts';
 import { NO_ROWS, parameterNames, type SyncConnection } from '../bridge/index.ts';
+import type { Compiled, QueryResult } from '../protocol.ts';
 import { notSupported, SqliteError } from './libsql-errors.ts';
 
 export function checkOpen(connection: SyncConnection): void {
@@ -17,16 +19,20 @@ export class LibsqlStatement {
   readonly #connection: SyncConnection;
   /** Empty if the program's text has no statement. */
   readonly #sql: string;
-  /** `@libsql/client` asks twice before each query. They are not kept longer, since any instance may alter a table. */
+  readonly #compiled: Compiled;
+  /** `@libsql/client` prepares a statement for each query, and asks twice for its columns before it runs it. */
   #columns: readonly ColumnOrigin[] | undefined;
   #isRaw = false;
   #plucks = false;
   #isSafe = false;
 
-  constructor(connection: SyncConnection, sql: string, reader: boolean) {
+  constructor(connection: SyncConnection, sql: string, compiled: Compiled) {
     this.#connection = connection;
     this.#sql = sql;
-    this.reader = reader;
+    this.reader = compiled.reader;
+    this.#compiled = compiled;
+    this.#columns = compiled.columns;
+    compiled.columns = undefined;
   }
 
   raw(isOn?: boolean): this {
@@ -72,7 +78,11 @@ export class LibsqlStatement {
   #rows(wanted: 'all' | 'first', args: readonly unknown[]): object[] {
     const isSafe = this.#isSafe;
     const form = { bigints: isSafe, rows: wanted };
-    const { columns, rows } = this.#connection.query(this.#sql, this.#begin(args), form);
+    const expected = this.#columns;
+    const result = this.#connection.query(this.#sql, this.#begin(args), form);
+    if (expected !== undefined && mayReuse(expected, this.#sql, result))
+      this.#compiled.columns = expected;
+    const { columns, rows } = result;
     if (this.#isRaw) return rows.map((row) => row.map((value) => driverValue(value, isSafe)));
     return rows.map(flatRows(columns, isSafe)) as object[];
   }
@@ -97,6 +107,21 @@ export class LibsqlStatement {
   interrupt(): never {
     throw notSupported('interrupt');
   }
+}
+
+/**
+ * Whether a description, which this result has confirmed, can serve the statement's next run. Another instance may alter
+ * a table before then. With `*`, that would put values under the wrong names.
+ */
+function mayReuse(
+  expected: readonly ColumnOrigin[],
+  sql: string,
+  { columns, columnTypes }: QueryResult,
+): boolean {
+  if (sql.includes('*') && maySelectAll(wordsOf(sql))) return false;
+  return expected.every(
+    ({ name, type }, at) => name === columns[at] && (type ?? '') === columnTypes?.[at],
+  );
 }
 
 function secondsSince(beganAt: number): number {

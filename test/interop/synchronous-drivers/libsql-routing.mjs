@@ -39,6 +39,20 @@ await client.execute("INSERT INTO t VALUES ('added')");
 deepStrictEqual(await valuesOf(reading), ['kept']);
 await reading.commit();
 
+// Another connection alters a table. `*` follows at once, and a declared type after one run, as in the package.
+const altered = createClient({ url: 'file:shared-altered.db' });
+const other = new Database('shared-altered.db');
+other.exec("CREATE TABLE t (gone, x INTEGER); INSERT INTO t VALUES ('gone', 1)");
+const typesOf = async () => (await altered.execute('SELECT x FROM t')).columnTypes;
+const rowOf = async () => ({ ...(await altered.execute('SELECT * FROM t')).rows[0] });
+deepStrictEqual([await typesOf(), await rowOf()], [['INTEGER'], { gone: 'gone', x: 1 }]);
+other.exec("DROP TABLE t; CREATE TABLE t (x TEXT, added); INSERT INTO t VALUES ('new', 2)");
+deepStrictEqual(await rowOf(), { x: 'new', added: 2 });
+deepStrictEqual(await valuesOf(altered), ['new']);
+deepStrictEqual(await typesOf(), ['TEXT']);
+await altered.executeMultiple('DROP TABLE t; CREATE TABLE t (x BLOB)');
+deepStrictEqual(await typesOf(), ['BLOB']);
+
 const url = 'file:shared-new.db';
 throws(() => createClient({ url, syncUrl: process.env.REMOTE }), refused(/remove syncUrl/));
 throws(() => createClient({ url, encryptionKey: 'key' }), refused(/cannot encrypt/));
