@@ -10,5 +10,5 @@ const root = fileURLToPath(new URL('../..', import.meta.url));
 const isBuilt = existsSync(`${root}dist/app/quorate.js`);
 const canBuild = existsSync(`${root}node_modules/typescript`);
 if (!isBuilt && canBuild && process.env.npm_command !== 'ci') {
-  execSync('npm run build', { cwd: root, stdio: 'inherit' });
+  execSync('npm run build:package', { cwd: root, stdio: 'inherit' });
 }
