@@ -127,9 +127,15 @@ describe.skipIf(missing !== undefined)(
       /** The requests for the database, with a bar for a boundary. */
       let requests = '';
       const proxy = await recordRequests(advertised, bound, (request) => {
+        // The heartbeats of the startup lock name the file too, but go to an internal database.
+        if (request.includes('\0_quorate')) return;
         if (request.includes('counted.db\0')) requests += request.includes('boundary') ? '|' : 'r';
       });
-      const counted = await startNode({ temporary: true, address, bind: `127.0.0.1:${bound}` });
+      const counted = await startNode({
+        dir: join(project.root, 'counted'),
+        address,
+        bind: `127.0.0.1:${bound}`,
+      });
       const expected = {
         'SELECT id, name, count(*) FROM t WHERE id = ?': [2, 1, 1],
         'SELECT * FROM t WHERE id = ?': [2, 2, 2],

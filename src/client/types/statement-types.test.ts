@@ -86,8 +86,8 @@ describe('a statement of the template tag', () => {
   test('has its own arguments, and further ones are refused, not ignored', async () => {
     const db = new FakeCluster().client.database('d');
     // What callers without types may do.
-    const query = db.query.bind(db) as (statement: object, args: InValue[]) => Promise<unknown>;
-    await expect(query(STATEMENT, [8])).rejects.toMatchObject({ code: 'INVALID_ARGUMENT' });
+    const rows: Promise<unknown> = Reflect.apply(db.query, db, [STATEMENT, [8]]);
+    await expect(rows).rejects.toMatchObject({ code: 'INVALID_ARGUMENT' });
   });
 });
 

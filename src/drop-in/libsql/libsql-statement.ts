@@ -5,8 +5,13 @@ import type { ColumnOrigin } from '../../app/index.ts';
 import { copyOfBytes, isBytes, isInt64, type Value } from '../../common/base/index.ts';
 import { classify, wordsOf } from '../../common/sql/index.ts';
 import { driverValue, flatRows } from '../better-sqlite3/row-makers.ts';
-import { NO_ROWS, parameterNames, type SyncConnection } from '../bridge/index.ts';
-import type { Compiled, QueryResult } from '../protocol.ts';
+import {
+  type Compiled,
+  NO_ROWS,
+  parameterNames,
+  type QueryResult,
+  type SyncConnection,
+} from '../bridge/index.ts';
 import { notSupported, SqliteError } from './libsql-errors.ts';
 
 export function checkOpen(connection: SyncConnection): void {

@@ -5,7 +5,6 @@ import { Script } from '../../../src/cli/shell/script.ts';
 import { describeError } from '../../../src/cli/shell/script-errors.ts';
 import { ShellSession } from '../../../src/cli/shell/shell-session.ts';
 import type { TableMode } from '../../../src/cli/tables/table-options.ts';
-import type { Database } from '../../../src/client/index.ts';
 import { startSingleNode } from '../single-node.ts';
 
 /** What a text printed, and how it failed; '' when it did not. */
@@ -18,15 +17,14 @@ export interface ShellWorld {
   /** Runs a text as standard input, in a shell of its own on a database. */
   run(database: string, text: string | Uint8Array, mode?: TableMode): Promise<Printed>;
   /** Connects to a database, as an application would. */
-  connect(database: string): Database;
+  connect(database: string): ReturnType<typeof connect>;
   close(): Promise<void>;
 }
 
 /** A node, and shells without a process of their own. */
 export async function startShellWorld(): Promise<ShellWorld> {
   const node = await startSingleNode('n1:1');
-  const connectTo = (database: string): Database =>
-    connect({ servers: [node.listening], database });
+  const connectTo = (database: string) => connect({ servers: [node.listening], database });
   return {
     connect: connectTo,
     run: async (name, text, mode = 'list') => {
