@@ -127,8 +127,8 @@ describe.skipIf(missing !== undefined)(
       /** The requests for the database, with a bar for a boundary. */
       let requests = '';
       const proxy = await recordRequests(advertised, bound, (request) => {
-        // The heartbeats of the startup lock name the file too, but go to an internal database.
-        if (request.includes('\0_quorate')) return;
+        // The startup lock renews itself in an internal database, and watches the schema, at any time.
+        if (request.includes('\0_quorate') || request.includes('schema_version')) return;
         if (request.includes('counted.db\0')) requests += request.includes('boundary') ? '|' : 'r';
       });
       const counted = await startNode({
