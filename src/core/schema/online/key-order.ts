@@ -5,8 +5,9 @@ import type { IndexKeys } from './index-keys.ts';
 import { IN_RANGE } from './shadow.ts';
 import { ALL_ROWS, type RowRange, TableTree } from './table-tree.ts';
 
-/** One statement sorts up to this many rows for each page that a batch may read. */
-const ROWS_PER_PAGE = 10;
+/** For each page that a batch may read: the most rows that one statement sorts, and that an average bucket has. */
+const CHUNK_ROWS = 40;
+const BUCKET_ROWS = 10;
 
 /** The transaction in which a step runs. */
 export interface Batch {
@@ -17,33 +18,30 @@ export interface Batch {
 /** Work in short steps. Before each, it yields the number of pages that the step reads, and is given a batch for it. */
 export type Steps<Result = void> = Generator<number, Result, Batch>;
 
+type Keys = Pick<IndexKeys, 'entries' | 'condition' | 'order'>;
+
 /** Adjacent leaves, whose rows one statement sorts. */
 interface Chunk extends RowRange {
   readonly pages: number;
   readonly rows: number;
 }
 
-/** A chunk with the rowid of a random row that the index has. */
-interface SampledChunk extends Chunk {
-  readonly sample: string;
-}
-
 /**
  * Brings the rowids of a table nearly into the order of an index, with short statements. The table must not change.
  *
- * This is a sample sort in which SQLite does all comparing. Each chunk of a run is sorted together with the samples of
- * all, which cut it into pieces. The pieces between the same two samples form a bucket, whose keys are adjacent in the
- * index. Memory holds the rowids of one run, by default about 1.5 million.
+ * This is a sample sort in which SQLite does all comparing. Each chunk of a run is sorted together with random samples
+ * of all, which cut it into pieces. The pieces between the same two samples form a bucket, whose keys are adjacent in
+ * the index. Memory holds the rowids of one run, by default up to about 15 million.
  */
 export class KeyOrder {
   readonly #table: string;
-  readonly #keys: IndexKeys;
+  readonly #keys: Keys;
   readonly #batchPages: number;
   readonly #leaves = new CopiedPages();
   /** The rowid at which the next chunk begins; undefined = none is left. */
   #from: bigint | undefined = ALL_ROWS.low;
 
-  constructor(table: string, keys: IndexKeys, batchPages: number) {
+  constructor(table: string, keys: Keys, batchPages: number) {
     this.#table = table;
     this.#keys = keys;
     this.#batchPages = batchPages;
@@ -53,39 +51,45 @@ export class KeyOrder {
     return this.#from === undefined;
   }
 
-  /** Returns the buckets of the next run. Each of their pieces has rowids, each followed by a comma. */
-  *nextRun(): Steps<string[][]> {
-    const chunks = yield* this.#sampleRun();
-    const query = this.#sorting(chunks.map(({ sample }) => sample));
-    const buckets = Array.from({ length: chunks.length + 1 }, (): string[] => []);
+  /** Sorts the next run, and returns its rowids bucket by bucket. */
+  *nextRun(): Steps<Generator<string, void>> {
+    const { chunks, samples } = yield* this.#sampleRun();
+    const query = this.#sorting(samples);
+    const sorted: string[] = [];
     for (const { low, high, pages } of chunks) {
       const { sql } = yield pages;
-      const [[rowids]] = sql.texts(query, low, high);
-      for (const [i, piece] of rowids.split(';').entries()) buckets[i].push(piece);
+      sorted.push(sql.texts(query, low, high)[0][0]);
     }
-    return buckets;
+    return inBuckets(sorted, samples.length + 1);
   }
 
-  /** A run ends when its samples take as many pages as a batch may read. */
-  *#sampleRun(): Steps<SampledChunk[]> {
+  /** Each chunk is sorted with all samples. So a run ends when these have as many pages as a batch, or a bucket has rows. */
+  *#sampleRun(): Steps<{ chunks: Chunk[]; samples: string[] }> {
     const query = `select cast(_rowid_ as text) from ${this.#table}
-      where _rowid_ ${IN_RANGE} and ${this.#keys.condition} order by random() limit 1`;
-    const chunks: SampledChunk[] = [];
-    for (let pages = 0; this.#from !== undefined && pages < this.#batchPages; ) {
+      where _rowid_ ${IN_RANGE} and random() % ?3 = 0 and ${this.#keys.condition}`;
+    const chunks: Chunk[] = [];
+    const samples: string[] = [];
+    for (
+      let pages = 0, pagesMax = this.#batchPages;
+      this.#from !== undefined && pages < pagesMax;
+    ) {
       const chunk = this.#nextChunk(yield 0, this.#from);
+      chunks.push(chunk);
+      const bucketRows = Math.min(chunk.rows, BUCKET_ROWS * this.#batchPages);
+      pagesMax = Math.max(pagesMax, bucketRows);
       const { sql } = yield chunk.pages;
-      const [[sample] = []] = sql.texts(query, chunk.low, chunk.high);
-      if (sample === undefined) continue;
-      chunks.push({ ...chunk, sample });
-      pages += Math.ceil(chunk.pages / chunk.rows);
+      for (const [sample] of sql.texts(query, chunk.low, chunk.high, BigInt(bucketRows))) {
+        samples.push(sample);
+        pages += Math.ceil(chunk.pages / chunk.rows);
+      }
     }
-    return chunks;
+    return { chunks, samples };
   }
 
   #nextChunk({ sql }: Batch, low: bigint): Chunk {
     let [pages, rows] = [0, 0];
     this.#from = this.#leaves.walk(new TableTree(sql, this.#table), low, (leaf) => {
-      if (2 * pages >= this.#batchPages || rows >= ROWS_PER_PAGE * this.#batchPages) return false;
+      if (2 * pages >= this.#batchPages || rows >= CHUNK_ROWS * this.#batchPages) return false;
       pages += leaf.pages;
       rows += leaf.rows;
       return true;
@@ -99,5 +103,17 @@ export class KeyOrder {
     const both = `select *, 0 as is_sample from (${keys.entries(table, IN_RANGE)})
       union all select *, 1 from (${keys.entries(table, `in (${samples.join(', ')})`)})`;
     return `select group_concat(iif(is_sample, ';', r || ','), '') from (select r, is_sample from (${both}) order by ${keys.order}, r)`;
+  }
+}
+
+/** Takes the next piece of each sorted chunk in turn. A string for each piece would take several times the memory. */
+function* inBuckets(sorted: readonly string[], buckets: number): Generator<string, void> {
+  const starts = sorted.map(() => 0);
+  for (let left = buckets; left > 0; left--) {
+    for (const [i, chunk] of sorted.entries()) {
+      const end = left === 1 ? chunk.length : chunk.indexOf(';', starts[i]);
+      if (end > starts[i]) yield* chunk.slice(starts[i], end - 1).split(',');
+      starts[i] = end + 1;
+    }
   }
 }

@@ -107,7 +107,7 @@ export class SortedFill {
     const order = new KeyOrder(this.staging.name, keys, this.#batchPages);
     let rows = 0;
     while (!order.isDone) {
-      const rowids = rowidsOf(yield* order.nextRun());
+      const rowids = yield* order.nextRun();
       for (;;) {
         const batch = yield 1;
         const some = take(rowids, Math.min(INSERT_ROWS, batch.budget.rowsLeft));
@@ -174,12 +174,6 @@ export class SortedFill {
 
 function hasRows(sql: InternalSql, table: string): boolean {
   return sql.has(`select 1 from ${table}`);
-}
-
-function* rowidsOf(buckets: readonly (readonly string[])[]): Generator<string, void> {
-  for (const pieces of buckets) {
-    for (const piece of pieces) yield* piece.split(',').slice(0, -1);
-  }
 }
 
 function take(items: Iterator<string, void>, most: number): string[] {
