@@ -1,5 +1,8 @@
 import type { Clock } from '../../../common/base/index.ts';
 
+/** About how fast written pages are encoded for the log. Writers wait for that too, after the batch has ended. */
+const ENCODED_PAGES_PER_MS = 10;
+
 /** How much one transaction may do. */
 export interface BatchSize {
   readonly ms: number;
@@ -51,7 +54,8 @@ export class BatchBudget {
 
   /** Returns the number of rows for the next batch, given the pages that this one has written. */
   nextRows(written: number): number {
-    const { ms, pages, rows } = this.#size;
+    const { ms, rows } = this.#size;
+    const pages = Math.min(this.#size.pages, ms * ENCODED_PAGES_PER_MS);
     // The time is checked between ranges, so rows need to be limited for it only if a single range takes too long.
     const isSlow = this.ranges === 1 && this.#elapsedMs > ms;
     const fitting =

@@ -5,6 +5,7 @@ import { contentOf, OnlineRun } from '../../../../test/support/machine/online-ru
 import { Release } from '../../../../test/support/machine/schema-cluster.ts';
 import { members, useSqlite } from '../../../../test/support/machine/world.ts';
 import { schemaScript } from '../../../common/migration-rules/index.ts';
+import { outlineOf } from '../../../common/wire/index.ts';
 import { readCatalog } from '../migration/catalog.ts';
 import { ABANDONED_MS } from './online-migrations.ts';
 import { whyNotOnline } from './plan.ts';
@@ -144,6 +145,18 @@ describe('the copy', () => {
     expect(steps).toBeGreaterThan(3);
     expect(run.world.log.length - entries).toBeLessThanOrEqual(steps);
     expectPlainResult(run);
+  });
+
+  it('writes only as many pages in a batch as are soon encoded for the log', () => {
+    const wide = `${TABLE} update t set b = printf('%.3000c', 'x')`;
+    const run = new OnlineRun(wide, 'alter table t drop column a', {});
+    const entries = run.world.log.length;
+    run.finish(() => run.answer.compare !== undefined);
+    const sizes = run.world.log
+      .slice(entries)
+      .map(({ command }) => outlineOf(command)?.pageNumbers.length ?? 0);
+    expect(Math.max(...sizes)).toBeGreaterThan(150);
+    expect(Math.max(...sizes)).toBeLessThan(220);
   });
 
   it('stays within a small transactionBytes, also when the next leader catches up', () => {
