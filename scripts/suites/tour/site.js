@@ -10,6 +10,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { startNode } from '../../../dist/app/quorate.js';
 
+const NODE = process.env.TOUR_NODE ?? process.execPath;
 const PROGRAM = fileURLToPath(new URL('../../../bin/quorate.js', import.meta.url));
 /** Limit of every wait. It only ends a scenario that hangs, so it suits an emulator on a busy machine. */
 export const LIMIT_MS = 180_000;
@@ -62,7 +63,7 @@ class Command {
 
   constructor(args, cwd) {
     const stdio = ['ignore', 'pipe', 'pipe'];
-    this.#child = spawn(process.execPath, [PROGRAM, ...args], { cwd, stdio });
+    this.#child = spawn(NODE, [PROGRAM, ...args], { cwd, stdio });
     for (const stream of [this.#child.stdout, this.#child.stderr]) {
       stream.setEncoding('utf8').on('data', (text) => {
         this.output += text;
