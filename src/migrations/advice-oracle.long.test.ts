@@ -31,7 +31,7 @@ import {
 } from '../../test/support/migrations/schema-facts.ts';
 import { checkWithoutCluster } from '../app/index.ts';
 import { must } from '../common/base/index.ts';
-import { quoteIdentifier } from '../common/sql/index.ts';
+import { quoteIdentifier, wordsOf } from '../common/sql/index.ts';
 import {
   changeColumns,
   defineMigrations,
@@ -76,6 +76,18 @@ function without(...changes: readonly string[]): (it: Case) => SqlStep[] {
   return ({ seed }) => [file('2_next', ordinaryMigration(seed).tangled(changes).sql)];
 }
 
+/** Replaces the name that the release's last statement changes. */
+function withNewName(line: string, { rename }: TangledRelease): string {
+  const words = wordsOf(rename);
+  const [from, to] = [words.at(rename.includes(' rename column ') ? -3 : 2), words.at(-1)];
+  return wordsOf(line)
+    .filter(({ written }) => written === from?.written)
+    .reduceRight(
+      (text, { start, end }) => text.slice(0, start) + to?.written + text.slice(end),
+      line,
+    );
+}
+
 const PAUSE = /counts as breaking/;
 const NOT_COPIED = ['values left out', 'dropped column'];
 /** With another order, `select *` swaps values. */
@@ -114,9 +126,12 @@ const REMEDIES: Readonly<Record<string, Remedy>> = {
     ends: /it drops the trigger|is rebuilt without/,
   },
   'column change': {
-    advice: /Take only the change of this column out .*? this line: -- quorate: change=([^;]*)/,
+    advice:
+      /Take only the change of this column out .*? the names that apply by then: -- quorate: change=([^;]*)/,
     follow: (it) => {
-      const line = it.match[1].replaceAll('NEW_NAME', 'changed').replace('TYPE', 'text');
+      const line = withNewName(it.match[1], it.release)
+        .replaceAll('NEW_NAME', 'changed')
+        .replace('TYPE', 'text');
       const [, old = "'1'"] = /VALUE, (.*) = VALUE/.exec(line) ?? [];
       return [
         ...without('other affinity', 'not null')(it),

@@ -120,7 +120,7 @@ test.each([
   [
     user(USER.replace('age integer', 'age text')),
     'the type of user.age from integer to text',
-    'Take only the change of this column out of the migration, and add a file with just this line: -- quorate: change=',
+    'Take only the change of this column out of the migration, and add a later file with this line, using the names that apply by then: -- quorate: change=',
   ],
   [user(USER.replace('age integer', 'age boolean')), 'the type of user.age', ''],
   [user(USER.replace('text', 'text collate nocase')), 'the collation of user.street', ''],

@@ -27,7 +27,7 @@ export const NULL_BY_DEFAULT = 'to avoid the downtime, let the new column be NUL
 /** Returns the advice to use a column change. `rest` gets the column's name as SQL, and returns the line after "to". */
 export function changeLine(table: string, column: string, rest: (name: string) => string): string {
   const name = plainIdentifier(column);
-  return `to avoid the downtime, try a column change, which is refused if the column does not allow one. Take only the change of this column out of the migration, and add a file with just this line: -- quorate: change=${plainIdentifier(table)}.${name} to ${rest(name)}`;
+  return `to avoid the downtime, try a column change, which is refused if the column does not allow one. Take only the change of this column out of the migration, and add a later file with this line, using the names that apply by then: -- quorate: change=${plainIdentifier(table)}.${name} to ${rest(name)}`;
 }
 
 export const DROP_LATER =
