@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { story, until } from '../../../test/support/migrations/copies.ts';
+import { sql } from '../../common/sql/index.ts';
 import { createClient } from '../client.ts';
 import type { Change } from '../types/index.ts';
 
@@ -57,11 +58,11 @@ test('a live query yields its rows again when they have changed, until its table
     await database.batch(['create table item (x)', 'create table log (x)']);
     const shown: unknown[][] = [];
     const listen = async (): Promise<void> => {
-      const rows = database.live('select x from item where x > ? order by x', [1]);
+      const rows = database.live(sql`select x from item where x > ${1} order by x`);
       for await (const items of rows) shown.push(items.map(({ x }) => x));
     };
     const listening = listen();
-    for (const sql of [
+    for (const write of [
       'insert into item values (2)',
       'insert into item values (1)',
       'insert into log values (1)',
@@ -69,7 +70,7 @@ test('a live query yields its rows again when they have changed, until its table
       'delete from item where x = 2',
     ]) {
       await world.sleep(300);
-      await database.execute(sql);
+      await database.execute(write);
     }
     await world.sleep(300);
     expect(shown).toEqual([[], [2], [2, 3], [3]]);

@@ -49,6 +49,7 @@ import type {
   SchemaEvent,
   SchemaOptions,
   Session,
+  Statement,
 } from '../types/index.ts';
 import { DatabaseEmitter } from './database-emitter.ts';
 import { SessionPosition } from './session-position.ts';
@@ -168,11 +169,12 @@ export class DatabaseHandle extends TransactionalHandle implements Database {
   }
 
   live<R extends object = Row>(
-    sql: string,
-    args?: Args,
+    statement: Statement,
+    args?: Args | readonly unknown[],
     options: CallOptions & Pick<ChangesOptions, 'tables'> = {},
   ): AsyncIterableIterator<R[]> {
-    return this.#changes.live<R>(sql, args, options);
+    // Both are only passed to `execute`, which takes either form of statement, and checks each value.
+    return this.#changes.live<R>(statement as string, args as Args | undefined, options);
   }
 
   async backup(toFile: string, options: BackupOptions = {}): Promise<BackupResult> {
