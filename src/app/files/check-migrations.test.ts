@@ -321,6 +321,8 @@ test('each migration that would wait is reported, and one with a stated kind is 
 
 test.each([
   ['begin;\ncreate table a (x);\ncreate table b (x,);\ncommit', 'syntax error', 3],
+  ['select 1;\nALTER TABLE `user` ALTER COLUMN "age" TO "age" text', "dialect: 'turso'", 2],
+  ['alter table user alter column age type text', 'syntax error', 1],
   ['alter table usr add column x', 'no such table: usr', 1],
   ['select 1;\nalter table user add column age', 'duplicate column name: age', 2],
 ])('what SQLite refuses is an error, with its line: %s', (sql, text, line) => {

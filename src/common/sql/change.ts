@@ -111,6 +111,15 @@ export function namesIn(words: readonly Word[], at: number): string[] {
   return partsIn(words, at).map(([first]) => first?.text ?? '');
 }
 
+/** Whether a statement is libSQL's ALTER TABLE … ALTER COLUMN … TO, which SQLite rejects as a syntax error. */
+export function isLibsqlAlterColumn(words: readonly Word[]): boolean {
+  const { end } = nameAt(words, 2);
+  const column = isAt(words, end + 1, 'column') ? end + 2 : end + 1;
+  return (
+    isAt(words, 0, 'alter', 'table') && isAt(words, end, 'alter') && isAt(words, column + 1, 'to')
+  );
+}
+
 /** https://www.sqlite.org/lang_altertable.html */
 function alteration(words: readonly Word[]): Change {
   const { name: table, schema, written, end } = nameAt(words, 2);

@@ -1,4 +1,4 @@
-import { classify, foldCase, piecesOf, splitStatements } from '../../common/sql/index.ts';
+import { classify, isLibsqlAlterColumn, splitStatements, wordsOf } from '../../common/sql/index.ts';
 import { checkString } from '../better-sqlite3/checked-arguments.ts';
 import { withModes } from '../better-sqlite3/transaction-function.ts';
 import { fileOf, refusal, SyncConnection } from '../bridge/index.ts';
@@ -81,7 +81,9 @@ export class LibsqlDatabase {
       return call();
     } catch (error) {
       const failsAtTo = error instanceof SqliteError && /near "to": syntax/i.test(error.message);
-      throw failsAtTo && statements.some(altersColumn) ? notSupported('alterColumn', error) : error;
+      if (failsAtTo && statements.map(wordsOf).some(isLibsqlAlterColumn))
+        throw notSupported('alterColumn', error);
+      throw error;
     }
   }
 
@@ -156,10 +158,4 @@ export class LibsqlDatabase {
       Object.defineProperty(LibsqlDatabase.prototype, method, member);
     }
   }
-}
-
-/** Whether a statement is ALTER TABLE … ALTER …. */
-function altersColumn(sql: string): boolean {
-  const [first, ...rest] = [...piecesOf(sql)].map(({ text }) => foldCase(text));
-  return first === 'alter' && rest.includes('alter');
 }

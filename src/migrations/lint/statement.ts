@@ -1,5 +1,12 @@
 import { RESERVED_PREFIX, refusalIn } from '../../common/migration-rules/index.ts';
-import { classify, find, isAt, pragmaRefusal, type Word } from '../../common/sql/index.ts';
+import {
+  classify,
+  find,
+  isAt,
+  isLibsqlAlterColumn,
+  pragmaRefusal,
+  type Word,
+} from '../../common/sql/index.ts';
 import type { LintFinding } from './finding.ts';
 
 /** A problem that can be seen in one statement alone. */
@@ -8,14 +15,21 @@ export type Remark = Pick<LintFinding, 'code' | 'level' | 'text' | 'fix'>;
 const CATALOGUES = new Set(['sqlite_schema', 'sqlite_master']);
 
 export function statementRemarks(sql: string, words: readonly Word[]): Remark[] {
-  return [...transactionRemarks(sql, words), ...nameRemarks(words), ...valueRemarks(words)];
+  return [...refusalRemarks(sql, words), ...nameRemarks(words), ...valueRemarks(words)];
 }
 
-function transactionRemarks(sql: string, words: readonly Word[]): Remark[] {
+function refusalRemarks(sql: string, words: readonly Word[]): Remark[] {
   const first = words[0]?.kind === 'word' ? words[0].text : '';
   if (first === 'vacuum') {
     const fix = 'remove the statement, because VACUUM cannot run in a migration';
     return [{ code: 'S5', level: 'error', text: 'VACUUM rewrites the whole database', fix }];
+  }
+  if (isLibsqlAlterColumn(words)) {
+    const text =
+      "ALTER COLUMN … TO exists only in libSQL; drizzle-kit generates it for dialect: 'turso'";
+    const fix =
+      "set dialect: 'sqlite' in drizzle.config.ts, remove the migration with drizzle-kit drop, and generate it again; without Drizzle, rebuild the table";
+    return [{ code: 'T3', level: 'error', text, fix }];
   }
   const { pragma } = classify(sql);
   const refusal = pragma
