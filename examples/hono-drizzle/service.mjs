@@ -4,17 +4,17 @@ import { fileURLToPath } from 'node:url';
 import { serve } from '@hono/node-server';
 import { desc, eq } from 'drizzle-orm';
 import { Hono } from 'hono';
-import { quorateErrorOf, shutDownOnSignal, startNode } from 'quorate';
-import { drizzle, migrate } from 'quorate/drizzle';
+import { migrationsFromFolder, quorateErrorOf, shutDownOnSignal, startNode } from 'quorate';
+import { drizzle } from 'quorate/drizzle';
 import { note } from './tables.mjs';
 
 const { ADDRESS = '127.0.0.1:9001', PEERS, PORT = '8001', DATA = `data/${PORT}` } = process.env;
 
+const migrations = await migrationsFromFolder(fileURLToPath(new URL('drizzle', import.meta.url)));
 const node = await startNode({ dir: DATA, address: ADDRESS, peers: PEERS?.split(',') });
+const database = node.database('notes', { schema: { migrations } });
 await node.ready();
-const db = drizzle({ database: node.database('notes'), schema: { note } });
-// All instances call this when they start; each migration is applied once.
-await migrate(db, { migrationsFolder: fileURLToPath(new URL('drizzle', import.meta.url)) });
+const db = drizzle({ database, schema: { note }, settleOutcomes: true, strictDates: true });
 
 const app = new Hono();
 app.post('/notes', async (context) => {

@@ -1,7 +1,7 @@
 // The node of this instance of the application, and its queries.
 import process from 'node:process';
 import { type Generated, Kysely } from 'kysely';
-import { type QuorateNode, startNode } from 'quorate';
+import { migrationsFromFolder, type QuorateNode, startNode } from 'quorate';
 import { QuorateDialect } from 'quorate/kysely';
 
 interface Tables {
@@ -26,18 +26,13 @@ export function open(): Promise<Instance> {
 
 async function start(): Promise<Instance> {
   const { ADDRESS = '127.0.0.1:9001', PEERS, PORT = '3000', DATA = `data/${PORT}` } = process.env;
+  const migrations = await migrationsFromFolder('migrations');
   const node = await startNode({ dir: DATA, address: ADDRESS, peers: PEERS?.split(',') });
   try {
+    const database = node.database('notes', { schema: { migrations } });
     await node.ready();
-    const dialect = new QuorateDialect({ database: node.database('notes') });
-    const db = new Kysely<Tables>({ dialect });
-    await db.schema
-      .createTable('note')
-      .ifNotExists()
-      .addColumn('id', 'integer', (column) => column.primaryKey())
-      .addColumn('text', 'text', (column) => column.notNull())
-      .execute();
-    return { node, db };
+    const dialect = new QuorateDialect({ database, settleOutcomes: true });
+    return { node, db: new Kysely<Tables>({ dialect }) };
   } catch (error) {
     await node.close();
     throw error;

@@ -22,7 +22,8 @@ const node = await startNode({
   http: { address: env.ADMIN, tokens: [secret('admin.token')] },
   log: (record) => console.log(JSON.stringify(record)),
 });
-const db = drizzle({ database: node.database('notes', { schema: { migrations } }) });
+const database = node.database('notes', { schema: { migrations } });
+const db = drizzle({ database, settleOutcomes: true });
 
 const app = new Hono();
 app.get('/notes', async (c) => c.json(await db.select().from(note).limit(100)));

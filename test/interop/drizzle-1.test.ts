@@ -1,12 +1,13 @@
-import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { afterAll, expect, test } from 'vitest';
+import { Program } from '../process/program.ts';
 import { installPackages } from './packages.ts';
 import { interoperabilityRequired } from './peers.ts';
-import { runCommand } from './processes.ts';
+import { freePort } from './processes.ts';
 
 /* The manual lists Drizzle 1.0 beside the version of the checkout, with which scripts/check/package/pack-check.js runs the sample. */
 
@@ -17,10 +18,17 @@ const installed = await installPackages(root, packages);
 
 afterAll(() => rmSync(root, { recursive: true, force: true }));
 
+const SCHEMA = `import { integer, sqliteTable, text } from 'drizzle-orm/sqlite-core';
+export const item = sqliteTable('item', { id: integer().primaryKey(), name: text().notNull() });`;
+const TABLE = 'create table item (id integer primary key, name text not null);';
+
 /** What the manual says below the sample, and a ROLLBACK that fails as that of a pipelined transaction may. */
 const MORE = `
 const { defineRelations, sql } = await import('drizzle-orm');
-const related = drizzle({ database: node.database('app'), relations: defineRelations({ item }) });
+const { item } = schema;
+await transaction((tx) => tx.insert(item).values({ name: 'desk lamp' }));
+console.log(await db.select().from(item));
+const related = drizzle({ database, relations: defineRelations({ item }) });
 console.log(await related.query.item.findMany());
 console.log(await db.transaction((tx) => tx.get(sql\`select id from item where id = 9\`)));
 console.log(await db.all(sql\`select 7 as length\`), await db.get(sql\`select 7 as length\`));
@@ -51,16 +59,26 @@ test.skipIf(installed.code !== 0 && !interoperabilityRequired)(
     }
     const page = readFileSync(join(checkout, 'docs/integrations/drizzle.md'), 'utf8');
     const sample = /^```ts\n(.*?)^```/ms.exec(page)?.[1] ?? '';
-    const program = sample
-      .replace(/startNode\(\{.*\}\)/, 'startNode({ temporary: true })')
-      .replace('await node.close();', MORE);
+    const program = sample.replace(': typeof db.transaction', '') + MORE;
     writeFileSync(join(root, 'sample.mjs'), program);
+    writeFileSync(join(root, 'package.json'), '{"type":"module"}');
+    writeFileSync(join(root, 'schema.js'), SCHEMA);
+    const migration = join(root, 'drizzle/20261220090000_item');
+    mkdirSync(migration, { recursive: true });
+    writeFileSync(join(migration, 'migration.sql'), TABLE);
+    const env = {
+      ADDRESS: `127.0.0.1:${await freePort()}`,
+      ADMIN: `127.0.0.1:${await freePort()}`,
+    };
     const rows = "[ { id: 1, name: 'desk lamp' } ]\n";
     const hidden = { 0: 8, length: 7 };
     const batch = JSON.stringify([[hidden], hidden, [[7, 8]], { length: 7 }]);
-    expect(await runCommand([process.execPath, join(root, 'sample.mjs')])).toEqual({
+    expect(
+      await new Program([process.execPath, 'sample.mjs'], { cwd: root, env }).finish(),
+    ).toEqual({
       code: 0,
-      output: `${rows}${rows}undefined\n[ { length: 7 } ] { length: 7 }\n${batch}\nTypeError\nunconfirmed reads\nTX_STRAY_WRITE 2\n`,
+      stderr: '',
+      stdout: `${rows}${rows}undefined\n[ { length: 7 } ] { length: 7 }\n${batch}\nTypeError\nunconfirmed reads\nTX_STRAY_WRITE 2\n`,
     });
   },
 );

@@ -23,6 +23,7 @@ const VERSIONS = {
   '@nestjs/core': '12.7.0',
   '@prisma/client': '7.10.1',
   'better-auth': '1.7.30',
+  'drizzle-kit': '0.31.11',
   objection: '4.4.3',
   prisma: '7.10.1',
   'reflect-metadata': '0.2.2',
@@ -95,6 +96,55 @@ const replacedClient = (client, settings, check = LOST_COMMIT) => ({
       await database.close();
       await node.close();
     })();`,
+});
+
+const NOTES = 'CREATE TABLE note (id INTEGER PRIMARY KEY, text TEXT NOT NULL);';
+const NOTE = "const NOTE = { text: 'hello' };";
+const MIGRATION = { 'migrations/0001_note.sql': NOTES };
+
+/** The reader's own files beside the set-up of each ORM. */
+const PROJECTS = {
+  drizzle: {
+    'drizzle/meta/_journal.json':
+      '{"version":"7","dialect":"sqlite","entries":[{"idx":0,"version":"6","when":1,"tag":"0000_note"}]}',
+    'drizzle/0000_note.sql': NOTES,
+    'schema.ts': `import { integer, sqliteTable, text } from 'drizzle-orm/sqlite-core';
+      export const note = sqliteTable('note', { id: integer().primaryKey(), text: text().notNull() });`,
+  },
+  knex: MIGRATION,
+  kysely: {
+    ...MIGRATION,
+    'tables.ts': `import type { Generated } from 'kysely';
+      export interface Tables { note: { id: Generated<number>; text: string } }`,
+  },
+  prisma: {
+    'prisma/schema.prisma': blocks('docs/integrations/prisma.md', 'prisma')[0],
+    'prisma.config.ts': blocks('docs/integrations/prisma.md#generate-the-client', 'ts')[0],
+    // `migrate diff` would write this file, with a program that Prisma fetches from its server.
+    'prisma/migrations/20261220090000_first/migration.sql': NOTES,
+  },
+  sequelize: MIGRATION,
+  typeorm: {
+    ...MIGRATION,
+    'entities.ts': `import { EntitySchema } from 'typeorm';
+      const id = { type: Number, primary: true, generated: true } as const;
+      export const entities = [new EntitySchema({ name: 'Note', columns: { id, text: { type: String } } })];`,
+  },
+};
+
+/** Saves the set-up of an ORM as `db.ts`, which `use` imports to write a `NOTE`. */
+const setUp = (orm, use) => ({
+  file: 'db.ts',
+  files: {
+    ...PROJECTS[orm],
+    'sample.ts': `import { db, node, transaction } from './db.js'; ${NOTE} ${use} await node.close();`,
+  },
+});
+
+/** For a sample that imports the set-up of an ORM. */
+const besideSetUp = (orm, use, files = {}) => ({
+  files: { ...PROJECTS[orm], 'db.ts': blocks(`docs/integrations/${orm}.md`, 'ts')[0], ...files },
+  after: `import { node } from './db.js'; ${NOTE} ${use} await node.close();`,
 });
 
 /**
@@ -243,18 +293,69 @@ const SURROUNDINGS = {
       const [announce, beforeAll, afterAll, onReady] = ['after', 'beforeAll', 'afterAll', 'onReady'].map((name) => () => void done.push(name));`,
     after: 'await db.schema?.ready(); console.log(done);',
   },
-  'drizzle-migrations': {
-    files: {
-      'drizzle/meta/_journal.json':
-        '{"version":"7","dialect":"sqlite","entries":[{"idx":0,"version":"6","when":1,"tag":"0000_item"}]}',
-      'drizzle/0000_item.sql': 'CREATE TABLE item (id INTEGER PRIMARY KEY);',
-    },
-    before: `import { startNode } from 'quorate';
-      import { drizzle } from 'quorate/drizzle';
-      const node = await startNode({ temporary: true });
-      const db = drizzle({ database: node.database('app') });`,
-    after: "await db.run('SELECT id FROM item');",
+  drizzle: {
+    ...setUp(
+      'drizzle',
+      "import { note } from './schema.js'; await transaction((tx) => tx.insert(note).values(NOTE));",
+    ),
+    packages: ['drizzle-orm'],
   },
+  'drizzle-migrations-and-drizzle-kit': {
+    file: 'drizzle.config.ts',
+    files: { 'sample.js': "import './drizzle.config.js';" },
+    packages: ['@libsql/client'],
+  },
+  'drizzle-live-queries': {
+    ...besideSetUp(
+      'drizzle',
+      `const errors: unknown[] = [];
+      console.error = (error) => errors.push(error);
+      const events = (await app.request('/notes')).body?.pipeThrough(new TextDecoderStream()).getReader();
+      await events?.read();
+      await db.insert(note).values(NOTE);
+      if (!(await events?.read())?.value?.includes('hello')) throw new Error('the note is missing');
+      await events?.cancel();
+      await db.$client.query('SELECT 1');
+      if (errors.length > 0) throw errors[0];`,
+    ),
+    before: `import { Hono } from 'hono';
+      import { streamSSE } from 'hono/streaming';
+      import { db } from './db.js';
+      import { note } from './schema.js';
+      const app = new Hono();`,
+  },
+  kysely: setUp(
+    'kysely',
+    "await transaction((trx) => trx.insertInto('note').values(NOTE).execute());",
+  ),
+  'kysely-mikroorm': besideSetUp('kysely', "await orm.em.fork().insert('Note', NOTE);", {
+    'entities.js': `import { defineEntity, p } from '@mikro-orm/sql';
+      export const entities = [defineEntity({ name: 'Note', properties: { id: p.integer().primary(), text: p.string() } })];`,
+  }),
+  'kysely-better-auth': besideSetUp(
+    'kysely',
+    `import { getMigrations } from 'better-auth/db/migration';
+    await node.database('app').executeMultiple(await (await getMigrations(auth.options)).compileMigrations());
+    await auth.api.signUpEmail({ body: { name: 'Ada', email: 'ada@example.com', password: 'a long password' } });`,
+  ),
+  knex: setUp('knex', "await transaction((trx) => trx('note').insert(NOTE));"),
+  'knex-objection': besideSetUp(
+    'knex',
+    `import { transaction } from './db.js';
+    class Note extends Model { static tableName = 'note'; }
+    await transaction((trx) => Note.query(trx).insertAndFetch(NOTE));
+    await db.destroy();`,
+  ),
+  prisma: {
+    ...setUp('prisma', 'await transaction((tx) => tx.note.create({ data: NOTE }));'),
+    packages: ['prisma', '@prisma/client'],
+    command: ['prisma', 'generate'],
+  },
+  sequelize: setUp(
+    'sequelize',
+    "await transaction((transaction) => db.query('select id from note', { transaction }));",
+  ),
+  typeorm: setUp('typeorm', "await transaction((manager) => manager.save('Note', NOTE));"),
   // Programs load these samples with `require`, and ask Knex for SQLite.
   'applications-directus': replacedClient('sqlite3', "{ connection: { filename: 'unused' } }"),
   'applications-n8n': {
@@ -263,16 +364,6 @@ const SURROUNDINGS = {
     packages: ['knex', 'sqlite3'],
   },
   'applications-strapi': replacedClient('better-sqlite3', 'module.exports().connection'),
-  'prisma-2': {
-    packages: ['prisma', '@prisma/client'],
-    files: {
-      'prisma/schema.prisma': blocks('docs/integrations/prisma.md', 'prisma')[0],
-      // `migrate diff` would write this file, with a program that Prisma fetches from its server.
-      'prisma/migrations/20261220090000_first/migration.sql':
-        'CREATE TABLE "User" ("id" INTEGER NOT NULL PRIMARY KEY AUTOINCREMENT, "email" TEXT NOT NULL UNIQUE);',
-    },
-    command: ['prisma', 'generate'],
-  },
   'tokens-connect-with-a-token': {
     files: {
       'cluster.crt': read('testdata/tls/shared.crt'),

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
-import { afterAll, afterEach, expect, it, vi } from 'vitest';
+import { afterAll, afterEach, expect, it, onTestFinished, vi } from 'vitest';
 import { votersAmong } from '../../interop/members.ts';
 import { freePort } from '../../interop/processes.ts';
 import { IS_FULL_RUN } from '../../support/full-run.ts';
@@ -147,16 +147,17 @@ it('three copies with Hono and Drizzle outlive the one that leads', async () => 
   // Before that, the cluster does not survive the loss of a member.
   await votersAmong(addresses.join(), 3);
   await copies[0]?.stop('SIGKILL');
-  // A request that was on its way to the killed leader may fail; one that begins after another leads does not.
-  await expect.poll(async () => (await write(1, 'again')).status, { timeout: 20_000 }).toBe(201);
+  expect((await write(1, 'again')).status).toBe(201);
   const found = (await (await fetch(`${notes(2)}?author=ada`)).json()) as { text: string }[];
-  // Twice, if the answer to the first attempt was lost.
-  expect(new Set(found.map(({ text }) => text))).toEqual(new Set(['again', 'hello']));
+  expect(found.map(({ text }) => text)).toEqual(['again', 'hello']);
 });
 
 it('the notes of the example for Next.js are kept by one node, however often their module is loaded', async () => {
   vi.stubEnv('ADDRESS', await freeAddress());
   vi.stubEnv('DATA', mkdtempSync(join(root, 'data-')));
+  const directory = process.cwd();
+  process.chdir(`${EXAMPLES}/next-kysely`);
+  onTestFinished(() => process.chdir(directory));
   const load = () => import('../../../examples/next-kysely/notes.ts');
   const first = await load();
   await first.addNote('hello');

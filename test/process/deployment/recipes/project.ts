@@ -1,0 +1,93 @@
+import * as fs from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import process from 'node:process';
+import { fileURLToPath } from 'node:url';
+import { build } from 'rolldown';
+import { expect, onTestFinished } from 'vitest';
+import { samples } from '../../../../scripts/check/package/documented-samples.js';
+import { installPackages } from '../../../interop/packages.ts';
+import { freePort } from '../../../interop/processes.ts';
+import { Program } from '../../program.ts';
+
+const CHECKOUT = fileURLToPath(new URL('../../../..', import.meta.url));
+/** Keeps `prisma generate` from contacting Prisma's servers. It does not run this binary. */
+const PRISMA_OFFLINE = { PRISMA_SCHEMA_ENGINE_BINARY: process.execPath, CHECKPOINT_DISABLE: '1' };
+
+/** A reader's directory with samples of the manual as they are printed. It is removed when the test ends. */
+export class Project {
+  readonly directory = fs.mkdtempSync(join(tmpdir(), 'quorate-recipe-'));
+
+  static async with(...names: readonly string[]): Promise<Project> {
+    const project = new Project();
+    onTestFinished(async () => {
+      await Program.killAll();
+      fs.rmSync(project.directory, { recursive: true, force: true });
+    });
+    const chosen = samples().filter(({ name }) => names.includes(name));
+    await project.#install(chosen.flatMap(({ packages }) => packages));
+    project.write('package.json', '{"type":"module"}');
+    for (const { files, command } of chosen) {
+      for (const [path, text] of Object.entries(files)) project.write(path, text);
+      if (command === undefined) continue;
+      expect(await project.run(command, PRISMA_OFFLINE).finish()).toMatchObject({ code: 0 });
+    }
+    return project;
+  }
+
+  /** Links Quorate, and the tools that its adapters load from the checkout. Installs all other packages. */
+  async #install(packages: readonly string[]): Promise<void> {
+    const linked = ['drizzle-orm', 'knex', 'kysely'];
+    const others = packages.filter((each) => !linked.includes(each.split('@')[0]));
+    if (others.length > 0) {
+      const installed = await installPackages(this.directory, ['--ignore-scripts', ...others]);
+      expect(installed).toMatchObject({ code: 0 });
+    }
+    const modules = join(this.directory, 'node_modules');
+    fs.mkdirSync(modules, { recursive: true });
+    fs.symlinkSync(CHECKOUT, join(modules, 'quorate'));
+    for (const name of linked)
+      fs.symlinkSync(join(CHECKOUT, 'node_modules', name), join(modules, name));
+  }
+
+  read(path: string): string {
+    return fs.readFileSync(join(this.directory, path), 'utf8');
+  }
+
+  write(path: string, text: string): void {
+    fs.mkdirSync(dirname(join(this.directory, path)), { recursive: true });
+    fs.writeFileSync(join(this.directory, path), text);
+  }
+
+  /** Starts a program of an installed package. */
+  run([name, ...args]: readonly string[], env: NodeJS.ProcessEnv = {}): Program {
+    const program = join(this.directory, 'node_modules/.bin', name);
+    return new Program([process.execPath, program, ...args], { cwd: this.directory, env });
+  }
+
+  /** Compiles `service.mjs` together with the project's TypeScript, which Node 20 cannot load. */
+  async buildService(): Promise<void> {
+    const input = join(this.directory, 'service.mjs');
+    fs.copyFileSync(new URL('service.mjs', import.meta.url), input);
+    const output = { file: join(this.directory, 'service.js') };
+    await build({ input, output, platform: 'node', external: /^[^./]/ });
+  }
+
+  /** Starts the built service, which prints "takes requests" when it does. */
+  serve(orm: string, env: Variables & { readonly PEERS?: string }): Program {
+    return new Program([process.execPath, 'service.js', orm], { cwd: this.directory, env });
+  }
+}
+
+export type Variables = Readonly<Record<'DATA' | 'ADDRESS' | 'ADMIN' | 'PORT', string>>;
+
+/** Returns the environment variables of one more instance. */
+export async function freeVariables(): Promise<Variables> {
+  const port = await freePort();
+  return {
+    DATA: `data/${port}`,
+    ADDRESS: `127.0.0.1:${await freePort()}`,
+    ADMIN: `127.0.0.1:${await freePort()}`,
+    PORT: `${port}`,
+  };
+}
