@@ -27,6 +27,7 @@ import { Compatibility, type CompatibilityContext } from './compatibility.ts';
 import { keepCounters } from './counters.ts';
 import { forgetJob } from './job.ts';
 import type { SchemaStep } from './judgement/schema-steps.ts';
+import { refuseUndoingLater } from './late-contract.ts';
 import { LostColumns } from './lost-columns.ts';
 import { refuseCopyOfMissingColumn } from './missing-columns.ts';
 import { putRow } from './put-row.ts';
@@ -225,6 +226,9 @@ export class SchemaTransaction {
     const after = isDefining ? readCatalog(store.sql, this.#script?.names) : this.#before;
     compatibility.judge(after, request.change !== undefined);
     const { entry, renames, cautions, step } = compatibility;
+    // Code and the last step of a column change work on the schema that they find.
+    if (entry.kind === 'contract' && this.#script && !changeOfStep(this.context, 'drop'))
+      refuseUndoingLater(this.context, this.#before, after, this.#tracker);
     this.context.onSchemas?.(this.#before, after, this.#lostColumns, this.#tracker);
     this.context.onEffects?.(this.#tracker, cautions);
     compatibility.attempt(() => this.#checkSafety(after, tableNames));

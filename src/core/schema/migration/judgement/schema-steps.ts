@@ -37,7 +37,7 @@ export interface LaterMigration {
   readonly isReleased: boolean;
 }
 
-function keyOf({ type, name }: Subject): string {
+export function keyOf({ type, name }: Subject): string {
   return `${type} ${foldCase(name)}`;
 }
 

@@ -1,0 +1,69 @@
+import { readFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import { expect, test } from 'vitest';
+import { Release, SchemaCluster } from '../../../../test/support/machine/schema-cluster.ts';
+import { useSqlite } from '../../../../test/support/machine/world.ts';
+
+useSqlite(
+  readFileSync(createRequire(import.meta.url).resolve('@sqlite.org/sqlite-wasm/sqlite3.wasm')),
+);
+
+const INIT = {
+  name: '1_init',
+  kind: 'expand',
+  sql: `create table team (id integer primary key);
+    create table user (id integer primary key, email, legacy);
+    create table old (team references team);
+    create view emails as select email from user`,
+} as const;
+const REBUILD = `drop view emails; create table fresh (id integer primary key, email);
+  insert into fresh select id, email from user; drop table user; alter table fresh rename to user`;
+const ADD_PHONE = 'alter table user add phone';
+
+/** Applies `later`, and then a contract. Returns 'done', or the refusal. */
+function contractAfter(later: string, sql: string, isListedFirst = true): unknown {
+  const fix = { name: 'fix', kind: 'expand', sql: later } as const;
+  const contract = { name: 'clean_up', kind: 'contract', sql } as const;
+  const release = new Release(INIT, ...(isListedFirst ? [contract, fix] : [fix, contract]));
+  const cluster = new SchemaCluster();
+  cluster.register('1', release);
+  for (const { name } of [INIT, fix]) expect(cluster.migrate(release, name).code).toBe('done');
+  const schema = (): unknown => cluster.look('select group_concat(sql) from sqlite_schema');
+  const before = schema();
+  const { code, answer } = cluster.migrate(release, contract.name, {
+    mayLoseRows: ['user', 'old', 'audit'],
+  });
+  if (code === 'done') return code;
+  expect(schema()).toBe(before);
+  return answer.message;
+}
+
+const UNDOING = [
+  [ADD_PHONE, REBUILD, 'table user'],
+  [ADD_PHONE, 'drop table user; create table user (id integer primary key, email)', 'table user'],
+  ['create unique index by_email on user (email)', REBUILD, 'index by_email'],
+  ['create table audit (x)', 'drop table if exists audit', 'table audit'],
+  [
+    'drop view emails; create view emails as select email from user where id > 0',
+    'drop view emails; create view emails as select id, email from user',
+    'view emails',
+  ],
+];
+
+test.each(UNDOING)('a contract may not undo "%s", which is listed later', (later, sql, object) => {
+  expect(contractAfter(later, sql)).toContain(`would undo what that has done to ${object}.`);
+});
+
+test.each(UNDOING)('a contract may undo "%s", if that is listed before it', (later, sql) => {
+  expect(contractAfter(later, sql, false)).toBe('done');
+});
+
+test.each([
+  [ADD_PHONE, 'alter table user drop legacy'],
+  ['create index by_email on user (email)', 'alter table user rename email to mail'],
+  ['create table post (author references user)', REBUILD],
+  ['alter table team add name', REBUILD],
+  ['alter table team rename to crew', 'drop table old'],
+])('after "%s", the contract "%s" is applied', (later, sql) => {
+  expect(contractAfter(later, sql)).toBe('done');
+});
