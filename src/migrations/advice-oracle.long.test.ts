@@ -88,8 +88,19 @@ function withNewName(line: string, { rename }: TangledRelease): string {
     );
 }
 
+const MARKED_QTY = '0.75';
 const PAUSE = /counts as breaking/;
 const NOT_COPIED = ['values left out', 'dropped column'];
+/** The changes of the columns for which a column change is advised. One may hide another. */
+const OF_DEFINITIONS = [
+  'other affinity',
+  'default',
+  'no default',
+  'nullable',
+  'not null',
+  'same affinity',
+  'first default',
+];
 /** With another order, `select *` swaps values. */
 const COMPUTED = [
   'required column',
@@ -121,8 +132,12 @@ const REMEDIES: Readonly<Record<string, Remedy>> = {
     ends: /it drops .*, which the older release may use/,
   },
   recreate: {
-    advice: /add (-- quorate: recreate ?= ?[^;]*)/,
-    follow: ({ release, match }) => [file('2_next', `${match[1]}\n${release.sql}`)],
+    advice: /add (-- quorate: recreate ?= ?[^;]*)(; for that, move the renames)?/,
+    follow: ({ seed, release, match: [, directive, movesRenames] }) => {
+      const { sql } = ordinaryMigration(seed).tangled(movesRenames ? ['rename column'] : []);
+      const renames = movesRenames ? [file('3_rename', release.rename)] : [];
+      return [file('2_next', `${directive}\n${sql}`), ...renames];
+    },
     ends: /it drops the trigger|is rebuilt without/,
   },
   'column change': {
@@ -134,7 +149,7 @@ const REMEDIES: Readonly<Record<string, Remedy>> = {
         .replace('TYPE', 'text');
       const [, old = "'1'"] = /VALUE, (.*) = VALUE/.exec(line) ?? [];
       return [
-        ...without('other affinity', 'not null')(it),
+        ...without(...OF_DEFINITIONS)(it),
         ...changeColumns('3_change', line.replace('VALUE', old).replace('VALUE', 'changed')),
       ];
     },
@@ -233,9 +248,10 @@ async function followFindings(world: World, seed: number): Promise<void> {
   const first = file('1_first', generated.first);
   const findings = findingsAbout(first, [file('2_next', release.sql)]);
   if (findings.some(({ level }) => level === 'error')) return;
-  const rows = inPlain([first.sql, release.markedRow, release.sql], rowsOf);
+  const markedRow = release.markedRow.replace(', 1, 1)', `, ${MARKED_QTY}, 1)`);
+  const rows = inPlain([first.sql, markedRow, release.sql], rowsOf);
   if (rows !== undefined) {
-    const keeps = MARKS.every((mark) => hasValue(rows, mark));
+    const keeps = [...MARKS, MARKED_QTY].every((mark) => hasValue(rows, mark));
     const isReported = findings.some(({ code }) => code === 'D2');
     // DROP COLUMN is reported even if another column has the same values.
     const isLost = !keeps || release.sql.includes(' drop column ');

@@ -34,11 +34,12 @@ export function orderRefusal(
   const refusal = (advice: string): QuorateError => new QuorateError(code, `${cause} ${advice}`);
   const last = line.findLast((name) => applied.has(name));
   const harm = harmOf(late, runs);
+  const risks = late.map((name) => riskOf(recorded, name, runs)).join('');
   if (harm !== undefined) {
     return refusal(
-      `Applied after ${last}, ${harm}. Write or generate it again for the schema that this database has, ` +
+      `Applied after ${last}, ${harm}. ${risks}Write or generate it again for the schema that this database has, ` +
         `and list it after ${last}; if another database has applied it, see docs/migrations/hot-fixes.md. ` +
-        `To apply it as it is all the same, check what else it does to the rows, and run ${accept}`,
+        `To apply it as it is all the same, run ${accept}`,
     );
   }
   if (applied.has(first)) {
@@ -50,9 +51,8 @@ export function orderRefusal(
   const names = late.join(', ');
   const isLast = line.every((name) => applied.has(name) || overtaken.has(name));
   const place = isLast ? 'to the end of the list' : `directly behind ${last}`;
-  const risks = late.map((name) => riskOf(recorded, name, runs));
   return refusal(
-    `${risks.join('')}Make sure that ${names} can run after ${last}, without undoing what this database has applied. ` +
+    `${risks}Make sure that ${names} can run after ${last}, without undoing what this database has applied. ` +
       `If no database has applied ${names} yet, move ${late.length === 1 ? 'it' : 'them'} ${place}. ` +
       `Otherwise keep the list, and then run ${accept}`,
   );
@@ -79,7 +79,7 @@ function harmOf(late: readonly string[], [listed, moved]: BothOrders): string | 
   return harms.length === 0 ? undefined : harms.join('; and ');
 }
 
-/** Returns a sentence about what a late migration may lose although `harmOf` has found nothing; '' if it can lose nothing. */
+/** Returns a sentence about what a late migration may lose besides what `harmOf` finds; '' if it can lose nothing. */
 function riskOf(recorded: Migrations, name: string, [listed, moved]: BothOrders): string {
   const overtaking = recorded.swaps.flatMap(([first, second]) => (first === name ? second : []));
   const isKnown = (each: string): boolean =>

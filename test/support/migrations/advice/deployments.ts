@@ -73,7 +73,7 @@ function allRowsOf(table: string, columns: readonly unknown[]): string {
 }
 
 export function hasValue(rows: Rows, value: string): boolean {
-  return Object.values(rows).flat(2).includes(value);
+  return Object.values(rows).flat(2).map(String).includes(value);
 }
 
 export function file(name: string, sql: string, options: StepOptions = {}): SqlStep {
