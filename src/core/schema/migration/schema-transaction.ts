@@ -170,6 +170,8 @@ export function applyBatch(
 export class SchemaTransaction {
   readonly context: MigrationContext;
   readonly #script: SchemaScript | undefined;
+  /** Whether it is a contract with fixed SQL. Code and the last step of a column change work on the schema that they find. */
+  readonly #isWrittenContract: boolean;
   readonly #fingerprint: string;
   readonly #before: Catalog;
   readonly #tracker: TableTracker;
@@ -183,6 +185,10 @@ export class SchemaTransaction {
     const { store, request } = context;
     this.context = context;
     this.#script = script;
+    this.#isWrittenContract =
+      context.entry.kind === 'contract' &&
+      script !== undefined &&
+      changeOfStep(context, 'drop') === undefined;
     runChecks(store.sql, request.before, 'before');
     this.#fingerprint = schemaFingerprint(store.sql);
     const before = readCatalog(store.sql, script?.names);
@@ -226,8 +232,7 @@ export class SchemaTransaction {
     const after = isDefining ? readCatalog(store.sql, this.#script?.names) : this.#before;
     compatibility.judge(after, request.change !== undefined);
     const { entry, renames, cautions, step } = compatibility;
-    // Code and the last step of a column change work on the schema that they find.
-    if (entry.kind === 'contract' && this.#script && !changeOfStep(this.context, 'drop'))
+    if (this.#isWrittenContract)
       refuseUndoingLater(this.context, this.#before, after, this.#tracker);
     this.context.onSchemas?.(this.#before, after, this.#lostColumns, this.#tracker);
     this.context.onEffects?.(this.#tracker, cautions);
