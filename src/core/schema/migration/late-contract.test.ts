@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { Release, SchemaCluster } from '../../../../test/support/machine/schema-cluster.ts';
 import { useSqlite } from '../../../../test/support/machine/world.ts';
 
@@ -21,8 +21,13 @@ const REBUILD = `drop view emails; create table fresh (id integer primary key, e
 const ADD_PHONE = 'alter table user add phone';
 
 /** Applies `later`, and then a contract. Returns 'done', or the refusal. */
-function contractAfter(later: string, sql: string, isListedFirst = true): unknown {
-  const fix = { name: 'fix', kind: 'expand', sql: later } as const;
+function contractAfter(
+  later: string,
+  sql: string,
+  kind: 'expand' | 'breaking',
+  isListedFirst = true,
+): unknown {
+  const fix = { name: 'fix', kind, sql: later } as const;
   const contract = { name: 'clean_up', kind: 'contract', sql } as const;
   const release = new Release(INIT, ...(isListedFirst ? [contract, fix] : [fix, contract]));
   const cluster = new SchemaCluster();
@@ -50,20 +55,38 @@ const UNDOING = [
   ],
 ];
 
-test.each(UNDOING)('a contract may not undo "%s", which is listed later', (later, sql, object) => {
-  expect(contractAfter(later, sql)).toContain(`would undo what that has done to ${object}.`);
+describe.each(['expand', 'breaking'] as const)('after a migration of the kind %s', (kind) => {
+  test.each(UNDOING)(
+    'a contract may not undo "%s", which is listed later',
+    (later, sql, object) => {
+      expect(contractAfter(later, sql, kind)).toContain(
+        `would undo what that has done to ${object}.`,
+      );
+    },
+  );
+
+  test.each(UNDOING)('a contract may undo "%s", if that is listed before it', (later, sql) => {
+    expect(contractAfter(later, sql, kind, false)).toBe('done');
+  });
+
+  test.each([
+    [ADD_PHONE, 'alter table user drop legacy'],
+    ['create index by_email on user (email)', 'alter table user rename email to mail'],
+    ['create table post (author references user)', REBUILD],
+    ['alter table team add name', REBUILD],
+    ['alter table team add old', 'drop table old'],
+    ["update user set email = 'a'", REBUILD],
+    ['alter table team rename to crew', 'drop table old'],
+  ])('after "%s", the contract "%s" is applied', (later, sql) => {
+    expect(contractAfter(later, sql, kind)).toBe('done');
+  });
 });
 
-test.each(UNDOING)('a contract may undo "%s", if that is listed before it', (later, sql) => {
-  expect(contractAfter(later, sql, false)).toBe('done');
-});
-
-test.each([
-  [ADD_PHONE, 'alter table user drop legacy'],
-  ['create index by_email on user (email)', 'alter table user rename email to mail'],
-  ['create table post (author references user)', REBUILD],
-  ['alter table team add name', REBUILD],
-  ['alter table team rename to crew', 'drop table old'],
-])('after "%s", the contract "%s" is applied', (later, sql) => {
-  expect(contractAfter(later, sql)).toBe('done');
+test('if the history does not say what a migration has changed, a contract may replace nothing', () => {
+  const long = `alter table team add name default '${'x'.repeat(70_000)}'`;
+  expect(contractAfter(long, REBUILD, 'breaking')).toContain('may have done to table user.');
+  expect(contractAfter(long, REBUILD, 'breaking', false)).toBe('done');
+  expect(contractAfter(long, 'alter table user drop legacy; drop table old', 'breaking')).toBe(
+    'done',
+  );
 });
