@@ -58,6 +58,14 @@ test.each([
     'update tag set title = 1',
     'the values that 0003_fix may have written to tag.title lost',
   ],
+  ...[
+    'create table fresh (id integer primary key, title); insert into fresh select id, title from tag; drop table tag; alter table fresh rename to tag; alter table tag drop title; alter table tag add title',
+    'create table label as select id, title from tag; drop table tag; alter table label rename title to name; alter table label drop name',
+  ].map((sql) => [
+    sql,
+    'update tag set title = 1',
+    'the values that 0003_fix may have written to tag.title lost',
+  ]),
   [
     'drop table tag; create table tag (id integer primary key, title)',
     "insert into tag values (1, 'a')",

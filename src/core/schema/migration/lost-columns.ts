@@ -1,4 +1,5 @@
 import {
+  changeOf,
   createsFromQuery,
   findOutside,
   firstKeyword,
@@ -22,8 +23,8 @@ type Holder = TrackedTable | string;
 interface Write {
   /** The columns from which it computes the values that it stores. */
   readonly sources: ReadonlyMap<Holder, ReadonlySet<string>>;
-  /** All columns of the tables that it stores values in. */
-  readonly targets: ReadonlyMap<Holder, ReadonlySet<string>>;
+  /** The columns that it may store values in, each with the name that it has by now; undefined = it is dropped. */
+  readonly targets: ReadonlyMap<Holder, Map<string, string | undefined>>;
   readonly inserts: readonly (Holder | undefined)[];
   readonly deletes: readonly (Holder | undefined)[];
 }
@@ -68,6 +69,7 @@ export class LostColumns {
   /** Runs one statement with `execute`, and notes what it copies and deletes. */
   follow(statement: string, execute: () => void): void {
     const keyword = firstKeyword(statement);
+    if (keyword === 'ALTER') this.#followColumn(statement);
     const isQuery = keyword === 'CREATE' && createsFromQuery(statement);
     if (this.#old.size === 0 || !(WRITING.has(keyword) || isQuery)) {
       execute();
@@ -97,6 +99,18 @@ export class LostColumns {
     return columns.flatMap(([column, { written, formula }]) => {
       return formula !== undefined || this.#isKept(table, column, written) ? [] : written;
     });
+  }
+
+  /** Notes that a statement renames or drops a column in which earlier ones may have stored values. */
+  #followColumn(statement: string): void {
+    if (this.#writes.length === 0) return;
+    const change = changeOf(wordsOf(statement));
+    if (change.kind !== 'rename-column' && change.kind !== 'drop-column') return;
+    const holder = this.#tracker.named(change.table) ?? change.table;
+    const to = change.kind === 'rename-column' ? change.to : undefined;
+    for (const columns of this.#writes.flatMap(({ targets }) => targets.get(holder) ?? [])) {
+      for (const [name, current] of columns) if (current === change.column) columns.set(name, to);
+    }
   }
 
   /**
@@ -129,7 +143,10 @@ export class LostColumns {
       if (column !== undefined && !read.has(column)) return false;
       return [...targets].some(([target, columns]) => {
         const name = column !== undefined && columns.has(column) ? column : undefined;
-        return isSafe(target, at) || this.#reaches(target, name, isSafe, at + 1);
+        // Values that get another name go to one of the columns that the statement does not read.
+        const places = name ? [name] : [...columns.keys()].filter((each) => !read.has(each));
+        const isThere = places.every((each) => columns.get(each) !== undefined);
+        return (isThere && isSafe(target, at)) || this.#reaches(target, name, isSafe, at + 1);
       });
     });
   }
@@ -146,13 +163,18 @@ export class LostColumns {
   }
 
   #targetsOf(requests: readonly AuthorizerRequest[]): Write['targets'] {
-    const targets = new Map<Holder, Set<string>>();
+    const targets = new Map<Holder, Map<string, string | undefined>>();
     for (const request of requests) {
-      const { first = '', schema = 'main' } = request;
+      const { action, first = '', second = '', schema = 'main' } = request;
       const table = this.#holderOf(request);
       if (table === undefined) continue;
-      const rows = this.#sql.texts`select name from pragma_table_xinfo(${first}, ${schema})`;
-      targets.set(table, new Set(rows.map(([name]) => foldCase(name))));
+      const names =
+        action === ACTION.UPDATE
+          ? [second]
+          : this.#sql.texts`select name from pragma_table_xinfo(${first}, ${schema})`.flat();
+      const columns = targets.get(table) ?? new Map<string, string | undefined>();
+      for (const name of names.map(foldCase)) columns.set(name, name);
+      targets.set(table, columns);
     }
     return targets;
   }
