@@ -4,7 +4,8 @@ import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { connect } from '../../src/index.ts';
 import { buildRelease, RELEASE_2 } from './earlier-releases.ts';
-import { eventually, freePort, NodeProcess } from './processes.ts';
+import { lead } from './members.ts';
+import { freePort, NodeProcess } from './processes.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'quorate-earlier-vectors-'));
 const nodes: NodeProcess[] = [];
@@ -25,14 +26,6 @@ test('vector indexes of an earlier release keep working during and after an upgr
   };
   await start(0, join(root, 'release/bin/quorate.js'));
   const db = connect({ servers, database: 'app' });
-  const lead = (i: number): Promise<boolean> =>
-    eventually(`${servers[i]} leads`, async () => {
-      const member = (await db.cluster.members()).find(({ address }) => address === servers[i]);
-      if (member?.role !== 'voter') return undefined;
-      if ((await db.cluster.leader())?.id === member.id) return true;
-      await db.cluster.transfer(member.id);
-      return undefined;
-    });
   const nearest = async (index: string): Promise<unknown[]> =>
     (await db.query(`select id from vector_top_k('${index}', '[1,0]', 9)`)).map((row) => row[0]);
   const commented = "create index if not exists l2 on t(libsql_vector_idx(a, 'metric=L2') /* x */)";
@@ -44,7 +37,7 @@ test('vector indexes of an earlier release keep working during and after an upgr
     await start(1);
     await start(2);
 
-    await lead(1);
+    await lead(db, servers[1]);
     await expect(nearest('near')).rejects.toThrow('update or delete the rows where');
     await db.execute('delete from t where a is not null and length(vector32(a)) <> 8');
     await expect(db.execute("insert into t values (2, '[1]', null)")).rejects.toThrow('1 != 2');
@@ -52,12 +45,12 @@ test('vector indexes of an earlier release keep working during and after an upgr
     await expect(db.execute(commented)).rejects.toThrow(`${servers[0]} runs an older version`);
     await db.execute("create index plain on t(libsql_vector_idx(a, 'metric=l2'))");
 
-    await lead(0);
+    await lead(db, servers[0]);
     await db.execute("insert into t values (3, '[0,1]', null)");
     await db.executeMultiple('drop index other; alter table t drop column b');
     expect(await nearest('plain')).toEqual([1, 2, 3]);
 
-    await lead(1);
+    await lead(db, servers[1]);
     await db.execute("insert into t values (4, '[-1,0]')");
     await nodes[0].stop();
     await start(0);

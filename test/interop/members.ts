@@ -54,13 +54,13 @@ export function oneOfEach(addresses: readonly string[], replaced: number): reado
 
 type Leadable = Pick<Cluster, 'members' | 'leader' | 'transfer'>;
 
-/** Makes the member with this address the leader. */
+/** Makes the member with this address the leader, as soon as it is a voter. */
 export async function lead(client: { readonly cluster: Leadable }, address: string): Promise<void> {
-  const { id } = (await client.cluster.members()).find((m) => m.address === address) ?? {};
-  if (id === undefined) throw new Error(`${address} is no member`);
   await eventually(`${address} leads`, async () => {
-    if ((await client.cluster.leader())?.id === id) return true;
-    await client.cluster.transfer(id);
+    const member = (await client.cluster.members()).find((each) => each.address === address);
+    if (member?.role !== 'voter') return undefined;
+    if ((await client.cluster.leader())?.id === member.id) return true;
+    await client.cluster.transfer(member.id);
     return undefined;
   });
 }

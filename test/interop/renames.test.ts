@@ -7,6 +7,7 @@ import * as app from '../../src/index.ts';
 import { IS_FULL_RUN } from '../support/full-run.ts';
 import { buildRelease, RELEASE_2 } from './earlier-releases.ts';
 import { FORMAT_1 } from './log-formats.ts';
+import { lead, votersAmong } from './members.ts';
 import { eventually, freePort, NodeProcess } from './processes.ts';
 
 /* Renames beside the nodes and clients of an earlier version of Quorate, which cannot serve old names. */
@@ -60,17 +61,6 @@ function release(
   return client;
 }
 
-async function lead(client: Client, address: string): Promise<void> {
-  await eventually(`${address} leads`, async () => {
-    const members = await client.cluster.members();
-    if (members.some(({ role }) => role !== 'voter')) return undefined;
-    const { id } = members.find((member) => member.address === address) ?? {};
-    if ((await client.cluster.leader())?.id === id) return true;
-    await client.cluster.transfer(id);
-    return undefined;
-  });
-}
-
 it.runIf(IS_FULL_RUN)(
   'a rename waits until all members serve old names, and a downgraded node refuses the older release',
   async () => {
@@ -80,6 +70,7 @@ it.runIf(IS_FULL_RUN)(
     for (const port of ports.slice(1)) await start(port, ['--join', servers[0]]);
     const old = release(earlier, servers, []);
     await old.schema?.ready();
+    await votersAmong(servers.join(','), 3);
     await lead(old, servers[0]);
     const waits: string[] = [];
     const rename = 'alter table user rename column full_name to name';
@@ -95,6 +86,7 @@ it.runIf(IS_FULL_RUN)(
         async () => waits.some((why) => reason.test(why)) || undefined,
       );
     await waitsWith(/older code would break: upgrade it/);
+    await votersAmong(servers.join(','), 3);
     await lead(old, servers[1]);
     await waitsWith(new RegExp(`cannot keep the old names available on ${servers[0]}`));
     await old.execute("insert into user (full_name) values ('Bob')");

@@ -6,8 +6,8 @@ import { afterAll, expect, test } from 'vitest';
 import { connect, type Database, type RowChange } from '../../dist/index.js';
 import { IS_FULL_RUN } from '../support/full-run.ts';
 import { buildRelease, RELEASE_2 } from './earlier-releases.ts';
-import { votersAmong } from './members.ts';
-import { eventually, freePort, NodeProcess } from './processes.ts';
+import { lead, votersAmong } from './members.ts';
+import { freePort, NodeProcess } from './processes.ts';
 
 /* The earlier release logs changed rows with triggers, this one with the pre-update hook. They share one log. */
 
@@ -54,14 +54,6 @@ test.runIf(IS_FULL_RUN)(
     );
     const [old, db] = [earlier.connect, connect].map((open) => open({ servers, database: 'app' }));
     clients.push(old, db);
-    const lead = async (i: number): Promise<void> => {
-      await eventually(`${servers[i]} leads`, async () => {
-        if ((await db.cluster.leader())?.address === servers[i]) return true;
-        const members = await db.cluster.members();
-        await db.cluster.transfer(members.find(({ address }) => address === servers[i])?.id);
-        return undefined;
-      });
-    };
 
     // The earlier release begins the log.
     await old.executeMultiple(`create table item (id integer primary key, v text unique);
@@ -89,11 +81,11 @@ test.runIf(IS_FULL_RUN)(
 
     await nodes[1].stop();
     await start(1);
-    await lead(1);
+    await lead(db, servers[1]);
     await turn('new', rebuild);
-    await lead(0);
+    await lead(db, servers[0]);
     await turn('old again', 'alter table item add column b default 1');
-    await lead(1);
+    await lead(db, servers[1]);
     await turn('new again', 'alter table item drop column b');
     for (const client of [old, db]) {
       const late = listen(client, after);
@@ -113,7 +105,7 @@ test.runIf(IS_FULL_RUN)(
     await expect.poll(() => resumed).toEqual([`${last}>quiet`]);
 
     // The earlier release deletes entries without tombstones, so those that exist no longer prove anything.
-    await lead(0);
+    await lead(db, servers[0]);
     await overflow(1);
     await expect(db.changes({ rows: ['item'], after: present.index }).next()).rejects.toMatchObject(
       {
