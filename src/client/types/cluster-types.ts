@@ -15,7 +15,7 @@ export interface DatabaseDigest {
 
 /** Reads and changes the cluster's membership, and queries the state of individual nodes. */
 export interface Cluster {
-  /** Creates and revokes access tokens for the HTTP API. */
+  /** Creates and revokes access tokens. */
   readonly tokens: Tokens;
   /**
    * Returns the names of all databases, or those matching a pattern like `'customer-*'`. The list is linearizable,

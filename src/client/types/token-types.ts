@@ -6,7 +6,7 @@ export interface TokenCallOptions {
   readonly timeoutMs?: number | undefined;
 }
 
-/** The permissions of an HTTP access token. */
+/** The permissions of an access token. */
 export interface TokenOptions {
   /** Name of a database, or a pattern such as `'customer-*'`. `'*'` also gives access to metrics and the dashboard. */
   readonly databases: string;
@@ -20,7 +20,7 @@ export interface TokenInfo extends Required<TokenOptions> {
   readonly created: Date;
 }
 
-/** Access tokens for the HTTP API of all nodes, besides those configured at a node's start. Only hashes are stored. */
+/** The access tokens of the cluster, besides those configured at a node's start. Only hashes are stored. */
 export interface Tokens {
   /**
    * Creates a token and returns its secret, which cannot be retrieved again. Throws TOKEN_EXISTS.

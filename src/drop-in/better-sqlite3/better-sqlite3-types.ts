@@ -3,7 +3,7 @@ export interface DatabaseOptions {
   readonly readonly?: boolean | undefined;
   /** Refuses to open a database that is empty. */
   readonly fileMustExist?: boolean | undefined;
-  /** How long a call waits while the cluster has no leader, in ms; at least 2000 are used. Default 5000. */
+  /** How long a call waits while the cluster has no leader, in ms; at least 5000 are used. Default 5000. */
   readonly timeout?: number | undefined;
   /** Called with each statement before it runs. */
   readonly verbose?: ((sql: string) => void) | null | undefined;

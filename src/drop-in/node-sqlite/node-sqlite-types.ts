@@ -24,7 +24,7 @@ export interface DatabaseSyncOptions extends StatementOptions {
   readonly readOnly?: boolean | undefined;
   readonly enableForeignKeyConstraints?: boolean | undefined;
   readonly enableDoubleQuotedStringLiterals?: boolean | undefined;
-  /** How long a call waits while the cluster has no leader, in ms; at least 2000 are used. Default, also for 0: 5000. */
+  /** How long a call waits while the cluster has no leader, in ms; at least 5000 are used. Default, also for 0: 5000. */
   readonly timeout?: number | undefined;
   /** Has no effect, like `defensive`. */
   readonly allowExtension?: boolean | undefined;

@@ -127,7 +127,7 @@ export type KnownErrorCode =
   // `replace` (`--replace`). During a purge, this code means that a client has created the database again: stop that
   // client and repeat the purge.
   | 'DATABASE_EXISTS'
-  // An [HTTP access token](docs/operate/tokens.md#tokens-for-single-databases) with this name already exists, or does not
+  // An [access token](docs/operate/tokens.md#tokens-for-single-databases) with this name already exists, or does not
   // exist. See `quorate token list`.
   | 'TOKEN_EXISTS'
   // @see TOKEN_EXISTS
@@ -391,7 +391,7 @@ export type KnownErrorCode =
   // Synonym of `ABORTED`, reported by `quorate shell` after Ctrl-C.
   | 'INTERRUPTED'
   // The session token is not a valid `session.token`, or it comes from another cluster or from before a recovery. Start
-  // a new session without a token. These codes have nothing to do with HTTP access tokens.
+  // a new session without a token. These codes have nothing to do with access tokens.
   | 'INVALID_TOKEN'
   // @see INVALID_TOKEN
   | 'SESSION_AHEAD'
