@@ -282,9 +282,6 @@ const SURROUNDINGS = {
     after: "await db.query('SELECT id FROM orders');",
   },
   'migrations-in-code-squash-old-migrations': { before: MIGRATIONS },
-  'migrations-in-code-rebuild-a-table': {
-    before: "import { rebuildTable } from 'quorate';",
-  },
   'migrations-in-code-hooks-and-tasks': {
     before: `import { defineMigrations, nodeTask, sqlMigration, startNode } from 'quorate';
       const node = await startNode({ temporary: true });
@@ -375,19 +372,6 @@ const SURROUNDINGS = {
       process.env.SERVERS = node.address;
       process.env.QUORATE_TOKEN = await node.cluster.tokens.add('shop', { databases: 'shop' });`,
     after: 'await node.close();',
-  },
-  'tenants-2': {
-    files: {
-      'cluster.crt': read('testdata/tls/shared.crt'),
-      'cluster.key': read('testdata/tls/shared.key'),
-      'migrations/0001_note.sql': 'CREATE TABLE note (id INTEGER PRIMARY KEY);',
-    },
-    before: `import { startNode } from 'quorate';
-      const [cert, key] = [readFileSync('cluster.crt', 'utf8'), readFileSync('cluster.key', 'utf8')];
-      const node = await startNode({ dir: 'data', address: '127.0.0.1:9001', tls: { cert, key } });`,
-    after: `await template.query('SELECT id FROM note');
-      await template.close();
-      await node.close();`,
   },
   connections: {
     before: `${START}await db.execute('CREATE TABLE parent (id INTEGER PRIMARY KEY, name TEXT)');`,

@@ -2,7 +2,7 @@
 import { slug } from '../slug.js';
 import { describe, describeCall } from './declarations.js';
 import { declarationOf, entryPoints } from './exports.js';
-import { blocks, code, table } from './markdown.js';
+import { blocks, code, firstMentions, table } from './markdown.js';
 import { membersOf } from './signatures.js';
 
 /** The objects whose methods get a heading each, with the names that the manual gives their variables. */
@@ -67,6 +67,7 @@ export function apiPages() {
   const adapters = [...entries].filter(
     ([name, exports]) => name !== 'quorate' && name !== 'quorate/client' && exports.size > 0,
   );
+  const once = firstMentions();
   return {
     'api.md': partsOf('api.md'),
     'api-migrations.md': partsOf('api-migrations.md'),
@@ -75,7 +76,7 @@ export function apiPages() {
     'api-adapters.md': {
       API: blocks(
         adapters.map(([name]) => linkToHeading(name)).join(',\n'),
-        adapters.map(([name, exports]) => adapterSection(scopeOf, name, exports)),
+        adapters.map(([name, exports]) => adapterSection(scopeOf, name, exports, once)),
       ),
     },
   };
@@ -136,7 +137,7 @@ function section(scope, item) {
 }
 
 /** An adapter's other types repeat the interface of another package, which documents them, so they are only named. */
-function adapterSection(scopeOf, entry, exports) {
+function adapterSection(scopeOf, entry, exports, once) {
   const names = [...exports.keys()];
   const values = names.filter((name) => isValue(exports.get(name)));
   const described = [...values, ...names.filter((name) => OPTIONS.test(name))];
@@ -145,7 +146,11 @@ function adapterSection(scopeOf, entry, exports) {
     `## ${entry}`,
     described.map((name) => {
       const declaration = exports.get(name);
-      return [`### ${name}`, describe(scopeOf(declaration), name, declaration.parts)];
+      const scope = scopeOf(declaration);
+      const whole = blocks(describe(scope, name, declaration.parts));
+      const link = once(whole, entry);
+      const shortening = { ...scope, shorten: (text) => once(text, entry) };
+      return [`### ${name}`, link === whole ? describe(shortening, name, declaration.parts) : link];
     }),
     others.length > 0 && `${code(entry)} also exports the types ${others.map(code).join(', ')}.`,
   ];

@@ -1,5 +1,6 @@
 // Describes a declaration in Markdown. A `scope` has the declaration's `file`, and `linkTo(name)`, which returns the
-// address of the section on a type that the file names, if there is one.
+// address of the section on a type that the file names, if there is one. Its optional `shorten(text)` may replace the
+// explanation of a member by a link.
 import { blocks, code, codeBlock, fromComment } from './markdown.js';
 import { membersOf, signature, typeNames, typeText } from './signatures.js';
 import { nodesOfType } from './source.js';
@@ -54,11 +55,11 @@ function memberList(scope, members) {
 }
 
 function memberItem(scope, { node, name, doc, isCall, type }) {
-  const { file } = scope;
+  const { file, shorten = (text) => text } = scope;
   const full = isCall ? signature(file, '', node).replaceAll(/\s+/g, ' ') : typeText(file, type);
   const text = node.optional ? full.replace(/ \| undefined$/, '') : full;
   const head = `**${code(node.optional ? `${name}?` : name)}**: ${linkedType(scope, node, text)}`;
-  const explanation = blocks(description(doc));
+  const explanation = shorten(blocks(description(doc)));
   const nested = nodesOfType('TSTypeLiteral', type)
     .flatMap((literal) => membersOf(file, literal))
     .filter((member) => member.doc.text !== '');

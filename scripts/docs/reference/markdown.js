@@ -1,5 +1,7 @@
 // Writes the Markdown of the reference.
+
 import { posix } from 'node:path';
+import { slug } from '../slug.js';
 
 export const FOLDER = 'docs/reference';
 /** Matches a generated part of a page, with its markers. */
@@ -59,4 +61,18 @@ function outsideCode(text, change) {
     .split(/(``.*?``|`[^`]*`)/)
     .map((part, at) => (at % 2 === 0 ? change(part) : part))
     .join('');
+}
+
+/** A shorter text takes less time to read again than a link takes to follow. */
+const REPEATED_CHARACTERS_MAX = 80;
+
+/** Returns a function that passes on a text in the first section that has it, and gives a link to that section in others. */
+export function firstMentions() {
+  const sections = new Map();
+  return (text, section) => {
+    if (text.length <= REPEATED_CHARACTERS_MAX) return text;
+    if (!sections.has(text)) sections.set(text, section);
+    const first = sections.get(text);
+    return first === section ? text : `See [${code(first)}](#${slug(first)}).`;
+  };
 }
