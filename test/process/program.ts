@@ -1,3 +1,4 @@
+import { AsyncLocalStorage } from 'node:async_hooks';
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import process from 'node:process';
@@ -23,6 +24,9 @@ export interface Finished {
 
 type Print = (text: string) => void;
 
+/** Set within a command that runs in this process. A test's own nodes log to the same console, above all on a busy host. */
+const inCommand = new AsyncLocalStorage<true>();
+
 /**
  * Runs the command line in this process and returns its exit code. `notice` gets the direct writes to standard error,
  * such as "waiting for an answer".
@@ -35,9 +39,14 @@ async function runInProcess(
     target(String(text));
     return true;
   };
+  const { error } = console;
   const spies = [
     vi.spyOn(console, 'log').mockImplementation((text) => print.stdout(`${text}\n`)),
-    vi.spyOn(console, 'error').mockImplementation((text) => print.stderr(`${text}\n`)),
+    vi
+      .spyOn(console, 'error')
+      .mockImplementation((text) =>
+        inCommand.getStore() ? print.stderr(`${text}\n`) : error(text),
+      ),
     vi.spyOn(process.stdout, 'write').mockImplementation(writeTo(print.stdout)),
     vi.spyOn(process.stderr, 'write').mockImplementation(writeTo(print.notice)),
   ];
@@ -47,7 +56,7 @@ async function runInProcess(
     late = setTimeout(() => reject(new Error(`quorate ${args.join(' ')} does not end`)), 60_000);
   });
   try {
-    return await Promise.race([main([...args]), hung]);
+    return await Promise.race([inCommand.run(true, () => main([...args])), hung]);
   } finally {
     clearTimeout(late);
     for (const spy of spies) spy.mockRestore();

@@ -3,7 +3,7 @@ import { type QuorateNode, startNode } from '../../dist/index.js';
 import { freePort } from '../interop/processes.ts';
 
 /** Half of the election timeout is the longest statement without threads, and other tests may use the processors meanwhile. */
-const PATIENT = { threads: false, electionTimeoutMs: 2_000, heartbeatMs: 300 };
+export const PATIENT = { threads: false, electionTimeoutMs: 20_000, heartbeatMs: 300 };
 
 /** A cluster of three nodes in this process, each ready, with its data below `root`. */
 export async function startThreeNodes(

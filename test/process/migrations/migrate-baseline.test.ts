@@ -5,6 +5,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { type Database, type QuorateNode, startNode } from '../../../dist/index.js';
 import { freePort } from '../../interop/processes.ts';
 import { answerOf } from '../program.ts';
+import { PATIENT } from '../three-nodes.ts';
 
 /* A node whose database another tool has migrated, and an operator who takes its history over. */
 
@@ -20,7 +21,7 @@ function migrate(...args: readonly string[]): ReturnType<typeof answerOf> {
 
 beforeAll(async () => {
   const address = `127.0.0.1:${await freePort()}`;
-  node = await startNode({ dir: join(root, '1'), address, threads: false });
+  node = await startNode({ dir: join(root, '1'), address, ...PATIENT });
   await node.ready();
   database = node.database('app');
   await database.executeMultiple(readFileSync(`${FIXTURE}/database.sql`, 'utf8'));

@@ -5,7 +5,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { migrationsFromFolder, restoreCluster, startNode } from '../../../dist/index.js';
 import { freePort } from '../../interop/processes.ts';
 import { Program, quorate, quorateInProcess } from '../program.ts';
-import { startThreeNodes } from '../three-nodes.ts';
+import { PATIENT, startThreeNodes } from '../three-nodes.ts';
 
 /* A developer with an application that has its database inside, and a directory of migrations that changes all the time. */
 
@@ -21,7 +21,7 @@ function write(name: string, text: string): void {
 
 /** Starts the application, runs a statement and stops it; resolves to the rows, or rejects as the start does. */
 async function application(sql: string, at = { dir, address }): Promise<readonly object[]> {
-  const node = await startNode({ ...at, threads: false });
+  const node = await startNode({ ...at, ...PATIENT });
   try {
     const database = node.database('app', {
       schema: { migrations: await migrationsFromFolder(folder) },
@@ -117,7 +117,7 @@ it('whatever redo refuses, its error names a way forward that works', async () =
   );
   write('0002_price.expand.sql', 'alter table item add column price integer');
 
-  const node = await startNode({ ...own, threads: false });
+  const node = await startNode({ ...own, ...PATIENT });
   try {
     const schema = { migrations: await migrationsFromFolder(folder) };
     const database = node.database('app', { schema });
@@ -132,7 +132,7 @@ it('whatever redo refuses, its error names a way forward that works', async () =
 });
 
 it('tests begin with a prepared state instead of all migrations', async () => {
-  const node = await startNode({ dir, address, threads: false });
+  const node = await startNode({ dir, address, ...PATIENT });
   const template = join(root, 'template.sqlite');
   await node.database('app').backup(template);
   await node.close();
@@ -148,7 +148,7 @@ it('a new database for each test gets the schema in one transaction', async () =
     '0003_more.expand.sql',
     'create view titles as select title from item; create trigger t after insert on item begin update item set title = upper(title) where id = new.id; end',
   );
-  const node = await startNode({ dir, address, threads: false });
+  const node = await startNode({ dir, address, ...PATIENT });
   try {
     const migrations = await migrationsFromFolder(folder);
     const template = node.database('template', { schema: { migrations } });
