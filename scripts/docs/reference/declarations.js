@@ -15,8 +15,11 @@ export function description({ text, tags }) {
 
 /** Describes the overloads of a function or a method. */
 export function describeCall(scope, name, parts) {
-  // These overloads only change the type of the rows, which the page says once.
-  const shown = parts.filter(({ node }) => !typeNames(node.params).includes('PlainRows'));
+  // These overloads only change the type of the rows or the form of the statement, which the page says once.
+  const isVariant = (type) => type === 'PlainRows' || type === 'Statement';
+  const shown = parts.filter(
+    ({ node }, at) => at === parts.length - 1 || !typeNames(node.params).some(isVariant),
+  );
   return [
     shown.map(({ node, doc }) => [
       codeBlock('ts', signature(scope.file, name, node)),
