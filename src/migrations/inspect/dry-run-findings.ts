@@ -40,7 +40,8 @@ export function dryRunFindings(report: DryRunReport): LintFinding[] {
   if (report.late === undefined || report.late.length === 0) return findings;
   const contracts = report.migrations.filter(({ kind }) => kind === 'contract');
   const text = `the result depends on whether this contract migration runs before or after the later migrations: ${report.late.slice(0, 4).join('; ')}`;
-  const fix = 'list the migrations that must run before this one in its option `after`';
+  const fix =
+    'write it for the schema that the later migrations leave, because a rebuild drops the columns and indexes that it does not know, and then list those migrations in its option `after`';
   return [...findings, ...contracts.map(({ name }) => finding('O4', 'error', name, text, fix))];
 }
 

@@ -14,6 +14,7 @@ export interface Step {
   readonly name: string;
   readonly kind: MigrationKind;
   readonly sql: string;
+  readonly after?: readonly string[];
 }
 
 /** A backfill, as a migration with the text of its step. */
@@ -46,7 +47,8 @@ export class Release {
   constructor(...steps: Step[]) {
     this.steps = steps;
     const entries = steps.map((step) => {
-      return { name: step.name, kind: step.kind, checksum: checksumOf(step) };
+      const { name, kind, after } = step;
+      return { name, kind, checksum: checksumOf(step), ...(after && { after }) };
     });
     this.program = new Program({ namespace: 'app', entries } satisfies Manifest);
   }

@@ -47,6 +47,24 @@ const UNDOING = [
   [ADD_PHONE, REBUILD, 'table user'],
   [ADD_PHONE, 'drop table user; create table user (id integer primary key, email)', 'table user'],
   ['create unique index by_email on user (email)', REBUILD, 'index by_email'],
+  [ADD_PHONE, REBUILD.replace('rename to user', 'rename to person'), 'table user'],
+  [ADD_PHONE, 'alter table user drop phone; alter table user add phone text', 'table user'],
+  [
+    REBUILD.replace('email)', 'email, legacy text)').replace(
+      'fresh select',
+      'fresh (id, email) select',
+    ),
+    'alter table user drop legacy',
+    'table user',
+  ],
+  ['drop view emails', 'create view if not exists emails as select 1', 'view emails'],
+  ['drop view emails; create view emails as select 1', 'drop view emails', 'view emails'],
+  ['create table if not exists old (x)', 'drop table old', 'table old'],
+  [
+    'drop view emails; create view emails as select 1',
+    'drop view emails; create view emails as select 2; alter table team rename to crew',
+    'view emails',
+  ],
   ['create table audit (x)', 'drop table if exists audit', 'table audit'],
   [
     'drop view emails; create view emails as select email from user where id > 0',
@@ -74,6 +92,8 @@ describe.each(['expand', 'breaking'] as const)('after a migration of the kind %s
     ['create index by_email on user (email)', 'alter table user rename email to mail'],
     ['create table post (author references user)', REBUILD],
     ['alter table team add name', REBUILD],
+    ['create virtual table search using fts5(email)', 'alter table user drop legacy'],
+    ['create view ids as select id from team', 'alter table team rename to crew'],
     ['alter table team add old', 'drop table old'],
     ["update user set email = 'a'", REBUILD],
     ['alter table team rename to crew', 'drop table old'],
@@ -89,4 +109,23 @@ test('if the history does not say what a migration has changed, a contract may r
   expect(contractAfter(long, 'alter table user drop legacy; drop table old', 'breaking')).toBe(
     'done',
   );
+});
+
+test('a contract that is written again and waits for the later migration keeps its column', () => {
+  const sql = REBUILD.replaceAll('id, email', 'id, email, phone').replace(
+    'email)',
+    'email, phone)',
+  );
+  const contract = { name: 'clean_up', kind: 'contract', sql, after: ['fix'] } as const;
+  const fix = {
+    name: 'fix',
+    kind: 'expand',
+    sql: `${ADD_PHONE}; insert into user (phone) values (555)`,
+  } as const;
+  const release = new Release(INIT, contract, fix);
+  const cluster = new SchemaCluster();
+  cluster.register('1', release);
+  for (const { name } of [INIT, fix, contract])
+    expect(cluster.migrate(release, name).code).toBe('done');
+  expect(cluster.look('select phone from user')).toBe(555);
 });

@@ -1,15 +1,26 @@
 import { QuorateError } from '../../../common/base/index.ts';
-import { changeOf, splitStatements, wordsOf } from '../../../common/sql/index.ts';
-import type { Catalog, SchemaObject } from './catalog.ts';
+import { changeOf, isAt, nameAt, splitStatements, wordsOf } from '../../../common/sql/index.ts';
+import { text } from '../../engine/index.ts';
+import { type Catalog, isSameDefinition, type SchemaObject } from './catalog.ts';
 import type { CompatibilityContext } from './compatibility.ts';
 import { keyOf, type SchemaStep } from './judgement/schema-steps.ts';
 import { tableAfter } from './row-counts.ts';
-import type { TableTracker } from './table-tracker.ts';
+import type { NewNames } from './table-tracker.ts';
 
-/** The objects that a migration has defined, by `keyOf`, and for each whether it is new. */
-type Defined = ReadonlyMap<string, boolean>;
+/**
+ * The last thing that a migration does to each object, by `keyOf`, and to each column, by `columnKey`. A table is
+ * 'created' by a rebuild too. An object is 'changed' if that may only follow from the rename of another one.
+ */
+type Effects = ReadonlyMap<string, Effect>;
+type Effect = 'created' | 'altered' | 'changed' | 'dropped';
 
-const CHANGES_ROWS = ['insert', 'update', 'delete'];
+/** A contract that has just run. */
+export interface Contract {
+  readonly statements: readonly string[];
+  readonly before: Catalog;
+  readonly after: Catalog;
+  readonly tableNames: NewNames;
+}
 
 /**
  * Throws MIGRATION_FAILED if a contract has undone a definition of a migration that is listed after it, but was applied first.
@@ -17,69 +28,95 @@ const CHANGES_ROWS = ['insert', 'update', 'delete'];
  */
 export function refuseUndoingLater(
   { store, program, entry }: CompatibilityContext,
-  before: Catalog,
-  after: Catalog,
-  tracker: TableTracker,
+  contract: Contract,
 ): void {
   const awaited = (entry.after ?? []).map((name) => program.ordinal(name) ?? 0);
   const known = Math.max(program.lineBefore(entry), ...awaited);
-  const later = store.sql.texts`select name, x from __quorate_schema_history
-    where ns = ${store.namespace} and version > ${known} and (fp_before <> fp_after or run_id = 'baseline') order by seq`;
-  for (const [name, details] of later) {
-    const defined = definedBy(JSON.parse(details));
-    const undone = before.objects.filter((object) => {
-      const isNew = defined === undefined ? false : defined.get(keyOf(object));
-      return isNew !== undefined && isUndone(object, isNew, after, tracker);
-    });
+  const later = store.sql.rows`select name, x, fp_before = fp_after and run_id <> 'baseline'
+    from __quorate_schema_history where ns = ${store.namespace} and version > ${known} order by seq`;
+  for (const [name, details, keptSchema] of later) {
+    const effects = recordedEffects(JSON.parse(text(details)));
+    if (effects === undefined && keptSchema) continue;
+    const undone = undoneBy(contract, effects);
     if (undone.length === 0) continue;
-    const objects = undone.map(({ type, written }) => `${type} ${written}`).join(', ');
     throw new QuorateError(
       'MIGRATION_FAILED',
-      `${entry.name} is listed before ${name}, which this database has applied first, and would undo what that ${defined ? 'has' : 'may have'} done to ${objects}. ` +
-        `Write or generate it again for the schema that this database has, and list it after ${name}`,
+      `${entry.name} is listed before ${name}, which this database has applied first, and would undo what that ${effects ? 'has' : 'may have'} done to ${undone.join(', ')}. ` +
+        `Write or generate it again for the schema that this database has, and add ${name} to its option \`after\``,
     );
   }
 }
 
-/**
- * Reads a row of the history. It has the definitions only if the migration needed no pause, and the SQL only if that is
- * short. Returns undefined if it has neither, so that the migration may have changed any object.
- */
-function definedBy({ step1, sql }: { step1?: SchemaStep; sql?: string }): Defined | undefined {
-  if (step1 !== undefined)
-    return new Map(Object.entries(step1.changes).map(([key, [old]]) => [key, old === null]));
-  if (sql === undefined) return undefined;
-  const defined = new Map<string, boolean>();
-  const note = (type: string, name: string, isNew: boolean): void => {
-    const key = keyOf({ type, name });
-    if (!defined.has(key)) defined.set(key, isNew);
+/** Returns the objects that lose what the `later` migration has done to them. Without its effects, it may have changed any. */
+function undoneBy(
+  { statements, before, after, tableNames }: Contract,
+  later: Effects | undefined,
+): string[] {
+  const own = effectsOf(statements);
+  const isUndone = (object: SchemaObject): boolean => {
+    const key = keyOf(object);
+    const effect = later === undefined ? 'changed' : later.get(key);
+    const now =
+      object.type === 'table' ? tableAfter(object, after, tableNames) : after.find(object);
+    if (effect === undefined) return false;
+    if (now === undefined) return effect !== 'changed';
+    const old = before.find(object);
+    if (old !== undefined && isSameDefinition(old, now)) return false;
+    if (own.get(key) === 'created') return true;
+    // ALTER TABLE keeps the rest of a table.
+    const columns = [...(before.tables.get(object.name)?.columns.keys() ?? [])];
+    return columns.some((name) => {
+      const column = columnKey(object.name, name);
+      return own.has(column) && (effect === 'created' || later?.get(column) === 'created');
+    });
   };
-  for (const statement of splitStatements(sql)) {
-    const change = changeOf(wordsOf(statement));
-    if (change.kind === 'create-table') note('table', change.table, true);
-    else if (change.kind === 'create-view') note('view', change.name, true);
-    else if (change.kind === 'create-object')
-      note(change.object === 'trigger' ? 'trigger' : 'index', change.name, true);
-    else if (change.kind === 'rename-table') note('table', change.to, false);
-    else if ('table' in change && !CHANGES_ROWS.includes(change.kind))
-      note('table', change.table, false);
-  }
-  return defined;
+  // An object that the contract adds may be one that the later migration has dropped.
+  const added = later === undefined ? [] : after.objects.filter((each) => !before.find(each));
+  return [...before.objects, ...added]
+    .filter((object) => object.storage !== 'shadow' && isUndone(object))
+    .map(({ type, written }) => `${type} ${written}`);
 }
 
-/** Dropping an old object undoes nothing, although a later rename may have changed its definition. */
-function isUndone(
-  object: SchemaObject,
-  isNew: boolean,
-  after: Catalog,
-  tracker: TableTracker,
-): boolean {
-  const isTable = object.type === 'table';
-  const now = isTable ? tableAfter(object, after, tracker.tableNames) : after.find(object);
-  if (now === undefined) return isNew;
-  if (now.definition === object.definition) return false;
-  // ALTER TABLE keeps the rest of a table, and the objects that follow its renames.
-  if (!isTable) return tracker.renames.length === 0;
-  const successor = tracker.successor(object.written);
-  return successor === undefined || successor.replaced !== undefined;
+/** The history has a migration's SQL unless it is very long or a function, and its definitions unless it needed a pause. */
+function recordedEffects({
+  sql,
+  step1,
+}: {
+  sql?: string;
+  step1?: SchemaStep;
+}): Effects | undefined {
+  if (sql === undefined && step1 === undefined) return undefined;
+  const changes = Object.entries(step1?.changes ?? {}).map(([key, [old]]): [string, Effect] => {
+    return [key, old === null ? 'created' : 'changed'];
+  });
+  return new Map([...changes, ...effectsOf(splitStatements(sql ?? ''))]);
+}
+
+/** The statements tell more than the schemas before and after them: IF NOT EXISTS may have had nothing to do. */
+function effectsOf(statements: readonly string[]): Effects {
+  const effects = new Map<string, Effect>();
+  const note = (type: string, name: string, effect: Effect): void => {
+    const key = keyOf({ type, name });
+    if (effect !== 'altered' || !effects.has(key)) effects.set(key, effect);
+  };
+  for (const words of statements.map(wordsOf)) {
+    const change = changeOf(words);
+    if (isAt(words, 0, 'drop')) note(words[1].text, nameAt(words, 2).name, 'dropped');
+    else if (change.kind === 'create-table') note('table', change.table, 'created');
+    else if (change.kind === 'rename-table') note('table', change.to, 'created');
+    else if (change.kind === 'create-view') note('view', change.name, 'created');
+    else if (change.kind === 'create-object')
+      note(change.object === 'trigger' ? 'trigger' : 'index', change.name, 'created');
+    else if (isAt(words, 0, 'alter')) note('table', nameAt(words, 2).name, 'altered');
+    if (change.kind === 'add-column')
+      effects.set(columnKey(change.table, change.column), 'created');
+    if (change.kind === 'rename-column') effects.set(columnKey(change.table, change.to), 'created');
+    if (change.kind === 'drop-column')
+      effects.set(columnKey(change.table, change.column), 'dropped');
+  }
+  return effects;
+}
+
+function columnKey(table: string, column: string): string {
+  return `column ${table}.${column}`;
 }

@@ -232,8 +232,10 @@ export class SchemaTransaction {
     const after = isDefining ? readCatalog(store.sql, this.#script?.names) : this.#before;
     compatibility.judge(after, request.change !== undefined);
     const { entry, renames, cautions, step } = compatibility;
-    if (this.#isWrittenContract)
-      refuseUndoingLater(this.context, this.#before, after, this.#tracker);
+    if (this.#isWrittenContract) {
+      const statements = this.#script?.statements ?? [];
+      refuseUndoingLater(this.context, { statements, before: this.#before, after, tableNames });
+    }
     this.context.onSchemas?.(this.#before, after, this.#lostColumns, this.#tracker);
     this.context.onEffects?.(this.#tracker, cautions);
     compatibility.attempt(() => this.#checkSafety(after, tableNames));
