@@ -35,6 +35,13 @@ export async function askMembers(
     ({ bootstrap }) => bootstrap?.peers ?? [],
   );
   await askAlso([...members.map(({ address }) => address), ...peers]);
+  // A node that is behind, or was removed, has an outdated list.
+  const ofMembers = [...answers.values()].filter(
+    (answer) => answer.kind === 'state' && members.some(({ id }) => id === answer.state.id),
+  );
+  const newest = newestMembers(ofMembers);
+  if (newest.length > 0) members = newest;
+  await askAlso(members.map(({ address }) => address));
   await askAlso(statusReportsOf(answers.values()).flatMap((state) => state.otherClusters ?? []));
   const silent = [...answers].filter(([, { kind }]) => kind === 'none');
   const asked = silent.map(async ([address]) => {

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { answering, MEMBERS, stateOf } from '../../test/support/health/answers.ts';
 import type { NodeStatusReport } from '../client/index.ts';
-import type { Member } from '../common/base/index.ts';
+import { logIndex, type Member } from '../common/base/index.ts';
 import { askMembers } from './ask.ts';
 import { assessCluster } from './health.ts';
 import { foreignAddresses, splitBrainWarning } from './split-brain.ts';
@@ -86,4 +86,21 @@ test('a cluster that a member has found is asked too', async () => {
     async () => undefined,
   );
   expect(assessCluster(asked).summary).toMatch(/^SPLIT BRAIN/);
+});
+
+test('a removed node that is asked alone does not hide the current members', async () => {
+  const members = MEMBERS.slice(0, 2);
+  const states = [
+    stateOf(1n, { members }),
+    stateOf(2n, { members }),
+    stateOf(3n, { commit: logIndex(10), leader: undefined }),
+  ];
+  const status = async (address: string) =>
+    states[MEMBERS.findIndex((each) => each.address === address)];
+  const asked = await askMembers(
+    { status, members: async () => [] },
+    [MEMBERS[2].address],
+    async () => undefined,
+  );
+  expect(asked.members).toEqual(members);
 });
