@@ -1,27 +1,33 @@
 const FAILURES_SHOWN = 5;
 
 /**
- * Sends requests at a constant rate, whether or not earlier ones were answered. Each goes to the next instance that is up, has a deadline,
- * and is never retried. A response with the wrong content also counts as a failure.
+ * Sends requests at a constant rate, whether or not earlier ones were answered, unless `visitorsMax` users are waiting. Each
+ * goes to the next instance that is up, has a deadline, and is never retried. A response with the wrong content also counts
+ * as a failure.
  */
 export class Load {
   requests = 0;
   failed = 0;
   slowestMs = 0;
-  /** @type {string[]} */
-  failures = [];
   #instances;
   #deadlineMs;
+  #onFailure;
   #timer;
   #turn = 0;
   #users = [];
   #running = new Set();
 
   /** @param {import('./instance.mjs').Instance[]} instances */
-  constructor(instances, { perSecond, deadlineMs }) {
+  constructor(
+    instances,
+    { perSecond, deadlineMs, visitorsMax = Number.POSITIVE_INFINITY },
+    onFailure,
+  ) {
     this.#instances = instances;
     this.#deadlineMs = deadlineMs;
+    this.#onFailure = onFailure;
     this.#timer = setInterval(() => {
+      if (this.#running.size >= visitorsMax) return;
       const one = this.#visit().finally(() => this.#running.delete(one));
       this.#running.add(one);
     }, 1000 / perSecond);
@@ -93,7 +99,7 @@ export class Load {
       this.failed++;
       const cause = error.cause === undefined ? '' : ` (${error.cause.message})`;
       const told = `${method} ${path} at ${instance?.name} (${instance?.release}): ${error.message}${cause}`;
-      if (this.failures.length < FAILURES_SHOWN) this.failures.push(told);
+      if (this.failed <= FAILURES_SHOWN) this.#onFailure(told);
       return undefined;
     } finally {
       if (instance !== undefined) instance.openRequests--;

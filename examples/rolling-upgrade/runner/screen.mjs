@@ -14,7 +14,7 @@ export class Screen {
   /** @param {{ instances: import('./instance.mjs').Instance[], load: import('./load.mjs').Load | undefined }} stage */
   constructor(stage) {
     this.#stage = stage;
-    this.#timer = setInterval(() => void this.#look(), EVERY_MS);
+    this.#lookLater();
   }
 
   /** Prints a permanent line above the table. */
@@ -25,17 +25,20 @@ export class Screen {
 
   stop() {
     this.#stopped = true;
-    clearInterval(this.#timer);
+    clearTimeout(this.#timer);
     this.#clear();
+  }
+
+  /** Waits between two looks, so that they do not pile up on a slow instance. */
+  #lookLater() {
+    this.#timer = setTimeout(() => void this.#look(), EVERY_MS);
   }
 
   async #look() {
     const instance = this.#stage.instances.find(({ up }) => up);
     if (instance !== undefined) {
       try {
-        const response = await fetch(`${instance.url}/schema`, {
-          signal: AbortSignal.timeout(400),
-        });
+        const response = await fetch(`${instance.url}/schema`);
         if (response.ok) [this.#schema] = await response.json();
       } catch {
         // The table shows what was last known; the load counts what fails.
@@ -45,6 +48,7 @@ export class Screen {
     this.#looks++;
     if (process.stdout.isTTY) this.#draw(this.#rows());
     else if (this.#looks % 2 === 0) console.log(this.#line());
+    this.#lookLater();
   }
 
   #rows() {

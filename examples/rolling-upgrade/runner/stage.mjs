@@ -93,11 +93,13 @@ export class Stage {
     }
     await Promise.all(this.instances.map((instance) => instance.start('v1')));
     this.say('three instances of v1 serve; the load begins');
-    // In a test on a busy machine, only wrong and refused responses count as failures, not slow ones.
+    // A test may get a tenth of the CPU time. So its load must not pile up, and only a wrong, refused or hanging response fails.
     const rate = this.short
-      ? { perSecond: 15, deadlineMs: 10_000 }
+      ? { perSecond: 8, deadlineMs: 60_000, visitorsMax: 2 }
       : { perSecond: 25, deadlineMs: 1000 };
-    this.load = new Load(this.instances, rate);
+    this.load = new Load(this.instances, rate, (failure) =>
+      this.screen.say(`  FAILED: ${failure}`),
+    );
     await this.pause(4);
   }
 
@@ -105,11 +107,10 @@ export class Stage {
     await this.pause(2);
     await this.load?.stop();
     this.screen.stop();
-    const { requests = 0, failed = 0, slowestMs = 0, failures = [] } = this.load ?? {};
+    const { requests = 0, failed = 0, slowestMs = 0 } = this.load ?? {};
     console.log(
       `\n${requests} requests, ${failed} failed, the slowest took ${Math.round(slowestMs)} ms`,
     );
-    for (const failure of failures) console.log(`  ${failure}`);
     if (failed > 0) process.exitCode = 1;
   }
 
