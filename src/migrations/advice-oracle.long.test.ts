@@ -6,6 +6,7 @@ import {
   followRepair,
   followRestart,
 } from '../../test/support/migrations/advice/commands.ts';
+import { followContract } from '../../test/support/migrations/advice/contracts.ts';
 import {
   count,
   Deployments,
@@ -331,7 +332,14 @@ async function followTripwire(world: World, seed: number): Promise<void> {
   expect(mayLoseRows).toEqual(expect.arrayContaining(shrunk));
 }
 
-const ALWAYS = [followFindings, followVacuum, followTripwire, followMerge, followOverlap];
+const ALWAYS = [
+  followFindings,
+  followVacuum,
+  followTripwire,
+  followMerge,
+  followOverlap,
+  followContract,
+];
 /** These depend little on the release, so each seed follows one of them. */
 const COMMANDS = [followRepair, followHolds, followFence, followRestart, followFence];
 
@@ -360,7 +368,14 @@ test(
     }
     if (process.env.ADVISED_RELEASES !== undefined) console.log(followed);
     expect(faults.join('\n')).toBe('');
-    const edits = ['kind=expand', 'copy the column', 'move'];
+    const edits = [
+      'kind=expand',
+      'copy the column',
+      'move',
+      'O4',
+      'write a late contract again',
+      'generate again',
+    ];
     const commands = ['baseline', 'accept-order', 'rerecord', 'repair', 'release'];
     expect(Object.keys(followed)).toEqual(expect.arrayContaining([...edits, ...commands]));
   },

@@ -38,11 +38,16 @@ const FIXES = {
 export function dryRunFindings(report: DryRunReport): LintFinding[] {
   const findings = report.migrations.flatMap(findingsOf);
   if (report.late === undefined || report.late.length === 0) return findings;
-  const contracts = report.migrations.filter(({ kind }) => kind === 'contract');
   const text = `the result depends on whether this contract migration runs before or after the later migrations: ${report.late.slice(0, 4).join('; ')}`;
-  const fix =
-    'write it for the schema that the later migrations leave, because a rebuild drops the columns and indexes that it does not know, and then list those migrations in its option `after`';
-  return [...findings, ...contracts.map(({ name }) => finding('O4', 'error', name, text, fix))];
+  const ofOrder = report.migrations.flatMap(({ name, kind }, at) => {
+    const later = report.migrations
+      .slice(at)
+      .flatMap((each) => (each.kind === 'contract' ? [] : each.name));
+    if (kind !== 'contract' || later.length === 0) return [];
+    const fix = `write it for the schema that the later migrations leave, because a rebuild drops the columns and indexes that it does not know, and then list ${later.join(', ')} in its option \`after\``;
+    return finding('O4', 'error', name, text, fix);
+  });
+  return [...findings, ...ofOrder];
 }
 
 const ACCEPT =

@@ -1,9 +1,16 @@
 import { QuorateError } from '../../../common/base/index.ts';
-import { changeOf, isAt, nameAt, splitStatements, wordsOf } from '../../../common/sql/index.ts';
-import { text } from '../../engine/index.ts';
+import {
+  changeOf,
+  foldCase,
+  isAt,
+  nameAt,
+  splitStatements,
+  wordsOf,
+} from '../../../common/sql/index.ts';
 import { type Catalog, isSameDefinition, type SchemaObject } from './catalog.ts';
 import type { CompatibilityContext } from './compatibility.ts';
-import { keyOf, type SchemaStep } from './judgement/schema-steps.ts';
+import { keyOf, type LaterMigration, laterMigrations } from './judgement/schema-steps.ts';
+import type { LostColumns } from './lost-columns.ts';
 import { tableAfter } from './row-counts.ts';
 import type { NewNames } from './table-tracker.ts';
 
@@ -16,43 +23,51 @@ type Effect = 'created' | 'altered' | 'changed' | 'dropped';
 
 /** A contract that has just run. */
 export interface Contract {
+  readonly name: string;
   readonly statements: readonly string[];
   readonly before: Catalog;
   readonly after: Catalog;
   readonly tableNames: NewNames;
+  readonly lostColumns: LostColumns;
+}
+
+/** Returns the applied migrations that a contract was written without: they are listed after it, and it does not wait for them. */
+export function migrationsOvertaking({
+  store,
+  program,
+  entry,
+}: CompatibilityContext): LaterMigration[] {
+  const awaited = (entry.after ?? []).map((name) => program.ordinal(name) ?? 0);
+  const known = Math.max(program.lineBefore(entry), ...awaited);
+  return laterMigrations(store.sql, new Map([[store.namespace, known]]));
 }
 
 /**
- * Throws MIGRATION_FAILED if a contract has undone a definition of a migration that is listed after it, but was applied first.
- * The contract was written without that migration, so its rebuild of a table would drop their columns and indexes.
+ * Throws MIGRATION_FAILED if a contract has undone a definition of an overtaking migration, or has lost the values of one of
+ * its columns. A rebuild of a table drops the columns and indexes that it does not know.
  */
-export function refuseUndoingLater(
-  { store, program, entry }: CompatibilityContext,
-  contract: Contract,
-): void {
-  const awaited = (entry.after ?? []).map((name) => program.ordinal(name) ?? 0);
-  const known = Math.max(program.lineBefore(entry), ...awaited);
-  const later = store.sql.rows`select name, x, fp_before = fp_after and run_id <> 'baseline'
-    from __quorate_schema_history where ns = ${store.namespace} and version > ${known} order by seq`;
-  for (const [name, details, keptSchema] of later) {
-    const effects = recordedEffects(JSON.parse(text(details)));
-    if (effects === undefined && keptSchema) continue;
-    const undone = undoneBy(contract, effects);
+export function refuseUndoing(overtaking: readonly LaterMigration[], contract: Contract): void {
+  if (overtaking.length === 0) return;
+  const own = effectsOf(contract.statements);
+  for (const migration of overtaking) {
+    const effects = recordedEffects(migration);
+    if (effects === undefined && migration.keptSchema) continue;
+    const undone = undoneBy(contract, own, effects);
     if (undone.length === 0) continue;
     throw new QuorateError(
       'MIGRATION_FAILED',
-      `${entry.name} is listed before ${name}, which this database has applied first, and would undo what that ${effects ? 'has' : 'may have'} done to ${undone.join(', ')}. ` +
-        `Write or generate it again for the schema that this database has, and add ${name} to its option \`after\``,
+      `${contract.name} is listed before ${migration.name}, which this database has applied first, and would undo what that ${effects ? 'has' : 'may have'} done to ${undone.join(', ')}. ` +
+        `Write or generate it again for the schema that this database has, and add ${migration.name} to its option \`after\``,
     );
   }
 }
 
 /** Returns the objects that lose what the `later` migration has done to them. Without its effects, it may have changed any. */
 function undoneBy(
-  { statements, before, after, tableNames }: Contract,
+  { before, after, tableNames, lostColumns }: Contract,
+  own: Effects,
   later: Effects | undefined,
 ): string[] {
-  const own = effectsOf(statements);
   const isUndone = (object: SchemaObject): boolean => {
     const key = keyOf(object);
     const effect = later === undefined ? 'changed' : later.get(key);
@@ -61,13 +76,15 @@ function undoneBy(
     if (effect === undefined) return false;
     if (now === undefined) return effect !== 'changed';
     const old = before.find(object);
-    if (old !== undefined && isSameDefinition(old, now)) return false;
-    if (own.get(key) === 'created') return true;
-    // ALTER TABLE keeps the rest of a table.
+    const isRedefined = old === undefined || !isSameDefinition(old, now);
+    if (isRedefined && own.get(key) === 'created') return true;
+    // ALTER TABLE keeps the rest of a table, and so does a statement that rewrites its rows.
     const columns = [...(before.tables.get(object.name)?.columns.keys() ?? [])];
+    const lost = lostColumns.of(object.name).map(foldCase);
     return columns.some((name) => {
       const column = columnKey(object.name, name);
-      return own.has(column) && (effect === 'created' || later?.get(column) === 'created');
+      const isChanged = own.has(column) || lost.includes(name);
+      return isChanged && (effect === 'created' || later?.get(column) === 'created');
     });
   };
   // An object that the contract adds may be one that the later migration has dropped.
@@ -77,16 +94,10 @@ function undoneBy(
     .map(({ type, written }) => `${type} ${written}`);
 }
 
-/** The history has a migration's SQL unless it is very long or a function, and its definitions unless it needed a pause. */
-function recordedEffects({
-  sql,
-  step1,
-}: {
-  sql?: string;
-  step1?: SchemaStep;
-}): Effects | undefined {
-  if (sql === undefined && step1 === undefined) return undefined;
-  const changes = Object.entries(step1?.changes ?? {}).map(([key, [old]]): [string, Effect] => {
+/** Returns undefined if the history has neither the migration's SQL nor its definitions. */
+function recordedEffects({ sql, step }: LaterMigration): Effects | undefined {
+  if (sql === undefined && step === undefined) return undefined;
+  const changes = Object.entries(step?.changes ?? {}).map(([key, [old]]): [string, Effect] => {
     return [key, old === null ? 'created' : 'changed'];
   });
   return new Map([...changes, ...effectsOf(splitStatements(sql ?? ''))]);

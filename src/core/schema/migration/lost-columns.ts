@@ -1,5 +1,4 @@
 import {
-  changeOf,
   createsFromQuery,
   findOutside,
   firstKeyword,
@@ -69,7 +68,10 @@ export class LostColumns {
   /** Runs one statement with `execute`, and notes what it copies and deletes. */
   follow(statement: string, execute: () => void): void {
     const keyword = firstKeyword(statement);
-    if (keyword === 'ALTER') this.#followColumn(statement);
+    if (keyword === 'ALTER') {
+      this.#followColumns(execute);
+      return;
+    }
     const isQuery = keyword === 'CREATE' && createsFromQuery(statement);
     if (this.#old.size === 0 || !(WRITING.has(keyword) || isQuery)) {
       execute();
@@ -101,16 +103,29 @@ export class LostColumns {
     });
   }
 
-  /** Notes that a statement renames or drops a column in which earlier ones may have stored values. */
-  #followColumn(statement: string): void {
-    if (this.#writes.length === 0) return;
-    const change = changeOf(wordsOf(statement));
-    if (change.kind !== 'rename-column' && change.kind !== 'drop-column') return;
-    const holder = this.#tracker.named(change.table) ?? change.table;
-    const to = change.kind === 'rename-column' ? change.to : undefined;
-    for (const columns of this.#writes.flatMap(({ targets }) => targets.get(holder) ?? [])) {
-      for (const [name, current] of columns) if (current === change.column) columns.set(name, to);
+  /** Runs an ALTER TABLE, which may rename or drop a column in which earlier statements have stored values. */
+  #followColumns(execute: () => void): void {
+    const filled = new Set(this.#writes.flatMap(({ targets }) => [...targets.keys()]));
+    const before = new Map([...filled].map((holder) => [holder, this.#columnsOf(holder)]));
+    execute();
+    for (const [holder, then] of before) {
+      const now = this.#columnsOf(holder);
+      const gone = then.findIndex((name) => !now.includes(name));
+      if (gone < 0) continue;
+      const to = now.length === then.length ? now[gone] : undefined;
+      for (const columns of this.#writes.flatMap(({ targets }) => targets.get(holder) ?? [])) {
+        for (const [name, current] of columns) if (current === then[gone]) columns.set(name, to);
+      }
     }
+  }
+
+  /** Returns the folded names of the columns; none if the table is dropped. */
+  #columnsOf(holder: Holder): string[] {
+    const [name, schema] = typeof holder === 'string' ? [holder, 'temp'] : [holder.name, 'main'];
+    if (schema === 'main' && this.#tracker.named(name) !== holder) return [];
+    return this.#sql.texts`select name from pragma_table_xinfo(${name}, ${schema})`
+      .flat()
+      .map(foldCase);
   }
 
   /**
@@ -165,15 +180,14 @@ export class LostColumns {
   #targetsOf(requests: readonly AuthorizerRequest[]): Write['targets'] {
     const targets = new Map<Holder, Map<string, string | undefined>>();
     for (const request of requests) {
-      const { action, first = '', second = '', schema = 'main' } = request;
       const table = this.#holderOf(request);
       if (table === undefined) continue;
       const names =
-        action === ACTION.UPDATE
-          ? [second]
-          : this.#sql.texts`select name from pragma_table_xinfo(${first}, ${schema})`.flat();
+        request.action === ACTION.UPDATE
+          ? [foldCase(request.second ?? '')]
+          : this.#columnsOf(table);
       const columns = targets.get(table) ?? new Map<string, string | undefined>();
-      for (const name of names.map(foldCase)) columns.set(name, name);
+      for (const name of names) columns.set(name, name);
       targets.set(table, columns);
     }
     return targets;

@@ -26,8 +26,8 @@ import {
 import { Compatibility, type CompatibilityContext } from './compatibility.ts';
 import { keepCounters } from './counters.ts';
 import { forgetJob } from './job.ts';
-import type { SchemaStep } from './judgement/schema-steps.ts';
-import { refuseUndoingLater } from './late-contract.ts';
+import type { LaterMigration, SchemaStep } from './judgement/schema-steps.ts';
+import { migrationsOvertaking, refuseUndoing } from './late-contract.ts';
 import { LostColumns } from './lost-columns.ts';
 import { refuseCopyOfMissingColumn } from './missing-columns.ts';
 import { putRow } from './put-row.ts';
@@ -170,8 +170,8 @@ export function applyBatch(
 export class SchemaTransaction {
   readonly context: MigrationContext;
   readonly #script: SchemaScript | undefined;
-  /** Whether it is a contract with fixed SQL. Code and the last step of a column change work on the schema that they find. */
-  readonly #isWrittenContract: boolean;
+  /** The migrations whose work it must not undo. Only a contract has any. */
+  readonly #overtaking: readonly LaterMigration[];
   readonly #fingerprint: string;
   readonly #before: Catalog;
   readonly #tracker: TableTracker;
@@ -185,10 +185,12 @@ export class SchemaTransaction {
     const { store, request } = context;
     this.context = context;
     this.#script = script;
-    this.#isWrittenContract =
+    // Code and the last step of a column change work on the schema that they find.
+    const isWrittenContract =
       context.entry.kind === 'contract' &&
       script !== undefined &&
       changeOfStep(context, 'drop') === undefined;
+    this.#overtaking = isWrittenContract ? migrationsOvertaking(context) : [];
     runChecks(store.sql, request.before, 'before');
     this.#fingerprint = schemaFingerprint(store.sql);
     const before = readCatalog(store.sql, script?.names);
@@ -205,7 +207,8 @@ export class SchemaTransaction {
     );
     this.#keepCounters = keepCounters(store.sql, before);
     this.#compatibility = new Compatibility(context, script, before, this.#tracker);
-    const watched = context.followsColumns && script ? script.names : nothing;
+    const followsColumns = context.followsColumns || this.#overtaking.length > 0;
+    const watched = followsColumns && script ? script.names : nothing;
     this.#lostColumns = new LostColumns(store.sql, before, this.#tracker, watched);
   }
 
@@ -232,10 +235,14 @@ export class SchemaTransaction {
     const after = isDefining ? readCatalog(store.sql, this.#script?.names) : this.#before;
     compatibility.judge(after, request.change !== undefined);
     const { entry, renames, cautions, step } = compatibility;
-    if (this.#isWrittenContract) {
-      const statements = this.#script?.statements ?? [];
-      refuseUndoingLater(this.context, { statements, before: this.#before, after, tableNames });
-    }
+    refuseUndoing(this.#overtaking, {
+      name: entry.name,
+      statements: this.#script?.statements ?? [],
+      before: this.#before,
+      after,
+      tableNames,
+      lostColumns: this.#lostColumns,
+    });
     this.context.onSchemas?.(this.#before, after, this.#lostColumns, this.#tracker);
     this.context.onEffects?.(this.#tracker, cautions);
     compatibility.attempt(() => this.#checkSafety(after, tableNames));

@@ -42,6 +42,18 @@ export async function followAcceptance(app: Deployments, message: string): Promi
   count('accept-order');
 }
 
+export function rerecord(
+  app: Deployments,
+  entries: readonly Step[],
+  message: string,
+): Promise<void> {
+  const [name] = suggested(message, 'rerecord');
+  return app.operate(
+    'rerecord',
+    `${name}=${defineMigrations({ entries }).program.entry(name)?.checksum}`,
+  );
+}
+
 function applied(world: World, { events }: Copy, migration: string): Promise<void> {
   return until(world, `the commit of ${migration}`, () =>
     events.some((event) => event.kind === 'committed' && event.name === migration),
@@ -69,13 +81,11 @@ export async function followEdit(
     await followAcceptance(app, message);
     ({ message } = must(await app.run(entries)));
   }
-  const [name] = suggested(message, 'rerecord');
-  const value = `${name}=${defineMigrations({ entries }).program.entry(name)?.checksum}`;
-  const refusal = await app.operate('rerecord', value).catch((error: QuorateError) => error);
+  const refusal = await rerecord(app, entries, message).catch((error: QuorateError) => error);
   expect(refusal !== undefined, 'names the instances that it locks out').toBe(seed % 2 !== 0);
   if (refusal) {
     for (const id of suggested(refusal.message, 'exclude')) await app.operate('exclude', id);
-    await app.operate('rerecord', value);
+    await rerecord(app, entries, message);
   }
   expect(await app.run(entries), 'after rerecord').toBeUndefined();
   expect(await app.contents()).toEqual(before);

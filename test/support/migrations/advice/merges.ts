@@ -14,8 +14,9 @@ import {
   hasValue,
   inPlain,
 } from './deployments.ts';
+import { regenerate } from './regenerate.ts';
 
-/* Follows the remedies of MIGRATION_OUT_OF_ORDER: moving the late file, and accepting the order. */
+/* Follows the remedies of MIGRATION_OUT_OF_ORDER: moving the late file, generating it again, and accepting the order. */
 
 export function followMerge(world: World, seed: number): Promise<void> {
   const generated = ordinaryMigration(seed);
@@ -58,10 +59,16 @@ async function merge(
   if (refusal?.code !== 'MIGRATION_OUT_OF_ORDER') return;
   const { message } = refusal;
   const after = `after "${message}" with ${JSON.stringify([hotFix.sql, feature.sql])}`;
-  const isMove = message.includes('move it to the end');
-  if (isMove) count('move');
+  const again =
+    seed % 3 === 0 && message.includes('generate it again')
+      ? regenerate(first.sql, branches)
+      : undefined;
+  const isMove = again !== undefined || message.includes('move it to the end');
+  if (isMove) count(again === undefined ? 'move' : 'generate again');
   else await followAcceptance(production, message);
-  const entries = isMove ? [first, hotFix, { ...feature, name: '4_feature' }] : merged;
+  const entries = isMove
+    ? [first, hotFix, file('4_feature', again ?? feature.sql, { mayLoseRows: true })]
+    : merged;
   const error = await production.run(entries);
   expect(error?.code ?? '', after).not.toMatch(/OUT_OF_ORDER|DIVERGED/);
 
@@ -74,7 +81,9 @@ async function merge(
   expect(isMove ? undone : unnamed, `lost ${after}`).toEqual([]);
   if (error !== undefined) return;
 
-  const [original, ...ofBranches] = [[], [hotFix.sql], [feature.sql]].map(
+  // A feature that is generated again gives the result of the listed order.
+  const kept = again === undefined ? [[hotFix.sql], [feature.sql]] : [[feature.sql, hotFix.sql]];
+  const [original, ...ofBranches] = [[], ...kept].map(
     (more): Definitions => inPlain([first.sql, ...more], definitionsOf) ?? {},
   );
   const result = await production.definitions();

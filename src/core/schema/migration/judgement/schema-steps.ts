@@ -35,6 +35,10 @@ export interface LaterMigration {
   readonly step: SchemaStep | undefined;
   /** Whether an operator has allowed it to break statements. */
   readonly isReleased: boolean;
+  /** Its statements; undefined if they are very long, or it is a function. */
+  readonly sql?: string | undefined;
+  /** Whether the history shows that it has left the schema as it was. A baseline shows nothing. */
+  readonly keptSchema?: boolean;
 }
 
 export function keyOf({ type, name }: Subject): string {
@@ -79,20 +83,23 @@ export function laterMigrations(
   knows: ReadonlyMap<string, number>,
 ): LaterMigration[] {
   const rows = [...knows].flatMap(([namespace, known]) => {
-    return sql.rows`select seq, ns, name, version, x from __quorate_schema_history where ns = ${namespace} and version > ${known}`;
+    return sql.rows`select seq, ns, name, version, x, fp_before = fp_after and run_id <> 'baseline'
+      from __quorate_schema_history where ns = ${namespace} and version > ${known}`;
   });
   rows.sort(([a], [b]) => Number(a) - Number(b));
-  return rows.map(([, namespace, name, version, x]) => {
-    const { renames = [], step1 }: { renames?: Rename[]; step1?: SchemaStep } = JSON.parse(text(x));
+  return rows.map(([, namespace, name, version, x, keptSchema]) => {
+    const details: { renames?: Rename[]; step1?: SchemaStep; sql?: string } = JSON.parse(text(x));
     const permission = new SchemaStore(sql, text(namespace)).control(
       permissionKey('finalized', text(name)),
     );
     return {
       name: text(name),
       version: Number(version),
-      renames,
-      step: step1,
+      renames: details.renames ?? [],
+      step: details.step1,
       isReleased: permission !== undefined,
+      sql: details.sql,
+      keptSchema: Boolean(keptSchema),
     };
   });
 }

@@ -1,0 +1,151 @@
+import { expect } from 'vitest';
+import type { World } from '../../../../proof/sim/world/world.ts';
+import { must } from '../../../../src/common/base/index.ts';
+import {
+  defineMigrations,
+  type LintFinding,
+  planMigrations,
+  type SqlStep,
+} from '../../../../src/migrations/index.ts';
+import { until } from '../copies.ts';
+import { type Branches, FIXED, ordinaryMigration } from '../ordinary-migrations.ts';
+import { factsMissingIn, factsOf } from '../schema-facts.ts';
+import { rerecord } from './commands.ts';
+import { count, Deployments, definitionsOf, file, hasValue, inPlain } from './deployments.ts';
+import { regenerate } from './regenerate.ts';
+
+/*
+ * A contract is listed before a hot-fix, and may run before or after it. Follows the remedies of O4, and of the leader's
+ * refusal of a contract that would undo the hot-fix.
+ */
+
+const CONTRACT = '2_clean';
+
+/** The migrations of the merged branches. */
+interface Merged {
+  readonly first: SqlStep;
+  readonly contract: SqlStep;
+  readonly hotFix: SqlStep;
+  readonly branches: Branches;
+}
+
+export async function followContract(world: World, seed: number): Promise<void> {
+  const generated = ordinaryMigration(seed);
+  const release = generated.tangled(['rename column', 'rename table']);
+  const branches = seed % 2 === 0 ? release : generated.overlapping();
+  const first = file('1_first', `${generated.first}; ${release.markedRow}`);
+  const hotFix = file('3_fix', branches.hotFix, { mayLoseRows: true });
+  const contract = file(CONTRACT, branches.sql, { kind: 'contract', mayLoseRows: true });
+  const worksAlone = ({ sql }: SqlStep): boolean =>
+    inPlain([first.sql, 'pragma foreign_keys = on', sql], factsOf) !== undefined;
+  if (!worksAlone(hotFix) || inPlain([first.sql, contract.sql], factsOf) === undefined) return;
+  const merged = { first, contract, hotFix, branches };
+  await followOrderFinding(new Deployments(world, 'checked'), merged);
+  await followLateRefusal(world, merged);
+}
+
+/** Returns the list with the contract written again. If the hot-fix cannot run after it, only the option `after` is added. */
+function rewritten({ first, contract, hotFix, branches }: Merged, advice: string): SqlStep[] {
+  const [, names] = /(?:add|list) (\S+(?:, \S+)*) (?:to|in) its option `after`/.exec(advice) ?? [];
+  expect(names, `the migrations in "${advice}"`).toBeDefined();
+  const sql = regenerate(first.sql, branches) ?? contract.sql;
+  const options = { kind: 'contract', mayLoseRows: true, after: names.split(', ') } as const;
+  return [first, file(CONTRACT, sql, options), hotFix];
+}
+
+/** Lets a release run until its contract is applied or has failed. Returns the error's message; '' = it is applied. */
+async function runContract(app: Deployments, entries: readonly SqlStep[]): Promise<string> {
+  const { schema, events } = app.start(entries);
+  const ending = () =>
+    events.find((event) => {
+      return event.kind === 'failed' || (event.kind === 'committed' && event.name === CONTRACT);
+    });
+  const refusal = await schema.ready().catch((error: Error) => error);
+  if (!refusal) await until(app.world, 'the end of the contract', () => ending() !== undefined);
+  await schema.close();
+  const event = ending();
+  return refusal?.message ?? (event?.kind === 'failed' ? event.error.message : '');
+}
+
+async function orderFindings(app: Deployments, entries: SqlStep[]): Promise<LintFinding[]> {
+  const [plan] = await planMigrations(app.tool, [defineMigrations({ entries })], { dryRun: true });
+  return plan.findings.filter(({ code }) => code === 'O4');
+}
+
+/** The database must end with the schema that the listed order gives in plain SQLite. */
+async function expectListedSchema(
+  app: Deployments,
+  { first, contract, hotFix }: Merged,
+  why: string,
+): Promise<void> {
+  const wanted = inPlain([first.sql, contract.sql, hotFix.sql], factsOf);
+  if (wanted === undefined) return;
+  const facts = await app.facts();
+  expect([factsMissingIn(facts, wanted), factsMissingIn(wanted, facts)], why).toEqual([[], []]);
+}
+
+async function followOrderFinding(app: Deployments, merged: Merged): Promise<void> {
+  const { first, contract, hotFix } = merged;
+  expect(await app.run([first])).toBeUndefined();
+  // No migration can overtake this one.
+  const last = file('4_last', 'delete from log where 0', { kind: 'contract' });
+  const findings = await orderFindings(app, [first, contract, hotFix, last]);
+  if (findings.length === 0) return;
+  expect(findings.map(({ migration }) => migration)).toEqual([CONTRACT]);
+  const [{ fix }] = findings;
+  const entries = rewritten(merged, fix);
+  expect(await orderFindings(app, [...entries, last]), `after "${fix}"`).toEqual([]);
+  const failure = await runContract(app, entries);
+  expect(failure, `after "${fix}"`).not.toContain('would undo');
+  if (failure !== '') return;
+  await expectListedSchema(app, merged, `after "${fix}"`);
+  count('O4');
+}
+
+/** Production has the hot-fix when the contract arrives. Staging has applied them in the listed order. */
+async function followLateRefusal(world: World, merged: Merged): Promise<void> {
+  const { first, contract, hotFix, branches } = merged;
+  const production = new Deployments(world, 'late');
+  expect(await production.run([first, hotFix])).toBeUndefined();
+  if (branches.fixedWrite !== undefined) await production.tool.execute(branches.fixedWrite);
+  const expectHotFix = await watchHotFix(production, merged);
+  const message = await runContract(production, [first, contract, hotFix]);
+  await expectHotFix(`with ${JSON.stringify([hotFix.sql, contract.sql])}`);
+  if (message === '') count('apply a late contract');
+  if (!message.includes('would undo') || regenerate(first.sql, branches) === undefined) return;
+
+  const entries = rewritten(merged, message);
+  const after = `after "${message}"`;
+  expect(await runContract(production, entries), after).toBe('');
+  await expectHotFix(after);
+  await expectListedSchema(production, merged, after);
+  count('write a late contract again');
+
+  const staging = new Deployments(world, 'early');
+  if (await runContract(staging, [first, contract])) return;
+  if (await staging.run([first, contract, hotFix])) return;
+  const before = await staging.contents();
+  await rerecord(staging, entries, must(await staging.run(entries)).message);
+  expect(await staging.run(entries), `in staging ${after}`).toBeUndefined();
+  expect(await staging.contents()).toEqual(before);
+}
+
+/** Returns a check that the database still has the hot-fix's definitions, and the values of its new column. */
+async function watchHotFix(
+  app: Deployments,
+  { first, branches }: Merged,
+): Promise<(why: string) => Promise<void>> {
+  const facts = factsMissingIn(must(inPlain([first.sql], factsOf)), await app.facts());
+  const original = must(inPlain([first.sql], definitionsOf));
+  const definitions = Object.entries(await app.definitions()).filter(
+    ([name, sql]) => sql !== original[name],
+  );
+  return async (why) => {
+    // A contract may change the order of the columns that it knows.
+    const lost = factsMissingIn(await app.facts(), facts).filter(({ kind }) => kind !== 'order');
+    expect(lost, `lost ${why}`).toEqual([]);
+    expect(await app.definitions(), `lost ${why}`).toMatchObject(Object.fromEntries(definitions));
+    if (branches.fixedWrite === undefined) return;
+    expect(hasValue(await app.rows(), FIXED), `values are kept ${why}`).toBe(true);
+  };
+}
