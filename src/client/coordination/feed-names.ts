@@ -51,7 +51,7 @@ export class FeedNames {
   /** Reads the names of a listener of `database`, through `reader`. */
   static async read(
     database: WatchedDatabase,
-    reader: Pick<Database, 'query'> = database,
+    reader: Pick<Database, 'query'>,
     call: CallOptions = {},
   ): Promise<FeedNames> {
     const declaration = database.declared?.declaration ?? '';

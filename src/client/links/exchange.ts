@@ -69,7 +69,7 @@ export class Exchange implements Pending, Waiter, EndListener {
   readonly #run: RunRequest | undefined;
   readonly #handler: RowsHandler | undefined;
   readonly #readers: ExtensionRowsReader[] = [];
-  /** Saves `call.explain` (the text for a TIMEOUT error), which is replaced for as long as the request is queued. */
+  /** Saves `call.describeWait` (the text for a TIMEOUT error), which is replaced while the request is queued. */
   #describeWaitBefore: (() => string) | undefined;
   #queuedAt: number | undefined;
   #grace: Timer | undefined;

@@ -190,7 +190,7 @@ class RestoreAttempt {
       this.#caller.position.saw(index);
       return { database, index, ...JSON.parse(answer.text) };
     } finally {
-      unlisten?.();
+      unlisten();
     }
   }
 
