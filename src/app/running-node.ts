@@ -5,6 +5,7 @@ import type { Cluster, Database, DatabaseOptions } from '../client/public.ts';
 import {
   type Logger,
   type Network,
+  pause,
   QuorateError,
   type Readiness,
   tlsPlaceholders,
@@ -252,7 +253,7 @@ class RunningNode implements QuorateNode {
           retryable: true,
         });
       }
-      await new Promise<void>((resolve) => systemClock.after(READY_POLL_MS, resolve));
+      await pause(systemClock, READY_POLL_MS);
     }
   }
 

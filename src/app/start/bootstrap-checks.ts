@@ -1,5 +1,5 @@
 import { type Cluster, createClient } from '../../client/index.ts';
-import { QuorateError, shellCommand } from '../../common/base/index.ts';
+import { pause, QuorateError, shellCommand } from '../../common/base/index.ts';
 import { systemClock } from '../../common/platform/index.ts';
 import type { DirectoryFacts, NodePlatform } from '../../core/node/index.ts';
 import { askNode } from '../../health/index.ts';
@@ -123,7 +123,7 @@ async function probeServers(
       const limitMs = silence === undefined ? timeouts.startingMs(address) : timeouts.silentMs;
       const isLate = systemClock.now() + RETRY_MS >= begin + limitMs;
       if (state !== 'silent' || isDecided || isLate) return { address, state };
-      await new Promise<void>((resolve) => systemClock.after(RETRY_MS, resolve));
+      await pause(systemClock, RETRY_MS);
     }
   };
   return await Promise.all(servers.map(probe)).finally(() => client.close());

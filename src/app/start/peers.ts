@@ -1,15 +1,10 @@
 import { type Cluster, createClient } from '../../client/index.ts';
-import { type Logger, sameAddress } from '../../common/base/index.ts';
-import {
-  type Node,
-  type NodePlatform,
-  type PeerAnswer,
-  PeerBootstrap,
-  peerAnswerOf,
-} from '../../core/node/index.ts';
+import { sameAddress } from '../../common/base/index.ts';
+import { type PeerAnswer, PeerBootstrap, peerAnswerOf } from '../../core/node/index.ts';
 import { askNode } from '../../health/index.ts';
 import { diskFailure, setFlag } from '../../host/index.ts';
 import type { StartOptions } from '../options.ts';
+import type { MemberContext } from './join.ts';
 
 const ASK_MS = 2_000;
 
@@ -23,7 +18,7 @@ export function isPeer({ peers = [], address }: StartOptions): boolean {
 
 /** Starts to bootstrap a cluster together with `peers`, from nothing or from this node's data, unless they have one. */
 export function bootstrapWithPeers(
-  context: NodePlatform & { readonly node: Node; readonly log: Logger },
+  context: MemberContext,
   peers: readonly string[],
   veto: BootstrapVeto | undefined,
 ): PeerBootstrap {

@@ -1,5 +1,5 @@
 import { MessageChannel, type MessagePort } from 'node:worker_threads';
-import type { Connection, ConnectionEvents } from '../../common/base/index.ts';
+import { type Connection, type ConnectionEvents, totalLength } from '../../common/base/index.ts';
 import { clearTimeout, nextTick, setTimeout } from '../../common/platform/index.ts';
 
 /**
@@ -166,8 +166,7 @@ export function localPipe(): readonly [Connection, Connection] {
 }
 
 function join(chunks: readonly Uint8Array[]): string | Uint8Array<ArrayBuffer> {
-  let length = 0;
-  for (const chunk of chunks) length += chunk.length;
+  const length = totalLength(chunks);
   const bytes = length <= STRING_BYTES ? scratch : new Uint8Array(length);
   let at = 0;
   for (const chunk of chunks) {
