@@ -117,8 +117,7 @@ function conflictsText(conflicts: readonly ConflictEntry[]): string {
 }
 
 function tableOf(headers: readonly string[], rows: readonly (readonly string[])[]): string {
-  const cells = rows.map((row) => row.map(printable));
-  return formatTable(headers, cells, { mode: 'column' }).trimEnd();
+  return formatTable(headers, rows, { mode: 'column' }).trimEnd();
 }
 
 function secondsText(ms: number): string {

@@ -1,5 +1,5 @@
 import { type InspectedDirectory, inspectDirectory } from '../../app/index.ts';
-import { PAGE_SIZE_BYTES, printable, sizeText } from '../../common/base/index.ts';
+import { PAGE_SIZE_BYTES, sizeText } from '../../common/base/index.ts';
 import { type CommandInput, KEY_FILE_OPTION, keyFileOf } from '../../settings/index.ts';
 import type { Command } from '../command.ts';
 import { formatTable } from '../tables/format-table.ts';
@@ -86,7 +86,7 @@ function tablesOf({ members, databases, segments, snapshots }: InspectedDirector
     ),
     ...table(
       ['database', 'size'],
-      databases.map(({ name, pages }) => [printable(name), sizeText(pages * PAGE_SIZE_BYTES)]),
+      databases.map(({ name, pages }) => [name, sizeText(pages * PAGE_SIZE_BYTES)]),
     ),
     ...table(['file', 'entries', 'size', 'checksums'], files),
   ];

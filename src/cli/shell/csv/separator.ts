@@ -15,7 +15,7 @@ export function declaredSeparator(line: string): string | undefined {
  * cells. In a tie, a character that would split a quoted cell loses. The comma loses any other tie, because commas are
  * also common inside numbers and sentences.
  */
-export function separatorOf(head: string, hasPlainQuotes = false): string {
+export function separatorOf(head: string, hasPlainQuotes: boolean): string {
   let best = { separator: ',', rows: 0, isPlain: false };
   for (const separator of CANDIDATES) {
     const { rows: cut, isPlain } = parseSample(head, separator, hasPlainQuotes);
@@ -27,7 +27,7 @@ export function separatorOf(head: string, hasPlainQuotes = false): string {
 }
 
 /** Whether the file has a space after each separator, as in `a, b, c`. Quoted cells may lack that space. */
-export function hasBlanks(head: string, separator: string, hasPlainQuotes = false): boolean {
+export function hasBlanks(head: string, separator: string, hasPlainQuotes: boolean): boolean {
   const rows = parseSample(head, separator, hasPlainQuotes).rows.filter(({ isEmpty }) => !isEmpty);
   const isSpaced = (cell: string): boolean => cell.startsWith(' ');
   const [first, ...others] = rows.map(({ cells }) => cells.slice(1));
