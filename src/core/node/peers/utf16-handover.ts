@@ -27,7 +27,6 @@ export class Utf16Handover {
 
   unreadable(database: string): void {
     this.#node.options.logger('warn', UNREADABLE, { database });
-    this.#node.emit({ kind: 'unreadable', database });
     this.#unreadable.add(database);
     this.check();
   }
