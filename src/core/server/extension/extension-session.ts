@@ -48,7 +48,7 @@ import { ConnectedInstances } from './connected-instances.ts';
 import { ConnectionLimit } from './connection-limit.ts';
 import { ExtensionCall, STOPPING } from './extension-call.ts';
 import { InFlight, NO_DATABASE, type Usage } from './in-flight.ts';
-import { answerSlowly } from './slow-answers.ts';
+import { answerSlowly, type SlowQuestion } from './slow-answers.ts';
 import { statusJson } from './status-json.ts';
 import { visibleStatus } from './visible.ts';
 import { withdrawAll, withdrawUnstartedReads } from './withdrawal.ts';
@@ -399,9 +399,7 @@ export class ExtensionSession {
         this.#send({ ...services.who(request), type: 'who', request: id });
         return;
       default:
-        void this.#answerLater(id, (caller) =>
-          answerSlowly(this.#context, request, caller, this.asksConcurrency),
-        );
+        void this.#answerLater(request);
     }
   }
 
@@ -514,13 +512,12 @@ export class ExtensionSession {
     this.#send({ type: 'end', request, index, nodeId, inTransaction: false, results: [] });
   }
 
-  /** Answers with the result of `work`. Any error but a QuorateError is a bug, reported as INTERNAL. */
-  async #answerLater(
-    request: number,
-    work: (caller: Caller) => Promise<ExtensionResponse>,
-  ): Promise<void> {
+  /** Answers a request that has to wait for the node. Any error but a QuorateError is a bug, reported as INTERNAL. */
+  async #answerLater(question: SlowQuestion): Promise<void> {
+    const { request } = question;
     const call = this.#enter(request);
-    const response = await work(call.caller).catch((error: unknown) => {
+    const answering = answerSlowly(this.#context, question, call.caller, this.asksConcurrency);
+    const response = await answering.catch((error: unknown) => {
       if (error instanceof QuorateError) return failed(request, failureOf(error));
       return failed(request, failure('INTERNAL', messageOf(error)));
     });

@@ -4,7 +4,7 @@ import type { Caller } from '../../node/index.ts';
 import type { SessionContext } from '../session-context.ts';
 import { visibleActivity } from './visible.ts';
 
-type SlowQuestion = Extract<
+export type SlowQuestion = Extract<
   ReceivedRequest,
   { readonly type: 'read-index' | 'scrub' | 'digest' | 'activity' | 'terminate' }
 >;
