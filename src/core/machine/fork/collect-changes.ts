@@ -1,4 +1,4 @@
-import { LIMITS, QuorateError } from '../../../common/base/index.ts';
+import { LIMITS } from '../../../common/base/index.ts';
 import type { CollectedChanges } from '../../../common/paths/index.ts';
 import {
   encodeDelta,
@@ -7,6 +7,7 @@ import {
   type StagedPart,
   type TransactionChanges,
 } from '../../../common/wire/index.ts';
+import { attempt } from '../statement/failure.ts';
 import type { ForkConnection } from './connection-pool.ts';
 
 /** Returns the changes of a transaction that has written nothing, or whose writes are dropped. */
@@ -42,13 +43,10 @@ function encode(
   numbers: readonly number[],
   { takesDelta }: LentVersion,
 ): Uint8Array {
-  let delta: Uint8Array | undefined;
-  try {
-    if (takesDelta) delta = encodeDelta(database, numbers, store.memory.copyOld, store.copyChanged);
-  } catch (error) {
-    // An old page is only on the disk, for which this thread must not wait.
-    if (!(error instanceof QuorateError)) throw error;
-  }
+  // This fails if an old page is only on the disk, for which this thread must not wait.
+  const delta = takesDelta
+    ? attempt(() => encodeDelta(database, numbers, store.memory.copyOld, store.copyChanged))
+    : undefined;
   return delta ?? encodeFrames(database, numbers, store.copyChanged);
 }
 

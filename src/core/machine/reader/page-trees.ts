@@ -1,5 +1,5 @@
 import { PAGE_SIZE_BYTES, QuorateError, SQLITE } from '../../../common/base/index.ts';
-import { type PageSource, RESERVED_BYTES_AT, TreePage, type Version } from '../../pages/index.ts';
+import { type PageMemory, RESERVED_BYTES_AT, TreePage, type Version } from '../../pages/index.ts';
 
 /**
  * Flag added to the number of an overflow page, which holds the rest of a long value and refers only to the next
@@ -7,21 +7,19 @@ import { type PageSource, RESERVED_BYTES_AT, TreePage, type Version } from '../.
  */
 const OVERFLOW = 2 ** 31;
 
-type Memory = PageSource['memory'];
-
 /**
  * Maps every page in one version of a database to its B-tree (a table or an index), exactly. Free pages belong to no
  * tree, although they still hold their old content. An update takes time in proportion to the pages that were written,
  * moved or freed since the previous update.
  */
 export class PageTrees {
-  readonly #memory: Memory;
+  readonly #memory: PageMemory;
   #roots: ReadonlySet<number> = new Set();
   /** Each page's parent, plus the OVERFLOW flag for an overflow page. A root is its own parent; 0 = a free page. */
   #parents = new Uint32Array(0);
   #usableBytes = PAGE_SIZE_BYTES;
 
-  constructor(memory: Memory) {
+  constructor(memory: PageMemory) {
     this.#memory = memory;
   }
 
