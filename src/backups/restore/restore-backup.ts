@@ -10,7 +10,7 @@ import { MANIFEST, parseBackupName } from '../storage/manifest.ts';
 import { temporaryFailure } from '../storage/temporary-directory.ts';
 import type { ChosenSource } from './choose-cluster.ts';
 import { fillNewDirectory } from './new-directory.ts';
-import type { LoggedBackup } from './read-log.ts';
+import { isoOf, type LoggedBackup } from './read-log.ts';
 import { restoreDatabases } from './restore-databases.ts';
 import { findRestorePoint, type RestorePoint } from './restore-point.ts';
 import { rollForward } from './roll-forward.ts';
@@ -33,7 +33,7 @@ export interface RestoreBackupOptions extends Omit<RestoreOptions, 'databases'> 
   /** The cluster whose backups are restored. Required if `from` holds those of several. */
   readonly cluster?: string | undefined;
   /** Only databases that match one of these patterns, in which `*` stands for any characters. Default: all. */
-  readonly only?: string | readonly string[] | undefined;
+  readonly only?: readonly string[] | undefined;
   /** Databases that match one of these patterns are left out, even if `only` selects them. */
   readonly except?: readonly string[] | undefined;
   readonly s3?: S3Options | undefined;
@@ -147,7 +147,7 @@ async function buildDatabases(
   const matchesAny = (patterns: readonly string[], name: string): boolean =>
     patterns.some((pattern) => matchesDatabase(pattern, name));
   const isWanted = (name: string): boolean =>
-    (only === undefined || matchesAny([only].flat(), name)) && !matchesAny(except, name);
+    (only === undefined || matchesAny(only, name)) && !matchesAny(except, name);
   let point = await findRestorePoint(source, at, temporary, signal, isWanted);
   if (mustReachAt && typeof at === 'number') checkReached(point.backup, at);
   try {
@@ -193,7 +193,7 @@ function checkReached({ manifest, chain }: LoggedBackup, at: number): void {
   const end = chain.reduce((latest, { time }) => Math.max(latest, time), manifest.time);
   // A backup made with `--backup-log off` never gets a log, and a note says so.
   if (at <= end || manifest.logAfter === undefined) return;
-  const [last, wanted] = [end, at].map((time) => new Date(time).toISOString());
+  const [last, wanted] = [end, at].map(isoOf);
   const gap = `last change in the backups is from ${last}, so writes between then and ${wanted} may be missing`;
   const advice =
     Math.abs(Date.now() - at) < RECENT_MS
@@ -250,7 +250,7 @@ function matching(
   except: readonly string[],
   backup: string,
 ): Files {
-  const patterns = [only ?? []].flat();
+  const patterns = only ?? [];
   const known = [...Object.keys(databases), ...except];
   const unmatched = patterns.find((each) => !known.some((name) => matchesDatabase(each, name)));
   if (unmatched !== undefined) {

@@ -82,7 +82,7 @@ export async function withRestoreSource<T>(
 /** Builds the wanted databases, apart from those whose files are damaged. Throws BACKUP_DAMAGED if all are. */
 async function intactDatabases(
   backups: ChosenSource,
-  wanted: WantedDatabases,
+  wanted: WantedDatabases & Pick<RestoreSourceOptions, 'only'>,
 ): Promise<RestoreSource> {
   try {
     return await withBackupDatabases(backups, wanted, ({ databases, damaged }) =>
@@ -91,7 +91,7 @@ async function intactDatabases(
   } catch (error) {
     if (!(error instanceof DamagedFiles)) throw error;
     const except = [...(wanted.except ?? []), ...error.lost.keys()];
-    const hasOthers = [wanted.only].flat().some((pattern) => !except.includes(pattern ?? '*'));
+    const hasOthers = wanted.only.some((pattern) => !except.includes(pattern));
     if (!hasOthers) throw error;
     const rest = await intactDatabases(backups, { ...wanted, except }).catch((next: unknown) => {
       throw codeOf(next) === 'DATABASE_NOT_FOUND' ? error : next;

@@ -2,6 +2,7 @@ import { QuorateError } from '../../common/base/index.ts';
 import { LATE_RUN_MS } from '../../core/offline/index.ts';
 import { steadyTimes } from '../storage/log-files.ts';
 import {
+  isoOf,
   isWriteTo,
   type LoggedBackup,
   type LogPoint,
@@ -74,7 +75,7 @@ async function checkNoLateWrites(
       span = { from: span?.from ?? from, to: time };
   }
   if (span === undefined) return;
-  const [from, to] = [span.from, span.to].map((each) => new Date(each).toISOString());
+  const [from, to] = [span.from, span.to].map(isoOf);
   throw new QuorateError(
     'BACKUP_NOT_FOUND',
     `the times of the writes between ${from} and ${to} were not recorded, because the member that archived them was restarted or cut off. To restore without these writes, use --at ${from}. To restore with all of them, use --at ${to}`,

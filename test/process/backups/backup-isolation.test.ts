@@ -66,8 +66,8 @@ test('a damaged database is kept and named, and all others are backed up and res
       expect.stringContaining('the schema of odd'),
     ]);
   }
-  await expect(restore(to, { only: 'damaged' })).rejects.toThrow('--allow-unusable');
-  expect((await restore(to, { only: 'damaged', allowUnusable: true })).databases).toHaveLength(1);
+  await expect(restore(to, { only: ['damaged'] })).rejects.toThrow('--allow-unusable');
+  expect((await restore(to, { only: ['damaged'], allowUnusable: true })).databases).toHaveLength(1);
 
   // The file of one database is lost.
   rmSync(join(folder, 'damaged.sqlite'));
@@ -84,7 +84,7 @@ test('a damaged database is kept and named, and all others are backed up and res
     to,
   ]);
   expect(rest).toMatchObject({ code: 0, said: expect.stringMatching(/^intact: /m) });
-  expect(await restore(to, { only: 'intact' })).toMatchObject({ notes: [] });
+  expect(await restore(to, { only: ['intact'] })).toMatchObject({ notes: [] });
   const restored = await startInProcess(join(root, `restored-${restores}`), {
     address,
     moved: true,
