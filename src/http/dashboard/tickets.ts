@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import type { Clock } from '../../common/base/index.ts';
+import { type Clock, setNewest } from '../../common/base/index.ts';
 
 const VALID_MS = 60_000;
 const TICKETS_MAX = 100;
@@ -18,9 +18,7 @@ export class Tickets {
 
   issue(token: string): string {
     const ticket = randomBytes(24).toString('base64url');
-    const [oldest] = this.#tokens.keys();
-    if (this.#tokens.size >= TICKETS_MAX && oldest !== undefined) this.#tokens.delete(oldest);
-    this.#tokens.set(ticket, { token, until: this.#clock.now() + VALID_MS });
+    setNewest(this.#tokens, ticket, { token, until: this.#clock.now() + VALID_MS }, TICKETS_MAX);
     return ticket;
   }
 

@@ -1,4 +1,5 @@
 import { randomBytes } from 'node:crypto';
+import { setNewest } from '../../common/base/index.ts';
 import type { Exchange } from '../exchange.ts';
 import type { HttpContext } from '../http-context.ts';
 import { HttpError } from '../http-error.ts';
@@ -119,9 +120,8 @@ export class HttpStreams {
     };
     const expire = (): void => {
       unpark();
-      this.#expired.set(baton, isReplaceable(stream) ? stream.database : undefined);
-      const [oldest] = this.#expired.keys();
-      if (this.#expired.size > ENDED_MAX) this.#expired.delete(oldest);
+      const database = isReplaceable(stream) ? stream.database : undefined;
+      setNewest(this.#expired, baton, database, ENDED_MAX);
       stream.sql.close();
     };
     const timer = this.context.clock.after(IDLE_MS, expire);
