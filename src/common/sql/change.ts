@@ -1,4 +1,4 @@
-import { find, findOutside, isAt, nameAt, partsIn, partsOf, type Word } from './words.ts';
+import { find, findOutside, isAt, nameAt, partsOf, type Word } from './words.ts';
 
 /**
  * What a statement says that it does to one table or other object. Names are folded (`foldCase`), except for `written`:
@@ -6,8 +6,8 @@ import { find, findOutside, isAt, nameAt, partsIn, partsOf, type Word } from './
  */
 export type Change =
   | To<'create-table'>
-  /** CREATE INDEX or CREATE TRIGGER. For an index, `columns` lists the indexed columns. */
-  | To<'create-object', CreatedObject>
+  /** CREATE INDEX or CREATE TRIGGER. */
+  | To<'create-object', { object: 'index' | 'unique index' | 'trigger'; name: string }>
   | { readonly kind: 'drop-object'; readonly name: string }
   | To<'drop-table'>
   | To<'drop-column', { column: string }>
@@ -31,12 +31,6 @@ type To<K extends string, More = unknown> = {
   readonly kind: K;
   readonly table: string;
 } & Readonly<More>;
-
-interface CreatedObject {
-  readonly object: 'index' | 'unique index' | 'trigger';
-  readonly name: string;
-  readonly columns: readonly string[];
-}
 
 export type ChangeOf<K extends Change['kind']> = Extract<Change, { readonly kind: K }>;
 
@@ -90,25 +84,20 @@ function creation(words: readonly Word[]): Change {
   const unique = isAt(words, 1, 'unique', 'index');
   if (unique || isAt(words, 1, 'index')) {
     const { name, end } = nameAt(words, unique ? 3 : 2);
-    const { name: table, end: at } = nameAt(words, find(words, ['on'], end) + 1);
+    const { name: table } = nameAt(words, find(words, ['on'], end) + 1);
     const object = unique ? 'unique index' : 'index';
-    return { kind: 'create-object', object, name, table, columns: namesIn(words, at) };
+    return { kind: 'create-object', object, name, table };
   }
   if (isAt(words, 1, 'trigger')) {
     const { name, end } = nameAt(words, 2);
     const { name: table } = nameAt(words, find(words, ['on'], end) + 1);
-    return { kind: 'create-object', object: 'trigger', name, table, columns: [] };
+    return { kind: 'create-object', object: 'trigger', name, table };
   }
   const at = ['virtual', 'temp', 'temporary'].some((word) => isAt(words, 1, word)) ? 2 : 1;
   const { name } = nameAt(words, at + 1);
   if (isAt(words, at, 'view')) return { kind: 'create-view', name };
   if (!isAt(words, at, 'table')) return OTHER;
   return { kind: 'create-table', table: name };
-}
-
-/** Returns the first word of each item in the parenthesized list at `at`, such as the columns of an index. */
-export function namesIn(words: readonly Word[], at: number): string[] {
-  return partsIn(words, at).map(([first]) => first?.text ?? '');
 }
 
 /** Whether a statement is libSQL's ALTER TABLE … ALTER COLUMN … TO, which SQLite rejects as a syntax error. */

@@ -88,3 +88,8 @@ export function partsIn(words: readonly Word[], at: number): (readonly Word[])[]
   const end = findOutside(words, [')'], at + 1);
   return partsOf(words.slice(at + 1, end < 0 ? undefined : end));
 }
+
+/** Returns the first word of each item in the parenthesized list at `at`, such as the columns of an index. */
+export function namesIn(words: readonly Word[], at: number): string[] {
+  return partsIn(words, at).map(([first]) => first?.text ?? '');
+}
