@@ -85,7 +85,7 @@ class RealDisk implements Disk {
   constructor(path: string, log: Logger) {
     this.path = path;
     this.#log = log;
-    this.shortages = new Shortages(systemClock, log);
+    this.shortages = new Shortages(log);
   }
 
   /** Returns the entries of one type, such as S_IFREG. */

@@ -7,7 +7,6 @@ import {
 } from '../../base/index.ts';
 import { PAGES_NAME } from '../../cluster/index.ts';
 import { Shortages } from '../files/shortages.ts';
-import { systemClock } from '../timers/clock.ts';
 import type { PageFileReader } from './page-file-reader.ts';
 
 /**
@@ -21,7 +20,7 @@ export class PageReadingDisk extends DiskLayer {
   constructor(disk: Disk, reader: PageFileReader, log: Logger) {
     super(disk);
     this.#reader = reader;
-    this.#shortages = new Shortages(systemClock, log);
+    this.#shortages = new Shortages(log);
     this.#shortages.isEndless = true;
   }
 

@@ -1,6 +1,6 @@
 import * as fs from 'node:fs';
 import process from 'node:process';
-import { assert, DiskError, type DiskFile } from '../../base/index.ts';
+import { assert, DiskError, type DiskFile, totalLength } from '../../base/index.ts';
 import type { DirectoryClaim } from '../directory-lock/directory-claim.ts';
 import { closeFile, fileCall, openFile, urgentCall } from '../files/file-call.ts';
 import type { Shortages } from '../files/shortages.ts';
@@ -148,8 +148,7 @@ export class RealDiskFile implements DiskFile {
     offset: number,
     chunks: readonly Uint8Array[],
   ): Promise<void> {
-    let left = 0;
-    for (const { length } of chunks) left += length;
+    let left = totalLength(chunks);
     let rest = chunks;
     let at = offset;
     while (left > 0) {

@@ -1,12 +1,6 @@
-import {
-  adviceFor,
-  type Clock,
-  isShortage,
-  type Logger,
-  messageOf,
-  Notice,
-} from '../../base/index.ts';
+import { adviceFor, isShortage, type Logger, messageOf, Notice } from '../../base/index.ts';
 import { sleep } from '../timers/abort.ts';
+import { systemClock } from '../timers/clock.ts';
 
 /** Under a burst of connections, a descriptor that becomes free is soon taken again, so attempts must be frequent. */
 const PAUSE_MS = 20;
@@ -17,12 +11,10 @@ const WAIT_MS = 30_000;
 export class Shortages {
   /** Set while this process holds the directory's lock, as a node does, which has no better choice than to wait. */
   isEndless = false;
-  readonly #clock: Clock;
   readonly #notice: Notice;
 
-  constructor(clock: Clock, log: Logger) {
-    this.#clock = clock;
-    this.#notice = new Notice(clock, log);
+  constructor(log: Logger) {
+    this.#notice = new Notice(systemClock, log);
   }
 
   /** `call` must be safe to repeat. A sync is not: after a failure, the next one may succeed without the data. */
@@ -31,12 +23,12 @@ export class Shortages {
   }
 
   async #repeat<T>(call: () => Promise<T>, first: unknown): Promise<T> {
-    const giveUpAt = this.#clock.now() + WAIT_MS;
+    const giveUpAt = systemClock.now() + WAIT_MS;
     let error = first;
-    while (isShortage(error) && (this.isEndless || this.#clock.now() < giveUpAt)) {
+    while (isShortage(error) && (this.isEndless || systemClock.now() < giveUpAt)) {
       const text = `this node waits until it can use its files again. ${adviceFor(error)}`;
       this.#notice.log(text, { reason: messageOf(error) });
-      await sleep(this.#clock, PAUSE_MS);
+      await sleep(systemClock, PAUSE_MS);
       try {
         return await call();
       } catch (again) {
