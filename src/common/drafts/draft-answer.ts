@@ -10,8 +10,9 @@ import {
   ExtensionRowsWriter,
   expectEnd,
   type Field,
-  LOCK_REASONS,
   listOf,
+  lockReasonAt,
+  lockReasonNumber,
   POSITION,
   RESULT,
   readBytes,
@@ -114,7 +115,7 @@ const KINDS: readonly DraftAnswer['kind'][] = ['ran', 'gone', 'needs-lock'];
 /** Returns the batch of rows that answers a `DraftWork`: one row with one blob. */
 export function draftAnswerRows(answer: DraftAnswer): Uint8Array {
   const writer = ByteWriter.pooled().safe(KINDS.indexOf(answer.kind));
-  if (answer.kind === 'needs-lock') writer.safe(LOCK_REASONS.indexOf(answer.reason) + 1);
+  if (answer.kind === 'needs-lock') writer.safe(lockReasonNumber(answer.reason));
   if (answer.kind === 'ran') {
     ROWIDS.write(writer, answer.rowids);
     RESULTS.write(writer, answer.results);
@@ -139,7 +140,7 @@ function readAnswer(reader: ByteReader): DraftAnswer {
   const kind = KINDS.at(reader.safe());
   if (kind === 'ran') return { kind, rowids: ROWIDS.read(reader), results: RESULTS.read(reader) };
   if (kind === 'gone') return GONE;
-  const reason: LockReason | undefined = LOCK_REASONS[reader.safe() - 1];
+  const reason = lockReasonAt(reader.safe());
   if (kind === undefined || reason === undefined)
     throw new DecodeError('the answer of a draft has an unknown kind or reason');
   return { kind, reason };
