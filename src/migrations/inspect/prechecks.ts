@@ -1,5 +1,5 @@
 import type { AnyDatabase, CallOptions } from '../../client/public.ts';
-import { QuorateError, type Value } from '../../common/base/index.ts';
+import { QuorateError, shortened, type Value } from '../../common/base/index.ts';
 import { checkPasses } from '../../common/migration-rules/index.ts';
 import { firstKeyword, formatLiteral, splitStatements } from '../../common/sql/index.ts';
 import type { Migrations } from '../define.ts';
@@ -80,5 +80,5 @@ function isOfTheQuery({ rawCode, retryable }: QuorateError): boolean {
 function shown(rows: readonly (readonly Value[])[]): string {
   const lines = rows.slice(0, ROWS_SHOWN).map((row) => `(${row.map(formatLiteral).join(', ')})`);
   const text = `${lines.join(', ')}${rows.length > ROWS_SHOWN ? ', …' : ''}`;
-  return text.length > CHARACTERS_SHOWN ? `${text.slice(0, CHARACTERS_SHOWN)}…` : text;
+  return shortened(text, CHARACTERS_SHOWN);
 }

@@ -3,13 +3,13 @@ import {
   canonicalSchema,
   find,
   findOutside,
-  foldCase,
   partsIn,
   type Word,
   wordsOf,
 } from '../../../common/sql/index.ts';
 import type { Catalog, Column, SchemaObject, Table } from './catalog.ts';
 import { spelling } from './generated-columns.ts';
+import { keyOf } from './judgement/schema-steps.ts';
 import { tableAfter } from './row-counts.ts';
 import type { NewNames, TableTracker } from './table-tracker.ts';
 
@@ -24,10 +24,11 @@ export function meaningOf({ type, written, writtenTable, definition }: SchemaObj
  */
 export function schemaDifference(before: Catalog, after: Catalog, tracker: TableTracker): string[] {
   const [old, current] = [before, after].map(({ objects }) => {
-    return new Map(objects.map((each) => [keyOf(each.type, each.name), each]));
+    return new Map(objects.map((each) => [keyOf(each), each]));
   });
+  const tableKey = (name: string): string => keyOf({ type: 'table', name });
   const newKeys = new Map(
-    [...tracker.tableNames].map(([from, to]) => [keyOf('table', from), keyOf('table', to)]),
+    [...tracker.tableNames].map(([from, to]) => [tableKey(from), tableKey(to)]),
   );
   const withRenames = new Set(tracker.renames.map(({ table }) => table));
   return pairNames(old.keys(), current.keys(), newKeys).flatMap(({ from = '', to = '' }) => {
@@ -133,10 +134,6 @@ function columnChanges(
   });
 }
 
-function keyOf(type: string, name: string): string {
-  return `${type} ${foldCase(name)}`;
-}
-
 /** One object before and after a migration. A side is undefined if the object was added or dropped. */
 export interface Pair {
   readonly from: string | undefined;
@@ -150,7 +147,7 @@ export interface Pair {
 export function pairNames(
   before: Iterable<string>,
   after: Iterable<string>,
-  newNames: NewNames = new Map(),
+  newNames: NewNames,
 ): Pair[] {
   const [unpaired, current] = [new Set(before), new Set(after)];
   const oldNames = new Map<string, string>();
