@@ -45,11 +45,9 @@ export class TreePage {
 
   /** Parses a cell's payload (length, row id if any, local bytes) and records its overflow page, if it has one. */
   #addPayload(view: DataView, start: number, usable: number): void {
-    // Skip short rows, the common case: their length takes one or two bytes. Also skip a row that begins near the end
-    // of the page, which a long row does only if the page is damaged.
-    const first = view.getUint8(start);
-    if (first < 128 || start + 18 > view.byteLength) return;
-    if (first < 136 && view.getUint8(start + 1) < 128) return;
+    // Skip short rows, the common case: their length takes one byte. Also skip a row that begins near the end of the
+    // page, which a long row does only if the page is damaged.
+    if (view.getUint8(start) < 128 || start + 18 > view.byteLength) return;
     const [length, id] = varint(view, start);
     const most = this.isOfTable ? usable - 35 : Math.floor(((usable - 12) * 64) / 255) - 23;
     if (length <= most) return;

@@ -60,6 +60,18 @@ test('names what has changed: rows, long values, keys without row ids, and what 
   expect(db.write('insert into b values (1)')).toBe('b');
 });
 
+test.each([
+  ['without rowid', 990, 1_030],
+  ['', 4_045, 4_070],
+])('sees a change of the last byte of a row that just overflows its page %s', (kind, from, to) => {
+  const db = new Observed();
+  db.pair.write(`create table a (k integer primary key, x) ${kind}`);
+  for (let bytes = from; bytes <= to; bytes++) {
+    db.write(`delete from a; insert into a values (5, printf('%.${bytes}c', 'a'))`);
+    expect([bytes, db.write("update a set x = substr(x, 2) || 'b'")]).toEqual([bytes, 'a']);
+  }
+});
+
 test('follows a long value whose last page is absent, as pages of zeroes are after a restart', () => {
   const db = new Observed();
   const { memory } = db.pair.store;
