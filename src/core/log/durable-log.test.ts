@@ -453,6 +453,19 @@ describe('snapshots', () => {
     await log.close();
   });
 
+  it('are removed although an attempt to open them has failed', async () => {
+    const { log } = await open();
+    for (let index = 1; index <= 3; index++) await log.persist([append(index, entry(index))]);
+    await snapshot(log, 1, 10);
+    disk.setFault(({ kind }) => (kind === 'open' ? { kind: 'error', code: 'EIO' } : undefined));
+    await expect(log.readSnapshot(info(1))).rejects.toThrow();
+    disk.setFault(() => undefined);
+    await snapshot(log, 2, 10);
+    await snapshot(log, 3, 10);
+    expect(disk.names()).not.toContain('snapshot-1-1-1');
+    await log.close();
+  });
+
   it('leave nothing behind if they are aborted', async () => {
     const { log } = await open();
     await log.persist([append(1, entry(1))]);

@@ -82,7 +82,10 @@ export async function openSnapshotContent(
   take: TakeMemory = (bytes) => new Uint8Array(bytes),
   closed: () => void = () => undefined,
 ): Promise<SnapshotContent> {
-  const file = await disk.open(snapshot.file.name, 'read');
+  const file = await disk.open(snapshot.file.name, 'read').catch((error: unknown) => {
+    closed();
+    throw error;
+  });
   let open = true;
   const close = async (): Promise<void> => {
     if (!open) return;
