@@ -1,8 +1,10 @@
+import { getEventListeners } from 'node:events';
 import { expect, test } from 'vitest';
 import { story, until } from '../../../test/support/migrations/copies.ts';
 import { sql } from '../../common/sql/index.ts';
 import { createClient } from '../client.ts';
 import type { Change } from '../types/index.ts';
+import { cancellable } from './table-changes.ts';
 
 test('changes are reported in order, on any node, and can continue after the last one', () =>
   story(91, async (world) => {
@@ -248,3 +250,12 @@ test('a live query tells apart values that are equal in JSON', () =>
       expect(next).toMatchObject({ value: [{ x }] });
     }
   }));
+
+test('a feed that fails stops listening to the signal of its caller', async () => {
+  const { signal } = new AbortController();
+  const feed = cancellable(async function* () {
+    yield await Promise.reject(new Error('lost'));
+  }, signal);
+  await expect(feed.next()).rejects.toThrow('lost');
+  expect(getEventListeners(signal, 'abort')).toEqual([]);
+});

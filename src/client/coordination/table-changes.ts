@@ -238,8 +238,9 @@ export function cancellable<T>(
         const next = await values.next();
         return next.done === true ? end() : next;
       } catch (error) {
-        if (!isEnded && !hasCode(error, 'CLOSED')) throw error;
-        return end();
+        if (isEnded || hasCode(error, 'CLOSED')) return end();
+        unlisten();
+        throw error;
       }
     },
     return: async () => end(),
