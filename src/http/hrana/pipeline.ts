@@ -9,6 +9,7 @@ import { type HranaHandler, newBaton } from './http-streams.ts';
 /** `POST v2/pipeline` and `v3/pipeline`: several requests on one stream, answered together. */
 export const answerPipeline: HranaHandler = async (exchange, body, streams) => {
   const requests = listOf(body.requests, 'requests').map((each) => recordOf(each, 'a request'));
+  const last = lastBeforeClose(requests);
   const results: string[] = [];
   let baton: string | null = null;
   await streams.use(exchange, body, async ({ sql, texts }) => {
@@ -28,7 +29,7 @@ export const answerPipeline: HranaHandler = async (exchange, body, streams) => {
       // If the client has gone, the remaining requests are not run.
       if (exchange.aborted) return null;
       try {
-        const response = await respond(request, nothingFollows(requests, number));
+        const response = await respond(request, number >= last);
         results.push(`{"type":"ok","response":${response}}`);
       } catch (error) {
         results.push(`{"type":"error","error":${JSON.stringify(failureOf(error))}}`);
@@ -58,10 +59,11 @@ export const answerCursor: HranaHandler = async (exchange, body, streams) => {
 /** Request types that run no SQL, and so may follow a stream's last statement, as they do with the Rust client. */
 const WITHOUT_SQL: ReadonlySet<unknown> = new Set(['get_autocommit', 'close_sql']);
 
-/** Whether request `number` is the last one that runs SQL before the pipeline closes its stream. */
-function nothingFollows(requests: readonly Fields[], number: number): boolean {
-  const next = requests.slice(number + 1).find(({ type }) => !WITHOUT_SQL.has(type));
-  return next?.type === 'close';
+/** Returns the number of the last request that runs SQL before the pipeline closes its stream; Infinity if it stays open. */
+function lastBeforeClose(requests: readonly Fields[]): number {
+  const close = requests.findIndex(({ type }) => type === 'close');
+  if (close < 0) return Number.POSITIVE_INFINITY;
+  return requests.slice(0, close).findLastIndex(({ type }) => !WITHOUT_SQL.has(type));
 }
 
 function headJson(baton: string | null, { url }: HttpContext, { database }: Exchange): string {
