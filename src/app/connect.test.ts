@@ -1,6 +1,8 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { defineMigrations, sqlMigration } from '../migrations/index.ts';
 import { type ConnectOptions, connect } from './connect.ts';
-import type { QuorateNode } from './options.ts';
+import { forEachDatabase } from './each-database.ts';
+import type { LogRecord, QuorateNode } from './options.ts';
 import { startNode } from './start-node.ts';
 
 const DATABASES = 100;
@@ -48,4 +50,15 @@ test('a missing name or argument is an error that says what is expected', () => 
   expect(() => connect(undefined as unknown as ConnectOptions)).toThrow(
     "database: 'NAME' }, not undefined",
   );
+});
+
+test('forEachDatabase passes the warnings about migrations to its log', async () => {
+  await node.database('logged').execute('create table t (a)');
+  const migrations = defineMigrations({ entries: [sqlMigration('1_wrong', 'drop table nowhere')] });
+  const records: LogRecord[] = [];
+  const log = (record: LogRecord): void => void records.push(record);
+  const options = { servers: [node.address], databases: 'logged', schema: { migrations }, log };
+  const { failed } = await forEachDatabase(options, async (db) => db.schema?.ready());
+  expect([...failed.keys()]).toEqual(['logged']);
+  expect(records.map(({ message }) => message).join()).toContain('1_wrong');
 });

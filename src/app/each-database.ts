@@ -47,8 +47,8 @@ export async function forEachDatabase<T>(
 ): Promise<EachDatabaseResult<T>> {
   const { databases = '*', parallel = PARALLEL, signal, progress, ...rest } = options;
   checkOption('parallel', parallel, PARALLEL_RULE);
-  const { servers, tls, token, ...defaults } = rest;
-  const client = openClient({ servers, tls, token });
+  const { servers, tls, token, log, ...defaults } = rest;
+  const client = openClient({ servers, tls, token, log });
   const done = new Map<string, T>();
   const failed = new Map<string, Error>();
   const call = { signal, consistency: defaults.consistency };
