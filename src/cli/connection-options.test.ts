@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { afterEach, expect, test, vi } from 'vitest';
 import { CommandInput } from '../settings/command-input.ts';
 import { connectionOf, connectionOrLocal, TOKEN_CONNECTION_OPTIONS } from './connection-options.ts';
-import { withTlsOptions } from './terminal/suggested-commands.ts';
+import { commandLine, withTlsOptions } from './terminal/suggested-commands.ts';
 
 const nothing = new CommandInput({});
 
@@ -42,6 +42,9 @@ test('a suggested command that takes no token asks for a certificate', () => {
   expect(withTlsOptions('quorate status -s a:1', given({ ca: 'ca', 'token-file': 'token' }))).toBe(
     'quorate status -s a:1 --cert CERT-FILE --key TLS-KEY-FILE --ca ca',
   );
+  expect(
+    commandLine(given({ servers: 'a:1', ca: 'ca', 'token-file': 'token' }), 'cancel', ['ID']),
+  ).toBe('quorate cancel --servers a:1 --cert CERT-FILE --key TLS-KEY-FILE --ca ca ID');
 });
 
 test('a key in place of the name of its file is not quoted', () => {

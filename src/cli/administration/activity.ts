@@ -1,7 +1,6 @@
 import { printable, shortened } from '../../common/base/index.ts';
 import type { ActivityEntry, ConflictEntry } from '../../common/metrics/index.ts';
 import { UsageError } from '../../settings/index.ts';
-import { commandLine } from '../backups/replacement.ts';
 import type { Command } from '../command.ts';
 import {
   CONNECTION_OPTIONS,
@@ -11,6 +10,7 @@ import {
 } from '../connection-options.ts';
 import { formatTable } from '../tables/format-table.ts';
 import { printResult } from '../terminal/output.ts';
+import { commandLine } from '../terminal/suggested-commands.ts';
 
 /** More waiting writes than this would push their holder off the screen. */
 const WAITING_MAX = 10;

@@ -1,12 +1,10 @@
 import process from 'node:process';
 import { type ClusterBackups, clusterBackups } from '../../backups/index.ts';
 import type { Cluster } from '../../client/index.ts';
-import { ignore, shellCommand } from '../../common/base/index.ts';
+import { ignore } from '../../common/base/index.ts';
 import type { CommandInput } from '../../settings/index.ts';
+import { commandLine } from '../terminal/suggested-commands.ts';
 import type { RestoreProgress } from './restore-progress.ts';
-
-/** The options that another command needs to reach the same cluster. */
-const CONNECTION = ['servers', 'cert', 'key', 'ca'];
 
 export const YES_OPTION = { '--yes': 'do not ask on a terminal before data is replaced' };
 
@@ -76,11 +74,6 @@ export async function confirmReplacement(
       ...input.words(['s3-endpoint', 's3-region']),
       archiver?.place ?? 'BACKUPS',
     ]);
-}
-
-/** Returns another command that reaches the same cluster. */
-export function commandLine(input: CommandInput, name: string, args: readonly string[]): string {
-  return shellCommand`quorate ${name} ${input.words(CONNECTION)} ${args}`;
 }
 
 /** Returns why the archived log cannot bring back the present state; undefined = it can. */
