@@ -50,11 +50,11 @@ export async function filesInDirectories(
   if (format === 'drizzle-v1') {
     return own.toSorted().map((name) => ({ name, file: `${name}/${text}`, when: timeOf(name) }));
   }
-  return inOrder(numbered).map(({ file: name, number }) => {
-    const place = { name, file: `${name}/${text}` };
-    const hasBack = directories.get(name)?.includes('down.sql') === true;
-    return { ...place, number, back: hasBack ? `${name}/down.sql` : undefined };
-  });
+  return inOrder(numbered).map(({ file: name, number }) => ({
+    name,
+    file: `${name}/${text}`,
+    number,
+  }));
 }
 
 /** Parses the UTC timestamp in a directory's name. Returns ms since 1970. */

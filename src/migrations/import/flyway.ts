@@ -40,17 +40,14 @@ export function flywayFiles(directory: string, paths: readonly string[]): Migrat
       else versioned.push({ name, file, kindInName, number });
     }
   }
-  const places = inOrder(versioned).map((each) => ({
-    ...each,
-    back: undo.get(each.number.join('.')),
-  }));
+  const sorted = inOrder(versioned);
+  for (const { number } of sorted) undo.delete(number.join('.'));
   for (const file of undo.values()) {
-    if (places.some(({ back }) => back === file)) continue;
     const why =
       'this undo script has no matching V file; restore that file, or, if this is a refinery migration, rename it to start with V';
     throw folderError(`${directory}/${file}`, why);
   }
-  return [...repeatable, ...places];
+  return [...repeatable, ...sorted];
 }
 
 /** Throws MIGRATION_FOLDER for Flyway features that Quorate lacks: `${…}` placeholders and `shouldExecute`. */

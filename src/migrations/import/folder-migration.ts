@@ -13,13 +13,11 @@ import { withoutDownSection } from './up-and-down.ts';
 /** Reads a migration, with the options in its name and header. Throws MIGRATION_FOLDER. */
 export async function readMigration(
   { files, directory }: Contents,
-  { file, name, number, when, kindInName, downFile }: MigrationFile,
+  { file, name, number, when, kindInName }: MigrationFile,
   format: FolderFormat,
 ): Promise<FolderMigration> {
   const read = await readText(files, `${directory}/${file}`);
   if (format === 'flyway') await refuseSettings(files, read);
-  // The down migration is never run. Its file is read anyway, so that every damaged file is reported.
-  if (downFile !== undefined) await readText(files, `${directory}/${downFile}`);
   refuseUnsupportedChangesets(read);
   const options = fileOptions(read.source, read.text, kindInName);
   const sql = withoutJudgedKind(upSection(read, format));

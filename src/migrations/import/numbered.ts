@@ -32,19 +32,16 @@ export function numberedFiles({ directory, texts }: Contents, gaps: boolean): Mi
   }
   const sorted = inOrder(ups);
   if (!gaps) refuseGaps(sorted);
-  const places = sorted.map((each) => {
-    const key = [pairingKey(each.name), stemOf(each.file)].find((name) => downs.has(name)) ?? '';
-    const back = downs.get(key);
-    downs.delete(key);
-    return { ...each, back };
-  });
+  for (const { name, file } of sorted) {
+    if (!downs.delete(pairingKey(name))) downs.delete(stemOf(file));
+  }
   for (const file of downs.values()) {
     throw folderError(
       `${directory}/${file}`,
       'this down migration has no matching up migration; restore that file',
     );
   }
-  return places;
+  return sorted;
 }
 
 /** golang-migrate pairs files by number, so a stray dot as in `1_a..up.sql` goes unnoticed there. */

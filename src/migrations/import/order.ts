@@ -16,8 +16,6 @@ export interface MigrationFile extends Partial<Numbered>, Pick<FolderMigration, 
   readonly file: string;
   /** The migration kind that the file's name states, such as 'expand' in `0001_user.expand.sql`. */
   readonly kindInName?: string | undefined;
-  /** The file of the down migration. */
-  readonly downFile?: string | undefined;
   readonly isRepeatable?: boolean;
 }
 
