@@ -17,8 +17,7 @@ import {
   encodeConfiguration,
   type RaftMessage,
 } from '../../cluster/index.ts';
-import { encodeClientRequest } from '../dqlite/request.ts';
-import { PROTOCOL_VERSION } from '../message.ts';
+import { beginMessage, finishMessage, PROTOCOL_VERSION } from '../message.ts';
 import {
   type Field,
   INDEX,
@@ -91,10 +90,12 @@ const MESSAGES = new MessageTable({
   'timeout-now': [6, { term: TERM, lastIndex: INDEX, lastTerm: TERM }],
 });
 
+const CONNECT_TYPE = 11;
+
 /** The first bytes on a connection to a peer: protocol version and Connect request (raft-rpc.md §1). */
 export function encodeRaftConnect(id: NodeId, address: string): Uint8Array<ArrayBuffer> {
-  const connect = encodeClientRequest({ type: 'connect', id, address });
-  return new ByteWriter().u64(PROTOCOL_VERSION).raw(connect).copy();
+  const connect = beginMessage(new ByteWriter(), CONNECT_TYPE).u64(id).text(address);
+  return new ByteWriter().u64(PROTOCOL_VERSION).raw(finishMessage(connect)).copy();
 }
 
 /**
