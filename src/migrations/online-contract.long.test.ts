@@ -67,15 +67,12 @@ test('DROP COLUMN runs online across a failover, and keeps the column of the hot
     SMALL,
   ));
 
-test.each([
-  ['drops its column', rebuild('note text', 'note')],
-  ['does not copy its column', rebuild('name text, note text, phone', 'name, note')],
-])('a rebuild that %s is refused, and runs online once it is written again', (_, sql) =>
+test('a rebuild that drops its column is refused, and runs online once it is written again', () =>
   story(
     65,
     async (world) => {
       await fillAfterHotFix(world);
-      const merged = release(world, sql);
+      const merged = release(world, rebuild('note text', 'note'));
       const refusal = () =>
         merged.events.find(
           (event) =>
@@ -88,5 +85,4 @@ test.each([
       await expectAppliedOnline(world, release(world, corrected, ['3_fix']));
     },
     SMALL,
-  ),
-);
+  ));

@@ -35,17 +35,21 @@ const FIXES = {
  * Returns the results of a dry run as lint findings. A failure that has no lint code yields no finding, and appears
  * only in the report.
  */
-export function dryRunFindings(report: DryRunReport): LintFinding[] {
+export function dryRunFindings(migrations: Migrations, report: DryRunReport): LintFinding[] {
   const findings = report.migrations.flatMap(findingsOf);
   if (report.late === undefined || report.late.length === 0) return findings;
   const text = `the result depends on whether this contract migration runs before or after the later migrations: ${report.late.slice(0, 4).join('; ')}`;
-  const ofOrder = report.migrations.flatMap(({ name, kind }, at) => {
+  // The last step of a column change is a contract too, but it has no SQL to write again, and others must wait for it.
+  const isWritten = ({ name, kind }: MigrationDryRun): boolean =>
+    kind === 'contract' && !migrations.step(name)?.origin?.isMade;
+  const ofOrder = report.migrations.flatMap((contract, at) => {
     const later = report.migrations
       .slice(at)
-      .flatMap((each) => (each.kind === 'contract' ? [] : each.name));
-    if (kind !== 'contract' || later.length === 0) return [];
+      .filter((each) => !isWritten(each))
+      .map(({ name }) => name);
+    if (!isWritten(contract) || later.length === 0) return [];
     const fix = `write it for the schema that the later migrations leave, because a rebuild drops the columns and indexes that it does not know, and then list ${later.join(', ')} in its option \`after\``;
-    return finding('O4', 'error', name, text, fix);
+    return finding('O4', 'error', contract.name, text, fix);
   });
   return [...findings, ...ofOrder];
 }

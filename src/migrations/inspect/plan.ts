@@ -238,7 +238,7 @@ function planOf(
     ...tried.flatMap((each) => verdictFindings(migrations, each)),
     ...(rehearsal === undefined
       ? failed.map((each) => failureFinding(migrations, each, 'error'))
-      : dryRunFindings(rehearsal)),
+      : dryRunFindings(migrations, rehearsal)),
   ];
   return {
     namespace,

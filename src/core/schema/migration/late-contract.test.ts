@@ -50,7 +50,6 @@ const UNDOING = [
   [ADD_PHONE, REBUILD.replace('rename to user', 'rename to person'), 'table user'],
   [ADD_PHONE, 'alter table user drop phone; alter table user add phone text', 'table user'],
   [ADD_PHONE, 'alter table user drop phone; alter table user add phone', 'table user'],
-  [ADD_PHONE, 'replace into user (id, email) select id, email from user', 'table user'],
   [
     REBUILD.replace('email)', 'email, legacy text)').replace(
       'fresh select',
@@ -93,7 +92,11 @@ describe.each(['expand', 'breaking'] as const)('after a migration of the kind %s
     [ADD_PHONE, 'alter table user drop legacy'],
     [ADD_PHONE, 'replace into user select * from user'],
     [ADD_PHONE, 'update user set legacy = null; delete from user where email is null'],
-    [ADD_PHONE, "insert or ignore into user (email) values ('a')"],
+    [
+      ADD_PHONE,
+      "delete from user where legacy = 'old'; insert into user (email) values ('system')",
+    ],
+    [ADD_PHONE, "insert or replace into user (id, email) values (50, 'system')"],
     ['create index by_email on user (email)', 'alter table user rename email to mail'],
     ['create table post (author references user)', REBUILD],
     ['alter table team add name', REBUILD],

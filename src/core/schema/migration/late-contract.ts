@@ -1,16 +1,13 @@
 import { QuorateError } from '../../../common/base/index.ts';
-import {
-  changeOf,
-  foldCase,
-  isAt,
-  nameAt,
-  splitStatements,
-  wordsOf,
-} from '../../../common/sql/index.ts';
+import { changeOf, isAt, nameAt, splitStatements, wordsOf } from '../../../common/sql/index.ts';
 import { type Catalog, isSameDefinition, type SchemaObject } from './catalog.ts';
 import type { CompatibilityContext } from './compatibility.ts';
-import { keyOf, type LaterMigration, laterMigrations } from './judgement/schema-steps.ts';
-import type { LostColumns } from './lost-columns.ts';
+import {
+  createdIn,
+  keyOf,
+  type LaterMigration,
+  laterMigrations,
+} from './judgement/schema-steps.ts';
 import { tableAfter } from './row-counts.ts';
 import type { NewNames } from './table-tracker.ts';
 
@@ -23,80 +20,77 @@ type Effect = 'created' | 'altered' | 'changed' | 'dropped';
 
 /** A contract that has just run. */
 export interface Contract {
-  readonly name: string;
+  /** Empty if it is a function. */
   readonly statements: readonly string[];
   readonly before: Catalog;
   readonly after: Catalog;
   readonly tableNames: NewNames;
-  readonly lostColumns: LostColumns;
-}
-
-/** Returns the applied migrations that a contract was written without: they are listed after it, and it does not wait for them. */
-export function migrationsOvertaking({
-  store,
-  program,
-  entry,
-}: CompatibilityContext): LaterMigration[] {
-  const awaited = (entry.after ?? []).map((name) => program.ordinal(name) ?? 0);
-  const known = Math.max(program.lineBefore(entry), ...awaited);
-  return laterMigrations(store.sql, new Map([[store.namespace, known]]));
 }
 
 /**
- * Throws MIGRATION_FAILED if a contract has undone a definition of an overtaking migration, or has lost the values of one of
- * its columns. A rebuild of a table drops the columns and indexes that it does not know.
+ * Throws MIGRATION_FAILED if a contract has undone a definition of a migration that is listed after it, but was applied first.
+ * The contract was written without that migration, so its rebuild of a table would drop their columns and indexes. Rows are
+ * not compared: SQLite does not say whether a statement has replaced a row, or has deleted one and inserted another.
  */
-export function refuseUndoing(overtaking: readonly LaterMigration[], contract: Contract): void {
-  if (overtaking.length === 0) return;
+export function refuseUndoingLater(
+  { store, program, entry }: CompatibilityContext,
+  contract: Contract,
+): void {
+  const awaited = (entry.after ?? []).map((name) => program.ordinal(name) ?? 0);
+  const known = Math.max(program.lineBefore(entry), ...awaited);
   const own = effectsOf(contract.statements);
-  for (const migration of overtaking) {
-    const effects = recordedEffects(migration);
-    if (effects === undefined && migration.keptSchema) continue;
-    const undone = undoneBy(contract, own, effects);
+  for (const later of laterMigrations(store.sql, new Map([[store.namespace, known]]))) {
+    const undone = undoneBy(contract, own, later);
     if (undone.length === 0) continue;
     throw new QuorateError(
       'MIGRATION_FAILED',
-      `${contract.name} is listed before ${migration.name}, which this database has applied first, and would undo what that ${effects ? 'has' : 'may have'} done to ${undone.join(', ')}. ` +
-        `Write or generate it again for the schema that this database has, and add ${migration.name} to its option \`after\``,
+      `${entry.name} is listed before ${later.name}, which this database has applied first, and would undo what that ${isRecorded(later) ? 'has' : 'may have'} done to ${undone.join(', ')}. ` +
+        `Write or generate it again for the schema that this database has, and add ${later.name} to its option \`after\``,
     );
   }
 }
 
-/** Returns the objects that lose what the `later` migration has done to them. Without its effects, it may have changed any. */
+/** Returns the objects that lose what the `later` migration has done to them. Without a record, it may have changed any. */
 function undoneBy(
-  { before, after, tableNames, lostColumns }: Contract,
+  { statements, before, after, tableNames }: Contract,
   own: Effects,
-  later: Effects | undefined,
+  later: LaterMigration,
 ): string[] {
+  if (!isRecorded(later) && later.keptSchema) return [];
+  const effects = recordedEffects(later);
   const isUndone = (object: SchemaObject): boolean => {
-    const key = keyOf(object);
-    const effect = later === undefined ? 'changed' : later.get(key);
-    const now =
-      object.type === 'table' ? tableAfter(object, after, tableNames) : after.find(object);
+    const { type, name } = object;
+    const effect = isRecorded(later) ? effects.get(keyOf(object)) : 'changed';
+    const now = type === 'table' ? tableAfter(object, after, tableNames) : after.find(object);
     if (effect === undefined) return false;
-    if (now === undefined) return effect !== 'changed';
+    // A function may have renamed a table that seems to be gone.
+    if (now === undefined)
+      return effect !== 'changed' && (type !== 'table' || statements.length > 0);
     const old = before.find(object);
     const isRedefined = old === undefined || !isSameDefinition(old, now);
-    if (isRedefined && own.get(key) === 'created') return true;
-    // ALTER TABLE keeps the rest of a table, and so does a statement that rewrites its rows.
-    const columns = [...(before.tables.get(object.name)?.columns.keys() ?? [])];
-    const lost = lostColumns.of(object.name).map(foldCase);
-    return columns.some((name) => {
-      const column = columnKey(object.name, name);
-      const isChanged = own.has(column) || lost.includes(name);
-      return isChanged && (effect === 'created' || later?.get(column) === 'created');
+    if (isRedefined && own.get(keyOf(object)) === 'created') return true;
+    // ALTER TABLE keeps the rest of a table.
+    return [...(before.tables.get(name)?.columns.keys() ?? [])].some((column) => {
+      const isDropped = own.has(columnKey(name, column));
+      const isAdded =
+        effects.get(columnKey(name, column)) === 'created' ||
+        createdIn([later], { type, name, column }) > 0;
+      if (!isAdded) return isDropped && effect === 'created';
+      return isDropped || after.tables.get(now.name)?.columns.has(column) === false;
     });
   };
   // An object that the contract adds may be one that the later migration has dropped.
-  const added = later === undefined ? [] : after.objects.filter((each) => !before.find(each));
+  const added = isRecorded(later) ? after.objects.filter((each) => !before.find(each)) : [];
   return [...before.objects, ...added]
     .filter((object) => object.storage !== 'shadow' && isUndone(object))
     .map(({ type, written }) => `${type} ${written}`);
 }
 
-/** Returns undefined if the history has neither the migration's SQL nor its definitions. */
-function recordedEffects({ sql, step }: LaterMigration): Effects | undefined {
-  if (sql === undefined && step === undefined) return undefined;
+function isRecorded({ sql, step }: LaterMigration): boolean {
+  return sql !== undefined || step !== undefined;
+}
+
+function recordedEffects({ sql, step }: LaterMigration): Effects {
   const changes = Object.entries(step?.changes ?? {}).map(([key, [old]]): [string, Effect] => {
     return [key, old === null ? 'created' : 'changed'];
   });

@@ -26,8 +26,8 @@ import {
 import { Compatibility, type CompatibilityContext } from './compatibility.ts';
 import { keepCounters } from './counters.ts';
 import { forgetJob } from './job.ts';
-import type { LaterMigration, SchemaStep } from './judgement/schema-steps.ts';
-import { migrationsOvertaking, refuseUndoing } from './late-contract.ts';
+import type { SchemaStep } from './judgement/schema-steps.ts';
+import { refuseUndoingLater } from './late-contract.ts';
 import { LostColumns } from './lost-columns.ts';
 import { refuseCopyOfMissingColumn } from './missing-columns.ts';
 import { putRow } from './put-row.ts';
@@ -170,8 +170,8 @@ export function applyBatch(
 export class SchemaTransaction {
   readonly context: MigrationContext;
   readonly #script: SchemaScript | undefined;
-  /** The migrations whose work it must not undo. Only a contract has any. */
-  readonly #overtaking: readonly LaterMigration[];
+  /** Whether it is a contract. The last step of a column change is exempt, since it works on the schema that it finds. */
+  readonly #isWrittenContract: boolean;
   readonly #fingerprint: string;
   readonly #before: Catalog;
   readonly #tracker: TableTracker;
@@ -185,12 +185,8 @@ export class SchemaTransaction {
     const { store, request } = context;
     this.context = context;
     this.#script = script;
-    // Code and the last step of a column change work on the schema that they find.
-    const isWrittenContract =
-      context.entry.kind === 'contract' &&
-      script !== undefined &&
-      changeOfStep(context, 'drop') === undefined;
-    this.#overtaking = isWrittenContract ? migrationsOvertaking(context) : [];
+    this.#isWrittenContract =
+      context.entry.kind === 'contract' && changeOfStep(context, 'drop') === undefined;
     runChecks(store.sql, request.before, 'before');
     this.#fingerprint = schemaFingerprint(store.sql);
     const before = readCatalog(store.sql, script?.names);
@@ -207,8 +203,7 @@ export class SchemaTransaction {
     );
     this.#keepCounters = keepCounters(store.sql, before);
     this.#compatibility = new Compatibility(context, script, before, this.#tracker);
-    const followsColumns = context.followsColumns || this.#overtaking.length > 0;
-    const watched = followsColumns && script ? script.names : nothing;
+    const watched = context.followsColumns && script ? script.names : nothing;
     this.#lostColumns = new LostColumns(store.sql, before, this.#tracker, watched);
   }
 
@@ -235,14 +230,10 @@ export class SchemaTransaction {
     const after = isDefining ? readCatalog(store.sql, this.#script?.names) : this.#before;
     compatibility.judge(after, request.change !== undefined);
     const { entry, renames, cautions, step } = compatibility;
-    refuseUndoing(this.#overtaking, {
-      name: entry.name,
-      statements: this.#script?.statements ?? [],
-      before: this.#before,
-      after,
-      tableNames,
-      lostColumns: this.#lostColumns,
-    });
+    if (this.#isWrittenContract) {
+      const statements = this.#script?.statements ?? [];
+      refuseUndoingLater(this.context, { statements, before: this.#before, after, tableNames });
+    }
     this.context.onSchemas?.(this.#before, after, this.#lostColumns, this.#tracker);
     this.context.onEffects?.(this.#tracker, cautions);
     compatibility.attempt(() => this.#checkSafety(after, tableNames));

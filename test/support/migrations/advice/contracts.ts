@@ -67,9 +67,13 @@ async function runContract(app: Deployments, entries: readonly SqlStep[]): Promi
   return refusal?.message ?? (event?.kind === 'failed' ? event.error.message : '');
 }
 
-async function orderFindings(app: Deployments, entries: SqlStep[]): Promise<LintFinding[]> {
+async function findingsOf(
+  app: Deployments,
+  entries: SqlStep[],
+  wanted: LintFinding['code'],
+): Promise<LintFinding[]> {
   const [plan] = await planMigrations(app.tool, [defineMigrations({ entries })], { dryRun: true });
-  return plan.findings.filter(({ code }) => code === 'O4');
+  return plan.findings.filter(({ code }) => code === wanted);
 }
 
 /** The database must end with the schema that the listed order gives in plain SQLite. */
@@ -89,12 +93,12 @@ async function followOrderFinding(app: Deployments, merged: Merged): Promise<voi
   expect(await app.run([first])).toBeUndefined();
   // No migration can overtake this one.
   const last = file('4_last', 'delete from log where 0', { kind: 'contract' });
-  const findings = await orderFindings(app, [first, contract, hotFix, last]);
+  const findings = await findingsOf(app, [first, contract, hotFix, last], 'O4');
   if (findings.length === 0) return;
   expect(findings.map(({ migration }) => migration)).toEqual([CONTRACT]);
   const [{ fix }] = findings;
   const entries = rewritten(merged, fix);
-  expect(await orderFindings(app, [...entries, last]), `after "${fix}"`).toEqual([]);
+  expect(await findingsOf(app, [...entries, last], 'O4'), `after "${fix}"`).toEqual([]);
   const failure = await runContract(app, entries);
   expect(failure, `after "${fix}"`).not.toContain('would undo');
   if (failure !== '') return;
@@ -109,15 +113,16 @@ async function followLateRefusal(world: World, merged: Merged): Promise<void> {
   expect(await production.run([first, hotFix])).toBeUndefined();
   if (branches.fixedWrite !== undefined) await production.tool.execute(branches.fixedWrite);
   const expectHotFix = await watchHotFix(production, merged);
+  const losses = await findingsOf(production, [first, contract, hotFix], 'D2');
   const message = await runContract(production, [first, contract, hotFix]);
-  await expectHotFix(`with ${JSON.stringify([hotFix.sql, contract.sql])}`);
+  await expectHotFix(`with ${JSON.stringify([hotFix.sql, contract.sql])}`, losses);
   if (message === '') count('apply a late contract');
   if (!message.includes('would undo') || regenerate(first.sql, branches) === undefined) return;
 
   const entries = rewritten(merged, message);
   const after = `after "${message}"`;
   expect(await runContract(production, entries), after).toBe('');
-  await expectHotFix(after);
+  await expectHotFix(after, []);
   await expectListedSchema(production, merged, after);
   count('write a late contract again');
 
@@ -130,22 +135,23 @@ async function followLateRefusal(world: World, merged: Merged): Promise<void> {
   expect(await staging.contents()).toEqual(before);
 }
 
-/** Returns a check that the database still has the hot-fix's definitions, and the values of its new column. */
+/** Returns a check that the database still has the hot-fix's definitions, and the values of its new column unless `losses` name it. */
 async function watchHotFix(
   app: Deployments,
   { first, branches }: Merged,
-): Promise<(why: string) => Promise<void>> {
+): Promise<(why: string, losses: readonly LintFinding[]) => Promise<void>> {
   const facts = factsMissingIn(must(inPlain([first.sql], factsOf)), await app.facts());
   const original = must(inPlain([first.sql], definitionsOf));
   const definitions = Object.entries(await app.definitions()).filter(
     ([name, sql]) => sql !== original[name],
   );
-  return async (why) => {
+  return async (why, losses) => {
     // A contract may change the order of the columns that it knows.
     const lost = factsMissingIn(await app.facts(), facts).filter(({ kind }) => kind !== 'order');
     expect(lost, `lost ${why}`).toEqual([]);
     expect(await app.definitions(), `lost ${why}`).toMatchObject(Object.fromEntries(definitions));
-    if (branches.fixedWrite === undefined) return;
+    if (branches.fixedWrite === undefined || losses.some(({ text }) => /\bnote\b/.test(text)))
+      return;
     expect(hasValue(await app.rows(), FIXED), `values are kept ${why}`).toBe(true);
   };
 }

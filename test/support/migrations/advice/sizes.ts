@@ -76,7 +76,8 @@ async function sizeFindings(
   { pageWeight = 1 }: Scale,
   entries: readonly Step[],
 ): Promise<LintFinding[] | undefined> {
-  const [plan] = await planMigrations(app.tool, [defineMigrations({ entries })], { dryRun: true });
+  const list = defineMigrations({ entries });
+  const [plan] = await planMigrations(app.tool, [list], { dryRun: true });
   const report = must(plan.rehearsal);
   if (report.migrations.some(({ outcome }) => outcome !== 'applied')) return undefined;
   // No simulated time passes while SQL runs, so a migration counts as taking as long as its replication.
@@ -85,7 +86,7 @@ async function sizeFindings(
     ms: each.stallMs,
     entryPages: each.entryPages * pageWeight,
   }));
-  return dryRunFindings({ ...report, migrations }).filter(({ code }) => code.startsWith('S'));
+  return dryRunFindings(list, { ...report, migrations }).filter(({ code }) => code.startsWith('S'));
 }
 
 export async function followSize(world: World, seed: number, scale: Scale): Promise<void> {
