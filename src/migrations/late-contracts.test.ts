@@ -31,7 +31,7 @@ function asFunction(name: string, kind: 'expand' | 'contract', sql: string): Ste
   const run: Parameters<typeof codeMigration>[1]['run'] = async (tx) => {
     for (const statement of splitStatements(sql)) await tx.execute(statement);
   };
-  return codeMigration(name, { kind, revision: '1', run });
+  return codeMigration(name, { kind, revision: 1, run });
 }
 
 /** Applies the hot-fix, and then the contract that is listed before it. Returns 'applied', or the error's message. */
