@@ -135,7 +135,9 @@ const REMEDIES: Readonly<Record<string, Remedy>> = {
   recreate: {
     advice: /add (-- quorate: recreate ?= ?[^;]*)(; for that, move the renames)?/,
     follow: ({ seed, release, match: [, directive, movesRenames] }) => {
-      const { sql } = ordinaryMigration(seed).tangled(movesRenames ? ['rename column'] : []);
+      const { sql } = ordinaryMigration(seed).tangled(
+        movesRenames ? ['rename column', 'rename table'] : [],
+      );
       const renames = movesRenames ? [file('3_rename', release.rename)] : [];
       return [file('2_next', `${directive}\n${sql}`), ...renames];
     },

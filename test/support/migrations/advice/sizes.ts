@@ -43,8 +43,8 @@ function fills({ table }: TangledRelease): string[] {
   });
 }
 
-/** Turns each statement that writes the table's rows, or copies them, into a backfill. An index or a dropped column gets its own file. */
-function inBatches({ sql, table }: TangledRelease, options: StepOptions): Step[] {
+/** Turns each statement that writes the table's rows, or copies them, into a backfill. An index, a dropped column or a rename gets its own file. */
+function inBatches({ sql, table, rename }: TangledRelease, options: StepOptions): Step[] {
   const steps: Step[] = [];
   const name = (): string => `${steps.length + 2}_part`;
   let waiting: string[] = [];
@@ -61,7 +61,8 @@ function inBatches({ sql, table }: TangledRelease, options: StepOptions): Step[]
       steps.push(batchMigration(name(), { ...options, ...batch, rows: BATCH_ROWS, run }));
       continue;
     }
-    const isAlone = /^create (?:unique )?index | drop column /.test(statement);
+    const isAlone =
+      statement === rename || /^create (?:unique )?index | drop column /.test(statement);
     if (isAlone) endFile();
     waiting.push(statement);
     if (isAlone) endFile();

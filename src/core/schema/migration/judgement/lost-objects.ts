@@ -37,11 +37,13 @@ export function* lostObjects(
       each.type === 'index' ? isVectorDefinition(each.definition) : each.type !== 'table';
     return isNeeded && after.find(each) === undefined;
   });
+  // The directive repeats the old definitions, at the end of the migration.
+  const also = tracker.renames.length > 0 ? '; for that, move the renames into a later file' : '';
   for (const { type, name, written, writtenTable } of dropped) {
     const isRebuilt = tracker.successor(writtenTable)?.replaced !== undefined;
     yield {
       why: `it drops the ${type} ${written}, which the older release may rely on`,
-      fix: isRebuilt ? `to keep it, add -- quorate: recreate=${writtenTable}` : DROP_LATER,
+      fix: isRebuilt ? `to keep it, add -- quorate: recreate=${writtenTable}${also}` : DROP_LATER,
       subjects: [{ type, name }],
     };
   }
