@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { World } from '../../proof/sim/world/world.ts';
-import { Copy, story, until } from '../../test/support/migrations/copies.ts';
+import { Copy, story, undeclared, until } from '../../test/support/migrations/copies.ts';
 import { splitStatements } from '../common/sql/index.ts';
 import {
   changeColumns,
@@ -20,6 +20,10 @@ const USER = sqlMigration(
   'create table user (id integer primary key, price real, legacy)',
 );
 const ADD_PHONE = 'alter table user add phone';
+const CHANGE = changeColumns(
+  '3_cents',
+  'user.price to cents integer set cents = round(price * 100), price = cents / 100.0',
+);
 
 function rebuild(...columns: string[]): string {
   const names = ['id', ...columns.map((column) => column.split(' ')[0])];
@@ -85,14 +89,10 @@ test('O4 lets a rebuild wait for the end of a later column change, whose own las
     async (world) => {
       const { database, schema } = new Copy(world, 'old', defineMigrations({ entries: [USER] }));
       await schema.ready();
-      const change = changeColumns(
-        '3_cents',
-        'user.price to cents integer set cents = round(price * 100), price = cents / 100.0',
-      );
       const last = sqlMigration('4_phone', ADD_PHONE, { kind: 'expand' });
       const errorsWith = async (sql: string, after?: string[]): Promise<LintFinding[]> => {
         const contract = sqlMigration('2_clean', sql, { kind: 'contract', after });
-        const list = defineMigrations({ entries: [USER, contract, ...change, last] });
+        const list = defineMigrations({ entries: [USER, contract, ...CHANGE, last] });
         const [plan] = await planMigrations(database, [list], { dryRun: true });
         expect(plan.rehearsal?.migrations.filter(({ outcome }) => outcome !== 'applied')).toEqual(
           [],
@@ -103,6 +103,29 @@ test('O4 lets a rebuild wait for the end of a later column change, whose own las
       expect(findings).toMatchObject([{ code: 'O4', migration: '2_clean' }]);
       const after = /list (.*) in its option/.exec(findings[0].fix)?.[1].split(', ');
       expect(await errorsWith(rebuild('cents integer', 'phone'), after)).toEqual([]);
+    },
+    ONE_NODE,
+  ));
+
+test('O4 holds back a migration that needs the end of a column change', () =>
+  story(
+    74,
+    async (world) => {
+      const { database, schema } = new Copy(world, 'old', defineMigrations({ entries: [USER] }));
+      await schema.ready();
+      await database.close();
+      const reuse = sqlMigration('4_reuse', 'alter table user add price text', { kind: 'expand' });
+      const [first, second] = [[], [reuse]].map((more) =>
+        defineMigrations({ entries: [USER, ...CHANGE, ...more] }),
+      );
+      const [plan] = await planMigrations(undeclared(world, 'app'), [second], { dryRun: true });
+      expect(plan.findings.filter(({ code }) => code === 'O4')).toMatchObject([
+        { migration: '3_cents.drop', fix: 'release 4_reuse only once this step has been applied' },
+      ]);
+      const changing = new Copy(world, 'changing', first);
+      await until(world, 'the last step', () => changing.count('committed') === CHANGE.length);
+      const [later] = await planMigrations(changing.database, [second], { dryRun: true });
+      expect(later).toMatchObject({ ok: true, findings: [] });
     },
     ONE_NODE,
   ));

@@ -36,22 +36,29 @@ const FIXES = {
  * only in the report.
  */
 export function dryRunFindings(migrations: Migrations, report: DryRunReport): LintFinding[] {
-  const findings = report.migrations.flatMap(findingsOf);
-  if (report.late === undefined || report.late.length === 0) return findings;
-  const text = `the result depends on whether this contract migration runs before or after the later migrations: ${report.late.slice(0, 4).join('; ')}`;
+  return [...report.migrations.flatMap(findingsOf), ...orderFindings(migrations, report)];
+}
+
+/** Reports the contracts that later migrations may overtake, if that gives another result. */
+function orderFindings(list: Migrations, { migrations, late = [] }: DryRunReport): LintFinding[] {
+  if (late.length === 0) return [];
+  const text = `the result depends on whether this contract migration runs before or after the later migrations: ${late.slice(0, 4).join('; ')}`;
   // The last step of a column change is a contract too, but it has no SQL to write again, and others must wait for it.
   const isWritten = ({ name, kind }: MigrationDryRun): boolean =>
-    kind === 'contract' && !migrations.step(name)?.origin?.isMade;
-  const ofOrder = report.migrations.flatMap((contract, at) => {
-    const later = report.migrations
-      .slice(at)
-      .filter((each) => !isWritten(each))
-      .map(({ name }) => name);
-    if (!isWritten(contract) || later.length === 0) return [];
-    const fix = `write it for the schema that the later migrations leave, because a rebuild drops the columns and indexes that it does not know, and then list ${later.join(', ')} in its option \`after\``;
+    kind === 'contract' && !list.step(name)?.origin?.isMade;
+  const laterThan = (contract: MigrationDryRun): string =>
+    migrations
+      .slice(migrations.indexOf(contract) + 1)
+      .flatMap((each) => (isWritten(each) ? [] : each.name))
+      .join(', ');
+  const overtaken = migrations.filter((each) => each.kind === 'contract' && laterThan(each) !== '');
+  const written = overtaken.filter(isWritten);
+  return (written.length > 0 ? written : overtaken).map((contract) => {
+    const fix = isWritten(contract)
+      ? `write it for the schema that the later migrations leave, because a rebuild drops the columns and indexes that it does not know, and then list ${laterThan(contract)} in its option \`after\``
+      : `release ${laterThan(contract)} only once this step has been applied`;
     return finding('O4', 'error', contract.name, text, fix);
   });
-  return [...findings, ...ofOrder];
 }
 
 const ACCEPT =
