@@ -151,10 +151,15 @@ const REMEDIES: Readonly<Record<string, Remedy>> = {
         .replaceAll('NEW_NAME', 'changed')
         .replace('TYPE', 'text');
       const [, old = "'1'"] = /VALUE, (.*) = VALUE/.exec(line) ?? [];
-      return [
+      const filled = line.replace('VALUE', old).replace('VALUE', 'changed');
+      const withLine = (text: string): Step[] => [
         ...without(...OF_DEFINITIONS)(it),
-        ...changeColumns('3_change', line.replace('VALUE', old).replace('VALUE', 'changed')),
+        ...changeColumns('3_change', text),
       ];
+      // The change has a remedy of its own if the column has an index.
+      const refusals = findingsAbout(it.first, withLine(filled));
+      const isIndexed = refusals.some(({ text }) => text.includes('add "indexed"'));
+      return withLine(isIndexed ? filled.replace(' set ', ' indexed set ') : filled);
     },
     ends: /changes the type|forbids NULL/,
     mayFail: /cannot change .* uses /,
