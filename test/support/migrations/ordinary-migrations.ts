@@ -318,10 +318,12 @@ export function ordinaryMigration(seed: number): OrdinaryMigration {
     const drawn = new Set([0, 1, 2].map(() => pick(Object.keys(rebuilds))));
     const changes = [...drawn].sort((a, b) => SHIFTING.indexOf(a) - SHIFTING.indexOf(b));
     const isRebuilt = chance(0.8);
+    // In a rebuild, an index on a missing column in double quotes would be one on a string.
+    const dropsTitle = isRebuilt && changes.includes('dropped column');
     const last = [
       ...(isRebuilt && chance(0.7) ? [] : [[other, others[other]()]]),
       ...(chance(0.15) ? [[renamed, renames[renamed]()]] : []),
-    ].filter(([name]) => !without.includes(name));
+    ].filter(([name]) => !without.includes(name) && !(name === 'unique index' && dropsTitle));
     const changeAll = (it: Rebuild): void => {
       // A change that is left out still draws its random numbers.
       for (const name of changes) rebuilds[name](without.includes(name) ? structuredClone(it) : it);

@@ -39,6 +39,9 @@ export async function followContract(world: World, seed: number): Promise<void> 
   const worksAlone = ({ sql }: SqlStep): boolean =>
     inPlain([first.sql, 'pragma foreign_keys = on', sql], factsOf) !== undefined;
   if (!worksAlone(hotFix) || inPlain([first.sql, contract.sql], factsOf) === undefined) return;
+  const worksAsListed = inPlain([first.sql, contract.sql, hotFix.sql], factsOf) !== undefined;
+  // Such a contract leaves rows that no rebuild can copy.
+  if (worksAsListed && regenerate(first.sql, branches) === undefined) return;
   const merged = { first, contract, hotFix, branches };
   await followOrderFinding(new Deployments(world, 'checked'), merged);
   await followLateRefusal(world, merged);

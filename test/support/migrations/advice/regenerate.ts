@@ -76,9 +76,10 @@ function difference(from: readonly SchemaObject[], to: readonly SchemaObject[]):
 
 /**
  * Returns a migration that runs after the hot-fix, and leaves the schema that the feature and then the hot-fix would leave.
- * Returns undefined if they fail in that order.
+ * Returns undefined if they fail in that order, or the new migration fails on the rows.
  */
 export function regenerate(first: string, { sql, hotFix }: Branches): string | undefined {
   const [from, to] = [[hotFix], [sql, hotFix]].map((more) => inPlain([first, ...more], objectsOf));
-  return from && to && difference(from, to);
+  const again = from && to && difference(from, to);
+  return again !== undefined && inPlain([first, hotFix, again], objectsOf) ? again : undefined;
 }
