@@ -1,8 +1,10 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, describe, expect, test } from 'vitest';
+import process from 'node:process';
+import { afterAll, describe, expect, onTestFinished, test } from 'vitest';
 import { connect } from '../../dist/index.js';
+import { FaultyHost, prepareFaults } from '../process/host/faults.ts';
 import { PROGRAM, Program, startInProcess, stopAll } from '../process/program.ts';
 import { votersAmong } from './members.ts';
 import { installPackages } from './packages.ts';
@@ -45,9 +47,11 @@ describe.skipIf(missing !== undefined)(`installed (${missing ?? 'yes'})`, () => 
     // A node serves as soon as it has joined, but the cluster survives a kill only once all three vote.
     await votersAmong(addresses.join(), 3);
     const db = connect({ servers: addresses, database: 'app', rows: 'plain' });
-    await db.execute('CREATE TABLE t (id INTEGER PRIMARY KEY, v)');
+    // The writes have keys, because a busy machine can cause an election at any time.
+    await db.execute('CREATE TABLE t (id INTEGER PRIMARY KEY, v)', [], { key: 'table' });
     // So much that the disk has to wait.
-    for (let i = 0; i < 10; i++) await db.execute('INSERT INTO t (v) VALUES (randomblob(1000000))');
+    for (let i = 0; i < 10; i++)
+      await db.execute('INSERT INTO t (v) VALUES (randomblob(1000000))', [], { key: `row ${i}` });
     await nodes[0]?.stop('SIGKILL');
     const insert = (): Promise<unknown> => db.execute("INSERT OR IGNORE INTO t VALUES (11, 'x')");
     await eventually('a write without the first node', () => insert().catch(() => undefined));
@@ -83,4 +87,29 @@ describe.skipIf(missing !== undefined)(`installed (${missing ?? 'yes'})`, () => 
     });
     await stopAll();
   });
+
+  test.runIf(process.platform === 'linux').each(RUNTIMES)(
+    'a node in %s answers while a commit waits for the disk',
+    async (_name, run) => {
+      const faults = prepareFaults();
+      onTestFinished(async () => {
+        await Program.killAll();
+        rmSync(faults, { recursive: true, force: true });
+      });
+      const host = new FaultyHost(faults);
+      const address = `127.0.0.1:${await freePort()}`;
+      await host.startNode('data', ['--address', address], run).says('serves');
+      await using db = connect({ servers: [address], database: 'app', timeoutMs: 20_000 });
+      await db.execute('CREATE TABLE t (v)');
+      host.strike('flush', 'slow', 600_000);
+      db.execute('INSERT INTO t VALUES (1)').catch(() => undefined);
+      await expect.poll(() => host.hits).toBeGreaterThan(0);
+      const unstored = async (): Promise<number> => {
+        const { lastIndex, stored } = await db.cluster.status(address);
+        return lastIndex - stored;
+      };
+      await expect.poll(unstored).toBe(1);
+      await Program.killAll();
+    },
+  );
 });

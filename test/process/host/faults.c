@@ -54,6 +54,12 @@ static int is_data_file(long descriptor) {
   return readlink(link, path, sizeof path - 1) > 0 && is_data_path((long)path);
 }
 
+/* The fault "flush" meets every call that waits for the medium: a sync, and a write to a file opened with O_DSYNC. */
+static const char *write_call(long descriptor) {
+  return is_chosen("flush") && fcntl(descriptor, F_GETFL) & O_DSYNC ? "flush" : "write";
+}
+static const char *sync_call(void) { return is_chosen("flush") ? "flush" : "sync"; }
+
 static int is_tcp(long descriptor) {
   int domain;
   socklen_t length = sizeof domain;
@@ -76,11 +82,11 @@ static int is_tcp(long descriptor) {
   }
 
 WRAP(open64, "open", is_data_path(a) && (b & O_CREAT || (fault->error != ENOSPC && fault->error != EDQUOT)))
-WRAP(pwrite64, "write", is_data_file(a))
-WRAP(pwritev64, "write", is_data_file(a))
+WRAP(pwrite64, write_call(a), is_data_file(a))
+WRAP(pwritev64, write_call(a), is_data_file(a))
 WRAP(pread64, "read", is_data_file(a))
-WRAP(fsync, "sync", is_data_file(a))
-WRAP(fdatasync, "sync", is_data_file(a))
+WRAP(fsync, sync_call(), is_data_file(a))
+WRAP(fdatasync, sync_call(), is_data_file(a))
 WRAP(ftruncate64, "truncate", is_data_file(a))
 WRAP(rename, "rename", is_data_path(a))
 WRAP(unlink, "unlink", is_data_path(a))
@@ -120,7 +126,9 @@ DEFINE(pthread_create) {
 /* The fault is named after the host, as in "n1.test". It ends the lookup as an unanswered query does. */
 DEFINE(getaddrinfo) {
   const char *suffix = strrchr((char *)a, '.');
-  if (suffix == NULL || strcmp(suffix, ".test") != 0) return EAI_NONAME;
+  int is_test = suffix != NULL && strcmp(suffix, ".test") == 0;
+  /* Bun looks up an address like a name. */
+  if (!is_test && strcmp((char *)a, "127.0.0.1") != 0) return EAI_NONAME;
   if (is_chosen((char *)a)) {
     strike();
     return EAI_AGAIN;

@@ -59,8 +59,12 @@ export class FaultyHost {
     return control.readInt32LE(AT.hits);
   }
 
-  startNode(name: string, flags: readonly string[]): Program {
-    const command = [process.execPath, PROGRAM, 'start', '--dir', join(this.directory, name)];
+  startNode(
+    name: string,
+    flags: readonly string[],
+    runtime: readonly string[] = [process.execPath],
+  ): Program {
+    const command = [...runtime, PROGRAM, 'start', '--dir', join(this.directory, name)];
     return new Program([...command, ...flags], { env: this.#env });
   }
 }

@@ -4,6 +4,7 @@ import { assert, DiskError, type DiskFile, totalLength } from '../../base/index.
 import type { DirectoryClaim } from '../directory-lock/directory-claim.ts';
 import { closeFile, fileCall, openFile, urgentCall } from '../files/file-call.ts';
 import type { Shortages } from '../files/shortages.ts';
+import { isNode } from '../runtime.ts';
 
 /**
  * Maximum number of zero bytes per write when preallocating a file. Linux may cache the bytes of one write as a single
@@ -23,8 +24,8 @@ type Call = typeof fileCall;
 
 /**
  * A file of the real file system. Calls are queued and run in order. Durable writes use a second descriptor opened with
- * O_DSYNC, so that write and sync are one system call. On other systems than Linux they are a write and an fdatasync,
- * because there O_DSYNC does not reach the medium (macOS) or does not exist (Windows).
+ * O_DSYNC, so that write and sync are one system call. Except in Node on Linux they are a write and an fdatasync: O_DSYNC
+ * does not reach the medium on macOS and does not exist on Windows, and Deno writes on the thread that calls it.
  */
 export class RealDiskFile implements DiskFile {
   readonly #path: string;
@@ -64,7 +65,7 @@ export class RealDiskFile implements DiskFile {
       return this.#inOrder(() => this.#writeAll(urgentCall, descriptor, offset, chunks));
     }
     return this.#inOrder(async () => {
-      if (process.platform === 'linux') {
+      if (isNode && process.platform === 'linux') {
         this.#durable ??= await this.#openDurable();
         await this.#writeAll(urgentCall, this.#durable, offset, chunks);
       } else {
