@@ -5,6 +5,7 @@ import {
   firstKeyword,
   firstPlaceholder,
   foldCase,
+  isOn,
   sameName,
   splitStatements,
   wordsOf,
@@ -35,7 +36,6 @@ export interface SchemaScript {
 const RECREATE = /^--[ \t]*quorate:[ \t]*recreate[ \t]*=[ \t]*(.*?)[ \t]*$/gim;
 const DEFINING = new Set(['CREATE', 'ALTER', 'DROP']);
 const WRITING = new Set(['UPDATE', 'INSERT', 'REPLACE', 'DELETE', 'WITH', 'ALTER', 'DROP']);
-const ON = new Set(['on', 'true', 'yes', '1']);
 const TRANSACTION = new Set(['BEGIN', 'COMMIT', 'END']);
 const SQLITE_TABLES = new Set(['sqlite_sequence', 'sqlite_stat1', 'sqlite_stat3', 'sqlite_stat4']);
 /** These pragmas work only outside of a transaction, so they are removed from the text. */
@@ -75,9 +75,9 @@ export function schemaScript(sql: string): SchemaScript {
       throw new QuorateError('MIGRATION_INVALID', refusal, { statementIndex: i });
     const pragma = keyword === 'PRAGMA' ? classify(statement).pragma : undefined;
     if (pragma !== undefined && LIFTED_PRAGMAS.has(pragma.name)) {
-      const isOn = words.some((word) => ON.has(word));
-      if (pragma.name === 'foreign_keys' && !isOn) foreignKeysOff = true;
-      if (pragma.name === 'legacy_alter_table' && isOn) legacyAlterTable = true;
+      if (pragma.value === undefined) continue;
+      if (pragma.name === 'foreign_keys' && !isOn(pragma.value)) foreignKeysOff = true;
+      if (pragma.name === 'legacy_alter_table' && isOn(pragma.value)) legacyAlterTable = true;
       continue;
     }
     if (DEFINING.has(keyword)) {

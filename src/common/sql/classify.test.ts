@@ -296,7 +296,22 @@ describe('classify', () => {
     expect(kinds.size).toBe(20);
   }, 600_000);
 
-  it.each(['on', 'ON', 'yes', 'true', '1', '02', '0', '-1', 'off', 'full', 'only', ''])(
+  const NUMBERS = [
+    '1',
+    '02',
+    '0',
+    '-1',
+    '1.5',
+    '0.5',
+    '0x1',
+    '0X0',
+    '0xg',
+    '256',
+    '0x80000000',
+    '4294967297',
+  ];
+
+  it.each(['on', 'ON', 'yes', 'true', 'off', 'full', 'only', '', ...NUMBERS])(
     'reads the pragma argument %j as SQLite does',
     (value) => {
       db.exec(`PRAGMA recursive_triggers = '${value}'`);

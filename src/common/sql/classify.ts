@@ -164,7 +164,10 @@ function classifyLong(sql: string): Classification {
 
 /** Whether SQLite takes the argument of a pragma as true. Every other argument means false. */
 export function isOn(value: string): boolean {
-  return /^(?:on$|yes$|true$|0*[1-9])/i.test(value);
+  const digits = /^(?:0x[\da-f]+|\d+)/i.exec(value)?.[0];
+  if (digits === undefined) return /^(?:on|yes|true)$/i.test(value);
+  // SQLite reads a number that does not fit into 31 bits as 0.
+  return Number(digits) > 0 && Number(digits) < 2 ** 31;
 }
 
 /** Whether a statement is `PRAGMA data_version`, for the main database. */
