@@ -124,7 +124,10 @@ describe('backups', () => {
   test('are not kept in the data directory', () => {
     const backup = { everyMs: 60_000, to: 'data/backups' };
     expect(() => check({ ...PLACE, backup })).toThrow(/another disk/);
+    const dotted = { ...backup, to: 'data/..backups' };
+    expect(() => check({ ...PLACE, backup: dotted })).toThrow(/another disk/);
     check({ ...PLACE, backup: { ...backup, to: 'data-backups' } });
+    check({ ...PLACE, backup: { ...backup, to: 'data/..' } });
     check({ ...PLACE, backup: { ...backup, to: 's3://bucket/data' } });
   });
 

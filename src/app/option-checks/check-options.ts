@@ -1,4 +1,4 @@
-import { isAbsolute, relative, resolve } from 'node:path';
+import { isAbsolute, relative, resolve, sep } from 'node:path';
 import { LIMITS, parseAddress, QuorateError, sameAddress } from '../../common/base/index.ts';
 import { parseFileKeys } from '../../common/platform/index.ts';
 import { timersOf } from '../../core/node/index.ts';
@@ -112,7 +112,7 @@ function checkHttp(http: HttpOptions, { tls, insecure }: StartOptions): void {
 /** Refuses a backup directory inside the data directory, since the backups would be lost together with the data. */
 function checkBackup({ to }: BackupSchedule, dir: string): void {
   const path = relative(resolve(dir), resolve(to));
-  if (/^s3:/i.test(to) || path.startsWith('..') || isAbsolute(path)) return;
+  if (/^s3:/i.test(to) || path.split(sep)[0] === '..' || isAbsolute(path)) return;
   throw new QuorateError(
     'OPTIONS',
     `backups cannot be stored inside the data directory ${dir}, because they would be lost together with the data. Choose a directory on another disk`,

@@ -68,6 +68,10 @@ describe('an unknown name in double quotes is refused', () => {
     expect(one(db, 'select count(*) from sqlite_schema')).toBe(2);
   });
 
+  test('in a definition, also if the name itself has a double quote', () => {
+    expect(messageOf('create index i on item ("mis""sing")')).toContain('no such column');
+  });
+
   test('inside a script too, with its offset, and among other quoted names', () => {
     const sql = `insert into log values ('é "x"', 1); select "id", "odd ""name", "a\`b" from item; delete from item where "missing" = 1`;
     const text = utf8(sql);

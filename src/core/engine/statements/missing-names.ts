@@ -1,5 +1,5 @@
 import { fromUtf8, QuorateError, SQLITE, utf8 } from '../../../common/base/index.ts';
-import { createsFromQuery, definitionParts } from '../../../common/sql/index.ts';
+import { createsFromQuery, definitionParts, quoteIdentifier } from '../../../common/sql/index.ts';
 import type { Execution } from '../execution.ts';
 import { exactNames } from './exact-names.ts';
 
@@ -24,7 +24,7 @@ export function missingInDefinition(execution: Execution, sql: string): QuorateE
   for (const part of definitionParts(sql)) {
     const error = compileExactly(execution, part);
     const name = error && nameIn(error);
-    const at = name === undefined ? -1 : sql.indexOf(`"${name}"`);
+    const at = name === undefined ? -1 : sql.indexOf(quoteIdentifier(name));
     if (error !== undefined && name !== undefined && at >= 0) {
       return missingName(error, name, utf8(sql.slice(0, at)).length);
     }
