@@ -153,7 +153,8 @@ const ROWS: Readonly<Record<string, (greedy: Greedy) => unknown>> = {
     }),
   'dry runs': (greedy) => {
     const endless = sqlMigration('0002_endless', `UPDATE item SET body = ${countTo(1e12)}`);
-    greedy.each(12, (db) => planMigrations(db, [defineMigrations({ entries: [ITEM, endless] })]));
+    const migrations = [defineMigrations({ entries: [ITEM, endless] })];
+    greedy.each(12, (db) => planMigrations(db, migrations, { dryRun: true }));
   },
   'time of the SQL thread': (greedy) =>
     greedy.each(1_100, (db) => db.execute(`UPDATE item SET body = ${countTo(300_000)}`)),
