@@ -250,7 +250,6 @@ export const node = [
         "if (role === 'none' && raft.log.lastIndex > 0) {",
       ],
     ],
-    fallback: ['core/node/two-clusters.test.ts', 'when a node waits there to join another one'],
   },
   {
     name: 'only-voter-hears-non-members',
