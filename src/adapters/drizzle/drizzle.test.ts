@@ -1,7 +1,7 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { eq, relations, sql } from 'drizzle-orm';
+import { eq, relations, type SQL, sql } from 'drizzle-orm';
 import { integer, sqliteTable, text } from 'drizzle-orm/sqlite-core';
 import { afterAll, beforeAll, expect, expectTypeOf, test } from 'vitest';
 import { drizzle, migrate } from '../../../dist/adapters/drizzle/index.js';
@@ -114,6 +114,22 @@ test('strictDates refuses each Date that no column has converted', async () => {
   await expect(db.transaction((tx) => tx.run(sql`select ${at}`))).rejects.toMatchObject(wrapped);
   await expect(db.batch([find(at)])).rejects.toMatchObject(refusal);
   expect(await lenient.get(sql`select ${at} as ms`)).toEqual({ ms: 5_000 });
+});
+
+test('strictDates also keeps a bare Date out of a live query', async () => {
+  const db = drizzle({ database: (await filled('live-dates')).$client, strictDates: true });
+  const event = sqliteTable('event', { at: integer({ mode: 'timestamp' }) });
+  const at = new Date(5_000);
+  await db.run('create table event (at integer)');
+  await db.insert(event).values({ at });
+  const firstResult = async (condition: SQL) => {
+    const query = db.select().from(event).where(condition).toSQL();
+    for await (const rows of db.$client.live(query.sql, query.params)) return rows;
+    return undefined;
+  };
+  expect(await firstResult(eq(event.at, at))).toEqual([{ at: 5 }]);
+  expect(await firstResult(sql`at = ${sql.param(at, event.at)}`)).toEqual([{ at: 5 }]);
+  await expect(firstResult(sql`at = ${at}`)).rejects.toThrow('DateWithoutColumn');
 });
 
 test('get returns undefined if there is no row, also in transactions and batches', async () => {

@@ -3,10 +3,10 @@ import type { BatchItem, BatchResponse } from 'drizzle-orm/batch';
 import * as driver from 'drizzle-orm/libsql/driver-core';
 import type { BaseSQLiteDatabase, SQLiteTransactionConfig } from 'drizzle-orm/sqlite-core';
 import type { AnyDatabase } from '../../client/public.ts';
-import { isDate } from '../../common/base/index.ts';
 import type { Client, ResultSet } from '../libsql/index.ts';
 import { openClient } from '../libsql/libsql-client.ts';
 import { correctBatches, correctRawRows } from './raw-rows.ts';
+import { type Dialect, markDates, refuseDates } from './strict-dates.ts';
 import { adaptTransactions, type DrizzleInternals } from './transactions.ts';
 
 /** A Drizzle schema: its tables and relations by name. */
@@ -71,7 +71,7 @@ const { construct } = driver as unknown as {
   construct<T extends Tables>(
     client: Client,
     config: DrizzleConfig<T>,
-  ): QuorateDrizzle<T> & DrizzleInternals;
+  ): QuorateDrizzle<T> & DrizzleInternals & { readonly dialect: Dialect };
 };
 
 /**
@@ -90,16 +90,9 @@ export function drizzle<T extends Tables = Record<string, never>>({
     { reportsFailedRollback: true, checkArguments: strictDates ? refuseDates : undefined },
   );
   const db = construct<T>(client, config);
+  if (strictDates) markDates(db.dialect);
   correctRawRows(db.session);
   correctBatches(db.session);
   adaptTransactions(db, client);
   return Object.assign(db, { $client: database });
-}
-
-/** Drizzle has already converted each `Date` whose column it knows. */
-function refuseDates(args: object): void {
-  if (!Object.values(args).some(isDate)) return;
-  throw new TypeError(
-    'a Date in a sql template or a placeholder has no column that says how to store it: write sql.param(date, column), or sql.param(placeholder, column)',
-  );
 }
