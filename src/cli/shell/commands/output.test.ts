@@ -171,6 +171,15 @@ test("Quorate's own objects are listed only if a pattern matches them", async ()
   for (const { sql } of triggers) expect(await printed('.schema %')).toContain(sql);
 });
 
+test('.schema prints a table before a trigger that spells its name in another case', async () => {
+  const schema =
+    'CREATE TABLE post (a);\nCREATE TRIGGER t after insert on Post begin select 1; end;\n';
+  const db = world.connect('cases');
+  await db.executeMultiple(schema);
+  await db.close();
+  expect((await world.run('cases', '.schema')).text).toBe(schema);
+});
+
 test('.help lists every command', async () => {
   const { text } = await world.run('help', '.help');
   for (const name of ['.import', '.dump', '.read', '.once', '.timer', '.cluster', '.quit']) {

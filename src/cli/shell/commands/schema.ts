@@ -24,7 +24,7 @@ export function withSemicolon(sql: string): string {
 
 async function showSchema(session: ShellSession, [name]: readonly string[]): Promise<void> {
   const result = await session.execute(
-    `SELECT sql FROM sqlite_schema WHERE sql IS NOT NULL AND ${matching(name)} ORDER BY tbl_name, rowid`,
+    `SELECT sql FROM sqlite_schema WHERE sql IS NOT NULL AND ${matching(name)} ORDER BY tbl_name COLLATE NOCASE, rowid`,
   );
   for (const row of result.rows) session.output.line(withSemicolon(String(row[0])));
 }
