@@ -101,6 +101,8 @@ export class Migrations {
   readonly program: Program;
   readonly #options: MigrationsOptions;
   readonly #variant: Variant;
+  /** Names of the migrations and tasks, in the declared order. */
+  readonly #listed: readonly string[];
   readonly #steps: ReadonlyMap<string, Step>;
   /** @internal */
   readonly tasks: readonly PlacedTask[];
@@ -129,6 +131,7 @@ export class Migrations {
     const needed = new Set(before.slice(0, before.indexOf(last ?? '') + 1));
     this.#options = options;
     this.#variant = variant;
+    this.#listed = listed.map(({ name }) => name);
     this.namespace = namespace;
     const entries = declared.filter((entry) => entry.step !== 'task');
     this.tasks = placed(declared);
@@ -214,6 +217,19 @@ export class Migrations {
   step(name: string): Step | undefined {
     const { only } = this.#variant;
     return only === undefined || only.has(name) ? this.#steps.get(name) : undefined;
+  }
+
+  /**
+   * Returns the migrations that a contract was written without, and that this list has moved forward.
+   * @internal
+   */
+  overtaking(name: string): string[] {
+    const entry = this.program.entry(name);
+    if (entry?.kind !== 'contract' || this.swaps.length === 0) return [];
+    const awaited = (entry.after ?? []).filter((each) => this.program.ordinal(each) !== undefined);
+    const last = this.#listed.findLastIndex((each) => each === name || awaited.includes(each));
+    const moved = new Set(this.swaps.map(([, overtaking]) => overtaking));
+    return this.#listed.slice(last + 1).filter((each) => moved.has(each));
   }
 
   /**

@@ -39,16 +39,25 @@ function asFunction(name: string, kind: 'expand' | 'contract', sql: string): Ste
 }
 
 /** Applies the hot-fix, and then the contract that is listed before it. Returns 'applied', or the error's message. */
-async function outcomeOf(world: World, contract: Step, hotFix: Step): Promise<string> {
+async function outcomeOf(
+  world: World,
+  contract: Step,
+  hotFix: Step,
+  overtaken: Step[] = [],
+): Promise<string> {
   const old = new Copy(world, 'old', defineMigrations({ entries: [USER, hotFix] }));
   await old.schema.ready();
   await old.database.close();
   const { events } = new Copy(
     world,
     'merged',
-    defineMigrations({ entries: [USER, contract, hotFix] }),
+    defineMigrations({ entries: [USER, ...overtaken, contract, hotFix] }),
   );
-  const ending = () => events.find(({ kind }) => kind === 'committed' || kind === 'failed');
+  const ending = () =>
+    events.find(
+      (event) =>
+        event.kind === 'failed' || (event.kind === 'committed' && event.name === contract.name),
+    );
   await until(world, 'the end of the contract', () => ending() !== undefined);
   const event = ending();
   return event?.kind === 'failed' ? event.error.message : 'applied';
@@ -82,6 +91,24 @@ test('a contract must keep the column of a hot-fix that is a function', () =>
     },
     ONE_NODE,
   ));
+
+test.each([
+  [rebuild('price real'), 'would undo what that has done to table user.'],
+  [rebuild('price real', 'phone'), 'applied'],
+])(
+  'a contract must keep the column of a hot-fix that has overtaken another migration: %s',
+  (sql, outcome) =>
+    story(
+      75,
+      async (world) => {
+        const feature = sqlMigration('2_tag', 'create table tag (name)', { kind: 'expand' });
+        const contract = asFunction('3_clean', 'contract', sql);
+        const hotFix = sqlMigration('4_fix', ADD_PHONE, { kind: 'expand' });
+        expect(await outcomeOf(world, contract, hotFix, [feature])).toContain(outcome);
+      },
+      ONE_NODE,
+    ),
+);
 
 test('O4 lets a rebuild wait for the end of a later column change, whose own last step it does not blame', () =>
   story(

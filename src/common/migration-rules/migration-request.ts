@@ -74,6 +74,8 @@ const OPTIONS = {
   renames: optional(objectOf({ after: listOf(WORD), until: optional(WORD) })),
   /** `ManifestEntry.auto`. An older version ignores it, and takes the migration for a breaking one. */
   auto: AUTO,
+  /** Migrations that a contract was written without, although the manifest, in the database's order, may have them before it. */
+  overtakenBy: optional(listOf(WORD), []),
 };
 
 /** Checks that a migration must pass, the tables from which it may delete rows, and how long it may block writers. */
@@ -86,7 +88,7 @@ export function stallLimit({ stallMs }: { readonly stallMs?: number | undefined 
 
 /** The remedy for a migration that is too large or too slow. Unlike one transaction, batches run beside the application. */
 export const IN_BATCHES =
-  'do the work in batches (these miss what running instances write to a row after its batch)';
+  'do the work in batches (these miss what running instances write to a row after its batch), or in batches of fewer `rows`';
 
 /** Returns the message for a migration that exceeded its `stallLimit`. */
 export function stallText(name: string, limitMs: number): string {

@@ -18,7 +18,10 @@ export interface SchemaScript {
   readonly statements: readonly string[];
   /** Whether foreign keys must be off while the script runs, because it turns them off or rebuilds a table. */
   readonly foreignKeysOff: boolean;
+  /** Whether it switches legacy_alter_table on anywhere. That counts from its start, on which applied migrations may rely. */
   readonly legacyAlterTable: boolean;
+  /** The pragmas to run before each statement, by its position. */
+  readonly pragmas: ReadonlyMap<number, readonly string[]>;
   /** All names in the script, in lower case. */
   readonly names: ReadonlySet<string>;
   /** All names in statements that can change rows, such as UPDATE or DROP, in lower case. */
@@ -38,11 +41,11 @@ const DEFINING = new Set(['CREATE', 'ALTER', 'DROP']);
 const WRITING = new Set(['UPDATE', 'INSERT', 'REPLACE', 'DELETE', 'WITH', 'ALTER', 'DROP']);
 const TRANSACTION = new Set(['BEGIN', 'COMMIT', 'END']);
 const SQLITE_TABLES = new Set(['sqlite_sequence', 'sqlite_stat1', 'sqlite_stat3', 'sqlite_stat4']);
-/** These pragmas work only outside of a transaction, so they are removed from the text. */
+/** These pragmas only change how other statements run, so they are kept apart from those. */
 const LIFTED_PRAGMAS = new Set(['foreign_keys', 'legacy_alter_table', 'defer_foreign_keys']);
 
 /**
- * Analyses a migration's SQL, and removes BEGIN, COMMIT and pragmas that have no effect inside a transaction. Quorate
+ * Analyses a migration's SQL, and removes BEGIN, COMMIT and `LIFTED_PRAGMAS` from its statements. Quorate
  * begins the transaction itself. If the script rebuilds a table, Quorate first switches foreign keys off, since
  * dropping the table would otherwise delete the rows that refer to it. Throws MIGRATION_INVALID.
  */
@@ -55,6 +58,7 @@ export function schemaScript(sql: string): SchemaScript {
   const remade = new Set<string>();
   const recreated = new Set([...sql.matchAll(RECREATE)].map(([, table]) => foldCase(table)));
   const recreates = new Map<number, string>();
+  const pragmas = new Map<number, string[]>();
   let foreignKeysOff = false;
   let legacyAlterTable = false;
   let definesSchema = false;
@@ -78,6 +82,15 @@ export function schemaScript(sql: string): SchemaScript {
       if (pragma.value === undefined) continue;
       if (pragma.name === 'foreign_keys' && !isOn(pragma.value)) foreignKeysOff = true;
       if (pragma.name === 'legacy_alter_table' && isOn(pragma.value)) legacyAlterTable = true;
+      // SQLite ignores foreign_keys in a transaction, and forgets deferred violations when deferring is switched off.
+      if (
+        pragma.name === 'legacy_alter_table' ||
+        (pragma.name === 'defer_foreign_keys' && isOn(pragma.value))
+      ) {
+        const before = pragmas.get(statements.length) ?? [];
+        before.push(statement);
+        pragmas.set(statements.length, before);
+      }
       continue;
     }
     if (DEFINING.has(keyword)) {
@@ -100,6 +113,7 @@ export function schemaScript(sql: string): SchemaScript {
     statements,
     foreignKeysOff,
     legacyAlterTable,
+    pragmas,
     names,
     writes,
     remade,

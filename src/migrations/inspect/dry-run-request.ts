@@ -83,7 +83,7 @@ function listOf(
   const steps = knownEntries(migrations).flatMap<object>(({ name, renames, auto }) => {
     const step = migrations.step(name);
     if (step === undefined || only?.has(name) === false) return [];
-    const options = optionsOf(withoutRows ? { ...step, checks: undefined } : step);
+    const options = optionsOf(migrations, withoutRows ? { ...step, checks: undefined } : step);
     if (step.step !== 'code') return { name, ...options, ...workOf(step), renames, auto };
     // A dry run always goes on after a contract.
     if (!passesFunctions || step.kind === 'contract') return [];

@@ -8,7 +8,6 @@ import {
 import {
   type ComparisonQuery,
   type ComparisonResult,
-  type MigrationClaim,
   ONLINE_BATCH_MS,
   stallLimit,
   stallText,
@@ -94,7 +93,7 @@ export async function applyMigration(
   const { namespace, name } = claim;
   const result =
     step.step === 'code'
-      ? await runCode(applier, step, claim)
+      ? await runCode(applier, step, { ...due, claim })
       : await send(applier, step, { ...due, claim });
   if (!result.complete) return 'postponed';
   // A migration of another namespace may have needed this one.
@@ -114,7 +113,8 @@ async function send(
   const { namespace, name } = due.claim;
   const { renames, auto } = due.migrations.program.entry(name) ?? {};
   const op = step.step === 'batch' ? 'batch' : changeLineOf(step) ? 'change' : 'migrate';
-  const request = { op, ...due.claim, ...optionsOf(step), ...workOf(step), renames, auto };
+  const options = optionsOf(due.migrations, step);
+  const request = { op, ...due.claim, ...options, ...workOf(step), renames, auto };
   const batches = async (state: object): Promise<string> => {
     let compared: ComparisonResult | undefined;
     for (;;) {
@@ -170,11 +170,12 @@ function fromOlderLeader(op: string, name: string, error: unknown): unknown {
 async function runCode(
   applier: Applier,
   step: CodeStep,
-  claim: MigrationClaim,
+  { migrations, claim }: DueMigration,
 ): Promise<ApplyResult> {
   const { client, onEvent } = applier;
   const { namespace, name, run } = claim;
-  const begin = { op: 'begin', checksum: checksumOf(step), ...claim, ...optionsOf(step) };
+  const options = optionsOf(migrations, step);
+  const begin = { op: 'begin', checksum: checksumOf(step), ...claim, ...options };
   const call = { ...callFor(step), idleMs: step.idleMs };
   const open = await client.access.openMigration(JSON.stringify(begin), call);
   const begun = parseApplyResult(open.begun);

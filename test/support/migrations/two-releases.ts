@@ -128,6 +128,7 @@ export class TwoReleases {
       stallMs: 0,
       lenient: false,
       renames: undefined,
+      overtakenBy: [],
       auto: entry.auto,
     };
     const statements = this.#sent.map((sql) => ({

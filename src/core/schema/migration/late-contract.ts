@@ -35,17 +35,20 @@ export interface Contract {
 export function refuseUndoingLater(
   { store, program, entry }: CompatibilityContext,
   contract: Contract,
+  overtakenBy: readonly string[],
 ): void {
-  const awaited = (entry.after ?? []).map((name) => program.ordinal(name) ?? 0);
-  const known = Math.max(program.lineBefore(entry), ...awaited);
+  const versionOf = (name: string): number => program.ordinal(name) ?? 0;
+  const known = Math.max(program.lineBefore(entry), ...(entry.after ?? []).map(versionOf));
+  const knowsAllUpTo = Math.min(known, ...overtakenBy.map((name) => versionOf(name) - 1));
   const own = effectsOf(contract.statements);
-  for (const later of laterMigrations(store.sql, new Map([[store.namespace, known]]))) {
+  for (const later of laterMigrations(store.sql, new Map([[store.namespace, knowsAllUpTo]]))) {
+    if (later.version <= known && !overtakenBy.includes(later.name)) continue;
     const undone = undoneBy(contract, own, later);
     if (undone.length === 0) continue;
     throw new QuorateError(
       'MIGRATION_FAILED',
       `${entry.name} is listed before ${later.name}, which this database has applied first, and would undo what that ${isRecorded(later) ? 'has' : 'may have'} done to ${undone.join(', ')}. ` +
-        `Write or generate it again for the schema that this database has, and add ${later.name} to its option \`after\``,
+        `Write or generate it again for the schema that this database has, and add ${later.name} to its option \`after\`, with its new number if you have renumbered it`,
     );
   }
 }

@@ -83,7 +83,7 @@ export interface OlderStatements {
   onBroken(broken: readonly BrokenStatement[]): void;
 }
 
-/** Sets the pragmas that a migration's SQL needs. Call this before BEGIN: they have no effect in a transaction. */
+/** Sets the pragmas with which a migration's SQL begins. Call this before BEGIN, after which foreign_keys cannot change. */
 export function prepare(
   connection: Connection,
   script: SchemaScript,
@@ -123,10 +123,11 @@ export function runScript(
   quotes?: DoubleQuotes,
   follow = (_statement: string, execute: () => void): void => execute(),
 ): void {
-  const { statements, recreates } = script;
+  const { statements, pragmas, recreates } = script;
   const recreations: ReturnType<typeof keepObjects>[] = [];
   sql.asUser((connection) => {
     for (const [i, statement] of statements.entries()) {
+      for (const pragma of pragmas.get(i) ?? []) connection.execute(pragma);
       const table = recreates.get(i);
       if (table !== undefined) recreations.push(keepObjects(sql, table));
       follow(statement, () => {
@@ -232,7 +233,8 @@ export class SchemaTransaction {
     const { entry, renames, cautions, step } = compatibility;
     if (this.#isWrittenContract) {
       const statements = this.#script?.statements ?? [];
-      refuseUndoingLater(this.context, { statements, before: this.#before, after, tableNames });
+      const contract = { statements, before: this.#before, after, tableNames };
+      refuseUndoingLater(this.context, contract, request.overtakenBy);
     }
     this.context.onSchemas?.(this.#before, after, this.#lostColumns, this.#tracker);
     this.context.onEffects?.(this.#tracker, cautions);

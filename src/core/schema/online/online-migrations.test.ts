@@ -312,6 +312,7 @@ describe('what prevents an online migration', () => {
     stallMs: 0,
     lenient: false,
     renames: undefined,
+    overtakenBy: [],
     auto: undefined,
   };
   const CASES: readonly (readonly [string, string | undefined])[] = [

@@ -10,7 +10,7 @@ import {
 import { until } from '../copies.ts';
 import { type Branches, FIXED, ordinaryMigration } from '../ordinary-migrations.ts';
 import { factsMissingIn, factsOf } from '../schema-facts.ts';
-import { rerecord } from './commands.ts';
+import { followAcceptance, rerecord } from './commands.ts';
 import { count, Deployments, definitionsOf, file, hasValue, inPlain } from './deployments.ts';
 import { regenerate } from './regenerate.ts';
 
@@ -45,6 +45,7 @@ export async function followContract(world: World, seed: number): Promise<void> 
   const merged = { first, contract, hotFix, branches };
   await followOrderFinding(new Deployments(world, 'checked'), merged);
   await followLateRefusal(world, merged);
+  if (seed % 3 > 0) await followOvertaking(new Deployments(world, 'overtaken'), merged, seed % 3);
 }
 
 /** Returns the list with the contract written again. If the hot-fix cannot run after it, only the option `after` is added. */
@@ -136,6 +137,26 @@ async function followLateRefusal(world: World, merged: Merged): Promise<void> {
   await rerecord(staging, entries, must(await staging.run(entries)).message);
   expect(await staging.run(entries), `in staging ${after}`).toBeUndefined();
   expect(await staging.contents()).toEqual(before);
+}
+
+/** The hot-fix has also overtaken an unrelated migration, at this position of the list, so the list takes the database's order. */
+async function followOvertaking(app: Deployments, merged: Merged, position: number): Promise<void> {
+  const { first, contract, hotFix, branches } = merged;
+  expect(await app.run([first, hotFix])).toBeUndefined();
+  if (branches.fixedWrite !== undefined) await app.tool.execute(branches.fixedWrite);
+  const expectHotFix = await watchHotFix(app, merged);
+  const losses = await findingsOf(app, [first, contract, hotFix], 'D2');
+  const entries = [first, contract, hotFix].toSpliced(
+    position,
+    0,
+    file('2_other', 'create table unrelated (a)'),
+  );
+  const message = await runContract(app, entries);
+  if (message.includes('accept-order')) {
+    await followAcceptance(app, message);
+    expect(await runContract(app, entries)).not.toContain('accept-order');
+  }
+  await expectHotFix(`after "${message}"`, losses);
 }
 
 /** Returns a check that the database still has the hot-fix's definitions, and the values of its new column unless `losses` name it. */

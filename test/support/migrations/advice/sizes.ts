@@ -44,7 +44,11 @@ function fills({ table }: TangledRelease): string[] {
 }
 
 /** Turns each statement that writes the table's rows, or copies them, into a backfill. An index, a dropped column or a rename gets its own file. */
-function inBatches({ sql, table, rename }: TangledRelease, options: StepOptions): Step[] {
+function inBatches(
+  { sql, table, rename }: TangledRelease,
+  options: StepOptions,
+  rows: number,
+): Step[] {
   const steps: Step[] = [];
   const name = (): string => `${steps.length + 2}_part`;
   let waiting: string[] = [];
@@ -58,7 +62,7 @@ function inBatches({ sql, table, rename }: TangledRelease, options: StepOptions)
       endFile();
       const run = `${statement} ${statement.includes(' where ') ? 'and' : 'where'} id > :after and id <= :upto`;
       const batch = { table: table.replace(/^"(.*)"$/, '$1').replaceAll('""', '"'), key: 'id' };
-      steps.push(batchMigration(name(), { ...options, ...batch, rows: BATCH_ROWS, run }));
+      steps.push(batchMigration(name(), { ...options, ...batch, rows, run }));
       continue;
     }
     const isAlone =
@@ -90,6 +94,27 @@ async function sizeFindings(
   return dryRunFindings(list, { ...report, migrations }).filter(({ code }) => code.startsWith('S'));
 }
 
+/** Begins with batches that take the whole table, and makes them smaller for as long as the findings say so. */
+async function inSmallBatches(
+  app: Deployments,
+  scale: Scale,
+  entriesWith: (rows: number) => Step[],
+): Promise<Step[]> {
+  for (const rows of [BATCHES * BATCH_ROWS, BATCH_ROWS, 4]) {
+    const entries = entriesWith(rows);
+    const left = must(await sizeFindings(app, scale, entries));
+    const isBatch = ({ migration }: LintFinding): boolean =>
+      entries.some(({ name, step }) => name === migration && step === 'batch');
+    // An index or a dropped column cannot be batched. Within the limits, it is only a reason to wait for little traffic.
+    const unanswered = left.filter((each) => each.level === 'error' && !isBatch(each));
+    expect(unanswered, 'after the work is done in batches').toEqual([]);
+    if (!left.some(isBatch)) return entries;
+    for (const { fix } of left.filter(isBatch)) expect(fix).toMatch(/fewer `rows`/);
+    count('fewer rows');
+  }
+  throw new Error('even the smallest batches get a finding');
+}
+
 export async function followSize(world: World, seed: number, scale: Scale): Promise<void> {
   const generated = ordinaryMigration(seed);
   const release = generated.tangled(['some rows', 'delete', 'mentioned column']);
@@ -111,13 +136,10 @@ export async function followSize(world: World, seed: number, scale: Scale): Prom
     const left = await sizeFindings(app, scale, [first, file('2_next', release.sql, { stallMs })]);
     expect(left, `after "${fix}"`).toEqual([]);
   }
-  const entries = [first, ...inBatches(release, options)];
-  const left = await sizeFindings(app, scale, entries);
-  // An index or a dropped column cannot be batched. Within the limits, it is only a reason to wait for little traffic.
-  const isBatch = ({ migration }: LintFinding): boolean =>
-    entries.some(({ name, step }) => name === migration && step === 'batch');
-  const unanswered = left?.filter((each) => each.level === 'error' || isBatch(each));
-  expect(unanswered, 'after the work is done in batches').toEqual([]);
+  const entries = await inSmallBatches(app, scale, (rows) => [
+    first,
+    ...inBatches(release, options, rows),
+  ]);
   const firstBatch = entries.findIndex(({ step }) => step === 'batch');
   const isWritten = seed % 2 === 0 && firstBatch > 0;
   const write = `update ${release.table} set qty = 1 where id = 100`;

@@ -364,8 +364,8 @@ export function reasonOf(work: SchemaWork, request: Request, error: unknown): Re
   }
   const plain = explain(job, connection, state, error);
   if (plain.retryable || plain.rawCode === DQLITE.NOT_LEADER) return plain;
-  // The database's size limit usually fails the COMMIT, and not one of the migration's own statements.
-  if (plain.code === 'SQLITE_FULL') {
+  // The database's size limit and a deferred foreign key fail the COMMIT, and not one of the migration's own statements.
+  if (plain.code === 'SQLITE_FULL' || plain.code === 'SQLITE_CONSTRAINT') {
     return { ...plain, code: 'MIGRATION_FAILED', message: `${name}: ${plain.message}` };
   }
   const place = failureOf(error).message;
