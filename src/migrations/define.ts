@@ -226,8 +226,7 @@ export class Migrations {
   overtaking(name: string): string[] {
     const entry = this.program.entry(name);
     if (entry?.kind !== 'contract' || this.swaps.length === 0) return [];
-    const awaited = (entry.after ?? []).filter((each) => this.program.ordinal(each) !== undefined);
-    const last = this.#listed.findLastIndex((each) => each === name || awaited.includes(each));
+    const last = this.#listed.findLastIndex((each) => each === name || entry.after?.includes(each));
     const moved = new Set(this.swaps.map(([, overtaking]) => overtaking));
     return this.#listed.slice(last + 1).filter((each) => moved.has(each));
   }

@@ -1,6 +1,8 @@
 import { expect, test } from 'vitest';
 import type { World } from '../../proof/sim/world/world.ts';
+import { Deployments } from '../../test/support/migrations/advice/deployments.ts';
 import { Copy, story, undeclared, until } from '../../test/support/migrations/copies.ts';
+import type { Executor } from '../client/public.ts';
 import { splitStatements } from '../common/sql/index.ts';
 import {
   changeColumns,
@@ -31,84 +33,115 @@ function rebuild(...columns: string[]): string {
     insert into fresh select ${names} from user; drop table user; alter table fresh rename to user`;
 }
 
-function asFunction(name: string, kind: 'expand' | 'contract', sql: string): Step {
-  const run: Parameters<typeof codeMigration>[1]['run'] = async (tx) => {
-    for (const statement of splitStatements(sql)) await tx.execute(statement);
+type Kind = 'expand' | 'breaking' | 'contract';
+type Form = (name: string, kind: Kind, sql: string, after?: string[]) => Step;
+
+function asFunction(send: (tx: Executor, statements: string[]) => Promise<unknown>): Form {
+  return (name, kind, sql, after) => {
+    const statements = splitStatements(sql);
+    const run = async (tx: Executor): Promise<void> => void (await send(tx, statements));
+    return codeMigration(name, { kind, after, mayLoseRows: true, revision: 1, run });
   };
-  return codeMigration(name, { kind, revision: 1, run });
 }
 
-/** Applies the hot-fix, and then the contract that is listed before it. Returns 'applied', or the error's message. */
-async function outcomeOf(
-  world: World,
-  contract: Step,
-  hotFix: Step,
-  overtaken: Step[] = [],
-): Promise<string> {
-  const old = new Copy(world, 'old', defineMigrations({ entries: [USER, hotFix] }));
-  await old.schema.ready();
-  await old.database.close();
-  const { events } = new Copy(
-    world,
-    'merged',
-    defineMigrations({ entries: [USER, ...overtaken, contract, hotFix] }),
-  );
+const FORMS: Record<string, Form> = {
+  SQL: (name, kind, sql, after) => sqlMigration(name, sql, { kind, after, mayLoseRows: true }),
+  function: asFunction(async (tx, statements) => {
+    for (const statement of statements) await tx.execute(statement);
+  }),
+  batch: asFunction((tx, statements) => tx.batch(statements)),
+  script: asFunction((tx, statements) => tx.executeMultiple(statements.join(' -- a comment\n'))),
+};
+
+/** Starts a release, and returns 'applied' once its migration `name` is, or else the error's message. */
+async function outcomeOf(app: Deployments, entries: Step[], name: string): Promise<string> {
+  const { schema, events } = app.start([USER, ...entries]);
   const ending = () =>
     events.find(
-      (event) =>
-        event.kind === 'failed' || (event.kind === 'committed' && event.name === contract.name),
+      (event) => event.kind === 'failed' || (event.kind === 'committed' && event.name === name),
     );
-  await until(world, 'the end of the contract', () => ending() !== undefined);
+  const refusal = await schema.ready().catch((error: Error) => error);
+  if (!refusal) await until(app.world, `the end of ${name}`, () => ending() !== undefined);
+  await schema.close();
   const event = ending();
-  return event?.kind === 'failed' ? event.error.message : 'applied';
+  return refusal?.message ?? (event?.kind === 'failed' ? event.error.message : 'applied');
 }
 
-test.each([
-  [rebuild('price real'), 'would undo what that has done to table user.'],
-  [rebuild('price real', 'phone'), 'applied'],
-  ['alter table user drop legacy', 'applied'],
-  ['alter table user rename to person', 'applied'],
-])('a contract that is a function must keep the column of a hot-fix: %s', (sql, outcome) =>
-  story(
-    71,
-    async (world) => {
-      const hotFix = sqlMigration('3_fix', ADD_PHONE, { kind: 'expand' });
-      expect(await outcomeOf(world, asFunction('2_clean', 'contract', sql), hotFix)).toContain(
-        outcome,
-      );
-    },
-    ONE_NODE,
-  ),
-);
+async function withHotFix(world: World, database: string, hotFix: Step): Promise<Deployments> {
+  const app = new Deployments(world, database);
+  expect(await outcomeOf(app, [hotFix], hotFix.name)).toBe('applied');
+  return app;
+}
 
-test('a contract must keep the column of a hot-fix that is a function', () =>
-  story(
-    72,
-    async (world) => {
-      const contract = asFunction('2_clean', 'contract', rebuild('price real'));
-      const hotFix = asFunction('3_fix', 'expand', ADD_PHONE);
-      expect(await outcomeOf(world, contract, hotFix)).toContain('done to table user.');
-    },
-    ONE_NODE,
-  ));
+const UNDOES = 'would undo what that has done to table user.';
+const FIX = `create table note (a); ${ADD_PHONE}`;
 
 test.each([
-  [rebuild('price real'), 'would undo what that has done to table user.'],
-  [rebuild('price real', 'phone'), 'applied'],
-])(
-  'a contract must keep the column of a hot-fix that has overtaken another migration: %s',
-  (sql, outcome) =>
+  ['contract', 'function', 'expand', 'SQL'],
+  ['contract', 'batch', 'breaking', 'script'],
+  ['contract', 'script', 'breaking', 'function'],
+  ['contract', 'SQL', 'contract', 'batch'],
+  ['contract', 'function', 'contract', 'SQL'],
+  ['breaking', 'SQL', 'contract', 'SQL'],
+  ['breaking', 'function', 'contract', 'function'],
+] as const)(
+  'a late %s (%s) must keep the column of a hot-fix of the kind %s (%s)',
+  (kind, form, fixKind, fixForm) =>
     story(
-      75,
+      71,
       async (world) => {
-        const feature = sqlMigration('2_tag', 'create table tag (name)', { kind: 'expand' });
-        const contract = asFunction('3_clean', 'contract', sql);
-        const hotFix = sqlMigration('4_fix', ADD_PHONE, { kind: 'expand' });
-        expect(await outcomeOf(world, contract, hotFix, [feature])).toContain(outcome);
+        const hotFix = FORMS[fixForm]('3_fix', fixKind, FIX);
+        const late = (sql: string, after?: string[]): Step =>
+          FORMS[form]('2_late', kind, sql, after);
+        const cases = [
+          [rebuild('price real'), UNDOES],
+          ['create table person as select id from user; drop table user', UNDOES],
+          ['alter table user drop legacy', 'applied'],
+          ['alter table user rename to person', 'applied'],
+        ];
+        for (const [i, [sql, outcome]] of cases.entries()) {
+          const app = await withHotFix(world, `case-${i}`, hotFix);
+          expect(await outcomeOf(app, [late(sql), hotFix], '2_late'), sql).toContain(outcome);
+        }
+        const sql = rebuild('price real', 'phone');
+        const advised = kind === 'contract' ? [late(sql, ['3_fix']), hotFix] : [hotFix, late(sql)];
+        expect(await outcomeOf(await withHotFix(world, 'advised', hotFix), advised, '2_late')).toBe(
+          'applied',
+        );
       },
       ONE_NODE,
     ),
 );
+
+test.each([0, 1])(
+  'so must a contract if the hot-fix has overtaken another migration, at position %i',
+  (position) =>
+    story(
+      75,
+      async (world) => {
+        const feature = FORMS.SQL('2_tag', 'expand', 'create table tag (name)');
+        const contract = FORMS.function('3_clean', 'contract', rebuild('price real'));
+        const hotFix = FORMS.SQL('4_fix', 'expand', ADD_PHONE);
+        const entries = [contract, hotFix].toSpliced(position, 0, feature);
+        expect(
+          await outcomeOf(await withHotFix(world, 'app', hotFix), entries, '3_clean'),
+        ).toContain(UNDOES);
+      },
+      ONE_NODE,
+    ),
+);
+
+test('a function whose script fails halfway reports that failure', () =>
+  story(
+    72,
+    async (world) => {
+      const failing = FORMS.script('2_half', 'expand', 'create table note (a); drop table missing');
+      expect(await outcomeOf(new Deployments(world, 'app'), [failing], '2_half')).toBe(
+        '2_half: no such table: missing',
+      );
+    },
+    ONE_NODE,
+  ));
 
 test('O4 lets a rebuild wait for the end of a later column change, whose own last step it does not blame', () =>
   story(

@@ -37,7 +37,8 @@ export interface SchemaScript {
 }
 
 const RECREATE = /^--[ \t]*quorate:[ \t]*recreate[ \t]*=[ \t]*(.*?)[ \t]*$/gim;
-const DEFINING = new Set(['CREATE', 'ALTER', 'DROP']);
+/** The first keywords of the statements that change the schema. */
+export const DEFINING: ReadonlySet<string> = new Set(['CREATE', 'ALTER', 'DROP']);
 const WRITING = new Set(['UPDATE', 'INSERT', 'REPLACE', 'DELETE', 'WITH', 'ALTER', 'DROP']);
 const TRANSACTION = new Set(['BEGIN', 'COMMIT', 'END']);
 const SQLITE_TABLES = new Set(['sqlite_sequence', 'sqlite_stat1', 'sqlite_stat3', 'sqlite_stat4']);

@@ -1,3 +1,4 @@
+import { statementErrorOf } from '../../client/index.ts';
 import {
   ignoreFailure,
   messageOf,
@@ -234,10 +235,12 @@ function isUnrelatedToMigration({ code, retryable, outcome, extendedCode }: Quor
 }
 
 /** Turns what the code of a migration threw into an error with the migration's name. */
-function codeFailure(name: string, error: unknown): QuorateError {
-  if (!(error instanceof QuorateError)) {
-    return new QuorateError('MIGRATION_FAILED', `${name}: ${messageOf(error)}`, { cause: error });
+function codeFailure(name: string, thrown: unknown): QuorateError {
+  if (!(thrown instanceof QuorateError)) {
+    return new QuorateError('MIGRATION_FAILED', `${name}: ${messageOf(thrown)}`, { cause: thrown });
   }
+  // What a script has done before it failed is rolled back with the migration, so its outcome is not unknown.
+  const error = statementErrorOf(thrown);
   if (isUnrelatedToMigration(error) || error.message.startsWith(name)) return error;
   // The server ends the transaction if the code sends nothing for too long, or takes too long altogether.
   if (TRANSACTION_ABORTED.has(error.code)) {

@@ -1,4 +1,5 @@
 import { QuorateError } from '../../../common/base/index.ts';
+import { inLine, isApplied } from '../../../common/migration-rules/index.ts';
 import { changeOf, isAt, nameAt, splitStatements, wordsOf } from '../../../common/sql/index.ts';
 import { type Catalog, isSameDefinition, type SchemaObject } from './catalog.ts';
 import type { CompatibilityContext } from './compatibility.ts';
@@ -7,9 +8,8 @@ import {
   keyOf,
   type LaterMigration,
   laterMigrations,
+  namedMigrations,
 } from './judgement/schema-steps.ts';
-import { tableAfter } from './row-counts.ts';
-import type { NewNames } from './table-tracker.ts';
 
 /**
  * The last thing that a migration does to each object, by `keyOf`, and to each column, by `columnKey`. A table is
@@ -18,57 +18,74 @@ import type { NewNames } from './table-tracker.ts';
 type Effects = ReadonlyMap<string, Effect>;
 type Effect = 'created' | 'altered' | 'changed' | 'dropped';
 
-/** A contract that has just run. */
-export interface Contract {
-  /** Empty if it is a function. */
+/** A migration that has just run. */
+export interface Applied {
+  /** Of a function, those that have changed the schema. */
   readonly statements: readonly string[];
   readonly before: Catalog;
   readonly after: Catalog;
-  readonly tableNames: NewNames;
 }
 
 /**
- * Throws MIGRATION_FAILED if a contract has undone a definition of a migration that is listed after it, but was applied first.
- * The contract was written without that migration, so its rebuild of a table would drop their columns and indexes. Rows are
- * not compared: SQLite does not say whether a statement has replaced a row, or has deleted one and inserted another.
+ * Throws MIGRATION_FAILED if a migration has undone a definition of one that is listed after it, but was applied first, and
+ * either is a contract. It was written without that one, so its rebuild of a table would drop their columns and indexes. Rows
+ * are not compared: SQLite does not say whether a statement has replaced a row, or has deleted one and inserted another.
  */
 export function refuseUndoingLater(
-  { store, program, entry }: CompatibilityContext,
-  contract: Contract,
+  context: CompatibilityContext,
+  applied: Applied,
   overtakenBy: readonly string[],
 ): void {
-  const versionOf = (name: string): number => program.ordinal(name) ?? 0;
-  const known = Math.max(program.lineBefore(entry), ...(entry.after ?? []).map(versionOf));
-  const knowsAllUpTo = Math.min(known, ...overtakenBy.map((name) => versionOf(name) - 1));
-  const own = effectsOf(contract.statements);
-  for (const later of laterMigrations(store.sql, new Map([[store.namespace, knowsAllUpTo]]))) {
-    if (later.version <= known && !overtakenBy.includes(later.name)) continue;
-    const undone = undoneBy(contract, own, later);
+  const overtaking = appliedFirst(context, overtakenBy);
+  if (overtaking.length === 0) return;
+  const { entry } = context;
+  const own = effectsOf(applied.statements);
+  for (const later of overtaking) {
+    const undone = undoneBy(applied, own, later);
     if (undone.length === 0) continue;
+    const order = inLine(entry)
+      ? `list it after ${later.name}`
+      : `add ${later.name} to its option \`after\`, with its new number if you have renumbered it`;
     throw new QuorateError(
       'MIGRATION_FAILED',
       `${entry.name} is listed before ${later.name}, which this database has applied first, and would undo what that ${isRecorded(later) ? 'has' : 'may have'} done to ${undone.join(', ')}. ` +
-        `Write or generate it again for the schema that this database has, and add ${later.name} to its option \`after\`, with its new number if you have renumbered it`,
+        `Write or generate it again for the schema that this database has, and ${order}`,
     );
   }
 }
 
+/** Returns the applied migrations that this one was written without. The order of two numbered ones was judged before. */
+function appliedFirst(
+  { store, program, entry }: CompatibilityContext,
+  overtakenBy: readonly string[],
+): LaterMigration[] {
+  const { entries } = program.manifest;
+  const last = entries.findLastIndex(
+    ({ name }) => name === entry.name || entry.after?.includes(name),
+  );
+  const state = store.state();
+  const later = entries.slice(last + 1).filter(({ name }) => isApplied(program, state, name));
+  return [
+    ...namedMigrations(store, [...overtakenBy, ...later.map(({ name }) => name)]),
+    ...laterMigrations(store.sql, new Map([[store.namespace, program.max]])),
+  ];
+}
+
 /** Returns the objects that lose what the `later` migration has done to them. Without a record, it may have changed any. */
-function undoneBy(
-  { statements, before, after, tableNames }: Contract,
-  own: Effects,
-  later: LaterMigration,
-): string[] {
+function undoneBy({ before, after }: Applied, own: Effects, later: LaterMigration): string[] {
   if (!isRecorded(later) && later.keptSchema) return [];
   const effects = recordedEffects(later);
+  // A table keeps its row in sqlite_schema when it is renamed, but a new one can take the row of a dropped one.
+  const renamed = (old: SchemaObject): SchemaObject | undefined =>
+    old.type === 'table' && own.get(keyOf(old)) !== 'dropped'
+      ? after.objects.find(({ type, row }) => type === 'table' && row === old.row)
+      : undefined;
   const isUndone = (object: SchemaObject): boolean => {
     const { type, name } = object;
     const effect = isRecorded(later) ? effects.get(keyOf(object)) : 'changed';
-    const now = type === 'table' ? tableAfter(object, after, tableNames) : after.find(object);
     if (effect === undefined) return false;
-    // A function may have renamed a table that seems to be gone.
-    if (now === undefined)
-      return effect !== 'changed' && (type !== 'table' || statements.length > 0);
+    const now = after.find(object) ?? renamed(object);
+    if (now === undefined) return effect !== 'changed';
     const old = before.find(object);
     const isRedefined = old === undefined || !isSameDefinition(old, now);
     if (isRedefined && own.get(keyOf(object)) === 'created') return true;

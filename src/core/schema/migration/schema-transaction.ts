@@ -3,6 +3,7 @@ import {
   type BatchSpecification,
   type BrokenStatement,
   bareBackfillChecksum,
+  DEFINING,
   type ManifestEntry,
   type MigrationClaim,
   type MigrationOptions,
@@ -12,7 +13,7 @@ import {
   type SentStatement,
   schemaScript,
 } from '../../../common/migration-rules/index.ts';
-import type { Rename } from '../../../common/sql/index.ts';
+import { firstKeyword, type Rename, splitStatements } from '../../../common/sql/index.ts';
 import type { Connection, DoubleQuotes, InternalSql } from '../../engine/index.ts';
 import { type BatchReport, runBackfill, runStep } from './backfill.ts';
 import { type Catalog, readCatalog } from './catalog.ts';
@@ -171,8 +172,10 @@ export function applyBatch(
 export class SchemaTransaction {
   readonly context: MigrationContext;
   readonly #script: SchemaScript | undefined;
-  /** Whether it is a contract. The last step of a column change is exempt, since it works on the schema that it finds. */
-  readonly #isWrittenContract: boolean;
+  /** The statements with which a function has changed the schema so far. */
+  readonly #ddl: string[] = [];
+  /** The last step of a column change undoes no other migration, since it works on the schema that it finds. */
+  readonly #endsChange: boolean;
   readonly #fingerprint: string;
   readonly #before: Catalog;
   readonly #tracker: TableTracker;
@@ -186,8 +189,7 @@ export class SchemaTransaction {
     const { store, request } = context;
     this.context = context;
     this.#script = script;
-    this.#isWrittenContract =
-      context.entry.kind === 'contract' && changeOfStep(context, 'drop') === undefined;
+    this.#endsChange = changeOfStep(context, 'drop') !== undefined;
     runChecks(store.sql, request.before, 'before');
     this.#fingerprint = schemaFingerprint(store.sql);
     const before = readCatalog(store.sql, script?.names);
@@ -218,6 +220,11 @@ export class SchemaTransaction {
     this.context.prepared?.after(this.context.store.sql, statement);
   };
 
+  /** Notes a statement that the migration's function has run. */
+  noteStatement(statement: string): void {
+    if (DEFINING.has(firstKeyword(statement))) this.#ddl.push(...splitStatements(statement));
+  }
+
   /**
    * Checks that the migration lost no rows, passes its check queries, and breaks no statements of older instances. Then
    * records it as applied. The caller commits.
@@ -231,10 +238,10 @@ export class SchemaTransaction {
     const after = isDefining ? readCatalog(store.sql, this.#script?.names) : this.#before;
     compatibility.judge(after, request.change !== undefined);
     const { entry, renames, cautions, step } = compatibility;
-    if (this.#isWrittenContract) {
-      const statements = this.#script?.statements ?? [];
-      const contract = { statements, before: this.#before, after, tableNames };
-      refuseUndoingLater(this.context, contract, request.overtakenBy);
+    if (isDefining && !this.#endsChange) {
+      const statements = this.#script?.statements ?? this.#ddl;
+      const applied = { statements, before: this.#before, after };
+      refuseUndoingLater(this.context, applied, request.overtakenBy);
     }
     this.context.onSchemas?.(this.#before, after, this.#lostColumns, this.#tracker);
     this.context.onEffects?.(this.#tracker, cautions);
@@ -250,6 +257,7 @@ export class SchemaTransaction {
       finishedMs,
       before: this.#fingerprint,
       script: this.#script,
+      ddl: this.#ddl,
       renames,
       step,
     };
@@ -269,6 +277,8 @@ interface Recorded {
   readonly before: string;
   /** The migration's SQL, stored so that it can be undone after its file was edited; undefined if it is code. */
   readonly script?: SchemaScript | undefined;
+  /** The statements with which it has changed the schema, if it is code. */
+  readonly ddl?: readonly string[];
   /** What the migration has renamed, if older code keeps the old names. */
   readonly renames?: readonly Rename[];
   /** What it has done to the schema, if older code may go on. */
@@ -281,7 +291,7 @@ export function record(
   program: Program,
   entry: ManifestEntry,
   claim: Pick<MigrationClaim, 'run' | 'by' | 'release'>,
-  { startedMs, finishedMs, before, script, renames = [], step }: Recorded,
+  { startedMs, finishedMs, before, script, ddl, renames = [], step }: Recorded,
 ): number {
   const { sql } = store;
   const state = store.state();
@@ -299,7 +309,6 @@ export function record(
     ...(ordinal === undefined && { [name]: checksum }),
   };
   const fingerprint = schemaFingerprint(sql);
-  const text = script?.statements.join(';\n') ?? '';
   putRow(sql, 'history', {
     ns: store.namespace,
     version: ordinal ?? 0,
@@ -319,7 +328,8 @@ export function record(
     x: JSON.stringify({
       // Checksum ignoring comments, keyed by the exact one to detect staleness: Quorate release 1 updates only that.
       bare: script && { [checksum]: script.bare },
-      sql: text === '' || text.length > TEXT_CHARACTERS_MAX ? undefined : text,
+      sql: storedText(script?.statements),
+      ddl: storedText(ddl),
       ...(renames.length > 0 && { renames, until: entry.renames?.until }),
       step1: step,
     }),
@@ -330,6 +340,11 @@ export function record(
   forgetJob(sql, store.namespace, entry.name);
   SchemaStore.touch(sql);
   return version;
+}
+
+function storedText(statements: readonly string[] = []): string | undefined {
+  const text = statements.join(';\n');
+  return text === '' || text.length > TEXT_CHARACTERS_MAX ? undefined : text;
 }
 
 /**

@@ -1,3 +1,4 @@
+import type { Value } from '../../../../common/base/index.ts';
 import {
   isInternalName,
   namesOf,
@@ -9,6 +10,9 @@ import type { Catalog } from '../catalog.ts';
 import { SchemaStore } from '../store.ts';
 import type { NewNames } from '../table-tracker.ts';
 import type { Subject } from './objection.ts';
+
+const HISTORY = `select seq, ns, name, version, x, fp_before = fp_after and run_id <> 'baseline'
+  from __quorate_schema_history where ns = ?1`;
 
 /** The CREATE statement of each object, by its type and folded name: 'table user'. */
 export type Definitions = ReadonlyMap<string, string>;
@@ -35,7 +39,7 @@ export interface LaterMigration {
   readonly step: SchemaStep | undefined;
   /** Whether an operator has allowed it to break statements. */
   readonly isReleased: boolean;
-  /** Its statements; undefined if they are very long, or it is a function. */
+  /** Its statements, or a function's changes to the schema. Undefined if they are very long, or were not recorded. */
   readonly sql?: string | undefined;
   /** Whether the history shows that it has left the schema as it was. A baseline shows nothing. */
   readonly keptSchema?: boolean;
@@ -83,12 +87,27 @@ export function laterMigrations(
   knows: ReadonlyMap<string, number>,
 ): LaterMigration[] {
   const rows = [...knows].flatMap(([namespace, known]) => {
-    return sql.rows`select seq, ns, name, version, x, fp_before = fp_after and run_id <> 'baseline'
-      from __quorate_schema_history where ns = ${namespace} and version > ${known}`;
+    return sql.rows(`${HISTORY} and version > ?2`, namespace, known);
   });
+  return migrationsIn(sql, rows);
+}
+
+/** Returns those of the named migrations that are applied, the oldest first. They may be contracts. */
+export function namedMigrations(
+  { sql, namespace }: SchemaStore,
+  names: readonly string[],
+): LaterMigration[] {
+  return migrationsIn(
+    sql,
+    names.flatMap((name) => sql.rows(`${HISTORY} and name = ?2`, namespace, name)),
+  );
+}
+
+function migrationsIn(sql: InternalSql, rows: (readonly Value[])[]): LaterMigration[] {
   rows.sort(([a], [b]) => Number(a) - Number(b));
   return rows.map(([, namespace, name, version, x, keptSchema]) => {
-    const details: { renames?: Rename[]; step1?: SchemaStep; sql?: string } = JSON.parse(text(x));
+    const details: { renames?: Rename[]; step1?: SchemaStep; sql?: string; ddl?: string } =
+      JSON.parse(text(x));
     const permission = new SchemaStore(sql, text(namespace)).control(
       permissionKey('finalized', text(name)),
     );
@@ -98,7 +117,7 @@ export function laterMigrations(
       renames: details.renames ?? [],
       step: details.step1,
       isReleased: permission !== undefined,
-      sql: details.sql,
+      sql: details.sql ?? details.ddl,
       keptSchema: Boolean(keptSchema),
     };
   });
