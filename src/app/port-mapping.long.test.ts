@@ -10,6 +10,7 @@ import { parseAddress } from '../common/base/index.ts';
 import { TcpNetwork } from '../common/platform/index.ts';
 import { TOKEN_REVOKED } from '../common/rights/index.ts';
 import { connect } from './connect.ts';
+import { probeMembers } from './members/probe.ts';
 import type { NodeOptions, QuorateNode } from './options.ts';
 import { startNode } from './start-node.ts';
 
@@ -84,9 +85,22 @@ test('no node dials itself to assign roles, or to hand its own over', async () =
     (await others[0].cluster.members())
       .filter(({ role }) => role === 'voter')
       .map(({ address }) => address);
-  await expect.poll(voters, SOON).toHaveLength(3);
+  // A role is handed over only to a healthy member, and not during another change of roles.
+  const settledRoles = async (): Promise<string[]> => {
+    const { id, members, commit, lastIndex } = await first.cluster.status(first.address);
+    if (commit < lastIndex) return [];
+    const states = await probeMembers(first.cluster, members, {
+      id,
+      failureDomain: 0n,
+      weight: 0n,
+    });
+    return states
+      .flatMap(({ role, online, isUnhealthy }) => (online && !isUnhealthy ? role : []))
+      .sort();
+  };
+  await expect.poll(settledRoles, SOON).toEqual(['stand-by', 'voter', 'voter', 'voter']);
   await first.close();
-  expect(await voters()).toContain(others[2].address);
+  expect(await voters()).toEqual(expect.arrayContaining(others.map(({ address }) => address)));
   const own = new Map(listen.mock.calls.map(([address], i) => [listen.mock.contexts[i], address]));
   expect(own.size).toBe(4);
   const toItself = dial.mock.calls.filter(([to], i) => own.get(dial.mock.contexts[i]) === to);
