@@ -54,7 +54,8 @@ describe.skipIf(CHROMIUM === undefined)('in a browser', () => {
     page.on('console', (message) => {
       // Chromium itself puts styles on what is typed over coloured text. The policy refuses them, and the editor draws the text anew.
       const isTyping = message.text().startsWith('Applying inline style');
-      if (message.type() === 'error' && !isTyping) faults.push(message.text());
+      if (message.type() === 'error' && !isTyping)
+        faults.push(`${message.text()} (${message.location().url})`);
     });
   });
 
