@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
 import type { World } from '../../proof/sim/world/world.ts';
 import { Deployments } from '../../test/support/migrations/advice/deployments.ts';
+import { FORMS } from '../../test/support/migrations/advice/forms.ts';
 import { Copy, story, undeclared, until } from '../../test/support/migrations/copies.ts';
 import type { Executor } from '../client/public.ts';
-import { splitStatements } from '../common/sql/index.ts';
 import {
   changeColumns,
   codeMigration,
@@ -33,43 +33,9 @@ function rebuild(...columns: string[]): string {
     insert into fresh select ${names} from user; drop table user; alter table fresh rename to user`;
 }
 
-type Kind = 'expand' | 'breaking' | 'contract';
-type Form = (name: string, kind: Kind, sql: string, after?: string[]) => Step;
-
-function asFunction(send: (tx: Executor, statements: string[]) => Promise<unknown>): Form {
-  return (name, kind, sql, after) => {
-    const statements = splitStatements(sql);
-    const run = async (tx: Executor): Promise<void> => void (await send(tx, statements));
-    return codeMigration(name, { kind, after, mayLoseRows: true, revision: 1, run });
-  };
-}
-
-const FORMS: Record<string, Form> = {
-  SQL: (name, kind, sql, after) => sqlMigration(name, sql, { kind, after, mayLoseRows: true }),
-  function: asFunction(async (tx, statements) => {
-    for (const statement of statements) await tx.execute(statement);
-  }),
-  batch: asFunction((tx, statements) => tx.batch(statements)),
-  script: asFunction((tx, statements) => tx.executeMultiple(statements.join(' -- a comment\n'))),
-};
-
-/** Starts a release, and returns 'applied' once its migration `name` is, or else the error's message. */
-async function outcomeOf(app: Deployments, entries: Step[], name: string): Promise<string> {
-  const { schema, events } = app.start([USER, ...entries]);
-  const ending = () =>
-    events.find(
-      (event) => event.kind === 'failed' || (event.kind === 'committed' && event.name === name),
-    );
-  const refusal = await schema.ready().catch((error: Error) => error);
-  if (!refusal) await until(app.world, `the end of ${name}`, () => ending() !== undefined);
-  await schema.close();
-  const event = ending();
-  return refusal?.message ?? (event?.kind === 'failed' ? event.error.message : 'applied');
-}
-
 async function withHotFix(world: World, database: string, hotFix: Step): Promise<Deployments> {
   const app = new Deployments(world, database);
-  expect(await outcomeOf(app, [hotFix], hotFix.name)).toBe('applied');
+  expect(await app.outcomeOf(hotFix.name, [USER, hotFix])).toBe('applied');
   return app;
 }
 
@@ -78,6 +44,7 @@ const FIX = `create table note (a); ${ADD_PHONE}`;
 
 test.each([
   ['contract', 'function', 'expand', 'SQL'],
+  ['contract', 'function', 'expand', 'function'],
   ['contract', 'batch', 'breaking', 'script'],
   ['contract', 'script', 'breaking', 'function'],
   ['contract', 'SQL', 'contract', 'batch'],
@@ -95,26 +62,54 @@ test.each([
           FORMS[form]('2_late', kind, sql, after);
         const cases = [
           [rebuild('price real'), UNDOES],
+          [rebuild('price real', 'phone integer'), UNDOES],
+          [rebuild('price real', 'phone'), 'applied'],
           ['create table person as select id from user; drop table user', UNDOES],
           ['alter table user drop legacy', 'applied'],
           ['alter table user rename to person', 'applied'],
         ];
         for (const [i, [sql, outcome]] of cases.entries()) {
           const app = await withHotFix(world, `case-${i}`, hotFix);
-          expect(await outcomeOf(app, [late(sql), hotFix], '2_late'), sql).toContain(outcome);
+          expect(await app.outcomeOf('2_late', [USER, late(sql), hotFix]), sql).toContain(outcome);
         }
         const sql = rebuild('price real', 'phone');
         const advised = kind === 'contract' ? [late(sql, ['3_fix']), hotFix] : [hotFix, late(sql)];
-        expect(await outcomeOf(await withHotFix(world, 'advised', hotFix), advised, '2_late')).toBe(
-          'applied',
-        );
+        const app = await withHotFix(world, 'advised', hotFix);
+        expect(await app.outcomeOf('2_late', [USER, ...advised])).toBe('applied');
       },
       ONE_NODE,
     ),
 );
 
+test.each([
+  [ADD_PHONE, rebuild('price real', 'phone').replace('phone from', 'null from')],
+  [
+    `${ADD_PHONE}; alter table user drop legacy`,
+    `${rebuild('phone')}; alter table user add legacy`,
+  ],
+  [`${rebuild('price real not null')}; ${ADD_PHONE}`, rebuild('price real', 'phone')],
+  [`${ADD_PHONE}; alter table user alter price set not null`, rebuild('price real', 'phone')],
+  [`${ADD_PHONE}; alter table user add check (phone <> '')`, rebuild('price real', 'phone')],
+  [ADD_PHONE, rebuild('price real', 'legacy', 'phone').replace('phone from', 'null from')],
+  [
+    'create unique index by_price on user (price)',
+    `alter table user rename to old; ${USER.sql}; insert into user select * from old`,
+  ],
+])('a late rebuild undoes a hot-fix although it has all its columns: %s', (fix, sql) =>
+  story(
+    76,
+    async (world) => {
+      const hotFix = FORMS.SQL('3_fix', 'breaking', fix);
+      const contract = FORMS.SQL('2_late', 'contract', sql);
+      const app = await withHotFix(world, 'app', hotFix);
+      expect(await app.outcomeOf('2_late', [USER, contract, hotFix])).toContain('would undo');
+    },
+    ONE_NODE,
+  ),
+);
+
 test.each([0, 1])(
-  'so must a contract if the hot-fix has overtaken another migration, at position %i',
+  'a contract must keep the column of a hot-fix that has overtaken another migration, at position %i',
   (position) =>
     story(
       75,
@@ -123,20 +118,34 @@ test.each([0, 1])(
         const contract = FORMS.function('3_clean', 'contract', rebuild('price real'));
         const hotFix = FORMS.SQL('4_fix', 'expand', ADD_PHONE);
         const entries = [contract, hotFix].toSpliced(position, 0, feature);
-        expect(
-          await outcomeOf(await withHotFix(world, 'app', hotFix), entries, '3_clean'),
-        ).toContain(UNDOES);
+        const app = await withHotFix(world, 'app', hotFix);
+        expect(await app.outcomeOf('3_clean', [USER, ...entries])).toContain(UNDOES);
       },
       ONE_NODE,
     ),
 );
+
+test('the next leader knows what a hot-fix has done, if the leader is lost during a late contract', () =>
+  story(77, async (world) => {
+    const hotFix = FORMS.function('3_fix', 'contract', ADD_PHONE);
+    const app = await withHotFix(world, 'app', hotFix);
+    let runs = 0;
+    const run = async (tx: Executor): Promise<void> => {
+      await tx.executeMultiple(rebuild('price real'));
+      if (runs++ === 0) world.fleet.leader?.stop(false);
+    };
+    const contract = codeMigration('2_late', { kind: 'contract', revision: 1, run });
+    expect(await app.outcomeOf('2_late', [USER, contract, hotFix])).toContain(UNDOES);
+    expect(runs).toBe(2);
+    expect(await app.tool.query('select phone from user')).toEqual([]);
+  }));
 
 test('a function whose script fails halfway reports that failure', () =>
   story(
     72,
     async (world) => {
       const failing = FORMS.script('2_half', 'expand', 'create table note (a); drop table missing');
-      expect(await outcomeOf(new Deployments(world, 'app'), [failing], '2_half')).toBe(
+      expect(await new Deployments(world, 'app').outcomeOf('2_half', [USER, failing])).toBe(
         '2_half: no such table: missing',
       );
     },

@@ -1,4 +1,5 @@
 import {
+  DEFINING,
   type Footprint,
   isInternalName,
   type MigrationDryRun,
@@ -14,7 +15,6 @@ import type { TableTracker } from './table-tracker.ts';
 
 const OBJECTS = 'select lower(tbl_name), sql from main.sqlite_schema where sql is not null';
 const SHADOWS = "select lower(name) from pragma_table_list where type = 'shadow'";
-const DEFINING = new Set(['CREATE', 'ALTER', 'DROP']);
 
 /** Collects the tables that one migration touches, from SQLite's authorizer and from the changes of the schema. */
 export class FootprintWatch {

@@ -3,6 +3,7 @@ import { inLine, isApplied } from '../../../common/migration-rules/index.ts';
 import { changeOf, isAt, nameAt, splitStatements, wordsOf } from '../../../common/sql/index.ts';
 import { type Catalog, isSameDefinition, type SchemaObject } from './catalog.ts';
 import type { CompatibilityContext } from './compatibility.ts';
+import { spelling } from './generated-columns.ts';
 import {
   createdIn,
   keyOf,
@@ -10,10 +11,12 @@ import {
   laterMigrations,
   namedMigrations,
 } from './judgement/schema-steps.ts';
+import type { LostColumns } from './lost-columns.ts';
 
 /**
- * The last thing that a migration does to each object, by `keyOf`, and to each column, by `columnKey`. A table is
- * 'created' by a rebuild too. An object is 'changed' if that may only follow from the rename of another one.
+ * The last thing that a migration does to each object, by `keyOf`, to each column, by `columnKey`, and to the rest of a
+ * table, by `constraintsKey`. A table is 'created' by a rebuild too. An object is 'changed' if that may only follow from the
+ * rename of another one.
  */
 type Effects = ReadonlyMap<string, Effect>;
 type Effect = 'created' | 'altered' | 'changed' | 'dropped';
@@ -24,6 +27,8 @@ export interface Applied {
   readonly statements: readonly string[];
   readonly before: Catalog;
   readonly after: Catalog;
+  /** Knows nothing of a function. */
+  readonly lost: LostColumns;
 }
 
 /**
@@ -32,13 +37,11 @@ export interface Applied {
  * are not compared: SQLite does not say whether a statement has replaced a row, or has deleted one and inserted another.
  */
 export function refuseUndoingLater(
-  context: CompatibilityContext,
+  { entry }: CompatibilityContext,
   applied: Applied,
-  overtakenBy: readonly string[],
+  overtaking: readonly LaterMigration[],
 ): void {
-  const overtaking = appliedFirst(context, overtakenBy);
   if (overtaking.length === 0) return;
-  const { entry } = context;
   const own = effectsOf(applied.statements);
   for (const later of overtaking) {
     const undone = undoneBy(applied, own, later);
@@ -55,7 +58,7 @@ export function refuseUndoingLater(
 }
 
 /** Returns the applied migrations that this one was written without. The order of two numbered ones was judged before. */
-function appliedFirst(
+export function appliedFirst(
   { store, program, entry }: CompatibilityContext,
   overtakenBy: readonly string[],
 ): LaterMigration[] {
@@ -72,7 +75,8 @@ function appliedFirst(
 }
 
 /** Returns the objects that lose what the `later` migration has done to them. Without a record, it may have changed any. */
-function undoneBy({ before, after }: Applied, own: Effects, later: LaterMigration): string[] {
+function undoneBy(applied: Applied, own: Effects, later: LaterMigration): string[] {
+  const { before, after, lost } = applied;
   if (!isRecorded(later) && later.keptSchema) return [];
   const effects = recordedEffects(later);
   // A table keeps its row in sqlite_schema when it is renamed, but a new one can take the row of a dropped one.
@@ -87,11 +91,15 @@ function undoneBy({ before, after }: Applied, own: Effects, later: LaterMigratio
     const now = after.find(object) ?? renamed(object);
     if (now === undefined) return effect !== 'changed';
     const old = before.find(object);
+    // An index or trigger stays with a table that was renamed to make way for a new one.
+    if (now.table !== object.table && after.tables.has(object.table)) return effect !== 'changed';
+    const isRebuilt = own.get(keyOf(object)) === 'created';
     const isRedefined = old === undefined || !isSameDefinition(old, now);
-    if (isRedefined && own.get(keyOf(object)) === 'created') return true;
+    if (isRebuilt && isRedefined && !keepsAlterations(applied, object, effects)) return true;
     // ALTER TABLE keeps the rest of a table.
-    return [...(before.tables.get(name)?.columns.keys() ?? [])].some((column) => {
-      const isDropped = own.has(columnKey(name, column));
+    const emptied = isRebuilt ? lost.of(name) : [];
+    return [...(before.tables.get(name)?.columns ?? [])].some(([column, { written }]) => {
+      const isDropped = own.has(columnKey(name, column)) || emptied.includes(written);
       const isAdded =
         effects.get(columnKey(name, column)) === 'created' ||
         createdIn([later], { type, name, column }) > 0;
@@ -104,6 +112,29 @@ function undoneBy({ before, after }: Applied, own: Effects, later: LaterMigratio
   return [...before.objects, ...added]
     .filter((object) => object.storage !== 'shadow' && isUndone(object))
     .map(({ type, written }) => `${type} ${written}`);
+}
+
+/**
+ * Whether a migration with these `effects` has only added, renamed or dropped columns of a table, and a rebuild has left them
+ * so. Unless it has kept at least one, nothing shows that it was written for the altered table.
+ */
+function keepsAlterations(
+  { before, after }: Applied,
+  table: SchemaObject,
+  effects: Effects,
+): boolean {
+  if (effects.get(keyOf(table)) !== 'altered' || effects.has(constraintsKey(table.name)))
+    return false;
+  const columnsIn = ({ tables }: Catalog, effect: Effect): string[] =>
+    [...(tables.get(table.name)?.columns ?? [])].flatMap(([name, { definition }]) =>
+      effects.get(columnKey(table.name, name)) === effect ? spelling(wordsOf(definition)) : [],
+    );
+  const [added, kept] = [columnsIn(before, 'created'), columnsIn(after, 'created')];
+  return (
+    added.length > 0 &&
+    added.every((column) => kept.includes(column)) &&
+    columnsIn(after, 'dropped').length === 0
+  );
 }
 
 function isRecorded({ sql, step }: LaterMigration): boolean {
@@ -135,13 +166,19 @@ function effectsOf(statements: readonly string[]): Effects {
     else if (isAt(words, 0, 'alter')) note('table', nameAt(words, 2).name, 'altered');
     if (change.kind === 'add-column')
       effects.set(columnKey(change.table, change.column), 'created');
-    if (change.kind === 'rename-column') effects.set(columnKey(change.table, change.to), 'created');
-    if (change.kind === 'drop-column')
+    else if (change.kind === 'rename-column')
+      effects.set(columnKey(change.table, change.to), 'created');
+    else if (change.kind === 'drop-column')
       effects.set(columnKey(change.table, change.column), 'dropped');
+    else if (isAt(words, 0, 'alter')) effects.set(constraintsKey(nameAt(words, 2).name), 'altered');
   }
   return effects;
 }
 
 function columnKey(table: string, column: string): string {
   return `column ${table}.${column}`;
+}
+
+function constraintsKey(table: string): string {
+  return `constraints ${table}`;
 }

@@ -27,8 +27,8 @@ import {
 import { Compatibility, type CompatibilityContext } from './compatibility.ts';
 import { keepCounters } from './counters.ts';
 import { forgetJob } from './job.ts';
-import type { SchemaStep } from './judgement/schema-steps.ts';
-import { refuseUndoingLater } from './late-contract.ts';
+import type { LaterMigration, SchemaStep } from './judgement/schema-steps.ts';
+import { appliedFirst, refuseUndoingLater } from './late-contract.ts';
 import { LostColumns } from './lost-columns.ts';
 import { refuseCopyOfMissingColumn } from './missing-columns.ts';
 import { putRow } from './put-row.ts';
@@ -174,8 +174,8 @@ export class SchemaTransaction {
   readonly #script: SchemaScript | undefined;
   /** The statements with which a function has changed the schema so far. */
   readonly #ddl: string[] = [];
-  /** The last step of a column change undoes no other migration, since it works on the schema that it finds. */
-  readonly #endsChange: boolean;
+  /** The migrations that this one must not undo. */
+  readonly #overtaking: readonly LaterMigration[];
   readonly #fingerprint: string;
   readonly #before: Catalog;
   readonly #tracker: TableTracker;
@@ -189,7 +189,9 @@ export class SchemaTransaction {
     const { store, request } = context;
     this.context = context;
     this.#script = script;
-    this.#endsChange = changeOfStep(context, 'drop') !== undefined;
+    // The last step of a column change works on the schema that it finds.
+    const mayUndo = script?.definesSchema !== false && changeOfStep(context, 'drop') === undefined;
+    this.#overtaking = mayUndo ? appliedFirst(context, request.overtakenBy) : [];
     runChecks(store.sql, request.before, 'before');
     this.#fingerprint = schemaFingerprint(store.sql);
     const before = readCatalog(store.sql, script?.names);
@@ -206,7 +208,8 @@ export class SchemaTransaction {
     );
     this.#keepCounters = keepCounters(store.sql, before);
     this.#compatibility = new Compatibility(context, script, before, this.#tracker);
-    const watched = context.followsColumns && script ? script.names : nothing;
+    const followsColumns = context.followsColumns || this.#overtaking.length > 0;
+    const watched = followsColumns && script ? script.names : nothing;
     this.#lostColumns = new LostColumns(store.sql, before, this.#tracker, watched);
   }
 
@@ -238,11 +241,16 @@ export class SchemaTransaction {
     const after = isDefining ? readCatalog(store.sql, this.#script?.names) : this.#before;
     compatibility.judge(after, request.change !== undefined);
     const { entry, renames, cautions, step } = compatibility;
-    if (isDefining && !this.#endsChange) {
-      const statements = this.#script?.statements ?? this.#ddl;
-      const applied = { statements, before: this.#before, after };
-      refuseUndoingLater(this.context, applied, request.overtakenBy);
-    }
+    refuseUndoingLater(
+      this.context,
+      {
+        statements: this.#script?.statements ?? this.#ddl,
+        before: this.#before,
+        after,
+        lost: this.#lostColumns,
+      },
+      this.#overtaking,
+    );
     this.context.onSchemas?.(this.#before, after, this.#lostColumns, this.#tracker);
     this.context.onEffects?.(this.#tracker, cautions);
     compatibility.attempt(() => this.#checkSafety(after, tableNames));

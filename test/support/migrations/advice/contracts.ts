@@ -1,17 +1,18 @@
 import { expect } from 'vitest';
 import type { World } from '../../../../proof/sim/world/world.ts';
-import { must } from '../../../../src/common/base/index.ts';
+import { must, randomBelow, SeededRandom } from '../../../../src/common/base/index.ts';
 import {
   defineMigrations,
   type LintFinding,
   planMigrations,
   type SqlStep,
+  type Step,
 } from '../../../../src/migrations/index.ts';
-import { until } from '../copies.ts';
 import { type Branches, FIXED, ordinaryMigration } from '../ordinary-migrations.ts';
 import { factsMissingIn, factsOf } from '../schema-facts.ts';
 import { followAcceptance, rerecord } from './commands.ts';
 import { count, Deployments, definitionsOf, file, hasValue, inPlain } from './deployments.ts';
+import { FORMS } from './forms.ts';
 import { regenerate } from './regenerate.ts';
 
 /*
@@ -46,6 +47,7 @@ export async function followContract(world: World, seed: number): Promise<void> 
   await followOrderFinding(new Deployments(world, 'checked'), merged);
   await followLateRefusal(world, merged);
   if (seed % 3 > 0) await followOvertaking(new Deployments(world, 'overtaken'), merged, seed % 3);
+  await followOtherForms(new Deployments(world, 'forms'), merged, seed);
 }
 
 /** Returns the list with the contract written again. If the hot-fix cannot run after it, only the option `after` is added. */
@@ -57,23 +59,9 @@ function rewritten({ first, contract, hotFix, branches }: Merged, advice: string
   return [first, file(CONTRACT, sql, options), hotFix];
 }
 
-/** Lets a release run until its contract is applied or has failed. Returns the error's message; '' = it is applied. */
-async function runContract(app: Deployments, entries: readonly SqlStep[]): Promise<string> {
-  const { schema, events } = app.start(entries);
-  const ending = () =>
-    events.find((event) => {
-      return event.kind === 'failed' || (event.kind === 'committed' && event.name === CONTRACT);
-    });
-  const refusal = await schema.ready().catch((error: Error) => error);
-  if (!refusal) await until(app.world, 'the end of the contract', () => ending() !== undefined);
-  await schema.close();
-  const event = ending();
-  return refusal?.message ?? (event?.kind === 'failed' ? event.error.message : '');
-}
-
 async function findingsOf(
   app: Deployments,
-  entries: SqlStep[],
+  entries: Step[],
   wanted: LintFinding['code'],
 ): Promise<LintFinding[]> {
   const [plan] = await planMigrations(app.tool, [defineMigrations({ entries })], { dryRun: true });
@@ -103,9 +91,9 @@ async function followOrderFinding(app: Deployments, merged: Merged): Promise<voi
   const [{ fix }] = findings;
   const entries = rewritten(merged, fix);
   expect(await findingsOf(app, [...entries, last], 'O4'), `after "${fix}"`).toEqual([]);
-  const failure = await runContract(app, entries);
-  expect(failure, `after "${fix}"`).not.toContain('would undo');
-  if (failure !== '') return;
+  const outcome = await app.outcomeOf(CONTRACT, entries);
+  expect(outcome, `after "${fix}"`).not.toContain('would undo');
+  if (outcome !== 'applied') return;
   await expectListedSchema(app, merged, `after "${fix}"`);
   count('O4');
 }
@@ -118,20 +106,20 @@ async function followLateRefusal(world: World, merged: Merged): Promise<void> {
   if (branches.fixedWrite !== undefined) await production.tool.execute(branches.fixedWrite);
   const expectHotFix = await watchHotFix(production, merged);
   const losses = await findingsOf(production, [first, contract, hotFix], 'D2');
-  const message = await runContract(production, [first, contract, hotFix]);
+  const message = await production.outcomeOf(CONTRACT, [first, contract, hotFix]);
   await expectHotFix(`with ${JSON.stringify([hotFix.sql, contract.sql])}`, losses);
-  if (message === '') count('apply a late contract');
+  if (message === 'applied') count('apply a late contract');
   if (!message.includes('would undo') || regenerate(first.sql, branches) === undefined) return;
 
   const entries = rewritten(merged, message);
   const after = `after "${message}"`;
-  expect(await runContract(production, entries), after).toBe('');
+  expect(await production.outcomeOf(CONTRACT, entries), after).toBe('applied');
   await expectHotFix(after, []);
   await expectListedSchema(production, merged, after);
   count('write a late contract again');
 
   const staging = new Deployments(world, 'early');
-  if (await runContract(staging, [first, contract])) return;
+  if ((await staging.outcomeOf(CONTRACT, [first, contract])) !== 'applied') return;
   if (await staging.run([first, contract, hotFix])) return;
   const before = await staging.contents();
   await rerecord(staging, entries, must(await staging.run(entries)).message);
@@ -151,12 +139,45 @@ async function followOvertaking(app: Deployments, merged: Merged, position: numb
     0,
     file('2_other', 'create table unrelated (a)'),
   );
-  const message = await runContract(app, entries);
+  const message = await app.outcomeOf(CONTRACT, entries);
   if (message.includes('accept-order')) {
     await followAcceptance(app, message);
-    expect(await runContract(app, entries)).not.toContain('accept-order');
+    expect(await app.outcomeOf(CONTRACT, entries)).not.toContain('accept-order');
   }
   await expectHotFix(`after "${message}"`, losses);
+}
+
+/** The same SQL where the hot-fix is the contract, or both are, and where functions send it. */
+async function followOtherForms(app: Deployments, merged: Merged, seed: number): Promise<void> {
+  const random = new SeededRandom(seed);
+  const pick = <T>(choices: readonly T[]): T => choices[randomBelow(random, choices.length)];
+  const { first, contract, hotFix, branches } = merged;
+  const [kind, fixKind] = pick([
+    ['contract', 'breaking'],
+    ['contract', 'contract'],
+    ['breaking', 'contract'],
+  ] as const);
+  const [form, fixForm] = [0, 1].map(() => pick(Object.keys(FORMS)));
+  const fix = FORMS[fixForm](hotFix.name, fixKind, hotFix.sql);
+  if ((await app.outcomeOf(fix.name, [first, fix])) !== 'applied') return;
+  if (branches.fixedWrite !== undefined) await app.tool.execute(branches.fixedWrite);
+  const expectHotFix = await watchHotFix(app, merged);
+  const losses = await findingsOf(app, [first, contract, fix], 'D2');
+  const late = FORMS[form](CONTRACT, kind, contract.sql);
+  const message = await app.outcomeOf(CONTRACT, [first, late, fix]);
+  const pair = JSON.stringify([fixKind, fixForm, hotFix.sql, kind, form, contract.sql]);
+  await expectHotFix(`with ${pair}`, losses);
+  const sql = regenerate(first.sql, branches);
+  if (!message.includes('would undo') || sql === undefined) return;
+
+  const advised = message.includes(`list it after ${fix.name}`)
+    ? [first, fix, FORMS.SQL(CONTRACT, kind, sql)]
+    : [first, rewritten(merged, message)[1], fix];
+  const after = `after "${message}" with ${pair}`;
+  expect(await app.outcomeOf(CONTRACT, advised), after).toBe('applied');
+  await expectHotFix(after, []);
+  await expectListedSchema(app, merged, after);
+  count('write a late migration of another form again');
 }
 
 /** Returns a check that the database still has the hot-fix's definitions, and the values of its new column unless `losses` name it. */

@@ -12,7 +12,7 @@ import {
   type StepOptions,
   sqlMigration,
 } from '../../../../src/migrations/index.ts';
-import { Copy, undeclared } from '../copies.ts';
+import { Copy, undeclared, until } from '../copies.ts';
 import { type Fact, factsOf } from '../schema-facts.ts';
 
 const OWN = `name not glob '__quorate_*' and name not glob 'sqlite_*' and name <> 'knex_migrations'`;
@@ -105,6 +105,20 @@ export class Deployments {
     const error = await schema.ready().catch((thrown: QuorateError) => thrown);
     await schema.close();
     return error ?? undefined;
+  }
+
+  /** Lets a release run until its migration `name` has ended. Returns 'applied', or else the error's message. */
+  async outcomeOf(name: string, entries: readonly Step[]): Promise<string> {
+    const { schema, events } = this.start(entries);
+    const ending = () =>
+      events.find(
+        (event) => event.kind === 'failed' || (event.kind === 'committed' && event.name === name),
+      );
+    const refusal = await schema.ready().catch((error: Error) => error);
+    if (!refusal) await until(this.world, `the end of ${name}`, () => ending() !== undefined);
+    await schema.close();
+    const event = ending();
+    return refusal?.message ?? (event?.kind === 'failed' ? event.error.message : 'applied');
   }
 
   operate(action: ControlAction, value = ''): Promise<void> {
