@@ -3,6 +3,9 @@ import { connect, type Database, defineMigrations, sqlMigration } from '../../di
 import { freePort } from '../interop/processes.ts';
 import { type Program, startProgram } from '../process/program.ts';
 
+/** A transfer of leadership gives up after this time. The default is too short for CPUs that are shared with a browser. */
+const ELECTION_TIMEOUT = '3s';
+
 export interface StageNode {
   readonly program: Program;
   readonly address: string;
@@ -33,7 +36,7 @@ export class Stage {
       const join_ = place === 0 ? [] : ['--join', nodes[0].address];
       const { program, address } = await startProgram(
         join(root, String(place)),
-        ['--http', http, ...join_, ...options],
+        ['--http', http, '--election-timeout', ELECTION_TIMEOUT, ...join_, ...options],
         `127.0.0.1:${given}`,
       );
       nodes.push({ program, address, url: `http://${http}` });
