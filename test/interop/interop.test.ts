@@ -9,7 +9,7 @@ import { defineMigrations, sqlMigration } from '../../src/migrations/public.ts';
 import { answerOf } from '../process/program.ts';
 import { expectOrdinaryTransactions } from './concurrent-fallback.ts';
 import { convertToFormat1, FORMAT_1, formatsIn } from './log-formats.ts';
-import { type ListedMember, listMembers, votersAmong } from './members.ts';
+import { caughtUp, type ListedMember, listMembers, votersAmong } from './members.ts';
 import { buildPeers, interoperabilityRequired, type Peers } from './peers.ts';
 import { eventually, freePort, NodeProcess, runCommand } from './processes.ts';
 
@@ -45,6 +45,7 @@ interface KilledCluster {
 async function killCluster(): Promise<KilledCluster> {
   const nodes = await startQuorateCluster('killed');
   await shell(nodes, 'app', "CREATE TABLE t (v); INSERT INTO t VALUES ('kept')");
+  for (const { address } of nodes) await caughtUp(address);
   const listed = await listMembers(serversOf(nodes));
   await Promise.all(nodes.map((node) => node.stop('SIGKILL')));
   return { nodes, listed };
@@ -288,7 +289,7 @@ describe.skipIf(typeof built === 'string')(
       );
       await cluster([first], 'add', '3', c.address);
       await cluster([first], 'assign', '3', 'voter');
-      await cluster([first], 'transfer', '3');
+      await eventually('a transfer to C', () => cluster([first], 'transfer', '3'));
       const everybody = [first, second, c];
       await eventually('the C node to lead', async () =>
         (await leaderAmong(everybody)) === c ? true : undefined,
@@ -297,7 +298,7 @@ describe.skipIf(typeof built === 'string')(
       await shell(everybody, 'mixed.db', "INSERT INTO t (v) VALUES ('written under C')");
       const db = connect({ servers: [c.address], database: 'mixed.db' });
       await expectOrdinaryTransactions(db).finally(() => db.close());
-      await cluster(everybody, 'transfer', '1');
+      await eventually('a transfer back', () => cluster(everybody, 'transfer', '1'));
       await eventually('Quorate to lead again', async () =>
         (await leaderAmong(everybody)) === first ? true : undefined,
       );
@@ -413,7 +414,7 @@ describe.skipIf(typeof built === 'string')(
       );
       await eventually('the C node to lead', () => cluster([c], 'add', '2', q.address));
       await cluster([c], 'assign', '2', 'voter');
-      await cluster([c], 'transfer', '2');
+      await eventually('a transfer', () => cluster([c, q], 'transfer', '2'));
       await eventually('the C node to leave', () => cluster([q], 'remove', '1'));
       await shell([q], 'app', `CREATE TABLE t (v); ${inserts(3, 'q')}`);
       await q.stop('SIGKILL');

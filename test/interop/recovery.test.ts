@@ -93,7 +93,7 @@ it.skipIf(missing !== undefined)(
       await write(first, 'recovered');
       const c4 = await startC(4, await freePort(), directory('c4-'));
       await addVoter(first, c4);
-      await first.cluster.transfer(4n);
+      await eventually('a transfer', () => first.cluster.transfer(4n).then(() => true));
       const rows = await write(first, 'under C again');
       expect(rows).toEqual(['under C', 'recovered', 'under C again']);
       await killAll();

@@ -137,6 +137,7 @@ describe('beside nodes and clients of release 1', () => {
         const members = await admin.cluster.members();
         return members.filter(({ role }) => role === 'voter').length === 3 || undefined;
       });
+      await eventually('its leader', async () => (await admin.cluster.status(addresses[i])).leader);
       for (const client of [before, after]) await client.execute('update t set n = n where id = 1');
     }
     await eventually('that the failure is told', async () => {

@@ -321,6 +321,9 @@ describe.each(RELEASES)('commit $commit', (tested) => {
         );
 
         await start(NodeProcess.inPlace(port, dir, manual, old));
+        await eventually('a write on both voters', () =>
+          client.execute('insert into bulk values (1)'),
+        );
         await addItems(client, 11, 12);
         for (const readFrom of [first.address, joiner.address]) {
           const rows = await client.query('select name from item order by id', [], { readFrom });

@@ -18,9 +18,10 @@ afterAll(async () => {
   rmSync(root, { recursive: true, force: true });
 });
 
-async function rowsAfter(address: string, sql: string): Promise<number> {
+async function rowsAfter(address: string, ...statements: string[]): Promise<number> {
   const database = connect({ servers: [address], database: 'app' });
-  await database.executeMultiple(sql);
+  // A leader whose only follower has just restarted may still step down. The key settles the outcome then.
+  for (const sql of statements) await database.execute(sql, [], { key: sql });
   const row = await database.first('select count(*) as n from t');
   await database.close();
   return Number(row?.n);
@@ -46,7 +47,7 @@ test('status and recover lead to the backups if they have more, and say so if th
   const { program } = await survivor('newer');
   await quorateInProcess(['cluster', 'add', '-s', lost, '2', address]);
   await quorateInProcess(['cluster', 'assign', '-s', lost, '2', 'voter']);
-  await rowsAfter(lost, 'create table t (x); insert into t values (1)');
+  await rowsAfter(lost, 'create table t (x)', 'insert into t values (1)');
   await untilArchived(lost);
   await program.stop('SIGTERM');
   cpSync(at('newer'), at('older'), { recursive: true });
@@ -85,7 +86,7 @@ test('status and recover lead to the backups if they have more, and say so if th
   expect((await recover('older', ...key)).stderr).toContain(`"quorate ${complete}"`);
   expect(await quorateInProcess(complete.split(' '))).toMatchObject({ code: 0 });
   await startProgram(at('older-restored'), [], address);
-  expect(await rowsAfter(address, 'select 1')).toBe(2);
+  expect(await rowsAfter(address)).toBe(2);
 });
 
 test('the backup that a mismatch needs is taken after all nodes were killed', async () => {

@@ -139,7 +139,7 @@ describe('a node in the foreground', () => {
       { id: '2', role: 'voter', leader: false },
     ]);
     // The leader hands over on SIGTERM: the other one alone is no quorum, but both were there.
-    expect((await cluster('transfer', '2')).code).toBe(0);
+    await expect.poll(() => cluster('transfer', '2')).toMatchObject({ code: 0 });
     expect((await second.program.stop('SIGTERM')).code).toBe(0);
     expect((await first.program.stop('SIGTERM')).code).toBe(0);
   });

@@ -9,6 +9,7 @@ import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { WebSocket } from 'ws';
 import { type QuorateNode, startNode } from '../../../dist/index.js';
+import { votersAmong } from '../../interop/members.ts';
 import { freePort } from '../../interop/processes.ts';
 import { quorate } from '../program.ts';
 
@@ -29,6 +30,7 @@ beforeAll(async () => {
     nodes.push({ node, url: `http://${http}` });
   }
   await Promise.all(nodes.map(({ node }) => node.ready()));
+  await votersAmong(nodes[0].node.address, 3);
 });
 
 afterAll(async () => {
