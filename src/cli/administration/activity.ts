@@ -8,7 +8,7 @@ import {
   TOKEN_CONNECTION_OPTIONS,
   withCluster,
 } from '../connection-options.ts';
-import { formatTable } from '../tables/format-table.ts';
+import { reportTable } from '../tables/format-table.ts';
 import { printResult } from '../terminal/output.ts';
 import { commandLine } from '../terminal/suggested-commands.ts';
 
@@ -96,7 +96,7 @@ function textOf(entries: readonly ActivityEntry[]): string {
   );
   const more =
     waiting.length > WAITING_MAX ? `\n… and ${waiting.length - WAITING_MAX} more waiting` : '';
-  return `${tableOf(HEADERS, rows)}${more}`;
+  return `${reportTable(HEADERS, rows)}${more}`;
 }
 
 function conflictsText(conflicts: readonly ConflictEntry[]): string {
@@ -113,11 +113,7 @@ function conflictsText(conflicts: readonly ConflictEntry[]): string {
     conflicts.length > CONFLICTS_MAX
       ? `\n… and ${conflicts.length - CONFLICTS_MAX} more statements`
       : '';
-  return `Recent conflicts of concurrent transactions:\n${tableOf(CONFLICT_HEADERS, rows)}${more}`;
-}
-
-function tableOf(headers: readonly string[], rows: readonly (readonly string[])[]): string {
-  return formatTable(headers, rows, { mode: 'column' }).trimEnd();
+  return `Recent conflicts of concurrent transactions:\n${reportTable(CONFLICT_HEADERS, rows)}${more}`;
 }
 
 function secondsText(ms: number): string {

@@ -24,7 +24,7 @@ import {
 import { type Command, groupedOptions } from '../command.ts';
 import { CONNECTION_OPTIONS } from '../connection-options.ts';
 import { isPattern } from '../each-database.ts';
-import { formatTable } from '../tables/format-table.ts';
+import { reportTable } from '../tables/format-table.ts';
 import { printResult } from '../terminal/output.ts';
 import { copyPages, pagesText } from '../terminal/page-progress.ts';
 import { RUNNING_OPTIONS, type RunningRestore, restoreIntoCluster } from './restore-running.ts';
@@ -252,7 +252,7 @@ async function showBackups(input: CommandInput, from: string | undefined): Promi
     return [...times, size, problem ?? names ?? '', name];
   });
   const headers = ['time', 'log until', 'size', 'databases', 'backup'];
-  const table = formatTable(headers, rows, { mode: 'column' }).trimEnd();
+  const table = reportTable(headers, rows);
   const note = backups.some(({ loggedTo }) => loggedTo !== undefined)
     ? `\n\n${LATER_DATABASES}`
     : '';

@@ -1,4 +1,4 @@
-import { type Outcome, QuorateError } from '../../common/base/index.ts';
+import { addToCount, type Outcome, QuorateError } from '../../common/base/index.ts';
 
 /** Records the outcome reported to the clients for each row that they tried to write. Each row is tried once. */
 export class Ledger {
@@ -22,7 +22,7 @@ export class Ledger {
       // If the error does not say whether the write was committed, record the outcome as unknown.
       outcome = (isOurs ? error.outcome : undefined) ?? 'unknown';
       const code = isOurs ? error.code : String(error);
-      this.errors.set(code, (this.errors.get(code) ?? 0) + 1);
+      addToCount(this.errors, code, 1);
     }
     for (const id of ids) this.#outcomes.set(id, outcome);
   }

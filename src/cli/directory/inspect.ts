@@ -2,7 +2,7 @@ import { type InspectedDirectory, inspectDirectory } from '../../app/index.ts';
 import { PAGE_SIZE_BYTES, sizeText } from '../../common/base/index.ts';
 import { type CommandInput, KEY_FILE_OPTION, keyFileOf } from '../../settings/index.ts';
 import type { Command } from '../command.ts';
-import { formatTable } from '../tables/format-table.ts';
+import { reportTable } from '../tables/format-table.ts';
 import { printResult } from '../terminal/output.ts';
 import { withProgress } from '../terminal/progress-line.ts';
 
@@ -103,5 +103,5 @@ function fileRow(file: InspectedDirectory['snapshots'][number], entries: string)
 
 function table(columns: readonly string[], rows: readonly string[][]): string[] {
   if (rows.length === 0) return [];
-  return ['', formatTable(columns, rows, { mode: 'column' }).trimEnd()];
+  return ['', reportTable(columns, rows)];
 }

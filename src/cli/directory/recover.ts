@@ -10,7 +10,7 @@ import {
   UsageError,
 } from '../../settings/index.ts';
 import type { Command } from '../command.ts';
-import { formatTable } from '../tables/format-table.ts';
+import { reportTable } from '../tables/format-table.ts';
 import { copyPages } from '../terminal/page-progress.ts';
 import { withProgress } from '../terminal/progress-line.ts';
 
@@ -91,10 +91,10 @@ function describe(
     `${lastTerm}:${lastIndex}`,
     id === member.id ? 'newest' : ok ? '' : 'not intact',
   ]);
-  const table = formatTable(['survivor', 'node', 'log ends at', ''], rows, { mode: 'column' });
+  const table = reportTable(['survivor', 'node', 'log ends at', ''], rows);
   const names = namesText(chosen.databases.map(({ name }) => name)) || 'none';
   const lines = [
-    table.trimEnd(),
+    table,
     '',
     `1. ${chosen.directory} becomes the data directory of a new cluster, whose only member is ${member.address}.`,
     `   The new cluster keeps all data up to log entry ${chosen.lastIndex}. Databases: ${names}.`,

@@ -19,7 +19,7 @@ import {
   connectionOrLocal,
   withDatabase,
 } from '../connection-options.ts';
-import { formatTable } from '../tables/format-table.ts';
+import { reportTable } from '../tables/format-table.ts';
 import { printResult } from '../terminal/output.ts';
 import { withTlsOptions } from '../terminal/suggested-commands.ts';
 
@@ -127,7 +127,7 @@ function plain({ members, ...health }: Status): object {
 
 function textOf({ ok, summary, members, backup, logDowngrade, locks, warnings }: Status): string {
   const rows = members.map((member) => Object.values(COLUMNS).map((cell) => cell(member)));
-  const table = formatTable(Object.keys(COLUMNS), rows, { mode: 'column' });
+  const table = reportTable(Object.keys(COLUMNS), rows);
   const work = members.flatMap((each) =>
     each.work.map((one) => `${each.address} is ${workText(one)}`),
   );
@@ -140,7 +140,7 @@ function textOf({ ok, summary, members, backup, logDowngrade, locks, warnings }:
   return [
     heading,
     '',
-    table.trimEnd(),
+    table,
     ...backups,
     ...downgradeLines(logDowngrade),
     ...held,

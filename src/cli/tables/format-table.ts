@@ -30,3 +30,8 @@ export function formatTable(
 ): string {
   return FORMATS[options.mode]({ ...options, columns, rows });
 }
+
+/** Formats a table of a command's report: aligned columns without a grid, and no padding after the last cell. */
+export function reportTable(columns: readonly string[], rows: Table['rows']): string {
+  return formatTable(columns, rows, { mode: 'column' }).trimEnd();
+}

@@ -1,3 +1,4 @@
+import { addToCount } from '../../../common/base/index.ts';
 import { CsvReader, type CsvRow } from './csv-reader.ts';
 
 const CANDIDATES = ['\t', ';', '|', ','] as const;
@@ -42,7 +43,7 @@ export function hasBlanks(head: string, separator: string, hasPlainQuotes: boole
 function separatorScore(rows: readonly CsvRow[]): number {
   const counts = new Map<number, number>();
   for (const { cells } of rows) {
-    if (cells.length > 1) counts.set(cells.length, (counts.get(cells.length) ?? 0) + 1);
+    if (cells.length > 1) addToCount(counts, cells.length, 1);
   }
   const [width = 0, count = 0] = [...counts].sort(([, a], [, b]) => b - a)[0] ?? [];
   const begin = rows.findIndex(({ cells }) => cells.length > 1);
