@@ -59,6 +59,7 @@ export function availabilityOf(
   const answering = voters.filter(({ answers }) => answers).length;
   const storing = voters.filter(({ stores }) => stores).length;
   const count = `${answering} of ${voters.length} voters are reachable`;
+  const healthy = `${storing} of ${voters.length} voters are healthy`;
   if (refused > 0 && (members.length === 0 || answering < majority)) {
     return nothingWorks(
       `STATE UNKNOWN: ${refused} of the nodes refused the TLS connection. Pass the --cert and --key that the cluster uses`,
@@ -94,11 +95,11 @@ export function availabilityOf(
   const unhealthyLeader = members.find(({ leader, stores }) => leader && !stores);
   if (unhealthyLeader !== undefined) {
     return nothingWorks(
-      `THE LEADER IS NOT HEALTHY (${unhealthyLeader.address}), so reads and writes may have to wait until it has recovered or handed over: ${storing} of ${voters.length} voters are healthy`,
+      `THE LEADER IS NOT HEALTHY (${unhealthyLeader.address}), so reads and writes may have to wait until it has recovered or handed over: ${healthy}`,
     );
   }
   if (context.leader.state?.space?.refusesWrites === true) {
-    const summary = `WRITES THAT ADD DATA ARE REFUSED, because the disks are too full: delete some data and run VACUUM, or enlarge the disks. Reads, DELETE and DROP still work; ${storing} of ${voters.length} voters are healthy`;
+    const summary = `WRITES THAT ADD DATA ARE REFUSED, because the disks are too full: delete some data and run VACUUM, or enlarge the disks. Reads, DELETE and DROP still work; ${healthy}`;
     return { ...nothingWorks(summary), reads: true };
   }
   const works = { reads: true, writes: true, ok: storing === voters.length };
@@ -106,10 +107,9 @@ export function availabilityOf(
     const summary =
       'reads and writes work; there is only one voter, so no other node can take over if it fails';
     const [only, another] = members;
-    const remedy = `. To add replicas, start nodes with empty data directories: ${shellCommand`quorate start … --join ${only?.address ?? 'ADDRESS'}`}`;
+    const remedy = `. To add replicas, start nodes with empty data directories: ${shellCommand`quorate start … --join ${only.address}`}`;
     return { ...works, summary: another === undefined ? summary + remedy : summary };
   }
-  const healthy = `${storing} of ${voters.length} voters are healthy`;
   const failures = Math.max(0, storing - separated - majority);
   const tolerance = toleranceText(failures, storing < voters.length);
   return { ...works, summary: `reads and writes work; ${healthy}. The cluster ${tolerance}` };

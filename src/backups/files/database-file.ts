@@ -6,6 +6,7 @@ import {
   PAGE_SIZE_BYTES,
   QuorateError,
   shellCommand,
+  viewOf,
 } from '../../common/base/index.ts';
 import { isPlaceholderContent, keyIdIn } from '../../common/platform/index.ts';
 import type { InitialDatabase } from '../../core/node/index.ts';
@@ -166,7 +167,7 @@ function prepare(path: string, pageOne: Uint8Array, sizeBytes: number): void {
   }
   if (fileKind(pageOne) !== 'database') throw notUsable(path, otherKind(path, pageOne, sizeBytes));
   if (pageOne.length < HEADER_BYTES) throw notUsable(path, 'the file is truncated');
-  const view = new DataView(pageOne.buffer, pageOne.byteOffset, pageOne.length);
+  const view = viewOf(pageOne);
   const encoding = headerTextEncoding(pageOne);
   if (encoding > UTF8) {
     const sqlite = shellCommand`sqlite3 ${path}`;

@@ -1,4 +1,4 @@
-import { firstFew, PAGE_SIZE_BYTES, QuorateError, utf8 } from '../../common/base/index.ts';
+import { firstFew, PAGE_SIZE_BYTES, QuorateError, utf8, viewOf } from '../../common/base/index.ts';
 import { classify, foldCase, quoteIdentifier } from '../../common/sql/index.ts';
 import type { Connection, Engine } from '../../core/engine/index.ts';
 import { PageStore, RESERVED_BYTES_AT, SlotArena, TreePage } from '../../core/pages/index.ts';
@@ -96,7 +96,7 @@ function schemaStore(file: DatabaseFile): PageStore {
     for (let [next, bytes] of node.overflows) {
       for (; bytes > 0; bytes -= usableBytes - 4) {
         const overflow = load(next);
-        next = new DataView(overflow.buffer, overflow.byteOffset).getUint32(0);
+        next = viewOf(overflow).getUint32(0);
       }
     }
   }

@@ -4,6 +4,7 @@ import type { DatabaseRestoreOptions, DatabaseRestoreResult } from '../../client
 import { codeOf, QuorateError } from '../../common/base/index.ts';
 import { checkAborted, makeTemporary } from '../../common/platform/index.ts';
 import { openSource, type RestoreTarget } from '../storage/catalogue.ts';
+import { S3_URL } from '../storage/s3-options.ts';
 import { systemTemporaryRoot } from '../storage/temporary-directory.ts';
 import type { ChosenSource, ClusterChoice } from './choose-cluster.ts';
 import {
@@ -36,7 +37,7 @@ export interface RestoreSourceOptions
 
 /** Whether a source is a SQLite file, as opposed to a directory or bucket with backups. */
 export function isFileSource(from: string): boolean {
-  return !/^s3:/i.test(from) && statSync(from, { throwIfNoEntry: false })?.isFile() === true;
+  return !S3_URL.test(from) && statSync(from, { throwIfNoEntry: false })?.isFile() === true;
 }
 
 /**
