@@ -45,6 +45,7 @@ const TIMEOUT_MS = 30_000;
 const LEADER_MS = 3_000;
 /** How long each member may take to list its activity, or to cancel a part of it. */
 const ACTIVITY_MS = 5_000;
+const READ_AT_LEADER = { write: false, readFrom: 'leader' } as const;
 const CAPABILITIES = objectOf({ canScrub: optional(flag, false) });
 
 /** Sends cluster requests in dqlite's own protocol, which both Quorate nodes and C nodes understand. */
@@ -145,7 +146,7 @@ export class ClusterHandle implements Cluster {
   /** Returns the leader's status once it has applied everything acknowledged so far, which a new leader may not have. */
   #currentStatus(call: Call): Promise<NodeStatusReport> {
     const { dispatcher, tracker } = this.#context;
-    return dispatcher.run({ write: false, readFrom: 'leader' }, call, async ({ address }) => {
+    return dispatcher.run(READ_AT_LEADER, call, async ({ address }) => {
       const link = await this.#extensionLink(address, call);
       const index = await link.readIndex(call);
       for (let attempt = 0; ; attempt++) {
@@ -168,7 +169,7 @@ export class ClusterHandle implements Cluster {
   #askLeader(call: Call): Promise<{ address: string; members: Member[] }> {
     const { dispatcher, tracker } = this.#context;
     const request = { type: 'cluster', format: 1n } as const;
-    return dispatcher.run({ write: false, readFrom: 'leader' }, call, async (leader) => {
+    return dispatcher.run(READ_AT_LEADER, call, async (leader) => {
       const ask = (attempt: Call) => this.#ask(leader.address, 'servers', request, attempt);
       const servers = tracker.pool.hasToken
         ? await (await tracker.link(leader.address, call)).members(call)
@@ -275,10 +276,8 @@ export class ClusterHandle implements Cluster {
   /** Returns a log index that includes everything acknowledged so far. */
   readIndex(options: CallOptions = {}): Promise<number> {
     return this.#within(options, (call) =>
-      this.#context.dispatcher.run(
-        { write: false, readFrom: 'leader' },
-        call,
-        async ({ address }) => (await this.#extensionLink(address, call)).readIndex(call),
+      this.#context.dispatcher.run(READ_AT_LEADER, call, async ({ address }) =>
+        (await this.#extensionLink(address, call)).readIndex(call),
       ),
     );
   }

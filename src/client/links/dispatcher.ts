@@ -61,7 +61,7 @@ export class Dispatcher {
         call.lastFailure = reason;
         if (call.ended !== undefined) throw notExecuted(call.ended, task.write);
         const final = call.giveUp?.(reason);
-        if (final !== undefined) throw task.write ? withOutcome(final, 'rolled-back') : final;
+        if (final !== undefined) throw notExecuted(final, task.write);
         const refused = reason instanceof QuorateError && reason.leader !== undefined;
         if (attempts >= IMMEDIATE_RETRIES || !(refused || link === undefined)) {
           await tracker.backoff(attempts, call).catch(() => undefined);

@@ -23,11 +23,11 @@ interface Waiting {
 /** A connection that speaks plain dqlite, which allows one request at a time (client-protocol.md). */
 export class PlainConnection {
   readonly #connection: Connection;
-  readonly #onClose: (reason: Error) => void;
+  readonly #onClose: () => void;
   #waiting: Waiting | undefined;
   #closed: Error | undefined;
 
-  constructor(connection: Connection, onClose: (reason: Error) => void = () => undefined) {
+  constructor(connection: Connection, onClose: () => void = () => undefined) {
     this.#connection = connection;
     this.#onClose = onClose;
     const reader = new MessageReader();
@@ -62,7 +62,7 @@ export class PlainConnection {
     if (this.#closed !== undefined) return;
     this.#closed = reason;
     this.#waiting?.end(reason);
-    this.#onClose(reason);
+    this.#onClose();
   }
 
   #receive({ type, body }: WireMessage): void {

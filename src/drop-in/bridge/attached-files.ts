@@ -1,5 +1,5 @@
 import { cannotOpen } from '../../common/platform/index.ts';
-import { classify, foldCase, piecesOf, splitStatements } from '../../common/sql/index.ts';
+import { classify, foldCase, piecesOf, splitStatements, unquoted } from '../../common/sql/index.ts';
 import { fileOf } from './file-uri.ts';
 import { selectedFile } from './process-settings.ts';
 
@@ -19,8 +19,7 @@ export function checkAttachedFiles(script: string): void {
         'Quorate cannot tell whether this ATTACH names a replicated file: write the path as a string literal',
       );
     }
-    const [quote] = file.text;
-    const { path } = fileOf(file.text.slice(1, -1).replaceAll(quote + quote, quote));
+    const { path } = fileOf(unquoted(file.text));
     if (path !== undefined && selectedFile(path) !== undefined) {
       throw cannotOpen(
         `${path} is replicated, so it cannot be attached: open it by itself, or leave it out of QUORATE_FILES`,

@@ -7,8 +7,8 @@ type Template = [strings: readonly string[], ...values: Types.SQLInputValue[]];
 export class TagStore implements Types.SQLTagStore {
   readonly db: Types.DatabaseSync;
   readonly capacity: number;
-  /** The least recently used statement comes first. */
-  readonly #statements = new Map<string, Types.StatementSync>();
+  /** The SQL of the statements that `size` counts. The least recently used comes first. */
+  readonly #statements = new Set<string>();
 
   constructor(db: Types.DatabaseSync, capacity: number) {
     this.db = db;
@@ -26,9 +26,9 @@ export class TagStore implements Types.SQLTagStore {
     const sql = strings.join('?');
     const statement = this.db.prepare(sql);
     this.#statements.delete(sql);
-    this.#statements.set(sql, statement);
+    this.#statements.add(sql);
     if (this.size > this.capacity) {
-      const [oldest] = this.#statements.keys();
+      const [oldest] = this.#statements;
       this.#statements.delete(oldest);
     }
     // Converted here, so that an object among the values is refused instead of being taken for named parameters.
