@@ -79,3 +79,8 @@ export function hasApplied(migrations: Migrations, report: NamespaceReport, name
     program.needed(entry).every((needed) => hasApplied(migrations, report, needed))
   );
 }
+
+/** Whether the application needs this migration to be applied before it can use the database. */
+export function isNeeded({ program }: Migrations, name: string): boolean {
+  return (program.ordinal(name) ?? Number.POSITIVE_INFINITY) <= program.min;
+}

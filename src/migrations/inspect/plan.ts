@@ -10,7 +10,7 @@ import { historyOf } from '../recorded.ts';
 import { SchemaClient } from '../schema-client.ts';
 import { dryRunFindings, failureFinding, verdictFindings } from './dry-run-findings.ts';
 import { dryRunOf, dryRunRequest, requestDryRun } from './dry-run-request.ts';
-import { missingEntries } from './goal.ts';
+import { isNeeded, missingEntries } from './goal.ts';
 import { judgeOrder } from './merged-order.ts';
 import { type Precheck, runPrechecks } from './prechecks.ts';
 import { readTables, type TablesAndPresence } from './status.ts';
@@ -254,11 +254,6 @@ function planOf(
     rehearsal,
     ok: failed.length === 0 && findings.every(({ level }) => level !== 'error'),
   };
-}
-
-/** Whether the application needs this migration to be applied before it can use the database. */
-function isNeeded({ program }: Migrations, name: string): boolean {
-  return (program.ordinal(name) ?? Number.POSITIVE_INFINITY) <= program.min;
 }
 
 /** Returns findings about the order or the texts of migrations that prevent a build from using the database. */

@@ -2,11 +2,13 @@ import type { NamespaceReport, SchemaOptions } from '../../client/index.ts';
 import {
   ignoreFailure,
   onAbort,
+  pause,
   QuorateError,
   type Readiness,
   withResolvers,
 } from '../../common/base/index.ts';
 import type { Migrations } from '../define.ts';
+import { isNeeded } from '../inspect/goal.ts';
 import type { RecordedHistory } from '../recorded.ts';
 import { acceptOrder } from './accept-order.ts';
 import { type Applier, applyMigration } from './applier.ts';
@@ -93,10 +95,10 @@ export class Coordinator {
       },
       sleep: (ms) => this.#sleep(ms),
       isClosed: () => this.#closed,
-      mustServeFirst: ({ migrations: { program }, step }) => {
-        const isNeeded = (program.ordinal(step.name) ?? Number.POSITIVE_INFINITY) <= program.min;
-        return !isNeeded && !options.hasOneRound && this.#state.verdict.kind !== 'serving';
-      },
+      mustServeFirst: ({ migrations, step }) =>
+        !isNeeded(migrations, step.name) &&
+        !options.hasOneRound &&
+        this.#state.verdict.kind !== 'serving',
       signal: this.#abandon.signal,
     };
   }
@@ -313,7 +315,7 @@ export class Coordinator {
     const { history, clock, pauses = clock } = this.#options;
     const before = token ?? (await history.token());
     while (before !== undefined && !isOver()) {
-      await new Promise<void>((resolve) => pauses.after(WATCH_MS, resolve));
+      await pause(pauses, WATCH_MS);
       if (isOver()) return;
       const now = await history.token();
       if (now !== undefined && now !== before && !isOver()) return this.poke();

@@ -6,9 +6,10 @@ import {
 } from '../../common/migration-rules/index.ts';
 import type { Migrations } from '../define.ts';
 import { dryRunOf } from '../inspect/dry-run-request.ts';
+import { isNeeded } from '../inspect/goal.ts';
 import { readTables } from '../inspect/status.ts';
 import { asOperator } from '../operate.ts';
-import { RecordedHistory } from '../recorded.ts';
+import { historyOf } from '../recorded.ts';
 import { DECIDING, type DryRunOutcome, outcomeOfSql, patiently } from './dry-run-outcome.ts';
 import type { Instance } from './reconciliation.ts';
 import { pendingElsewhere, provableSteps } from './release.ts';
@@ -68,9 +69,8 @@ export async function dryRunRollout(
       outageMs = 0,
     } = await patiently(clock, call.signal, async () => {
       // The database may have recorded other kinds and checksums than its template.
-      const lists = [migrations];
-      await new RecordedHistory(tenant).syncLists(lists, true, call);
-      return await tryOn(tenant, lists[0]);
+      const history = await historyOf(tenant, migrations.namespace, 0, call);
+      return await tryOn(tenant, migrations.asRecorded(history));
     }).finally(() => tenant.close());
     longestMs = Math.max(longestMs, outageMs);
     const isWorse = SEVERITY[outcome] > SEVERITY[result.outcome];
@@ -87,9 +87,8 @@ function estimateOutageMs(
   online: readonly string[],
   late: readonly string[],
 ): number {
-  const { program } = declared;
   const times = migrations.map(({ name, ms, stallMs, batches }) => {
-    if ((program.ordinal(name) ?? Number.POSITIVE_INFINITY) > program.min) return 0;
+    if (!isNeeded(declared, name)) return 0;
     if (online.includes(name)) return late.includes(name) ? ms * ONLINE_FACTOR : 0;
     if (batches === 0) return stallMs;
     const own = declared.step(name);
