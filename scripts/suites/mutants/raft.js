@@ -43,6 +43,7 @@ export const raft = [
   {
     name: 'vote-ignores-last-term',
     rule: 'LC',
+    fallback: ['core/raft/transcript.test.ts', 'votes.txt'],
     profiles: ['network', 'threads', 'mixed'],
     patches: [
       [

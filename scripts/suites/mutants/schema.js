@@ -34,6 +34,7 @@ export const schema = [
   {
     name: 'barrier-in-a-separate-transaction',
     rule: 'MI4',
+    fallback: ['core/schema/migration/migration.test.ts', 'registers between two requests'],
     profiles,
     patches: [
       [

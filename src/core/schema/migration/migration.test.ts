@@ -171,6 +171,14 @@ describe('the barrier', () => {
     expect(cluster.register('3', R1).code).toBe('SCHEMA_TOO_NEW');
   });
 
+  it('an older participant that registers between two requests for a contract is refused, or blocks it (MI4)', () => {
+    const cluster = upgraded();
+    cluster.register('2', R2);
+    cluster.migrate(R2, DROP.name);
+    const isAdmitted = cluster.register('3', R1).code === 'done';
+    expect(cluster.migrate(R2, DROP.name).code).toBe(isAdmitted ? 'MIGRATION_BLOCKED' : 'done');
+  });
+
   it('excluded participants and former members do not count', () => {
     const cluster = upgraded();
     expect(cluster.control('exclude', '7').code).toBe('PARTICIPANT_NOT_FOUND');
