@@ -381,6 +381,7 @@ test(
       'move',
       'O4',
       'write a late contract again',
+      'write a late migration of another form again',
       'generate again',
     ];
     const commands = ['baseline', 'accept-order', 'rerecord', 'repair', 'release'];

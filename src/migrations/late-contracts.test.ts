@@ -140,6 +140,21 @@ test('the next leader knows what a hot-fix has done, if the leader is lost durin
     expect(await app.tool.query('select phone from user')).toEqual([]);
   }));
 
+test('two instances that start together both learn of the refusal, and its remedy ends it', () =>
+  story(78, async (world) => {
+    const hotFix = FORMS.SQL('3_fix', 'expand', ADD_PHONE);
+    const app = await withHotFix(world, 'app', hotFix);
+    await app.tool.execute('insert into user (phone) values (555)');
+    const stale = [USER, FORMS.SQL('2_late', 'contract', rebuild('price real')), hotFix];
+    const outcomes = await Promise.all([0, 1].map(() => app.outcomeOf('2_late', stale)));
+    for (const outcome of outcomes) expect(outcome).toContain(UNDOES);
+    const advised = FORMS.SQL('2_late', 'contract', rebuild('phone'), ['3_fix']);
+    const instances = [0, 1].map(() => app.start([USER, advised, hotFix]));
+    await until(world, 'the contract', () => instances.some((each) => each.count('committed') > 0));
+    for (const { database } of instances)
+      expect(await database.query('select * from user')).toEqual([{ id: 1, phone: 555 }]);
+  }));
+
 test('a function whose script fails halfway reports that failure', () =>
   story(
     72,

@@ -67,22 +67,38 @@ test('DROP COLUMN runs online across a failover, and keeps the column of the hot
     SMALL,
   ));
 
-test('a rebuild that drops its column is refused, and runs online once it is written again', () =>
+test('a rebuild that keeps the column of the hot-fix runs online as it is', () =>
   story(
-    65,
+    66,
     async (world) => {
       await fillAfterHotFix(world);
-      const merged = release(world, rebuild('note text', 'note'));
-      const refusal = () =>
-        merged.events.find(
-          (event) =>
-            'error' in event && event.error?.message.includes('add 3_fix to its option `after`'),
-        );
-      await until(world, 'the refusal', () => refusal() !== undefined);
-      await expectPhones(merged);
-      await merged.database.close();
-      const corrected = rebuild('note text, phone', 'note, phone');
-      await expectAppliedOnline(world, release(world, corrected, ['3_fix']));
+      await expectAppliedOnline(world, release(world, rebuild('note text, phone', 'note, phone')));
     },
     SMALL,
   ));
+
+test.each([
+  ['drops', 'note text'],
+  ['empties', 'note text, phone'],
+])(
+  'a rebuild that %s its column is refused, and runs online once it is written again',
+  (_, columns) =>
+    story(
+      65,
+      async (world) => {
+        await fillAfterHotFix(world);
+        const merged = release(world, rebuild(columns, 'note'));
+        const refusal = () =>
+          merged.events.find(
+            (event) =>
+              'error' in event && event.error?.message.includes('add 3_fix to its option `after`'),
+          );
+        await until(world, 'the refusal', () => refusal() !== undefined);
+        await expectPhones(merged);
+        await merged.database.close();
+        const corrected = rebuild('note text, phone', 'note, phone');
+        await expectAppliedOnline(world, release(world, corrected, ['3_fix']));
+      },
+      SMALL,
+    ),
+);

@@ -19,6 +19,7 @@ const INIT = {
 const REBUILD = `drop view emails; create table fresh (id integer primary key, email);
   insert into fresh select id, email from user; drop table user; alter table fresh rename to user`;
 const ADD_PHONE = 'alter table user add phone';
+const ENSURE_USER = 'create table if not exists user (id integer primary key, email, phone)';
 
 /** Applies `later`, and then a contract. Returns 'done', or the refusal. */
 function contractAfter(
@@ -46,6 +47,12 @@ function contractAfter(
 const UNDOING = [
   [ADD_PHONE, REBUILD, 'table user'],
   [ADD_PHONE, 'drop table user; create table user (id integer primary key, email)', 'table user'],
+  [ADD_PHONE, `drop table "User"; ${ENSURE_USER}`, 'table user'],
+  [
+    ADD_PHONE,
+    `drop view emails; alter table main.User rename to former; ${ENSURE_USER}; drop table former`,
+    'table user',
+  ],
   ['create unique index by_email on user (email)', REBUILD, 'index by_email'],
   [ADD_PHONE, REBUILD.replace('rename to user', 'rename to person'), 'table user'],
   [ADD_PHONE, 'alter table user drop phone; alter table user add phone text', 'table user'],
@@ -97,6 +104,8 @@ describe.each(['expand', 'breaking'] as const)('after a migration of the kind %s
       "delete from user where legacy = 'old'; insert into user (email) values ('system')",
     ],
     [ADD_PHONE, "insert or replace into user (id, email) values (50, 'system')"],
+    [ADD_PHONE, `${ENSURE_USER}; insert or replace into user (id, email) values (50, 'system')`],
+    ['alter table user alter email set not null', `${ENSURE_USER}; alter table user drop legacy`],
     ['create index by_email on user (email)', 'alter table user rename email to mail'],
     ['create table post (author references user)', REBUILD],
     ['alter table team add name', REBUILD],

@@ -42,7 +42,7 @@ export function refuseUndoingLater(
   overtaking: readonly LaterMigration[],
 ): void {
   if (overtaking.length === 0) return;
-  const own = effectsOf(applied.statements);
+  const own = effectsOf(applied.statements, applied.before.tables.keys());
   for (const later of overtaking) {
     const undone = undoneBy(applied, own, later);
     if (undone.length === 0) continue;
@@ -148,8 +148,12 @@ function recordedEffects({ sql, step }: LaterMigration): Effects {
   return new Map([...changes, ...effectsOf(splitStatements(sql ?? ''))]);
 }
 
-/** The statements tell more than the schemas before and after them: IF NOT EXISTS may have had nothing to do. */
-function effectsOf(statements: readonly string[]): Effects {
+/**
+ * The statements tell more than the schemas before and after them: IF NOT EXISTS may have had nothing to do. It counts as a
+ * creation, except for one of the `oldTables` that is still in its place.
+ */
+function effectsOf(statements: readonly string[], oldTables: Iterable<string> = []): Effects {
+  const inPlace = new Set(oldTables);
   const effects = new Map<string, Effect>();
   const note = (type: string, name: string, effect: Effect): void => {
     const key = keyOf({ type, name });
@@ -157,6 +161,9 @@ function effectsOf(statements: readonly string[]): Effects {
   };
   for (const words of statements.map(wordsOf)) {
     const change = changeOf(words);
+    if (change.kind === 'create-table' && inPlace.has(change.table)) continue;
+    if (change.kind === 'drop-table' || change.kind === 'rename-table')
+      inPlace.delete(change.table);
     if (isAt(words, 0, 'drop')) note(words[1].text, nameAt(words, 2).name, 'dropped');
     else if (change.kind === 'create-table') note('table', change.table, 'created');
     else if (change.kind === 'rename-table') note('table', change.to, 'created');
