@@ -1,6 +1,7 @@
-import { randomBelow, SeededRandom } from '../../src/common/base/index.ts';
+import { SeededRandom } from '../../src/common/base/index.ts';
 import type * as app from '../../src/index.ts';
 import { ordinaryMigration } from '../support/migrations/ordinary-migrations.ts';
+import { picker } from '../support/picker.ts';
 
 /*
  * Generates releases of several migrations that depend on each other in the ways that a dry run may get wrong: through
@@ -34,7 +35,7 @@ export function generatedRelease(
   execute: (sql: string) => Promise<unknown>,
 ): GeneratedRelease {
   const random = new SeededRandom(seed + 9_000_011);
-  const pick = <T>(choices: readonly T[]): T => choices[randomBelow(random, choices.length)];
+  const pick = picker(random);
   const generated = ordinaryMigration(seed);
   const entries: Step[] = [library.sqlMigration('0001_first', `${generated.first}; ${TABLES}`)];
   const other: Step[] = [];

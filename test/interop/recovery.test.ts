@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, expect, it } from 'vitest';
 import { connect } from '../../src/app/index.ts';
+import { lead } from './members.ts';
 import { buildCNode } from './peers.ts';
 import { eventually, freePort, NodeProcess, quorate } from './processes.ts';
 
@@ -93,7 +94,7 @@ it.skipIf(missing !== undefined)(
       await write(first, 'recovered');
       const c4 = await startC(4, await freePort(), directory('c4-'));
       await addVoter(first, c4);
-      await eventually('a transfer', () => first.cluster.transfer(4n).then(() => true));
+      await lead(first, c4.address);
       const rows = await write(first, 'under C again');
       expect(rows).toEqual(['under C', 'recovered', 'under C again']);
       await killAll();

@@ -1,4 +1,5 @@
 // Seeded programs that write outside of an open transaction, on simulated time. The oracle is a mirror of the table.
+
 import { AsyncLocalStorage } from 'node:async_hooks';
 import process from 'node:process';
 import { callbackify, promisify } from 'node:util';
@@ -7,10 +8,10 @@ import type { CallOptions, Database, Executor, Transaction } from '../../src/cli
 import {
   LIMITS,
   quorateErrorOf,
-  randomBelow,
   SeededRandom,
   withResolvers,
 } from '../../src/common/base/index.ts';
+import { picker } from '../support/picker.ts';
 import { Stack } from './stack.ts';
 
 const SEEDS = Number(process.env.STRAY_WRITE_SEEDS ?? 40);
@@ -95,7 +96,7 @@ const GIVING_UP: Record<string, () => CallOptions> = {
 
 test.each(Array.from({ length: SEEDS }, (_, seed) => seed))('program %i', async (seed) => {
   const random = new SeededRandom(seed);
-  const pick = <T>(values: readonly T[]): T => values[randomBelow(random, values.length)];
+  const pick = picker(random);
   stack.force(pick([[], ['application-transaction']]));
   const at = pick([0, 1]);
   const db = stack.clients[at].database('d', { pipelined: pick([true, false]) });

@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest';
 import { rows, testEngine } from '../../../test/support/engine-pair.ts';
+import { picker } from '../../../test/support/picker.ts';
 import { PageStore, SlotArena } from '../../core/pages/index.ts';
-import { randomBelow, SeededRandom } from '../base/index.ts';
+import { SeededRandom } from '../base/index.ts';
 import { tableReferences } from './table-references.ts';
 import { wordsOf } from './words.ts';
 
@@ -53,7 +54,7 @@ const PARTS: Record<string, string[]> = {
 test('a name is a table where SQLite looks for one', () => {
   const connection = testEngine().open(new PageStore(new SlotArena()));
   const random = new SeededRandom(1);
-  const pick = (choices: string[]): string => choices[randomBelow(random, choices.length)];
+  const pick = picker(random);
   const expanded = (sql: string): string =>
     sql.replace(/\b(VALUE|TABLE|SOURCE|QUERY)\b/g, (part) => expanded(pick(PARTS[part])));
   for (const table of ['t (a, x)', 'u (b)', 'v (c)'])

@@ -1,8 +1,9 @@
 import sqlite3, { type Database } from '@sqlite.org/sqlite-wasm';
 import { expect, test } from 'vitest';
 import { rows, testEngine } from '../../../test/support/engine-pair.ts';
+import { picker } from '../../../test/support/picker.ts';
 import { TemporaryDisk } from '../../../test/support/temporary-disk.ts';
-import { codeOf, messageOf, must, randomBelow, SeededRandom } from '../../common/base/index.ts';
+import { codeOf, messageOf, must, SeededRandom } from '../../common/base/index.ts';
 import { PageStore, SlotArena } from '../pages/index.ts';
 import type { Connection } from './connections/connection.ts';
 import type { Statement } from './statements/statement.ts';
@@ -128,7 +129,7 @@ test.each(SEEDS)(
   'statements under shared limits agree with SQLite or fail whole, seed %i (E12)',
   (seed) => {
     const random = new SeededRandom(seed);
-    const pick = <T>(list: readonly T[]): T => list[randomBelow(random, list.length)];
+    const pick = picker(random);
     const disk = new TemporaryDisk();
     const engine = testEngine({
       limits: { temporaryBytes: LIMIT_BYTES, statementMemoryBytes: LIMIT_BYTES },

@@ -1,5 +1,6 @@
-import { randomBelow, SeededRandom } from '../../../src/common/base/index.ts';
+import { SeededRandom } from '../../../src/common/base/index.ts';
 import { HardNames } from '../hard-names.ts';
+import { picker } from '../picker.ts';
 
 /**
  * Generates a schema, a migration that is meant to keep older code working, and statements of that older code. All
@@ -88,7 +89,7 @@ type Change = Omit<StatementPairs, 'schema' | 'readOldData' | 'statements'>;
 
 export function statementPairs(seed: number): StatementPairs {
   const random = new SeededRandom(seed);
-  const pick: Choose = (choices) => choices[randomBelow(random, choices.length)];
+  const pick = picker(random);
   const conflict = (): string => pick(['', '', 'on conflict replace']);
   const trigger = pick(TRIGGERS);
   const change = pick([newColumn, newColumn, newColumn, newChild, newChild, newIndex, rebuilt]);

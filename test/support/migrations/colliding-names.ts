@@ -1,5 +1,6 @@
-import { randomBelow, SeededRandom } from '../../../src/common/base/index.ts';
+import { SeededRandom } from '../../../src/common/base/index.ts';
 import { nameIn } from '../../../src/common/sql/index.ts';
+import { picker } from '../picker.ts';
 import type { Spelling } from './ordinary-schemas.ts';
 
 /*
@@ -43,7 +44,7 @@ const FORMS: readonly ((table: string, name: string, other: string) => string)[]
 
 export function collidingNames(seed: number, old: Spelling, renamed: Spelling): CollidingNames {
   const random = new SeededRandom(seed);
-  const pick = <T>(choices: readonly T[]): T => choices[randomBelow(random, choices.length)];
+  const pick = picker(random);
   const quoted = (name: string): string => `\`${nameIn(name)}\``;
   const tables = [old.table, renamed.table].map(quoted);
   const names = [old.column, renamed.column].map(quoted);

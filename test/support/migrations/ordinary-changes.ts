@@ -1,5 +1,6 @@
 import { randomBelow, SeededRandom } from '../../../src/common/base/index.ts';
 import { twinOf } from '../hard-names.ts';
+import { picker } from '../picker.ts';
 import { type Feature, type OrdinarySchema, ordinarySchema } from './ordinary-schemas.ts';
 
 /*
@@ -114,7 +115,7 @@ const MERGE: Conversion = {
 export function ordinaryChange(seed: number, operation: Operation): OrdinaryChange {
   const random = new SeededRandom(seed + 1_000_003);
   const chance = (share: number): boolean => random.float() < share;
-  const pick = <T>(choices: readonly T[]): T => choices[randomBelow(random, choices.length)];
+  const pick = picker(random);
   const schema = ordinarySchema(seed, {
     ...(operation === 'split' || operation === 'merge' ? { type: 'text' } : {}),
     without: chance(0.6) ? OBSTACLES : [],

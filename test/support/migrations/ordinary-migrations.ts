@@ -1,5 +1,6 @@
 import { randomBelow, SeededRandom } from '../../../src/common/base/index.ts';
 import { HardNames } from '../hard-names.ts';
+import { picker } from '../picker.ts';
 
 /*
  * Generates a small schema, a release of migrations without a stated kind, and the statements of the release before it. The
@@ -77,7 +78,7 @@ const RULES: readonly (readonly string[])[] = [
 export function ordinaryMigration(seed: number): OrdinaryMigration {
   const random = new SeededRandom(seed + 7_000_003);
   const chance = (share: number): boolean => random.float() < share;
-  const pick = <T>(choices: readonly T[]): T => choices[randomBelow(random, choices.length)];
+  const pick = picker(random);
   const hard = new HardNames(seed, ['item', 'part', 'person'], ['title', 'code', 'owner']);
   const key = pick([
     'integer primary key',

@@ -4,7 +4,8 @@ import {
   ordinarySchema,
   type SpelledSql,
 } from '../../../../test/support/migrations/ordinary-schemas.ts';
-import { QuorateError, randomBelow, SeededRandom, utf8 } from '../../../common/base/index.ts';
+import { picker } from '../../../../test/support/picker.ts';
+import { QuorateError, SeededRandom, utf8 } from '../../../common/base/index.ts';
 import { nameIn, type Rename } from '../../../common/sql/index.ts';
 import { PageStore, SlotArena } from '../../pages/index.ts';
 import { type Connection, type DoubleQuotes, eitherNames, oldNames } from '../index.ts';
@@ -148,7 +149,7 @@ describe('a renamed table with AUTOINCREMENT', () => {
     plain.pinPolicy = 'head';
     plain.execute(TICKET);
     const random = new SeededRandom(seed);
-    const pick = <T>(from: readonly T[]): T => from[randomBelow(random, from.length)];
+    const pick = picker(random);
     for (let turn = 0; turn < 40; turn++) {
       const on = pick([old, either, pair.writer]);
       const writes = ['insert into @ default values', pick(WRITES), pick(WRITES), pick(WRITES)];

@@ -1,6 +1,6 @@
 import { expect } from 'vitest';
 import type { World } from '../../../../proof/sim/world/world.ts';
-import { must, randomBelow, SeededRandom } from '../../../../src/common/base/index.ts';
+import { must, SeededRandom } from '../../../../src/common/base/index.ts';
 import {
   defineMigrations,
   type LintFinding,
@@ -8,6 +8,7 @@ import {
   type SqlStep,
   type Step,
 } from '../../../../src/migrations/index.ts';
+import { picker } from '../../picker.ts';
 import { type Branches, FIXED, ordinaryMigration } from '../ordinary-migrations.ts';
 import { factsMissingIn, factsOf } from '../schema-facts.ts';
 import { followAcceptance, rerecord } from './commands.ts';
@@ -150,7 +151,7 @@ async function followOvertaking(app: Deployments, merged: Merged, position: numb
 /** The same SQL where the hot-fix is the contract, or both are, and where functions send it. */
 async function followOtherForms(app: Deployments, merged: Merged, seed: number): Promise<void> {
   const random = new SeededRandom(seed);
-  const pick = <T>(choices: readonly T[]): T => choices[randomBelow(random, choices.length)];
+  const pick = picker(random);
   const { first, contract, hotFix, branches } = merged;
   const [kind, fixKind] = pick([
     ['contract', 'breaking'],
