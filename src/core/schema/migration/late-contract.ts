@@ -1,6 +1,13 @@
 import { QuorateError } from '../../../common/base/index.ts';
 import { inLine, isApplied } from '../../../common/migration-rules/index.ts';
-import { changeOf, isAt, nameAt, splitStatements, wordsOf } from '../../../common/sql/index.ts';
+import {
+  changeOf,
+  foldCase,
+  isAt,
+  nameAt,
+  splitStatements,
+  wordsOf,
+} from '../../../common/sql/index.ts';
 import { type Catalog, isSameDefinition, type SchemaObject } from './catalog.ts';
 import type { CompatibilityContext } from './compatibility.ts';
 import { spelling } from './generated-columns.ts';
@@ -33,8 +40,7 @@ export interface Applied {
 
 /**
  * Throws MIGRATION_FAILED if a migration has undone a definition of one that is listed after it, but was applied first, and
- * either is a contract. It was written without that one, so its rebuild of a table would drop their columns and indexes. Rows
- * are not compared: SQLite does not say whether a statement has replaced a row, or has deleted one and inserted another.
+ * either is a contract. It was written without that one, so its rebuild of a table would drop their columns and indexes.
  */
 export function refuseUndoingLater(
   { entry }: CompatibilityContext,
@@ -76,7 +82,7 @@ export function appliedFirst(
 
 /** Returns the objects that lose what the `later` migration has done to them. Without a record, it may have changed any. */
 function undoneBy(applied: Applied, own: Effects, later: LaterMigration): string[] {
-  const { before, after, lost } = applied;
+  const { before, after } = applied;
   if (!isRecorded(later) && later.keptSchema) return [];
   const effects = recordedEffects(later);
   // A table keeps its row in sqlite_schema when it is renamed, but a new one can take the row of a dropped one.
@@ -84,8 +90,12 @@ function undoneBy(applied: Applied, own: Effects, later: LaterMigration): string
     old.type === 'table' && own.get(keyOf(old)) !== 'dropped'
       ? after.objects.find(({ type, row }) => type === 'table' && row === old.row)
       : undefined;
+  const isAdded = ({ type, name }: SchemaObject, column: string): boolean =>
+    effects.get(columnKey(name, column)) === 'created' ||
+    createdIn([later], { type, name, column }) > 0;
+  const isDefined = (table: SchemaObject, column: string): boolean =>
+    effects.get(keyOf(table)) === 'created' || isAdded(table, column);
   const isUndone = (object: SchemaObject): boolean => {
-    const { type, name } = object;
     const effect = isRecorded(later) ? effects.get(keyOf(object)) : 'changed';
     if (effect === undefined) return false;
     const now = after.find(object) ?? renamed(object);
@@ -97,21 +107,32 @@ function undoneBy(applied: Applied, own: Effects, later: LaterMigration): string
     const isRedefined = old === undefined || !isSameDefinition(old, now);
     if (isRebuilt && isRedefined && !keepsAlterations(applied, object, effects)) return true;
     // ALTER TABLE keeps the rest of a table.
-    const emptied = isRebuilt ? lost.of(name) : [];
-    return [...(before.tables.get(name)?.columns ?? [])].some(([column, { written }]) => {
-      const isDropped = own.has(columnKey(name, column)) || emptied.includes(written);
-      const isAdded =
-        effects.get(columnKey(name, column)) === 'created' ||
-        createdIn([later], { type, name, column }) > 0;
-      if (!isAdded) return isDropped && effect === 'created';
-      return isDropped || after.tables.get(now.name)?.columns.has(column) === false;
-    });
+    return [...(before.tables.get(object.name)?.columns.keys() ?? [])].some((column) =>
+      own.has(columnKey(object.name, column))
+        ? isDefined(object, column)
+        : isAdded(object, column) && after.tables.get(now.name)?.columns.has(column) === false,
+    );
   };
   // An object that the contract adds may be one that the later migration has dropped.
   const added = isRecorded(later) ? after.objects.filter((each) => !before.find(each)) : [];
   return [...before.objects, ...added]
-    .filter((object) => object.storage !== 'shadow' && isUndone(object))
-    .map(({ type, written }) => `${type} ${written}`);
+    .filter(({ storage }) => storage !== 'shadow')
+    .flatMap((object) => {
+      if (isUndone(object)) return `${object.type} ${object.written}`;
+      return emptiedColumns(applied, own, object)
+        .filter((column) => isDefined(object, foldCase(column)))
+        .map((column) => `the values of column ${object.written}.${column}`);
+    });
+}
+
+/**
+ * Returns the columns that are left behind when a table is rebuilt, or its rows are deleted and copied back. If no value comes
+ * back, SQLite does not say whether the inserted rows replace the deleted ones, or are new.
+ */
+function emptiedColumns({ lost }: Applied, own: Effects, object: SchemaObject): string[] {
+  if (object.type !== 'table') return [];
+  const isRebuilt = own.get(keyOf(object)) === 'created';
+  return isRebuilt || lost.keepsSome(object.name) ? lost.of(object.name) : [];
 }
 
 /**
