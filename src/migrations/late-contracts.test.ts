@@ -108,6 +108,54 @@ test.each([
   ),
 );
 
+/** Removes duplicates by way of another table. */
+function reinsertion(columns: string): string {
+  return `create temp table kept as select ${columns} from user group by price; delete from user;
+    insert into user (${columns}) select * from kept`;
+}
+
+const EMPTIES = 'would undo what that has done to the values of column user.phone.';
+const ROWS = `insert into user (id, price, phone) values (1, 1, '555'), (2, 2, '556');
+  insert into user (id, price) values (3, 3), (4, 3), (5, 3), (6, 3)`;
+const ROW_CHANGES = [
+  [reinsertion('id, price'), EMPTIES],
+  ['replace into user (id, price) select id, price * 2 from user', EMPTIES],
+  ['insert or replace into user (id, price) values (2, 7)', EMPTIES],
+  ['delete from user; insert into user (id) values (1)', EMPTIES],
+  [reinsertion('id, price, phone'), 'applied'],
+  ['insert or replace into user (id, price) values (3, 7), (50, 7)', 'applied'],
+  ['insert into user (id) values (1) on conflict do update set price = 7', 'applied'],
+  ['delete from user where id in (2, 3); insert into user (price) values (7)', 'applied'],
+  ['delete from user where id > 1', 'applied'],
+  ['delete from user', 'applied'],
+];
+
+test.each([
+  ['SQL', 'phone'],
+  ['SQL', 'phone text not null default 0'],
+  ['function', "phone default ('none')"],
+  ['batch', 'phone default price'],
+  ['script', 'phone default "no number"'],
+])("a late contract (%s) may change rows, but not empty a hot-fix's column: %s", (form, column) =>
+  story(
+    79,
+    async (world) => {
+      const hotFix = FORMS.SQL('3_fix', 'expand', `alter table user add ${column}`);
+      const uncopied = `create table fresh (id integer primary key, ${column});
+        insert into fresh (id) select id from user; drop table user; alter table fresh rename to user`;
+      for (const [i, [sql, outcome]] of [...ROW_CHANGES, [uncopied, EMPTIES]].entries()) {
+        const app = await withHotFix(world, `case-${i}`, hotFix);
+        await app.tool.executeMultiple(ROWS);
+        const rows = await app.rows();
+        const late = FORMS[form]('2_late', 'contract', sql);
+        expect(await app.outcomeOf('2_late', [USER, late, hotFix]), sql).toContain(outcome);
+        if (outcome === EMPTIES) expect(await app.rows()).toEqual(rows);
+      }
+    },
+    ONE_NODE,
+  ),
+);
+
 test.each([0, 1])(
   'a contract must keep the column of a hot-fix that has overtaken another migration, at position %i',
   (position) =>

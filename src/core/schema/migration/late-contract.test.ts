@@ -22,12 +22,6 @@ const ADD_PHONE = 'alter table user add phone';
 const ENSURE_USER = 'create table if not exists user (id integer primary key, email, phone)';
 const PHONES = 'the values of column user.phone';
 
-/** Removes duplicates by way of another table. */
-function reinsertion(columns: string): string {
-  return `create table kept as select ${columns} from user group by email; delete from user;
-    insert into user (${columns}) select * from kept; drop table kept`;
-}
-
 /** Applies `later`, and then a contract. Returns 'done', or the refusal. */
 function contractAfter(
   later: string,
@@ -54,8 +48,6 @@ function contractAfter(
 const UNDOING = [
   [ADD_PHONE, REBUILD, 'table user'],
   [ADD_PHONE, 'drop table user; create table user (id integer primary key, email)', 'table user'],
-  [ADD_PHONE, reinsertion('id, email, legacy'), PHONES],
-  [ADD_PHONE, reinsertion('id, email').replace('create', 'create temp'), PHONES],
   [ADD_PHONE, `drop table "User"; ${ENSURE_USER}`, PHONES],
   [
     ADD_PHONE,
@@ -107,13 +99,6 @@ describe.each(['expand', 'breaking'] as const)('after a migration of the kind %s
   test.each([
     [ADD_PHONE, 'alter table user drop legacy'],
     [ADD_PHONE, 'replace into user select * from user'],
-    [ADD_PHONE, reinsertion('id, email, phone')],
-    [
-      ADD_PHONE,
-      `create table archive as select id, email from user where legacy; delete from user where legacy;
-        insert into user (email) values ('system'); alter table user drop legacy`,
-    ],
-    [ADD_PHONE, 'insert into user (email) select legacy from user; alter table user drop legacy'],
     [ADD_PHONE, 'update user set legacy = null; delete from user where email is null'],
     [
       ADD_PHONE,

@@ -1,5 +1,5 @@
-import { QuorateError } from '../../../common/base/index.ts';
-import { inLine, isApplied } from '../../../common/migration-rules/index.ts';
+import { must, QuorateError } from '../../../common/base/index.ts';
+import { inLine, isApplied, type SchemaScript } from '../../../common/migration-rules/index.ts';
 import {
   changeOf,
   foldCase,
@@ -8,8 +8,10 @@ import {
   splitStatements,
   wordsOf,
 } from '../../../common/sql/index.ts';
+import { writingWords } from './affected-tables.ts';
 import { type Catalog, isSameDefinition, type SchemaObject } from './catalog.ts';
 import type { CompatibilityContext } from './compatibility.ts';
+import type { TableColumn } from './emptied-columns.ts';
 import { spelling } from './generated-columns.ts';
 import {
   createdIn,
@@ -19,6 +21,7 @@ import {
   namedMigrations,
 } from './judgement/schema-steps.ts';
 import type { LostColumns } from './lost-columns.ts';
+import { namesRemoval } from './row-counts.ts';
 
 /**
  * The last thing that a migration does to each object, by `keyOf`, to each column, by `columnKey`, and to the rest of a
@@ -36,10 +39,12 @@ export interface Applied {
   readonly after: Catalog;
   /** Knows nothing of a function. */
   readonly lost: LostColumns;
+  /** Those of `columnsAtRisk` whose rows show a loss. */
+  readonly emptied: readonly TableColumn[];
 }
 
 /**
- * Throws MIGRATION_FAILED if a migration has undone a definition of one that is listed after it, but was applied first, and
+ * Throws MIGRATION_FAILED if a migration has undone the work of one that is listed after it, but was applied first, and
  * either is a contract. It was written without that one, so its rebuild of a table would drop their columns and indexes.
  */
 export function refuseUndoingLater(
@@ -80,9 +85,27 @@ export function appliedFirst(
   ];
 }
 
+/** Returns the stored columns that `overtaking` have added, in the tables whose rows a script (undefined = code) may replace. */
+export function columnsAtRisk(
+  before: Catalog,
+  script: SchemaScript | undefined,
+  overtaking: readonly LaterMigration[],
+): TableColumn[] {
+  if (overtaking.length === 0) return [];
+  const words = script && writingWords(script);
+  if (words !== undefined && !namesRemoval(words)) return [];
+  const additions = overtaking.map(additionsOf);
+  return [...before.tables]
+    .filter(([table]) => words === undefined || words.has(table))
+    .flatMap(([table, { columns }]) =>
+      [...columns].flatMap(([column, { formula }]) => (formula ? [] : { table, column })),
+    )
+    .filter((place) => additions.some((isAdded) => isAdded(place)));
+}
+
 /** Returns the objects that lose what the `later` migration has done to them. Without a record, it may have changed any. */
 function undoneBy(applied: Applied, own: Effects, later: LaterMigration): string[] {
-  const { before, after } = applied;
+  const { before, after, lost, emptied } = applied;
   if (!isRecorded(later) && later.keptSchema) return [];
   const effects = recordedEffects(later);
   // A table keeps its row in sqlite_schema when it is renamed, but a new one can take the row of a dropped one.
@@ -90,11 +113,17 @@ function undoneBy(applied: Applied, own: Effects, later: LaterMigration): string
     old.type === 'table' && own.get(keyOf(old)) !== 'dropped'
       ? after.objects.find(({ type, row }) => type === 'table' && row === old.row)
       : undefined;
-  const isAdded = ({ type, name }: SchemaObject, column: string): boolean =>
-    effects.get(columnKey(name, column)) === 'created' ||
-    createdIn([later], { type, name, column }) > 0;
+  const isAdded = additionsOf(later);
   const isDefined = (table: SchemaObject, column: string): boolean =>
-    effects.get(keyOf(table)) === 'created' || isAdded(table, column);
+    effects.get(keyOf(table)) === 'created' || isAdded({ table: table.name, column });
+  const lostValues = (table: SchemaObject): string[] => {
+    const notCopied = own.get(keyOf(table)) === 'created' ? lost.of(table.name).map(foldCase) : [];
+    const blank = emptied.flatMap((each) => (each.table === table.name ? each.column : []));
+    return [...new Set([...notCopied, ...blank])]
+      .filter((column) => isDefined(table, column))
+      .map((column) => must(before.tables.get(table.name)?.columns.get(column)))
+      .map(({ written }) => `the values of column ${table.written}.${written}`);
+  };
   const isUndone = (object: SchemaObject): boolean => {
     const effect = isRecorded(later) ? effects.get(keyOf(object)) : 'changed';
     if (effect === undefined) return false;
@@ -110,7 +139,8 @@ function undoneBy(applied: Applied, own: Effects, later: LaterMigration): string
     return [...(before.tables.get(object.name)?.columns.keys() ?? [])].some((column) =>
       own.has(columnKey(object.name, column))
         ? isDefined(object, column)
-        : isAdded(object, column) && after.tables.get(now.name)?.columns.has(column) === false,
+        : isAdded({ table: object.name, column }) &&
+          after.tables.get(now.name)?.columns.has(column) === false,
     );
   };
   // An object that the contract adds may be one that the later migration has dropped.
@@ -119,20 +149,16 @@ function undoneBy(applied: Applied, own: Effects, later: LaterMigration): string
     .filter(({ storage }) => storage !== 'shadow')
     .flatMap((object) => {
       if (isUndone(object)) return `${object.type} ${object.written}`;
-      return emptiedColumns(applied, own, object)
-        .filter((column) => isDefined(object, foldCase(column)))
-        .map((column) => `the values of column ${object.written}.${column}`);
+      return object.type === 'table' ? lostValues(object) : [];
     });
 }
 
-/**
- * Returns the columns that are left behind when a table is rebuilt, or its rows are deleted and copied back. If no value comes
- * back, SQLite does not say whether the inserted rows replace the deleted ones, or are new.
- */
-function emptiedColumns({ lost }: Applied, own: Effects, object: SchemaObject): string[] {
-  if (object.type !== 'table') return [];
-  const isRebuilt = own.get(keyOf(object)) === 'created';
-  return isRebuilt || lost.keepsSome(object.name) ? lost.of(object.name) : [];
+/** Returns a test of whether the migration has added a column. */
+function additionsOf(later: LaterMigration): (place: TableColumn) => boolean {
+  const effects = recordedEffects(later);
+  return ({ table, column }) =>
+    effects.get(columnKey(table, column)) === 'created' ||
+    createdIn([later], { type: 'table', name: table, column }) > 0;
 }
 
 /**

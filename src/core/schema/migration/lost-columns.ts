@@ -103,12 +103,6 @@ export class LostColumns {
     });
   }
 
-  /** Whether any stored column of an old table keeps its values. */
-  keepsSome(name: string): boolean {
-    const columns = [...(this.#before.tables.get(name)?.columns.values() ?? [])];
-    return this.of(name).length < columns.filter(({ formula }) => formula === undefined).length;
-  }
-
   /** Runs an ALTER TABLE, which may rename or drop a column in which earlier statements have stored values. */
   #followColumns(execute: () => void): void {
     const filled = new Set(this.#writes.flatMap(({ targets }) => [...targets.keys()]));

@@ -26,9 +26,10 @@ import {
 } from './column-change/steps.ts';
 import { Compatibility, type CompatibilityContext } from './compatibility.ts';
 import { keepCounters } from './counters.ts';
+import { watchValues } from './emptied-columns.ts';
 import { forgetJob } from './job.ts';
 import type { LaterMigration, SchemaStep } from './judgement/schema-steps.ts';
-import { appliedFirst, refuseUndoingLater } from './late-contract.ts';
+import { appliedFirst, columnsAtRisk, refuseUndoingLater } from './late-contract.ts';
 import { LostColumns } from './lost-columns.ts';
 import { refuseCopyOfMissingColumn } from './missing-columns.ts';
 import { putRow } from './put-row.ts';
@@ -182,6 +183,7 @@ export class SchemaTransaction {
   readonly #compatibility: Compatibility;
   readonly #lostColumns: LostColumns;
   readonly #checkSafety: ReturnType<typeof watchSafety>;
+  readonly #findEmptied: ReturnType<typeof watchValues>;
   readonly #keepCounters: ReturnType<typeof keepCounters>;
 
   /** Runs the migration's first checks (throws PRECHECK_FAILED). No `script` = it is code, and may touch any table. */
@@ -190,7 +192,7 @@ export class SchemaTransaction {
     this.context = context;
     this.#script = script;
     // The last step of a column change works on the schema that it finds.
-    const mayUndo = script?.definesSchema !== false && changeOfStep(context, 'drop') === undefined;
+    const mayUndo = changeOfStep(context, 'drop') === undefined;
     this.#overtaking = mayUndo ? appliedFirst(context, request.overtakenBy) : [];
     runChecks(store.sql, request.before, 'before');
     this.#fingerprint = schemaFingerprint(store.sql);
@@ -199,16 +201,21 @@ export class SchemaTransaction {
     this.#tracker = new TableTracker(store.sql, before);
     // The checks count the rows of the tables that a script names, which would undo the point of running it online.
     const nothing = new Set<string>();
+    const counted =
+      script && context.prepared ? { ...script, names: nothing, writes: nothing } : script;
     this.#checkSafety = watchSafety(
       store.sql,
       before,
-      script && context.prepared ? { ...script, names: nothing, writes: nothing } : script,
+      counted,
       request.mayLoseRows,
       request.lenient,
     );
+    const atRisk = columnsAtRisk(before, counted, this.#overtaking);
+    this.#findEmptied = watchValues(store.sql, before, atRisk);
     this.#keepCounters = keepCounters(store.sql, before);
     this.#compatibility = new Compatibility(context, script, before, this.#tracker);
-    const followsColumns = context.followsColumns || this.#overtaking.length > 0;
+    const followsColumns =
+      context.followsColumns || (this.#overtaking.length > 0 && script?.definesSchema);
     const watched = followsColumns && script ? script.names : nothing;
     this.#lostColumns = new LostColumns(store.sql, before, this.#tracker, watched);
   }
@@ -248,6 +255,7 @@ export class SchemaTransaction {
         before: this.#before,
         after,
         lost: this.#lostColumns,
+        emptied: this.#findEmptied(after),
       },
       this.#overtaking,
     );

@@ -60,13 +60,9 @@ function rewritten({ first, contract, hotFix, branches }: Merged, advice: string
   return [first, file(CONTRACT, sql, options), hotFix];
 }
 
-async function findingsOf(
-  app: Deployments,
-  entries: Step[],
-  wanted: LintFinding['code'],
-): Promise<LintFinding[]> {
+async function orderFindings(app: Deployments, entries: Step[]): Promise<LintFinding[]> {
   const [plan] = await planMigrations(app.tool, [defineMigrations({ entries })], { dryRun: true });
-  return plan.findings.filter(({ code }) => code === wanted);
+  return plan.findings.filter(({ code }) => code === 'O4');
 }
 
 /** The database must end with the schema that the listed order gives in plain SQLite. */
@@ -86,12 +82,12 @@ async function followOrderFinding(app: Deployments, merged: Merged): Promise<voi
   expect(await app.run([first])).toBeUndefined();
   // No migration can overtake this one.
   const last = file('4_last', 'delete from log where 0', { kind: 'contract' });
-  const findings = await findingsOf(app, [first, contract, hotFix, last], 'O4');
+  const findings = await orderFindings(app, [first, contract, hotFix, last]);
   if (findings.length === 0) return;
   expect(findings.map(({ migration }) => migration)).toEqual([CONTRACT]);
   const [{ fix }] = findings;
   const entries = rewritten(merged, fix);
-  expect(await findingsOf(app, [...entries, last], 'O4'), `after "${fix}"`).toEqual([]);
+  expect(await orderFindings(app, [...entries, last]), `after "${fix}"`).toEqual([]);
   const outcome = await app.outcomeOf(CONTRACT, entries);
   expect(outcome, `after "${fix}"`).not.toContain('would undo');
   if (outcome !== 'applied') return;
@@ -106,16 +102,15 @@ async function followLateRefusal(world: World, merged: Merged): Promise<void> {
   expect(await production.run([first, hotFix])).toBeUndefined();
   if (branches.fixedWrite !== undefined) await production.tool.execute(branches.fixedWrite);
   const expectHotFix = await watchHotFix(production, merged);
-  const losses = await findingsOf(production, [first, contract, hotFix], 'D2');
   const message = await production.outcomeOf(CONTRACT, [first, contract, hotFix]);
-  await expectHotFix(`with ${JSON.stringify([hotFix.sql, contract.sql])}`, losses);
+  await expectHotFix(`with ${JSON.stringify([hotFix.sql, contract.sql])}`);
   if (message === 'applied') count('apply a late contract');
   if (!message.includes('would undo') || regenerate(first.sql, branches) === undefined) return;
 
   const entries = rewritten(merged, message);
   const after = `after "${message}"`;
   expect(await production.outcomeOf(CONTRACT, entries), after).toBe('applied');
-  await expectHotFix(after, []);
+  await expectHotFix(after);
   await expectListedSchema(production, merged, after);
   count('write a late contract again');
 
@@ -134,7 +129,6 @@ async function followOvertaking(app: Deployments, merged: Merged, position: numb
   expect(await app.run([first, hotFix])).toBeUndefined();
   if (branches.fixedWrite !== undefined) await app.tool.execute(branches.fixedWrite);
   const expectHotFix = await watchHotFix(app, merged);
-  const losses = await findingsOf(app, [first, contract, hotFix], 'D2');
   const entries = [first, contract, hotFix].toSpliced(
     position,
     0,
@@ -145,7 +139,7 @@ async function followOvertaking(app: Deployments, merged: Merged, position: numb
     await followAcceptance(app, message);
     expect(await app.outcomeOf(CONTRACT, entries)).not.toContain('accept-order');
   }
-  await expectHotFix(`after "${message}"`, losses);
+  await expectHotFix(`after "${message}"`);
 }
 
 /** The same SQL where the hot-fix is the contract, or both are, and where functions send it. */
@@ -163,11 +157,10 @@ async function followOtherForms(app: Deployments, merged: Merged, seed: number):
   if ((await app.outcomeOf(fix.name, [first, fix])) !== 'applied') return;
   if (branches.fixedWrite !== undefined) await app.tool.execute(branches.fixedWrite);
   const expectHotFix = await watchHotFix(app, merged);
-  const losses = await findingsOf(app, [first, contract, fix], 'D2');
   const late = FORMS[form](CONTRACT, kind, contract.sql);
   const message = await app.outcomeOf(CONTRACT, [first, late, fix]);
   const pair = JSON.stringify([fixKind, fixForm, hotFix.sql, kind, form, contract.sql]);
-  await expectHotFix(`with ${pair}`, losses);
+  await expectHotFix(`with ${pair}`);
   const sql = regenerate(first.sql, branches);
   if (!message.includes('would undo') || sql === undefined) return;
 
@@ -176,28 +169,27 @@ async function followOtherForms(app: Deployments, merged: Merged, seed: number):
     : [first, rewritten(merged, message)[1], fix];
   const after = `after "${message}" with ${pair}`;
   expect(await app.outcomeOf(CONTRACT, advised), after).toBe('applied');
-  await expectHotFix(after, []);
+  await expectHotFix(after);
   await expectListedSchema(app, merged, after);
   count('write a late migration of another form again');
 }
 
-/** Returns a check that the database still has the hot-fix's definitions, and the values of its new column unless `losses` name it. */
+/** Returns a check that the database still has the hot-fix's definitions, and the values of its new column. */
 async function watchHotFix(
   app: Deployments,
   { first, branches }: Merged,
-): Promise<(why: string, losses: readonly LintFinding[]) => Promise<void>> {
+): Promise<(why: string) => Promise<void>> {
   const facts = factsMissingIn(must(inPlain([first.sql], factsOf)), await app.facts());
   const original = must(inPlain([first.sql], definitionsOf));
   const definitions = Object.entries(await app.definitions()).filter(
     ([name, sql]) => sql !== original[name],
   );
-  return async (why, losses) => {
+  return async (why) => {
     // A contract may change the order of the columns that it knows.
     const lost = factsMissingIn(await app.facts(), facts).filter(({ kind }) => kind !== 'order');
     expect(lost, `lost ${why}`).toEqual([]);
     expect(await app.definitions(), `lost ${why}`).toMatchObject(Object.fromEntries(definitions));
-    if (branches.fixedWrite === undefined || losses.some(({ text }) => /\bnote\b/.test(text)))
-      return;
+    if (branches.fixedWrite === undefined) return;
     expect(hasValue(await app.rows(), FIXED), `values are kept ${why}`).toBe(true);
   };
 }
