@@ -127,13 +127,14 @@ const ROW_CHANGES = [
   ['insert into user (id) values (1) on conflict do update set price = 7', 'applied'],
   ['delete from user where id in (2, 3); insert into user (price) values (7)', 'applied'],
   ['delete from user where id > 1', 'applied'],
+  ['delete from user where id < 3', 'applied'],
   ['delete from user', 'applied'],
 ];
 
 test.each([
   ['SQL', 'phone'],
   ['SQL', 'phone text not null default 0'],
-  ['function', "phone default ('none')"],
+  ['function', "phone default ('none' -- so far\n)"],
   ['batch', 'phone default price'],
   ['script', 'phone default "no number"'],
 ])("a late contract (%s) may change rows, but not empty a hot-fix's column: %s", (form, column) =>
@@ -154,6 +155,30 @@ test.each([
     },
     ONE_NODE,
   ),
+);
+
+test.each([
+  ['update tag set name = replace(name, 1, 2)', 'applied'],
+  ['insert into tag (name) values (1)', 'the values of column tag.Color.'],
+])(
+  'a trigger of the hot-fix may reset its column, but a conflict clause may not: %s',
+  (sql, outcome) =>
+    story(
+      80,
+      async (world) => {
+        const first = sqlMigration('1_tag', 'create table tag (name unique on conflict replace)');
+        const fix = `alter table tag add Color collate nocase default 'RED'; insert into tag values (1, 'red');
+        create trigger reset after update of name on tag begin update tag set color = null; end`;
+        const hotFix = FORMS.SQL('3_fix', 'breaking', fix);
+        for (const [name, form] of Object.entries(FORMS)) {
+          const app = new Deployments(world, name);
+          expect(await app.run([first, hotFix])).toBeUndefined();
+          const late = form('2_late', 'contract', sql);
+          expect(await app.outcomeOf('2_late', [first, late, hotFix]), name).toContain(outcome);
+        }
+      },
+      ONE_NODE,
+    ),
 );
 
 test.each([0, 1])(

@@ -1,5 +1,5 @@
 import { must } from '../../../common/base/index.ts';
-import { formatLiteral, quoteIdentifier, wordsOf } from '../../../common/sql/index.ts';
+import { changeOf, formatLiteral, quoteIdentifier, wordsOf } from '../../../common/sql/index.ts';
 import { type InternalSql, orSqlError } from '../../engine/index.ts';
 import type { Catalog, Column } from './catalog.ts';
 
@@ -16,20 +16,35 @@ interface Counts {
 }
 
 /**
- * Counts the values in `columns`, and returns a function that says which of them a migration has emptied since. Only the rows
- * can tell: a REPLACE may meet no conflict, and a function may carry values in its variables.
+ * Finds the columns that a migration empties by replacing rows. It counts their values, because the statements cannot tell: a
+ * REPLACE may meet no conflict, and a function may carry values in its variables.
  */
-export function watchValues(
-  sql: InternalSql,
-  before: Catalog,
-  columns: readonly TableColumn[],
-): (after: Catalog) => TableColumn[] {
-  const counted = columns.map((place) => ({ place, old: must(countsOf(sql, before, place)) }));
-  return (after) =>
-    counted.flatMap(({ place, old }) => {
-      const now = countsOf(sql, after, place);
+export class EmptiedColumns {
+  readonly #sql: InternalSql;
+  readonly #before: ReadonlyMap<TableColumn, Counts>;
+  /** The tables that may have got new rows. In the others, values were only deleted or updated, as the migration has asked. */
+  readonly #refilled = new Set<string>();
+
+  /** Call this before the migration's statements. */
+  constructor(sql: InternalSql, before: Catalog, watched: readonly TableColumn[]) {
+    this.#sql = sql;
+    this.#before = new Map(watched.map((place) => [place, must(countsOf(sql, before, place))]));
+  }
+
+  note(statement: string): void {
+    if (this.#before.size === 0) return;
+    const change = changeOf(wordsOf(statement));
+    if (change.kind === 'insert') this.#refilled.add(change.table);
+    else if (change.kind === 'rename-table') this.#refilled.add(change.to);
+  }
+
+  find(after: Catalog): TableColumn[] {
+    return [...this.#before].flatMap(([place, old]) => {
+      if (!this.#refilled.has(place.table)) return [];
+      const now = countsOf(this.#sql, after, place);
       return now !== undefined && isEmptied(old, now) ? place : [];
     });
+  }
 }
 
 /** Rows may be deleted with their values, unless blank rows have come instead, or are all that is left. */
@@ -43,7 +58,7 @@ function countsOf(sql: InternalSql, { tables }: Catalog, place: TableColumn): Co
   const column = tables.get(place.table)?.columns.get(place.column);
   if (column === undefined) return undefined;
   const name = quoteIdentifier(place.column);
-  const query = `select count(*), count(${name}) filter (where ${name} is not ${defaultOf(sql, column)})
+  const query = `select count(*), count(${name}) filter (where ${name} collate binary is not ${defaultOf(sql, column)})
     from main.${quoteIdentifier(place.table)}`;
   const [rows, filled] = must(sql.first(query)).map(Number);
   return { filled, blank: rows - filled };
@@ -51,6 +66,6 @@ function countsOf(sql: InternalSql, { tables }: Catalog, place: TableColumn): Co
 
 /** Returns the default as a literal. One that is no expression is a name, which stands for a string there. */
 function defaultOf(sql: InternalSql, { fallback = 'null' }: Column): string {
-  const literal = orSqlError(() => sql.texts(`select quote(${fallback})`)[0][0]);
+  const literal = orSqlError(() => sql.texts(`select quote(${fallback}\n)`)[0][0]);
   return typeof literal === 'string' ? literal : formatLiteral(wordsOf(fallback)[0].written);
 }

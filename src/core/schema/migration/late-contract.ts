@@ -93,10 +93,13 @@ export function columnsAtRisk(
 ): TableColumn[] {
   if (overtaking.length === 0) return [];
   const words = script && writingWords(script);
-  if (words !== undefined && !namesRemoval(words)) return [];
+  const mayLoseRows = (table: string): boolean =>
+    words === undefined ||
+    (words.has(table) &&
+      (namesRemoval(words) || before.userTables.get(table)?.words.has('replace') === true));
   const additions = overtaking.map(additionsOf);
   return [...before.tables]
-    .filter(([table]) => words === undefined || words.has(table))
+    .filter(([table]) => mayLoseRows(table))
     .flatMap(([table, { columns }]) =>
       [...columns].flatMap(([column, { formula }]) => (formula ? [] : { table, column })),
     )

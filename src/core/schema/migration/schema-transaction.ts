@@ -26,7 +26,7 @@ import {
 } from './column-change/steps.ts';
 import { Compatibility, type CompatibilityContext } from './compatibility.ts';
 import { keepCounters } from './counters.ts';
-import { watchValues } from './emptied-columns.ts';
+import { EmptiedColumns } from './emptied-columns.ts';
 import { forgetJob } from './job.ts';
 import type { LaterMigration, SchemaStep } from './judgement/schema-steps.ts';
 import { appliedFirst, columnsAtRisk, refuseUndoingLater } from './late-contract.ts';
@@ -183,7 +183,7 @@ export class SchemaTransaction {
   readonly #compatibility: Compatibility;
   readonly #lostColumns: LostColumns;
   readonly #checkSafety: ReturnType<typeof watchSafety>;
-  readonly #findEmptied: ReturnType<typeof watchValues>;
+  readonly #emptiedColumns: EmptiedColumns;
   readonly #keepCounters: ReturnType<typeof keepCounters>;
 
   /** Runs the migration's first checks (throws PRECHECK_FAILED). No `script` = it is code, and may touch any table. */
@@ -211,7 +211,7 @@ export class SchemaTransaction {
       request.lenient,
     );
     const atRisk = columnsAtRisk(before, counted, this.#overtaking);
-    this.#findEmptied = watchValues(store.sql, before, atRisk);
+    this.#emptiedColumns = new EmptiedColumns(store.sql, before, atRisk);
     this.#keepCounters = keepCounters(store.sql, before);
     this.#compatibility = new Compatibility(context, script, before, this.#tracker);
     const followsColumns =
@@ -225,6 +225,7 @@ export class SchemaTransaction {
     this.context.onStatement?.(statement);
     if (this.context.prepared?.skips(statement)) return;
     this.#compatibility.inspect(statement);
+    this.#emptiedColumns.note(statement);
     const tracked = (): void => this.#tracker.follow(statement, execute);
     this.#compatibility.attempt(() => this.#lostColumns.follow(statement, tracked));
     this.context.prepared?.after(this.context.store.sql, statement);
@@ -232,6 +233,7 @@ export class SchemaTransaction {
 
   /** Notes a statement that the migration's function has run. */
   noteStatement(statement: string): void {
+    this.#emptiedColumns.note(statement);
     if (DEFINING.has(firstKeyword(statement))) this.#ddl.push(...splitStatements(statement));
   }
 
@@ -255,7 +257,7 @@ export class SchemaTransaction {
         before: this.#before,
         after,
         lost: this.#lostColumns,
-        emptied: this.#findEmptied(after),
+        emptied: this.#emptiedColumns.find(after),
       },
       this.#overtaking,
     );
