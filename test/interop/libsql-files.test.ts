@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
 import { type QuorateNode, restoreCluster, startNode } from '../../dist/index.js';
 import { answerOf } from '../process/program.ts';
+import { PATIENT } from '../process/three-nodes.ts';
 import { installLibsql } from './libsql.ts';
 import { interoperabilityRequired } from './peers.ts';
 import { freePort } from './processes.ts';
@@ -34,7 +35,7 @@ function withLibsql(file: string, script: string): string {
 async function restored(file: string, allowUnusable = false): Promise<QuorateNode> {
   const place = { dir: newPath(), address: `127.0.0.1:${await freePort()}` };
   await restoreCluster({ ...place, databases: { app: file }, allowUnusable });
-  const node = await startNode({ ...place, threads: false });
+  const node = await startNode({ ...place, ...PATIENT });
   nodes.push(node);
   await node.ready();
   return node;

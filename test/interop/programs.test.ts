@@ -6,6 +6,7 @@ import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type QuorateNode, startNode } from '../../dist/index.js';
 import { Program } from '../process/program.ts';
+import { PATIENT } from '../process/three-nodes.ts';
 import { INSTALLING, installPackages } from './packages.ts';
 import { interoperabilityRequired } from './peers.ts';
 import { type CommandResult, freePort, runCommand } from './processes.ts';
@@ -59,7 +60,7 @@ describe.skipIf(missing !== undefined)(`beside a node (${missing ?? 'installed'}
       dir: join(root, 'node'),
       address,
       http: { address: http },
-      threads: false,
+      ...PATIENT,
     });
     await node.ready();
     url = `http://${http}`;

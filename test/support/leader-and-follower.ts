@@ -19,13 +19,16 @@ export async function startLeaderAndFollower(
 ): Promise<LeaderAndFollower> {
   const root = mkdtempSync(join(tmpdir(), `quorate-${name}-`));
   const address = `127.0.0.1:${await freePort()}`;
-  const leader = await startNode({ dir: join(root, '1'), address, threads });
+  // Without threads a statement may take half an election timeout. The host may be busy, but some tests wait for that limit.
+  const timing = threads ? {} : { electionTimeoutMs: 8_000, heartbeatMs: 100 };
+  const leader = await startNode({ dir: join(root, '1'), address, threads, ...timing });
   await leader.ready();
   const follower = await startNode({
     dir: join(root, '2'),
     address: `127.0.0.1:${await freePort()}`,
     join: [address],
     threads,
+    ...timing,
   });
   await follower.ready();
   const close = async (): Promise<void> => {

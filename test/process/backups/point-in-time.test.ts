@@ -9,6 +9,7 @@ import { eventually, freePort } from '../../interop/processes.ts';
 import { ONE_BACKUP } from '../../support/backup-interval.ts';
 import { S3Server } from '../../support/s3-server.ts';
 import { Program, quorate, quorateInProcess } from '../program.ts';
+import { PATIENT } from '../three-nodes.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'quorate-moments-'));
 const file = (name: string): string => join(root, name);
@@ -142,7 +143,7 @@ test('every moment is restored exactly, whichever member writes the log or dies'
 async function writeLog(place: string, s3?: S3Server): Promise<Map<number, number>> {
   const at = { dir: file(`log-${Date.now()}`), address: `127.0.0.1:${await freePort()}` };
   // With a database from the beginning the backup is made at once.
-  const founded = await startNode({ ...at, threads: false });
+  const founded = await startNode({ ...at, ...PATIENT });
   await founded.database('app').execute('create table t (v)');
   await founded.close();
   const backup = {
@@ -150,7 +151,7 @@ async function writeLog(place: string, s3?: S3Server): Promise<Map<number, numbe
     to: place,
     ...(s3 === undefined ? {} : { s3: s3.options }),
   };
-  const node = await startNode({ ...at, threads: false, backup });
+  const node = await startNode({ ...at, ...PATIENT, backup });
   nodes.push(node);
   await eventually('a backup', async () => (await node.status()).backup?.last || undefined);
   const rows = new Map<number, number>();

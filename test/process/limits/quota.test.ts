@@ -12,6 +12,7 @@ import {
   startNode,
 } from '../../../dist/index.js';
 import { freePort } from '../../interop/processes.ts';
+import { PATIENT } from '../three-nodes.ts';
 
 const QUOTA = 40;
 const FULL = {
@@ -61,7 +62,7 @@ const rowsOf = async (db: Database) => Number((await db.first('select count(*) a
 
 beforeAll(async () => {
   const options = { dir: join(root, '1'), address: `127.0.0.1:${await freePort()}` };
-  const unlimited = await startNode({ ...options, threads: false });
+  const unlimited = await startNode({ ...options, ...PATIENT });
   for (const name of Object.keys(CLIENTS)) {
     const db = unlimited.database(`over-${name}`);
     await db.batch(['create table t (x)', ...Array(2 * QUOTA).fill(INSERT)]);
