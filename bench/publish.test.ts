@@ -67,6 +67,13 @@ test('the headline ends with the row in which Quorate is furthest behind, in bot
   ]);
 });
 
+test('the headline does not repeat a typical row that is also the worst', () => {
+  const table = headline(runOf([[200, 0, 1_000, 700, 1_200]], [], CONCURRENT_ROWS));
+  expect(table.trim().split('\n').slice(2)).toEqual([
+    '| 16 transactions at once (our worst row) | 1,000 | 200 (0.20×) | 1,200 (1.2×) |',
+  ]);
+});
+
 test.each([...PUBLICATIONS])('a run of %s without PostgreSQL is not published', (_, part) => {
   const run = runOf([[1, 1, 1]], ['PostgreSQL: not run: not installed']);
   expect(() => publish(part, run)).toThrow('not installed');

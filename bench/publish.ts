@@ -177,7 +177,7 @@ export function concurrentTable(run: Collected, rows = CONCURRENT_ROWS): string 
   );
 }
 
-/** The README's rows: the id, the contestant in the default mode, and a title. The worst row of the run follows them. */
+/** The README's rows: the id, the contestant in the default mode, and a title. */
 const HEADLINE: readonly (readonly [string, string, string])[] = [
   ['hosts-select', onFollower(QUORATE), 'SELECT by key, one after another'],
   ['hosts-select-lease', onFollower(QUORATE), 'the same with `lease`'],
@@ -189,18 +189,20 @@ const HEADLINE: readonly (readonly [string, string, string])[] = [
 
 /** Returns the rates of a few typical rows, and of the row in which Quorate is furthest behind PostgreSQL. */
 export function headline({ outcomes }: Collected): string {
-  const line = (outcome: Outcome, name: string, title: string): string[] => [
-    title,
-    ...[POSTGRES, name, CONCURRENT].map((each) => compared(outcome, each, rounded)),
-  ];
-  const typical = HEADLINE.flatMap(([id, name, title]) =>
-    outcomes.filter(({ row }) => row.id === id).map((outcome) => line(outcome, name, title)),
-  );
   const ratio = (outcome: Outcome): number => rateIn(outcome, QUORATE) / rateIn(outcome, POSTGRES);
   const worst = outcomes.reduce((a, b) => (ratio(b) < ratio(a) ? b : a));
+  const line = (outcome: Outcome, name: string, title: string): string[] => [
+    outcome === worst ? `${title} (our worst row)` : title,
+    ...[POSTGRES, name, CONCURRENT].map((each) => compared(outcome, each, rounded)),
+  ];
+  const lines = HEADLINE.flatMap(([id, name, title]) =>
+    outcomes.filter(({ row }) => row.id === id).map((outcome) => line(outcome, name, title)),
+  );
+  if (!HEADLINE.some(([id]) => id === worst.row.id))
+    lines.push(line(worst, QUORATE, worst.row.title));
   return markdown(
     ['per second', POSTGRES, 'Quorate, default mode', 'Quorate, `concurrent`'],
-    [...typical, line(worst, QUORATE, `${worst.row.title} (our worst row)`)],
+    lines,
   );
 }
 
