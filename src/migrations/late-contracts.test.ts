@@ -5,6 +5,7 @@ import { FORMS } from '../../test/support/migrations/advice/forms.ts';
 import { Copy, story, undeclared, until } from '../../test/support/migrations/copies.ts';
 import type { Executor } from '../client/public.ts';
 import {
+  batchMigration,
   changeColumns,
   codeMigration,
   defineMigrations,
@@ -122,6 +123,18 @@ const ROW_CHANGES = [
   ['replace into user (id, price) select id, price * 2 from user', EMPTIES],
   ['insert or replace into user (id, price) values (2, 7)', EMPTIES],
   ['delete from user; insert into user (id) values (1)', EMPTIES],
+  ['delete from user; insert into user (id) values (50)', EMPTIES],
+  ['delete from user where id > 2; replace into user (id) values (2)', EMPTIES],
+  ['alter table user rename to person; replace into person (id) values (2)', EMPTIES],
+  ['replace into user (id) values (2); alter table user rename id to user_id', EMPTIES],
+  [
+    'delete from user where id = 2; alter table user drop legacy; insert into user (id) values (2)',
+    EMPTIES,
+  ],
+  ['delete from user where id < 3; insert into user (id) values (50), (51), (52)', 'applied'],
+  // SQLite gives the new row the id of a deleted one.
+  ['delete from user where id > 1; insert into user (price) values (7)', 'applied'],
+  ["replace into user (id, phone) values (2, '557')", 'applied'],
   [reinsertion('id, price, phone'), 'applied'],
   ['insert or replace into user (id, price) values (3, 7), (50, 7)', 'applied'],
   ['insert into user (id) values (1) on conflict do update set price = 7', 'applied'],
@@ -180,6 +193,110 @@ test.each([
       ONE_NODE,
     ),
 );
+
+const TAG = 'create table tag (id integer primary key, name, hidden)';
+const TAGS = "insert into tag (name, color) values ('a', 1), ('b', 2), ('c', 3)";
+const COLOR = 'alter table tag add color';
+const SEED = "delete from tag where name = 'a'; insert into tag (name) values ('d')";
+const REPLACE_A = "replace into tag (name) values ('A')";
+const COLORS = 'the values of column tag.color.';
+
+test.each([
+  [`${TAG}; create unique index k on tag (name collate nocase)`, COLOR, REPLACE_A, COLORS],
+  [`${TAG}; create unique index k on tag (lower(name) desc)`, COLOR, REPLACE_A, COLORS],
+  [`${TAG}; create unique index k on tag (name)`, COLOR, REPLACE_A, 'applied'],
+  [`${TAG}; create unique index k on tag (hidden)`, COLOR, SEED, 'applied'],
+  [`${TAG}; create unique index k on tag (length(name)) where tag.hidden`, COLOR, SEED, 'applied'],
+  [
+    `${TAG}; create unique index k on tag (name)`,
+    COLOR,
+    `${SEED}; update tag set name = 'a' where name = 'b'`,
+    'applied',
+  ],
+  ['create table tag (name primary key collate nocase) without rowid', COLOR, REPLACE_A, COLORS],
+  ['create table tag (name, hidden)', COLOR, SEED, 'applied'],
+  ['create table tag (name, hidden)', COLOR, SEED.replace("'d'", "'a'"), COLORS],
+  [TAG, `${COLOR} default (random())`, 'replace into tag (id) values (1)', COLORS],
+  [TAG, `${COLOR} default (random())`, 'replace into tag (id) values (9)', 'applied'],
+  [
+    `${TAG}; create table seen (n);
+      create trigger see after insert on seen begin replace into tag (id) values (new.n); end`,
+    COLOR,
+    'insert into seen values (1)',
+    COLORS,
+  ],
+  [
+    `${TAG}; create table seen (n)`,
+    `${COLOR}; create trigger see after insert on seen begin replace into tag (id) values (new.n); end`,
+    'insert into seen values (1)',
+    'applied',
+  ],
+  [
+    TAG,
+    `${COLOR}; create trigger pick after insert on tag begin update tag set color = random() where id = new.id; end`,
+    'replace into tag (id) values (1)',
+    COLORS,
+  ],
+  [
+    TAG,
+    `${COLOR}; create trigger pick after update of hidden on tag begin update tag set color = random(); end`,
+    `${SEED}; insert into tag (id) values (2) on conflict do update set hidden = 1`,
+    'applied',
+  ],
+])('a row that comes back is known by its keys: %s; %s; %s', (table, fix, sql, outcome) =>
+  story(
+    81,
+    async (world) => {
+      const first = sqlMigration('1_tag', table);
+      const hotFix = FORMS.SQL('3_fix', 'breaking', `${fix}; ${TAGS}`);
+      for (const [name, form] of Object.entries(FORMS)) {
+        const app = new Deployments(world, name);
+        expect(await app.run([first, hotFix])).toBeUndefined();
+        const late = form('2_late', 'contract', sql);
+        expect(await app.outcomeOf('2_late', [first, late, hotFix]), name).toContain(outcome);
+      }
+    },
+    ONE_NODE,
+  ),
+);
+
+test.each([
+  ['replace into user (id, price) select id, 7 from user', EMPTIES],
+  ['replace into user select * from user', 'applied'],
+  ['update user set price = replace(price, 1, 2)', 'applied'],
+])("a late backfill must keep the values of a contract's column: %s", (statement, outcome) =>
+  story(
+    82,
+    async (world) => {
+      const hotFix = FORMS.SQL('3_fix', 'contract', ADD_PHONE);
+      const app = await withHotFix(world, 'app', hotFix);
+      await app.tool.executeMultiple(ROWS);
+      const run = `${statement} where id > :after and id <= :upto`;
+      const late = batchMigration('2_late', { table: 'user', key: 'id', rows: 2, run });
+      expect(await app.outcomeOf('2_late', [USER, late, hotFix])).toContain(outcome);
+      expect(await app.tool.query('select id from user where phone')).toHaveLength(2);
+    },
+    ONE_NODE,
+  ),
+);
+
+test('a function is watched after it has rolled back a deletion, and gets its own row ids', () =>
+  story(
+    83,
+    async (world) => {
+      const hotFix = FORMS.SQL('3_fix', 'expand', ADD_PHONE);
+      const app = await withHotFix(world, 'app', hotFix);
+      await app.tool.executeMultiple(ROWS);
+      const run = async (tx: Executor): Promise<void> => {
+        await tx.executeMultiple('savepoint attempt; delete from user; rollback to attempt');
+        await tx.execute('insert into user (id) values (50)');
+        await tx.execute('replace into user (id) values (last_insert_rowid() - 49 + changes())');
+      };
+      const late = codeMigration('2_late', { kind: 'contract', revision: 1, run });
+      expect(await app.outcomeOf('2_late', [USER, late, hotFix])).toContain(EMPTIES);
+    },
+    ONE_NODE,
+  ));
 
 test.each([0, 1])(
   'a contract must keep the column of a hot-fix that has overtaken another migration, at position %i',

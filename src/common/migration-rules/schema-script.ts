@@ -39,7 +39,16 @@ export interface SchemaScript {
 const RECREATE = /^--[ \t]*quorate:[ \t]*recreate[ \t]*=[ \t]*(.*?)[ \t]*$/gim;
 /** The first keywords of the statements that change the schema. */
 export const DEFINING: ReadonlySet<string> = new Set(['CREATE', 'ALTER', 'DROP']);
-const WRITING = new Set(['UPDATE', 'INSERT', 'REPLACE', 'DELETE', 'WITH', 'ALTER', 'DROP']);
+/** The first keywords of the statements that can change existing rows. */
+export const WRITING: ReadonlySet<string> = new Set([
+  'UPDATE',
+  'INSERT',
+  'REPLACE',
+  'DELETE',
+  'WITH',
+  'ALTER',
+  'DROP',
+]);
 const TRANSACTION = new Set(['BEGIN', 'COMMIT', 'END']);
 const SQLITE_TABLES = new Set(['sqlite_sequence', 'sqlite_stat1', 'sqlite_stat3', 'sqlite_stat4']);
 /** These pragmas only change how other statements run, so they are kept apart from those. */

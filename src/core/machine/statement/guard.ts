@@ -221,10 +221,11 @@ export class SqlGuard<S extends SqlSession = SqlSession> {
     session.noteStatement(classification);
     let failedAtWork = false;
     try {
+      this.#enter(request);
+      session.migration?.prepareFor(statement.sql);
       cursor.bind(statement);
       if (dml && cursor.rows === 'refuse' && hasColumns) throw rowsNotExpected();
       failedAtWork = dml;
-      this.#enter(request);
       // A plain dqlite client that has asked for rows gets a row set even if the statement has no columns.
       if (hasColumns || format === 'dqlite') request.keepRows(statement, cursor.rows);
       else while (statement.step());

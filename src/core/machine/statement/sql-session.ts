@@ -2,6 +2,7 @@ import type { Limits } from '../../../common/base/index.ts';
 import { isInternalName } from '../../../common/migration-rules/index.ts';
 import type { Classification } from '../../../common/sql/index.ts';
 import { freshCounters } from '../../engine/index.ts';
+import type { SchemaTransaction } from '../../schema/index.ts';
 import type { Observed, SessionState, Submit } from '../messages.ts';
 import type { Expiry } from './expiry.ts';
 
@@ -11,6 +12,8 @@ export abstract class SqlSession {
   readonly counters = freshCounters();
   /** True if an explicit transaction is open. */
   inTransaction = false;
+  /** Set while the session runs a migration that is written as a function rather than as an SQL script. */
+  migration: SchemaTransaction | undefined;
   /** Called when an operator cancels the session's work, perhaps in the middle of a statement. */
   onCancel: (() => void) | undefined;
   /** True if the running statement or its transaction may use the space that a full disk keeps for deletions (N10). */

@@ -2,7 +2,6 @@ import { assert } from '../../../common/base/index.ts';
 import { classify } from '../../../common/sql/index.ts';
 import type { Connection, Naming } from '../../engine/index.ts';
 import type { PageStore, Pin } from '../../pages/index.ts';
-import type { SchemaTransaction } from '../../schema/index.ts';
 import type {
   MovedSavepoint,
   MovedTransaction,
@@ -57,8 +56,6 @@ export class WriterSession extends SqlSession {
   wantsForeignKeysOff = false;
   /** Tables that the transaction dropped with foreign keys off. They are checked for dangling references at COMMIT. */
   readonly droppedWithoutCascade = new Set<string>();
-  /** Set while the session runs a migration that is written as a function rather than as an SQL script. */
-  migration: SchemaTransaction | undefined;
   /** Set while the session stages a restore or a copy. */
   restore: Staging | undefined;
   /** The running or waiting request. */

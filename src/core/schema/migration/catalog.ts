@@ -1,5 +1,15 @@
+import { must } from '../../../common/base/index.ts';
 import { isInternalName, namesOf } from '../../../common/migration-rules/index.ts';
-import { find, foldCase, nameAt, partsIn, type Word, wordsOf } from '../../../common/sql/index.ts';
+import {
+  find,
+  foldCase,
+  isAt,
+  nameAt,
+  partsIn,
+  quoteIdentifier,
+  type Word,
+  wordsOf,
+} from '../../../common/sql/index.ts';
 import type { InternalSql } from '../../engine/index.ts';
 import { type Formula, formulaOf, spelling } from './generated-columns.ts';
 
@@ -45,6 +55,9 @@ export interface UniqueKey {
   readonly plainColumns: readonly string[];
   /** False if the index has an expression or a condition. */
   readonly isPlain: boolean;
+  /** The SQL of each indexed value with its collation, and of the condition under which a row is indexed. */
+  readonly terms: readonly string[];
+  readonly condition: string;
 }
 
 export interface ForeignKey {
@@ -218,13 +231,26 @@ function readKey(
   const rows = sql.texts`select name, upper(coll) from pragma_index_xinfo(${index}, 'main') where key`;
   const plainColumns = rows.flatMap(([name]) => (name === '' ? [] : foldCase(name)));
   const words = created === undefined ? [] : indexedWords(created);
-  if (plainColumns.length === rows.length && find(words, ['where']) < 0) {
+  const sqlOf = (part: readonly Word[]): string =>
+    must(created).definition.slice(part[0].start, part.at(-1)?.end);
+  const terms = rows.map(([name, collation], i) => {
+    const value = name === '' ? sqlOf(withoutOrder(partsIn(words, 0)[i])) : quoteIdentifier(name);
+    return `(${value}) collate ${quoteIdentifier(collation)}`;
+  });
+  const where = find(words, ['where']);
+  const key = { plainColumns, terms, condition: where < 0 ? '1' : sqlOf(words.slice(where + 1)) };
+  if (plainColumns.length === rows.length && where < 0) {
     const parts = rows.map(([name, collation]) => `${foldCase(name)} ${collation}`);
-    return { columns: plainColumns, parts, plainColumns, isPlain: true };
+    return { ...key, columns: plainColumns, parts, isPlain: true };
   }
   // No pragma describes an expression or a condition, so take every column that they name.
   const named = words.map(({ written }) => foldCase(written)).filter((word) => known.has(word));
-  return { columns: [...new Set(named)], parts: [spelling(words)], plainColumns, isPlain: false };
+  return { ...key, columns: [...new Set(named)], parts: [spelling(words)], isPlain: false };
+}
+
+function withoutOrder(term: readonly Word[]): readonly Word[] {
+  const hasOrder = ['asc', 'desc'].some((order) => isAt(term, term.length - 1, order));
+  return hasOrder && term.length > 1 ? term.slice(0, -1) : term;
 }
 
 /** Returns the tokens of a CREATE INDEX statement after the table's name. */

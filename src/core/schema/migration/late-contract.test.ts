@@ -20,6 +20,9 @@ const REBUILD = `drop view emails; create table fresh (id integer primary key, e
   insert into fresh select id, email from user; drop table user; alter table fresh rename to user`;
 const ADD_PHONE = 'alter table user add phone';
 const ENSURE_USER = 'create table if not exists user (id integer primary key, email, phone)';
+const REQUIRE_LEGACY = 'alter table user alter legacy set not null';
+const SWAP_LEGACY = 'alter table user rename legacy to former; alter table user add legacy';
+const SWAP_TEAM = 'alter table team rename to former; create table team (id integer primary key)';
 const PHONES = 'the values of column user.phone';
 
 /** Applies `later`, and then a contract. Returns 'done', or the refusal. */
@@ -46,6 +49,19 @@ function contractAfter(
 }
 
 const UNDOING = [
+  [REQUIRE_LEGACY, 'alter table user alter column legacy drop not null', 'table user'],
+  [REQUIRE_LEGACY, SWAP_LEGACY, 'table user'],
+  [REQUIRE_LEGACY, 'alter table user drop legacy; alter table user add legacy', 'table user'],
+  [
+    'alter table user add constraint known check (email <> 0)',
+    'alter table user drop constraint "Known"',
+    'table user',
+  ],
+  ['alter table user add check (legacy <> 0)', SWAP_LEGACY, 'table user'],
+  ['create index by_legacy on user (legacy)', SWAP_LEGACY, 'index by_legacy'],
+  ['create view ids as select id from team', SWAP_TEAM, 'view ids'],
+  ['create table post (team references team)', SWAP_TEAM, 'table post'],
+  ['alter table user add team references team', SWAP_TEAM, 'table user'],
   [ADD_PHONE, REBUILD, 'table user'],
   [ADD_PHONE, 'drop table user; create table user (id integer primary key, email)', 'table user'],
   [ADD_PHONE, `drop table "User"; ${ENSURE_USER}`, PHONES],
@@ -98,6 +114,13 @@ describe.each(['expand', 'breaking'] as const)('after a migration of the kind %s
 
   test.each([
     [ADD_PHONE, 'alter table user drop legacy'],
+    [ADD_PHONE, SWAP_LEGACY],
+    [REQUIRE_LEGACY, REQUIRE_LEGACY],
+    [REQUIRE_LEGACY, 'alter table user drop legacy'],
+    [REQUIRE_LEGACY, 'alter table user rename legacy to former'],
+    [REQUIRE_LEGACY, 'alter table user alter email set not null'],
+    ['alter table old add note', SWAP_TEAM],
+    ['create index by_email on user (email)', SWAP_LEGACY],
     [ADD_PHONE, 'replace into user select * from user'],
     [ADD_PHONE, 'update user set legacy = null; delete from user where email is null'],
     [

@@ -1,17 +1,16 @@
 import { must, QuorateError } from '../../../common/base/index.ts';
-import { inLine, isApplied, type SchemaScript } from '../../../common/migration-rules/index.ts';
+import { inLine, isApplied, namesOf } from '../../../common/migration-rules/index.ts';
+import { changeOf, foldCase, wordsOf } from '../../../common/sql/index.ts';
+import { affectedNames } from './affected-tables.ts';
 import {
-  changeOf,
-  foldCase,
-  isAt,
-  nameAt,
-  splitStatements,
-  wordsOf,
-} from '../../../common/sql/index.ts';
-import { writingWords } from './affected-tables.ts';
-import { type Catalog, isSameDefinition, type SchemaObject } from './catalog.ts';
+  type Catalog,
+  type Column,
+  isSameDefinition,
+  readCatalog,
+  type SchemaObject,
+} from './catalog.ts';
 import type { CompatibilityContext } from './compatibility.ts';
-import type { TableColumn } from './emptied-columns.ts';
+import { type Additions, EmptiedColumns, type TableColumn } from './emptied-columns.ts';
 import { spelling } from './generated-columns.ts';
 import {
   createdIn,
@@ -21,15 +20,17 @@ import {
   namedMigrations,
 } from './judgement/schema-steps.ts';
 import type { LostColumns } from './lost-columns.ts';
-import { namesRemoval } from './row-counts.ts';
-
-/**
- * The last thing that a migration does to each object, by `keyOf`, to each column, by `columnKey`, and to the rest of a
- * table, by `constraintsKey`. A table is 'created' by a rebuild too. An object is 'changed' if that may only follow from the
- * rename of another one.
- */
-type Effects = ReadonlyMap<string, Effect>;
-type Effect = 'created' | 'altered' | 'changed' | 'dropped';
+import {
+  columnKey,
+  constraintKeys,
+  constraintsKey,
+  type Effect,
+  type Effects,
+  effectsOf,
+  mentionKey,
+  notNullKey,
+  recordedEffects,
+} from './stated-effects.ts';
 
 /** A migration that has just run. */
 export interface Applied {
@@ -37,9 +38,9 @@ export interface Applied {
   readonly statements: readonly string[];
   readonly before: Catalog;
   readonly after: Catalog;
-  /** Knows nothing of a function. */
-  readonly lost: LostColumns;
-  /** Those of `columnsAtRisk` whose rows show a loss. */
+  /** Knows nothing of a function. A backfill has none. */
+  readonly lost?: LostColumns;
+  /** The columns of `additionsAtRisk` whose rows show a loss. */
   readonly emptied: readonly TableColumn[];
 }
 
@@ -85,25 +86,50 @@ export function appliedFirst(
   ];
 }
 
-/** Returns the stored columns that `overtaking` have added, in the tables whose rows a script (undefined = code) may replace. */
-export function columnsAtRisk(
+/** Returns what `overtaking` have added, as far as SQL with the words `names` (undefined = code) can insert rows there. */
+export function additionsAtRisk(
   before: Catalog,
-  script: SchemaScript | undefined,
+  names: Iterable<string> | undefined,
   overtaking: readonly LaterMigration[],
-): TableColumn[] {
-  if (overtaking.length === 0) return [];
-  const words = script && writingWords(script);
-  const mayLoseRows = (table: string): boolean =>
-    words === undefined ||
-    (words.has(table) &&
-      (namesRemoval(words) || before.userTables.get(table)?.words.has('replace') === true));
-  const additions = overtaking.map(additionsOf);
-  return [...before.tables]
-    .filter(([table]) => mayLoseRows(table))
-    .flatMap(([table, { columns }]) =>
-      [...columns].flatMap(([column, { formula }]) => (formula ? [] : { table, column })),
-    )
-    .filter((place) => additions.some((isAdded) => isAdded(place)));
+): Additions {
+  const columns = new Map<SchemaObject, Map<string, Column>>();
+  const triggers = new Set<string>();
+  for (const later of overtaking) {
+    const effects = recordedEffects(later);
+    const reached = names && affectedNames(before, names, true);
+    for (const object of before.objects) {
+      const { type, name, storage } = object;
+      if (type === 'trigger' && effects.get(keyOf(object)) === 'created') triggers.add(name);
+      if (storage !== 'table' || (reached && !(reached.has(name) && reached.has('into')))) continue;
+      for (const [column, facts] of must(before.tables.get(name)).columns) {
+        if (facts.formula || !hasAdded(later, effects, { table: name, column })) continue;
+        columns.set(object, (columns.get(object) ?? new Map<string, Column>()).set(column, facts));
+      }
+    }
+  }
+  return { columns, triggers };
+}
+
+/** Runs a backfill's statement with `run`, and throws like `refuseUndoingLater`. */
+export function keepingLaterValues<T>(
+  context: CompatibilityContext,
+  overtaking: readonly LaterMigration[],
+  statement: string,
+  run: () => T,
+): T {
+  if (overtaking.length === 0) return run();
+  const { sql } = context.store;
+  const catalog = readCatalog(sql, new Set());
+  const columns = new EmptiedColumns(sql, additionsAtRisk(catalog, namesOf(statement), overtaking));
+  columns.prepareFor(statement);
+  const result = run();
+  const emptied = columns.find(catalog);
+  refuseUndoingLater(
+    context,
+    { statements: [], before: catalog, after: catalog, emptied },
+    overtaking,
+  );
+  return result;
 }
 
 /** Returns the objects that lose what the `later` migration has done to them. Without a record, it may have changed any. */
@@ -116,34 +142,47 @@ function undoneBy(applied: Applied, own: Effects, later: LaterMigration): string
     old.type === 'table' && own.get(keyOf(old)) !== 'dropped'
       ? after.objects.find(({ type, row }) => type === 'table' && row === old.row)
       : undefined;
-  const isAdded = additionsOf(later);
+  const reused = reusedNames(applied);
+  const isAdded = (place: TableColumn): boolean => hasAdded(later, effects, place);
   const isDefined = (table: SchemaObject, column: string): boolean =>
     effects.get(keyOf(table)) === 'created' || isAdded({ table: table.name, column });
   const lostValues = (table: SchemaObject): string[] => {
-    const notCopied = own.get(keyOf(table)) === 'created' ? lost.of(table.name).map(foldCase) : [];
+    const notCopied =
+      lost && own.get(keyOf(table)) === 'created' ? lost.of(table.name).map(foldCase) : [];
     const blank = emptied.flatMap((each) => (each.table === table.name ? each.column : []));
     return [...new Set([...notCopied, ...blank])]
       .filter((column) => isDefined(table, column))
       .map((column) => must(before.tables.get(table.name)?.columns.get(column)))
       .map(({ written }) => `the values of column ${table.written}.${written}`);
   };
+  const losesConstraint = (table: SchemaObject): boolean =>
+    constraintKeys(effects, table.name).some((key) => own.has(key));
+  // ALTER TABLE keeps the rest of a table.
+  const losesColumn = (table: SchemaObject, now: SchemaObject): boolean =>
+    [...(before.tables.get(table.name)?.columns ?? [])].some(([column, { isNotNull }]) => {
+      const current = after.tables.get(now.name)?.columns.get(column);
+      if (effects.has(notNullKey(table.name, column)) && current?.isNotNull === !isNotNull)
+        return true;
+      if (own.has(columnKey(table.name, column))) return isDefined(table, column);
+      return current === undefined && isAdded({ table: table.name, column });
+    });
   const isUndone = (object: SchemaObject): boolean => {
     const effect = isRecorded(later) ? effects.get(keyOf(object)) : 'changed';
     if (effect === undefined) return false;
     const now = after.find(object) ?? renamed(object);
     if (now === undefined) return effect !== 'changed';
     const old = before.find(object);
-    // An index or trigger stays with a table that was renamed to make way for a new one.
-    if (now.table !== object.table && after.tables.has(object.table)) return effect !== 'changed';
     const isRebuilt = own.get(keyOf(object)) === 'created';
     const isRedefined = old === undefined || !isSameDefinition(old, now);
     if (isRebuilt && isRedefined && !keepsAlterations(applied, object, effects)) return true;
-    // ALTER TABLE keeps the rest of a table.
-    return [...(before.tables.get(object.name)?.columns.keys() ?? [])].some((column) =>
-      own.has(columnKey(object.name, column))
-        ? isDefined(object, column)
-        : isAdded({ table: object.name, column }) &&
-          after.tables.get(now.name)?.columns.has(column) === false,
+    // A reference follows a table or column that was renamed to make way for a new one.
+    const hasFollowed = (name: string): boolean =>
+      (effect === 'created' || effects.has(mentionKey(object.name, name))) &&
+      usesOf(name, now) < usesOf(name, object);
+    return (
+      (!isRebuilt && reused.some(hasFollowed)) ||
+      (isRedefined && losesConstraint(object)) ||
+      losesColumn(object, now)
     );
   };
   // An object that the contract adds may be one that the later migration has dropped.
@@ -156,12 +195,29 @@ function undoneBy(applied: Applied, own: Effects, later: LaterMigration): string
     });
 }
 
-/** Returns a test of whether the migration has added a column. */
-function additionsOf(later: LaterMigration): (place: TableColumn) => boolean {
-  const effects = recordedEffects(later);
-  return ({ table, column }) =>
+function hasAdded(
+  later: LaterMigration,
+  effects: Effects,
+  { table, column }: TableColumn,
+): boolean {
+  return (
     effects.get(columnKey(table, column)) === 'created' ||
-    createdIn([later], { type: 'table', name: table, column }) > 0;
+    createdIn([later], { type: 'table', name: table, column }) > 0
+  );
+}
+
+/** Returns the names that a rename has taken from a table or column, and that another one has now. */
+function reusedNames({ statements, after }: Applied): string[] {
+  return statements.flatMap((statement) => {
+    const change = changeOf(wordsOf(statement));
+    if (change.kind === 'rename-table') return after.tables.has(change.table) ? change.table : [];
+    if (change.kind !== 'rename-column') return [];
+    return after.tables.get(change.table)?.columns.has(change.column) ? change.column : [];
+  });
+}
+
+function usesOf(name: string, { definition }: SchemaObject): number {
+  return namesOf(definition).filter((each) => each === name).length;
 }
 
 /**
@@ -189,53 +245,4 @@ function keepsAlterations(
 
 function isRecorded({ sql, step }: LaterMigration): boolean {
   return sql !== undefined || step !== undefined;
-}
-
-function recordedEffects({ sql, step }: LaterMigration): Effects {
-  const changes = Object.entries(step?.changes ?? {}).map(([key, [old]]): [string, Effect] => {
-    return [key, old === null ? 'created' : 'changed'];
-  });
-  return new Map([...changes, ...effectsOf(splitStatements(sql ?? ''))]);
-}
-
-/**
- * The statements tell more than the schemas before and after them: IF NOT EXISTS may have had nothing to do. It counts as a
- * creation, except for one of the `oldTables` that is still in its place.
- */
-function effectsOf(statements: readonly string[], oldTables: Iterable<string> = []): Effects {
-  const inPlace = new Set(oldTables);
-  const effects = new Map<string, Effect>();
-  const note = (type: string, name: string, effect: Effect): void => {
-    const key = keyOf({ type, name });
-    if (effect !== 'altered' || !effects.has(key)) effects.set(key, effect);
-  };
-  for (const words of statements.map(wordsOf)) {
-    const change = changeOf(words);
-    if (change.kind === 'create-table' && inPlace.has(change.table)) continue;
-    if (change.kind === 'drop-table' || change.kind === 'rename-table')
-      inPlace.delete(change.table);
-    if (isAt(words, 0, 'drop')) note(words[1].text, nameAt(words, 2).name, 'dropped');
-    else if (change.kind === 'create-table') note('table', change.table, 'created');
-    else if (change.kind === 'rename-table') note('table', change.to, 'created');
-    else if (change.kind === 'create-view') note('view', change.name, 'created');
-    else if (change.kind === 'create-object')
-      note(change.object === 'trigger' ? 'trigger' : 'index', change.name, 'created');
-    else if (isAt(words, 0, 'alter')) note('table', nameAt(words, 2).name, 'altered');
-    if (change.kind === 'add-column')
-      effects.set(columnKey(change.table, change.column), 'created');
-    else if (change.kind === 'rename-column')
-      effects.set(columnKey(change.table, change.to), 'created');
-    else if (change.kind === 'drop-column')
-      effects.set(columnKey(change.table, change.column), 'dropped');
-    else if (isAt(words, 0, 'alter')) effects.set(constraintsKey(nameAt(words, 2).name), 'altered');
-  }
-  return effects;
-}
-
-function columnKey(table: string, column: string): string {
-  return `column ${table}.${column}`;
-}
-
-function constraintsKey(table: string): string {
-  return `constraints ${table}`;
 }

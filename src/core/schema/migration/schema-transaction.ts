@@ -15,7 +15,7 @@ import {
 } from '../../../common/migration-rules/index.ts';
 import { firstKeyword, type Rename, splitStatements } from '../../../common/sql/index.ts';
 import type { Connection, DoubleQuotes, InternalSql } from '../../engine/index.ts';
-import { type BatchReport, runBackfill, runStep } from './backfill.ts';
+import { type BatchReport, type RangeChange, runBackfill, runStep } from './backfill.ts';
 import { type Catalog, readCatalog } from './catalog.ts';
 import { fillChange } from './column-change/fill.ts';
 import {
@@ -29,7 +29,12 @@ import { keepCounters } from './counters.ts';
 import { EmptiedColumns } from './emptied-columns.ts';
 import { forgetJob } from './job.ts';
 import type { LaterMigration, SchemaStep } from './judgement/schema-steps.ts';
-import { appliedFirst, columnsAtRisk, refuseUndoingLater } from './late-contract.ts';
+import {
+  additionsAtRisk,
+  appliedFirst,
+  keepingLaterValues,
+  refuseUndoingLater,
+} from './late-contract.ts';
 import { LostColumns } from './lost-columns.ts';
 import { refuseCopyOfMissingColumn } from './missing-columns.ts';
 import { putRow } from './put-row.ts';
@@ -158,11 +163,13 @@ export function applyBatch(
 ): BatchReport & Partial<MigrationReport> {
   const { store, entry, request } = context;
   const change = changeOfStep(context, 'fill');
+  const step: RangeChange = (after, upto) =>
+    keepingLaterValues(context, appliedFirst(context, request.overtakenBy), batch.step, () =>
+      runStep(store.sql, entry.name, batch, { after, upto }, request.mayLoseRows),
+    );
   const done =
     change === undefined
-      ? runBackfill(store, entry, batch, (after, upto) =>
-          runStep(store.sql, entry.name, batch, { after, upto }, request.mayLoseRows),
-        )
+      ? runBackfill(store, entry, batch, step)
       : fillChange(store, entry, change, batch);
   if (!done.complete) return done;
   const nothingLeft = { ...schemaScript(''), bare: bareBackfillChecksum(batch) };
@@ -210,8 +217,8 @@ export class SchemaTransaction {
       request.mayLoseRows,
       request.lenient,
     );
-    const atRisk = columnsAtRisk(before, counted, this.#overtaking);
-    this.#emptiedColumns = new EmptiedColumns(store.sql, before, atRisk);
+    const atRisk = additionsAtRisk(before, counted?.names, this.#overtaking);
+    this.#emptiedColumns = new EmptiedColumns(store.sql, atRisk);
     this.#keepCounters = keepCounters(store.sql, before);
     this.#compatibility = new Compatibility(context, script, before, this.#tracker);
     const followsColumns =
@@ -225,15 +232,19 @@ export class SchemaTransaction {
     this.context.onStatement?.(statement);
     if (this.context.prepared?.skips(statement)) return;
     this.#compatibility.inspect(statement);
-    this.#emptiedColumns.note(statement);
+    this.prepareFor(statement);
     const tracked = (): void => this.#tracker.follow(statement, execute);
     this.#compatibility.attempt(() => this.#lostColumns.follow(statement, tracked));
     this.context.prepared?.after(this.context.store.sql, statement);
   };
 
+  /** Call this before each statement of the migration's function. */
+  prepareFor(statement: string): void {
+    this.#emptiedColumns.prepareFor(statement);
+  }
+
   /** Notes a statement that the migration's function has run. */
   noteStatement(statement: string): void {
-    this.#emptiedColumns.note(statement);
     if (DEFINING.has(firstKeyword(statement))) this.#ddl.push(...splitStatements(statement));
   }
 
