@@ -1,6 +1,12 @@
 import { DQLITE, QuorateError, type Value } from '../../../common/base/index.ts';
-import { firstKeyword, splitStatements } from '../../../common/sql/index.ts';
-import { type InternalSql, rowOf, type Statement } from '../../engine/index.ts';
+import { classify, firstKeyword, splitStatements } from '../../../common/sql/index.ts';
+import {
+  type Connection,
+  type DoubleQuotes,
+  type InternalSql,
+  rowOf,
+  type Statement,
+} from '../../engine/index.ts';
 
 const QUERIES = new Set(['SELECT', 'VALUES', 'WITH', 'PRAGMA']);
 const CHANGES = new Set(['UPDATE', 'INSERT', 'REPLACE', 'DELETE', 'WITH']);
@@ -38,6 +44,16 @@ export function changeRows(sql: InternalSql, step: string, after: Value, upto: V
     while (statement.step());
   });
   return Number(sql.connection.changes);
+}
+
+/** Runs one statement of a script, so that the next one sees its last_insert_rowid(), changes() and total_changes(). */
+export function executeCounted(
+  connection: Connection,
+  statement: string,
+  quotes?: DoubleQuotes,
+): void {
+  connection.execute(statement, quotes);
+  connection.count(classify(statement).isDml);
 }
 
 /** Runs one statement of a user's migration, without the privilege to change Quorate's internal tables. */

@@ -38,7 +38,7 @@ import {
 import { LostColumns } from './lost-columns.ts';
 import { refuseCopyOfMissingColumn } from './missing-columns.ts';
 import { putRow } from './put-row.ts';
-import { statementFailure } from './query.ts';
+import { executeCounted, statementFailure } from './query.ts';
 import { runChecks, watchSafety } from './safety.ts';
 import { SchemaStore, schemaFingerprint } from './store.ts';
 import { TableTracker } from './table-tracker.ts';
@@ -139,7 +139,7 @@ export function runScript(
       if (table !== undefined) recreations.push(keepObjects(sql, table));
       follow(statement, () => {
         try {
-          connection.execute(statement, quotes);
+          executeCounted(connection, statement, quotes);
           if (quotes === 'names-and-texts') refuseCopyOfMissingColumn(sql, statement);
         } catch (error) {
           const place = `${name}: statement ${i + 1} of ${statements.length} failed`;

@@ -3,6 +3,7 @@ import { type SchemaRequest, schemaScript } from '../../../common/migration-rule
 import { readCatalog } from './catalog.ts';
 import { forgetJob } from './job.ts';
 import { watchForLostData } from './lost-data.ts';
+import { executeCounted } from './query.ts';
 import { appliedRenames } from './renames/applied-renames.ts';
 import { SchemaStore, schemaFingerprint } from './store.ts';
 import { TableTracker } from './table-tracker.ts';
@@ -50,7 +51,8 @@ export function undo(
   const tracker = new TableTracker(sql, catalog);
   const held = loseRows ? undefined : watchForLostData(sql, catalog, script.names);
   sql.asUser((connection) => {
-    for (const each of script.statements) tracker.follow(each, () => connection.execute(each));
+    for (const each of script.statements)
+      tracker.follow(each, () => executeCounted(connection, each));
   });
   const lost = held?.(readCatalog(sql, script.names), tracker);
   if (lost !== undefined) {

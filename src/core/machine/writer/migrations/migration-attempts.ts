@@ -364,8 +364,8 @@ export function reasonOf(work: SchemaWork, request: Request, error: unknown): Re
   }
   const plain = explain(job, connection, state, error);
   if (plain.retryable || plain.rawCode === DQLITE.NOT_LEADER) return plain;
-  // The database's size limit and a deferred foreign key fail the COMMIT, and not one of the migration's own statements.
-  if (plain.code === 'SQLITE_FULL' || plain.code === 'SQLITE_CONSTRAINT') {
+  // The database's size limit and a deferred foreign key fail the COMMIT, and wrong SQL may be that of a check query.
+  if (['SQLITE_FULL', 'SQLITE_CONSTRAINT', 'SQLITE_ERROR'].includes(plain.code)) {
     return { ...plain, code: 'MIGRATION_FAILED', message: `${name}: ${plain.message}` };
   }
   const place = failureOf(error).message;

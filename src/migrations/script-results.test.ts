@@ -1,0 +1,55 @@
+import { expect, test } from 'vitest';
+import { Deployments, inPlain, rowsOf } from '../../test/support/migrations/advice/deployments.ts';
+import { FORMS } from '../../test/support/migrations/advice/forms.ts';
+import { story } from '../../test/support/migrations/copies.ts';
+import { sqlMigration } from './index.ts';
+
+const ONE_NODE = { nodes: 1, addresses: 1 };
+const TABLES = `create table role (id integer primary key, name);
+  create table seen (n primary key, id, changed, total) without rowid`;
+const NOTE =
+  'insert into seen select count(*), last_insert_rowid(), changes(), total_changes() from seen';
+const STATEMENTS = [
+  NOTE,
+  "insert into role values (7, 'admin')",
+  "insert into role (name) values ('editor'), ('reader')",
+  'update role set name = upper(name); create index by_name on role (name)',
+  'delete from role where id > 100',
+  'with one as (select 1) select * from one; analyze',
+  'with fresh as (select 20 as id) insert into role (id) select id from fresh',
+  'create trigger copy after delete on role begin insert into role (name) values (old.name); end',
+  'delete from role where id < 9; alter table role add note',
+];
+
+test.each(Object.keys(FORMS))(
+  'a migration (%s) has the row ids and counts of changes of plain SQLite',
+  (form) =>
+    story(
+      1,
+      async (world) => {
+        const sql = STATEMENTS.map((each) => `${each}; ${NOTE}`).join(';\n');
+        const app = new Deployments(world, 'app');
+        expect(
+          await app.run([sqlMigration('1_tables', TABLES), FORMS[form]('2_seed', 'breaking', sql)]),
+        ).toBeUndefined();
+        expect(await app.rows()).toEqual(inPlain([TABLES, sql], rowsOf));
+      },
+      ONE_NODE,
+    ),
+);
+
+test('a check query that SQLite rejects fails its migration with that reason', () =>
+  story(
+    2,
+    async (world) => {
+      const checks = { after: [{ sql: 'select nmae from role' }] };
+      const error = await new Deployments(world, 'app').run([
+        sqlMigration('1_tables', TABLES, { checks }),
+      ]);
+      expect(error).toMatchObject({
+        code: 'MIGRATION_FAILED',
+        message: expect.stringContaining('no such column: nmae'),
+      });
+    },
+    ONE_NODE,
+  ));
