@@ -134,6 +134,12 @@ const ROW_CHANGES = [
   ['delete from user where id < 3; insert into user (id) values (50), (51), (52)', 'applied'],
   // SQLite gives the new row the id of a deleted one.
   ['delete from user where id > 1; insert into user (price) values (7)', 'applied'],
+  ['delete from user where id > 1; insert into user (id, price) values (null, 7)', 'applied'],
+  ['delete from user where id > 1; insert into user (price) select id from user', 'applied'],
+  [
+    'delete from user where id = 2; insert into user (id) values (9); update user set rowid = 2 where id = 3',
+    'applied',
+  ],
   ["replace into user (id, phone) values (2, '557')", 'applied'],
   [reinsertion('id, price, phone'), 'applied'],
   ['insert or replace into user (id, price) values (3, 7), (50, 7)', 'applied'],
@@ -206,11 +212,28 @@ test.each([
   [`${TAG}; create unique index k on tag (lower(name) desc)`, COLOR, REPLACE_A, COLORS],
   [`${TAG}; create unique index k on tag (name)`, COLOR, REPLACE_A, 'applied'],
   [`${TAG}; create unique index k on tag (hidden)`, COLOR, SEED, 'applied'],
-  [`${TAG}; create unique index k on tag (length(name)) where tag.hidden`, COLOR, SEED, 'applied'],
+  [
+    `${TAG}; create unique index k on tag (length(name)) where main.tag.hidden`,
+    COLOR,
+    SEED,
+    'applied',
+  ],
   [
     `${TAG}; create unique index k on tag (name)`,
     COLOR,
     `${SEED}; update tag set name = 'a' where name = 'b'`,
+    'applied',
+  ],
+  [
+    `${TAG}; create unique index k on tag (name collate nocase)`,
+    COLOR,
+    `${REPLACE_A}; update tag set name = lower(name)`,
+    COLORS,
+  ],
+  [
+    `${TAG}; create unique index k on tag (name)`,
+    COLOR,
+    "delete from tag where id > 1; create unique index j on tag (length(name)); insert into tag (name) values ('long')",
     'applied',
   ],
   ['create table tag (name primary key collate nocase) without rowid', COLOR, REPLACE_A, COLORS],

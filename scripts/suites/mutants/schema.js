@@ -143,8 +143,8 @@ export const schema = [
       ],
       [
         'core/schema/migration/schema-transaction.ts',
-        'request.mayLoseRows),\n',
-        'request.mayLoseRows),\n          between,\n',
+        'runBackfill(store, entry, batch, step)',
+        'runBackfill(store, entry, batch, step, between)',
       ],
       [
         'core/schema/migration/schema-transaction.ts',

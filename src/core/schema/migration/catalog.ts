@@ -231,8 +231,7 @@ function readKey(
   const rows = sql.texts`select name, upper(coll) from pragma_index_xinfo(${index}, 'main') where key`;
   const plainColumns = rows.flatMap(([name]) => (name === '' ? [] : foldCase(name)));
   const words = created === undefined ? [] : indexedWords(created);
-  const sqlOf = (part: readonly Word[]): string =>
-    must(created).definition.slice(part[0].start, part.at(-1)?.end);
+  const sqlOf = (part: readonly Word[]): string => unqualified(must(created).definition, part);
   const terms = rows.map(([name, collation], i) => {
     const value = name === '' ? sqlOf(withoutOrder(partsIn(words, 0)[i])) : quoteIdentifier(name);
     return `(${value}) collate ${quoteIdentifier(collation)}`;
@@ -257,6 +256,18 @@ function withoutOrder(term: readonly Word[]): readonly Word[] {
 export function indexedWords({ definition }: SchemaObject): readonly Word[] {
   const words = wordsOf(definition);
   return words.slice(nameAt(words, find(words, ['on']) + 1).end);
+}
+
+/** Returns the SQL of `words` without `table.` before columns. A CHECK or an index can use no other table than its own. */
+export function unqualified(sql: string, words: readonly Word[]): string {
+  let text = '';
+  let from = words[0].start;
+  for (const [at, { start }] of words.entries()) {
+    if (!isAt(words, at + 1, '.')) continue;
+    text += `${sql.slice(from, start)} `;
+    from = words[at + 1].end;
+  }
+  return text + sql.slice(from, words.at(-1)?.end);
 }
 
 function readForeignKeys(sql: InternalSql): ForeignKey[] {

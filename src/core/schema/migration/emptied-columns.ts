@@ -1,12 +1,5 @@
-import { must } from '../../../common/base/index.ts';
-import { namesOf, WRITING } from '../../../common/migration-rules/index.ts';
-import {
-  changeOf,
-  firstKeyword,
-  foldCase,
-  quoteIdentifier,
-  wordsOf,
-} from '../../../common/sql/index.ts';
+import { WRITING } from '../../../common/migration-rules/index.ts';
+import { firstKeyword, foldCase } from '../../../common/sql/index.ts';
 import {
   ACTION,
   type AuthorizerRequest,
@@ -14,9 +7,9 @@ import {
   orSqlError,
   tablesLosingRows,
 } from '../../engine/index.ts';
-import { type Catalog, type Column, readCatalog, type SchemaObject } from './catalog.ts';
+import type { SchemaObject } from './catalog.ts';
 import { accessRequests } from './judgement/compile.ts';
-import { SavedValues } from './saved-values.ts';
+import { columnsOf, ReturningRows } from './returning-rows.ts';
 
 /** In this file all names are folded. */
 export interface TableColumn {
@@ -27,7 +20,7 @@ export interface TableColumn {
 /** What other migrations have added to the schema. */
 export interface Additions {
   /** The stored columns, by table. */
-  readonly columns: ReadonlyMap<SchemaObject, ReadonlyMap<string, Column>>;
+  readonly columns: ReadonlyMap<SchemaObject, ReadonlySet<string>>;
   /** These were written for the columns, so the rows that they insert are as intended. */
   readonly triggers: ReadonlySet<string>;
 }
@@ -39,8 +32,6 @@ interface Write {
   /** The tables that it drops, or may delete rows from. */
   readonly losing: readonly string[];
 }
-
-const ROWID_NAMES = ['rowid', 'oid', '_rowid_'];
 
 /**
  * Finds the added columns whose values a migration loses by deleting rows and inserting them again. It compares rows, because
@@ -82,108 +73,57 @@ export class EmptiedColumns {
   }
 
   /** Call this once, after the last statement. */
-  find(after: Catalog): TableColumn[] {
-    return this.#tables.flatMap((table) => table.emptiedColumns(after));
+  find(): TableColumn[] {
+    return this.#tables.flatMap((table) => table.emptiedColumns());
   }
 }
 
-/** Saves a table's values just before it first loses rows, and notes how it is written to from then on. */
+/** Finds a table under its current name, and starts to follow its rows just before it first loses some. */
 class WatchedTable {
   readonly #sql: InternalSql;
   readonly #old: SchemaObject;
-  readonly #saved: SavedValues;
-  /** The names in the statements and triggers that insert into the table. Empty if none does. */
-  readonly #inserted = new Set<string>();
-  readonly #updated = new Set<string>();
-  /** 'refilled' = it got rows after it had lost all. 'replaced' = it was dropped, or another table has taken its name. */
-  #fate: 'kept' | 'refilled' | 'replaced' = 'kept';
+  readonly #columns: ReadonlySet<string>;
+  #rows: ReturningRows | undefined;
 
-  constructor(sql: InternalSql, old: SchemaObject, columns: ReadonlyMap<string, Column>) {
+  constructor(sql: InternalSql, old: SchemaObject, columns: ReadonlySet<string>) {
     this.#sql = sql;
     this.#old = old;
-    this.#saved = new SavedValues(sql, old.row, columns);
+    this.#columns = columns;
   }
 
   prepareFor({ statement, requests, losing }: Write): void {
-    const name = this.#locate();
+    const name = this.#catchUp();
     if (name === undefined) return;
-    if (losing.includes(name)) this.#save(name);
-    if (!this.#saved.exists) return;
+    if (losing.includes(name)) this.#rows ??= this.#follow(name);
     const own = requests.filter(
       ({ first = '', schema }) => foldCase(first) === name && schema === 'main',
     );
-    const [inserts, updates, drops] = [ACTION.INSERT, ACTION.UPDATE, ACTION.DROP_TABLE].map(
-      (kind) => own.filter(({ action }) => action === kind),
-    );
-    if (drops.length > 0) this.#fate = 'replaced';
-    for (const { source } of inserts) this.#noteInsert(name, statement, source);
-    // A trigger that fills in a column of new rows acts like a default.
-    const onlyInserts = inserts.length > 0 && updates.every(({ source }) => source !== undefined);
-    for (const { second = '' } of onlyInserts ? [] : updates) this.#updated.add(foldCase(second));
-    const change = changeOf(wordsOf(statement));
-    if (change.kind !== 'rename-column' || change.table !== name) return;
-    this.#saved.renameColumn(change.column, change.to);
-    for (const names of [this.#inserted, this.#updated])
-      if (names.has(change.column)) names.add(change.to);
+    this.#rows?.note(name, statement, own);
   }
 
-  emptiedColumns(after: Catalog): TableColumn[] {
-    const name = this.#locate();
-    const hasNewRows = this.#inserted.size > 0 || this.#fate === 'replaced';
-    const columns = name !== undefined && hasNewRows ? this.#compare(name, after) : [];
-    this.#saved.discard();
+  emptiedColumns(): TableColumn[] {
+    const name = this.#catchUp();
+    if (this.#rows === undefined) return [];
+    const columns = name === undefined ? [] : this.#rows.emptiedColumns(name);
+    this.#rows.saved.discard();
     return columns.map((column) => ({ table: this.#old.name, column }));
   }
 
-  #compare(name: string, { tables, foreignKeys }: Catalog): string[] {
-    const table = must(tables.get(name));
-    // SQLite may give a new row the id of a deleted one, and an UPDATE may give its key to another row.
-    const givesIds =
-      this.#fate === 'replaced' ||
-      [...table.primaryKey, ...ROWID_NAMES].some((each) => this.#inserted.has(each));
-    const ownId = table.rowid === 'column' && !givesIds ? table.primaryKey[0] : undefined;
-    const keys = this.#saved
-      .keysIn(table)
-      .filter(({ columns }) => columns.every((each) => each !== ownId && !this.#updated.has(each)));
-    return this.#saved.columnsIn(table).filter((column) => {
-      const isGiven = this.#inserted.has(column);
-      if (this.#fate !== 'kept' && !isGiven && this.#saved.areAllGone(name, column)) return true;
-      const isAssigned =
-        isGiven ||
-        this.#updated.has(column) ||
-        foreignKeys.some(({ child, from }) => child === name && from.includes(column));
-      return keys.some((key) => this.#saved.hasChanged(name, column, key, isAssigned));
-    });
-  }
-
-  #noteInsert(name: string, statement: string, trigger = ''): void {
-    const sql = this.#sql;
-    const definitions = sql.texts`select sql from (select * from sqlite_schema union all select * from sqlite_temp_schema)
-      where type = 'trigger' and name = ${trigger}`;
-    for (const each of namesOf(definitions[0]?.[0] ?? statement)) this.#inserted.add(each);
-    if (this.#fate === 'kept' && !sql.has(`select 1 from main.${quoteIdentifier(name)} limit 1`))
-      this.#fate = 'refilled';
-  }
-
-  /** Returns the name of the table that has the old name, or else the name that the old table has now. */
-  #locate(): string | undefined {
+  /** Notices rollbacks and renames. Returns the old name if a table has it, or else the name that the old table has now. */
+  #catchUp(): string | undefined {
+    if (this.#rows?.saved.exists === false) this.#rows = undefined;
     const { name, row } = this.#old;
     const [current, displaced] = this.#sql.texts`select lower(name) from main.sqlite_schema
       where type = 'table' and rootpage > 0 and (lower(name) = ${name} or rowid = ${BigInt(row)})
       order by lower(name) <> ${name}`.flat();
-    if (displaced !== undefined) {
-      this.#save(displaced);
-      this.#fate = 'replaced';
-    }
+    if (displaced === undefined) return current;
+    this.#rows ??= this.#follow(displaced);
+    if (this.#rows !== undefined) this.#rows.isRefilled = true;
     return current;
   }
 
-  #save(name: string): void {
-    if (this.#saved.exists) return;
-    this.#saved.save(name, must(readCatalog(this.#sql, new Set()).tables.get(name)));
-    // What was noted before has been rolled back, together with the saved values.
-    this.#inserted.clear();
-    this.#updated.clear();
-    this.#fate = 'kept';
+  #follow(name: string): ReturningRows | undefined {
+    const watched = columnsOf(this.#sql, name).filter((each) => this.#columns.has(each));
+    return watched.length > 0 ? new ReturningRows(this.#sql, name, watched) : undefined;
   }
 }

@@ -115,6 +115,10 @@ describe.each(['expand', 'breaking'] as const)('after a migration of the kind %s
   test.each([
     [ADD_PHONE, 'alter table user drop legacy'],
     [ADD_PHONE, SWAP_LEGACY],
+    [
+      'create index by_id on team (id)',
+      'alter table user rename id to n; alter table user add id; alter table team rename id to n',
+    ],
     [REQUIRE_LEGACY, REQUIRE_LEGACY],
     [REQUIRE_LEGACY, 'alter table user drop legacy'],
     [REQUIRE_LEGACY, 'alter table user rename legacy to former'],

@@ -2,13 +2,7 @@ import { must, QuorateError } from '../../../common/base/index.ts';
 import { inLine, isApplied, namesOf } from '../../../common/migration-rules/index.ts';
 import { changeOf, foldCase, wordsOf } from '../../../common/sql/index.ts';
 import { affectedNames } from './affected-tables.ts';
-import {
-  type Catalog,
-  type Column,
-  isSameDefinition,
-  readCatalog,
-  type SchemaObject,
-} from './catalog.ts';
+import { type Catalog, isSameDefinition, readCatalog, type SchemaObject } from './catalog.ts';
 import type { CompatibilityContext } from './compatibility.ts';
 import { type Additions, EmptiedColumns, type TableColumn } from './emptied-columns.ts';
 import { spelling } from './generated-columns.ts';
@@ -42,6 +36,12 @@ export interface Applied {
   readonly lost?: LostColumns;
   /** The columns of `additionsAtRisk` whose rows show a loss. */
   readonly emptied: readonly TableColumn[];
+}
+
+/** The name of `table`, or of one of its columns. */
+interface ReusedName {
+  readonly table: string;
+  readonly name: string;
 }
 
 /**
@@ -92,7 +92,7 @@ export function additionsAtRisk(
   names: Iterable<string> | undefined,
   overtaking: readonly LaterMigration[],
 ): Additions {
-  const columns = new Map<SchemaObject, Map<string, Column>>();
+  const columns = new Map<SchemaObject, Set<string>>();
   const triggers = new Set<string>();
   for (const later of overtaking) {
     const effects = recordedEffects(later);
@@ -101,9 +101,9 @@ export function additionsAtRisk(
       const { type, name, storage } = object;
       if (type === 'trigger' && effects.get(keyOf(object)) === 'created') triggers.add(name);
       if (storage !== 'table' || (reached && !(reached.has(name) && reached.has('into')))) continue;
-      for (const [column, facts] of must(before.tables.get(name)).columns) {
-        if (facts.formula || !hasAdded(later, effects, { table: name, column })) continue;
-        columns.set(object, (columns.get(object) ?? new Map<string, Column>()).set(column, facts));
+      for (const [column, { formula }] of must(before.tables.get(name)).columns) {
+        if (formula || !hasAdded(later, effects, { table: name, column })) continue;
+        columns.set(object, (columns.get(object) ?? new Set<string>()).add(column));
       }
     }
   }
@@ -123,7 +123,7 @@ export function keepingLaterValues<T>(
   const columns = new EmptiedColumns(sql, additionsAtRisk(catalog, namesOf(statement), overtaking));
   columns.prepareFor(statement);
   const result = run();
-  const emptied = columns.find(catalog);
+  const emptied = columns.find();
   refuseUndoingLater(
     context,
     { statements: [], before: catalog, after: catalog, emptied },
@@ -176,7 +176,8 @@ function undoneBy(applied: Applied, own: Effects, later: LaterMigration): string
     const isRedefined = old === undefined || !isSameDefinition(old, now);
     if (isRebuilt && isRedefined && !keepsAlterations(applied, object, effects)) return true;
     // A reference follows a table or column that was renamed to make way for a new one.
-    const hasFollowed = (name: string): boolean =>
+    const hasFollowed = ({ table, name }: ReusedName): boolean =>
+      object.words.has(table) &&
       (effect === 'created' || effects.has(mentionKey(object.name, name))) &&
       usesOf(name, now) < usesOf(name, object);
     return (
@@ -207,12 +208,14 @@ function hasAdded(
 }
 
 /** Returns the names that a rename has taken from a table or column, and that another one has now. */
-function reusedNames({ statements, after }: Applied): string[] {
+function reusedNames({ statements, after }: Applied): ReusedName[] {
   return statements.flatMap((statement) => {
     const change = changeOf(wordsOf(statement));
-    if (change.kind === 'rename-table') return after.tables.has(change.table) ? change.table : [];
-    if (change.kind !== 'rename-column') return [];
-    return after.tables.get(change.table)?.columns.has(change.column) ? change.column : [];
+    if (change.kind !== 'rename-table' && change.kind !== 'rename-column') return [];
+    const { table } = change;
+    const now = after.tables.get(table);
+    if (change.kind === 'rename-table') return now ? { table, name: table } : [];
+    return now?.columns.has(change.column) ? { table, name: change.column } : [];
   });
 }
 

@@ -3,100 +3,76 @@ import { formatLiteral, quoteIdentifier, wordsOf } from '../../../common/sql/ind
 import { type InternalSql, orSqlError } from '../../engine/index.ts';
 import type { Column, Table, UniqueKey } from './catalog.ts';
 
-/** What makes a row the same as an earlier one. */
-export type RowKey = Pick<UniqueKey, 'columns' | 'terms' | 'condition'>;
+/** What makes a row the same as an earlier one. `isPlain` = an index finds the row by these columns. */
+export type RowKey = Pick<UniqueKey, 'columns' | 'terms' | 'condition' | 'isPlain'>;
 
 /**
  * The values in some columns of a table, with the keys of their rows. Rows that have only defaults there are left out. They
  * are kept in a temporary table, so a rollback to a savepoint can discard them. All names are folded.
+ *
+ * The comparisons take `rows`: a query for the table's current rows, with the names that its columns had when they were saved.
  */
 export class SavedValues {
+  readonly keys: readonly RowKey[];
   readonly #sql: InternalSql;
   readonly #name: string;
-  readonly #columns: ReadonlyMap<string, Column>;
+  /** For each column, the condition that it does not have its default. */
+  readonly #hasValue: ReadonlyMap<string, string>;
 
-  constructor(sql: InternalSql, id: string, columns: ReadonlyMap<string, Column>) {
+  constructor(sql: InternalSql, name: string, table: Table, columns: readonly string[]) {
     this.#sql = sql;
-    this.#name = `__quorate_saved_${id}`;
-    this.#columns = columns;
+    this.#name = `__quorate_saved_${sql.count`select max(rowid) from sqlite_temp_schema`}_${name}`;
+    this.#hasValue = new Map(
+      columns.map((each) => [each, hasValue(sql, must(table.columns.get(each)))]),
+    );
+    this.keys = keysOf(table, columns);
+    const list = new Set([...columns, ...this.keys.flatMap((key) => key.columns)]);
+    sql.connection.execute(`create table ${this.#table} as
+      select ${[...list].map(quoteIdentifier).join(', ')} from main.${quoteIdentifier(name)}
+      where ${[...this.#hasValue.values()].join(' or ')}`);
+  }
+
+  get #table(): string {
+    return `temp.${quoteIdentifier(this.#name)}`;
   }
 
   get exists(): boolean {
-    return this.#savedColumns().length > 0;
-  }
-
-  save(name: string, table: Table): void {
-    const watched = [...this.#columns.keys()].filter((column) => table.columns.has(column));
-    if (watched.length === 0) return;
-    const keyColumns = keysOf(table).flatMap(({ columns }) => columns);
-    const isKeyed = keyColumns.some((column) => !this.#columns.has(column));
-    const list = [...new Set([...watched, ...(isKeyed ? keyColumns : table.columns.keys())])];
-    this.#sql.connection.execute(`create temp table ${this.#name} as
-      select ${list.map(quoteIdentifier).join(', ')} from main.${quoteIdentifier(name)}
-      where ${watched.map((column) => this.#hasValue(column)).join(' or ')}`);
-  }
-
-  renameColumn(from: string, to: string): void {
-    const columns = this.#savedColumns();
-    if (!columns.includes(from) || columns.includes(to)) return;
-    this.#sql.connection.execute(
-      `alter table temp.${this.#name} rename ${quoteIdentifier(from)} to ${quoteIdentifier(to)}`,
-    );
+    return this.#sql.has`select 1 from sqlite_temp_schema where name = ${this.#name}`;
   }
 
   discard(): void {
-    this.#sql.connection.execute(`drop table if exists temp.${this.#name}`);
+    this.#sql.connection.execute(`drop table ${this.#table}`);
   }
 
-  /** Returns the watched columns that were saved, and that `table` still has. */
-  columnsIn(table: Table): string[] {
-    return this.#savedColumns().filter(
-      (each) => this.#columns.has(each) && table.columns.has(each),
-    );
-  }
-
-  /** Returns the keys of `table` that can be compared. Without any, a row is known by all its other columns. */
-  keysIn(table: Table): RowKey[] {
-    const columns = this.#savedColumns().filter((each) => table.columns.has(each));
-    const others = columns.filter((each) => !this.#columns.has(each));
-    const keys = keysOf(table).filter(
-      (key) =>
-        key.columns.every((each) => columns.includes(each)) &&
-        key.columns.some((each) => others.includes(each)),
-    );
-    if (keys.length > 0 || others.length === 0) return keys;
-    const terms = others.map((each) => `quote(${quoteIdentifier(each)})`);
-    return [{ columns: others, terms, condition: '1' }];
-  }
-
-  /** Whether a row with a saved key has another value now. With `onlyReset`, that must be NULL or the default. */
-  hasChanged(
-    name: string,
-    column: string,
-    { terms, condition }: RowKey,
-    onlyReset: boolean,
-  ): boolean {
-    const table = quoteIdentifier(name);
+  /** Whether a row with one of its saved `keys` has another value now. With `onlyReset`, that must be NULL or the default. */
+  hasChanged(rows: string, column: string, keys: readonly RowKey[], onlyReset: boolean): boolean {
+    if (keys.length === 0) return false;
     const value = quoteIdentifier(column);
-    const key = terms.map((_, i) => `__quorate_${i}`).join(', ');
-    const select = `select ${terms.join(', ')}, ${value} collate binary`;
-    const hasValue = this.#hasValue(column);
-    return this.#has(`with
-      old (${key}, ${value}) as (${select} from temp.${this.#name} as ${table} where (${condition}) and ${hasValue}),
-      new (${key}, ${value}) as (${select} from main.${table} where (${condition}) and (${terms.join(', ')}) in (select ${key} from old))
-      select ${key} from (select * from old except select * from new)
-      intersect select ${key} from new ${onlyReset ? `where ${value} is null or not ${hasValue}` : ''}`);
+    const isFilled = must(this.#hasValue.get(column));
+    const indexed = keys.find(({ isPlain }) => isPlain);
+    const comparisons = keys.map(({ terms, condition }) => {
+      const key = terms.map((_, i) => `__quorate_${i}`).join(', ');
+      const select = `select ${terms.join(', ')}, ${value} collate binary`;
+      return `exists (with
+        old (${key}, ${value}) as (${select} from doubtful where ${condition}),
+        new (${key}, ${value}) as (${select} from (${rows}) where (${condition}) and (${terms.join(', ')}) in (select ${key} from old))
+        select ${key} from (select * from old except select * from new)
+        intersect select ${key} from new ${onlyReset ? `where ${value} is null or not ${isFilled}` : ''})`;
+    });
+    return this.#has(`with doubtful as materialized (select * from ${this.#table} as saved
+        where ${isFilled} and not ${indexed ? isUnchanged(rows, value, indexed) : '0'})
+      select 1 where exists (select 1 from doubtful) and (${comparisons.join(' or ')})`);
   }
 
-  /** Whether the table has rows, but none of the column's saved values. */
-  areAllGone(name: string, column: string): boolean {
-    const value = `${quoteIdentifier(column)} collate binary`;
-    const old = `select ${value} from temp.${this.#name} where ${this.#hasValue(column)}`;
-    const now = `select ${value} from main.${quoteIdentifier(name)}`;
-    return this.#has(old) && this.#has(now) && !this.#has(`${old} intersect ${now}`);
+  /** Whether the column had values, and there are rows now, of which none has one. */
+  areAllGone(rows: string, column: string): boolean {
+    const isFilled = `${quoteIdentifier(column)} is not null and ${must(this.#hasValue.get(column))}`;
+    const hasValues = (from: string): boolean =>
+      this.#has(`select 1 from ${from} where ${isFilled}`);
+    return hasValues(this.#table) && this.#has(rows) && !hasValues(`(${rows})`);
   }
 
-  /** The definition of an index may have strings in double quotes. */
+  /** Stops at the first row. The definition of an index may have strings in double quotes. */
   #has(query: string): boolean {
     const statement = must(this.#sql.connection.prepareAsIs(query, 'names-and-texts'));
     try {
@@ -105,22 +81,37 @@ export class SavedValues {
       statement.release();
     }
   }
-
-  #savedColumns(): string[] {
-    return this.#sql.texts`select lower(name) from pragma_table_info(${this.#name}, 'temp')`.flat();
-  }
-
-  /** Returns the condition that a column does not have its default. One that is no expression is a name, taken as a string. */
-  #hasValue(column: string): string {
-    const { fallback = 'null' } = must(this.#columns.get(column));
-    const quoted = orSqlError(() => this.#sql.texts(`select quote(${fallback}\n)`)[0][0]);
-    const literal =
-      typeof quoted === 'string' ? quoted : formatLiteral(wordsOf(fallback)[0].written);
-    return `(${quoteIdentifier(column)} collate binary is not ${literal})`;
-  }
 }
 
-function keysOf({ rowid, primaryKey, keys }: Table): readonly RowKey[] {
-  if (rowid !== 'column') return keys;
-  return [{ columns: primaryKey, terms: primaryKey.map(quoteIdentifier), condition: '1' }, ...keys];
+/** Returns the keys that do not rest on the `watched` columns alone. Without any, a row is known by all its other columns. */
+function keysOf({ columns, rowid, primaryKey, keys }: Table, watched: readonly string[]): RowKey[] {
+  const id = {
+    columns: primaryKey,
+    terms: primaryKey.map(quoteIdentifier),
+    condition: '1',
+    isPlain: true,
+  };
+  const others = [...columns].flatMap(([name, { formula }]) =>
+    formula || watched.includes(name) ? [] : name,
+  );
+  const declared = (rowid === 'column' ? [id, ...keys] : keys).filter((key) =>
+    key.columns.some((each) => !watched.includes(each)),
+  );
+  if (declared.length > 0 || others.length === 0) return declared;
+  const terms = others.map((each) => `quote(${quoteIdentifier(each)})`);
+  return [{ columns: others, terms, condition: '1', isPlain: false }];
+}
+
+/** A default that is no expression is a name, which SQLite takes as a string there. */
+function hasValue(sql: InternalSql, { written, fallback = 'null' }: Column): string {
+  const quoted = orSqlError(() => sql.texts(`select quote(${fallback}\n)`)[0][0]);
+  const literal = typeof quoted === 'string' ? quoted : formatLiteral(wordsOf(fallback)[0].written);
+  return `(${quoteIdentifier(written)} collate binary is not ${literal})`;
+}
+
+/** Returns the condition that the row `saved` has kept its value. Most have, and a lookup is far cheaper than sorting them. */
+function isUnchanged(rows: string, value: string, { columns, terms }: RowKey): string {
+  const sameKey = terms.map((term, i) => `${term} = saved.${quoteIdentifier(columns[i])}`);
+  return `exists (select 1 from (${rows}) as now
+    where ${sameKey.join(' and ')} and now.${value} collate binary is saved.${value})`;
 }

@@ -268,7 +268,7 @@ export class SchemaTransaction {
         before: this.#before,
         after,
         lost: this.#lostColumns,
-        emptied: this.#emptiedColumns.find(after),
+        emptied: this.#emptiedColumns.find(),
       },
       this.#overtaking,
     );

@@ -11,11 +11,11 @@ import {
   wordsOf,
 } from '../../../common/sql/index.ts';
 import { type InternalSql, inSavepoint, orSqlError } from '../../engine/index.ts';
-import { type Catalog, readCatalog } from '../migration/catalog.ts';
+import { type Catalog, readCatalog, unqualified } from '../migration/catalog.ts';
 import { RowEffects } from '../migration/judgement/row-effects.ts';
 import { TableTracker, type TrackedTable } from '../migration/table-tracker.ts';
 import { Obstacle, refuseIf } from './obstacle.ts';
-import { checksOf, PROBE, unqualified } from './table-shape.ts';
+import { checksOf, PROBE } from './table-shape.ts';
 
 const SNIPPET_CHARACTERS = 60;
 

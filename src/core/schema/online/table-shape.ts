@@ -5,11 +5,16 @@ import {
   isVectorDefinition,
   partsIn,
   quoteIdentifier,
-  type Word,
   wordsOf,
 } from '../../../common/sql/index.ts';
 import { type InternalSql, inSavepoint } from '../../engine/index.ts';
-import { type Catalog, type Column, indexedWords, type Table } from '../migration/catalog.ts';
+import {
+  type Catalog,
+  type Column,
+  indexedWords,
+  type Table,
+  unqualified,
+} from '../migration/catalog.ts';
 import { namesInExpression } from '../migration/generated-columns.ts';
 
 /** The table in which SQLite is asked about definitions, in a database without rows. */
@@ -106,16 +111,4 @@ export function checksOf(definition: string): string[] {
     const label = name === undefined ? '' : `constraint ${quoteIdentifier(name)} `;
     return `${label}check (${unqualified(definition, partsIn(words, at + 1)[0])})`;
   });
-}
-
-/** Returns the SQL of `words` without `table.` before columns. A CHECK or an index can use no other table than its own. */
-export function unqualified(sql: string, words: readonly Word[]): string {
-  let text = '';
-  let from = words[0].start;
-  for (const [at, { start }] of words.entries()) {
-    if (!isAt(words, at + 1, '.')) continue;
-    text += `${sql.slice(from, start)} `;
-    from = words[at + 1].end;
-  }
-  return text + sql.slice(from, words.at(-1)?.end);
 }
