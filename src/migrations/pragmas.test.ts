@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { Deployments, file } from '../../test/support/migrations/advice/deployments.ts';
-import { story } from '../../test/support/migrations/copies.ts';
+import { Copy, story } from '../../test/support/migrations/copies.ts';
+import { defineMigrations } from './index.ts';
 
 /* Pragmas that SQLite obeys inside a transaction take effect where a migration has them. */
 
@@ -40,6 +41,71 @@ test.each([
       expect(await app.tool.query('select id from parent join child using (id)')).toMatchObject([
         { id },
       ]);
+    },
+    ONE_NODE,
+  ),
+);
+
+const ROLES = file(
+  '1_roles',
+  `create table role (id integer primary key, name); insert into role (name) values ('owner'), ('guest');
+  create table member (name, role references role on delete cascade); insert into member values ('Bob', 2);
+  create table other (a)`,
+);
+const MEMBERS =
+  'select member.name || role.name as who from member join role on id = role order by 1';
+const [OFF, ON] = ['off', 'on'].map((value) => `pragma foreign_keys = ${value}`);
+const REBUILD = 'create table fresh (a, b); drop table other; alter table fresh rename to other';
+const NO_GUEST = "delete from role where name = 'guest'";
+const ADMIN = "insert into role (name) values ('admin')";
+
+test.each([
+  [[REBUILD, NO_GUEST, ADMIN], 'FK_VIOLATION', ['Bobguest']],
+  [[OFF, REBUILD, ON, NO_GUEST, ADMIN], 'FK_VIOLATION', ['Bobguest']],
+  [[REBUILD, NO_GUEST], 'FK_VIOLATION', ['Bobguest']],
+  [[NO_GUEST, ADMIN], undefined, []],
+  [[REBUILD, NO_GUEST, 'delete from member', ADMIN], undefined, []],
+  [[REBUILD, 'delete from role where id = 1', ADMIN], undefined, ['Bobguest']],
+  [[REBUILD, NO_GUEST, "insert into role values (2, 'visitor')"], undefined, ['Bobvisitor']],
+  [[REBUILD, "insert into member values ('Ada', 3)", ADMIN], undefined, ['Adaadmin', 'Bobguest']],
+  [[OFF, NO_GUEST, ADMIN], undefined, ['Bobadmin']],
+])(
+  'a rebuild lets no new row inherit the references to a deleted one: %s',
+  (statements, code, members) =>
+    story(
+      83,
+      async (world) => {
+        const app = new Deployments(world, 'app');
+        await app.run([ROLES]);
+        const error = await app.run([
+          ROLES,
+          file('2_next', statements.join(';'), { mayLoseRows: true }),
+        ]);
+        expect(error?.code).toBe(code);
+        if (error) expect(error.message).toContain('a migration of their own');
+        expect((await app.tool.query(MEMBERS)).map(({ who }) => who)).toEqual(members);
+      },
+      ONE_NODE,
+    ),
+);
+
+const RESEED = "replace into role values (2, 'visitor'); insert into member values ('Ada', 1)";
+
+test.each([
+  [[OFF, RESEED, ON], 'ready', ['Adaowner', 'Bobvisitor']],
+  [[OFF, ON, RESEED], 'ready', ['Adaowner']],
+  [[OFF, "insert into member values ('Ada', 9)"], 'would violate a foreign key', ['Bobguest']],
+  [[NO_GUEST], 'Repeatable SQL has no options', ['Bobguest']],
+])('repeatable SQL obeys foreign_keys: %s', (statements, outcome, members) =>
+  story(
+    84,
+    async (world) => {
+      const app = new Deployments(world, 'app');
+      await app.run([ROLES]);
+      const list = defineMigrations({ entries: [ROLES], repeatable: [statements.join(';')] });
+      const { schema } = new Copy(world, 'next', list);
+      expect(await schema.ready().then(() => 'ready', String)).toContain(outcome);
+      expect((await app.tool.query(MEMBERS)).map(({ who }) => who)).toEqual(members);
     },
     ONE_NODE,
   ),

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { Deployments, inPlain, rowsOf } from '../../test/support/migrations/advice/deployments.ts';
 import { FORMS } from '../../test/support/migrations/advice/forms.ts';
 import { story } from '../../test/support/migrations/copies.ts';
-import { sqlMigration } from './index.ts';
+import { batchMigration, sqlMigration } from './index.ts';
 
 const ONE_NODE = { nodes: 1, addresses: 1 };
 const TABLES = `create table role (id integer primary key, name);
@@ -53,3 +53,29 @@ test('a check query that SQLite rejects fails its migration with that reason', (
     },
     ONE_NODE,
   ));
+
+test.each([
+  ['lower(name)', 'name is null', 'BACKFILL_INCOMPLETE'],
+  ["replace(name, 'aa', 'a')", "name like '%aa%'", undefined],
+])('a backfill repeats only as long as it changes values: %s', (value, isLeft, code) =>
+  story(
+    3,
+    async (world) => {
+      const rows =
+        "insert into role (name) values ('b'), (null), ('c'), ('aaaaaaaaaaaaaaaa'), ('d')";
+      const fill = batchMigration('2_fill', {
+        table: 'role',
+        key: 'id',
+        rows: 2,
+        run: `update role set name = ${value} where id > :after and id <= :upto and ${isLeft}`,
+        verify: `select count(*) from role where ${isLeft}`,
+      });
+      const error = await new Deployments(world, 'app').run([
+        sqlMigration('1_tables', `${TABLES}; ${rows}`),
+        fill,
+      ]);
+      expect(error?.code).toBe(code);
+    },
+    ONE_NODE,
+  ),
+);

@@ -18,6 +18,8 @@ export interface SchemaScript {
   readonly statements: readonly string[];
   /** Whether foreign keys must be off while the script runs, because it turns them off or rebuilds a table. */
   readonly foreignKeysOff: boolean;
+  /** The positions of the statements for which the script itself has turned foreign keys off. */
+  readonly unchecked: ReadonlySet<number>;
   /** Whether it switches legacy_alter_table on anywhere. That counts from its start, on which applied migrations may rely. */
   readonly legacyAlterTable: boolean;
   /** The pragmas to run before each statement, by its position. */
@@ -69,6 +71,8 @@ export function schemaScript(sql: string): SchemaScript {
   const recreated = new Set([...sql.matchAll(RECREATE)].map(([, table]) => foldCase(table)));
   const recreates = new Map<number, string>();
   const pragmas = new Map<number, string[]>();
+  const unchecked = new Set<number>();
+  let isUnchecked = false;
   let foreignKeysOff = false;
   let legacyAlterTable = false;
   let definesSchema = false;
@@ -90,7 +94,8 @@ export function schemaScript(sql: string): SchemaScript {
     const pragma = keyword === 'PRAGMA' ? classify(statement).pragma : undefined;
     if (pragma !== undefined && LIFTED_PRAGMAS.has(pragma.name)) {
       if (pragma.value === undefined) continue;
-      if (pragma.name === 'foreign_keys' && !isOn(pragma.value)) foreignKeysOff = true;
+      if (pragma.name === 'foreign_keys') isUnchecked = !isOn(pragma.value);
+      foreignKeysOff ||= isUnchecked;
       if (pragma.name === 'legacy_alter_table' && isOn(pragma.value)) legacyAlterTable = true;
       // SQLite ignores foreign_keys in a transaction, and forgets deferred violations when deferring is switched off.
       if (
@@ -115,6 +120,7 @@ export function schemaScript(sql: string): SchemaScript {
         renamedTo.add(change.to);
       }
     }
+    if (isUnchecked) unchecked.add(statements.length);
     statements.push(statement);
   }
   for (const name of renamedTo) if (dropped.has(name)) foreignKeysOff = true;
@@ -122,6 +128,7 @@ export function schemaScript(sql: string): SchemaScript {
     bare: bareSqlChecksum(sql),
     statements,
     foreignKeysOff,
+    unchecked,
     legacyAlterTable,
     pragmas,
     names,

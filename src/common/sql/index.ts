@@ -8,7 +8,7 @@ export * from './dropped-table.ts';
 export * from './full-text.ts';
 export * from './hidden-rowid.ts';
 export * from './insert-probe.ts';
-export { insertTarget } from './insert-target.ts';
+export { givenColumns, insertTarget } from './insert-target.ts';
 export * from './insert-values.ts';
 export * from './names.ts';
 export * from './newer-syntax.ts';

@@ -8,6 +8,7 @@ import { foldCase, formatLiteral, quoteIdentifier, wordsOf } from '../../../comm
 import type { InternalSql } from '../../engine/index.ts';
 import { readCatalog } from './catalog.ts';
 import { type BatchEffect, type BatchProgress, type MigrationJob, NOT_STARTED } from './job.ts';
+import { compile } from './judgement/compile.ts';
 import { changeRows, queryRows, statementFailure } from './query.ts';
 import { watchRowCounts } from './row-counts.ts';
 import type { SchemaStore } from './store.ts';
@@ -18,6 +19,8 @@ const ROWS_MAX = 100_000;
 const BEFORE_NUMBERS = Number.NEGATIVE_INFINITY;
 /** Key values that a backfill cannot reach: key ranges exclude their lower bound, and nothing sorts before these. */
 const UNREACHABLE_KEYS = { 'is null': 'NULL', "= ''": 'an empty string' };
+/** Holds the values of a batch's rows while its statement runs. */
+const BEFORE = 'temp.__quorate_before_batch';
 
 export interface BatchReport {
   /** True if the backfill is complete and verified. Its migration then counts as applied. */
@@ -26,8 +29,11 @@ export interface BatchReport {
   readonly done: number;
 }
 
-/** Changes the rows whose keys are above `after` and at most `upto`, and returns how many it has changed. */
-export type RangeChange = (after: Value, upto: Value) => number;
+/**
+ * Changes the rows whose keys are above `after` and at most `upto`, and returns how many it has changed. If it `compares`,
+ * that is 0 for rows that have all kept their values.
+ */
+export type RangeChange = (after: Value, upto: Value, compares: boolean) => number;
 
 /**
  * Runs one batch of a backfill and moves its cursor in one transaction, so each range of keys is processed once (MI11). A pass
@@ -48,7 +54,9 @@ export function runBackfill(
   const { progress, changed, writes } = resume(sql, job, name, specification);
   if (progress.after === null) refuseKeys(sql, name, specification);
   const range = nextRange(sql, progress, specification);
-  const count = range === undefined ? 0 : changeRange(range.after, range.upto);
+  // A repeated pass must really change a row. An UPDATE that stores NULL over NULL would match the same rows for ever.
+  const compares = changed && progress.done === 0;
+  const count = range === undefined ? 0 : changeRange(range.after, range.upto, compares);
   const done = progress.done + count;
   const batches = progress.batches + 1;
   const continueAt = (next: BatchProgress): BatchReport => {
@@ -114,13 +122,17 @@ function nextRange(
 export function runStep(
   sql: InternalSql,
   name: string,
-  { table, step }: BatchSpecification,
+  specification: BatchSpecification,
   { after, upto }: Pick<KeyRange, 'after' | 'upto'>,
   mayLoseRows: readonly string[],
+  compares: boolean,
 ): number {
+  const { table, step } = specification;
   const words = new Set([...namesOf(step), foldCase(table)]);
   const catalog = readCatalog(sql, new Set());
   const check = watchRowCounts(sql, catalog, words, mayLoseRows);
+  const values = compares ? valuesQuery(sql, specification) : undefined;
+  if (values) sql.rows(`create table ${BEFORE} as ${values}`, after, upto);
   let count: number;
   try {
     count = changeRows(sql, step, after, upto);
@@ -130,7 +142,27 @@ export function runStep(
     throw statementFailure(error, `${name}: the backfill statement failed for ${keys}`, step);
   }
   check(catalog);
-  return count;
+  if (values === undefined) return count;
+  const hasChanged = sql.has(`select * from ${BEFORE} except ${values} limit 1`, after, upto);
+  sql.rows(`drop table ${BEFORE}`);
+  return hasChanged ? count : 0;
+}
+
+/** Returns a query for the values that a backfill sets in a range of keys; undefined if it does more than update its table. */
+function valuesQuery(
+  sql: InternalSql,
+  { table, key, step }: BatchSpecification,
+): string | undefined {
+  const compiled = compile(sql.connection, step);
+  if (typeof compiled === 'string') return undefined;
+  const { inserts, deletes, updates } = compiled;
+  const columns = updates.get(foldCase(table));
+  if (columns === undefined || inserts.size + deletes.size + updates.size > 1) return undefined;
+  const list = [key, ...columns]
+    .map(quoteIdentifier)
+    .map((each) => `typeof(${each}), ${each} collate binary`);
+  const column = quoteIdentifier(key);
+  return `select ${list.join(', ')} from ${quoteIdentifier(table)} where ${column} > ?1 and ${column} <= ?2`;
 }
 
 /**

@@ -171,7 +171,7 @@ describe('foreign keys', () => {
     cluster.register('1', next);
     const ends = steps.map(({ name }) => cluster.migrate(next, name));
     expect(ends.map(({ code }) => code)).toEqual(['done', 'done', 'FK_VIOLATION']);
-    expect(ends[2].answer.message).toMatch(/violate a foreign key: e row 3 → q$/);
+    expect(ends[2].answer.message).toMatch(/violate a foreign key: e row 3 → q\. Nothing cascades/);
   });
 
   it('a reference to a dropped table is reported, with or without rows', () => {

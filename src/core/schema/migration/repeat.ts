@@ -59,6 +59,10 @@ export function repeat(
     checkSafety(readCatalog(sql, script.names), new Map());
     keepChangesExact(store, REPEATABLE, before);
   } catch (error) {
+    if (error instanceof QuorateError && error.code === 'ROWCOUNT_TRIPWIRE') {
+      const why = `${error.message}. Repeatable SQL has no options, so delete those rows in a migration`;
+      throw new QuorateError('ROWCOUNT_TRIPWIRE', why);
+    }
     // The same SQL has succeeded before, so a failure now is caused by schema changes made outside of migrations.
     const isOfDrift = isDrifted && error instanceof QuorateError && NO_FIT.has(error.code);
     if (!isOfDrift) throw error;

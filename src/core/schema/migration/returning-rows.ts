@@ -2,12 +2,8 @@ import { must } from '../../../common/base/index.ts';
 import { namesOf } from '../../../common/migration-rules/index.ts';
 import {
   changeOf,
-  findOutside,
   foldCase,
-  insertTarget,
-  isAt,
-  partsIn,
-  partsOf,
+  givenColumns,
   quoteIdentifier,
   wordsOf,
 } from '../../../common/sql/index.ts';
@@ -75,9 +71,11 @@ export class ReturningRows {
     const [definition] =
       sql.texts`select sql from (select * from sqlite_schema union all select * from sqlite_temp_schema)
       where type = 'trigger' and name = ${trigger}`.flat();
-    const names = definition === undefined ? givenColumns(statement) : namesOf(definition);
-    const given = names === undefined ? this.#currentNames.keys() : this.#columnsNamed(names);
-    this.#given = new Set([...(this.#given ?? []), ...given]);
+    const names =
+      definition === undefined
+        ? givenColumns(statement, columnsOf(sql, name))
+        : namesOf(definition);
+    this.#given = new Set([...(this.#given ?? []), ...this.#columnsNamed(names)]);
     this.isRefilled ||= !sql.has(`select 1 from main.${quoteIdentifier(name)} limit 1`);
   }
 
@@ -130,15 +128,4 @@ export class ReturningRows {
 /** Returns the folded names of a table's columns. */
 export function columnsOf(sql: InternalSql, table: string): string[] {
   return sql.texts`select lower(name) from pragma_table_xinfo(${table}, 'main')`.flat();
-}
-
-/** Returns the columns that an INSERT lists, except those for which it has only NULL, as ORMs write for ids. Undefined = all. */
-function givenColumns(statement: string): string[] | undefined {
-  const columns = insertTarget(statement)?.columns;
-  if (columns === undefined) return undefined;
-  const words = wordsOf(statement);
-  const start = findOutside(words, ['values']);
-  if (start < 0) return [...columns];
-  const rows = partsOf(words.slice(start + 1)).map((row) => partsIn(row, 0));
-  return [...columns].filter((_, i) => rows.some((row) => i in row && !isAt(row[i], 0, 'null')));
 }

@@ -22,6 +22,8 @@ import type { NewNames } from './table-tracker.ts';
 /** How much of a failed check query's result the error message shows: number of rows, and characters per row. */
 const EVIDENCE_ROWS = 5;
 const EVIDENCE_CHARACTERS = 200;
+export const NO_CASCADES =
+  'Nothing cascades in a migration that rebuilds a table or turns foreign keys off: change the referring rows first, or give the changes of rows a migration of their own';
 
 /**
  * Records row counts, foreign key violations and broken views before a migration, which must lose no rows unasked (MI7);
@@ -40,12 +42,18 @@ export function watchSafety(
   const isEnforced = sql.count('PRAGMA foreign_keys') === 1;
   const checkReferences = isEnforced
     ? words && countReferences(sql, before, words, script.writes, mayLoseRows)
-    : watchViolations(sql, before, words ?? before.userTables.keys());
+    : undefined;
+  // Repeatable SQL may turn foreign keys off for only some of its statements.
+  const checkViolations =
+    isEnforced && !script?.unchecked.size
+      ? undefined
+      : watchViolations(sql, before, words ?? before.userTables.keys());
   const isDefining = script?.definesSchema !== false;
   const brokenBefore = isDefining ? brokenObjects(sql, before, allowsMissingParents) : undefined;
   return (after, tableNames) => {
     checkRows(after, tableNames);
-    checkReferences?.(after, tableNames);
+    checkReferences?.();
+    checkViolations?.(after, tableNames);
     if (brokenBefore === undefined) return;
     for (const [name, reason] of brokenObjects(sql, after, allowsMissingParents)) {
       if (brokenBefore.has(name)) continue;
@@ -131,7 +139,7 @@ function watchViolations(
     });
     if (added.length === 0) return;
     const shown = added.slice(0, EVIDENCE_ROWS).join('; ');
-    const why = `after the migration, these rows would violate a foreign key: ${shown}`;
+    const why = `after the migration, these rows would violate a foreign key: ${shown}. ${NO_CASCADES}`;
     throw new QuorateError('FK_VIOLATION', why);
   };
 }

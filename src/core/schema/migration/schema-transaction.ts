@@ -39,6 +39,7 @@ import { LostColumns } from './lost-columns.ts';
 import { refuseCopyOfMissingColumn } from './missing-columns.ts';
 import { putRow } from './put-row.ts';
 import { executeCounted, statementFailure } from './query.ts';
+import { ReusedIds } from './reused-ids.ts';
 import { runChecks, watchSafety } from './safety.ts';
 import { SchemaStore, schemaFingerprint } from './store.ts';
 import { TableTracker } from './table-tracker.ts';
@@ -130,14 +131,15 @@ export function runScript(
   quotes?: DoubleQuotes,
   follow = (_statement: string, execute: () => void): void => execute(),
 ): void {
-  const { statements, pragmas, recreates } = script;
+  const { statements, pragmas, recreates, unchecked } = script;
+  const reusedIds = new ReusedIds(sql);
   const recreations: ReturnType<typeof keepObjects>[] = [];
   sql.asUser((connection) => {
     for (const [i, statement] of statements.entries()) {
       for (const pragma of pragmas.get(i) ?? []) connection.execute(pragma);
       const table = recreates.get(i);
       if (table !== undefined) recreations.push(keepObjects(sql, table));
-      follow(statement, () => {
+      const execute = (): void => {
         try {
           executeCounted(connection, statement, quotes);
           if (quotes === 'names-and-texts') refuseCopyOfMissingColumn(sql, statement);
@@ -145,7 +147,12 @@ export function runScript(
           const place = `${name}: statement ${i + 1} of ${statements.length} failed`;
           throw statementFailure(error, place, statement, i);
         }
-      });
+      };
+      follow(statement, () =>
+        unchecked.has(i)
+          ? connection.withoutForeignKeys(execute)
+          : reusedIds.follow(statement, execute),
+      );
     }
     for (const recreate of recreations) recreate(name);
   });
@@ -163,9 +170,9 @@ export function applyBatch(
 ): BatchReport & Partial<MigrationReport> {
   const { store, entry, request } = context;
   const change = changeOfStep(context, 'fill');
-  const step: RangeChange = (after, upto) =>
+  const step: RangeChange = (after, upto, compares) =>
     keepingLaterValues(context, appliedFirst(context, request.overtakenBy), batch.step, () =>
-      runStep(store.sql, entry.name, batch, { after, upto }, request.mayLoseRows),
+      runStep(store.sql, entry.name, batch, { after, upto }, request.mayLoseRows, compares),
     );
   const done =
     change === undefined
