@@ -22,6 +22,7 @@ import {
   type MigrationKind,
   Program,
 } from '../common/migration-rules/public.ts';
+import { foldCase } from '../common/sql/index.ts';
 import { checkArguments, checkedEntry } from './check-definition.ts';
 import type { NodeTask } from './node-task.ts';
 import type { SqlStep, Step } from './steps.ts';
@@ -205,7 +206,11 @@ export class Migrations {
    * @internal
    */
   get repeatable(): string {
-    return (this.#options.repeatable ?? []).join('\n;\n');
+    const scripts = this.#options.repeatable ?? [];
+    // Each script begins with foreign keys on. Other SQL stays as it is, because its checksum is recorded.
+    const resetAfter = (previous = ''): string =>
+      foldCase(previous).includes('foreign_keys') ? 'PRAGMA foreign_keys = ON;\n' : '';
+    return scripts.map((sql, i) => resetAfter(scripts[i - 1]) + sql).join('\n;\n');
   }
 
   /** @internal */

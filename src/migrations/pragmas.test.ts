@@ -60,17 +60,11 @@ const NO_GUEST = "delete from role where name = 'guest'";
 const ADMIN = "insert into role (name) values ('admin')";
 
 test.each([
-  [[REBUILD, NO_GUEST, ADMIN], 'FK_VIOLATION', ['Bobguest']],
-  [[OFF, REBUILD, ON, NO_GUEST, ADMIN], 'FK_VIOLATION', ['Bobguest']],
   [[REBUILD, NO_GUEST], 'FK_VIOLATION', ['Bobguest']],
   [[NO_GUEST, ADMIN], undefined, []],
   [[REBUILD, NO_GUEST, 'delete from member', ADMIN], undefined, []],
-  [[REBUILD, 'delete from role where id = 1', ADMIN], undefined, ['Bobguest']],
-  [[REBUILD, NO_GUEST, "insert into role values (2, 'visitor')"], undefined, ['Bobvisitor']],
-  [[REBUILD, "insert into member values ('Ada', 3)", ADMIN], undefined, ['Adaadmin', 'Bobguest']],
-  [[OFF, NO_GUEST, ADMIN], undefined, ['Bobadmin']],
 ])(
-  'a rebuild lets no new row inherit the references to a deleted one: %s',
+  'a deletion beside a rebuild does not cascade, and both remedies work: %s',
   (statements, code, members) =>
     story(
       83,
@@ -89,20 +83,25 @@ test.each([
     ),
 );
 
+const NEXT_FILE = '/* next file */';
 const RESEED = "replace into role values (2, 'visitor'); insert into member values ('Ada', 1)";
 
 test.each([
   [[OFF, RESEED, ON], 'ready', ['Adaowner', 'Bobvisitor']],
   [[OFF, ON, RESEED], 'ready', ['Adaowner']],
+  [[OFF, NEXT_FILE, RESEED], 'ready', ['Adaowner']],
   [[OFF, "insert into member values ('Ada', 9)"], 'would violate a foreign key', ['Bobguest']],
-  [[NO_GUEST], 'Repeatable SQL has no options', ['Bobguest']],
+  [[NO_GUEST], 'out of the repeatable SQL', ['Bobguest']],
 ])('repeatable SQL obeys foreign_keys: %s', (statements, outcome, members) =>
   story(
     84,
     async (world) => {
       const app = new Deployments(world, 'app');
       await app.run([ROLES]);
-      const list = defineMigrations({ entries: [ROLES], repeatable: [statements.join(';')] });
+      const list = defineMigrations({
+        entries: [ROLES],
+        repeatable: statements.join(';').split(NEXT_FILE),
+      });
       const { schema } = new Copy(world, 'next', list);
       expect(await schema.ready().then(() => 'ready', String)).toContain(outcome);
       expect((await app.tool.query(MEMBERS)).map(({ who }) => who)).toEqual(members);

@@ -5,13 +5,13 @@ import { story } from '../../test/support/migrations/copies.ts';
 import { batchMigration, sqlMigration } from './index.ts';
 
 const ONE_NODE = { nodes: 1, addresses: 1 };
-const TABLES = `create table role (id integer primary key, name);
+const TABLES = `create table role (id integer primary key, name, login);
   create table seen (n primary key, id, changed, total) without rowid`;
 const NOTE =
   'insert into seen select count(*), last_insert_rowid(), changes(), total_changes() from seen';
 const STATEMENTS = [
   NOTE,
-  "insert into role values (7, 'admin')",
+  "insert into role values (7, 'admin', null)",
   "insert into role (name) values ('editor'), ('reader')",
   'update role set name = upper(name); create index by_name on role (name)',
   'delete from role where id > 100',
@@ -55,7 +55,7 @@ test('a check query that SQLite rejects fails its migration with that reason', (
   ));
 
 test.each([
-  ['lower(name)', 'name is null', 'BACKFILL_INCOMPLETE'],
+  ['lower(login)', 'name is null', 'BACKFILL_INCOMPLETE'],
   ["replace(name, 'aa', 'a')", "name like '%aa%'", undefined],
 ])('a backfill repeats only as long as it changes values: %s', (value, isLeft, code) =>
   story(
@@ -70,11 +70,14 @@ test.each([
         run: `update role set name = ${value} where id > :after and id <= :upto and ${isLeft}`,
         verify: `select count(*) from role where ${isLeft}`,
       });
-      const error = await new Deployments(world, 'app').run([
-        sqlMigration('1_tables', `${TABLES}; ${rows}`),
-        fill,
-      ]);
-      expect(error?.code).toBe(code);
+      const app = new Deployments(world, 'app');
+      const entries = [sqlMigration('1_tables', `${TABLES}; ${rows}`), fill];
+      expect((await app.run(entries))?.code).toBe(code);
+      if (code === undefined) return;
+      await app.tool.execute("update role set login = 'E' where name is null");
+      await app.operate('repair', '2_fill');
+      expect(await app.run(entries)).toBeUndefined();
+      expect(await app.tool.query("select id from role where name = 'e'")).toHaveLength(1);
     },
     ONE_NODE,
   ),

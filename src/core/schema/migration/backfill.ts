@@ -7,8 +7,8 @@ import {
 import { foldCase, formatLiteral, quoteIdentifier, wordsOf } from '../../../common/sql/index.ts';
 import type { InternalSql } from '../../engine/index.ts';
 import { readCatalog } from './catalog.ts';
+import { watchChangedValues } from './changed-values.ts';
 import { type BatchEffect, type BatchProgress, type MigrationJob, NOT_STARTED } from './job.ts';
-import { compile } from './judgement/compile.ts';
 import { changeRows, queryRows, statementFailure } from './query.ts';
 import { watchRowCounts } from './row-counts.ts';
 import type { SchemaStore } from './store.ts';
@@ -19,8 +19,6 @@ const ROWS_MAX = 100_000;
 const BEFORE_NUMBERS = Number.NEGATIVE_INFINITY;
 /** Key values that a backfill cannot reach: key ranges exclude their lower bound, and nothing sorts before these. */
 const UNREACHABLE_KEYS = { 'is null': 'NULL', "= ''": 'an empty string' };
-/** Holds the values of a batch's rows while its statement runs. */
-const BEFORE = 'temp.__quorate_before_batch';
 
 export interface BatchReport {
   /** True if the backfill is complete and verified. Its migration then counts as applied. */
@@ -75,7 +73,7 @@ export function runBackfill(
   if (done > 0) return continueAt(NOT_STARTED);
   const why =
     `${name}: the backfill has processed all keys, but its verify query still counts ${left} rows, ` +
-    'and the backfill statement changes none of those rows: fix the statement or the verify query';
+    'and the backfill statement changes none of those rows: fix the statement, the verify query or those rows';
   throw new QuorateError('BACKFILL_INCOMPLETE', why);
 }
 
@@ -131,8 +129,7 @@ export function runStep(
   const words = new Set([...namesOf(step), foldCase(table)]);
   const catalog = readCatalog(sql, new Set());
   const check = watchRowCounts(sql, catalog, words, mayLoseRows);
-  const values = compares ? valuesQuery(sql, specification) : undefined;
-  if (values) sql.rows(`create table ${BEFORE} as ${values}`, after, upto);
+  const hasChanged = compares ? watchChangedValues(sql, catalog, specification) : undefined;
   let count: number;
   try {
     count = changeRows(sql, step, after, upto);
@@ -142,27 +139,7 @@ export function runStep(
     throw statementFailure(error, `${name}: the backfill statement failed for ${keys}`, step);
   }
   check(catalog);
-  if (values === undefined) return count;
-  const hasChanged = sql.has(`select * from ${BEFORE} except ${values} limit 1`, after, upto);
-  sql.rows(`drop table ${BEFORE}`);
-  return hasChanged ? count : 0;
-}
-
-/** Returns a query for the values that a backfill sets in a range of keys; undefined if it does more than update its table. */
-function valuesQuery(
-  sql: InternalSql,
-  { table, key, step }: BatchSpecification,
-): string | undefined {
-  const compiled = compile(sql.connection, step);
-  if (typeof compiled === 'string') return undefined;
-  const { inserts, deletes, updates } = compiled;
-  const columns = updates.get(foldCase(table));
-  if (columns === undefined || inserts.size + deletes.size + updates.size > 1) return undefined;
-  const list = [key, ...columns]
-    .map(quoteIdentifier)
-    .map((each) => `typeof(${each}), ${each} collate binary`);
-  const column = quoteIdentifier(key);
-  return `select ${list.join(', ')} from ${quoteIdentifier(table)} where ${column} > ?1 and ${column} <= ?2`;
+  return hasChanged?.() === false ? 0 : count;
 }
 
 /**
@@ -173,7 +150,7 @@ function resume(
   sql: InternalSql,
   job: MigrationJob,
   name: string,
-  { table, step }: BatchSpecification,
+  { table, step, verify }: BatchSpecification,
 ): BatchEffect & { readonly progress: BatchProgress } {
   const effect = knownEffect(sql, table, step);
   const { earlier } = job;
@@ -181,7 +158,11 @@ function resume(
     return { progress: NOT_STARTED, changed: false, writes: effect?.writes };
   }
   const { sameText, changed, mayRestart } = earlier;
-  if (sameText) return { progress: job.progress, changed, writes: earlier.writes };
+  if (sameText) {
+    // After a repair, a pass that has changed nothing begins again, since the rows that `verify` counts may have been fixed.
+    const restarts = mayRestart && verify !== undefined && job.progress.done === 0;
+    return { progress: restarts ? NOT_STARTED : job.progress, changed, writes: earlier.writes };
+  }
   const known = earlier.writes !== undefined && effect !== undefined;
   const writes = known ? [...new Set([...earlier.writes, ...effect.writes])] : undefined;
   const read = writes?.filter((column) => effect?.reads.has(column));

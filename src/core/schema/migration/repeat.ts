@@ -60,7 +60,7 @@ export function repeat(
     keepChangesExact(store, REPEATABLE, before);
   } catch (error) {
     if (error instanceof QuorateError && error.code === 'ROWCOUNT_TRIPWIRE') {
-      const why = `${error.message}. Repeatable SQL has no options, so delete those rows in a migration`;
+      const why = `${error.message}. Only a migration has that option, so move the statement out of the repeatable SQL`;
       throw new QuorateError('ROWCOUNT_TRIPWIRE', why);
     }
     // The same SQL has succeeded before, so a failure now is caused by schema changes made outside of migrations.

@@ -22,7 +22,7 @@ import type { NewNames } from './table-tracker.ts';
 /** How much of a failed check query's result the error message shows: number of rows, and characters per row. */
 const EVIDENCE_ROWS = 5;
 const EVIDENCE_CHARACTERS = 200;
-export const NO_CASCADES =
+const NO_CASCADES =
   'Nothing cascades in a migration that rebuilds a table or turns foreign keys off: change the referring rows first, or give the changes of rows a migration of their own';
 
 /**

@@ -39,7 +39,6 @@ import { LostColumns } from './lost-columns.ts';
 import { refuseCopyOfMissingColumn } from './missing-columns.ts';
 import { putRow } from './put-row.ts';
 import { executeCounted, statementFailure } from './query.ts';
-import { ReusedIds } from './reused-ids.ts';
 import { runChecks, watchSafety } from './safety.ts';
 import { SchemaStore, schemaFingerprint } from './store.ts';
 import { TableTracker } from './table-tracker.ts';
@@ -132,7 +131,6 @@ export function runScript(
   follow = (_statement: string, execute: () => void): void => execute(),
 ): void {
   const { statements, pragmas, recreates, unchecked } = script;
-  const reusedIds = new ReusedIds(sql);
   const recreations: ReturnType<typeof keepObjects>[] = [];
   sql.asUser((connection) => {
     for (const [i, statement] of statements.entries()) {
@@ -149,9 +147,7 @@ export function runScript(
         }
       };
       follow(statement, () =>
-        unchecked.has(i)
-          ? connection.withoutForeignKeys(execute)
-          : reusedIds.follow(statement, execute),
+        unchecked.has(i) ? connection.withoutForeignKeys(execute) : execute(),
       );
     }
     for (const recreate of recreations) recreate(name);
