@@ -208,6 +208,13 @@ function findingsAbout(first: SqlStep, steps: readonly Step[]): LintFinding[] {
   return checkWithoutCluster([migrations], [new Set(steps.map(({ name }) => name))]);
 }
 
+/** A generated JSON index may work only because the release has lost the column's values. Plain SQLite must confirm that. */
+function indexesOtherThanJson(error: string, steps: readonly Step[]): boolean {
+  const files = steps.flatMap((step) => ('sql' in step ? step.sql : []));
+  const isOfIndex = error.includes('malformed JSON; the statement begins with: create index');
+  return isOfIndex && inPlain(files, () => true) === undefined;
+}
+
 /** Returns what older code would notice: the facts of its tables and columns that differ after the release. */
 function noticeable(first: string, { sql }: TangledRelease): Fact[] {
   const [before, after] = [[first], [first, sql]].map((files) => must(inPlain(files, factsOf)));
@@ -278,7 +285,8 @@ async function followFindings(world: World, seed: number): Promise<void> {
         match: must(advice.exec(finding.fix) ?? undefined),
       });
       const left = findingsAbout(first, steps).filter(({ level, text }) => {
-        return level === 'error' ? !mayFail?.test(text) : ends?.test(text);
+        if (level !== 'error') return ends?.test(text);
+        return !mayFail?.test(text) && !indexesOtherThanJson(text, [first, ...steps]);
       });
       expect(left, `after "${finding.fix}"`).toEqual([]);
       count(name);
