@@ -150,6 +150,11 @@ export function objectOf(
   };
 }
 
+/** Returns the names that a table's columns have now, without reading the rest of the schema. */
+export function columnsOf(sql: InternalSql, table: string, schema = 'main'): string[] {
+  return sql.texts`select name from pragma_table_xinfo(${table}, ${schema})`.flat().map(foldCase);
+}
+
 function onDemand(read: () => Table): Table {
   let known: Table | undefined;
   const table = (): Table => {

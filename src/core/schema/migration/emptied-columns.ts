@@ -7,9 +7,9 @@ import {
   orSqlError,
   tablesLosingRows,
 } from '../../engine/index.ts';
-import type { SchemaObject } from './catalog.ts';
+import { columnsOf, type SchemaObject } from './catalog.ts';
 import { accessRequests } from './judgement/compile.ts';
-import { columnsOf, ReturningRows } from './returning-rows.ts';
+import { ReinsertedRows } from './reinserted-rows.ts';
 
 /** In this file all names are folded. */
 export interface TableColumn {
@@ -83,7 +83,7 @@ class WatchedTable {
   readonly #sql: InternalSql;
   readonly #old: SchemaObject;
   readonly #columns: ReadonlySet<string>;
-  #rows: ReturningRows | undefined;
+  #rows: ReinsertedRows | undefined;
 
   constructor(sql: InternalSql, old: SchemaObject, columns: ReadonlySet<string>) {
     this.#sql = sql;
@@ -122,8 +122,8 @@ class WatchedTable {
     return current;
   }
 
-  #follow(name: string): ReturningRows | undefined {
+  #follow(name: string): ReinsertedRows | undefined {
     const watched = columnsOf(this.#sql, name).filter((each) => this.#columns.has(each));
-    return watched.length > 0 ? new ReturningRows(this.#sql, name, watched) : undefined;
+    return watched.length > 0 ? new ReinsertedRows(this.#sql, name, watched) : undefined;
   }
 }

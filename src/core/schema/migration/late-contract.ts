@@ -94,9 +94,10 @@ export function additionsAtRisk(
 ): Additions {
   const columns = new Map<SchemaObject, Set<string>>();
   const triggers = new Set<string>();
+  if (overtaking.length === 0) return { columns, triggers };
+  const reached = names && affectedNames(before, names, true);
   for (const later of overtaking) {
     const effects = recordedEffects(later);
-    const reached = names && affectedNames(before, names, true);
     for (const object of before.objects) {
       const { type, name, storage } = object;
       if (type === 'trigger' && effects.get(keyOf(object)) === 'created') triggers.add(name);

@@ -11,7 +11,7 @@ import {
   type InternalSql,
   tablesLosingRows,
 } from '../../engine/index.ts';
-import type { Catalog } from './catalog.ts';
+import { type Catalog, columnsOf } from './catalog.ts';
 import { accessRequests } from './judgement/compile.ts';
 import type { TableTracker, TrackedTable } from './table-tracker.ts';
 
@@ -123,9 +123,7 @@ export class LostColumns {
   #columnsOf(holder: Holder): string[] {
     const [name, schema] = typeof holder === 'string' ? [holder, 'temp'] : [holder.name, 'main'];
     if (schema === 'main' && this.#tracker.named(name) !== holder) return [];
-    return this.#sql.texts`select name from pragma_table_xinfo(${name}, ${schema})`
-      .flat()
-      .map(foldCase);
+    return columnsOf(this.#sql, name, schema);
   }
 
   /**

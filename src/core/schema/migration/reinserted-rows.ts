@@ -5,19 +5,18 @@ import {
   foldCase,
   givenColumns,
   quoteIdentifier,
+  ROWID_NAMES,
   wordsOf,
 } from '../../../common/sql/index.ts';
 import { ACTION, type AuthorizerRequest, type InternalSql } from '../../engine/index.ts';
-import { readCatalog } from './catalog.ts';
+import { columnsOf, readCatalog } from './catalog.ts';
 import { SavedValues } from './saved-values.ts';
-
-const ROWID_NAMES = ['rowid', 'oid', '_rowid_'];
 
 /**
  * Follows a table from the moment before it first loses rows, to see whether rows return without the values of the `watched`
  * columns. Names are folded. The fields know each column by the name that it had at that moment.
  */
-export class ReturningRows {
+export class ReinsertedRows {
   readonly saved: SavedValues;
   /** Whether all rows are new: the table was empty before an INSERT, or another table has taken its place. */
   isRefilled = false;
@@ -123,9 +122,4 @@ export class ReturningRows {
       return aliases.some((each) => names.includes(each)) ? column : [];
     });
   }
-}
-
-/** Returns the folded names of a table's columns. */
-export function columnsOf(sql: InternalSql, table: string): string[] {
-  return sql.texts`select lower(name) from pragma_table_xinfo(${table}, 'main')`.flat();
 }
