@@ -7,10 +7,10 @@ import {
 import { foldCase, formatLiteral, quoteIdentifier, wordsOf } from '../../../common/sql/index.ts';
 import type { InternalSql } from '../../engine/index.ts';
 import { readCatalog } from './catalog.ts';
-import { watchChangedValues } from './changed-values.ts';
+import { watchChangedValues } from './checks/changed-values.ts';
+import { watchRowCounts } from './checks/row-counts.ts';
 import { type BatchEffect, type BatchProgress, type MigrationJob, NOT_STARTED } from './job.ts';
 import { changeRows, queryRows, statementFailure } from './query.ts';
-import { watchRowCounts } from './row-counts.ts';
 import type { SchemaStore } from './store.ts';
 
 /** Maximum number of rows in one batch. */

@@ -2,9 +2,9 @@ import { failureOf, must, SQLITE } from '../../../common/base/index.ts';
 import { type DryRunStep, namesOf, type RowChange } from '../../../common/migration-rules/index.ts';
 import { foldCase } from '../../../common/sql/index.ts';
 import type { InternalSql } from '../../engine/index.ts';
-import { affectedNames } from './affected-tables.ts';
 import { type Catalog, readCatalog } from './catalog.ts';
-import { countRows } from './row-counts.ts';
+import { affectedNames } from './checks/affected-tables.ts';
+import { countRows } from './checks/row-counts.ts';
 import { pairNames } from './schema-difference.ts';
 import type { NewNames } from './table-tracker.ts';
 

@@ -8,8 +8,8 @@ import {
 import { classify, createsFromQuery, firstKeyword, foldCase } from '../../../common/sql/index.ts';
 import type { InternalSql } from '../../engine/index.ts';
 import type { Catalog } from './catalog.ts';
+import type { LostColumns } from './checks/lost-columns.ts';
 import { compile, whileCompiling } from './judgement/compile.ts';
-import type { LostColumns } from './lost-columns.ts';
 import { exactDifference } from './schema-difference.ts';
 import type { TableTracker } from './table-tracker.ts';
 

@@ -10,8 +10,8 @@ import {
 } from '../../../common/migration-rules/index.ts';
 import type { InternalSql } from '../../engine/index.ts';
 import { readCatalog } from './catalog.ts';
+import { watchSafety } from './checks/safety.ts';
 import { keepChangesExact } from './column-change/steps.ts';
-import { watchSafety } from './safety.ts';
 import { runScript } from './schema-transaction.ts';
 import { SchemaStore, schemaFingerprint } from './store.ts';
 

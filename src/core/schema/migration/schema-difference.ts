@@ -8,9 +8,9 @@ import {
   wordsOf,
 } from '../../../common/sql/index.ts';
 import type { Catalog, Column, SchemaObject, Table } from './catalog.ts';
+import { tableAfter } from './checks/row-counts.ts';
 import { spelling } from './generated-columns.ts';
 import { keyOf } from './judgement/schema-steps.ts';
-import { tableAfter } from './row-counts.ts';
 import type { NewNames, TableTracker } from './table-tracker.ts';
 
 /** Returns an object's CREATE statement in a normalised form, so that two objects are equal if these strings are. */

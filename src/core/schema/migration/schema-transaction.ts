@@ -17,6 +17,16 @@ import { firstKeyword, type Rename, splitStatements } from '../../../common/sql/
 import type { Connection, DoubleQuotes, InternalSql } from '../../engine/index.ts';
 import { type BatchReport, type RangeChange, runBackfill, runStep } from './backfill.ts';
 import { type Catalog, readCatalog } from './catalog.ts';
+import { EmptiedColumns } from './checks/emptied-columns.ts';
+import {
+  additionsAtRisk,
+  appliedFirst,
+  keepingLaterValues,
+  refuseUndoingLater,
+} from './checks/late-contract.ts';
+import { LostColumns } from './checks/lost-columns.ts';
+import { refuseCopyOfMissingColumn } from './checks/missing-columns.ts';
+import { runChecks, watchSafety } from './checks/safety.ts';
 import { fillChange } from './column-change/fill.ts';
 import {
   beginChange,
@@ -26,20 +36,10 @@ import {
 } from './column-change/steps.ts';
 import { Compatibility, type CompatibilityContext } from './compatibility.ts';
 import { keepCounters } from './counters.ts';
-import { EmptiedColumns } from './emptied-columns.ts';
 import { forgetJob } from './job.ts';
 import type { LaterMigration, SchemaStep } from './judgement/schema-steps.ts';
-import {
-  additionsAtRisk,
-  appliedFirst,
-  keepingLaterValues,
-  refuseUndoingLater,
-} from './late-contract.ts';
-import { LostColumns } from './lost-columns.ts';
-import { refuseCopyOfMissingColumn } from './missing-columns.ts';
 import { putRow } from './put-row.ts';
 import { executeCounted, statementFailure } from './query.ts';
-import { runChecks, watchSafety } from './safety.ts';
 import { SchemaStore, schemaFingerprint } from './store.ts';
 import { TableTracker } from './table-tracker.ts';
 

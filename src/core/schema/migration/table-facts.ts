@@ -1,7 +1,7 @@
 import type { TableFacts } from '../../../common/migration-rules/index.ts';
 import { namesIn } from '../../../common/sql/index.ts';
 import { type Catalog, indexedWords, type SchemaObject } from './catalog.ts';
-import type { LostColumns } from './lost-columns.ts';
+import type { LostColumns } from './checks/lost-columns.ts';
 
 const ACTING = ['CASCADE', 'SET NULL', 'SET DEFAULT'];
 

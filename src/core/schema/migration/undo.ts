@@ -1,8 +1,8 @@
 import { QuorateError } from '../../../common/base/index.ts';
 import { type SchemaRequest, schemaScript } from '../../../common/migration-rules/index.ts';
 import { readCatalog } from './catalog.ts';
+import { watchForLostData } from './checks/lost-data.ts';
 import { forgetJob } from './job.ts';
-import { watchForLostData } from './lost-data.ts';
 import { executeCounted } from './query.ts';
 import { appliedRenames } from './renames/applied-renames.ts';
 import { SchemaStore, schemaFingerprint } from './store.ts';

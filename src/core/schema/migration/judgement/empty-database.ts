@@ -3,8 +3,8 @@ import type { InternalSql } from '../../../engine/index.ts';
 import { type Connection, executeUnchecked, orSqlError } from '../../../engine/index.ts';
 import type { ForkStore } from '../../../pages/index.ts';
 import { type Catalog, readCatalog } from '../catalog.ts';
+import { brokenObjects } from '../checks/safety.ts';
 import { undoRenames } from '../renames/schema-names.ts';
-import { brokenObjects } from '../safety.ts';
 import { scratchPages, withScratch } from '../schema-copy.ts';
 import type { Definitions } from './schema-steps.ts';
 

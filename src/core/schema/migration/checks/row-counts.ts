@@ -1,10 +1,10 @@
-import { failureOf, QuorateError, SQLITE } from '../../../common/base/index.ts';
-import { CHANGE_PREFIX, mayLose } from '../../../common/migration-rules/index.ts';
-import { foldCase, quoteIdentifier } from '../../../common/sql/index.ts';
-import type { InternalSql } from '../../engine/index.ts';
+import { failureOf, QuorateError, SQLITE } from '../../../../common/base/index.ts';
+import { CHANGE_PREFIX, mayLose } from '../../../../common/migration-rules/index.ts';
+import { foldCase, quoteIdentifier } from '../../../../common/sql/index.ts';
+import type { InternalSql } from '../../../engine/index.ts';
+import type { Catalog, SchemaObject } from '../catalog.ts';
+import type { NewNames } from '../table-tracker.ts';
 import { affectedNames } from './affected-tables.ts';
-import type { Catalog, SchemaObject } from './catalog.ts';
-import type { NewNames } from './table-tracker.ts';
 
 /**
  * Guards against lost rows. Counts the rows of tables that SQL with the words `names` can change, except those in

@@ -1,7 +1,7 @@
-import { must } from '../../../common/base/index.ts';
-import { formatLiteral, quoteIdentifier, wordsOf } from '../../../common/sql/index.ts';
-import { type InternalSql, orSqlError } from '../../engine/index.ts';
-import type { Column, Table, UniqueKey } from './catalog.ts';
+import { must } from '../../../../common/base/index.ts';
+import { formatLiteral, quoteIdentifier, wordsOf } from '../../../../common/sql/index.ts';
+import { type InternalSql, orSqlError } from '../../../engine/index.ts';
+import type { Column, Table, UniqueKey } from '../catalog.ts';
 
 /** What makes a row the same as an earlier one. `isPlain` = an index finds the row by these columns. */
 export type RowKey = Pick<UniqueKey, 'columns' | 'terms' | 'condition' | 'isPlain'>;

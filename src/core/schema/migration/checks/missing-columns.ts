@@ -1,4 +1,4 @@
-import { QuorateError } from '../../../common/base/index.ts';
+import { QuorateError } from '../../../../common/base/index.ts';
 import {
   backquoted,
   changeOf,
@@ -8,9 +8,9 @@ import {
   quoteText,
   sameName,
   wordsOf,
-} from '../../../common/sql/index.ts';
-import type { InternalSql } from '../../engine/index.ts';
-import { rejectionOf } from './column-change/column-uses.ts';
+} from '../../../../common/sql/index.ts';
+import type { InternalSql } from '../../../engine/index.ts';
+import { rejectionOf } from '../column-change/column-uses.ts';
 
 /**
  * Call this after a statement that may have strings in double quotes. Throws MIGRATION_FAILED if it has copied rows, and

@@ -1,5 +1,5 @@
-import { must } from '../../../common/base/index.ts';
-import { namesOf } from '../../../common/migration-rules/index.ts';
+import { must } from '../../../../common/base/index.ts';
+import { namesOf } from '../../../../common/migration-rules/index.ts';
 import {
   changeOf,
   foldCase,
@@ -7,9 +7,9 @@ import {
   quoteIdentifier,
   ROWID_NAMES,
   wordsOf,
-} from '../../../common/sql/index.ts';
-import { ACTION, type AuthorizerRequest, type InternalSql } from '../../engine/index.ts';
-import { columnsOf, readCatalog } from './catalog.ts';
+} from '../../../../common/sql/index.ts';
+import { ACTION, type AuthorizerRequest, type InternalSql } from '../../../engine/index.ts';
+import { columnsOf, readCatalog } from '../catalog.ts';
 import { SavedValues } from './saved-values.ts';
 
 /**

@@ -1,8 +1,8 @@
-import type { BatchSpecification } from '../../../common/migration-rules/index.ts';
-import { foldCase, quoteIdentifier } from '../../../common/sql/index.ts';
-import type { InternalSql } from '../../engine/index.ts';
-import type { Catalog } from './catalog.ts';
-import { compile } from './judgement/compile.ts';
+import type { BatchSpecification } from '../../../../common/migration-rules/index.ts';
+import { foldCase, quoteIdentifier } from '../../../../common/sql/index.ts';
+import type { InternalSql } from '../../../engine/index.ts';
+import type { Catalog } from '../catalog.ts';
+import { compile } from '../judgement/compile.ts';
 
 /** Names a temporary table and its trigger. The user's statement could not write to one with an internal name. */
 const SEEN = 'quorate_changed_values';

@@ -1,23 +1,23 @@
-import { firstFew, QuorateError, shortened, type Value } from '../../../common/base/index.ts';
+import { firstFew, QuorateError, shortened, type Value } from '../../../../common/base/index.ts';
 import {
   type Check,
   checkPasses,
   mayLose,
   type SchemaScript,
-} from '../../../common/migration-rules/index.ts';
+} from '../../../../common/migration-rules/index.ts';
 import {
   findOutside,
   foldCase,
   formatLiteral,
   quoteIdentifier,
   wordsOf,
-} from '../../../common/sql/index.ts';
-import type { InternalSql } from '../../engine/index.ts';
+} from '../../../../common/sql/index.ts';
+import type { InternalSql } from '../../../engine/index.ts';
+import type { Catalog, SchemaObject } from '../catalog.ts';
+import { LENIENT_REMEDY, queryRows } from '../query.ts';
+import type { NewNames } from '../table-tracker.ts';
 import { affectedNames, writingWords } from './affected-tables.ts';
-import type { Catalog, SchemaObject } from './catalog.ts';
-import { LENIENT_REMEDY, queryRows } from './query.ts';
 import { namesRemoval, watchRowCounts } from './row-counts.ts';
-import type { NewNames } from './table-tracker.ts';
 
 /** How much of a failed check query's result the error message shows: number of rows, and characters per row. */
 const EVIDENCE_ROWS = 5;

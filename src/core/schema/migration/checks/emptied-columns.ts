@@ -1,14 +1,14 @@
-import { WRITING } from '../../../common/migration-rules/index.ts';
-import { firstKeyword, foldCase } from '../../../common/sql/index.ts';
+import { WRITING } from '../../../../common/migration-rules/index.ts';
+import { firstKeyword, foldCase } from '../../../../common/sql/index.ts';
 import {
   ACTION,
   type AuthorizerRequest,
   type InternalSql,
   orSqlError,
   tablesLosingRows,
-} from '../../engine/index.ts';
-import { columnsOf, type SchemaObject } from './catalog.ts';
-import { accessRequests } from './judgement/compile.ts';
+} from '../../../engine/index.ts';
+import { columnsOf, type SchemaObject } from '../catalog.ts';
+import { accessRequests } from '../judgement/compile.ts';
 import { ReinsertedRows } from './reinserted-rows.ts';
 
 /** In this file all names are folded. */

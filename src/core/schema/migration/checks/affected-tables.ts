@@ -1,6 +1,6 @@
-import type { SchemaScript } from '../../../common/migration-rules/index.ts';
-import { changeOf, wordsOf } from '../../../common/sql/index.ts';
-import type { Catalog } from './catalog.ts';
+import type { SchemaScript } from '../../../../common/migration-rules/index.ts';
+import { changeOf, wordsOf } from '../../../../common/sql/index.ts';
+import type { Catalog } from '../catalog.ts';
 
 /**
  * Returns the words of the statements by which a script can change rows. A table that only a REFERENCES clause of a new

@@ -4,16 +4,16 @@ import {
   firstKeyword,
   foldCase,
   wordsOf,
-} from '../../../common/sql/index.ts';
+} from '../../../../common/sql/index.ts';
 import {
   ACTION,
   type AuthorizerRequest,
   type InternalSql,
   tablesLosingRows,
-} from '../../engine/index.ts';
-import { type Catalog, columnsOf } from './catalog.ts';
-import { accessRequests } from './judgement/compile.ts';
-import type { TableTracker, TrackedTable } from './table-tracker.ts';
+} from '../../../engine/index.ts';
+import { type Catalog, columnsOf } from '../catalog.ts';
+import { accessRequests } from '../judgement/compile.ts';
+import type { TableTracker, TrackedTable } from '../table-tracker.ts';
 
 /** A table of the main database, or the name of a temporary one. */
 type Holder = TrackedTable | string;

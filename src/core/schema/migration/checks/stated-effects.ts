@@ -6,8 +6,8 @@ import {
   splitStatements,
   type Word,
   wordsOf,
-} from '../../../common/sql/index.ts';
-import { keyOf, type LaterMigration } from './judgement/schema-steps.ts';
+} from '../../../../common/sql/index.ts';
+import { keyOf, type LaterMigration } from '../judgement/schema-steps.ts';
 
 /**
  * The last thing that a migration does to each object, by `keyOf`, and to the parts of a table, by the keys of this file.

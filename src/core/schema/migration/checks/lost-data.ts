@@ -1,8 +1,8 @@
-import { quoteIdentifier } from '../../../common/sql/index.ts';
-import type { InternalSql } from '../../engine/index.ts';
-import type { Catalog } from './catalog.ts';
+import { quoteIdentifier } from '../../../../common/sql/index.ts';
+import type { InternalSql } from '../../../engine/index.ts';
+import type { Catalog } from '../catalog.ts';
+import type { TableTracker } from '../table-tracker.ts';
 import { countRows, tableAfter } from './row-counts.ts';
-import type { TableTracker } from './table-tracker.ts';
 
 /**
  * Counts the data in the tables that a script names. Call the returned function after the script: it describes the

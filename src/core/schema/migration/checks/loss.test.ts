@@ -6,8 +6,8 @@ import {
   Release,
   SchemaCluster,
   type Step,
-} from '../../../../test/support/machine/schema-cluster.ts';
-import { useSqlite } from '../../../../test/support/machine/world.ts';
+} from '../../../../../test/support/machine/schema-cluster.ts';
+import { useSqlite } from '../../../../../test/support/machine/world.ts';
 
 useSqlite(
   readFileSync(createRequire(import.meta.url).resolve('@sqlite.org/sqlite-wasm/sqlite3.wasm')),

@@ -1,18 +1,18 @@
-import { must, QuorateError } from '../../../common/base/index.ts';
-import { inLine, isApplied, namesOf } from '../../../common/migration-rules/index.ts';
-import { changeOf, foldCase, wordsOf } from '../../../common/sql/index.ts';
-import { affectedNames } from './affected-tables.ts';
-import { type Catalog, isSameDefinition, readCatalog, type SchemaObject } from './catalog.ts';
-import type { CompatibilityContext } from './compatibility.ts';
-import { type Additions, EmptiedColumns, type TableColumn } from './emptied-columns.ts';
-import { spelling } from './generated-columns.ts';
+import { must, QuorateError } from '../../../../common/base/index.ts';
+import { inLine, isApplied, namesOf } from '../../../../common/migration-rules/index.ts';
+import { changeOf, foldCase, wordsOf } from '../../../../common/sql/index.ts';
+import { type Catalog, isSameDefinition, readCatalog, type SchemaObject } from '../catalog.ts';
+import type { CompatibilityContext } from '../compatibility.ts';
+import { spelling } from '../generated-columns.ts';
 import {
   createdIn,
   keyOf,
   type LaterMigration,
   laterMigrations,
   namedMigrations,
-} from './judgement/schema-steps.ts';
+} from '../judgement/schema-steps.ts';
+import { affectedNames } from './affected-tables.ts';
+import { type Additions, EmptiedColumns, type TableColumn } from './emptied-columns.ts';
 import type { LostColumns } from './lost-columns.ts';
 import {
   columnKey,
