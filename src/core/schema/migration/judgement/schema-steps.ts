@@ -17,10 +17,12 @@ const HISTORY = `select seq, ns, name, version, x, fp_before = fp_after and run_
 /** The CREATE statement of each object, by its type and folded name: 'table user'. */
 export type Definitions = ReadonlyMap<string, string>;
 
+/** The definitions before and after a migration, keyed like `Definitions`; null = the object does not exist. */
+export type Changes = Readonly<Record<string, readonly [string | null, string | null]>>;
+
 /** What a migration has done to the schema. Its row in the history has this as `step1`; another format needs another key. */
 export interface SchemaStep {
-  /** The definitions before and after, keyed like `Definitions`; null = the object does not exist. */
-  readonly changes: Readonly<Record<string, readonly [string | null, string | null]>>;
+  readonly changes: Changes;
   /** The old tables and views whose statements it may affect, and the tables that it has rebuilt. The names are the old ones. */
   readonly touched: readonly string[];
   readonly rebuilt: readonly string[];
@@ -37,6 +39,8 @@ export interface LaterMigration {
   readonly renames: readonly Rename[];
   /** Undefined if an older version of Quorate has applied it, or a baseline has recorded it. */
   readonly step: SchemaStep | undefined;
+  /** Those of its step. For a migration that locks out older code, versions after 0.4.0 record them as `changes1`. */
+  readonly changes?: Changes | undefined;
   /** Whether an operator has allowed it to break statements. */
   readonly isReleased: boolean;
   /** Its statements, or a function's changes to the schema. Undefined if they are very long, or were not recorded. */
@@ -106,8 +110,13 @@ export function namedMigrations(
 function migrationsIn(sql: InternalSql, rows: (readonly Value[])[]): LaterMigration[] {
   rows.sort(([a], [b]) => Number(a) - Number(b));
   return rows.map(([, namespace, name, version, x, keptSchema]) => {
-    const details: { renames?: Rename[]; step1?: SchemaStep; sql?: string; ddl?: string } =
-      JSON.parse(text(x));
+    const details: {
+      renames?: Rename[];
+      step1?: SchemaStep;
+      changes1?: Changes;
+      sql?: string;
+      ddl?: string;
+    } = JSON.parse(text(x));
     const permission = new SchemaStore(sql, text(namespace)).control(
       permissionKey('finalized', text(name)),
     );
@@ -116,6 +125,7 @@ function migrationsIn(sql: InternalSql, rows: (readonly Value[])[]): LaterMigrat
       version: Number(version),
       renames: details.renames ?? [],
       step: details.step1,
+      changes: details.step1?.changes ?? details.changes1,
       isReleased: permission !== undefined,
       sql: details.sql ?? details.ddl,
       keptSchema: Boolean(keptSchema),
