@@ -1,5 +1,6 @@
 import { QuorateError } from '../base/index.ts';
 import {
+  type Change,
   changeOf,
   classify,
   firstKeyword,
@@ -11,15 +12,22 @@ import {
   wordsOf,
 } from '../sql/index.ts';
 import { bareSqlChecksum } from './checksum.ts';
+import { findRebuilds, type Rebuild, recreatedTables } from './rebuilds.ts';
+
+/** What a migration has last set `foreign_keys` and `defer_foreign_keys` to; undefined = it has not. */
+export interface KeyPragmas {
+  readonly areOn?: boolean;
+  readonly areDeferred?: boolean;
+}
 
 export interface SchemaScript {
   /** Checksum of the text, ignoring comments and white space. */
   readonly bare: string;
   readonly statements: readonly string[];
-  /** Whether foreign keys must be off while the script runs, because it turns them off or rebuilds a table. */
+  /** Whether the script begins with foreign keys off, because it turns them off or rebuilds a table. */
   readonly foreignKeysOff: boolean;
-  /** The positions of the statements for which the script itself has turned foreign keys off. */
-  readonly unchecked: ReadonlySet<number>;
+  /** What the script has said before each statement, by its position. */
+  readonly keyPragmas: readonly KeyPragmas[];
   /** Whether it switches legacy_alter_table on anywhere. That counts from its start, on which applied migrations may rely. */
   readonly legacyAlterTable: boolean;
   /** The pragmas to run before each statement, by its position. */
@@ -31,14 +39,11 @@ export interface SchemaScript {
   /** Tables that are dropped and created again under the same name, in lower case. */
   readonly remade: ReadonlySet<string>;
   readonly definesSchema: boolean;
-  /**
-   * Tables marked with `-- quorate: recreate = TABLE`, by the position of the statement that drops them. Their indexes
-   * and triggers are created again at the end of the migration.
-   */
-  readonly recreates: ReadonlyMap<number, string>;
+  readonly rebuilds: readonly Rebuild[];
+  /** The tables in `-- quorate: recreate = TABLE`, in lower case. Their rebuilds keep indexes and triggers. */
+  readonly recreates: ReadonlySet<string>;
 }
 
-const RECREATE = /^--[ \t]*quorate:[ \t]*recreate[ \t]*=[ \t]*(.*?)[ \t]*$/gim;
 /** The first keywords of the statements that change the schema. */
 export const DEFINING: ReadonlySet<string> = new Set(['CREATE', 'ALTER', 'DROP']);
 /** The first keywords of the statements that can change existing rows. */
@@ -58,24 +63,22 @@ const LIFTED_PRAGMAS = new Set(['foreign_keys', 'legacy_alter_table', 'defer_for
 
 /**
  * Analyses a migration's SQL, and removes BEGIN, COMMIT and `LIFTED_PRAGMAS` from its statements. Quorate
- * begins the transaction itself. If the script rebuilds a table, Quorate first switches foreign keys off, since
- * dropping the table would otherwise delete the rows that refer to it. Throws MIGRATION_INVALID.
+ * begins the transaction itself. A script that `isLenient` may have savepoints, and VACUUM, which is left out. Throws
+ * MIGRATION_INVALID.
  */
-export function schemaScript(sql: string): SchemaScript {
+export function schemaScript(sql: string, isLenient = false): SchemaScript {
   const statements: string[] = [];
   const names = new Set<string>();
   const writes = new Set<string>();
   const dropped = new Set<string>();
   const renamedTo = new Set<string>();
   const remade = new Set<string>();
-  const recreated = new Set([...sql.matchAll(RECREATE)].map(([, table]) => foldCase(table)));
-  const recreates = new Map<number, string>();
+  const changes = new Map<number, Change>();
   const pragmas = new Map<number, string[]>();
-  const unchecked = new Set<number>();
-  let isUnchecked = false;
+  const keyPragmas: KeyPragmas[] = [];
+  let said: KeyPragmas = {};
   let foreignKeysOff = false;
   let legacyAlterTable = false;
-  let definesSchema = false;
   for (const [i, statement] of splitStatements(sql).entries()) {
     const keyword = firstKeyword(statement);
     const words = namesOf(statement);
@@ -83,19 +86,15 @@ export function schemaScript(sql: string): SchemaScript {
     if (WRITING.has(keyword)) for (const word of words) writes.add(word);
     // Skip BEGIN, COMMIT and END, and CREATE TABLE for SQLite's own tables, which schema dumps may contain.
     if (TRANSACTION.has(keyword) || createsSqliteTable(statement)) continue;
-    // Parameters are refused, because SQLite would silently bind NULL to them.
-    const placeholder = firstPlaceholder(statement);
-    const refusal =
-      placeholder === undefined
-        ? refusalIn(keyword)
-        : `a migration cannot have parameters, but this statement has ${placeholder}`;
+    if (isLenient && keyword === 'VACUUM' && !words.includes('into')) continue;
+    const refusal = isLenient && usesSavepoint(keyword, words) ? undefined : refusalOf(statement);
     if (refusal !== undefined)
       throw new QuorateError('MIGRATION_INVALID', refusal, { statementIndex: i });
     const pragma = keyword === 'PRAGMA' ? classify(statement).pragma : undefined;
     if (pragma !== undefined && LIFTED_PRAGMAS.has(pragma.name)) {
       if (pragma.value === undefined) continue;
-      if (pragma.name === 'foreign_keys') isUnchecked = !isOn(pragma.value);
-      foreignKeysOff ||= isUnchecked;
+      said = keyPragmasAfter(said, statement);
+      foreignKeysOff ||= said.areOn === false;
       if (pragma.name === 'legacy_alter_table' && isOn(pragma.value)) legacyAlterTable = true;
       // SQLite ignores foreign_keys in a transaction, and forgets deferred violations when deferring is switched off.
       if (
@@ -109,34 +108,60 @@ export function schemaScript(sql: string): SchemaScript {
       continue;
     }
     if (DEFINING.has(keyword)) {
-      definesSchema = true;
       const change = changeOf(wordsOf(statement));
+      changes.set(statements.length, change);
       if (change.kind === 'drop-table') {
         dropped.add(change.table);
-        if (recreated.has(change.table)) recreates.set(statements.length, change.table);
       } else if (change.kind === 'create-table' && words[1] === 'table') {
         if (dropped.has(change.table)) remade.add(change.table);
       } else if (change.kind === 'rename-table' && change.schema === 'main') {
         renamedTo.add(change.to);
       }
     }
-    if (isUnchecked) unchecked.add(statements.length);
+    keyPragmas.push(said);
     statements.push(statement);
   }
   for (const name of renamedTo) if (dropped.has(name)) foreignKeysOff = true;
+  const rebuilds = findRebuilds(changes);
   return {
     bare: bareSqlChecksum(sql),
     statements,
     foreignKeysOff,
-    unchecked,
+    keyPragmas,
     legacyAlterTable,
     pragmas,
     names,
     writes,
     remade,
-    definesSchema,
-    recreates,
+    definesSchema: changes.size > 0,
+    rebuilds,
+    recreates: recreatedTables(sql, rebuilds, isLenient),
   };
+}
+
+/** Returns the settings that hold after a statement. */
+export function keyPragmasAfter(before: KeyPragmas, statement: string): KeyPragmas {
+  const { name, value } = classify(statement).pragma ?? {};
+  if (value === undefined) return before;
+  if (name === 'foreign_keys') return { ...before, areOn: isOn(value) };
+  return name === 'defer_foreign_keys' ? { ...before, areDeferred: isOn(value) } : before;
+}
+
+/** Returns the names in the option `recreate` that match no rebuild. */
+export function unmatchedRecreates({ recreates, rebuilds }: SchemaScript): string[] {
+  return [...recreates].filter((name) => !rebuilds.some(({ table }) => table === name));
+}
+
+function usesSavepoint(keyword: string, words: readonly string[]): boolean {
+  return keyword === 'ROLLBACK' ? words.includes('to') : ['SAVEPOINT', 'RELEASE'].includes(keyword);
+}
+
+function refusalOf(statement: string): string | undefined {
+  // Parameters are refused, because SQLite would silently bind NULL to them.
+  const placeholder = firstPlaceholder(statement);
+  return placeholder === undefined
+    ? refusalIn(firstKeyword(statement))
+    : `a migration cannot have parameters, but this statement has ${placeholder}`;
 }
 
 function createsSqliteTable(statement: string): boolean {
@@ -155,7 +180,7 @@ export function refusalIn(keyword: string): string | undefined {
 }
 
 /**
- * Whether a migration runs with foreign keys off. With foreign keys on, dropping and recreating a table would delete
+ * Whether a file begins with foreign keys off. With foreign keys on, dropping and recreating a table would delete
  * the referencing rows or set their keys to NULL. That is acceptable only if `mayLoseRows` includes the table.
  */
 export function runsWithoutForeignKeys(

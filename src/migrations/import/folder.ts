@@ -1,11 +1,10 @@
-import { printable } from '../../common/base/index.ts';
 import { type Contents, contentsOf, firstMigration, sqlFilesBelow } from './contents.ts';
 import { filesInDirectories, PRISMA_LOCK } from './directories.ts';
 import { filesInJournal } from './drizzle.ts';
 import { flywayFiles, isFlyway } from './flyway.ts';
 import { readMigration } from './folder-migration.ts';
 import { isGoose } from './goose.ts';
-import { lenient } from './lenient.ts';
+import { lastLenient, lenient } from './lenient.ts';
 import { numberedFiles } from './numbered.ts';
 import type { MigrationFile } from './order.ts';
 import { refuseSkippedFiles } from './skipped-files.ts';
@@ -38,15 +37,11 @@ export async function readFolder(
   const migrations: FolderMigration[] = [];
   const repeatable: FolderMigration[] = [];
   const places = await listMigrationFiles(contents, format, gaps);
-  const lastLenient = places.findIndex(({ name }) => name === lenientUntil);
-  if (lenientUntil !== undefined && lastLenient < 0) {
-    const why = `the option lenientUntil names the migration ${printable(lenientUntil)}, which is not in this directory; use a name such as ${printable(places.at(-1)?.name ?? '0001_name')}`;
-    throw folderError(directory, why);
-  }
+  const last = lastLenient(directory, places, lenientUntil);
   for (const [i, place] of places.entries()) {
     const migration = await readMigration(contents, place, format);
     if (place.isRepeatable === true) repeatable.push(migration);
-    else migrations.push(i <= lastLenient ? lenient(migration) : migration);
+    else migrations.push(i <= last ? lenient(migration) : migration);
   }
   for (const file of all.texts) {
     const [, name] = REPEATABLE.exec(file) ?? [];

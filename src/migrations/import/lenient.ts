@@ -1,5 +1,19 @@
+import { printable } from '../../common/base/index.ts';
 import { changeOf, splitStatements, wordsOf } from '../../common/sql/index.ts';
+import { folderError } from './text.ts';
 import type { FolderMigration } from './types.ts';
+
+/** Returns the position of the migration that `lenientUntil` names; -1 without that option. Throws MIGRATION_FOLDER. */
+export function lastLenient(
+  directory: string,
+  migrations: readonly { readonly name: string }[],
+  lenientUntil: string | undefined,
+): number {
+  const last = migrations.findIndex(({ name }) => name === lenientUntil);
+  if (lenientUntil === undefined || last >= 0) return last;
+  const why = `the option lenientUntil names the migration ${printable(lenientUntil)}, which is not in this directory; use a name such as ${printable(migrations.at(-1)?.name ?? '0001_name')}`;
+  throw folderError(directory, why);
+}
 
 /**
  * Marks a migration that `lenientUntil` covers. It may also lose rows of the tables that it deletes from, drops or

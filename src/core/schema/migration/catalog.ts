@@ -275,7 +275,7 @@ export function unqualified(sql: string, words: readonly Word[]): string {
   return text + sql.slice(from, words.at(-1)?.end);
 }
 
-function readForeignKeys(sql: InternalSql): ForeignKey[] {
+export function readForeignKeys(sql: InternalSql): ForeignKey[] {
   // A foreign key that names no columns refers to the primary key.
   const rows = sql.texts`select s.name, f."table", json_group_array(f.[from] order by f.seq),
       json_group_array(ifnull(f.[to], (select name from pragma_table_info(f."table", 'main') where pk = f.seq + 1)) order by f.seq),

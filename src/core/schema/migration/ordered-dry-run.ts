@@ -294,7 +294,9 @@ class OrderedDryRun {
       const failure = this.#failure(error);
       const isOfScript =
         at !== undefined && failure.code === 'MIGRATION_FAILED' && step.batch === undefined;
-      const statement = isOfScript ? schemaScript(step.sql).statements[at] : undefined;
+      const statement = isOfScript
+        ? schemaScript(step.sql, step.lenient).statements[at]
+        : undefined;
       Object.assign(result, { outcome: 'failed', statement }, failure);
       this.#tracker = undefined;
     }
@@ -324,7 +326,12 @@ class OrderedDryRun {
   /** Says whether the migration can run online, given the schema that it finds. */
   #online(step: DryRunStep, before: Catalog): Pick<Result, 'canRunOnline' | 'whyNotOnline'> {
     if (this.#whyNotOnline === undefined) return {};
-    const whyNotOnline = this.#whyNotOnline(this.#sql, before, schemaScript(step.sql), step);
+    const whyNotOnline = this.#whyNotOnline(
+      this.#sql,
+      before,
+      schemaScript(step.sql, step.lenient),
+      step,
+    );
     return { canRunOnline: whyNotOnline === undefined, whyNotOnline };
   }
 
@@ -375,7 +382,7 @@ class OrderedDryRun {
       result.pages = pages;
       return complete;
     }
-    const script = schemaScript(step.sql);
+    const script = schemaScript(step.sql, step.lenient);
     const onBroken = (broken: readonly BrokenStatement[]): void => {
       result.broken = broken;
     };

@@ -12,6 +12,7 @@ import type { InternalSql } from '../../engine/index.ts';
 import { readCatalog } from './catalog.ts';
 import { watchSafety } from './checks/safety.ts';
 import { keepChangesExact } from './column-change/steps.ts';
+import { ForeignKeyRule } from './foreign-keys/rule.ts';
 import { runScript } from './schema-transaction.ts';
 import { SchemaStore, schemaFingerprint } from './store.ts';
 
@@ -52,15 +53,17 @@ export function repeat(
   }
   const script = schemaScript(text);
   const before = readCatalog(sql, script.names);
-  const checkSafety = watchSafety(sql, before, script, []);
+  const options = { mayLoseRows: [] };
+  const keys = new ForeignKeyRule(sql, before, script, options);
+  const checkSafety = watchSafety(sql, before, script, options, keys);
   try {
     // SQL that has run before may rely on double-quoted strings, which older releases allowed, so allow them for it.
-    runScript(sql, REPEATABLE, script, isSameText ? 'names-and-texts' : 'names');
+    runScript(sql, REPEATABLE, script, isSameText ? 'names-and-texts' : 'names', keys.follow);
     checkSafety(readCatalog(sql, script.names), new Map());
     keepChangesExact(store, REPEATABLE, before);
   } catch (error) {
     if (error instanceof QuorateError && error.code === 'ROWCOUNT_TRIPWIRE') {
-      const why = `${error.message}. Only a migration has that option, so move the statement out of the repeatable SQL`;
+      const why = `${error.message}. Only a migration has such options, so move the statement out of the repeatable SQL`;
       throw new QuorateError('ROWCOUNT_TRIPWIRE', why);
     }
     // The same SQL has succeeded before, so a failure now is caused by schema changes made outside of migrations.

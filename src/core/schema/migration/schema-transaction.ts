@@ -16,7 +16,7 @@ import {
 import { firstKeyword, type Rename, splitStatements } from '../../../common/sql/index.ts';
 import type { Connection, DoubleQuotes, InternalSql } from '../../engine/index.ts';
 import { type BatchReport, type RangeChange, runBackfill, runStep } from './backfill.ts';
-import { type Catalog, readCatalog } from './catalog.ts';
+import { type Catalog, type ForeignKey, readCatalog } from './catalog.ts';
 import { EmptiedColumns } from './checks/emptied-columns.ts';
 import {
   additionsAtRisk,
@@ -36,10 +36,17 @@ import {
 } from './column-change/steps.ts';
 import { Compatibility, type CompatibilityContext } from './compatibility.ts';
 import { keepCounters } from './counters.ts';
+import { ForeignKeyRule } from './foreign-keys/rule.ts';
 import { forgetJob } from './job.ts';
-import type { LaterMigration, SchemaStep } from './judgement/schema-steps.ts';
+import {
+  type Changes,
+  type LaterMigration,
+  type SchemaStep,
+  stepBetween,
+} from './judgement/schema-steps.ts';
 import { putRow } from './put-row.ts';
 import { executeCounted, statementFailure } from './query.ts';
+import { RecreatedObjects } from './recreated-objects.ts';
 import { SchemaStore, schemaFingerprint } from './store.ts';
 import { TableTracker } from './table-tracker.ts';
 
@@ -128,15 +135,14 @@ export function runScript(
   name: string,
   script: SchemaScript,
   quotes?: DoubleQuotes,
-  follow = (_statement: string, execute: () => void): void => execute(),
+  follow = (_statement: string, execute: () => void, _position: number): void => execute(),
 ): void {
-  const { statements, pragmas, recreates, unchecked } = script;
-  const recreations: ReturnType<typeof keepObjects>[] = [];
+  const { statements, pragmas } = script;
+  const recreated = new RecreatedObjects(sql, script);
   sql.asUser((connection) => {
     for (const [i, statement] of statements.entries()) {
       for (const pragma of pragmas.get(i) ?? []) connection.execute(pragma);
-      const table = recreates.get(i);
-      if (table !== undefined) recreations.push(keepObjects(sql, table));
+      recreated.prepareFor(i);
       const execute = (): void => {
         try {
           executeCounted(connection, statement, quotes);
@@ -146,11 +152,9 @@ export function runScript(
           throw statementFailure(error, place, statement, i);
         }
       };
-      follow(statement, () =>
-        unchecked.has(i) ? connection.withoutForeignKeys(execute) : execute(),
-      );
+      follow(statement, execute, i);
     }
-    for (const recreate of recreations) recreate(name);
+    recreated.finish(name);
   });
   if (!sql.connection.autocommit) return;
   throw new QuorateError(
@@ -192,6 +196,7 @@ export class SchemaTransaction {
   readonly #tracker: TableTracker;
   readonly #compatibility: Compatibility;
   readonly #lostColumns: LostColumns;
+  readonly #keys: ForeignKeyRule;
   readonly #checkSafety: ReturnType<typeof watchSafety>;
   readonly #emptiedColumns: EmptiedColumns;
   readonly #keepCounters: ReturnType<typeof keepCounters>;
@@ -213,14 +218,13 @@ export class SchemaTransaction {
     const nothing = new Set<string>();
     const counted =
       script && context.prepared ? { ...script, names: nothing, writes: nothing } : script;
-    this.#checkSafety = watchSafety(
-      store.sql,
-      before,
-      counted,
-      request.mayLoseRows,
-      request.lenient,
-    );
     const atRisk = additionsAtRisk(before, counted?.names, this.#overtaking);
+    const isAddedLater = ({ child, from }: ForeignKey): boolean =>
+      [...atRisk.columns].some(
+        ([{ name }, added]) => name === child && from.some((each) => added.has(each)),
+      );
+    this.#keys = new ForeignKeyRule(store.sql, before, counted, { ...request, isAddedLater });
+    this.#checkSafety = watchSafety(store.sql, before, counted, request, this.#keys);
     this.#emptiedColumns = new EmptiedColumns(store.sql, atRisk);
     this.#keepCounters = keepCounters(store.sql, before);
     this.#compatibility = new Compatibility(context, script, before, this.#tracker);
@@ -231,18 +235,24 @@ export class SchemaTransaction {
   }
 
   /** Runs one statement of the migration's SQL with `execute`, and notes what it does. */
-  readonly follow = (statement: string, execute: () => void): void => {
+  readonly follow = (statement: string, execute: () => void, position: number): void => {
     this.context.onStatement?.(statement);
     if (this.context.prepared?.skips(statement)) return;
     this.#compatibility.inspect(statement);
-    this.prepareFor(statement);
     const tracked = (): void => this.#tracker.follow(statement, execute);
-    this.#compatibility.attempt(() => this.#lostColumns.follow(statement, tracked));
+    // These checks compile the statement, and must see the actions that it will run with.
+    const watched = (): void => {
+      this.#emptiedColumns.prepareFor(statement);
+      this.#lostColumns.follow(statement, tracked);
+    };
+    this.#compatibility.attempt(() => this.#keys.follow(statement, watched, position));
     this.context.prepared?.after(this.context.store.sql, statement);
   };
 
   /** Call this before each statement of the migration's function. */
   prepareFor(statement: string): void {
+    this.#tracker.prepareFor(statement);
+    this.#keys.prepareFor(statement);
     this.#emptiedColumns.prepareFor(statement);
   }
 
@@ -260,6 +270,7 @@ export class SchemaTransaction {
     const finishedMs = clock.wallMs();
     const isDefining = this.#script?.definesSchema !== false;
     const compatibility = this.#compatibility;
+    if (this.#script === undefined) this.#tracker.prepareFor();
     const { tableNames } = this.#tracker;
     const after = isDefining ? readCatalog(store.sql, this.#script?.names) : this.#before;
     compatibility.judge(after, request.change !== undefined);
@@ -292,6 +303,7 @@ export class SchemaTransaction {
       ddl: this.#ddl,
       renames,
       step,
+      changes: step ? undefined : stepBetween(this.#before, after, tableNames).changes,
     };
     const version = record(store, program, entry, request, recorded);
     this.context.afterRecord?.();
@@ -315,6 +327,8 @@ interface Recorded {
   readonly renames?: readonly Rename[];
   /** What it has done to the schema, if older code may go on. */
   readonly step?: SchemaStep | undefined;
+  /** The definitions that it has changed, if it has no step. */
+  readonly changes?: Changes | undefined;
 }
 
 /** Extends the gapless history and its chain (MI2, MI3), and invalidates cached schema checks. Returns the version. */
@@ -323,7 +337,7 @@ export function record(
   program: Program,
   entry: ManifestEntry,
   claim: Pick<MigrationClaim, 'run' | 'by' | 'release'>,
-  { startedMs, finishedMs, before, script, ddl, renames = [], step }: Recorded,
+  { startedMs, finishedMs, before, script, ddl, renames = [], step, changes }: Recorded,
 ): number {
   const { sql } = store;
   const state = store.state();
@@ -364,6 +378,7 @@ export function record(
       ddl: storedText(ddl),
       ...(renames.length > 0 && { renames, until: entry.renames?.until }),
       step1: step,
+      changes1: changes,
     }),
   });
   const renamed = renames.length > 0 ? version : state.renamed;
@@ -396,28 +411,4 @@ function recordPages({ connection }: InternalSql): number {
     pages = counted;
   }
   return pages;
-}
-
-/**
- * Reads the indexes and triggers of a table that a migration rebuilds, before the old table is dropped. The returned
- * function recreates them once the new table has the old name, and throws MIGRATION_FAILED if that fails.
- */
-function keepObjects(sql: InternalSql, table: string): (migration: string) => void {
-  const objects = sql.texts`select type, name, sql from sqlite_schema
-    where tbl_name = ${table} collate nocase and type in ('index', 'trigger') and sql is not null order by rowid`;
-  return (migration) => {
-    for (const [type, name, definition] of objects) {
-      const known = sql.has`select 1 from sqlite_schema where type = ${type} and name = ${name} collate nocase`;
-      if (known) continue;
-      try {
-        sql.connection.execute(definition, 'names-and-texts');
-      } catch (error) {
-        if (!(error instanceof QuorateError) || error.code === 'SQLITE_INTERRUPT') throw error;
-        const why =
-          `${migration}: ${type} ${name} cannot be recreated on the rebuilt table: ${error.message}; ` +
-          'drop it before the rebuild, or list it in the option "drops"';
-        throw new QuorateError('MIGRATION_FAILED', why, { cause: error });
-      }
-    }
-  };
 }

@@ -3,6 +3,9 @@ import { firstKeyword, foldCase, type Rename } from '../../../common/sql/index.t
 import type { InternalSql } from '../../engine/index.ts';
 import type { Catalog } from './catalog.ts';
 
+/** The first keywords of the statements that can change or remove an existing table. */
+const CHANGING = ['ALTER', 'DROP', 'ROLLBACK'];
+
 /** The current name of each table or column that has not been dropped, by its name before the migration. */
 export type NewNames = ReadonlyMap<string, string>;
 
@@ -38,7 +41,7 @@ export class TableTracker {
   readonly #tables = new Map<string, TrackedTable>();
   /** The dropped tables from before the migration, by their last name, folded. */
   readonly #dropped = new Map<string, TrackedTable>();
-  /** Whether tables may have been created that `#tables` lacks. */
+  /** Whether a statement may have done something that `#tables` does not show yet. */
   #isBehind = false;
   /** How often a statement has changed the columns of any table. */
   columnChanges = 0;
@@ -58,8 +61,15 @@ export class TableTracker {
     const keyword = firstKeyword(statement);
     if (keyword === 'ALTER') this.#catchUp();
     execute();
-    if (keyword === 'ALTER' || keyword === 'DROP') this.#update();
+    if (CHANGING.includes(keyword)) this.#update();
     else if (keyword === 'CREATE') this.#isBehind = true;
+  }
+
+  /** Takes the place of `follow` in a function. Call this before each of its statements, and after the last. */
+  prepareFor(statement = ''): void {
+    this.#catchUp();
+    const keyword = firstKeyword(statement);
+    this.#isBehind = keyword === 'CREATE' || CHANGING.includes(keyword);
   }
 
   /** Returns the table of the main database that has this name now. */

@@ -92,7 +92,7 @@ class BreaksOlderCode extends QuorateError {
  */
 export function migrate(work: SchemaWork, request: ScriptRequest, prepared?: PreparedWork): object {
   const { connection } = work;
-  const script = schemaScript(request.sql);
+  const script = schemaScript(request.sql, request.lenient);
   const { rehearse, passed } = request;
   const outdated = passed && !isOfCurrentData(work, passed) ? passed : undefined;
   const answer = noteAttempt(work, request, sqlChecksum(request.sql));

@@ -88,7 +88,12 @@ function copySome(work: SchemaWork, request: Request) {
     refuseAheadOfTemplate(work, context);
     const allowed = state.engine.pagesAllowed(database.store) - database.store.head.pages;
     const growth = Math.min(state.space.pagesLeft, allowed);
-    const progress = onlineOf(work).step(sql, request, schemaScript(request.sql), growth);
+    const progress = onlineOf(work).step(
+      sql,
+      request,
+      schemaScript(request.sql, request.lenient),
+      growth,
+    );
     if (progress === undefined) store.job(entry).forgetOnline();
     else store.job(entry).putOnline(progress);
     return progress;
@@ -112,7 +117,10 @@ function migrateAtOnce(work: SchemaWork, request: Request): object {
     if (!TOO_MUCH.has(reasonOf(work, request, error).code)) throw error;
     const isOnline = recover(work, request, (job, sql) => {
       const catalog = readCatalog(sql, new Set());
-      if (whyNotOnline(sql, catalog, schemaScript(request.sql), request) !== undefined)
+      if (
+        whyNotOnline(sql, catalog, schemaScript(request.sql, request.lenient), request) !==
+        undefined
+      )
         return false;
       job.cancelled();
       job.putOnline();

@@ -8,27 +8,35 @@ import { affectedNames } from './affected-tables.ts';
 
 /**
  * Guards against lost rows. Counts the rows of tables that SQL with the words `names` can change, except those in
- * `mayLoseRows` ('*' = all). `names` undefined = a code migration, which can change any table. The returned function
- * counts again, and throws ROWCOUNT_TRIPWIRE.
+ * `mayLoseRows` ('*' = all). `names` undefined = a code migration, which can change any table. No `keys` = a backfill,
+ * which cannot turn foreign keys off. The returned function counts again, and throws ROWCOUNT_TRIPWIRE.
  */
 export function watchRowCounts(
   sql: InternalSql,
   before: Catalog,
   names: ReadonlySet<string> | undefined,
   mayLoseRows: readonly string[],
+  keys?: { readonly mayCascade: boolean },
 ): (after: Catalog, tableNames?: NewNames) => void {
   const counts = (
-    names === undefined ? [...before.userTables.values()] : atRisk(sql, before, names)
+    names === undefined
+      ? [...before.userTables.values()]
+      : atRisk(before, names, keys?.mayCascade ?? true)
   )
     .filter(({ name }) => !mayLose(mayLoseRows, name))
     .map((table) => [table, countRows(sql, table) ?? 0] as const);
+  const cascadeRemedy = ({ name }: SchemaObject): string =>
+    keys?.mayCascade &&
+    before.foreignKeys.some(({ child, onDelete }) => child === name && onDelete === 'CASCADE')
+      ? '; to keep rows that ON DELETE CASCADE deletes, put PRAGMA foreign_keys = OFF before the statement'
+      : '';
   return (after, tableNames) => {
     for (const [table, count] of counts) {
       const found = tableAfter(table, after, tableNames);
       const left = found === undefined ? 0 : countRows(sql, found);
       if (left === undefined || left >= count) continue;
       const fate = found === undefined ? 'would be dropped' : `would have ${left}`;
-      const why = `table ${table.written} had ${count} rows and ${fate} after the migration: if that is intended, list the table in mayLoseRows`;
+      const why = `table ${table.written} had ${count} rows and ${fate} after the migration: if that is intended, list the table in mayLoseRows${found ? cascadeRemedy(table) : ''}`;
       throw new QuorateError('ROWCOUNT_TRIPWIRE', why);
     }
   };
@@ -66,12 +74,12 @@ export function namesRemoval(names: ReadonlySet<string>): boolean {
  * CONFLICT REPLACE. For other SQL, counting the rows of large tables would only delay writers.
  */
 function atRisk(
-  sql: InternalSql,
   catalog: Catalog,
   names: ReadonlySet<string>,
+  mayCascade: boolean,
 ): readonly SchemaObject[] {
   const triggers = catalog.objects.filter(({ type }) => type === 'trigger');
-  const reached = affectedNames(catalog, names, sql.count('PRAGMA foreign_keys') === 1);
+  const reached = affectedNames(catalog, names, mayCascade);
   const tables = [...catalog.userTables.values()].filter(({ name }) => reached.has(name));
   // The triggers of an open column change delete only from a table of their own.
   const deletes = ({ name, table, words }: SchemaObject): boolean =>

@@ -60,17 +60,20 @@ export function compile(connection: Connection, statement: string): Compiled | s
 }
 
 /**
- * Returns what the authorizer is asked about a statement of a migration; nothing if it does not compile. Leaves out the
- * checks of foreign keys, which would look like reads, and Quorate's own triggers, which log changed rows.
+ * Returns what the authorizer is asked about a statement of a migration; nothing if it does not compile. Leaves out
+ * Quorate's own triggers, which log changed rows, and by default foreign keys, whose checks would look like reads.
  */
-export function accessRequests(connection: Connection, statement: string): AuthorizerRequest[] {
+export function accessRequests(
+  connection: Connection,
+  statement: string,
+  withForeignKeys = false,
+): AuthorizerRequest[] {
   const requests: AuthorizerRequest[] = [];
   connection.onAccess = (request) => requests.push(request);
   try {
     whileCompiling(connection, () => {
-      connection.withoutForeignKeys(() =>
-        connection.prepare(statement, 'names-and-texts')?.release(),
-      );
+      if (!withForeignKeys) connection.setForeignKeys(0);
+      connection.prepare(statement, 'names-and-texts')?.release();
     });
   } catch (error) {
     // The statement fails in a moment, when it runs.

@@ -1,0 +1,232 @@
+import { QuorateError } from '../../../../common/base/index.ts';
+import {
+  type KeyPragmas,
+  keyPragmasAfter,
+  mayLose,
+  namesOf,
+  type SchemaScript,
+} from '../../../../common/migration-rules/index.ts';
+import { classify, droppedTable, foldCase, quoteIdentifier } from '../../../../common/sql/index.ts';
+import { ACTION, type InternalSql } from '../../../engine/index.ts';
+import { type Catalog, type ForeignKey, readForeignKeys } from '../catalog.ts';
+import { writingWords } from '../checks/affected-tables.ts';
+import { namesRemoval } from '../checks/row-counts.ts';
+import { LENIENT_REMEDY } from '../query.ts';
+import type { NewNames } from '../table-tracker.ts';
+import { type Loss, lossesOf, lossText, refusingLosses, writesOf } from './actions.ts';
+import { ClearedReferences } from './cleared-references.ts';
+import { SavedRows } from './saved-rows.ts';
+import { Violations } from './violations.ts';
+
+const TURN_OFF = 'put PRAGMA foreign_keys = OFF before the statement';
+const NO_CASCADES =
+  'Nothing cascades in a rebuild, or while foreign keys are off: change the referring rows first, put PRAGMA foreign_keys = ON ' +
+  'before the changes of rows, or give these a migration of their own';
+
+export interface KeyOptions {
+  readonly mayLoseRows: readonly string[];
+  /** Whether to read the migration as version 0.4.0 did (`lenientUntil`). */
+  readonly lenient?: boolean | undefined;
+  /** Whether a key was added by a migration that this one was written without. */
+  readonly isAddedLater?: (key: ForeignKey) => boolean;
+}
+
+/**
+ * Decides for each statement of a file, a function or repeatable SQL whether foreign keys act, and checks the result.
+ * The rule and its reasons are in src/core/schema/DESIGN.md.
+ */
+export class ForeignKeyRule {
+  readonly #sql: InternalSql;
+  readonly #before: Catalog;
+  readonly #script: SchemaScript | undefined;
+  readonly #options: KeyOptions;
+  /** False for a file that `runsWithoutForeignKeys`. */
+  readonly #beginsOn: boolean;
+  /** Whether such a file has neither a pragma that turns them off, nor a rebuild of a table that exists. */
+  readonly #isPlain: boolean;
+  readonly #violations: Violations;
+  readonly #references: ClearedReferences;
+  readonly #saved: SavedRows;
+  /** The actions that a function's DROPs have left out, in the belief that they are part of rebuilds. */
+  readonly #withheld: Loss[] = [];
+  /** What a function has said so far. */
+  #pragmas: KeyPragmas = {};
+  #previous = '';
+
+  /** Call this before the first statement. No `script` = the migration is a function. */
+  constructor(
+    sql: InternalSql,
+    before: Catalog,
+    script: SchemaScript | undefined,
+    options: KeyOptions,
+  ) {
+    this.#sql = sql;
+    this.#before = before;
+    this.#script = script;
+    this.#options = options;
+    this.#beginsOn = sql.connection.setForeignKeys(-1);
+    this.#isPlain =
+      !script?.keyPragmas.some(({ areOn }) => areOn === false) &&
+      !script?.rebuilds.some(({ table, isOwn }) => isOwn || before.userTables.has(table));
+    this.#violations = new Violations(sql, before);
+    this.#references = new ClearedReferences(sql, (key) => this.#isGuarded(key));
+    this.#saved = new SavedRows(sql, script === undefined);
+    if (script && !this.#beginsOn) this.#violations.watch(writingWords(script));
+  }
+
+  /** Whether any statement may run with the actions of foreign keys. */
+  get mayCascade(): boolean {
+    const statements = this.#script?.statements ?? [];
+    return this.#beginsOn || statements.some((each, i) => this.#isTurnedOn(each, i));
+  }
+
+  /** Runs the statement at this position of the script with `execute`. */
+  readonly follow = (statement: string, execute: () => void, position: number): void => {
+    const { keyPragmas = [], rebuilds = [] } = this.#script ?? {};
+    const isRebuild = rebuilds.some(({ dropped }) => dropped === position);
+    const pragmas = keyPragmas[position];
+    if (this.#decide(statement, pragmas.areOn === false, isRebuild && !this.#options.lenient)) {
+      execute();
+    } else if (this.#isTurnedOn(statement, position)) {
+      this.#runTurnedOn(statement, pragmas, execute);
+    } else this.#sql.connection.withoutForeignKeys(execute);
+  };
+
+  /** Call this before each statement of a function. SQLite compiles it again if the setting changes. */
+  prepareFor(statement: string): void {
+    // A loop repeats one statement, which changes no decision.
+    if (statement === this.#previous && classify(statement).isDml) return;
+    this.#pragmas = keyPragmasAfter(this.#pragmas, statement);
+    const obeysPragma = !this.#options.lenient || droppedTable(statement) !== undefined;
+    const isOff = obeysPragma && this.#pragmas.areOn === false;
+    this.#sql.connection.setForeignKeys(this.#decide(statement, isOff, true) ? 1 : 0);
+    this.#previous = statement;
+  }
+
+  /** Call this after the last statement. Throws ROWCOUNT_TRIPWIRE, FK_VIOLATION or MIGRATION_FAILED. */
+  check(after: Catalog, tableNames: NewNames): void {
+    const isFunction = this.#script === undefined;
+    if (isFunction && this.#options.lenient) return;
+    this.#references.check(bothReadings);
+    this.#saved.check();
+    const remedy = this.mayCascade ? `${NO_CASCADES}. ${LENIENT_REMEDY}` : NO_CASCADES;
+    this.#violations.check(after, tableNames, remedy);
+    this.#checkWithheld(after, tableNames);
+  }
+
+  /** Returns whether SQLite enforces foreign keys for a statement, and prepares the checks that it needs. */
+  #decide(statement: string, isOff: boolean, mayBeRebuild: boolean): boolean {
+    const dropped = droppedTable(statement);
+    const isSpared =
+      !isOff && mayBeRebuild && dropped !== undefined && this.#spares(statement, foldCase(dropped));
+    if (this.#script?.rebuilds.length !== 0) this.#saved.prepareFor(statement);
+    if (!this.#beginsOn) return false;
+    const isEnforced = !isOff && !isSpared;
+    if (!isEnforced) this.#violations.watch(namesOf(statement));
+    if (dropped !== undefined || classify(statement).isDml) {
+      this.#references.prepareFor(statement, isEnforced);
+    }
+    return isEnforced;
+  }
+
+  /** Whether a DROP TABLE must leave the referring rows alone. A table whose rows are not saved is dropped for good. */
+  #spares(statement: string, table: string): boolean {
+    if (this.#beginsOn && !this.#saved.has(table)) return false;
+    const keys = readForeignKeys(this.#sql).filter(({ parent }) => parent === table);
+    const emptied = writesOf(this.#sql, statement).losses.flatMap(({ key, action }) =>
+      action === 'CASCADE' && key.child !== table ? key.child : [],
+    );
+    // In version 0.4.0 a function's DROP cascaded, and one that saves the referring rows relies on that.
+    if (this.#options.lenient && emptied.some((child) => this.#saved.has(child))) return false;
+    for (const child of emptied) this.#saved.keep(child, table);
+    if (this.#script === undefined) {
+      const losses = keys.filter((key) => this.#hasReferences(key)).flatMap(lossesOf);
+      this.#withheld.push(...losses.filter(({ event }) => event === 'DELETE'));
+    }
+    return keys.length > 0;
+  }
+
+  #hasReferences({ child, from }: ForeignKey): boolean {
+    const filled = from.map((column) => `${quoteIdentifier(column)} is not null`).join(' and ');
+    return this.#sql.has(`select 1 from main.${quoteIdentifier(child)} where ${filled} limit 1`);
+  }
+
+  /** Refuses a function whose DROP was no rebuild after all, if the actions would have changed its result. */
+  #checkWithheld({ tables, foreignKeys }: Catalog, tableNames: NewNames): void {
+    const renamed = new Set([...tableNames.keys()].map(foldCase));
+    for (const loss of this.#withheld) {
+      const { child, from, parent, writtenParent } = loss.key;
+      const columns = tables.get(child)?.columns;
+      const refersElsewhere = foreignKeys.some(
+        (key) => key.child === child && key.from[0] === from[0],
+      );
+      if (tables.has(parent) || renamed.has(parent) || refersElsewhere || !columns) continue;
+      const differs =
+        loss.action === 'CASCADE'
+          ? mayLose(this.#options.mayLoseRows, child)
+          : columns.has(from[0]);
+      if (!differs) continue;
+      const why =
+        `the function reads ${writtenParent} and drops it, as a rebuild does, but does not create it again. ${lossText(loss)}: ` +
+        `if that is intended, run DELETE FROM ${quoteIdentifier(writtenParent)} before the DROP; otherwise ${TURN_OFF}`;
+      throw new QuorateError('MIGRATION_FAILED', why);
+    }
+  }
+
+  /** Whether a statement acts as in SQLite although its file has begun without foreign keys. */
+  #isTurnedOn(statement: string, position: number): boolean {
+    if (this.#beginsOn || this.#options.lenient) return false;
+    return (this.#script?.keyPragmas[position].areOn ?? this.#isPlain) && classify(statement).isDml;
+  }
+
+  /** Version 0.4.0 ran such a statement without any action, so none may hit a row unless `mayLoseRows` names its table. */
+  #runTurnedOn(statement: string, { areDeferred }: KeyPragmas, execute: () => void): void {
+    const sql = this.#sql;
+    const { connection } = sql;
+    const { own, added, losses } = writesOf(sql, statement);
+    // The final check is enough for other statements, such as a rebuild's copy of rows that already violate a key.
+    if (added.length === 0 && !own.some(({ action }) => action === ACTION.DELETE)) {
+      execute();
+      return;
+    }
+    this.#violations.watch(added.map(({ first = '' }) => foldCase(first)));
+    const unasked = losses.filter(({ key }) => !mayLose(this.#options.mayLoseRows, key.child));
+    connection.setForeignKeys(1);
+    try {
+      connection.execute(`PRAGMA defer_foreign_keys = ${areDeferred ? 'ON' : 'OFF'}`);
+      refusingLosses(sql, unasked, bothReadings, execute);
+      // This makes SQLite forget deferred violations. It would not notice if an unenforced statement resolved them.
+      connection.execute('PRAGMA defer_foreign_keys = OFF');
+    } catch (error) {
+      throw withRemedy(error);
+    } finally {
+      connection.setForeignKeys(0);
+    }
+  }
+
+  /** Whether it is a loss if an action clears references of this key. */
+  #isGuarded(key: ForeignKey): boolean {
+    const { mayLoseRows, lenient, isAddedLater } = this.#options;
+    const { child, parent } = key;
+    if (!this.#before.userTables.has(child) || mayLose(mayLoseRows, child)) return false;
+    // Whoever lets a table lose rows accepts what the keys to it do, as far as they knew them.
+    if (mayLose(mayLoseRows, parent)) return isAddedLater?.(key) === true;
+    if (!lenient) return true;
+    const writes = this.#script?.writes ?? new Set();
+    return namesRemoval(writes) && writes.has(parent) && !writes.has(child);
+  }
+}
+
+function bothReadings({ key }: Loss): string {
+  return `if that is intended, list ${key.child} in mayLoseRows; to keep them, ${TURN_OFF}. ${LENIENT_REMEDY}`;
+}
+
+/** Explains SQLite's refusal to delete a row that others refer to. */
+function withRemedy(error: unknown): unknown {
+  if (!(error instanceof QuorateError)) return error;
+  const { message, statementIndex } = error;
+  // The code does not tell RESTRICT from a trigger's RAISE.
+  if (!message.includes('FOREIGN KEY constraint failed')) return error;
+  const why = `${message}. Change the referring rows first, or ${TURN_OFF}. ${LENIENT_REMEDY}`;
+  return new QuorateError('FK_VIOLATION', why, { statementIndex, cause: error });
+}

@@ -1,0 +1,127 @@
+import { QuorateError } from '../../../../common/base/index.ts';
+import {
+  changeOf,
+  find,
+  foldCase,
+  nameAt,
+  quoteIdentifier,
+  type Word,
+  wordsOf,
+} from '../../../../common/sql/index.ts';
+import { ACTION, type InternalSql } from '../../../engine/index.ts';
+import { accessRequests } from '../judgement/compile.ts';
+import { LENIENT_REMEDY } from '../query.ts';
+
+/** Stands for the variables of a function, among the tables that hold saved rows. */
+const VARIABLES = Symbol('variables');
+type Holder = string | typeof VARIABLES;
+
+/**
+ * Follows which tables a migration has saved the rows of, and where. Where DROP TABLE always cascades, as on
+ * Cloudflare D1, a rebuild of `account` looks like this:
+ *
+ *     CREATE TABLE saved AS SELECT * FROM booking;
+ *     … DROP TABLE account; …
+ *     INSERT INTO booking SELECT * FROM saved;
+ *
+ * Here the DROP keeps the bookings, so the last statement would double them. Names are in lower case.
+ */
+export class SavedRows {
+  readonly #sql: InternalSql;
+  readonly #isFunction: boolean;
+  readonly #holders = new Map<string, Set<Holder>>();
+  /** The saved tables whose rows the DROP of `parent` has kept. */
+  readonly #kept = new Map<string, { parent: string; holders: ReadonlySet<Holder> }>();
+  /** The table into which the latest statements have put saved rows, and its number of rows before them. */
+  #refilled: { table: string; parent: string; rows: number } | undefined;
+  #doubled: { table: string; parent: string } | undefined;
+
+  constructor(sql: InternalSql, isFunction: boolean) {
+    this.#sql = sql;
+    this.#isFunction = isFunction;
+  }
+
+  has(table: string): boolean {
+    return this.#holders.has(table);
+  }
+
+  /** Notes that the DROP of `parent` does not cascade to `table`, although the migration may expect that. */
+  keep(table: string, parent: string): void {
+    const holders = this.#holders.get(table);
+    if (holders !== undefined) this.#kept.set(table, { parent, holders: new Set(holders) });
+  }
+
+  /** Call this before each statement. */
+  prepareFor(statement: string): void {
+    const words = wordsOf(statement);
+    const change = changeOf(words);
+    const sources = this.#sourcesOf(statement, words);
+    this.#watchRefill(change.kind === 'insert' ? change.table : undefined, sources);
+    switch (change.kind) {
+      case 'insert':
+      case 'create-table':
+        this.#save(sources, change.table);
+        break;
+      case 'other':
+        if (this.#isFunction) this.#save(sources, VARIABLES);
+        break;
+      case 'delete':
+        this.#kept.delete(change.table);
+        break;
+      case 'rename-table':
+      case 'drop-table': {
+        const holders = this.#holders.get(change.table);
+        if (holders && change.kind === 'rename-table') this.#holders.set(change.to, holders);
+        this.#holders.delete(change.table);
+        this.#kept.delete(change.table);
+      }
+    }
+  }
+
+  /** Throws MIGRATION_FAILED if saved rows were added to those that a DROP has kept. */
+  check(): void {
+    this.#watchRefill(undefined, []);
+    if (this.#doubled === undefined) return;
+    const { table, parent } = this.#doubled;
+    const why =
+      `the migration saves rows of ${table} and puts them back after it has rebuilt ${parent}. A rebuild keeps the rows ` +
+      `that refer to its table, so they would be there twice: remove the INSERT into ${table}, or, if it adds other rows, ` +
+      `put PRAGMA foreign_keys = OFF before the rebuild. ${LENIENT_REMEDY}`;
+    throw new QuorateError('MIGRATION_FAILED', why);
+  }
+
+  #save(sources: readonly string[], holder: Holder): void {
+    for (const source of sources) {
+      if (source === holder) continue;
+      this.#holders.set(source, (this.#holders.get(source) ?? new Set<Holder>()).add(holder));
+    }
+  }
+
+  /** Counts a table before and after the statements that put rows back. With OR IGNORE, for example, they add none. */
+  #watchRefill(table: string | undefined, sources: readonly string[]): void {
+    const kept = table === undefined ? undefined : this.#kept.get(table);
+    const refills = kept?.holders.has(VARIABLES) || sources.some((each) => kept?.holders.has(each));
+    const last = this.#refilled;
+    if (refills && last?.table === table) return;
+    if (last && last.rows > 0 && this.#count(last.table) > last.rows) this.#doubled ??= last;
+    this.#refilled =
+      refills && table && kept
+        ? { table, parent: kept.parent, rows: this.#count(table) }
+        : undefined;
+  }
+
+  #count(table: string): number {
+    return this.#sql.count(`select count(*) from main.${quoteIdentifier(table)}`);
+  }
+
+  /** Returns the tables whose values a statement selects. */
+  #sourcesOf(statement: string, words: readonly Word[]): string[] {
+    if (find(words, ['select']) < 0) return [];
+    const read = accessRequests(this.#sql.connection, statement).flatMap(
+      ({ action, first = '', second }) => (action === ACTION.READ && second ? foldCase(first) : []),
+    );
+    // The authorizer misses what `INSERT … SELECT * FROM` copies as a whole.
+    const all = find(words, ['*', 'from']);
+    return all < 0 ? read : [...read, nameAt(words, all + 2).name];
+  }
+}
