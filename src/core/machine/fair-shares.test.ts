@@ -282,3 +282,19 @@ test('an idle read transaction ends only when its connection is needed, or at it
   pass(LIMITS.transactionTotalMs);
   expect(codes('select * from t')[0]).toBe('TRANSACTION_TOO_LONG');
 });
+
+test("a read transaction is not idle while its statement waits in the reader's queue (S2)", () => {
+  const busy = { token: '', database: 'busy' };
+  const { world, reader } = ready([busy]);
+  const sessions = times(THRESHOLDS.readerConnections.value, (n) => ({ ...busy, session: 1 + n }));
+  world.clock.tickMs = 0;
+  for (const each of sessions) reader.statement('begin', { ...each, transactionIdleMs: 1_000 });
+  reader.statement('select 1', busy);
+  world.clock.tickMs = 1;
+  for (const each of sessions)
+    reader.port.put(submit(1_000 + each.session, `select ${SLOW}`, each));
+  reader.port.deliver();
+  reader.collect();
+  const codes = sessions.map(({ session }) => reader.code(1_000 + session));
+  expect(new Set(codes)).toEqual(new Set(['done']));
+});

@@ -52,6 +52,8 @@ export class Drafts {
   pageBytes = 0;
   /** Number of drafts that have a second connection, for their `ClockCheck`. */
   secondConnections = 0;
+  /** The open drafts that are between two requests, the one that has waited longest first. */
+  readonly idle = new Set<Draft>();
   #isClosed = false;
 
   constructor(options: ForksOptions, isFastPath: boolean) {
@@ -76,6 +78,21 @@ export class Drafts {
     if (this.#isClosed || this.pool.isDamaged) return true;
     const { size } = this;
     return THRESHOLDS.drafts.isReachedBy(size) || (size > 0 && this.isLowOnMemory);
+  }
+
+  /**
+   * Takes memory from idle drafts while it is short. They lose their caches first, which costs them little. Then they
+   * lose their pages, and are built again with their next statements.
+   */
+  makeRoom(): void {
+    for (const draft of this.idle) {
+      if (!this.isLowOnMemory) return;
+      draft.dropCaches();
+    }
+    for (const draft of this.idle) {
+      if (!this.isLowOnMemory) return;
+      draft.end();
+    }
   }
 
   /** Returns a draft, which begins on the newest committed version when it runs its first steps. */
@@ -103,6 +120,7 @@ export class Draft {
   /** The connection of that check. It reads the version that `#pooled` has pinned. */
   #second: ForkConnection | undefined;
   #pageBytes = 0;
+  #hasCaches = false;
   #isOver = false;
   /** Log index of the version on which the draft has begun. */
   index = 0;
@@ -119,7 +137,8 @@ export class Draft {
 
   /** Runs steps, up to the first new one that fails. The draft has ended unless they `ran`. Throws only on a reader. */
   run(steps: readonly Step[]): DraftAnswer {
-    const { pool, isFastPath } = this.#drafts;
+    const { pool, isFastPath, idle } = this.#drafts;
+    idle.delete(this);
     const known = this.#pooled;
     if (this.#isOver || (known !== undefined && !(pool.isUsable(known) && known.pin?.usable))) {
       this.end();
@@ -129,6 +148,8 @@ export class Draft {
       const { connection } = known ?? this.#begin();
       const answer = pool.options.run.within(connection, () => this.#runSteps(steps));
       this.#measure();
+      this.#hasCaches = true;
+      idle.add(this);
       return answer;
     } catch (error) {
       if (!(error instanceof QuorateError)) pool.abandon(error);
@@ -222,10 +243,25 @@ export class Draft {
     if (added > 0 && this.#drafts.isLowOnMemory) throw new NeedsLock('size');
   }
 
+  /** Frees the pages in SQLite's caches that the draft has only read. */
+  dropCaches(): void {
+    if (!this.#hasCaches || this.#pooled?.pin?.usable !== true) return;
+    this.#hasCaches = false;
+    const { pool } = this.#drafts;
+    for (const each of [this.#pooled, this.#second]) {
+      if (each === undefined || !pool.isUsable(each)) continue;
+      const { connection } = each;
+      pool.callSqlite(() =>
+        connection.uninterrupted(() => connection.execute('PRAGMA shrink_memory')),
+      );
+    }
+  }
+
   /** Drops the private pages. Further calls have no effect. */
   end(): void {
     const pooled = this.#pooled;
     this.#isOver = true;
+    this.#drafts.idle.delete(this);
     this.#pooled = undefined;
     if (pooled === undefined) return;
     const { pool } = this.#drafts;

@@ -35,6 +35,7 @@ export class ReaderDrafts {
   /** Runs a request's steps, and adds the answer to its rows. The session is in a transaction while it has the draft. */
   run(job: ReaderJob, work: DraftWork): void {
     const { session, submit } = job;
+    if (session.draft === undefined) this.#drafts.makeRoom();
     if (session.draft === undefined && this.#drafts.isFull) {
       job.rows.push(draftAnswerRows(NO_PLACE));
       return;
