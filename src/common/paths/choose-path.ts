@@ -1,5 +1,5 @@
 import { isBytes, type Value } from '../base/index.ts';
-import { type Classification, classify } from '../sql/index.ts';
+import { type Classification, classify, describesTables } from '../sql/index.ts';
 import type { ExtensionParameters } from '../wire/index.ts';
 import { placementOf } from './placement.ts';
 
@@ -114,7 +114,7 @@ function takes(path: FastPath, statement: Classification, situation: Situation):
     case 'consensus-transaction':
       if (situation === 'draft') return true;
       if (situation === 'borrowed') {
-        if (isDml || kind === 'select') return true;
+        if (isDml || isPlainQuery(statement)) return true;
         return path === 'application-transaction' && savepointOf(statement) !== undefined;
       }
       if (situation !== 'leader' || kind !== 'begin') return false;
@@ -122,6 +122,12 @@ function takes(path: FastPath, statement: Classification, situation: Situation):
       // Only the leader can let a transaction read first and ask for the write lock later.
       return path === 'consensus-transaction' || takesWriteLock(statement);
   }
+}
+
+/** Whether a statement is a SELECT, or a pragma like the `table_info` that Sequelize sends before each of those. */
+export function isPlainQuery({ kind, pragma }: Classification): boolean {
+  if (kind !== 'pragma') return kind === 'select';
+  return pragma !== undefined && pragma.schema === undefined && describesTables(pragma.name);
 }
 
 /** Returns the name in a text that is nothing but a SAVEPOINT, RELEASE or ROLLBACK TO. */

@@ -76,17 +76,23 @@ export class VectorChecks {
     return !isKnown || this.#probe !== undefined || createsIndex(statement);
   }
 
+  /** Searches the schema for vector indexes, and returns whether it has any. If not, no write needs to search it again. */
+  scanSchema(): boolean {
+    const connection = this.#connection;
+    const hasIndexes = this.#internally(() => vectorDefinitions(connection)).length > 0;
+    if (!hasIndexes) this.#schemaWithoutVectors = connection.file.visible.schema;
+    return hasIndexes;
+  }
+
   /** Call this before the first step of a statement that may write. */
   beforeWrite(statement: WritingStatement): void {
     const connection = this.#connection;
-    this.#internally(() => {
-      const index = createsIndex(statement) ? vectorIndex(connection, statement.sql) : undefined;
-      this.#creation = index && { statement, dimensions: index.dimensions };
-      if (this.#probe !== undefined) return;
-      if (index !== undefined || vectorDefinitions(connection).length > 0) {
-        this.#probe = new NestedQuery(connection, SCHEMA_PROBE, []);
-      } else this.#schemaWithoutVectors = connection.file.visible.schema;
-    });
+    const index = createsIndex(statement)
+      ? this.#internally(() => vectorIndex(connection, statement.sql))
+      : undefined;
+    this.#creation = index && { statement, dimensions: index.dimensions };
+    if (this.#probe === undefined && (index !== undefined || this.scanSchema()))
+      this.#probe = this.#internally(() => new NestedQuery(connection, SCHEMA_PROBE, []));
     this.renew();
   }
 

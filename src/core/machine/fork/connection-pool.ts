@@ -148,14 +148,17 @@ export class ForkConnectionPool {
 
   /** Loads the schema of the version being read with the limits lifted, because a definition may exceed them. */
   loadSchema(pooled: ForkConnection): void {
-    const { engineLimits } = this.options;
+    const { engineLimits, run } = this.options;
     const { connection, store } = pooled;
     const { schema } = store.head;
     if (pooled.schema === schema || engineLimits === undefined) return;
     for (const [id] of engineLimits) connection.limit(id, 2 ** 30);
     let failure: QuorateError | undefined;
     try {
-      connection.execute(START_READ);
+      run.uncounted(() => {
+        connection.execute(START_READ);
+        connection.vectorChecks.scanSchema();
+      });
       pooled.schema = schema;
     } catch (error) {
       // After any other exception, SQLite must not be called again.

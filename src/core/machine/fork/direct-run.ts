@@ -36,8 +36,8 @@ export class DirectRun {
   /** Statements already verified to be queries. The connection keeps them compiled, so the check runs once. */
   readonly #accepted = new WeakSet<Statement>();
 
-  /** `progressOperations` says how often a limit of time is checked. */
-  constructor(limit: RunLimit, progressOperations?: number) {
+  /** `progressOperations` says how often a limit of time is checked. Work with a whole share passes its first `freeChecks`. */
+  constructor(limit: RunLimit, progressOperations?: number, freeChecks = 0) {
     const exhaust = (): boolean => this.#spent(true);
     if ('budget' in limit) {
       const { budget } = limit;
@@ -50,16 +50,17 @@ export class DirectRun {
     } else {
       const { statementMs, nowMs } = limit;
       this.#statementMs = statementMs;
-      const isLate = (): boolean => statementMs !== 0 && this.#isLate(nowMs());
+      const isLate = (): boolean => statementMs !== 0 && this.#isLate(nowMs(), freeChecks);
       // One SQLite operation may read many pages, so page reads check the time too. Only every 16th does, for speed.
       const pageRead = (): boolean => ++this.#pages % 16 === 0 && isLate();
       this.hooks = { progress: isLate, progressOperations, pageRead, exhaust };
     }
   }
 
-  #isLate(now: number): boolean {
+  #isLate(now: number, freeChecks: number): boolean {
     this.#deadlineMs ??= now + this.#share * this.#statementMs;
-    return this.#spent(now > this.#deadlineMs);
+    const isFree = ++this.#progressed <= freeChecks && this.#share === 1;
+    return this.#spent(!isFree && now > this.#deadlineMs);
   }
 
   #spent(isSpent: boolean): boolean {
@@ -118,6 +119,20 @@ export class DirectRun {
       throw this.#statementTooLong(error);
     } finally {
       this.#querying = false;
+    }
+  }
+
+  /** Runs work that a connection needs once. If the limit stopped it, it would do so again for each statement. */
+  uncounted(work: () => void): void {
+    const wasQuerying = this.#querying;
+    this.#querying = false;
+    try {
+      work();
+    } finally {
+      this.#querying = wasQuerying;
+      this.#progressed = 0;
+      this.#pages = 0;
+      this.#deadlineMs = undefined;
     }
   }
 

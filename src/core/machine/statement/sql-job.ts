@@ -245,7 +245,8 @@ function jsonRow(format: RowFormat, answer: object): Uint8Array {
   writer.beginFirst(['answer'], ['']);
   writer.beginRow();
   writer.text(utf8(JSON.stringify(answer)));
-  return writer.end(false);
+  // The row is part of a large buffer, all of which a message to another thread would clone.
+  return writer.end(false).slice();
 }
 
 const NO_COLUMNS = { names: [], types: [] };

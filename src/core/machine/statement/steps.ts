@@ -67,7 +67,8 @@ function isRepeatable(error: unknown): error is QuorateError {
 const NOTHING_DONE = { ...NO_RESULT, lastInsertRowid: NO_ROWID };
 const RAISE = 'UPDATE sqlite_sequence SET seq = max(seq, ?2) WHERE name = ?1';
 const START = 'INSERT INTO sqlite_sequence (name, seq) VALUES (?1, ?2)';
-const hiddenRowids = new WeakMap<Statement, boolean>();
+/** By table and not by statement, since some ORMs write their values into the SQL. */
+const hiddenRowids = new WeakMap<Connection, { schema: number; byTable: Map<string, boolean> }>();
 
 /**
  * Runs a step for the first time, in the connection's open transaction. A repeatable error is part of the result, and
@@ -98,11 +99,11 @@ export function runStep(connection: Connection, step: Step, mayFail: boolean): S
   }
 }
 
-/** Makes AUTOINCREMENT go on after `seq`, as SQLite allows. This does not count for changes(). */
+/** Makes AUTOINCREMENT go on after `seq`, as SQLite allows. This counts neither for changes() nor for a fast path's limit. */
 function skipIds(connection: Connection, table: string, seq: number): void {
   if (seq === 0) return;
   const sql = new InternalSql(connection);
-  sql.rows(RAISE, table, BigInt(seq));
+  connection.uninterrupted(() => sql.rows(RAISE, table, BigInt(seq)));
   if (connection.changes === 0n && hasAutoincrement(connection, table))
     sql.rows(START, table, BigInt(seq));
 }
@@ -154,7 +155,7 @@ function execute(
   const isNewRowid = step.shown === undefined && result.lastInsertRowid !== NO_ROWID;
   // For a release with old names, SQLite knows the table by its old name, here and in its pragmas.
   const table = isNewRowid ? (statement.insertedTable ?? '') : '';
-  const isRowidHidden = table !== '' && hasHiddenRowid(connection, statement, table);
+  const isRowidHidden = table !== '' && hasHiddenRowid(connection, table);
   return {
     failure: undefined,
     result,
@@ -199,10 +200,15 @@ function settle(connection: Connection, error: QuorateError, hasSavepoint: boole
   return false;
 }
 
-function hasHiddenRowid(connection: Connection, statement: Statement, table: string): boolean {
-  const isHidden =
-    hiddenRowids.get(statement) ?? new InternalSql(connection).has(HIDES_ROWID, table);
-  hiddenRowids.set(statement, isHidden);
+function hasHiddenRowid(connection: Connection, table: string): boolean {
+  const ask = (): boolean => new InternalSql(connection).has(HIDES_ROWID, table);
+  // An old name may mean another table.
+  if (!connection.names.areStored) return ask();
+  const { schema } = connection.file.visible;
+  const known = hiddenRowids.get(connection);
+  const byTable = known?.schema === schema ? known.byTable : new Map<string, boolean>();
+  const isHidden = byTable.get(table) ?? ask();
+  hiddenRowids.set(connection, { schema, byTable: byTable.set(table, isHidden) });
   return isHidden;
 }
 

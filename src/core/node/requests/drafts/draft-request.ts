@@ -115,11 +115,12 @@ export class DraftRequest implements StartedRequest, Expiring {
     if (answer.kind === 'ran') {
       this.#record(since);
       this.#complete(draftAnswerRows(answer), draft.here?.index);
-    } else if (this.#work.begins || draft.reader !== undefined) this.#sendToReader(draft);
-    else {
-      // A reader needs the earlier steps too, which only the caller has.
+    } else if (answer.kind === 'gone' && (this.#work.begins || draft.reader !== undefined)) {
+      this.#sendToReader(draft);
+    } else {
+      // A reader needs the earlier steps too, and so does the write lock. Only the caller has them.
       draft.end();
-      this.#complete(draftAnswerRows(GONE));
+      this.#complete(draftAnswerRows(answer));
     }
   }
 
