@@ -16,7 +16,7 @@ export {
   type MigrationsFromFolderOptions,
   migrationsFromFolder,
 } from './app/files/migration-files.ts';
-export type * from './client/public.ts';
+export * from './client/public.ts';
 export {
   type ArchiveEnd,
   type ArchiveReport,

@@ -11,13 +11,20 @@ import { install } from './peer-packages.ts';
 
 /** Where an ORM sends its SQL: to a database of the build `module`, or else to the PostgreSQL of the PG* variables. */
 export type OrmTarget =
-  | { readonly module: string; readonly database: Database; readonly isConcurrent: boolean }
+  | {
+      readonly module: string;
+      readonly database: Database;
+      readonly isConcurrent: boolean;
+      readonly isRemote: boolean;
+    }
   | 'postgres';
 
 type Order = (customer: number) => Promise<unknown>;
 type Open = (target: OrmTarget, lines: string, load: NodeJS.Require) => Promise<Order>;
 
 const POOL_SIZE = 16;
+const RETRIES = 3;
+/** Builds without `retryTransaction` never take the write lock for a last attempt, and so need more of them. */
 const ATTEMPTS = 20;
 
 function twoLines(booking: number, price: number): { booking: number; price: number }[] {
@@ -66,7 +73,7 @@ const throughDrizzle: Open = async (target, lines, load) => {
           .set({ total: 2 * price })
           .where(eq(booking.id, id));
       },
-      mode && { ...mode, retries: 4 },
+      mode && { ...mode, retries: RETRIES },
     );
 };
 
@@ -191,13 +198,19 @@ export async function ormWork(
   target: OrmTarget,
 ): Promise<(customer: number) => Promise<void>> {
   const [orm, lines] = ORM_WORKS[work];
-  const key = `${work} ${modeOf(target)?.mode}`;
+  const key = `${work} ${modeOf(target)?.mode} ${target !== 'postgres' && target.isRemote}`;
   const order =
     opened.get(key) ??
     (await OPENERS[orm](target, lines, createRequire(`${await installOrms()}/`)));
   opened.set(key, order);
   const quorate: typeof import('quorate') | undefined =
     target === 'postgres' ? undefined : await import(target.module);
+  // Drizzle has the option `retries`.
+  if (quorate?.retryTransaction !== undefined && orm !== 'drizzle') {
+    return async (customer) => {
+      await quorate.retryTransaction(() => order(customer), { retries: RETRIES });
+    };
+  }
   return async (customer) => {
     for (let attempt = 1; ; attempt++) {
       try {

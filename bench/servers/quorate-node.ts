@@ -39,9 +39,15 @@ async function main(module: string, text: string): Promise<void> {
       ...(pipelined && { pipelined }),
     });
     if (order.remote) client ??= connect({ servers: [node.address], database: 'bench', timeoutMs });
+    const target = (order.remote && client) || database;
     const operation = isOrmWork(work)
-      ? await ormWork(work, { module, database, isConcurrent: order.concurrent === true })
-      : workOn((order.remote && client) || database, work, order.concurrent);
+      ? await ormWork(work, {
+          module,
+          database: target,
+          isConcurrent: order.concurrent === true,
+          isRemote: target === client,
+        })
+      : workOn(target, work, order.concurrent);
     if (work === 'select-local') {
       const reader = database.local;
       if (reader === undefined) throw new Error('a node has a local reader');

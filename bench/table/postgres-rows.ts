@@ -130,10 +130,10 @@ function concurrentRow(id: string, title: string, how: InProcess): Row {
 }
 
 /** The order of an ORM, in a database with many tables. Its code is cold, so each contestant first has a warm-up. */
-function ormRow(work: OrmWork, title: string): Row {
-  const how = { ...EVERYWHERE, work };
+function ormRow(work: OrmWork, title: string, remote = false): Row {
+  const how = { ...EVERYWHERE, work, remote };
   return {
-    id: `${HOSTS}-${work}-16`,
+    id: `${HOSTS}-${work}-${remote ? 'remote' : 16}`,
     title,
     who: [QUORATE, POSTGRES],
     contestants: async (stage) => {
@@ -208,6 +208,7 @@ export const CONCURRENT_ROWS: readonly Row[] = [
 export const ORM_ROWS: readonly Row[] = [
   ormRow('drizzle', '16 orders through Drizzle'),
   ormRow('knex', '16 orders through Knex'),
+  ormRow('knex', 'the same through `connect()`', true),
   ormRow('typeorm', '16 orders through TypeORM'),
   ormRow('sequelize', '16 orders through Sequelize'),
   ormRow('knex-plain', 'Knex, lines without AUTOINCREMENT'),

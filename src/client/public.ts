@@ -1,2 +1,3 @@
 // The part of the client that the package exports.
+export { type RetryOptions, retryTransaction } from './transactions/retry-transaction.ts';
 export type * from './types/index.ts';

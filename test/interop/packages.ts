@@ -1,3 +1,4 @@
+import { join } from 'node:path';
 import process from 'node:process';
 import { type CommandResult, runCommand } from './processes.ts';
 
@@ -6,6 +7,30 @@ const { INSTALL_CA_CERTS, NODE_EXTRA_CA_CERTS = INSTALL_CA_CERTS } = process.env
 
 /** Options for a command that installs. `limitMs` is for a busy machine. */
 export const INSTALLING = { limitMs: 180_000, env: { NODE_EXTRA_CA_CERTS } };
+
+/** The ORMs that are no dependencies of the checkout. */
+export const ORM_PACKAGES = [
+  'typeorm@1.1.1',
+  'reflect-metadata@0.2.2',
+  'sequelize@6.37.8',
+  'prisma@7.10.1',
+  '@prisma/client@7.10.1',
+];
+
+/** Keeps `prisma generate` from contacting Prisma's servers. It does not run this binary. */
+export const PRISMA_OFFLINE = {
+  PRISMA_SCHEMA_ENGINE_BINARY: process.execPath,
+  CHECKPOINT_DISABLE: '1',
+};
+
+/** Runs `prisma generate` for the `schema.prisma` of a directory in which Prisma is installed. */
+export function generatePrismaClient(directory: string): Promise<CommandResult> {
+  const prisma = join(directory, 'node_modules/prisma/build/index.js');
+  const schema = join(directory, 'schema.prisma');
+  return runCommand([process.execPath, prisma, 'generate', '--schema', schema], {
+    env: PRISMA_OFFLINE,
+  });
+}
 
 /** Installs packages into `directory`. `args` are their names and further options of npm. */
 export function installPackages(

@@ -7,7 +7,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type QuorateNode, startNode } from '../../dist/index.js';
 import { Program } from '../process/program.ts';
 import { PATIENT } from '../process/three-nodes.ts';
-import { INSTALLING, installPackages } from './packages.ts';
+import { generatePrismaClient, INSTALLING, installPackages, ORM_PACKAGES } from './packages.ts';
 import { interoperabilityRequired } from './peers.ts';
 import { type CommandResult, freePort, runCommand } from './processes.ts';
 
@@ -18,17 +18,11 @@ const build = fileURLToPath(new URL('../../dist', import.meta.url));
 cpSync(fileURLToPath(new URL('programs', import.meta.url)), root, { recursive: true });
 
 const PACKAGES = [
-  'typeorm@1.1.1',
-  'reflect-metadata@0.2.2',
+  ...ORM_PACKAGES,
   'kysely@0.29.10',
-  'sequelize@6.37.8',
-  'prisma@7.10.1',
-  '@prisma/client@7.10.1',
   '@mikro-orm/sql@7.2.5',
   '@libsql/client@0.18.0',
 ];
-/** Keeps `prisma generate` from contacting Prisma's servers. It does not run this binary. */
-const PRISMA_OFFLINE = { PRISMA_SCHEMA_ENGINE_BINARY: process.execPath, CHECKPOINT_DISABLE: '1' };
 const PIP = ['python3', '-m', 'pip', 'install', '--quiet', '--disable-pip-version-check'];
 const installed = await Promise.all([
   installPackages(root, ['--ignore-scripts', ...PACKAGES]),
@@ -39,9 +33,7 @@ const missing = installed.find(({ code }) => code !== 0)?.output.trim();
 let generated: Promise<CommandResult> | undefined;
 
 function generatePrisma(): Promise<CommandResult> {
-  const prisma = join(root, 'node_modules/prisma/build/index.js');
-  const command = [process.execPath, prisma, 'generate', '--schema', join(root, 'schema.prisma')];
-  generated ??= runCommand(command, { env: PRISMA_OFFLINE });
+  generated ??= generatePrismaClient(root);
   return generated;
 }
 

@@ -66,7 +66,7 @@ const HOP_MS = 1;
 const NETWORK = { ...CALM_NETWORK, latencyMs: 0.1, jitterMs: 0 };
 
 /** Delivers the messages of each millisecond together, as a busy thread finds them. */
-class BatchingPort<Out, In> implements Port<Out, In> {
+export class BatchingPort<Out, In> implements Port<Out, In> {
   readonly #clock: ProcessClock;
   readonly #inbox: In[] = [];
   #handler: ((message: In) => void) | undefined;
@@ -144,6 +144,20 @@ export class Stack {
   /** Offers only these fast paths from now on, on all threads. */
   force(paths: readonly FastPath[]): void {
     this.#forced.splice(0, this.#forced.length, ...paths);
+  }
+
+  /** Returns a client without a node in its process. */
+  connect(): Client {
+    const who = `application-${this.clients.length + 1}`;
+    const client = createClient({
+      network: this.#network.at(who),
+      clock: new ProcessClock(this.#scheduler),
+      random: this.#random,
+      servers: [addressOf(1n)],
+      who,
+    });
+    this.clients.push(client);
+    return client;
   }
 
   sleep(ms: number): Promise<void> {

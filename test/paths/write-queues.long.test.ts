@@ -1,6 +1,7 @@
 // What waiting for a write lock costs others, and what is said about the wait, on simulated time.
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import type { Database } from '../../src/client/index.ts';
+import { retryTransaction } from '../../src/client/public.ts';
 import { Stack } from './stack.ts';
 
 const INSERT = 'insert into t (x) values (1)';
@@ -138,4 +139,19 @@ test('a long holder is named with the time for which it has had the lock, and le
   });
   await stack.run(Promise.all([first, holder.commit(), waiting]));
   expect(stack.leaderStatus).toMatchObject({ blockers: undefined, longQueues: undefined });
+});
+
+test('a queue of transactions that show the time names retryTransaction, which ends it', async () => {
+  const db = await open('shop');
+  const order = (): Promise<unknown> =>
+    db.transaction(
+      (tx) =>
+        tx.query('insert into t (x) values (unixepoch()) returning x').then(() => stack.sleep(300)),
+      { mode: 'concurrent' },
+    );
+  const load = (place: () => Promise<unknown>): Promise<string[]> =>
+    stack.run(Promise.all(times(150, (at) => failureOf(stack.sleep(50 * at).then(place)))));
+  expect((await load(order)).join()).toMatch(/moving, but too slowly.*retryTransaction/);
+  expect(stack.leaderStatus.longQueues).toMatchObject([{ lockReason: 'clock' }]);
+  expect(new Set(await load(() => retryTransaction(order)))).toEqual(new Set(['']));
 });

@@ -3,6 +3,7 @@ import {
   type BatchStatement,
   type CallOptions,
   changesData,
+  noteNoEffect,
   type ResultSet,
   type Row,
   type Transaction,
@@ -62,6 +63,10 @@ export class AdapterTransaction<D extends object = Row> {
       : this.handle.commit().catch(harmlessToRepeat);
     try {
       await this.#commit;
+    } catch (error) {
+      if (error instanceof QuorateError && error.outcome === 'rolled-back')
+        noteNoEffect(this.handle);
+      throw error;
     } finally {
       if (!this.handle.closed) this.#commit = undefined;
     }

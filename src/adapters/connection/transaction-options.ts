@@ -4,7 +4,7 @@ import type { TransactionOptions } from '../../client/public.ts';
 export interface OrmTransactionOptions extends Pick<TransactionOptions, 'idleMs' | 'timeoutMs'> {
   /**
    * A 'concurrent' transaction runs without the write lock, and fails with SQLITE_BUSY_SNAPSHOT if another write has
-   * changed one of its results by the time it commits. Its callback is not repeated. Default 'write'.
+   * changed one of its results by the time it commits. `retryTransaction` then runs it again. Default 'write'.
    */
   readonly mode?: 'write' | 'concurrent' | undefined;
 }

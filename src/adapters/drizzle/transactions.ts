@@ -1,7 +1,7 @@
-import { type AttemptKind, watchMethod, withRetries } from '../../client/index.ts';
-import { quorateErrorOf } from '../../common/base/public.ts';
-import type { LibraryClient } from '../libsql/libsql-client.ts';
+import { watchMethod } from '../../client/index.ts';
+import { retryTransaction } from '../../client/public.ts';
 import type { NestingTransaction } from '../libsql/libsql-transaction.ts';
+import type { Client } from '../libsql/libsql-types.ts';
 import { correctRawRows, type QuerySession } from './raw-rows.ts';
 
 type Callback = (tx: DrizzleTransaction) => unknown;
@@ -22,20 +22,19 @@ interface DrizzleTransaction {
 }
 
 /** Gives the transactions of one database object the options `mode` and `retries`, and nested transactions that may overlap. */
-export function adaptTransactions({ session }: DrizzleInternals, client: LibraryClient): void {
+export function adaptTransactions({ session }: DrizzleInternals, client: Client): void {
   watchMethod(session, 'transaction');
   const { transaction } = session;
   // Drizzle passes no mode to its client, which a transaction uses only to begin.
-  const concurrentSession = (kind: AttemptKind): typeof session =>
-    Object.create(session, {
-      client: { value: { transaction: () => client.transaction('concurrent', kind) } },
-    });
+  const concurrentSession: typeof session = Object.create(session, {
+    client: { value: { transaction: () => client.transaction('concurrent') } },
+  });
   session.transaction = (run, config) => {
-    const attempt = (kind: AttemptKind): Promise<unknown> => {
-      const on = config?.mode === 'concurrent' ? concurrentSession(kind) : session;
-      return transaction.call(on, (tx) => runOrRollBack(tx, run), config);
-    };
-    return withRetries(config?.retries ?? 0, attempt, mayRunAgain);
+    const on = config?.mode === 'concurrent' ? concurrentSession : session;
+    const attempt = (): Promise<unknown> =>
+      transaction.call(on, (tx) => runOrRollBack(tx, run), config);
+    const retries = config?.retries ?? 0;
+    return retries > 0 ? retryTransaction(attempt, { retries }) : attempt();
   };
 }
 
@@ -57,10 +56,4 @@ function adapted(tx: DrizzleTransaction): DrizzleTransaction {
   correctRawRows(tx.session);
   tx.transaction = (run) => tx.session.tx.savepoint(async () => await run(tx));
   return tx;
-}
-
-/** Whether an error is transient and has left no changes behind. */
-function mayRunAgain(error: unknown): boolean {
-  const cause = quorateErrorOf(error);
-  return cause?.retryable === true && cause.outcome !== 'unknown';
 }

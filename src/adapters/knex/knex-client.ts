@@ -138,7 +138,7 @@ function beginOf(config: Knex.TransactionConfig & { readonly retries?: number } 
   if (retries > 0) {
     throw new QuorateError(
       'INVALID_ARGUMENT',
-      'knex.transaction() has no option retries: remove it, and call knex.transaction() again if quorateErrorOf(error).retryable is true',
+      'knex.transaction() has no option retries: import retryTransaction from quorate, and call retryTransaction(() => knex.transaction(work), { retries: 3 })',
     );
   }
   if (readOnly) return 'BEGIN TRANSACTION READONLY;';

@@ -42,14 +42,6 @@ interface LibrarySettings {
   readonly reportsFailedRollback: boolean;
 }
 
-/** The client's `AttemptKind`. A public signature cannot import that. */
-type AttemptKind = 'first' | 'last' | 'ordinary';
-
-/** libSQL's client, and what Drizzle needs for its retries. */
-export interface LibraryClient extends Client {
-  transaction(mode?: TransactionMode | 'concurrent', attempt?: AttemptKind): Promise<Transaction>;
-}
-
 const INT_MODES: readonly unknown[] = ['number', 'bigint', 'string'];
 
 /**
@@ -67,7 +59,7 @@ export function createClient(config: Config): Client {
 export function openClient(
   config: Config,
   { reportsFailedRollback, checkArguments }: LibrarySettings,
-): LibraryClient {
+): Client {
   if (typeof config?.database?.execute !== 'function') {
     throw new TypeError(
       'createClient takes { database }, not a URL: pass the result of node.database() or connect()',
@@ -85,7 +77,7 @@ export function openClient(
   );
 }
 
-class LibsqlClient implements LibraryClient {
+class LibsqlClient implements Client {
   readonly #database: AnyDatabase;
   readonly #statements: AdapterDatabase<PlainRow>;
   readonly #rules: ValueRules;
@@ -151,12 +143,9 @@ class LibsqlClient implements LibraryClient {
     return results.map((result) => new Result(result, this.#rules.intMode));
   }
 
-  async transaction(
-    mode: TransactionMode | 'concurrent' = 'write',
-    attempt?: AttemptKind,
-  ): Promise<Transaction> {
+  async transaction(mode: TransactionMode | 'concurrent' = 'write'): Promise<Transaction> {
     this.#checkOpen();
-    const begun = await translated(this.#statements.begin(mode, { rows: 'plain', attempt }));
+    const begun = await translated(this.#statements.begin(mode, { rows: 'plain' }));
     const transaction = libsqlTransaction(begun, this.#rules);
     for (const other of this.#transactions) if (other.closed) this.#transactions.delete(other);
     this.#transactions.add(transaction);

@@ -18,8 +18,8 @@ import type {
   StreamOptions,
 } from '../links/link.ts';
 import { isRead } from '../links/statement-effects.ts';
+import type { AttemptKind } from '../transactions/attempts.ts';
 import { beginStream } from '../transactions/begin-stream.ts';
-import type { AttemptKind } from '../transactions/retries.ts';
 import { ClientDraft } from './client-draft.ts';
 import { dispatchSteps, stepsOf, stepsRequest } from './step-requests.ts';
 import { deliver } from './step-results.ts';
@@ -45,7 +45,7 @@ export async function beginConcurrent(
   const leader = await context.dispatcher.run(AT_LEADER, call, async (endpoint) => endpoint);
   if (leader.runsDrafts !== true) return beginLocked(context, options, begin, 'older-leader', call);
   // Within the same second, showing the time is no conflict. That is worth a try if another attempt follows.
-  return new ConcurrentStream(context, leader, options, begin, attempt !== 'first');
+  return new ConcurrentStream(context, leader, options, begin, attempt !== 'repeatable');
 }
 
 function beginLocked(

@@ -69,6 +69,11 @@ export function abortCallback(transaction: Transaction<object>): void {
   if (transaction instanceof TransactionHandle) transaction.abortCallback();
 }
 
+/** Records that a commit of unknown outcome has turned out to have no effect, so that the transaction may run again. */
+export function noteNoEffect(transaction: Transaction<object>): void {
+  if (transaction instanceof TransactionHandle) transaction.noteNoEffect();
+}
+
 /** Calls `use` with a database of the same cluster as `handle`, over the same connections. */
 export async function withDatabaseNamed<T>(
   handle: Database,

@@ -29,7 +29,7 @@ export async function explainWait(
   if (holder === undefined) return '';
   if (isLongHold(holder.ageMs, waitedMs)) return holderText(holder, tlsFlags);
   const waiting = entries.filter(({ state }) => state === 'waiting').length;
-  return queueText({ waiting, waitedMs });
+  return queueText({ waiting, waitedMs, lockReason: holder.lockReason });
 }
 
 async function activityOf(

@@ -25,6 +25,7 @@ import type {
   Transaction,
   TransactionMode,
 } from '../types/index.ts';
+import { Attempt } from './attempts.ts';
 import { BatchParts } from './batch-parts.ts';
 import { CallQueue } from './call-queue.ts';
 import { controlRequest, quoted, type ServerTransaction } from './server-transaction.ts';
@@ -160,8 +161,13 @@ export class TransactionHandle extends ExecutorBase implements Transaction {
   /** Runs the application's function for this transaction. Throws TX_DEADLOCK as `Deadlocks` describes. */
   runCallback<T>(run: () => Promise<T>): Promise<T> {
     const { owner, mode, limit } = this.#server.settings;
-    if (mode === 'read') return run();
-    return owner.context.deadlocks.runCallback(this.#server, limit.clock, run);
+    const callback = (): Promise<T> => Attempt.leave(run);
+    if (mode === 'read') return callback();
+    return owner.context.deadlocks.runCallback(this.#server, limit.clock, callback);
+  }
+
+  noteNoEffect(): void {
+    this.#server.noteNoEffect();
   }
 
   abortCallback(): void {

@@ -145,10 +145,10 @@ export const NO_ROWID: bigint = -(2n ** 63n);
  * - `connection-state`: it uses a setting or a temporary table of its connection, or runs on a drop-in driver;
  * - `script`: it sends a script with BEGIN, COMMIT or ROLLBACK in it. With `BEGIN CONCURRENT`, also a batch, or
  *   parameters for several statements;
- * - `size`: it exceeds `concurrentBytes`, or begins while `concurrentTransactions` others are running statements, or
- *   have used up the node's memory for them;
- * - `clock`: it is about to see a result that would differ a second later. Storing the time takes no lock, nor does a
- *   first attempt with `retries`;
+ * - `size`: it exceeds `concurrentBytes`, or changes many pages while the node is short of memory, or begins while
+ *   `concurrentTransactions` others are running statements;
+ * - `clock`: it is about to see a result that would differ a second later. Storing the time takes no lock. Nor do the
+ *   first ten attempts with `retries` or `retryTransaction`, except on a dedicated connection;
  * - `last-retry`: it runs for the last time;
  * - `contention`: it begins with the same statement as others of which most have just conflicted. This lasts 1 to 4 s;
  * - `older-leader`: the leader runs an older release or C dqlite.

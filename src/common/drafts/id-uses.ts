@@ -20,7 +20,20 @@ export interface InsertedRows {
 /** What a transaction has inserted into a table, followed by the tables that came later and whose ids it has read. */
 type Use = readonly Readonly<InsertedRows>[];
 
-/** Remembers for each table how many ids its recent transactions have needed, from their first INSERT into it on. */
+/**
+ * Remembers for each table how many ids its recent transactions have needed, from their first INSERT into it on.
+ *
+ * For example, a transaction inserts one sale and three lines, and reads their ids. Then it inserts a row into `audit`,
+ * whose id it ignores. That records one use for each table:
+ *
+ *     sale:  sale 1, line 3
+ *     line:  line 3
+ *     audit: audit 1 (not read)
+ *
+ * A second transaction inserts two sales and one line. From then on, a transaction whose first INSERT goes into `sale`
+ * asks for the most that any use has needed: 2 ids of `sale` and 3 of `line`. One that begins with `line` asks for 3 ids
+ * of that table alone. One that begins with `audit` asks for nothing yet, since an id that nobody reads cannot conflict.
+ */
 export class IdUses {
   readonly #recent = new Map<string, readonly Use[] | 'no-sequence'>();
 

@@ -2,6 +2,10 @@ import { printable, shellCommand, shortened } from '../base/index.ts';
 import type { ActivityEntry, LongQueue } from './public.ts';
 
 const SQL_LENGTH_MAX = 200;
+const QUEUE_REMEDY =
+  "Move slow calls out of transactions, send batches, or use concurrent transactions (mode: 'concurrent', or BEGIN CONCURRENT)";
+const CLOCK_REMEDY =
+  'Concurrent transactions are taking the lock because they read the current time, such as a creation date. To let them overlap, run them with retryTransaction() or the option retries, instead of a retry loop of your own';
 
 /** Whether a write has waited mostly for one holder of the write lock, rather than for a queue of them. */
 export function isLongHold(heldMs: number, waitedMs: number): boolean {
@@ -9,12 +13,12 @@ export function isLongHold(heldMs: number, waitedMs: number): boolean {
 }
 
 /** Describes a long queue for a write lock and the remedy, for errors, the log and the status. */
-export function queueText({ waiting, waitedMs }: Omit<LongQueue, 'database'>): string {
+export function queueText({ waiting, waitedMs, lockReason }: Omit<LongQueue, 'database'>): string {
   const writes = waiting === 1 ? '1 write is' : `${waiting} writes are`;
   return (
     `the queue for the write lock is moving, but too slowly: ${writes} waiting at the leader, and waits have reached ${(waitedMs / 1_000).toFixed(1)} s. ` +
     'Cancelling the current holder would not help. ' +
-    "Move slow calls out of transactions, send batches, or use concurrent transactions (mode: 'concurrent', or BEGIN CONCURRENT)"
+    (lockReason === 'clock' ? CLOCK_REMEDY : QUEUE_REMEDY)
   );
 }
 

@@ -271,6 +271,8 @@ export interface LongQueue {
   readonly waiting: number;
   /** The longest recent wait, at the leader or in a client. */
   readonly waitedMs: number;
+  /** Why the latest holder has taken the lock, if that is a concurrent transaction. */
+  readonly lockReason?: LockReason | undefined;
 }
 
 /** A transaction or statement in progress, from `cluster.activity()`. */

@@ -320,24 +320,32 @@ describe('a callback', () => {
     ]);
   });
 
-  scenario(
-    'may show the time without the write lock in the first of several attempts',
-    async () => {
-      let runs = 0;
-      const stamp = async (tx: Transaction): Promise<unknown[]> => {
-        runs++;
-        const shown = await column(tx, "insert into seat values ('a', unixepoch()) returning who");
-        await stack.sleep(1_100);
-        return shown;
-      };
-      const shown = await db.transaction(stamp, { ...CONCURRENT, retries: 5 });
-      expect([runs, locks, await column(db, 'select who from seat')]).toEqual([
-        2,
-        ['clock'],
-        shown,
-      ]);
-    },
-  );
+  for (const [retries, expectedRuns, reason] of [
+    [5, 6, 'last-retry'],
+    [Number.POSITIVE_INFINITY, 11, 'clock'],
+  ] as const) {
+    scenario(
+      `shows the time without the write lock until run ${expectedRuns} with ${retries} retries`,
+      async () => {
+        let runs = 0;
+        const stamp = async (tx: Transaction): Promise<unknown[]> => {
+          runs++;
+          const shown = await column(
+            tx,
+            "insert into seat values ('a', unixepoch()) returning who",
+          );
+          await stack.sleep(1_100);
+          return shown;
+        };
+        const shown = await db.transaction(stamp, { ...CONCURRENT, retries });
+        expect([runs, locks, await column(db, 'select who from seat')]).toEqual([
+          expectedRuns,
+          [reason],
+          shown,
+        ]);
+      },
+    );
+  }
 
   scenario('cannot write beside its transaction', async () => {
     const stray = db.transaction(() => db.execute("insert into seat values ('a', 'b')"), {

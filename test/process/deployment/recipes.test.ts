@@ -11,6 +11,7 @@ import { freeVariables, Project, type Variables } from './recipes/project.ts';
 const ORMS = IS_FULL_RUN
   ? ['drizzle', 'knex', 'kysely', 'prisma', 'sequelize', 'typeorm']
   : ['drizzle'];
+const RUNS = ORMS.flatMap((orm) => ['default', 'concurrent'].map((mode) => [orm, mode]));
 const PATIENT = { timeout: 60_000 };
 const MIGRATION = `ALTER TABLE note ADD author text DEFAULT 'nobody' NOT NULL;
   CREATE INDEX note_text ON note (text);`;
@@ -88,14 +89,27 @@ function addMigration(project: Project, orm: string): void {
   } else project.write('migrations/0002_author.sql', MIGRATION);
 }
 
+/** Changes the set-up as the page about concurrent transactions says. */
+function makeConcurrent(project: Project, orm: string): void {
+  const [before, after] = {
+    drizzle: ['db.transaction(run, config)', "db.transaction(run, { mode: 'concurrent' })"],
+    knex: ['db.transaction(run)', "db.transaction(run, { mode: 'concurrent' })"],
+    sequelize: ['db.transaction(run)', "db.transaction({ type: 'CONCURRENT' }, run)"],
+  }[orm] ?? ['({ database,', "({ database, transaction: { mode: 'concurrent' },"];
+  const setUp = project.read('db.ts');
+  expect(setUp).toContain(before);
+  project.write('db.ts', setUp.replace(before, after));
+}
+
 async function untilServing(instances: readonly Instance[]): Promise<void> {
   const before = instances.map(({ answers }) => answers);
   const isStuck = ({ answers }: Instance, at: number) => answers < before[at] + 10;
   await expect.poll(() => instances.some(isStuck), PATIENT).toBe(false);
 }
 
-test.for(ORMS)('%s: a rolling deploy and two killed leaders fail no request', async (orm) => {
+test.for(RUNS)('%s, %s: a deploy and two killed leaders fail no request', async ([orm, mode]) => {
   const project = await Project.with(orm);
+  if (mode === 'concurrent') makeConcurrent(project, orm);
   await project.buildService();
   const ledger: Ledger = { acknowledged: [], unanswered: [], errors: [] };
   const instances: Instance[] = [];

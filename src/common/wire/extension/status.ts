@@ -61,6 +61,9 @@ const WORK = objectOf({
   remainingMs: optional(count),
 });
 
+/** A later release may have more reasons. */
+const LOCK_REASON = optional((value) => LOCK_REASONS.find((reason) => reason === value));
+
 export const ACTIVITY_ENTRIES = listOf(
   objectOf({
     id: text(),
@@ -72,8 +75,7 @@ export const ACTIVITY_ENTRIES = listOf(
     idleMs: count,
     sql: text(),
     queued: optional(count),
-    // A later release may have more reasons.
-    lockReason: optional((value) => LOCK_REASONS.find((reason) => reason === value)),
+    lockReason: LOCK_REASON,
   }),
 );
 
@@ -115,7 +117,11 @@ export const STATUS_FIELDS = {
   commitAheadMs: optional(count),
   unreachableVoters: optional(listOf(id)),
   blockers: optional(ACTIVITY_ENTRIES),
-  longQueues: optional(listOf(objectOf({ database: text(), waiting: count, waitedMs: count }))),
+  longQueues: optional(
+    listOf(
+      objectOf({ database: text(), waiting: count, waitedMs: count, lockReason: LOCK_REASON }),
+    ),
+  ),
   counters: recordOf(count),
   logBytes: count,
   followers: listOf(

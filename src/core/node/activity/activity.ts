@@ -185,7 +185,8 @@ export class Activity {
     const waiter = this.#requests.get(report.request)?.trail;
     if (givesUp && waiter !== undefined) waiter.gaveUp = report;
     if (!this.#isMoving(report, found)) return;
-    const queue = { database, waiting, waitedMs: Math.round(waitedMs) };
+    const lockReason = found?.trail.lockReason;
+    const queue = { database, waiting, waitedMs: Math.round(waitedMs), lockReason };
     if (this.#longQueues.note(queue, givesUp, now)) {
       this.#log(`writes are delayed: ${queueText(queue)}`, database);
     }
@@ -256,7 +257,7 @@ export class Activity {
     const isBlocking =
       found !== undefined && blocker !== undefined && blocker.lastAt - blocker.since >= BLOCKING_MS;
     if (gaveUp !== undefined && !isBlocking && this.#isMoving(gaveUp, found))
-      return queueText(gaveUp);
+      return queueText({ ...gaveUp, lockReason: blocker?.trail.lockReason });
     if (blocker === undefined || found === undefined || found.trail === own) return '';
     if (isQueueTimeout) this.#logOnce(blocker, found);
     const entry = this.#entryOf(found);

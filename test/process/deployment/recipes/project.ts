@@ -6,13 +6,11 @@ import { fileURLToPath } from 'node:url';
 import { build } from 'rolldown';
 import { expect, onTestFinished } from 'vitest';
 import { samples } from '../../../../scripts/check/package/documented-samples.js';
-import { installPackages } from '../../../interop/packages.ts';
+import { installPackages, PRISMA_OFFLINE } from '../../../interop/packages.ts';
 import { freePort } from '../../../interop/processes.ts';
 import { Program } from '../../program.ts';
 
 const CHECKOUT = fileURLToPath(new URL('../../../..', import.meta.url));
-/** Keeps `prisma generate` from contacting Prisma's servers. It does not run this binary. */
-const PRISMA_OFFLINE = { PRISMA_SCHEMA_ENGINE_BINARY: process.execPath, CHECKPOINT_DISABLE: '1' };
 
 /** A reader's directory with samples of the manual as they are printed. It is removed when the test ends. */
 export class Project {

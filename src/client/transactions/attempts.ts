@@ -1,0 +1,89 @@
+import { AsyncLocalStorage } from 'node:async_hooks';
+import { QuorateError } from '../../common/base/index.ts';
+
+/** Whether a transaction will run again if it conflicts, or is the last of several runs, or neither can be relied on. */
+export type AttemptKind = 'repeatable' | 'last' | 'ordinary';
+
+/** A transaction that shows the time may conflict in every run, so it must not wait for a last one that is far off. */
+const REPEATABLE_MAX = 10;
+
+interface BegunTransaction {
+  readonly rolledBack: boolean;
+}
+
+const current = new AsyncLocalStorage<Attempt | undefined>();
+
+/** One run of a function that begins a transaction. No ORM passes anything on, so it is found by async context. */
+export class Attempt {
+  readonly kind: AttemptKind;
+  readonly #outer = Attempt.current();
+  readonly #transactions: BegunTransaction[] = [];
+  #isOver = false;
+
+  constructor(kind: AttemptKind) {
+    this.kind = kind;
+  }
+
+  /** Returns the attempt to which a transaction that begins now belongs. A timer may keep a context beyond its end. */
+  static current(): Attempt | undefined {
+    const attempt = current.getStore();
+    return attempt === undefined || attempt.#isOver ? undefined : attempt;
+  }
+
+  /** Runs a transaction's callback. The transactions that it begins are its side effects, and belong to no attempt. */
+  static leave<T>(callback: () => T): T {
+    return current.getStore() === undefined ? callback() : current.run(undefined, callback);
+  }
+
+  async run<T>(work: () => PromiseLike<T>): Promise<T> {
+    try {
+      // A query builder starts only when it is awaited, so that must happen in the context.
+      return await current.run(this, async () => await work());
+    } finally {
+      this.#isOver = true;
+    }
+  }
+
+  add(beginning: Promise<BegunTransaction>): void {
+    const transactions = this.#transactions;
+    const at = transactions.push({ rolledBack: false }) - 1;
+    const replace = (transaction: BegunTransaction): void => {
+      transactions[at] = transaction;
+    };
+    beginning.then(replace, () => replace({ rolledBack: true }));
+    this.#outer?.add(beginning);
+  }
+
+  /** False if no transaction was seen, since nothing is known of the function's effects then. */
+  get isRolledBack(): boolean {
+    const transactions = this.#transactions;
+    return transactions.length > 0 && transactions.every(({ rolledBack }) => rolledBack);
+  }
+}
+
+/** Runs a transaction, and up to `retries` more while `mayRepeat` accepts the error of the one before. */
+export async function withRetries<T>(
+  retries: number,
+  attempt: (kind: AttemptKind) => Promise<T>,
+  mayRepeat: (error: unknown) => boolean | Promise<boolean>,
+): Promise<T> {
+  for (let earlier = 0; ; earlier++) {
+    try {
+      return await attempt(kindOfAttempt(earlier, retries));
+    } catch (error) {
+      if (!(earlier < retries && (await mayRepeat(error)))) throw error;
+    }
+  }
+}
+
+/** `earlier` is the number of runs that have failed. A transaction without retries may be part of an attempt. */
+export function kindOfAttempt(earlier = 0, retries = 0): AttemptKind {
+  if (earlier < retries) return earlier < REPEATABLE_MAX ? 'repeatable' : 'ordinary';
+  return earlier > 0 ? 'last' : (Attempt.current()?.kind ?? 'ordinary');
+}
+
+/** Whether a transaction that was rolled back for this reason may succeed if it runs again. */
+export function mayRerunTransaction(error: unknown): error is QuorateError {
+  if (!(error instanceof QuorateError) || !error.retryable) return false;
+  return error.outcome !== 'unknown' && error.outcome !== 'committed';
+}

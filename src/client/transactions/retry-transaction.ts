@@ -1,0 +1,37 @@
+import { quorateErrorOf } from '../../common/base/index.ts';
+import { invalidArgument } from '../call-errors.ts';
+import { checkOptions } from '../options.ts';
+import { Attempt, type AttemptKind, mayRerunTransaction, withRetries } from './attempts.ts';
+
+export interface RetryOptions {
+  /** How many times the function may be run again. Default 3. */
+  readonly retries?: number | undefined;
+}
+
+/**
+ * Calls `run`, which runs one transaction of an ORM, and calls it again if a transient error, such as a leader change or
+ * a conflict, has rolled that transaction back. So `run` must have no side effects outside the transaction. It is never
+ * repeated once the transaction has committed or may have, nor if it has begun none. The last retry of a concurrent
+ * transaction takes the write lock, and so cannot conflict. Throws the error of the last run.
+ * @example await retryTransaction(() => knex.transaction(placeOrder), { retries: 3 });
+ */
+export async function retryTransaction<T>(
+  run: () => PromiseLike<T>,
+  options: RetryOptions = {},
+): Promise<T> {
+  if (typeof run !== 'function' || typeof options !== 'object' || options === null) {
+    throw invalidArgument(
+      'retryTransaction takes a function and an object, as in retryTransaction(() => knex.transaction(work), { retries: 3 })',
+    );
+  }
+  const { retries = 3 } = options;
+  checkOptions({ retries });
+  let latest: Attempt;
+  const attempt = (kind: AttemptKind): Promise<T> => {
+    latest = new Attempt(kind);
+    return latest.run(run);
+  };
+  const mayRepeat = (error: unknown): boolean =>
+    latest.isRolledBack && mayRerunTransaction(quorateErrorOf(error));
+  return await withRetries(retries, attempt, mayRepeat);
+}

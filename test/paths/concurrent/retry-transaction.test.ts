@@ -1,0 +1,80 @@
+// Which transactions `retryTransaction` takes for its own. test/interop/orders runs it through the real ORMs.
+import { afterAll, beforeEach, expect, test } from 'vitest';
+import type { Transaction } from '../../../src/client/index.ts';
+import { retryTransaction } from '../../../src/client/public.ts';
+import { conflict } from '../../../src/common/drafts/index.ts';
+import { Stack } from '../stack.ts';
+
+const CONFLICT = conflict('the test says so');
+const stack = await Stack.start(1, false);
+const [shop, audit] = ['shop', 'audit'].map((name) => stack.clients[1].database(name));
+let runs: number;
+
+const add = (tx: Transaction) => tx.execute('insert into t values (1)');
+const fail = () => Promise.reject(CONFLICT);
+const failing = () => shop.transaction((tx) => add(tx).then(fail));
+const counted =
+  <T>(run: () => Promise<T>) =>
+  () => {
+    runs++;
+    return run();
+  };
+
+beforeEach(async () => {
+  runs = 0;
+  for (const db of [shop, audit])
+    await stack.run(db.executeMultiple('drop table if exists t; create table t (x)'));
+});
+afterAll(() => stack.close());
+
+test.for<[string, () => Promise<unknown>, number]>([
+  ['a transaction that is rolled back', failing, 4],
+  [
+    'a callback that commits elsewhere',
+    () => shop.transaction(() => audit.transaction(add).then(fail)),
+    4,
+  ],
+  ['a write without a transaction', () => shop.execute('insert into t values (1)').then(fail), 1],
+  ['a failure after the commit', () => shop.transaction(add).then(fail), 1],
+  ['a callback that has committed', () => shop.transaction((tx) => tx.commit().then(fail)), 1],
+  ['a second transaction after a commit', () => shop.transaction(add).then(failing), 1],
+  [
+    'a commit in an inner loop',
+    () => retryTransaction(() => shop.transaction(add)).then(failing),
+    1,
+  ],
+  [
+    'a transaction that is still open',
+    () => Promise.all([audit.transaction(() => stack.sleep(500)), failing()]),
+    1,
+  ],
+])('the number of runs of %s', async ([, run, expected]) => {
+  await expect(stack.run(retryTransaction(counted(run)))).rejects.toBe(CONFLICT);
+  expect(runs).toBe(expected);
+});
+
+test('an error that is not transient ends the attempts', async () => {
+  const run = counted(() => shop.transaction((tx) => tx.execute('insert into missing values (1)')));
+  await expect(stack.run(retryTransaction(run))).rejects.toThrow('no such table');
+  expect(runs).toBe(1);
+});
+
+test('a commit whose answer is lost is never doubled', async () => {
+  const outcomes = new Set<unknown>();
+  for (let at = 0; at < 30; at++) {
+    const run = () => shop.transaction((tx) => tx.execute('insert into t values (?)', [at]));
+    const ended = retryTransaction(run).then(
+      () => 'committed',
+      ({ outcome }) => outcome,
+    );
+    outcomes.add(await stack.run(ended, (step) => step === at && stack.disconnectApplication(1)));
+  }
+  expect(outcomes).toEqual(new Set(['committed', 'unknown']));
+  expect(await stack.run(shop.query('select x from t group by x having count(*) > 1'))).toEqual([]);
+});
+
+test('wrong arguments are refused with an example', async () => {
+  await expect(retryTransaction(Promise.resolve() as never)).rejects.toThrow('() => knex');
+  await expect(retryTransaction(failing, 3 as never)).rejects.toThrow('{ retries: 3 }');
+  await expect(retryTransaction(failing, { retries: Number.NaN })).rejects.toThrow('a number');
+});
