@@ -7,14 +7,21 @@ const platform = { module: loadSqlite(), hash: sha256, turn };
 
 /** Runs a scenario on three voters, and returns the trace. Rejects if a signal was untrue. */
 async function run(seed: number, scenario: Scenario, more: Partial<Trial> = {}): Promise<string> {
-  const trial: Trial = { scenario, standBys: 0, managesRoles: true, load: 'light', ...more };
+  const trial: Trial = {
+    scenario,
+    standBys: 0,
+    spares: 0,
+    managesRoles: true,
+    load: 'light',
+    ...more,
+  };
   const lines: string[] = [];
   await runSeed({
     ...platform,
     seed,
     hours: 0.01,
     profileName: 'signals',
-    profile: { trial, nodes: 3, addresses: 3 + trial.standBys, clients: 0 },
+    profile: { trial, nodes: 3, addresses: 3 + trial.standBys + trial.spares, clients: 0 },
     trace: (line) => lines.push(line),
   });
   return lines.join('\n');
@@ -44,4 +51,9 @@ test('a trial with a vanished host and a stand-by is the same each time', async 
   const trace = await run(5, scenario, { standBys: 1, load: 'idle' });
   expect(trace).toContain('role assigned');
   expect(await run(5, scenario, { standBys: 1, load: 'idle' })).toBe(trace);
+});
+
+test.each([6, 7, 8])('the reads of new and demoted spares are current (seed %i)', async (seed) => {
+  const trace = await run(seed, { kind: 'rolling-restart' }, { spares: 2, load: 'idle' });
+  expect(trace).toContain('until it is a spare');
 });

@@ -106,6 +106,7 @@ export const PROFILE_NAMES = [
   'concurrent',
   'online',
   'swarm',
+  'spares',
 ] as const;
 export type ProfileName = (typeof PROFILE_NAMES)[number];
 
@@ -376,8 +377,9 @@ export function drawProfile(random: Random, name: ProfileName = 'mixed'): Profil
         partitionMs: pick(300, 1500),
       };
     }
-    case 'signals': {
-      const trial = drawTrial(pick);
+    case 'signals':
+    case 'spares': {
+      const trial = drawTrial(pick, name === 'spares' ? pick(1, 2) : 0);
       const nodes = pick(3, 3, 5);
       // Full load on fast hosts would be too many writes to simulate.
       const latencyMs = trial.load === 'full' ? 10 : pick(0.05, 0.5, 10);
@@ -389,7 +391,7 @@ export function drawProfile(random: Random, name: ProfileName = 'mixed'): Profil
         trial,
         formats: 'format 2',
         nodes,
-        addresses: nodes + trial.standBys,
+        addresses: nodes + trial.standBys + trial.spares,
         clients: trial.load === 'idle' ? 0 : 2,
         thinkMs: 1000,
         network: { ...CALM_NETWORK, latencyMs, jitterMs: latencyMs },

@@ -24,6 +24,8 @@ export type Scenario =
 export interface Trial {
   readonly scenario: Scenario;
   readonly standBys: number;
+  /** Members beyond the voters and stand-bys. They need role managers, from which they learn their role. */
+  readonly spares: number;
   /** Whether role managers run, which replace a failed voter with a stand-by. */
   readonly managesRoles: boolean;
   /** Under full load, each instance begins a write as soon as its last one has ended. */
@@ -33,7 +35,7 @@ export interface Trial {
 /** Draws one of the choices. */
 export type Pick = <T>(...choices: readonly T[]) => T;
 
-export function drawTrial(pick: Pick): Trial {
+export function drawTrial(pick: Pick, spares: number): Trial {
   const outage: Scenario = { kind: 'outages', outages: [pick(...OUTAGES)] };
   return {
     scenario: pick<Scenario>(
@@ -44,7 +46,8 @@ export function drawTrial(pick: Pick): Trial {
       { kind: 'rolling-restart' },
     ),
     standBys: pick(0, 0, 1),
-    managesRoles: pick(true, true, false),
+    spares,
+    managesRoles: spares > 0 || pick(true, true, false),
     load: pick('idle', 'idle', 'light', 'light', 'full'),
   };
 }

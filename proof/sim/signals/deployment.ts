@@ -22,13 +22,13 @@ export class Deployment {
     this.remote = world.client('remote').database(PROBED_DATABASE);
   }
 
-  /** Adds stand-bys and applications to the voters that the world has formed. */
+  /** Adds stand-bys, spares and applications to the voters that the world has formed. */
   async start(trial: Trial): Promise<void> {
     const { fleet, churn } = this.world;
-    for (const address of fleet.vacant().slice(0, trial.standBys)) {
+    for (const [i, address] of fleet.vacant().entries()) {
       const member = fleet.create(address);
       await member.start('wait');
-      await churn.join(member, 'stand-by');
+      await churn.join(member, i < trial.standBys ? 'stand-by' : 'spare');
     }
     await this.remote.execute(PROBED_TABLE);
     await this.remote.execute(WRITE);

@@ -29,20 +29,22 @@ export class Instance {
     };
     const program = new HostingProgram(member, { scheduler, network, random, invariants, failed });
     void clock.killed.then(() => program.clock.kill());
+    // The node that has created a cluster is usually started without the addresses of the others.
+    const servers = trial.spares > 0 && member === fleet.processes[0] ? [] : fleet.addresses;
     this.member = member;
     this.#started = started;
     this.database = createClient({
       network,
       clock,
       random,
-      servers: fleet.addresses,
+      servers,
       inProcess: program,
       member: member.id,
       localServer: { address, dial: () => network.dial(address, DIAL_MS) },
     }).database(PROBED_DATABASE);
     if (trial.managesRoles) {
       const roles = { voters: profile.nodes, standbys: trial.standBys };
-      new RoleManager(started, roles, false, fleet.addresses).start();
+      new RoleManager(started, roles, false, servers).start();
     }
     this.#isWriting = trial.load !== 'idle';
     this.#write(trial.load === 'full' ? 0 : LIGHT_PAUSE_MS).catch(failed);

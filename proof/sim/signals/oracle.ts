@@ -2,12 +2,21 @@ import type { ClusterHealth } from '../../../src/health/index.ts';
 import { Violation } from '../invariants/violation.ts';
 import type { SimulatedProcess } from '../world/process.ts';
 import type { Deployment } from './deployment.ts';
-import { type Claim, expectRead, expectWrite, PROBED_DATABASE } from './probes.ts';
+import {
+  type Claim,
+  expectMarker,
+  expectRead,
+  expectWrite,
+  PROBED_DATABASE,
+  writeMarker,
+} from './probes.ts';
 
 /** The signals must be true once a fault has lasted this long. */
 export const NOTICE_MS = 15_000;
 /** Time for members to catch up and get their roles back after a repair. */
 const RECOVERY_MS = 30_000;
+/** Time for a write to reach all replicas, and for a member that was just demoted to find that out. */
+const SPREAD_MS = 7_000;
 const POLL_MS = 500;
 
 /** Tries out what the product says about itself. The rules are explained in DESIGN.md. */
@@ -38,6 +47,20 @@ export class Oracle {
       }
       await world.sleep(POLL_MS);
     }
+  }
+
+  /** NEWEST: without faults, the reads of every serving instance reach the newest write. */
+  async expectNewestWrite(): Promise<void> {
+    const { world, remote, instances } = this.#deployment;
+    const marker = Math.round(world.scheduler.now());
+    await world.persist(() => writeMarker(remote, marker));
+    await world.sleep(SPREAD_MS);
+    const serving = instances.filter((instance) => instance.whyNotServing() === '');
+    const probes = serving.map(({ member, database }) => {
+      const text = `/serving passes on the ${member.node?.status().memberRole} ${member.address}`;
+      return expectMarker(database, marker, { rule: 'NEWEST', text });
+    });
+    await Promise.all(probes);
   }
 
   /** STEADY: during this time no election begins, and the load balancer keeps an instance. */

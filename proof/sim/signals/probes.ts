@@ -29,6 +29,32 @@ export function expectWrite(database: Database, claim: Claim): Promise<void> {
   return expectSuccess(database.execute(WRITE, [], PROBE), 'write', claim);
 }
 
+/** Writes a value that no replica has had before. */
+export async function writeMarker(database: Database, marker: number): Promise<void> {
+  await database.execute('INSERT OR REPLACE INTO probes VALUES (-1, ?)', [marker]);
+}
+
+/** Reads the marker at each level, in new sessions, both with a single statement and in a transaction. */
+export async function expectMarker(
+  database: Database,
+  marker: number,
+  claim: Claim,
+): Promise<void> {
+  const sql = 'SELECT v FROM probes WHERE id = -1';
+  for (const consistency of ['linearizable', 'lease', 'session', 'local'] as const) {
+    const options = { ...PROBE, consistency };
+    const read = async (): Promise<void> => {
+      const single = await database.session().execute(sql, [], options);
+      const batch = await database.session().batch([sql], 'read', options);
+      const found = [single, ...batch].map(({ rows }) => rows[0]?.v ?? 'nothing');
+      if (found.every((value) => value === marker)) return;
+      const failure = `${consistency} reads return ${found.join(' and ')} instead of ${marker}`;
+      throw new Violation(claim.rule, `${claim.text}, but ${failure}`);
+    };
+    await expectSuccess(read(), `${consistency} read`, claim);
+  }
+}
+
 async function expectSuccess(call: Promise<unknown>, what: string, claim: Claim): Promise<void> {
   try {
     await call;

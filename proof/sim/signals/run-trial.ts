@@ -1,6 +1,7 @@
 import type { Delay, Outage, Trial } from '../profile/trial.ts';
 import type { World } from '../world/world.ts';
 import { beginDelay } from './delays.ts';
+import { demoteOne } from './demotion.ts';
 import { Deployment } from './deployment.ts';
 import { NOTICE_MS, Oracle } from './oracle.ts';
 import { beginOutage } from './outages.ts';
@@ -20,6 +21,11 @@ export async function runTrial(world: World, trial: Trial): Promise<void> {
   const { scenario } = trial;
   await deployment.start(trial);
   await oracle.expectRecovery();
+  if (trial.spares > 0) {
+    await demoteOne(deployment);
+    await oracle.expectRecovery();
+    await oracle.expectNewestWrite();
+  }
   await oracle.expectQuiet(QUIET_MS);
   if (scenario.kind === 'outages') await underOutages(deployment, oracle, scenario.outages);
   else if (scenario.kind === 'delay') await underDelay(deployment, oracle, scenario.delay);
@@ -27,6 +33,7 @@ export async function runTrial(world: World, trial: Trial): Promise<void> {
   await deployment.repair();
   await oracle.expectRecovery();
   for (const instance of deployment.instances) instance.stopWriting();
+  await oracle.expectNewestWrite();
 }
 
 async function underOutages(

@@ -103,6 +103,10 @@ export class HostingProgram implements InProcessNode {
     return logIndex(this.#member.node?.freshness().applied ?? 0);
   }
 
+  get isDetached(): boolean {
+    return this.#member.node?.freshness().isDetached ?? false;
+  }
+
   confirm(...[question, done]: Parameters<InProcessNode['confirm']>): void {
     const life = this.#member.node && this.#current;
     if (typeof question === 'number' || life === undefined) {

@@ -22,4 +22,10 @@ export const signals = [
     ],
     profiles,
   },
+  {
+    name: 'demoted-member-trusts-its-own-log',
+    rule: 'M31',
+    patches: [['core/node/replica.ts', ' || this.applied.index < this.#spareAt', '']],
+    profiles: ['spares'],
+  },
 ];

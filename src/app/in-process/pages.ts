@@ -1,5 +1,5 @@
 import type { LocalPages, LocalQuery, LocalResult, LocalView } from '../../client/index.ts';
-import { logIndex } from '../../common/base/index.ts';
+import { logIndex, QuorateError } from '../../common/base/index.ts';
 import { requireStack } from '../../common/wasm/index.ts';
 import {
   DirectRun,
@@ -9,6 +9,9 @@ import {
 } from '../../core/machine/index.ts';
 import { type Freshness, nowMs, type SharedFreshness } from './shared-freshness.ts';
 import { takeValues } from './take-values.ts';
+
+const DETACHED =
+  'db.local has no replica to read, because this node is a spare or not a member. Use db.query, which asks another member, or start all nodes with more stand-bys (roles.standbys, --standbys)';
 
 export interface NodePagesOptions extends ReadEnvironment {
   readonly freshness: SharedFreshness;
@@ -38,6 +41,7 @@ export class NodePages implements LocalPages {
     // Read the replica's lag first, and only then take the database version to query. In this order, the data is at
     // least as recent as the lag that is reported with it.
     const freshness = this.#freshness.read();
+    if (freshness.isDetached) throw new QuorateError('DATABASE_NOT_FOUND', DETACHED);
     if (mode === 'snapshot') {
       requireStack();
       return new PinnedView(this.#forks.take(database, declaration), freshness, this.#freshness);

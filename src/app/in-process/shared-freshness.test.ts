@@ -8,6 +8,7 @@ test('the age is unknown until the freshness has been written', () => {
     applied: 0,
     commit: 0,
     freshAtMs: Number.NEGATIVE_INFINITY,
+    isDetached: false,
   });
 });
 
@@ -15,11 +16,16 @@ test('each thread reads what the other one writes', () => {
   const writer = new SharedFreshness();
   const reader = new SharedFreshness(writer.buffer);
   const before = nowMs();
-  writer.write({ applied: logIndex(2 ** 40), lag: 3, ageMs: 50 });
+  writer.write({ applied: logIndex(2 ** 40), lag: 3, ageMs: 50, isDetached: false });
   expect(reader.read()).toMatchObject({ applied: 2 ** 40, commit: 2 ** 40 + 3 });
   expect(reader.read().freshAtMs).toBeGreaterThan(before - 51);
   expect(reader.read().freshAtMs).toBeLessThanOrEqual(nowMs() - 50);
-  writer.write({ applied: logIndex(5), lag: 0, ageMs: Number.POSITIVE_INFINITY });
+  writer.write({
+    applied: logIndex(5),
+    lag: 0,
+    ageMs: Number.POSITIVE_INFINITY,
+    isDetached: false,
+  });
   expect(reader.read().freshAtMs).toBe(Number.NEGATIVE_INFINITY);
 });
 
@@ -35,7 +41,7 @@ test('threads agree on the time', async () => {
 
 test('the freshness is written at once and after every possible change', () => {
   const word = new SharedFreshness();
-  let state = { applied: logIndex(7), ageMs: Number.POSITIVE_INFINITY, lag: 2 };
+  let state = { applied: logIndex(7), ageMs: Number.POSITIVE_INFINITY, lag: 2, isDetached: true };
   const listeners = new Set<(freshness: typeof state) => void>();
   keepCurrent(word, {
     freshness: () => state,
@@ -44,9 +50,14 @@ test('the freshness is written at once and after every possible change', () => {
       return () => listeners.delete(listener);
     },
   });
-  expect(word.read()).toEqual({ applied: 7, commit: 9, freshAtMs: Number.NEGATIVE_INFINITY });
-  state = { applied: logIndex(9), ageMs: 0, lag: 4 };
+  expect(word.read()).toEqual({
+    applied: 7,
+    commit: 9,
+    freshAtMs: Number.NEGATIVE_INFINITY,
+    isDetached: true,
+  });
+  state = { applied: logIndex(9), ageMs: 0, lag: 4, isDetached: false };
   for (const listener of listeners) listener(state);
-  expect(word.read()).toMatchObject({ applied: 9, commit: 13 });
+  expect(word.read()).toMatchObject({ applied: 9, commit: 13, isDetached: false });
   expect(word.read().freshAtMs).toBeLessThanOrEqual(nowMs());
 });

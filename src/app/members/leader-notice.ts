@@ -5,6 +5,7 @@ import {
   type ClusterReplies,
   diagnoseLeaderless,
   foreignAddresses,
+  leaderOf,
   type StatusReply,
   splitBrainWarning,
 } from '../../health/index.ts';
@@ -28,11 +29,11 @@ export interface LeaderNoticeOptions {
   /** Asks the nodes at these addresses for their status, and then all members that those nodes list. */
   askMembers(addresses: readonly string[]): Promise<ClusterReplies>;
   /**
-   * Records whether this node is a spare: true once the leader has confirmed it, false when that is in doubt again. A
+   * Records the log index at which the leader lists this node as a spare, or undefined when that is in doubt again. A
    * spare has to ask the leader for its role, because leaders send nothing to spares. `canRead` = it has just reached a
    * leader that answers queries.
    */
-  spare(isSpare: boolean, canRead?: boolean): void;
+  spare(index: number | undefined, canRead?: boolean): void;
   /** Records where a different cluster answers, so that `quorate status` asks there too. */
   otherClusters(addresses: readonly string[] | undefined): void;
 }
@@ -62,7 +63,7 @@ export class LeaderNotice {
     if (isLeaderless !== wasLeaderless) this.#askAgainAt = now;
     this.#leaderlessSince = isLeaderless ? (this.#leaderlessSince ?? now) : undefined;
     if (wasLeaderless && !isLeaderless) {
-      spare(false);
+      spare(undefined);
       notice.resolved('this node is in contact with a leader again, and can serve clients');
     }
     if (now < this.#askAgainAt) return;
@@ -80,7 +81,9 @@ export class LeaderNotice {
     const { isSpare, isCertain, why } = diagnoseLeaderless(status, asked);
     const canRead = isSpare === true && assessCluster(asked).reads;
     const isEarly = now - since < WARN_AFTER_MS;
-    if (isSpare !== undefined) spare(isSpare, canRead);
+    // A C leader reports no index, but the next entry that reaches this node is due to a promotion.
+    const index = leaderOf(asked)?.state?.commit ?? status.commit + 1;
+    if (isSpare !== undefined) spare(isSpare ? index : undefined, canRead);
     if (canRead) this.#askAgainAt = now + SPARE_MS;
     else if (isEarly && !isSpare) this.#askAgainAt = since + WARN_AFTER_MS;
     if (why !== undefined && (isCertain || !isEarly)) notice.log(why);

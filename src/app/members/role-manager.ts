@@ -83,8 +83,8 @@ export class RoleManager {
       notice: new Notice(clock, context.log),
       ask: (addresses) => askAll(this.#client.cluster, addresses),
       askMembers: (addresses) => this.#askMembers(addresses),
-      spare: (isSpare, canRead) => {
-        node.isSpare = isSpare;
+      spare: (index, canRead) => {
+        node.listedAsSpare(index);
         if (canRead) node.spareReachedLeader();
       },
       otherClusters: (otherClusters) => {

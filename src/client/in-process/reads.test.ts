@@ -12,6 +12,7 @@ class Neighbour implements InProcessNode {
   readonly id = 7n;
   readonly address = 'nearby:1';
   readonly reads = new Latency();
+  readonly isDetached = false;
   applied = logIndex(5);
   version = logIndex(5);
   answer: Value = 1;

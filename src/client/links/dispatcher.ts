@@ -1,4 +1,4 @@
-import { QuorateError } from '../../common/base/index.ts';
+import { codeOf, QuorateError } from '../../common/base/index.ts';
 import type { Call } from '../call.ts';
 import {
   connectionLost,
@@ -17,6 +17,8 @@ import type { Endpoint, Link } from './link.ts';
 
 /** Number of retries without delay after a redirect to the leader or a failed connection. Later ones back off. */
 const IMMEDIATE_RETRIES = 2;
+/** The errors with which a node passes a read on to the others. */
+const CANNOT_READ: ReadonlySet<string> = new Set(['NOT_LEADER', 'TOO_STALE']);
 
 /** Describes work for a node: where it may run, and whether it may be retried on another node. */
 export interface Task {
@@ -63,7 +65,10 @@ export class Dispatcher {
         const final = call.giveUp?.(reason);
         if (final !== undefined) throw notExecuted(final, task.write);
         const refused = reason instanceof QuorateError && reason.leader !== undefined;
-        if (attempts >= IMMEDIATE_RETRIES || !(refused || link === undefined)) {
+        // A spare turns away every read of its own application, so a pause would slow down all of them.
+        const leavesOwnNode =
+          address !== undefined && address === tracker.local && CANNOT_READ.has(codeOf(reason));
+        if (attempts >= IMMEDIATE_RETRIES || !(refused || leavesOwnNode || link === undefined)) {
           await tracker.backoff(attempts, call).catch(() => undefined);
         }
       }

@@ -243,8 +243,12 @@ export class LeaderTracker implements LinkEvents {
         if (this.pool.isClosed) throw closedError('client');
         const woken = this.#leaderChange.promise;
         const address = this.#current ?? (await call.race(this.#search()));
-        if (address === undefined) this.#searchFailures.checkRefusal(this.servers);
-        else {
+        if (address === undefined) {
+          this.#searchFailures.checkRefusal(this.servers);
+          // The node in this process may be a spare, which knows no leader, but still knows its former peers.
+          if (this.local !== undefined && this.#learned.length === 0)
+            void this.#refresh(this.local);
+        } else {
           try {
             return await this.whileLeading(address, call, () => this.link(address, call));
           } catch (error) {
@@ -402,7 +406,7 @@ export class LeaderTracker implements LinkEvents {
     }
   }
 
-  /** Learns the members from the leader, so that the client keeps working after the configured servers are gone. */
+  /** Learns the members from a server, so that the client keeps working after the configured servers are gone. */
   async #refresh(address: string): Promise<void> {
     const call = new Call(this.#deadlines, REFRESH_MS);
     try {

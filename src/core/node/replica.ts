@@ -112,6 +112,8 @@ export interface Staleness {
   readonly applied: LogIndex;
   readonly ageMs: number;
   readonly lag: number;
+  /** See `Replica.isDetached`. */
+  readonly isDetached: boolean;
 }
 
 export class Replica {
@@ -131,6 +133,8 @@ export class Replica {
   readonly #node: ApplyingNode;
   /** Highest commit index that a leader has sent. */
   #leaderCommit = 0;
+  /** The log index at which a leader has last listed this node as a spare. */
+  #spareAt = 0;
   /** Progress of a replica that is far behind its cluster, after a start or an absence. */
   #catchUp: Work | undefined;
 
@@ -161,6 +165,23 @@ export class Replica {
     if (index > this.#leaderCommit) this.#leaderCommit = index;
     this.#freshness.heard(index, this.applied.index, at);
     this.#proof.heard(index, this.applied.index, at);
+  }
+
+  /** Records that this node was a spare when the cluster had committed `index`. */
+  wasSpareAt(index: number): void {
+    this.#spareAt = index;
+    this.reportFreshness();
+  }
+
+  /**
+   * Whether the node is a spare or no member, so that its data is missing or frozen, and must answer no read. A demoted
+   * member never gets the entry that demotes it, so its own log counts only once it is as new as the leader's word.
+   */
+  isDetached(): boolean {
+    const { id, role, configurations } = this.#node.raft;
+    if (role === 'leader') return false;
+    const own = configurations.current.members.find((member) => member.id === id);
+    return own === undefined || own.role === 'spare' || this.applied.index < this.#spareAt;
   }
 
   advance(index: LogIndex): void {
@@ -202,7 +223,7 @@ export class Replica {
     const applied = this.applied.index;
     const committed = Math.max(this.#node.raft.commit, this.#leaderCommit);
     const ageMs = this.#node.options.clock.now() - this.#freshness.at(applied);
-    return { applied, ageMs, lag: Math.max(0, committed - applied) };
+    return { applied, ageMs, lag: Math.max(0, committed - applied), isDetached: this.isDetached() };
   }
 
   reportFreshness(): void {

@@ -41,9 +41,9 @@ export const reportSql: Call = async (request, context, signal): Promise<SqlRepo
   const mayWrite = canWrite && !isPlan && request.flag('mayWrite');
   const refusal = canWrite ? NOT_ASKED_FOR : READ_ONLY;
   const limits = { signal, timeoutMs: QUERY_MS };
-  // Reads are sent to this node's replica, which is opened read-only and so refuses any other statement.
+  // Reads are sent to a replica, this node's if it has one. It is opened read-only, and so refuses other statements.
   const consistency = request.flag('local') ? 'local' : undefined;
-  const here: CallOptions = { ...limits, readFrom: context.nodeAddress(), consistency };
+  const here: CallOptions = { ...limits, readFrom: 'any', consistency };
   if (texts.length > STATEMENTS_MAX) {
     return {
       statements: [],

@@ -1,6 +1,6 @@
 import { type CallOptions, heldLocks } from '../../client/index.ts';
 import type { ColumnReport, TableReport, TableSize, TablesReport } from '../../dashboard/public.ts';
-import { type HttpContext, withDatabase } from '../http-context.ts';
+import { withDatabase } from '../http-context.ts';
 import type { Call } from './dashboard-call.ts';
 
 const TABLES_MAX = 5_000;
@@ -42,7 +42,7 @@ type Column = ColumnReport & { readonly tbl: string };
 
 /** Lists tables and columns, read from this node's replica. */
 export const reportTables: Call = (request, context, signal): Promise<TablesReport> => {
-  const options = localRead(context, signal);
+  const options = localRead(signal);
   return withDatabase(context, request.database, async (database) => {
     const [tables, [{ n: count }], columns, [{ bytes }], locks] = await Promise.all([
       database.query<Omit<TableReport, 'columns'>>(TABLES, [], options),
@@ -64,12 +64,13 @@ export const reportTables: Call = (request, context, signal): Promise<TablesRepo
 
 /** Reports the rows and bytes of each table, computed from its b-tree pages. */
 export const reportSizes: Call = (request, context, signal) => {
-  const options = localRead(context, signal);
+  const options = localRead(signal);
   return withDatabase(context, request.database, async (database) => {
     return { sizes: await database.query<TableSize>(SIZES, [], options) };
   });
 };
 
-function localRead({ nodeAddress }: HttpContext, signal: AbortSignal): CallOptions {
-  return { signal, timeoutMs: QUERY_MS, consistency: 'local', readFrom: nodeAddress() };
+/** The client tries its own node first, and another one if that is a spare. */
+function localRead(signal: AbortSignal): CallOptions {
+  return { signal, timeoutMs: QUERY_MS, consistency: 'local', readFrom: 'any' };
 }

@@ -169,14 +169,14 @@ async function integrity(ask: RunQuery): Promise<Finding> {
 async function nodeFinding(
   database: AnyDatabase,
   cluster: Cluster,
-  { id, address }: Member,
+  { id, address, role }: Member,
   call: CallOptions,
 ): Promise<Finding> {
   const subject = `${id} at ${address}`;
   try {
     const { applied, commit } = await cluster.status(address, call);
     const there = { ...call, consistency: 'local', readFrom: address } as const;
-    const at = await database.query(VERSIONS, [], there).catch(() => []);
+    const at = role === 'spare' ? [] : await database.query(VERSIONS, [], there).catch(() => []);
     const versions = at.map(({ ns, version }) => `${ns} ${version}`).join(', ');
     const text = `has applied ${applied} of ${commit} committed log entries${versions === '' ? '' : `, schema version ${versions}`}`;
     return finding('nodes', subject, [], text);

@@ -112,6 +112,12 @@ export function expiredWhileHeld(end: RequestEnd | undefined): RequestFailure {
   return wasStopped ? NOT_FINISHED_IN_TIME : NOT_CONFIRMED_IN_TIME;
 }
 
+export const DETACHED: RequestFailure = failure(
+  'TOO_STALE',
+  'this node has no replica, because it is a spare or not a member: read from a voter or a stand-by',
+  { retryable: true },
+);
+
 export function tooStale(ageMs: number, lag: number): RequestFailure {
   const age = Number.isFinite(ageMs) ? `${Math.round(ageMs)} ms old` : 'of unknown age';
   const message = `this node's replica is too stale for the read: it is ${age} and ${lag} log entries behind the leader`;

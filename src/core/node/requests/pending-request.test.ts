@@ -60,7 +60,6 @@ class RouterFixture {
       timers: { electionTimeoutMs: 50 },
       isLeader: true,
       leader: undefined,
-      isSpare: false,
       stopping: false,
       consensus: this.consensus,
       seals: this.seals,
@@ -78,7 +77,11 @@ class RouterFixture {
         termOf: () => 1,
         install: () => undefined,
       },
-      replica: { applied: new IndexWaiters(logIndex(0)), proven: () => undefined },
+      replica: {
+        applied: new IndexWaiters(logIndex(0)),
+        proven: () => undefined,
+        isDetached: () => false,
+      },
       reads: {
         rounds: { ask: () => undefined },
         leased: () => undefined,

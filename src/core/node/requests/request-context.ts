@@ -33,7 +33,6 @@ export interface SqlThread {
 }
 
 export interface RequestNode extends NodeContext {
-  readonly isSpare: boolean;
   readonly replica: Replica;
   readonly reads: ReadIndex;
   readonly seals: SealTracker;

@@ -42,6 +42,11 @@ export function awaitVersion(
   condition: ReadCondition,
 ): void {
   const { node } = context;
+  if (condition !== 'none' && node.replica.isDetached()) {
+    // Plain dqlite clients, whose reads need the leader's index, look for another node only after NOT_LEADER.
+    read.fail(condition === 'leader-index' ? failures.NOT_LEADER : failures.DETACHED);
+    return;
+  }
   const mayLease =
     condition === 'lease' || (condition === 'leader-index' && read.request.consistency === 'lease');
   const leased = mayLease ? node.reads.leased() : undefined;
@@ -118,7 +123,7 @@ function verifyIndexLater(
   const { minimumIndex } = request;
   const cancelCheck = context.at(clock.now() + delayMs, () => {
     if (!read.isWaiting) return;
-    if (delayMs >= BEHIND_MS || node.isSpare) {
+    if (delayMs >= BEHIND_MS) {
       failAsStale(node, read);
       return;
     }
