@@ -1,5 +1,5 @@
 import { QuorateError } from '../../common/base/index.ts';
-import type { BatchStatement, Database } from '../types/index.ts';
+import type { BatchStatement, CallOptions, Database } from '../types/index.ts';
 import { explainOlderLeader } from './leader-up-to-3a6550a.ts';
 
 /** A statement that fails unless a lock is held with a given token. Parameters: the lock's name, and the token. */
@@ -28,9 +28,10 @@ export async function withTables<T>(
 export async function createTables(
   database: Pick<Database, 'batch'>,
   tables: readonly BatchStatement[],
+  call?: CallOptions,
 ): Promise<void> {
   await database
-    .batch(tables, 'write')
+    .batch(tables, 'write', call)
     .catch((error: unknown) => Promise.reject(explainOlderLeader(error)));
 }
 

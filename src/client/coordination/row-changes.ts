@@ -7,7 +7,13 @@ import {
   ROW_LOG_TABLES,
 } from '../../common/sql/index.ts';
 import { invalidArgument } from '../call-errors.ts';
-import type { RowChange, RowChangesOptions, Session, Transactional } from '../types/index.ts';
+import type {
+  CallOptions,
+  RowChange,
+  RowChangesOptions,
+  Session,
+  Transactional,
+} from '../types/index.ts';
 import { FeedNames, type WatchedDatabase } from './feed-names.ts';
 import type { FeedReads } from './feed-reads.ts';
 import { createTables } from './internal-tables.ts';
@@ -44,13 +50,14 @@ async function startLogging(
   database: WatchedDatabase,
   given: readonly string[],
   session: Transactional = database,
+  call: CallOptions = {},
 ): Promise<RowLogPosition> {
-  const names = await FeedNames.read(database, session);
+  const names = await FeedNames.read(database, session, call);
   const tables = given.map((table) => names.stored(table));
   for (const table of tables) {
-    const isLogged = async () => (await session.first(IS_LOGGED, [table])) !== undefined;
+    const isLogged = async () => (await session.first(IS_LOGGED, [table], call)) !== undefined;
     if (await isLogged()) continue;
-    const found = await session.first<{ name: string }>(FIND_TABLE, [table]);
+    const found = await session.first<{ name: string }>(FIND_TABLE, [table], call);
     if (found === undefined) {
       throw new QuorateError(
         'NO_SUCH_TABLE',
@@ -61,15 +68,15 @@ async function startLogging(
     const view = quoteIdentifier(LOGGED + found.name);
     const begin = [`drop view if exists ${view}`, `create view ${view} as select 1`];
     // Two transactions, since a release that lacks a rename may be unable to write to a table that it has just created.
-    await createTables(session, ROW_LOG_TABLES);
-    await createTables(session, [FIRST_ENTRY, ...begin]);
+    await createTables(session, ROW_LOG_TABLES, call);
+    await createTables(session, [FIRST_ENTRY, ...begin], call);
     if (!(await isLogged())) {
       const text =
         'the leader does not support change data capture, because it runs an older release of Quorate or C dqlite: upgrade it';
       throw new QuorateError('NOT_SUPPORTED', text);
     }
   }
-  return await positionAt(session, tables);
+  return await positionAt(session, tables, call);
 }
 
 /** Yields changed rows, which the leader logs in the transactions that change them (`core/engine/row-log/row-log.ts`). */
@@ -92,7 +99,7 @@ export function followRows(
   const given = rows.map(withoutSchema);
   // Start logging now, so that changes made before the caller first reads the iterator are reported too.
   const started = reads.retry(options.signal, () =>
-    startLogging(database, given, database.feedStartSession()),
+    startLogging(database, given, database.feedStartSession(), { signal: options.signal }),
   );
   if (after === undefined) database.context.feedStarts.add(database.name, started);
   started.catch(() => undefined);
@@ -128,7 +135,7 @@ export function followRows(
     if (after === 0)
       yield* translated(existingRows(session, names, tables, position.anchor, noteShape, signal));
     else if (after !== undefined) {
-      position = await reads.retry(signal, () => positionAt(session, tables, after));
+      position = await reads.retry(signal, () => positionAt(session, tables, { signal }, after));
     }
     const reader = new RowReader(reads, tables, position, (warning) =>
       database.context.warn?.(warning),
@@ -159,7 +166,7 @@ async function* existingRows(
   for (const wanted of tables) {
     // Report the table's name as the schema spells it, like later changes do, even if the caller used another case.
     const { name: table = wanted } =
-      (await session.first<{ name: string }>(FIND_TABLE, [wanted])) ?? {};
+      (await session.first<{ name: string }>(FIND_TABLE, [wanted], { signal })) ?? {};
     const all = `select * from ${quoteIdentifier(names.nameOf(table, []))}`;
     // A new shape needs a query. During their scans, listeners could take all reader connections and wait for another.
     const sample = await session.first(all, [], { ...PLAIN, signal });

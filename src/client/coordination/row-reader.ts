@@ -1,7 +1,7 @@
 import { fromHexadecimal, QuorateError, type Value } from '../../common/base/index.ts';
 import { LOGGED, ROW_LOG, sameName, TOMBSTONES_VALID } from '../../common/sql/index.ts';
 import { rowsAs } from '../rows/results.ts';
-import type { Database, RowChange } from '../types/index.ts';
+import type { CallOptions, Database, RowChange } from '../types/index.ts';
 import type { FeedReads } from './feed-reads.ts';
 import { isMissingInternalTable } from './internal-tables.ts';
 
@@ -109,10 +109,11 @@ export interface Page {
 export async function positionAt(
   reader: Pick<Database, 'query'>,
   tables: readonly string[],
+  call: CallOptions,
   after?: number,
 ): Promise<RowLogPosition> {
   const values = { tables: JSON.stringify(tables), after: after ?? null };
-  const [position] = await reader.query<RowLogPosition>(POSITION, values, PLAIN);
+  const [position] = await reader.query<RowLogPosition>(POSITION, values, { ...PLAIN, ...call });
   return position;
 }
 

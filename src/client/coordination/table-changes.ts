@@ -72,7 +72,7 @@ export class TableChanges {
       );
     }
     if (tables !== undefined) checkTableNames('tables', tables);
-    const began = after ?? this.#now();
+    const began = after ?? this.#now(signal);
     return cancellable((ended) => this.#follow(began, tables, ended), signal);
   }
 
@@ -80,10 +80,10 @@ export class TableChanges {
    * Returns a log index that precedes all future writes, or 0 if no node answers. Any replica can supply the index,
    * since a replica is never ahead of the cluster.
    */
-  async #now(): Promise<number> {
+  async #now(signal: AbortSignal | undefined): Promise<number> {
     const { context, name } = this.#database;
     const session = this.#database.feedStartSession();
-    const answer = session.execute('select 1', [], { consistency: 'local' });
+    const answer = session.execute('select 1', [], { consistency: 'local', signal });
     context.feedStarts.add(name, answer);
     return (await answer.catch(() => undefined))?.index ?? 0;
   }
