@@ -243,6 +243,9 @@ export interface QuorateNode<D extends object = Row> extends AsyncDisposable {
    * reaches the leader and has caught up, and each database opened with `schema` is usable or waits only for older
    * instances to stop. Throws the errors of `joined`, the error of a failed migration or an incompatible schema, and
    * TIMEOUT after `timeoutMs` (default 60 000 for the node, no limit for migrations).
+   *
+   * When three or more `peers` create a cluster, it also waits until they are voters, so that the first writes survive
+   * a failure. After 10 s, or at `timeoutMs`, it resolves without them.
    * @example
    * await node.ready();
    * server.listen(8080);

@@ -31,6 +31,7 @@ import { backupDestination } from './files/backup-destination.ts';
 import { HttpPort } from './http-port.ts';
 import type { SharedReplica } from './in-process/leased-reader.ts';
 import { logOrDrop, recordingLogger, standardErrorSink } from './logging.ts';
+import { FirstVoters } from './members/first-voters.ts';
 import { InstanceReadiness } from './monitoring/instance-readiness.ts';
 import { Measurements } from './monitoring/measurements.ts';
 import { SCHEMA_PLATFORM } from './monitoring/schema-channel.ts';
@@ -169,6 +170,7 @@ class RunningNode implements QuorateNode {
     SCHEMA_PLATFORM.warn,
   );
   readonly #readiness = new InstanceReadiness();
+  readonly #firstVoters: FirstVoters;
   /** Resolves with the reason if the node has stopped by itself, so that nobody waits for it any longer. */
   readonly #ended: Promise<QuorateError>;
   readonly #backups: ReturnType<StartBackups> | undefined;
@@ -213,6 +215,15 @@ class RunningNode implements QuorateNode {
         return running;
       },
     });
+    const { peers, roles } = options;
+    const { cluster } = this.#client;
+    this.#firstVoters = new FirstVoters({
+      peers,
+      roles,
+      cluster,
+      clock: systemClock,
+      log: parts.log,
+    });
     const readiness = (): Promise<Readiness> => this.readiness();
     const ofHttp = { ...reaching, who: `the HTTP port of ${reaching.who}`, servesTenants: true };
     http?.serve({ client: createClient(ofHttp), address: handle.address, readiness });
@@ -245,16 +256,21 @@ class RunningNode implements QuorateNode {
       const { readiness, refusal } = this.#readiness.awaited;
       if (isMember && refusal !== undefined) throw refusal;
       const { state, reason } = isMember ? readiness : own;
-      if (state !== 'not-ready') return;
       // Migrations may take as long as they need, unless the caller sets a limit.
       const limitMs = options.timeoutMs ?? (isMember ? Number.POSITIVE_INFINITY : READY_MS);
-      if (systemClock.now() - startedAt > limitMs) {
+      const isLate = systemClock.now() - startedAt > limitMs;
+      if (state !== 'not-ready' && (isLate || !(await this.#waitsForVoters()))) return;
+      if (isLate) {
         throw new QuorateError('TIMEOUT', `this instance is not ready: ${reason}`, {
           retryable: true,
         });
       }
       await pause(systemClock, READY_POLL_MS);
     }
+  }
+
+  async #waitsForVoters(): Promise<boolean> {
+    return (await this.#parts.handle.isFoundingMember()) && (await this.#firstVoters.arePending());
   }
 
   async readiness(): Promise<Readiness> {

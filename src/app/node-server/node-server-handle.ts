@@ -128,6 +128,7 @@ export async function startThreaded(
     confirm: (question, done) =>
       void thread.call('confirm', question).then(done, () => done(undefined)),
     updateReport: (report) => void thread.call('updateReport', report).catch(() => undefined),
+    isFoundingMember: () => thread.call('isFoundingMember'),
     updateTls: (tls) => thread.call('updateTls', tls),
     updateProfile: (changes) => thread.call('updateProfile', changes),
     close: (shutdown) => {

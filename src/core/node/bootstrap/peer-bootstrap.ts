@@ -66,6 +66,8 @@ export class PeerBootstrap {
   readonly ended: Promise<undefined> = this.#ending.promise;
   /** The reason that `veto` has given. The node then accepts no founder, so its peers cannot create a cluster either. */
   objection: string | undefined;
+  /** True once this node has agreed to a new or restored cluster, as opposed to finding one that runs. */
+  isFoundingMember = false;
   #hasAskedVeto = false;
   #hasEnded = false;
   #running: Promise<void> | undefined;
@@ -154,6 +156,7 @@ export class PeerBootstrap {
     const emptyBefore = this.#emptyBefore;
     this.#emptyBefore = step.kind === 'accept' ? step.ids : undefined;
     if (hold === undefined && step.founder !== undefined) await this.#accept(step.founder);
+    if (step.kind !== 'join' && step.founder !== undefined) this.isFoundingMember = true;
     if (step.kind !== 'accept') return step.kind === 'join' ? 'join' : step;
     if (step.ids !== emptyBefore) this.#answeredSince = clock.now();
     if (step.undecided.length > 0) {
