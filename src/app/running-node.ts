@@ -123,6 +123,7 @@ export async function startWatchingNode(
     const hasTokens = options.http?.tokens !== undefined;
     const credentials = new CredentialUpdates({
       tls,
+      servers: options.join ?? [],
       hasTokens,
       http,
       handle,

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Makes the certificates of this folder anew. They hold for 100 years, but for the one that has ended.
+# Makes the certificates of this folder anew. They hold for 100 years, but for those with dates.
 set -euo pipefail
 cd "$(dirname "$0")"
 ec=(-newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes)
@@ -12,11 +12,11 @@ limited() { # NAME: one that has signed itself and may sign nothing, as those of
     -addext basicConstraints=critical,CA:FALSE -addext keyUsage=digitalSignature,keyEncipherment \
     -addext extendedKeyUsage=serverAuth,clientAuth
 }
-issued() { # NAME ALTERNATIVE-NAMES: one that the authority has issued
-  openssl req "${ec[@]}" -keyout "$1.key" -subj "/CN=$1" -addext "subjectAltName=$2" |
+issued() { # NAME ALTERNATIVE-NAMES [OPTIONS]: one that the authority has issued
+  openssl req "${ec[@]}" -keyout "$1.key" -subj "/CN=$1" -addext "subjectAltName=$2" "${@:3}" |
     openssl x509 -req -CA authority.crt -CAkey authority.key -days 36500 -copy_extensions copy -out "$1.crt"
 }
-ended() { # NAME: one that has signed itself and held for a month
+dated() { # NAME FROM TO: one that has signed itself and is valid between two days
   local temporary
   temporary=$(mktemp -d)
   touch "$temporary/index"
@@ -24,7 +24,7 @@ ended() { # NAME: one that has signed itself and held for a month
     'default_md=sha256' 'rand_serial=yes' '[any]' 'commonName=supplied' >"$temporary/settings"
   openssl req "${ec[@]}" -keyout "$1.key" -subj "/CN=$1" -out "$temporary/request"
   openssl ca -batch -notext -selfsign -config "$temporary/settings" -keyfile "$1.key" -in "$temporary/request" \
-    -startdate 20200101000000Z -enddate 20200201000000Z -out "$1.crt"
+    -startdate "${2}000000Z" -enddate "${3}000000Z" -out "$1.crt"
   rm -r "$temporary"
 }
 
@@ -35,8 +35,11 @@ issued node DNS:localhost,IP:127.0.0.1
 issued elsewhere DNS:elsewhere.example
 issued member-1 DNS:cluster.example
 issued member-2 DNS:cluster.example,DNS:two.example
+issued server-only DNS:localhost,IP:127.0.0.1 -addext extendedKeyUsage=serverAuth
+issued client-only DNS:localhost,IP:127.0.0.1 -addext extendedKeyUsage=clientAuth
 limited limited
 openssl pkey -in shared.key -aes256 -passout pass:secret -out locked.key
-ended ended
+dated ended 20200101 20200201
+dated early 21200101 21200201
 rm -f authority.key authority.srl
 chmod 644 ./*.key

@@ -1,5 +1,11 @@
-import { type Logger, QuorateError } from '../../common/base/index.ts';
-import { backgroundClock, type LiveCredentials, sleep } from '../../common/platform/index.ts';
+import { type Logger, QuorateError, sameAddress, TaskQueue } from '../../common/base/index.ts';
+import {
+  backgroundClock,
+  type Credentials,
+  checkAsMember,
+  type LiveCredentials,
+  sleep,
+} from '../../common/platform/index.ts';
 import type { HttpPort } from '../http-port.ts';
 import type { Measurements } from '../monitoring/measurements.ts';
 import type { NodeServerHandle } from '../node-server/node-server-handle.ts';
@@ -14,9 +20,11 @@ const NOT_RELOADED = 'a certificate or token file cannot be reloaded, so the old
 export interface CredentialUsers {
   /** The TLS credentials of the application's thread; undefined = the node runs without TLS. */
   readonly tls: LiveCredentials | undefined;
+  /** The option `join`, which stands for the members as long as the node knows none. */
+  readonly servers: readonly string[];
   readonly hasTokens: boolean;
   readonly http: Pick<HttpPort, 'setTokens'> | undefined;
-  readonly handle: Pick<NodeServerHandle, 'updateTls' | 'updateProfile'>;
+  readonly handle: Pick<NodeServerHandle, 'status' | 'updateTls' | 'updateProfile'>;
   readonly measurements: Pick<Measurements, 'updateProfile'>;
   readonly log: Logger;
 }
@@ -24,6 +32,8 @@ export interface CredentialUsers {
 /** Replaces the certificates and HTTP tokens of a running node. */
 export class CredentialUpdates {
   readonly #users: CredentialUsers;
+  /** A slow check must not let an earlier update overwrite a later one. */
+  readonly #updates = new TaskQueue();
   #isClosed = false;
 
   constructor(users: CredentialUsers) {
@@ -31,13 +41,18 @@ export class CredentialUpdates {
   }
 
   /** See `QuorateNode.updateCredentials`. */
-  async update(given: NodeCredentials): Promise<void> {
+  update(given: NodeCredentials): Promise<void> {
+    return this.#updates.run(() => this.#update(given));
+  }
+
+  async #update(given: NodeCredentials): Promise<void> {
     const { tls, hasTokens, http, handle, measurements, log } = this.#users;
     if (this.#isClosed) throw new QuorateError('NODE_STOPPED', 'the node is closed');
     checkCredentialOptions(given);
     if (given.tls !== undefined && tls === undefined) throw needsRestart('tls');
     if (given.tokens !== undefined && !hasTokens) throw needsRestart('http.tokens');
     const next = given.tls && tls?.check(given.tls);
+    if (tls !== undefined && next !== undefined) await this.#checkWithPeers(tls.current, next);
     // Everything is checked, so from here on the update takes effect as a whole.
     if (given.tokens !== undefined) http?.setTokens(given.tokens);
     if (given.tls !== undefined && next !== undefined) {
@@ -50,6 +65,14 @@ export class CredentialUpdates {
       certificateExpires: next && new Date(next.validTo).toISOString(),
       tokens: given.tokens?.length,
     });
+  }
+
+  async #checkWithPeers(current: Credentials, next: Credentials): Promise<void> {
+    const { handle, servers } = this.#users;
+    const { address, members } = await handle.status();
+    const known = members.length > 0 ? members.map((member) => member.address) : servers;
+    const peers = known.filter((peer) => !sameAddress(peer, address));
+    await checkAsMember(current, next, address, peers);
   }
 
   /** Reloads the credentials whenever their files change, and reports files that cannot be used, until `close`. */

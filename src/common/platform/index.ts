@@ -36,5 +36,6 @@ export * from './timers/clock.ts';
 export * from './timers/real-timers.ts';
 export * from './tls/credentials.ts';
 export { LiveCredentials } from './tls/live-credentials.ts';
+export { checkAsMember } from './tls/member-check.ts';
 export * from './tls/tls.ts';
 export * from './tls/tls-options.ts';

@@ -35,14 +35,14 @@ export async function listenOn(server: Server, address: string): Promise<Listene
 }
 
 /** Resolves to the connection once the dialling socket emits `event`. On error or timeout, destroys the socket. */
-export function dialled(
+export function dialled<T>(
   socket: Socket,
   address: string,
   timeoutMs: number,
   event: 'connect' | 'secureConnect',
-  connection: () => Connection,
-): Promise<Connection> {
-  return new Promise<Connection>((resolve, reject) => {
+  connection: () => T,
+): Promise<T> {
+  return new Promise<T>((resolve, reject) => {
     const fail = (error: Error): void => {
       clearTimeout(timer);
       socket.destroy();

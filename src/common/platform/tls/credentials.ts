@@ -1,12 +1,15 @@
 import { constants, X509Certificate } from 'node:crypto';
+import { isIP } from 'node:net';
 import type {
+  ConnectionOptions,
   DetailedPeerCertificate,
   PeerCertificate,
   SecureContext,
   SecureContextOptions,
   TLSSocket,
 } from 'node:tls';
-import { isBytes, isError, QuorateError } from '../../base/index.ts';
+import { isBytes, isError, parseAddress, QuorateError } from '../../base/index.ts';
+import { LOOKUP } from '../network/name-lookup.ts';
 import { platformTls } from './platform-tls.ts';
 import type { TlsOptions, TlsTrust } from './tls-options.ts';
 
@@ -43,8 +46,6 @@ export class Credentials {
   readonly #authorities: readonly X509Certificate[];
   /** This side's certificate, followed by its issuers. Empty for a client that only has `TlsTrust`. */
   readonly #chain: readonly X509Certificate[];
-  /** First DNS name of this side's certificate. */
-  readonly #name: string | undefined;
 
   /** Parses and checks the certificate, key and CAs. Throws QuorateError BAD_CERTIFICATE. */
   constructor(options: TlsOptions | TlsTrust, names: Names = OPTION_NAMES) {
@@ -67,7 +68,6 @@ export class Credentials {
       // Disable renegotiation: it is never needed, and costs as much as a new connection.
       secureOptions: constants.SSL_OP_NO_RENEGOTIATION,
     };
-    this.#name = own?.subjectAltName?.match(DNS_NAME)?.[1];
     const chain = own === undefined ? [] : issuerChain(own, [...presented, ...trusted]);
     this.#chain = chain;
     this.#authorities = trusted;
@@ -87,6 +87,21 @@ export class Credentials {
   /** Whether a node with these credentials would accept the certificate of another node with the same ones. */
   get trustsItself(): boolean {
     return this.#trustsChain(this.#chain);
+  }
+
+  /** Returns the options for connecting to the node at `address` with these credentials. */
+  toReach(address: string): ConnectionOptions {
+    const { host, port } = parseAddress(address);
+    return {
+      secureContext: this.context,
+      host,
+      port,
+      ...LOOKUP,
+      ...(isIP(host) === 0 ? { servername: host } : {}),
+      // Set explicitly, so that NODE_TLS_REJECT_UNAUTHORIZED cannot turn off the check of the server's certificate.
+      rejectUnauthorized: true,
+      checkServerIdentity: (name, certificate) => this.refuse(name, certificate),
+    };
   }
 
   /** Whether every certificate and CA that `other` trusts is trusted here too. */
@@ -119,13 +134,19 @@ export class Credentials {
   /**
    * Checks the name in a server's certificate, and returns the error; undefined = accepted. The certificate must name
    * `host`, or else the first DNS name of our own certificate, since go-dqlite clusters share one name among all nodes.
+   * With `clientNames`, judges as a client would whose certificate has those alternative names.
    */
-  refuse(host: string, certificate: PeerCertificate): Error | undefined {
+  refuse(
+    host: string,
+    certificate: PeerCertificate,
+    clientNames = this.#chain.at(0)?.subjectAltName,
+  ): Error | undefined {
     if (this.#trusted.has(certificate.fingerprint256)) return undefined;
     const { checkServerIdentity } = platformTls();
     const error = checkServerIdentity(host, certificate);
-    if (error === undefined || this.#name === undefined || this.#name === LOCALHOST) return error;
-    return checkServerIdentity(this.#name, certificate) === undefined ? undefined : error;
+    const shared = clientNames?.match(DNS_NAME)?.[1];
+    if (error === undefined || shared === undefined || shared === LOCALHOST) return error;
+    return checkServerIdentity(shared, certificate) === undefined ? undefined : error;
   }
 }
 

@@ -1,4 +1,4 @@
-import { createServer, isIP, Socket } from 'node:net';
+import { createServer, Socket } from 'node:net';
 import type { PeerCertificate, TLSSocket } from 'node:tls';
 import {
   type Connection,
@@ -8,10 +8,8 @@ import {
   type Limits,
   type Listener,
   type Network,
-  parseAddress,
   QuorateError,
 } from '../../base/index.ts';
-import { LOOKUP } from '../network/name-lookup.ts';
 import { dialled, listenOn, type Refused, TcpNetwork } from '../network/tcp.ts';
 import { addressOf, SocketReading, TcpConnection } from '../network/tcp-connection.ts';
 import { WRONG_PROTOCOL_ALERT } from '../network/tls-alert.ts';
@@ -113,18 +111,8 @@ class TlsNetwork implements Network {
   }
 
   async dial(address: string, timeoutMs: number): Promise<Connection> {
-    const { host, port } = parseAddress(address);
     const credentials = this.#credentials.current;
-    const socket = platformTls().connect({
-      secureContext: credentials.context,
-      host,
-      port,
-      ...LOOKUP,
-      ...(isIP(host) === 0 ? { servername: host } : {}),
-      // Set explicitly, so that NODE_TLS_REJECT_UNAUTHORIZED cannot turn off the check of the server's certificate.
-      rejectUnauthorized: true,
-      checkServerIdentity: (name, certificate) => credentials.refuse(name, certificate),
-    });
+    const socket = platformTls().connect(credentials.toReach(address));
     const endNow = endAfterHandshake(socket);
     try {
       return await dialled(socket, address, timeoutMs, 'secureConnect', () => {

@@ -1,0 +1,50 @@
+import { readFileSync } from 'node:fs';
+import { expect, onTestFinished, test } from 'vitest';
+import { Credentials } from './credentials.ts';
+import { checkAsMember } from './member-check.ts';
+import { openNetwork } from './tls.ts';
+import type { TlsOptions } from './tls-options.ts';
+
+const file = (name: string): string =>
+  readFileSync(new URL(`../../../../testdata/tls/${name}`, import.meta.url), 'utf8');
+
+/** 'a' is the certificate a with the authority as its CA, and 'a b c' the one that trusts b and c instead. */
+function tls(names: string): TlsOptions {
+  const [own, ...trusted] = names.split(' ');
+  const ca = (trusted.length > 0 ? trusted : ['authority']).map((name) => file(`${name}.crt`));
+  return { cert: file(`${own}.crt`), key: file(`${own}.key`), ca: ca.join('') };
+}
+
+function check(current: string, next: string, peers: readonly string[]): Promise<void> {
+  const [before, after] = [current, next].map((names) => new Credentials(tls(names)));
+  return checkAsMember(before, after, '127.0.0.1:1', peers);
+}
+
+async function peerWith(names: string): Promise<string> {
+  const listener = await openNetwork(tls(names)).listen('127.0.0.1:0', (each) => each.end());
+  onTestFinished(() => listener.close());
+  return listener.address;
+}
+
+test.each([
+  ['node', 'server-only', 'serverAuth and clientAuth'],
+  ['node', 'client-only', 'serverAuth and clientAuth'],
+  ['node', 'elsewhere', 'add 127.0.0.1 to its subject alternative names'],
+  ['member-1', 'elsewhere', "lacks this node's name"],
+  ['member-1', 'node', 'keep the first name'],
+])('a member with %s refuses %s, but a lone node takes it', async (current, next, why) => {
+  await expect(check(current, next, [await peerWith(current)])).rejects.toThrow(why);
+  await check(current, next, []);
+});
+
+test.each([
+  ['the same names', 'node', 'node'],
+  ['the shared name', 'member-1', 'member-2'],
+  ['step 2 of a rotation', 'shared shared stranger', 'stranger shared stranger'],
+  ['a replacement on all nodes at once', 'shared shared', 'stranger stranger'],
+  ['a certificate that cannot sign', 'shared shared limited', 'limited shared limited'],
+  ['the successor of an expired certificate', 'ended ended', 'shared shared'],
+  ['a fault that the current one has too', 'server-only', 'server-only'],
+])('a member accepts %s', async (_what, current, next) => {
+  await check(current, next, [await peerWith(current)]);
+});

@@ -1,0 +1,109 @@
+import { Duplex } from 'node:stream';
+import type { PeerCertificate } from 'node:tls';
+import { parseAddress, QuorateError, withResolvers } from '../../base/index.ts';
+import { dialled } from '../network/tcp.ts';
+import { systemClock } from '../timers/clock.ts';
+import { type Credentials, tlsReason } from './credentials.ts';
+import { platformTls } from './platform-tls.ts';
+
+const HANDSHAKE_MS = 2_000;
+
+/**
+ * Throws BAD_CERTIFICATE if the member at `address` and its `peers` could not connect with the credentials `next`,
+ * although they can with `current`. Open connections would hide that until the next election.
+ *
+ * Whether the peers trust the new issuer is not checked. Otherwise no node could be the first when all replace a
+ * leaked certificate at once.
+ */
+export async function checkAsMember(
+  current: Credentials,
+  next: Credentials,
+  address: string,
+  peers: readonly string[],
+): Promise<void> {
+  if (peers.length === 0) return;
+  const before = await shakeHands(current).catch(() => undefined);
+  if (before === undefined) return;
+  const after = await shakeHands(next).catch((error: unknown) => {
+    throw refusal(
+      `does not work between members (${tlsReason(error)}). Each is both a server and a client, so issue it with the extended key usages serverAuth and clientAuth`,
+    );
+  });
+  const { host } = parseAddress(address);
+  const certificates = await Promise.all(peers.map((peer) => certificateAt(peer, current, next)));
+  for (const [i, certificate] of certificates.entries()) {
+    if (certificate === undefined) continue;
+    const names = certificate.subjectaltname ?? '';
+    if (next.refuse(host, after, names) && !current.refuse(host, before, names)) {
+      throw refusal(
+        `lacks this node's name, so the member at ${peers[i]} would refuse it: add ${host} to its subject alternative names`,
+      );
+    }
+    if (next.refuse(parseAddress(peers[i]).host, certificate)) {
+      throw refusal(
+        `has another first DNS name, so this node would refuse the member at ${peers[i]}: keep the first name of the old certificate`,
+      );
+    }
+  }
+}
+
+function refusal(why: string): QuorateError {
+  return new QuorateError('BAD_CERTIFICATE', `the new certificate ${why}`);
+}
+
+/** Returns the certificate of a peer; undefined if `current` does not reach it, or `next` revokes it on purpose. */
+async function certificateAt(
+  peer: string,
+  current: Credentials,
+  next: Credentials,
+): Promise<PeerCertificate | undefined> {
+  const socket = platformTls().connect(current.toReach(peer));
+  socket.on('error', () => undefined);
+  const read = (): PeerCertificate | undefined => {
+    const certificate = next.trustsPeer(socket) ? socket.getPeerCertificate() : undefined;
+    // The peer would log a connection that ends before it has the rest of the handshake.
+    socket.setTimeout(HANDSHAKE_MS, () => socket.destroy());
+    socket.unref().resume().end();
+    return certificate;
+  };
+  return await dialled(socket, peer, HANDSHAKE_MS, 'secureConnect', read).catch(() => undefined);
+}
+
+/** Lets OpenSSL verify the credentials as both a client's and a server's, in memory. Returns their certificate. */
+async function shakeHands({ options, context }: Credentials): Promise<PeerCertificate> {
+  const { connect, createServer } = platformTls();
+  const { promise, resolve, reject } = withResolvers<PeerCertificate>();
+  const near: Duplex = streamTo(() => far);
+  const far = streamTo(() => near);
+  const server = createServer({ ...options, requestCert: true, rejectUnauthorized: true });
+  server.on('secureConnection', (socket) =>
+    resolve(socket.on('error', reject).getPeerCertificate()),
+  );
+  server.on('tlsClientError', (error, socket) => reject(socket.authorizationError ?? error));
+  server.emit('connection', far);
+  const client = connect({
+    socket: near,
+    secureContext: context,
+    rejectUnauthorized: true,
+    checkServerIdentity: () => undefined,
+  });
+  client.on('error', reject);
+  const timer = systemClock.after(5 * HANDSHAKE_MS, () => reject(new Error('timed out')));
+  return await promise.finally(() => {
+    timer.cancel();
+    for (const stream of [client, near, far]) stream.destroy();
+  });
+}
+
+/** Returns one end of a connection in memory. */
+function streamTo(otherEnd: () => Duplex): Duplex {
+  return new Duplex({
+    read: () => undefined,
+    write: (chunk, _encoding, done) => {
+      systemClock.after(0, () => {
+        otherEnd().push(chunk);
+        done();
+      });
+    },
+  });
+}
