@@ -1,11 +1,12 @@
 import type { Cluster } from '../client/index.ts';
-import { codeOf, QuorateError } from '../common/base/index.ts';
+import { codeOf, isError, QuorateError } from '../common/base/index.ts';
 import type { WorkProgress } from '../common/metrics/index.ts';
 import {
   type ClusterReplies,
   newestMembers,
   type StatusReply,
   statusReportsOf,
+  type TlsFault,
 } from './status-reply.ts';
 
 /** Time limit for a status request. A live node answers in milliseconds, however slow its statements are. */
@@ -74,13 +75,19 @@ export async function askNode(
   } catch (error) {
     if (!(error instanceof QuorateError)) throw error;
     if (error.code === 'NOT_SUPPORTED') return { kind: 'c' };
-    if (error.code === 'TLS_REFUSED') {
-      // Node's code is CERT_HAS_EXPIRED, or that of a TLS alert, which ends with CERTIFICATE_EXPIRED.
-      const isExpired = codeOf(error.cause).endsWith('_EXPIRED');
-      return { kind: 'refused', reason: error.message, isExpired };
-    }
+    const fault = tlsFaultOf(error);
+    if (error.code === 'TLS_REFUSED') return { kind: 'refused', reason: error.message, fault };
     // If the message contains a system error code such as ECONNREFUSED, use only that as the reason, for brevity.
     const [reason = error.message] = /\bE[A-Z]{4,}\b/.exec(error.message) ?? [];
-    return { kind: 'none', reason };
+    return { kind: 'none', reason, fault };
   }
+}
+
+function tlsFaultOf(error: unknown): TlsFault | undefined {
+  const code = codeOf(error);
+  // Node's code is CERT_HAS_EXPIRED, or that of a TLS alert, which ends with CERTIFICATE_EXPIRED.
+  if (code.endsWith('_EXPIRED')) return 'expired';
+  if (code === 'CERT_NOT_YET_VALID') return 'not-yet-valid';
+  if (code === 'CLOSED_AFTER_HANDSHAKE') return 'unexplained';
+  return isError(error) ? tlsFaultOf(error.cause) : undefined;
 }

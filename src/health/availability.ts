@@ -4,6 +4,7 @@ import { lostMajorityAdvice } from './lost-majority.ts';
 import { memberFacts } from './member-facts.ts';
 import { canQuery } from './node-readiness.ts';
 import type { HealthContext } from './replication-problem.ts';
+import type { StatusReply } from './status-reply.ts';
 
 export interface MemberHealth {
   /** The node's id; undefined if the node is not a known member and has not reported an id itself. */
@@ -43,8 +44,8 @@ export interface Availability {
 }
 
 interface Obstacles {
-  /** Number of nodes that could not be asked because the certificates do not match. */
-  readonly refused: number;
+  /** The replies of all nodes that were asked, of which some may be starting, or may refuse the certificate. */
+  readonly replies: readonly StatusReply[];
   /** Number of healthy voters that cannot be counted on in an election, since they do not reach all the others. */
   readonly separated: number;
 }
@@ -52,7 +53,7 @@ interface Obstacles {
 export function availabilityOf(
   members: readonly MemberHealth[],
   context: HealthContext,
-  { refused, separated }: Obstacles,
+  { replies, separated }: Obstacles,
 ): Availability {
   const voters = members.filter(({ role }) => role === 'voter');
   const majority = Math.floor(voters.length / 2) + 1;
@@ -60,10 +61,20 @@ export function availabilityOf(
   const storing = voters.filter(({ stores }) => stores).length;
   const count = `${answering} of ${voters.length} voters are reachable`;
   const healthy = `${storing} of ${voters.length} voters are healthy`;
-  if (refused > 0 && (members.length === 0 || answering < majority)) {
+  const refused = replies.filter((reply) => reply.kind === 'refused');
+  if (refused.length > 0 && (members.length === 0 || answering < majority)) {
+    const remedy = refused.some(({ fault }) => fault === 'not-yet-valid')
+      ? "A certificate is not valid yet by this host's clock: check the clocks of all hosts"
+      : 'Pass the --cert and --key that the cluster uses';
     return nothingWorks(
-      `STATE UNKNOWN: ${refused} of the nodes refused the TLS connection. Pass the --cert and --key that the cluster uses`,
+      `STATE UNKNOWN: ${refused.length} of the nodes refused the TLS connection. ${remedy}`,
     );
+  }
+  if (members.length === 0 && replies.some(({ kind }) => kind === 'starting')) {
+    return nothingWorks('nodes are still STARTING, and cannot report their cluster yet');
+  }
+  if (members.length === 0 && replies.every(({ kind }) => kind === 'none')) {
+    return nothingWorks('STATE UNKNOWN: no node answers');
   }
   if (members.length === 0) {
     return nothingWorks('no cluster was found: no reachable node is a member of one');

@@ -184,10 +184,7 @@ describe('a cluster of three', () => {
   });
 
   test('a node with a wrong certificate is told to use the right one, and keeps its data', () => {
-    const refused = [
-      '127.0.0.1:9003',
-      { kind: 'refused', reason: 'self-signed', isExpired: false },
-    ] as const;
+    const refused = ['127.0.0.1:9003', { kind: 'refused', reason: 'self-signed' }] as const;
     const health = judge(MEMBERS, new Map([answering(1n), answering(2n), refused]));
     expect(health).toMatchObject({ ok: false, writes: true });
     expect(health.members[2]?.problem).toMatch(/self-signed.*restart it with the --cert/);
@@ -198,7 +195,7 @@ describe('a cluster of three', () => {
     const refusing = (id: bigint) =>
       [
         `127.0.0.1:900${id}`,
-        { kind: 'refused', reason: 'certificate has expired', isExpired: true },
+        { kind: 'refused', reason: 'certificate has expired', fault: 'expired' },
       ] as const;
     const same = answering(3n, { leader: undefined });
     for (const [members, others] of [

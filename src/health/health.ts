@@ -8,6 +8,7 @@ import { settingWarnings } from './differing-settings.ts';
 import { encryptionWarnings } from './encryption.ts';
 import { missingEvidenceWarnings } from './evidence-up-to-86e31e1d.ts';
 import { type DowngradeProgress, downgradeProgress } from './log-downgrade.ts';
+import { lagOf } from './member-facts.ts';
 import { contradictionProblems, mismatchWarnings } from './mismatches.ts';
 import { pendingRoleProblem, wantedRolesOf } from './pending-role.ts';
 import { replacementFlags } from './replacement.ts';
@@ -70,8 +71,10 @@ export function assessCluster({ members, answers }: ClusterReplies): ClusterHeal
     .filter(([address]) => !members.some((member) => member.address === address))
     .map(([address, answer]) => nonMemberHealth(address, answer, members));
   const all = [...known, ...nonMembers];
-  const refused = [...answers.values()].filter(({ kind }) => kind === 'refused').length;
-  const availability = availabilityOf(known, context, { refused, separated });
+  const availability = availabilityOf(known, context, {
+    replies: [...answers.values()],
+    separated,
+  });
   const verdict = withBlockedWrites(availability, leader?.state);
   const isHealthy = verdict.ok && all.every(({ problem }) => problem === undefined);
   const ok = isHealthy && !lacksNewestKey(states, context.lastBackup);
@@ -152,7 +155,7 @@ function memberHealth(member: Member, answer: MemberReply, context: HealthContex
   const reported = reportedBy(answer);
   const state = answer.kind === 'state' ? answer.state : undefined;
   const follower = leader?.state?.followers.find((each) => each.id === id);
-  const lag = id === leader?.state?.id ? 0 : follower?.lag;
+  const lag = id === leader?.state?.id ? 0 : lagOf(follower, state, leader?.state);
   const notStoring = replicationProblem(member, answer, context);
   return {
     ...reported,
@@ -260,7 +263,8 @@ function leftOutWarnings(states: readonly StatusReport[], members: readonly Memb
 
 function nonMemberProblem(answer: StatusReply, members: readonly Member[]): string {
   if (answer.kind === 'starting') return STARTING;
-  if (answer.kind === 'refused') return tlsRefusalAdvice(answer, false);
+  if (answer.kind === 'refused' || (answer.kind === 'none' && answer.fault !== undefined))
+    return tlsRefusalAdvice(answer, false);
   const silent = answer.kind === 'none' ? `does not answer (${answer.reason})` : '';
   if (silent !== '' && members.length === 0) return silent;
   if (members.length === 0 && answer.kind === 'state' && answer.state.memberRole === 'spare') {

@@ -35,10 +35,7 @@ test('without a majority it gives the same advice as `quorate status`, and names
 });
 
 test('a wrong certificate is reported as the definite cause, and no recovery is advised', () => {
-  const refused = [
-    '127.0.0.1:9001',
-    { kind: 'refused', reason: 'self-signed', isExpired: false },
-  ] as const;
+  const refused = ['127.0.0.1:9001', { kind: 'refused', reason: 'self-signed' }] as const;
   const { why, isCertain } = standing(undefined, {}, [refused, silent(2n)]);
   expect(isCertain).toBe(true);
   expect(why).toMatch(

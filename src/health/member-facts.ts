@@ -17,3 +17,16 @@ export function memberFacts(
     conditionOf({ health }) === 'healthy' && conditionOf({ health: fromLeader }) === 'cut-off';
   return { health: isUnaware ? fromLeader : health, quarantined, diskFull };
 }
+
+/**
+ * Returns how many of the leader's entries a member lacks. Until the member has acknowledged one, as with a full disk
+ * after an election, only its own status shows what it has.
+ */
+export function lagOf(
+  seen: FollowerReport | undefined,
+  own: Pick<StatusReport, 'stored'> | undefined,
+  leader: Pick<StatusReport, 'lastIndex'> | undefined,
+): number | undefined {
+  if (seen?.match !== 0 || own === undefined || leader === undefined) return seen?.lag;
+  return own.stored < leader.lastIndex ? leader.lastIndex - own.stored : seen.lag;
+}

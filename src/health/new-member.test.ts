@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { answering, MEMBERS } from '../../test/support/health/answers.ts';
 import type { NodeStatusReport } from '../client/index.ts';
-import type { Member, Role } from '../common/base/index.ts';
+import { logIndex, type Member, type Role } from '../common/base/index.ts';
 import type { NodeProfile } from '../common/metrics/index.ts';
 import { assessCluster } from './health.ts';
 
@@ -87,4 +87,17 @@ test('the replacement command has the flags of all members, and nothing that a s
   expect(assessCluster({ members: MEMBERS, answers }).members[2]?.problem).toMatch(
     / --join \S+ --voters 5 --key-file KEY-FILE$/,
   );
+});
+
+test('nodes that are all starting are not said to have no cluster', () => {
+  const answers = new Map([[MEMBERS[0].address, { kind: 'starting', work: [] } as const]]);
+  expect(assessCluster({ members: [], answers }).summary).toContain('still STARTING');
+});
+
+test('a member that has acknowledged nothing to a new leader lags by what it really lacks', () => {
+  const followers = [{ id: 3n, match: logIndex(0), state: 'snapshot', lag: 3_373 }];
+  const { members } = judged(['voter', 'voter', 'voter'], (id) =>
+    id === 1n ? { lastIndex: logIndex(3_373), followers } : { stored: logIndex(3_087) },
+  );
+  expect(members[2].lag).toBe(286);
 });

@@ -1,7 +1,7 @@
 import type { StatusReport } from '../client/index.ts';
 import { type Member, shellCommand } from '../common/base/index.ts';
 import { conditionOf, conditionText } from '../common/cluster/index.ts';
-import { memberFacts } from './member-facts.ts';
+import { lagOf, memberFacts } from './member-facts.ts';
 import type { WantedRoles } from './pending-role.ts';
 import { replacementCommand } from './replacement.ts';
 import type { Leader, MemberReply } from './status-reply.ts';
@@ -38,6 +38,7 @@ export function replicationProblem(
   const others = members.filter(({ id }) => id !== member.id).map(({ address }) => address);
   switch (answer.kind) {
     case 'none': {
+      if (answer.fault !== undefined) return tlsRefusalAdvice(answer, hasMajority);
       const command = replacementCommand(member.address, others, options);
       const ifLost = `If its disk or host is lost, start a replacement at the same address (replace the words in capitals with your own values): ${command}`;
       return `does not answer (${answer.reason}): restart the node. ${hasMajority ? ifLost : WAIT_FOR_MAJORITY}`;
@@ -94,23 +95,29 @@ function progressProblem(
     return 'is the leader, but has not caught up with the log: wait. If this lasts, check the disks and the network of the voters';
   }
   if (condition === 'behind') {
-    const lag = seen?.lag ? ` (${seen.lag} log entries behind)` : '';
-    return `${text}${lag}: wait for it to catch up before you stop another node. If the lag keeps growing, its disk or network is too slow`;
+    const lag = lagOf(seen, state, leader.state);
+    return `${text}${lag ? ` (${lag} log entries behind)` : ''}: wait for it to catch up before you stop another node. If the lag keeps growing, its disk or network is too slow`;
   }
   const cause = seen?.state === 'silent' ? 'the leader cannot reach it' : text;
   return `answers status requests, but ${cause}: check the network between this member and the leader`;
 }
 
 /**
- * Returns advice for a node that refused a connection because of mismatched TLS certificates; its data is fine.
+ * Returns advice for a node that refused a connection because of TLS certificates or a wrong clock; its data is fine.
  * `hasMajority`: most nodes accept the caller's certificate, so the refusing node has the wrong one.
  */
 export function tlsRefusalAdvice(
-  { reason, isExpired }: Extract<MemberReply, { kind: 'refused' }>,
+  { reason, fault }: Extract<MemberReply, { kind: 'refused' | 'none' }>,
   hasMajority: boolean,
   difference = hasMajority ? 'has a different TLS certificate' : 'refused the TLS connection',
 ): string {
-  if (isExpired) {
+  if (fault === 'not-yet-valid') {
+    return `is cut off, because a TLS certificate is not valid yet (${reason}): correct the clock of each host that is behind. If the clocks are right, install a certificate that is valid now. No data is lost`;
+  }
+  if (fault === 'unexplained') {
+    return `is cut off during the TLS handshake (${reason}): check the clock of the host that closes the connection, and that its node trusts the certificate (--ca). The log of that node has the reason. No data is lost`;
+  }
+  if (fault === 'expired') {
     return `is cut off by an expired TLS certificate (${reason}): give it the certificate that the other nodes use. If that certificate has expired too, create a new one and install it on all nodes. No data is lost`;
   }
   const remedy = hasMajority

@@ -9,8 +9,14 @@ export type StatusReply =
   /** The node is still starting up, and does not accept requests yet. */
   | { readonly kind: 'starting'; readonly work: readonly WorkProgress[] }
   /** The node is there, but its certificate and that of the caller do not match. */
-  | { readonly kind: 'refused'; readonly reason: string; readonly isExpired: boolean }
-  | { readonly kind: 'none'; readonly reason: string };
+  | { readonly kind: 'refused'; readonly reason: string; readonly fault?: TlsFault | undefined }
+  | { readonly kind: 'none'; readonly reason: string; readonly fault?: TlsFault | undefined };
+
+/**
+ * A failure of TLS that a wrong clock can cause. 'unexplained': the node closed the connection when it got the caller's
+ * certificate, which is all that it shows of any refusal.
+ */
+export type TlsFault = 'expired' | 'not-yet-valid' | 'unexplained';
 
 /** A member's answer to a status request. Kind `other`: a node with a different id answered at its address. */
 export type MemberReply = StatusReply | { readonly kind: 'other'; readonly id: NodeId };

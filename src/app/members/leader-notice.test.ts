@@ -91,7 +91,7 @@ test('the only voter has nobody to ask why there is no leader', async () => {
 });
 
 test('problems that waiting does not solve are reported at once', async () => {
-  const refused = { kind: 'refused', reason: 'certificate has expired', isExpired: true } as const;
+  const refused = { kind: 'refused', reason: 'certificate has expired', fault: 'expired' } as const;
   const { log } = await said(refused, [[2_000, false]]);
   expect(log).toEqual([
     expect.stringMatching(

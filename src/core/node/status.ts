@@ -66,10 +66,12 @@ export function followersOf(
   heardSince: number,
 ): NodeStatus['followers'] {
   return followers.map((follower) => {
-    const { id, match, state, heardAt } = follower;
+    const { id, match, next, state, heardAt } = follower;
     const isHeard = heardAt !== undefined && heardAt >= heardSince;
+    // A new leader's `match` is 0 until the member acknowledges an entry, which does not mean that it has none.
+    const held = match === 0 && state === 'probe' ? Math.min(next, log.lastIndex) - 1 : match;
     // The lag leaves out entries that were compacted away, because the follower gets those as a snapshot.
-    const lag = log.lastIndex - Math.max(match, log.firstIndex - 1);
+    const lag = log.lastIndex - Math.max(held, log.firstIndex - 1);
     return { id, match, state: isHeard ? state : 'silent', lag, health: health.of(follower) };
   });
 }

@@ -42,7 +42,7 @@ test('exits with 0 while all is well, and names a member that is gone', async ()
 test('says that nobody answers', async () => {
   const { code, stdout } = await quorate(['status', '-s', `127.0.0.1:${await freePort()}`]);
   expect(code).toBe(1);
-  expect(stdout).toMatch(/^NOT OK: no cluster was found: no reachable node is a member of one/);
+  expect(stdout).toMatch(/^NOT OK: STATE UNKNOWN: no node answers/);
 });
 
 test('names who holds a lock, and how many wait for it', async () => {

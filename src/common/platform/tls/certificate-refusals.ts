@@ -35,21 +35,39 @@ export class CertificateRefusals {
     this.#counts.delete(address);
   }
 
-  /** Explains a closed connection: QuorateError TLS_REFUSED if the certificate is surely the cause, else `reason`. */
-  explain(address: string, reason: Error | undefined, afterMs: number): Error | undefined {
+  /**
+   * Explains a closed connection, with QuorateError TLS_REFUSED if the certificate is surely the cause. `wasAccepted`
+   * means that the server had accepted the certificate on this connection.
+   */
+  explain(
+    address: string,
+    reason: Error | undefined,
+    afterMs: number,
+    wasAccepted: boolean,
+  ): Error | undefined {
     if (afterMs > REFUSAL_WITHIN_MS) return reason;
     const hasAlert = reason !== undefined && 'code' in reason && ALERT.test(String(reason.code));
     const count = (this.#counts.get(address) ?? 0) + 1;
     this.#counts.set(address, count);
-    if (!hasAlert && (count < CLOSES_FOR_REFUSAL || this.#accepting.has(address))) return reason;
+    const cause =
+      hasAlert || wasAccepted || !this.#hasCertificate
+        ? reason
+        : closedAfterHandshake(address, reason);
+    if (!hasAlert && (count < CLOSES_FOR_REFUSAL || this.#accepting.has(address))) return cause;
     if (!this.#hasCertificate) {
       const text = `${address} demands a client certificate, and does not accept tokens: start that node with --accept-tokens (acceptTokens: true), and upgrade it if it does not know this option`;
-      return new QuorateError('TLS_REFUSED', text, { cause: reason });
+      return new QuorateError('TLS_REFUSED', text, { cause });
     }
     const detail = hasAlert
       ? tlsReason(reason)
       : 'it closes every connection right after receiving the certificate';
     const text = `${address} does not accept the certificate of this client or node (tls.cert, --cert): ${detail}`;
-    return new QuorateError('TLS_REFUSED', text, { cause: reason });
+    return new QuorateError('TLS_REFUSED', text, { cause });
   }
+}
+
+/** `quorate status` knows this code, by which it tells a running node from one that is down. */
+function closedAfterHandshake(address: string, cause: Error | undefined): Error {
+  const text = `${address} closed the connection right after receiving the certificate`;
+  return Object.assign(new Error(text, { cause }), { code: 'CLOSED_AFTER_HANDSHAKE' });
 }

@@ -181,7 +181,7 @@ describe('who may connect', () => {
     for (let i = 0; i < 4; i++) heard.push(await hear(network, address));
     expect(heard).toEqual([
       // The server may only be about to stop.
-      ...[1, 2].map(() => expect.stringMatching(/^closed: (?:undefined|.*ECONNRESET)$/)),
+      ...[1, 2].map(() => expect.stringMatching(/^closed: \S+ closed the connection right after/)),
       ...[3, 4].map(() =>
         expect.stringMatching(/does not accept the certificate of this client or node/),
       ),
@@ -192,7 +192,13 @@ describe('who may connect', () => {
     const ends = new CertificateRefusals(true);
     const address = '127.0.0.1:1';
     ends.accepted(address);
-    for (let i = 0; i < 9; i++) expect(ends.explain(address, undefined, 1)).toBeUndefined();
+    for (let i = 0; i < 9; i++) {
+      expect(ends.explain(address, undefined, 1, true)).toBeUndefined();
+      expect(ends.explain(address, undefined, 1, false)).toHaveProperty(
+        'code',
+        'CLOSED_AFTER_HANDSHAKE',
+      );
+    }
   });
 
   test('an alert about the certificate is reported at once', async () => {
@@ -208,7 +214,7 @@ describe('who may connect', () => {
     const socket = connectTls({ host: '127.0.0.1', port, rejectUnauthorized: false });
     socket.resume();
     const alert = await new Promise<Error>((resolve) => socket.on('error', resolve));
-    expect(new CertificateRefusals(true).explain('127.0.0.1:1', alert, 1)).toMatchObject({
+    expect(new CertificateRefusals(true).explain('127.0.0.1:1', alert, 1, false)).toMatchObject({
       code: 'TLS_REFUSED',
       message: expect.stringMatching(/does not accept .*: tlsv13 alert certificate required$/),
     });
@@ -270,8 +276,8 @@ describe('which servers a client trusts', () => {
   test('no server with an expired certificate, even the right one; an expired certificate of the client is named first', async () => {
     for (const server of ['ended', 'stranger']) {
       const { address } = await serve(pair(server));
-      expect(await hear(openNetwork(pair('ended')), address)).toBe(
-        `cannot establish a TLS connection to ${address}: the certificate of this client or node has expired`,
+      expect(await hear(openNetwork(pair('ended')), address)).toContain(
+        `cannot establish a TLS connection to ${address}: the certificate of this client or node has expired; this host's clock says 2`,
       );
       await expect(openNetwork(pair('ended')).dial(address, DIAL_MS)).rejects.toMatchObject({
         cause: { code: 'CERT_HAS_EXPIRED' },
@@ -279,8 +285,8 @@ describe('which servers a client trusts', () => {
     }
     const { address } = await serve(pair('ended'));
     const trusting = { ...shared, ca: `${shared.cert}${pair('ended').cert}` };
-    expect(await hear(openNetwork(trusting), address)).toBe(
-      `cannot establish a TLS connection to ${address}: certificate has expired`,
+    expect(await hear(openNetwork(trusting), address)).toContain(
+      `cannot establish a TLS connection to ${address}: certificate has expired; this host's clock says 2`,
     );
   });
 

@@ -128,12 +128,16 @@ class TlsNetwork implements Network {
   }
 
   #dialled(socket: TLSSocket, address: string): Connection {
-    const accepted = (): undefined => this.#refusals.accepted(address);
+    let wasAccepted = false;
+    const accepted = (): undefined => {
+      wasAccepted = true;
+      this.#refusals.accepted(address);
+    };
     // A TLS session ticket proves that the server has accepted our certificate, since it sends none before that.
     socket.once('session', accepted);
     const sinceMs = performance.now();
     return new TcpConnection(new SocketReading(socket), accepted, (reason) =>
-      this.#refusals.explain(address, reason, performance.now() - sinceMs),
+      this.#refusals.explain(address, reason, performance.now() - sinceMs, wasAccepted),
     );
   }
 
@@ -151,7 +155,13 @@ class TlsNetwork implements Network {
 }
 
 function rejection(code: unknown): string {
-  return `the client's certificate was rejected: ${String(code)}`;
+  return `the client's certificate was rejected: ${String(code)}${clockNote(String(code))}`;
+}
+
+/** A certificate that is refused for its dates may be right, and the clock wrong. The day suffices to see that. */
+function clockNote(code: string): string {
+  if (code !== EXPIRED && code !== NOT_YET_VALID) return '';
+  return `; this host's clock says ${new Date().toISOString().slice(0, 10)}`;
 }
 
 /** Describes the certificate that a client has shown, verified or not; undefined = it has shown none. */
@@ -221,12 +231,13 @@ function explained(cause: unknown, address: string, isExpired: boolean): unknown
     return new QuorateError('TLS_REFUSED', text, { cause });
   }
   const fault = isExpired ? ownExpiry(cause) : cause;
-  const text = `cannot establish a TLS connection to ${address}: ${tlsReason(fault)}`;
+  const text = `cannot establish a TLS connection to ${address}: ${tlsReason(fault)}${clockNote(codeOf(fault))}`;
   return new QuorateError('TLS_REFUSED', text, { cause: fault });
 }
 
-/** Node's error code for an expired certificate. */
+/** Node's error codes for a certificate that is not valid at this time. */
 const EXPIRED = 'CERT_HAS_EXPIRED';
+const NOT_YET_VALID = 'CERT_NOT_YET_VALID';
 
 function ownExpiry(cause: Error): Error {
   const error = new Error('the certificate of this client or node has expired', { cause });

@@ -285,6 +285,8 @@ export class OldCopyCheck {
     if (!this.#members.some((member) => member.id === id)) return;
     const names = this.#missing.map(({ address }) => address);
     const listed = this.#otherAddress;
+    // All members have answered, so the quarantine ends as soon as that is on disk.
+    if (names.length === 0 && listed === undefined && !raft.isOnlyVoter) return;
     const text =
       listed === undefined
         ? `this node is quarantined until it has heard from all other members, and is waiting for ${names.join(', ')}. ` +
