@@ -1,0 +1,117 @@
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, expect, onTestFinished, test } from 'vitest';
+import { freePort } from '../../test/interop/processes.ts';
+import { connect } from './connect.ts';
+import type { NodeOptions, QuorateNode } from './options.ts';
+import { startNode } from './start-node.ts';
+
+/* What an application sees while its node is a new peer, a spare, or without a leader. */
+
+const pem = (name: string): Buffer =>
+  readFileSync(new URL(`../../testdata/tls/${name}`, import.meta.url));
+const issued = (name: string) => ({
+  cert: pem(`${name}.crt`),
+  key: pem(`${name}.key`),
+  ca: pem('authority.crt'),
+});
+const SOON = { timeout: 30_000 };
+const PRICE = 'select cents from price';
+const root = mkdtempSync(join(tmpdir(), 'quorate-members-'));
+
+afterAll(() => rmSync(root, { recursive: true }));
+
+const freeAddress = async (): Promise<string> => `127.0.0.1:${await freePort()}`;
+
+async function start(options: Partial<NodeOptions>): Promise<QuorateNode> {
+  const address = options.address ?? (await freeAddress());
+  const dir = join(root, address.replace(':', '-'));
+  const node = await startNode({
+    threads: false,
+    electionTimeoutMs: 2_000,
+    log() {},
+    ...options,
+    dir,
+    address,
+  });
+  onTestFinished(() => node.close({ handover: false }));
+  return node;
+}
+
+async function startPeers(options: Partial<NodeOptions> = {}): Promise<QuorateNode[]> {
+  const peers = [await freeAddress(), await freeAddress(), await freeAddress()];
+  const nodes = await Promise.all(peers.map((address) => start({ ...options, address, peers })));
+  const ready = nodes.map(async (node) => {
+    await node.ready();
+    expect(await node.cluster.members()).toMatchObject(peers.map(() => ({ role: 'voter' })));
+  });
+  await Promise.all(ready);
+  return nodes;
+}
+
+async function expectPassesReadsOn(spare: QuorateNode, cents: number): Promise<void> {
+  await spare.ready();
+  const db = spare.database('shop');
+  for (const consistency of ['local', 'session', 'lease', 'linearizable'] as const) {
+    expect(await db.session().first(PRICE, [], { consistency })).toMatchObject({ cents });
+  }
+  expect(() => db.local?.get(PRICE)).toThrow('this node is a spare');
+}
+
+test('a spare passes reads on, whether new or demoted, until it has a replica again', async () => {
+  const options = { roles: 'manual', tls: issued('node'), acceptTokens: true } as const;
+  const first = await start(options);
+  await first.database('shop').execute('create table price as select 100 as cents');
+  const second = await start({ ...options, join: [first.address] });
+  await expectPassesReadsOn(second, 100);
+
+  await first.cluster.assign(second.id, 'voter');
+  await first.cluster.transfer(second.id);
+  await second.cluster.assign(first.id, 'spare');
+  await first.close({ handover: false });
+  await second.database('shop').execute('update price set cents = 200');
+  const token = await second.cluster.tokens.add('shop', { databases: 'shop' });
+  // It was never given the address of another node.
+  const spare = await start({ ...options, address: first.address });
+  await expectPassesReadsOn(spare, 200);
+  const tenant = connect({
+    servers: [spare.address],
+    database: 'shop',
+    token,
+    tls: { ca: options.tls.ca },
+  });
+  onTestFinished(() => tenant.close());
+  expect(await tenant.cluster.status(spare.address)).toMatchObject({ memberRole: 'spare' });
+
+  await second.cluster.assign(spare.id, 'stand-by');
+  await expect.poll(() => spare.database('shop').local?.get(PRICE)?.cents, SOON).toBe(200);
+});
+
+test('peers that are ready survive a failure, also after an unfit certificate was offered', async () => {
+  const nodes = await startPeers({ tls: issued('node') });
+  for (const node of nodes) {
+    for (const name of ['server-only', 'elsewhere']) {
+      await expect(node.updateCredentials({ tls: issued(name) })).rejects.toHaveProperty(
+        'code',
+        'BAD_CERTIFICATE',
+      );
+    }
+    await node.updateCredentials({ tls: issued('node') });
+  }
+  const leader = await nodes[0].cluster.leader();
+  await nodes.find(({ id }) => id === leader?.id)?.close({ handover: false });
+  const [survivor] = nodes.filter(({ id }) => id !== leader?.id);
+  expect(await survivor.database('shop').query('select 1')).toHaveLength(1);
+});
+
+test('feeds end on their signal while there is no leader', async () => {
+  const [node, ...others] = await startPeers();
+  const db = node.database('shop', { timeoutMs: 3_600_000 });
+  await db.execute('create table price (cents)');
+  await Promise.all(others.map((other) => other.close({ handover: false })));
+  for (const options of [{}, { after: 0 }, { after: 1 }]) {
+    const feed = db.changes({ ...options, rows: ['price'], signal: AbortSignal.timeout(50) });
+    await expect(feed.next()).rejects.toHaveProperty('code', 'ABORTED');
+  }
+});
