@@ -131,7 +131,7 @@ function concurrentRow(id: string, title: string, how: InProcess): Row {
 
 /** The order of an ORM, in a database with many tables. Its code is cold, so each contestant first has a warm-up. */
 function ormRow(work: OrmWork, title: string, remote = false): Row {
-  const how = { ...EVERYWHERE, work, remote };
+  const how = { ...EVERYWHERE, work, ...(remote && { remote }) };
   return {
     id: `${HOSTS}-${work}-${remote ? 'remote' : 16}`,
     title,

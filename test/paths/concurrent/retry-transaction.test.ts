@@ -8,7 +8,7 @@ import { Stack } from '../stack.ts';
 const CONFLICT = conflict('the test says so');
 const stack = await Stack.start(1, false);
 const [shop, audit] = ['shop', 'audit'].map((name) => stack.clients[1].database(name));
-let runs: number;
+let runs = 0;
 
 const add = (tx: Transaction) => tx.execute('insert into t values (1)');
 const fail = () => Promise.reject(CONFLICT);
