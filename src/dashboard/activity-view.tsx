@@ -17,6 +17,7 @@ const SLOW_COLUMNS: readonly Column<ActivityReport['slowStatements'][number]>[] 
       </a>
     ),
   ],
+  ['Database', ({ database }) => database],
   ['Count', ({ count }) => numberText(count), 'number'],
   ['Mean', ({ count, totalMs }) => durationText(totalMs / count), 'number'],
   ['Longest', ({ maxMs }) => durationText(maxMs), 'number wide-only'],

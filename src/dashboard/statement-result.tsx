@@ -34,22 +34,23 @@ export function StatementResult({ statement }: { readonly statement: StatementRe
 
 function ResultTable({ statement: { columns, rows } }: { readonly statement: StatementReport }) {
   const [opened, setOpened] = useState<Cell>();
+  const alignments = columns.map((_, at) => alignmentOf(rows.map((row) => row[at])));
   return (
     <>
       <div class="scrolls rows">
         <table>
           <thead>
             <tr>
-              {unkeyedList(columns, (name) => (
-                <th>{name}</th>
+              {unkeyedList([...columns.entries()], ([at, name]) => (
+                <th class={alignments[at]}>{name}</th>
               ))}
             </tr>
           </thead>
           <tbody>
             {unkeyedList(rows, (row) => (
               <tr>
-                {unkeyedList(row, (cell) => (
-                  <CellView cell={cell} open={setOpened} />
+                {unkeyedList([...row.entries()], ([at, cell]) => (
+                  <CellView cell={cell} alignment={alignments[at]} open={setOpened} />
                 ))}
               </tr>
             ))}
@@ -69,22 +70,30 @@ function ResultTable({ statement: { columns, rows } }: { readonly statement: Sta
   );
 }
 
+/** Returns the class of a column's heading and cells. They align to the right if all values but NULL are numbers. */
+function alignmentOf(cells: readonly Cell[]): string {
+  const values = cells.filter((cell) => cell !== null);
+  const areNumbers = values.every(
+    (cell) => typeof cell === 'number' || (typeof cell === 'object' && cell.length === undefined),
+  );
+  return areNumbers && values.length > 0 ? 'number' : '';
+}
+
 interface CellProps {
   readonly cell: Cell;
+  readonly alignment: string;
   readonly open: (cell: Cell) => void;
 }
 
 /** Texts with more characters than this are shortened in the table. A click shows them in full. */
 const SHORT = 60;
 
-function CellView({ cell, open }: CellProps) {
-  if (cell === null) return <td class="null">NULL</td>;
+function CellView({ cell, alignment, open }: CellProps) {
+  if (cell === null) return <td class={`null ${alignment}`}>NULL</td>;
   const text = textOf(cell);
-  const isNumber =
-    typeof cell === 'number' || (typeof cell === 'object' && cell.length === undefined);
-  if (isNumber) return <td class="number">{text}</td>;
   const note = noteOf(cell);
-  if (text.length <= SHORT && !text.includes('\n') && note === '') return <td>{text}</td>;
+  if (text.length <= SHORT && !text.includes('\n') && note === '')
+    return <td class={alignment}>{text}</td>;
   return (
     <td>
       <button type="button" class="plain long" onClick={() => open(cell)} title="Expand this value">

@@ -94,6 +94,10 @@ describe.skipIf(CHROMIUM === undefined)('in a browser', () => {
     await type('SELECT name, sold FROM sales ORDER BY sold DESC');
     await page.keyboard.press('Control+Enter');
     await page.getByRole('cell', { name: 'Lamp' }).waitFor();
+    const alignments = await page.evaluate(
+      "[...document.querySelectorAll('.result tr:first-child > *')].map((cell) => getComputedStyle(cell).textAlign)",
+    );
+    expect(alignments).toEqual(['left', 'right', 'left', 'right']);
     await button('Chart').click();
     await page.locator('.bars').waitFor();
     await keep('sql');
