@@ -4,7 +4,7 @@
 #   docker run --name quorate -v quorate:/data -p 127.0.0.1:9001:9001 quorate
 #
 # An application that contains its node needs no image of ours: it installs the package as any other.
-FROM node:24-alpine AS build
+FROM node:24-slim AS build
 WORKDIR /quorate
 COPY . .
 RUN npm ci --ignore-scripts \
@@ -12,7 +12,7 @@ RUN npm ci --ignore-scripts \
  && npm pack --ignore-scripts \
  && npm install --global --omit=dev --prefix /installed ./quorate-*.tgz
 
-FROM node:24-alpine
+FROM node:24-slim
 COPY --from=build /installed /usr/local
 # The user "node" comes with the image.
 RUN mkdir /data /backups && chown node:node /data /backups
