@@ -32,6 +32,19 @@ interface Chunk extends RowRange {
  * This is a sample sort in which SQLite does all comparing. Each chunk of a run is sorted together with random samples
  * of all, which cut it into pieces. The pieces between the same two samples form a bucket, whose keys are adjacent in
  * the index. Memory holds the rowids of one run, by default up to about 15 million.
+ *
+ * For example, take two chunks, in which the rows 2 and 6 are drawn as samples:
+ *
+ *     rowid  1 2 3 4 | 5 6 7 8
+ *     key    t f a m | k p c z
+ *
+ * Sorting each chunk together with the samples f and p, which appear as semicolons, gives three pieces of it:
+ *
+ *     chunk 1   3,2, ; 4,   ; 1,     (a f ; m   ; t)
+ *     chunk 2   7,   ; 5,6, ; 8,     (c   ; k p ; z)
+ *
+ * The buckets are the columns: 3 2 7, then 4 5 6, then 1 8. Their keys are a f c, then m k p, then t z. A bucket is not
+ * sorted in itself, but its keys lie on a few adjacent pages of the index, and so a batch writes only those.
  */
 export class KeyOrder {
   readonly #table: string;
