@@ -11,7 +11,10 @@ const LOG = 'build/test.log';
 const FILE_LINE = /^ ([✓❯↓]) (?:\|\w+\| )?(\S+\.test\.ts) \((\d+) test/;
 /** Vitest's heading above the failures. */
 const FAILURES = /^⎯+ (Failed|Unhandled|Startup)/m;
-const MARKS_PER_LINE = 80;
+/** The line of `count-files.js`. */
+const COUNT_LINE = /^(\d+) files to run$/;
+/** Without a terminal, progress is printed after this many files. */
+const FILES_PER_LINE = 50;
 
 const isSummary = process.argv.includes('--summary');
 const args = process.argv.slice(2).filter((arg) => arg !== '--summary');
@@ -21,7 +24,7 @@ const { NODE_EXTRA_CA_CERTS: INSTALL_CA_CERTS = '', ...environment } = process.e
 // npx would take half a second of CPU time to find the program.
 const vitest = fileURLToPath(new URL('../node_modules/vitest/vitest.mjs', import.meta.url));
 // Vitest would otherwise choose its reporter by the environment.
-const reporter = isSummary ? ['--reporter=default'] : [];
+const reporter = isSummary ? ['--reporter=default', '--reporter=./scripts/count-files.js'] : [];
 const child = spawn(process.execPath, [vitest, 'run', ...reporter, ...args], {
   env: { ...environment, INSTALL_CA_CERTS, NO_COLOR: '1' },
   stdio: ['ignore', 'pipe', isSummary ? 'pipe' : 'inherit'],
@@ -30,6 +33,8 @@ const child = spawn(process.execPath, [vitest, 'run', ...reporter, ...args], {
 let output = '';
 let errorOutput = '';
 let files = 0;
+let failedFiles = 0;
+let allFiles;
 const testsByModule = new Map();
 
 createInterface({ input: child.stdout }).on('line', (line) => {
@@ -42,12 +47,15 @@ child.stderr?.setEncoding('utf8').on('data', (text) => {
 });
 
 function countFile(line) {
+  allFiles ??= COUNT_LINE.exec(line)?.[1];
   const [, result, file, tests] = FILE_LINE.exec(line) ?? [];
   if (file === undefined) return;
   const module = file.split('/').slice(0, -1).slice(0, 2).join('/');
   testsByModule.set(module, (testsByModule.get(module) ?? 0) + Number(tests));
-  process.stdout.write(result === '❯' ? 'F' : '.');
-  if (++files % MARKS_PER_LINE === 0) process.stdout.write('\n');
+  if (result === '❯') failedFiles++;
+  const progress = `${++files} of ${allFiles} test files${failedFiles > 0 ? `, ${failedFiles} failed` : ''}`;
+  if (process.stdout.isTTY) process.stdout.write(`\r${progress}`);
+  else if (files % FILES_PER_LINE === 0) console.log(progress);
 }
 
 function printSummary(hasFailed) {
