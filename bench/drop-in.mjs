@@ -1,4 +1,4 @@
-// npm run bench:drop-in DIR: quorate/better-sqlite3 with an embedded node and `lease`, beside the real driver with
+// npm run bench -- drop-in DIR: quorate/better-sqlite3 with an embedded node and `lease`, beside the real driver with
 // synchronous = FULL, and beside awaited calls. DIR is a folder in which the package better-sqlite3 is installed.
 import { mkdtempSync, rmSync } from 'node:fs';
 import { createRequire } from 'node:module';

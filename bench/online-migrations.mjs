@@ -1,5 +1,5 @@
 // Measures what the migration of a large table costs one node and its writers, online and in one transaction:
-// `npm run bench:online -- --rows 1000000`. Needs Linux. Exits with 1 if a write fails beside an online migration.
+// `npm run bench -- online --rows 1000000`. Needs Linux. Exits with 1 if a write fails beside an online migration.
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

@@ -50,7 +50,7 @@ const DEFAULTS = {
   },
 } as const;
 
-const USAGE = `usage: npm run bench -- [options]
+const USAGE = `usage: npm run bench -- table [options]
 
 Measures a cluster of three nodes as processes on this machine beside its peers, in turn, and prints tables of medians: rates, then
 what is no rate, then how each contestant was set up.
@@ -83,7 +83,7 @@ better-sqlite3 and libsql (from npm, unreplicated). Rows that
 end in -go need golang-go and golang-github-canonical-go-dqlite-dev. What cannot be had or fails is left out, and every row that misses
 it says so and why. Only --publish fails for that reason, and then leaves the manual as it is.
 
-Single operations, such as a checksum or a statement in SQLite alone: npm run bench:micro -- --help
+Single operations, such as a checksum or a statement in SQLite alone: npm run bench -- micro --help
 `;
 
 export interface BenchOptions extends StageOptions {

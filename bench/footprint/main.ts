@@ -1,4 +1,4 @@
-// Prints what a transaction costs on three hosts: npm run bench:footprint -- [--release COMMIT] [--orders 20000]
+// Prints what a transaction costs on three hosts: npm run bench -- footprint [--release COMMIT] [--orders 20000]
 // [--customers 30000] [--dir DIR]. See "Bytes for each transaction" in bench/DESIGN.md.
 import { chmodSync, mkdtempSync, rmSync } from 'node:fs';
 import { cpus, loadavg } from 'node:os';

@@ -6,7 +6,7 @@ import { bench, do_not_optimize, run } from 'mitata';
 import type { MicroBenchmark } from './benchmark.ts';
 import { MICRO_BENCHMARKS } from './benchmarks.ts';
 
-const USAGE = `usage: npm run bench:micro -- [options]
+const USAGE = `usage: npm run bench -- micro [options]
 
 Takes the time of single operations that the speed of a node hangs on, one after the other in this process.
   --filter TEXT     only those with TEXT in their name, in any case

@@ -1,5 +1,5 @@
 // Prints CPU time as a multiple of native SQLite's, and pipelined transactions for each log entry:
-// npm run bench:overhead -- [--rows PREFIX,…] [--size small|large] [--release COMMIT] [--dir DIR].
+// npm run bench -- overhead [--rows PREFIX,…] [--size small|large] [--release COMMIT] [--dir DIR].
 // See "Overhead over native SQLite" in bench/DESIGN.md.
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
