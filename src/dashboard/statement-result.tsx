@@ -34,7 +34,7 @@ export function StatementResult({ statement }: { readonly statement: StatementRe
 
 function ResultTable({ statement: { columns, rows } }: { readonly statement: StatementReport }) {
   const [opened, setOpened] = useState<Cell>();
-  const alignments = columns.map((_, at) => alignmentOf(rows.map((row) => row[at])));
+  const alignments = columns.map((_, at) => alignmentOf(rows.map((row) => row[at] ?? null)));
   return (
     <>
       <div class="scrolls rows">
@@ -81,7 +81,7 @@ function alignmentOf(cells: readonly Cell[]): string {
 
 interface CellProps {
   readonly cell: Cell;
-  readonly alignment: string;
+  readonly alignment: string | undefined;
   readonly open: (cell: Cell) => void;
 }
 
