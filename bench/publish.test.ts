@@ -34,14 +34,14 @@ test('the table of calls has mean times, and rates as multiples of the rate of P
   );
 });
 
-test('a ratio between 0.95 and 1.05 is called level', () => {
+test('a ratio between 0.95 and 1.05 is shown as 1.0×', () => {
   const table = callsTable(
     runOf([
       [950, 1_050, 1_000],
       [940, 1_060, 1_000],
     ]),
   );
-  expect(table.match(/\(.*?\)/g)).toEqual(['(level)', '(level)', '(0.94×)', '(1.1×)']);
+  expect(table.match(/\(.*?\)/g)).toEqual(['(1.0×)', '(1.0×)', '(0.94×)', '(1.1×)']);
 });
 
 test('transactions are shown in the default mode, pipelined and concurrent', () => {

@@ -121,12 +121,12 @@ function probeIn(run: Collected, id: string, name: string): number {
   return median(samplesIn(run, id, name));
 }
 
-/** Rates that differ by less than this share are called level, since runs vary by more. */
-const LEVEL = 0.05;
+/** Rates that differ by less than this share are shown as 1.0×, since runs vary by more. */
+const NOISE = 0.05;
 
 function times(ratio: number): string {
   if (!Number.isFinite(ratio)) return '';
-  if (ratio >= 1 - LEVEL && ratio <= 1 + LEVEL) return 'level';
+  if (ratio >= 1 - NOISE && ratio <= 1 + NOISE) return '1.0×';
   return `${ratio >= 10 ? Math.round(ratio) : ratio.toPrecision(2)}×`;
 }
 
