@@ -82,15 +82,23 @@ type Clauses = ReadonlyMap<string, string>;
 
 function clausesOf(object: SchemaObject | undefined): Clauses {
   const { definition = '', storage } = object ?? {};
-  const words = wordsOf(definition);
-  const open = find(words, ['(']);
-  const options = words.slice(findOutside(words, [')'], open + 1) + 1);
-  const parts = storage === 'table' ? [...partsIn(words, open), options] : [words];
+  const parts = splitDefinition(definition, storage);
   const textOf = (part: readonly Word[]): string =>
     definition.slice(part[0].start, part.at(-1)?.end);
   return new Map(
     parts.flatMap((part) => (part.length === 0 ? [] : [[spelling(part), textOf(part)]])),
   );
+}
+
+/** Splits a table's definition into its columns, constraints and options. Any other definition stays whole. */
+export function splitDefinition(
+  definition: string,
+  storage: SchemaObject['storage'],
+): (readonly Word[])[] {
+  const words = wordsOf(definition);
+  const open = find(words, ['(']);
+  const options = words.slice(findOutside(words, [')'], open + 1) + 1);
+  return storage === 'table' ? [...partsIn(words, open), options] : [words];
 }
 
 function labelOf({ type, written, writtenTable }: SchemaObject): string {

@@ -1,6 +1,11 @@
 import { quoteIdentifier, type Rename } from '../../../../common/sql/index.ts';
 import type { InternalSql } from '../../../engine/index.ts';
-import { type Connection, executeUnchecked, orSqlError } from '../../../engine/index.ts';
+import {
+  type Connection,
+  type ConnectionHooks,
+  executeUnchecked,
+  orSqlError,
+} from '../../../engine/index.ts';
 import type { ForkStore } from '../../../pages/index.ts';
 import { type Catalog, readCatalog } from '../catalog.ts';
 import { brokenObjects } from '../checks/safety.ts';
@@ -46,8 +51,8 @@ export class EmptyDatabase {
   }
 
   /** Runs `look` in a transaction that is rolled back. */
-  use<T>(host: Connection, look: (sql: InternalSql) => T): T {
-    return withScratch(host, this.#pages, (sql) => sql.transaction(() => look(sql), false));
+  use<T>(host: Connection, look: (sql: InternalSql) => T, hooks?: ConnectionHooks): T {
+    return withScratch(host, this.#pages, (sql) => sql.transaction(() => look(sql), false), hooks);
   }
 }
 

@@ -3,6 +3,7 @@ import { createRequire } from 'node:module';
 import { describe, expect, test } from 'vitest';
 import { Release, SchemaCluster } from '../../../../../test/support/machine/schema-cluster.ts';
 import { useSqlite } from '../../../../../test/support/machine/world.ts';
+import { InternalSql } from '../../../engine/index.ts';
 
 useSqlite(
   readFileSync(createRequire(import.meta.url).resolve('@sqlite.org/sqlite-wasm/sqlite3.wasm')),
@@ -24,20 +25,36 @@ const REQUIRE_LEGACY = 'alter table user alter legacy set not null';
 const SWAP_LEGACY = 'alter table user rename legacy to former; alter table user add legacy';
 const SWAP_TEAM = 'alter table team rename to former; create table team (id integer primary key)';
 const PHONES = 'the values of column user.phone';
+const REBUILD_WITH_PHONE = `drop view emails; create table fresh (id integer primary key, email, legacy, phone);
+  insert into fresh (id, email, legacy) select id, email, legacy from user; drop table user; alter table fresh rename to user`;
+const DROP_LEGACY = 'alter table user drop legacy';
+/** Version 0.4.0 has recorded only the SQL of a breaking migration. */
+const HISTORIES = ['expand', 'breaking', 'breaking, in 0.4.0'] as const;
 
 /** Applies `later`, and then a contract. Returns 'done', or the refusal. */
 function contractAfter(
   later: string,
   sql: string,
-  kind: 'expand' | 'breaking',
+  history: (typeof HISTORIES)[number],
   isListedFirst = true,
 ): unknown {
+  const kind = history === 'expand' ? 'expand' : 'breaking';
   const fix = { name: 'fix', kind, sql: later } as const;
   const contract = { name: 'clean_up', kind: 'contract', sql } as const;
   const release = new Release(INIT, ...(isListedFirst ? [contract, fix] : [fix, contract]));
   const cluster = new SchemaCluster();
   cluster.register('1', release);
   for (const { name } of [INIT, fix]) expect(cluster.migrate(release, name).code).toBe('done');
+  if (history === 'breaking, in 0.4.0') {
+    const { machine } = cluster.world;
+    const database = machine.database('main.db');
+    const own = new InternalSql(database.openPrivate());
+    own.transaction(
+      () => own.rows`update __quorate_schema_history set x = json_remove(x, '$.changes1')`,
+    );
+    own.connection.close();
+    machine.committed(database);
+  }
   const schema = (): unknown => cluster.look('select group_concat(sql) from sqlite_schema');
   const before = schema();
   const { code, answer } = cluster.migrate(release, contract.name, {
@@ -49,6 +66,10 @@ function contractAfter(
 }
 
 const UNDOING = [
+  [REBUILD_WITH_PHONE, 'alter table user drop phone', 'table user'],
+  [REBUILD_WITH_PHONE.replaceAll('id, email, legacy', 'id, email'), DROP_LEGACY, 'table user'],
+  [REBUILD_WITH_PHONE, `${DROP_LEGACY}; alter table user add legacy`, 'table user'],
+  [SWAP_LEGACY, 'alter table user rename legacy to archive', 'table user'],
   [REQUIRE_LEGACY, 'alter table user alter column legacy drop not null', 'table user'],
   [REQUIRE_LEGACY, SWAP_LEGACY, 'table user'],
   [REQUIRE_LEGACY, 'alter table user drop legacy; alter table user add legacy', 'table user'],
@@ -98,7 +119,7 @@ const UNDOING = [
   ],
 ];
 
-describe.each(['expand', 'breaking'] as const)('after a migration of the kind %s', (kind) => {
+describe.each(HISTORIES)('after a migration of the kind %s', (kind) => {
   test.each(UNDOING)(
     'a contract may not undo "%s", which is listed later',
     (later, sql, object) => {
@@ -147,13 +168,23 @@ describe.each(['expand', 'breaking'] as const)('after a migration of the kind %s
   });
 });
 
+test.each(['expand', 'breaking'] as const)(
+  'a contract may drop a column that a later rebuild (%s) has only carried along',
+  (kind) => {
+    expect(contractAfter(REBUILD_WITH_PHONE, DROP_LEGACY, kind)).toBe('done');
+  },
+);
+
 test('if the history does not say what a migration has changed, a contract may replace nothing', () => {
   const long = `alter table team add name default '${'x'.repeat(70_000)}'`;
-  expect(contractAfter(long, REBUILD, 'breaking')).toContain('may have done to table user.');
-  expect(contractAfter(long, REBUILD, 'breaking', false)).toBe('done');
-  expect(contractAfter(long, 'alter table user drop legacy; drop table old', 'breaking')).toBe(
-    'done',
+  expect(contractAfter(long, REBUILD, 'breaking')).toBe('done');
+  expect(contractAfter(long, REBUILD, 'breaking, in 0.4.0')).toContain(
+    'may have done to table user.',
   );
+  expect(contractAfter(long, REBUILD, 'breaking', false)).toBe('done');
+  expect(
+    contractAfter(long, 'alter table user drop legacy; drop table old', 'breaking, in 0.4.0'),
+  ).toBe('done');
 });
 
 test('a contract that is written again and waits for the later migration keeps its column', () => {
