@@ -43,7 +43,7 @@ export interface Attempts {
   /** Whether an edited version of the migration has replaced this version, which is then not tried again. */
   readonly replaced: boolean;
   /**
-   * Set if the migration timed out: how many `times` without getting beyond `done` rows, and when it is tried `again`, in
+   * Set if the migration timed out: how many `times` without getting further than `done`, and when it is tried `again`, in
    * ms since 1970. Older versions do not record `done`.
    */
   readonly late?:

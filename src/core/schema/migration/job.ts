@@ -44,7 +44,12 @@ interface Details {
   readonly anew?: boolean;
   /** Results of dry runs of this migration, keyed by the hash of the instance's migration list, newest last. */
   readonly trials?: Readonly<Record<string, Trial>>;
-  readonly online?: OnlineState | undefined;
+  readonly online?: OnlineProgress | undefined;
+}
+
+interface OnlineProgress extends OnlineState {
+  /** How far it has come, through all of its phases. Older versions count only the copied rows. */
+  readonly reached?: number;
 }
 
 /** State of a backfill. Stale if `done` or `batches` differ from the job's row: an older release ran more batches. */
@@ -104,7 +109,7 @@ export class MigrationJob {
     // Rows that are added to a complete copy bring a slow switch no further.
     const reached = this.#read().details.online?.isReady
       ? Number.MAX_SAFE_INTEGER
-      : this.progress.done;
+      : this.#reached();
     const done = Math.max(reached, this.attempts.late?.done ?? 0);
     const pauseMs = Math.min(LATE_PAUSE_MS, FIRST_PAUSE_MS * 2 ** (times - 1));
     this.#count(-1, { error, late: { times, again: nowMs + pauseMs, done } });
@@ -113,7 +118,12 @@ export class MigrationJob {
   /** How often the migration has taken too long since it last got further than before. */
   get timesLate(): number {
     const { times = 0, done = 0 } = this.attempts.late ?? {};
-    return this.progress.done > done ? 0 : times;
+    return this.#reached() > done ? 0 : times;
+  }
+
+  #reached(): number {
+    const { done, details } = this.#read();
+    return details.online?.reached ?? done;
   }
 
   /** Records that the migration would break older instances and must wait until they stop. Counts as no attempt. */
@@ -158,10 +168,15 @@ export class MigrationJob {
   }
 
   /** Records that the migration runs online, and how far the copy has come. */
-  putOnline({ done, isReady } = { done: 0, isReady: false }): void {
+  putOnline({ done, reached, isReady } = { done: 0, reached: 0, isReady: false }): void {
     const { details, ...row } = this.#read();
-    if (this.isOnline && row.done === done && details.online?.isReady === isReady) return;
-    this.#put({ ...row, done }, { ...details, online: { checksum: this.#checksum, isReady } });
+    const { online } = details;
+    const isSame = row.done === done && online?.reached === reached && online.isReady === isReady;
+    if (this.isOnline && isSame) return;
+    this.#put(
+      { ...row, done },
+      { ...details, online: { checksum: this.#checksum, isReady, reached } },
+    );
   }
 
   /** Records that the migration cannot run online any more, because the schema has changed. */

@@ -16,6 +16,8 @@ const DIFFERENCES_MAX = 2 * ROWS + 1;
  * next batch copies. So it counts only if it is still there when the copy has caught up.
  */
 export class Comparison {
+  /** Number of queries that have found no real difference. */
+  passed = 0;
   readonly #id: string;
   /** The shadows that are not completely compared. The first one is, below rowid `#low`. */
   readonly #shadows: Shadow[];
@@ -54,6 +56,7 @@ export class Comparison {
     if (sql.count`select json_array_length(${suspects})` >= DIFFERENCES_MAX) return;
     const missed = sql.first(differing(sql, shadow, IN_LIST), suspects);
     if (missed !== undefined) throw wrongCopy(shadow, `at rowid ${missed[0]}`);
+    this.passed++;
     const { high } = this.#asked;
     this.#asked = undefined;
     if (high === ALL_ROWS.high) this.#shadows.shift();

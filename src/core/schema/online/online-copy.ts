@@ -11,6 +11,8 @@ import { ALL_ROWS } from './table-tree.ts';
 const FIRST_ROWS = 64;
 /** Another instance takes the copying over if the one that does it has not asked for this long. */
 const TAKEOVER_MS = 1_000;
+/** More than the rows or steps of any phase. */
+const PHASE_SIZE = 2 ** 40;
 
 export interface CopyStep {
   /** The instance that asks for the batch. */
@@ -26,6 +28,8 @@ export interface CopyStep {
 export interface CopyProgress {
   /** Number of rows that are copied. */
   readonly done: number;
+  /** Grows through all phases, whereas `done` stands still in some, and begins again in others. */
+  readonly reached: number;
   /** True once all was copied and compared. Later writes may still be missing. */
   readonly isReady: boolean;
   /** True if the shadows are ready and lack nothing now. */
@@ -62,6 +66,7 @@ export class OnlineCopy {
 
   noteWritten(pages: readonly number[]): void {
     for (const table of this.#tables) table.pages.noteWritten(pages);
+    this.#fill?.noteWritten(pages);
   }
 
   /** Does one batch, in an open write transaction. If that does not commit, this object must not be used again. */
@@ -73,7 +78,13 @@ export class OnlineCopy {
     this.#comparison.take(compared);
     const last = this.#last;
     if (last.by !== by && clock.now() < last.at + TAKEOVER_MS && !this.#comparison.hasPassed)
-      return { done: last.done, isReady: false, maySwitch: false, isElsewhere: true };
+      return {
+        done: last.done,
+        reached: this.#reached(),
+        isReady: false,
+        maySwitch: false,
+        isElsewhere: true,
+      };
     this.#scale = Math.max(1, Math.min(this.#scale, limitMs / size.ms));
     const pages = Math.min(size.pages * this.#scale, limitPages);
     // At worst, each row is on another page of the shadow and of each of its indexes.
@@ -88,7 +99,15 @@ export class OnlineCopy {
     const isReady = this.#comparison.hasPassed;
     const done = this.#tables.reduce((sum, table) => sum + table.pages.rows, 0);
     this.#last = { by, at: clock.now(), done };
-    return { done, isReady, maySwitch: isReady && hasCaughtUp, compare };
+    return { done, reached: this.#reached(), isReady, maySwitch: isReady && hasCaughtUp, compare };
+  }
+
+  /** Each sorted fill has two phases, staging and filling. Copying and comparing follow. */
+  #reached(): number {
+    const fill = this.#fill;
+    const first = 2 * (fill ? this.shadows.indexOf(fill.shadow) : this.shadows.length);
+    const work = fill ? fill.work : this.#comparison.passed;
+    return work > 0 ? (first + 1) * PHASE_SIZE + work : first * PHASE_SIZE + this.#last.done;
   }
 
   /** Returns true if the batch has been all the way round. */

@@ -105,6 +105,23 @@ describe('the copy', () => {
     expectPlainResult(run);
   });
 
+  it('also gets further while it fills an index, and when it then copies from the start', () => {
+    const run = new OnlineRun(TABLE, 'create index x on t (a || hex(zeroblob(300)))');
+    run.finish(() => run.isFilling);
+    const [keys] = run.leftovers.filter((name) => name.includes('keys'));
+    const entries = (): number => run.read((sql) => sql.count(`select count(*) from ${keys}`));
+    for (let i = 0; i < 4; i++) {
+      const known = entries();
+      run.finish(() => entries() > known);
+      expect(stall(run)).toEqual(['MIGRATION_BLOCKED', LIMIT]);
+    }
+    expect(stall(run)).toEqual(['MIGRATION_BLOCKED', LIMIT]);
+    run.finish(() => !run.isFilling);
+    run.step();
+    expect(stall(run)).toEqual(['MIGRATION_BLOCKED', LIMIT]);
+    expectPlainResult(run);
+  });
+
   it('fails at the third slow batch without progress, and is tried again afterwards', () => {
     const run = new OnlineRun(TABLE, INDEX);
     run.finish(() => Number(run.answer.done) > 0);

@@ -39,7 +39,7 @@ const PAGES_MIN = 24;
 const STALL_SHARE = 0.25;
 
 const OF_ROWS: readonly number[] = [SQLITE.ERROR, SQLITE.CONSTRAINT, SQLITE.TOOBIG];
-const PREPARING: CopyProgress = { done: 0, isReady: false, maySwitch: false };
+const PREPARING: CopyProgress = { done: 0, reached: 0, isReady: false, maySwitch: false };
 
 /** What all members of the cluster accept. It may change. */
 interface Accepted extends Pick<Limits, 'transactionBytes'> {

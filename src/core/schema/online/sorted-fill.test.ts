@@ -147,6 +147,20 @@ describe('a fill that has begun', () => {
     expectPlainResult(run);
   });
 
+  it('counts its entries again after REINDEX has moved them', () => {
+    const migration = 'create index x on t (k || hex(zeroblob(300)))';
+    const measured = filling(migration);
+    let batches = 0;
+    measured.finish(() => ++batches > 0 && !measured.isFilling);
+    for (const left of [2, 3, 4]) {
+      const run = filling(migration);
+      for (let i = left; i < batches; i++) run.step();
+      expect(run.isFilling).toBe(true);
+      run.write('reindex');
+      expectPlainResult(run);
+    }
+  });
+
   it('is removed if nobody goes on with it', () => {
     const run = filling();
     run.wait(ABANDONED_MS);

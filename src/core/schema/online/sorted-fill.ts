@@ -50,10 +50,14 @@ export class SortedFill {
   readonly staging: Shadow;
   /** From then on, the staging table must not change. */
   hasBegun: boolean;
-  readonly #shadow: Shadow;
+  /** How far it has come: each step counts as 1, except that an insertion counts as its rows. */
+  work = 0;
+  readonly shadow: Shadow;
   readonly #indexes: readonly IndexKeys[];
   readonly #batchPages: number;
   readonly #steps: Steps = this.#fillAll();
+  /** The pages that the running count has found. */
+  readonly #found = new Set<number>();
   #next: IteratorResult<number, void>;
 
   /** Returns the fill of the first shadow that is waiting for one. */
@@ -80,7 +84,7 @@ export class SortedFill {
     indexes: readonly IndexKeys[],
     batchPages: number,
   ) {
-    this.#shadow = shadow;
+    this.shadow = shadow;
     this.staging = shadow.staging;
     this.#indexes = indexes;
     this.#batchPages = batchPages;
@@ -92,8 +96,15 @@ export class SortedFill {
   advance(sql: InternalSql, budget: BatchBudget): void {
     assert(!this.#next.done, 'a sorted fill has outlived its tables');
     this.hasBegun = true;
-    while (!this.#next.done && budget.rowsLeft > 0 && budget.spendPages(this.#next.value))
+    while (!this.#next.done && budget.rowsLeft > 0 && budget.spendPages(this.#next.value)) {
+      this.work++;
       this.#next = this.#steps.next({ sql, budget });
+    }
+  }
+
+  /** REINDEX moves the entries to other pages without changing the schema, and so spoils a running count. */
+  noteWritten(pages: readonly number[]): void {
+    if (pages.some((page) => this.#found.has(page))) this.#found.clear();
   }
 
   *#fillAll(): Steps {
@@ -114,18 +125,19 @@ export class SortedFill {
         if (some.length === 0) break;
         if (!this.#insert(batch, keys, some)) return false;
         rows += some.length;
+        this.work += some.length - 1;
       }
     }
     // The comparison finds each row in the index, but would not notice further entries.
-    const entries = yield* this.#countRows(this.#shadow.keysName(keys.index));
+    const entries = yield* this.#countRows(this.shadow.keysName(keys.index));
     if (entries !== rows)
-      throw wrongCopy(this.#shadow, `in the number of entries of ${keys.index.name}`);
+      throw wrongCopy(this.shadow, `in the number of entries of ${keys.index.name}`);
     return true;
   }
 
   /** Adds the entries that an earlier attempt has not added. Returns false if the fill was given up. */
   #insert({ sql, budget }: Batch, keys: IndexKeys, rowids: readonly string[]): boolean {
-    const table = this.#shadow.keysName(keys.index);
+    const table = this.shadow.keysName(keys.index);
     const [entries, list] = [keys.entries(this.staging.name, IN_LIST), `[${rowids.join()}]`];
     sql.rows(`insert or ignore into ${table} ${entries}`, list);
     const added = Number(sql.connection.changes);
@@ -138,8 +150,8 @@ export class SortedFill {
     );
     if (duplicate === undefined) return true;
     // This fails if the two rows still have the same key. If not, the migration begins again with a new shadow.
-    sql.rows(`insert into ${this.#shadow.insertion(IN_LIST)}`, duplicate[0]);
-    sql.rows(`drop table ${this.#shadow.name}`);
+    sql.rows(`insert into ${this.shadow.insertion(IN_LIST)}`, duplicate[0]);
+    sql.rows(`drop table ${this.shadow.name}`);
     return false;
   }
 
@@ -147,21 +159,25 @@ export class SortedFill {
   *#countRows(table: string): Steps<number> {
     const first = yield WHOLE_BATCH;
     const pages = [new TableTree(first.sql, table).root.page];
+    this.#found.add(pages[0]);
     let count = 0;
     while (pages.length > 0) {
       const { sql } = yield COUNTED_PAGES;
+      if (this.#found.size === 0) return yield* this.#countRows(table);
       const tree = new TableTree(sql, table);
       for (const page of pages.splice(-COUNTED_PAGES)) {
         const { children, rows } = tree.readKeys(page);
         pages.push(...children);
+        for (const child of children) this.#found.add(child);
         count += rows;
       }
     }
+    this.#found.clear();
     return count;
   }
 
   #handOver({ sql }: Batch): void {
-    const shadow = this.#shadow;
+    const shadow = this.shadow;
     assert(!hasRows(sql, shadow.name), `${shadow.name} was written during its sorted fill`);
     const pairs: Pair[] = [
       [this.staging.name, shadow.name],

@@ -65,7 +65,7 @@ function advanceOrPause(work: SchemaWork, request: Request): object | undefined 
 function advance(work: SchemaWork, request: Request): object | undefined {
   const progress = copySome(work, request);
   if (progress === undefined) return undefined;
-  const { maySwitch, ...told } = progress;
+  const { maySwitch, reached: _, ...told } = progress;
   if (!maySwitch) return { ...COPYING, ...told };
   // This request has the write lock until it ends, so the shadows still lack nothing.
   const answer = migrate(work, request, onlineOf(work).prepared(request));
