@@ -82,3 +82,47 @@ test.each([
     ONE_NODE,
   ),
 );
+
+const NOTES = `create table note (id integer primary key, body, revision default 0, size as (length(body)));
+  create table audit (note);
+  create table long (body);
+  create view long_note as select 1 from note join long using (body);
+  create trigger audit after update on note begin insert into audit values (new.id); end;
+  insert into note (body) values (null), ('aaaaa');
+  insert into long values ('aaaa'), ('aaa'), ('aa')`;
+
+test.each([
+  ['select count(*) from note where body is null', 'BACKFILL_INCOMPLETE'],
+  ['select count(*) from note where size is null', 'BACKFILL_INCOMPLETE'],
+  ['select count(*) from note where size > 1', undefined],
+  ['select count(*) from note where revision < 9', undefined],
+  ['select count(*) from long_note', undefined],
+  ['select count(*) from note natural join long', undefined],
+  ['select count(*) < 20 from audit', undefined],
+])('only changes to what verify reads keep a backfill going: %s', (verify, code) =>
+  story(
+    4,
+    async (world) => {
+      const run =
+        'update note set body = substr(body, 2), revision = revision + 1 where id > :after and id <= :upto';
+      const fill = batchMigration('2_fill', { table: 'note', key: 'id', rows: 1, run, verify });
+      const error = await new Deployments(world, 'app').run([sqlMigration('1_note', NOTES), fill]);
+      expect(error?.code).toBe(code);
+    },
+    ONE_NODE,
+  ),
+);
+
+test.each(['SQL', 'function'])('a migration (%s) that fails a check is rolled back', (form) =>
+  story(
+    5,
+    async (world) => {
+      const broken = FORMS[form]('1_view', 'expand', 'create view v as select * from missing');
+      expect(await new Deployments(world, 'app').run([broken])).toMatchObject({
+        code: 'DANGLING_OBJECT',
+        outcome: 'rolled-back',
+      });
+    },
+    ONE_NODE,
+  ),
+);

@@ -9,6 +9,7 @@ import {
 import {
   type ComparisonQuery,
   type ComparisonResult,
+  MIGRATION_FAILURES,
   ONLINE_BATCH_MS,
   stallLimit,
   stallText,
@@ -92,16 +93,27 @@ export async function applyMigration(
     repeatable: repeats ? repeatable : undefined,
   };
   const { namespace, name } = claim;
-  const result =
+  const running =
     step.step === 'code'
-      ? await runCode(applier, step, { ...due, claim })
-      : await send(applier, step, { ...due, claim });
+      ? runCode(applier, step, { ...due, claim })
+      : send(applier, step, { ...due, claim });
+  const result = await running.catch((error: unknown) => {
+    // A backfill keeps its earlier batches.
+    throw step.step === 'batch' ? error : asRolledBack(error);
+  });
   if (!result.complete) return 'postponed';
   // A migration of another namespace may have needed this one.
   applier.dryRuns.forgetFailures();
   if (result.outcome === 'already') onEvent({ kind: 'superseded', namespace, name });
   else onEvent({ kind: 'committed', namespace, name, ...result });
   return result.outcome === 'already' ? 'other' : 'self';
+}
+
+/** A failed migration is rolled back. The leader reports 'unknown' only because the request has recorded the attempt. */
+function asRolledBack(error: unknown): unknown {
+  if (!(error instanceof QuorateError) || !MIGRATION_FAILURES.has(error.code)) return error;
+  const { code, message, cause } = error;
+  return new QuorateError(code, message, { ...error, cause, outcome: 'rolled-back' });
 }
 
 /** Sends an SQL migration to the leader, or its batches until it is complete or the instance closes. */
