@@ -16,6 +16,7 @@ import {
   inPlain,
   rowsOf,
 } from '../../test/support/migrations/advice/deployments.ts';
+import { followDuplicate } from '../../test/support/migrations/advice/duplicates.ts';
 import { followMerge, followOverlap } from '../../test/support/migrations/advice/merges.ts';
 import { followSize, SCALES } from '../../test/support/migrations/advice/sizes.ts';
 import { story } from '../../test/support/migrations/copies.ts';
@@ -374,6 +375,7 @@ test(
           await follow(world, seed).catch(noteFault(follow.name));
       };
       await story(seed, followAll, ONE_NODE).catch(noteFault('the story'));
+      await followDuplicate(seed).catch(noteFault('followDuplicate'));
       const scale = SCALES.at(seed % 10);
       if (scale === undefined) continue;
       const settings = { ...ONE_NODE, transactionBytes: scale.transactionBytes };
@@ -387,6 +389,7 @@ test(
       'kind=expand',
       'copy the column',
       'move',
+      'renumber',
       'O4',
       'write a late contract again',
       'write a late migration of another form again',

@@ -74,9 +74,18 @@ function journalEntries(path: string, json: string): readonly Shaped<typeof ENTR
   const tagsByIndex = new Map<number, string>();
   const tags = new Set<string>();
   for (const { idx, tag } of entries) {
-    const twin = tagsByIndex.get(idx) ?? (tags.has(tag) ? tag : undefined);
+    if (tags.has(tag))
+      throw duplicate(
+        tag,
+        tag,
+        `have the same name in ${printable(path)}; remove the second entry`,
+      );
+    const twin = tagsByIndex.get(idx);
     if (twin !== undefined) {
-      const what = `have the same index or name in ${printable(path)}; drop the newer migration and generate it again`;
+      const what =
+        `have the same idx in ${printable(path)}; number the entries consecutively in their listed order. ` +
+        'Change only idx, since databases know an applied migration by its tag or time. ' +
+        'Then run quorate migrate check, because a table rebuild drops the columns that it does not know';
       throw duplicate(twin, tag, what);
     }
     tagsByIndex.set(idx, tag);

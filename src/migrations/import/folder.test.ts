@@ -310,12 +310,12 @@ test.each<[string, Tree, string]>([
   [
     'journal: one number twice',
     { 'm/meta/_journal.json': JOURNAL(['a', 'b'].map((tag) => ({ idx: 0, when: 1, tag }))) },
-    'MIGRATION_DUPLICATE: a and b have the same index or name',
+    'MIGRATION_DUPLICATE: a and b have the same idx',
   ],
   [
     'journal: a name twice',
     { 'm/meta/_journal.json': JOURNAL([0, 1].map((idx) => ({ idx, when: 1, tag: 'a' }))) },
-    'MIGRATION_DUPLICATE: a and a have the same index or name',
+    'MIGRATION_DUPLICATE: a and a have the same name',
   ],
   [
     'journal: a file beside it',

@@ -85,3 +85,8 @@ test('--at is advised for an edited file of Flyway only if it records the same h
     /placeholders .*: update "its_table" set checksum = -7 where version = '2'$/,
   );
 });
+
+test("Drizzle's history is matched by name before the time, which two files may share", () => {
+  const applied = NAMES.slice(0, 2).map((name) => ({ name, when: 100 }));
+  expect(match('drizzle', ...applied).names).toEqual(NAMES.slice(0, 2));
+});

@@ -76,7 +76,10 @@ function positionOf(
   each: ForeignMigration,
   known: readonly Known[],
 ): number {
-  const place = known.findIndex((entry) => isSame(each, entry));
+  const names = [each.name, each.name?.replace(/\.(?:[cm]?[jt]s|sql)$/, '')];
+  const named = known.findIndex(({ name }) => names.includes(name));
+  if (named >= 0) return named;
+  const place = known.findIndex((entry) => hasTimeOrVersion(each, entry));
   if (place >= 0) return place;
   // No migration has the recorded timestamp. Match by file hash, since Drizzle's journal may have been regenerated.
   const again =
@@ -86,9 +89,7 @@ function positionOf(
   throw mismatch(history, why);
 }
 
-function isSame({ name, version, when }: ForeignMigration, known: Known): boolean {
-  const withoutEnding = name?.replace(/\.(?:[cm]?[jt]s|sql)$/, '');
-  if (known.name === name || known.name === withoutEnding) return true;
+function hasTimeOrVersion({ version, when }: ForeignMigration, known: Known): boolean {
   if (when !== undefined) return known.origin.when === when;
   return compareVersions(known, version) === 0;
 }

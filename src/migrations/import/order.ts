@@ -5,6 +5,12 @@ import type { FolderMigration } from './types.ts';
 /** Numbers with at least this many digits are timestamps, so gaps between them are normal. */
 const TIME_DIGITS = 8;
 
+const RENUMBER =
+  'give the one that must run second the next number, and raise the numbers of the later files as far as needed to keep them behind it. ' +
+  'Change nothing else, so that Quorate recognises the files that it has applied; only an applied column change must keep its number. ' +
+  "If you have yet to import another tool's history, renumber its entries too. " +
+  'Then run quorate migrate check, because a table rebuild drops the columns that it does not know';
+
 interface Numbered {
   readonly number: readonly bigint[];
   readonly file: string;
@@ -28,7 +34,7 @@ export function inOrder<T extends Numbered>(all: readonly T[]): T[] {
     throw duplicate(
       before.file,
       each.file,
-      `have the same ${each.number.length > 2 ? 'date; add the time of day to their names' : 'number; give the newer migration the next free number, and run quorate migrate check, because a table rebuild drops the columns that it does not know'}`,
+      `have the same ${each.number.length > 2 ? 'date; add the time of day to their names' : `number; ${RENUMBER}`}`,
     );
   }
   return sorted;
