@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import {
+  changeColumns,
   codeMigration,
   defineMigrations,
   type LintFinding,
@@ -355,4 +356,66 @@ test('a column that a rebuild only sorts by is not said to be copied', () => {
   const texts = findingsAfter(sql).map(({ text }) => text);
   expect(texts.join()).toMatch(/user.street are lost.*it computes or selects values/);
   expect(texts.join()).not.toContain('it copies');
+});
+
+test('a column change that leaves out COLLATE or NOT NULL gets D4, until they are written again', () => {
+  const first = auto(
+    '1',
+    'create table user (id integer primary key, email text not null collate nocase)',
+  );
+  const about = (rules: string): LintFinding[] =>
+    check(
+      first,
+      ...changeColumns(
+        '2',
+        `user.email to mail text ${rules} set mail = '<' || email, email = substr(mail, 2)`,
+      ),
+    );
+  const findings = about('');
+  expect(findings).toMatchObject([
+    { code: 'D4', level: 'warn', migration: '2' },
+    { code: 'D4', level: 'warn', migration: '2' },
+  ]);
+  const advised = findings.map(({ fix }) => /add "(.*?)"/.exec(fix)?.[1]).join(' ');
+  expect(advised).toBe('not null collate nocase');
+  expect(about(advised)).toEqual([]);
+  expect(about('not null collate binary')).toEqual([]);
+});
+
+test.each([
+  ['alter table doc rename body to text', 'text, content=doc'],
+  ['alter table doc rename to page', 'body, content=page'],
+])('V1 reports a full-text index that no migration repairs after: %s', (rename, definition) => {
+  const errors = (...more: Step[]): LintFinding[] =>
+    check(auto('1', FIRST), auto('2', rename), ...more).filter(({ level }) => level === 'error');
+  expect(errors(auto('3', 'create table tag (name)'))).toMatchObject([
+    { code: 'V1', migration: '2' },
+  ]);
+  const repair = `drop table search; create virtual table search using fts5 (${definition});
+    insert into search (search) values ('rebuild')`;
+  expect(errors(auto('3', repair))).toEqual([]);
+});
+
+test.each([
+  [user(USER), 'alter table user add phone', true],
+  [user(USER), 'create index by_age on user (age)', true],
+  [
+    'delete from user where age < 0',
+    'alter table doc add author references user on delete set null',
+    true,
+  ],
+  ['update user set age = 1 where age < 0', 'insert into user (age) values (-1)', true],
+  [user(USER), 'alter table doc add author references user', false],
+  ['delete from user where age < 0', 'alter table doc add title', false],
+  ['alter table post drop body', 'alter table post add title', false],
+])('O4 says whether the contract "%s" may be overtaken by "%s"', (sql, later, isReported) => {
+  const about = (after?: string[]): LintFinding[] =>
+    check(
+      auto('1', FIRST),
+      sqlMigration('2', sql, { kind: 'contract', after }),
+      auto('3', later),
+    ).filter(({ code }) => code === 'O4');
+  const fix = expect.stringContaining('list 3 in its option `after`');
+  expect(about()).toMatchObject(isReported ? [{ level: 'warn', migration: '2', fix }] : []);
+  expect(about(['3'])).toEqual([]);
 });

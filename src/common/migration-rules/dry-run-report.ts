@@ -58,6 +58,16 @@ export interface MigrationDryRun {
   readonly cautions?: readonly string[] | undefined;
   /** The tables that the migration names, and that existed before it. Older versions of Quorate do not say. */
   readonly tables?: readonly TableFacts[] | undefined;
+  /**
+   * For a column change, the NOT NULL and COLLATE clauses that the new columns lack.
+   * @internal
+   */
+  readonly omittedRules?: readonly string[] | undefined;
+  /**
+   * The virtual tables that cannot be read since this migration, even after the last one.
+   * @internal
+   */
+  readonly unreadable?: readonly string[] | undefined;
   /** Set only when two orders of the migrations are compared. */
   readonly footprint?: Footprint | undefined;
   /**

@@ -12,6 +12,7 @@ import { bareText, changeOf, splitStatements, wordsOf } from '../../common/sql/i
 import type { Migrations } from '../define.ts';
 import { finding, type LintCode, type LintFinding } from '../lint/finding.ts';
 import { countsAsBreaking, lintTried } from '../lint/lint.ts';
+import { overtakenContracts } from '../lint/overtaken-contracts.ts';
 import { placedStatements } from '../lint/statement-lines.ts';
 
 /** A migration that writes more than this many pages (16 MiB) in one transaction gets a warning. */
@@ -64,8 +65,29 @@ function orderFindings(list: Migrations, { migrations, late = [] }: DryRunReport
 const ACCEPT =
   'no action is needed if you accept downtime between the releases, or if the older instances have already stopped';
 
-/** Says why a migration that was tried would wait for older instances, or how it affects them although it does not. */
+/** Reports what a migration that was tried does to the schema and to older instances. */
 export function verdictFindings(migrations: Migrations, tried: MigrationDryRun): LintFinding[] {
+  const { name, omittedRules = [], unreadable = [] } = tried;
+  const omitted = omittedRules.map((rule) => {
+    const text = `the column change drops "${rule}", which a new column does not inherit`;
+    return finding(
+      'D4',
+      'warn',
+      name,
+      text,
+      `if you still need it, add "${rule}" to the new column's definition`,
+    );
+  });
+  const broken = unreadable.map((table) => {
+    const text = `the virtual table ${table} can no longer be read, because a table or column that it uses is renamed or dropped`;
+    const fix = `in this or a later migration, drop ${table}, create it again with the new names, and fill it; a full-text index has the command 'rebuild' for that`;
+    return finding('V1', 'error', name, text, fix);
+  });
+  return [...compatibilityFindings(migrations, tried), ...omitted, ...broken];
+}
+
+/** Says why a migration would wait for older instances, or how it affects them although it does not. */
+function compatibilityFindings(migrations: Migrations, tried: MigrationDryRun): LintFinding[] {
   const { name, kind, outcome, message, fix = ACCEPT, cautions = [] } = tried;
   if (outcome !== 'applied') return [];
   const advice =
@@ -101,9 +123,14 @@ export function findingsFromScratch(
       ? []
       : failureFinding(migrations, each, isWanted ? 'error' : 'warn');
   });
+  const overtaken = overtakenContracts(migrations, tried).filter(
+    ({ migration }) => only?.has(migration) !== false,
+  );
   const position = new Map(names.map((name, i) => [name, i]));
   const at = ({ migration }: LintFinding): number => position.get(migration) ?? names.length;
-  return [...linted, ...found, ...notTried(migrations, tried)].sort((a, b) => at(a) - at(b));
+  return [...linted, ...found, ...overtaken, ...notTried(migrations, tried)].sort(
+    (a, b) => at(a) - at(b),
+  );
 }
 
 /** Returns only lint's findings, including those for which it needs a dry run to know the schema (D4, D5, V1). */

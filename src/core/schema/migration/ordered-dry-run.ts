@@ -21,6 +21,7 @@ import {
   type MigrationDryRun,
   namesOf,
   olderParticipants,
+  parseColumnChange,
   pending,
   presenceOf,
   type SchemaScript,
@@ -33,7 +34,9 @@ import type { Connection, Engine, EngineOptions } from '../../engine/index.ts';
 import { InternalSql } from '../../engine/index.ts';
 import type { ForkStore } from '../../pages/index.ts';
 import { type Catalog, readCatalog } from './catalog.ts';
+import { BrokenVirtualTables } from './checks/broken-virtual-tables.ts';
 import type { LostColumns } from './checks/lost-columns.ts';
+import { omittedRules } from './column-change/omitted-rules.ts';
 import { changeOfStep } from './column-change/steps.ts';
 import type { LockOut } from './compatibility.ts';
 import { type Measured, measuring, rowChanges } from './dry-run-measures.ts';
@@ -187,6 +190,8 @@ class OrderedDryRun {
     const measure = isMeasuring(this.#request) ? measuring(this.#sql, due) : undefined;
     let before = measure?.(this.#sql);
     let repeated: MigrationDryRun[] | undefined;
+    const virtual = this.#request.withoutCounts ? undefined : new BrokenVirtualTables();
+    virtual?.look(this.#sql);
     for (let next = this.#next(order); next; next = this.#next(order)) {
       yield;
       const result = yield* this.#migration(next);
@@ -197,6 +202,7 @@ class OrderedDryRun {
         before && after && isMeasured ? this.#compared(result, before, after) : result,
       );
       before = after;
+      virtual?.look(this.#sql, next.name);
       // A failed or skipped migration blocks the later ones, except a `contract` migration, which may be postponed.
       if (result.outcome !== 'applied' && inLine(next)) break;
       if (repeats && repeatsAtOnce && manifest.ordinal(next.name) === manifest.min)
@@ -211,7 +217,9 @@ class OrderedDryRun {
     const isComplete = migrations.every(({ outcome }) => outcome === 'applied');
     if (repeats && isComplete) repeated ??= this.#tryRepeatable();
     migrations.push(...(repeated ?? []));
-    return { migrations, version: state.version, index, sum };
+    // A migration that was not tried might repair them.
+    const reported = virtual && isComplete ? virtual.addTo(this.#sql, migrations) : migrations;
+    return { migrations: reported, version: state.version, index, sum };
   }
 
   #next(order: Order): ManifestEntry | undefined {
@@ -369,6 +377,8 @@ class OrderedDryRun {
     ): void => {
       watch?.compare(before, after, lost, tracker);
       this.#before = before;
+      if (step.change !== undefined)
+        result.omittedRules = omittedRules(parseColumnChange(entry.name, step.change), before);
       const names = new Set(namesOf(step.batch?.step ?? step.sql));
       result.tables = tableFacts(before, after, names, lost);
     };

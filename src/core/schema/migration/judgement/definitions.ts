@@ -177,7 +177,7 @@ function representation(type: string, { isStrict }: Table): string {
   return /real|floa|doub/.test(type) ? 'real' : `numeric ${converted}`;
 }
 
-function collationOf({ definition }: Column): string {
+export function collationOf({ definition }: Column): string {
   const words = wordsOf(definition);
   const at = findOutside(words, ['collate'], 1);
   return at < 0 ? 'binary' : foldCase(words[at + 1].written);

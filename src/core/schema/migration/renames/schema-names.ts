@@ -54,17 +54,23 @@ export type DerivedColumns = ReadonlyMap<string, readonly string[] | undefined>;
 
 export function derivedColumns(sql: InternalSql, { objects }: Catalog): DerivedColumns {
   const all = objects.filter(({ type, storage }) => type === 'view' || storage === 'virtual');
-  const columnsOf = (name: string, type: string): readonly string[] | undefined => {
-    try {
-      // A full-text index notices only when it is read that its content table lacks a column.
-      if (type === 'table') sql.rows(`select * from main.${quoteIdentifier(name)} limit 1`);
-      return sql.texts`select name from pragma_table_info(${name}, 'main')`.flat();
-    } catch (error) {
-      if (isSqlError(error)) return undefined;
-      throw error;
-    }
-  };
-  return new Map(all.map(({ written, type }) => [written, columnsOf(written, type)]));
+  return new Map(all.map(({ written, type }) => [written, readableColumns(sql, written, type)]));
+}
+
+/** Returns the columns of a view or virtual table; undefined if it cannot be read. */
+export function readableColumns(
+  sql: InternalSql,
+  name: string,
+  type: string,
+): readonly string[] | undefined {
+  try {
+    // A full-text index notices only when it is read that its content table lacks a column.
+    if (type === 'table') sql.rows(`select * from main.${quoteIdentifier(name)} limit 1`);
+    return sql.texts`select name from pragma_table_info(${name}, 'main')`.flat();
+  } catch (error) {
+    if (isSqlError(error)) return undefined;
+    throw error;
+  }
 }
 
 /** Returns a view or virtual table that could be read before, and cannot be read any more. */
