@@ -16,7 +16,6 @@ export {
 export {
   DriverConnection,
   type GuardedConnection,
-  maySelectAll,
   type OpenedDatabase,
   openInMemory,
   pragmaTablesIn,

@@ -58,8 +58,6 @@ export interface Compiled {
   readonly reader: boolean;
   /** sqlite3_stmt_readonly */
   readonly readonly: boolean;
-  /** The result columns, as the latest request for this statement has shown them. Whoever uses them removes them. */
-  columns?: readonly ColumnOrigin[] | undefined;
 }
 
 export interface ResultForm {
@@ -71,14 +69,11 @@ export interface ResultForm {
 
 export interface RunResult {
   readonly columns: readonly string[];
-  readonly columnTypes?: readonly string[] | undefined;
   readonly rows: Value[][];
   /** `changes()` and `last_insert_rowid()` of the connection after the statement. */
   readonly changes: number;
   readonly lastInsertRowid: bigint;
 }
-
-export type QueryResult = Pick<RunResult, 'columns' | 'columnTypes' | 'rows'>;
 
 /** What the thread does for the caller. `id` is the caller's number for a connection. */
 export interface Calls {

@@ -137,11 +137,11 @@ describe.skipIf(missing !== undefined)(
         bind: `127.0.0.1:${bound}`,
       });
       const expected = {
-        'SELECT id, name, count(*) FROM t WHERE id = ?': [2, 1, 1],
-        'SELECT * FROM t WHERE id = ?': [2, 2, 2],
+        'SELECT id, name, count(*) FROM t WHERE id = ?': [3, 2, 2],
+        'SELECT * FROM t WHERE id = ?': [3, 2, 2],
         'INSERT INTO t (name) VALUES (?)': [2, 1, 1],
-        'INSERT INTO t (name) VALUES (?) RETURNING id': [6, 5, 5],
-        'INSERT INTO t (name) VALUES (?) RETURNING *': [6, 6, 6],
+        'INSERT INTO t (name) VALUES (?) RETURNING id': [7, 6, 6],
+        'INSERT INTO t (name) VALUES (?) RETURNING *': [7, 6, 6],
       };
       const program = ['--import', 'quorate/register', 'libsql-requests.mjs'];
       const result = await run([...program, ...Object.keys(expected)], {

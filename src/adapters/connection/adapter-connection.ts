@@ -187,7 +187,6 @@ export class AdapterConnection {
     const { columns, rows, rowsAffected } = result;
     return {
       columns,
-      columnTypes: result.columnTypes,
       rows: rowArrays(rows, columns),
       rowsAffected,
       ...rowidOf(result),

@@ -13,8 +13,6 @@ export type Parameters = readonly unknown[] | Readonly<Record<string, unknown>>;
 /** The result of a statement, with rows as the SQLite drivers return them. */
 export interface AdapterResult<R = Record<string, Value>> {
   readonly columns: readonly string[];
-  /** Declared types of the columns; '' for expressions. */
-  readonly columnTypes?: readonly string[] | undefined;
   readonly rows: R[];
   readonly rowsAffected: number;
   readonly lastInsertRowid: bigint | undefined;

@@ -6,5 +6,5 @@ export {
   openInMemory,
   type StatementGuard,
 } from './in-memory.ts';
-export { maySelectAll, withoutInternalTables } from './internal-tables.ts';
+export { withoutInternalTables } from './internal-tables.ts';
 export { pragmaTablesIn, withPragmaAnswers } from './pragma-tables.ts';

@@ -41,16 +41,12 @@ export function withoutInternalTables(sql: string): string {
   return withShadowedTables(sql, words, definitions) ?? sql;
 }
 
-/** Whether a statement has a `*` that could stand for the columns of a table. */
-export function maySelectAll(words: readonly Word[]): boolean {
-  return words.some((_, at) => isAt(words, at, '*') && !isAt(words, at - 1, '('));
-}
-
 function queryOf(name: string, own: string, words: readonly Word[]): string | undefined {
   if (!canShadow(name, words)) return undefined;
   // The expression has a rowid only as an ordinary column, which `SELECT *` would return too.
   const rowids = ROWID_NAMES.filter((rowid) => words.some(({ text }) => text === rowid));
-  if (rowids.length > 0 && maySelectAll(words)) return undefined;
+  const selectsAll = words.some((_, at) => isAt(words, at, '*') && !isAt(words, at - 1, '('));
+  if (rowids.length > 0 && selectsAll) return undefined;
   const columns = ['*', ...rowids.map((rowid) => `rowid AS ${rowid}`)];
   return `SELECT ${columns} FROM main.${name} WHERE ${own}`;
 }

@@ -16,7 +16,6 @@ import type {
   Calls,
   Compiled,
   OpenOptions,
-  QueryResult,
   ReplicatedFile,
   ResultForm,
   RunResult,
@@ -151,7 +150,11 @@ export class SyncConnection {
   }
 
   /** Like `run`, without the counters. A short query needs no other thread if the embedded node has a read lease. */
-  query(sql: string, values: readonly Value[], form: ResultForm): QueryResult {
+  query(
+    sql: string,
+    values: readonly Value[],
+    form: ResultForm,
+  ): Pick<RunResult, 'columns' | 'rows'> {
     const { reader } = Bridge.get();
     if (
       reader !== undefined &&

@@ -60,11 +60,8 @@ export class LibsqlDatabase {
   prepare(text: string): LibsqlStatement {
     checkString(text);
     const [sql = ''] = splitStatements(text);
-    const compiled =
-      sql === ''
-        ? { reader: false, readonly: true }
-        : this.#checked([sql], () => this.#connection.compile(sql));
-    return new LibsqlStatement(this.#connection, sql, compiled).safeIntegers(this.#safeIntegers);
+    const reader = sql !== '' && this.#checked([sql], () => this.#connection.compile(sql)).reader;
+    return new LibsqlStatement(this.#connection, sql, reader).safeIntegers(this.#safeIntegers);
   }
 
   exec(script: string): void {

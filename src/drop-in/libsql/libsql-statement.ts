@@ -1,17 +1,10 @@
 import { performance } from 'node:perf_hooks';
 import { types } from 'node:util';
-import { maySelectAll } from '../../adapters/index.ts';
 import type { ColumnOrigin } from '../../app/index.ts';
 import { copyOfBytes, isBytes, isInt64, type Value } from '../../common/base/index.ts';
-import { classify, wordsOf } from '../../common/sql/index.ts';
+import { classify } from '../../common/sql/index.ts';
 import { driverValue, flatRows } from '../better-sqlite3/row-makers.ts';
-import {
-  type Compiled,
-  NO_ROWS,
-  parameterNames,
-  type QueryResult,
-  type SyncConnection,
-} from '../bridge/index.ts';
+import { NO_ROWS, parameterNames, type SyncConnection } from '../bridge/index.ts';
 import { notSupported, SqliteError } from './libsql-errors.ts';
 
 export function checkOpen(connection: SyncConnection): void {
@@ -24,20 +17,16 @@ export class LibsqlStatement {
   readonly #connection: SyncConnection;
   /** Empty if the program's text has no statement. */
   readonly #sql: string;
-  readonly #compiled: Compiled;
-  /** `@libsql/client` prepares a statement for each query, and asks twice for its columns before it runs it. */
+  /** `@libsql/client` asks twice before each query. They are not kept longer, since any instance may alter a table. */
   #columns: readonly ColumnOrigin[] | undefined;
   #isRaw = false;
   #plucks = false;
   #isSafe = false;
 
-  constructor(connection: SyncConnection, sql: string, compiled: Compiled) {
+  constructor(connection: SyncConnection, sql: string, reader: boolean) {
     this.#connection = connection;
     this.#sql = sql;
-    this.reader = compiled.reader;
-    this.#compiled = compiled;
-    this.#columns = compiled.columns;
-    compiled.columns = undefined;
+    this.reader = reader;
   }
 
   raw(isOn?: boolean): this {
@@ -83,11 +72,7 @@ export class LibsqlStatement {
   #rows(wanted: 'all' | 'first', args: readonly unknown[]): object[] {
     const isSafe = this.#isSafe;
     const form = { bigints: isSafe, rows: wanted };
-    const expected = this.#columns;
-    const result = this.#connection.query(this.#sql, this.#begin(args), form);
-    if (expected !== undefined && mayReuse(expected, this.#sql, result))
-      this.#compiled.columns = expected;
-    const { columns, rows } = result;
+    const { columns, rows } = this.#connection.query(this.#sql, this.#begin(args), form);
     if (this.#isRaw) return rows.map((row) => row.map((value) => driverValue(value, isSafe)));
     return rows.map(flatRows(columns, isSafe)) as object[];
   }
@@ -112,21 +97,6 @@ export class LibsqlStatement {
   interrupt(): never {
     throw notSupported('interrupt');
   }
-}
-
-/**
- * Whether a description, which this result has confirmed, can serve the statement's next run. Another instance may alter
- * a table before then. With `*`, that would put values under the wrong names.
- */
-function mayReuse(
-  expected: readonly ColumnOrigin[],
-  sql: string,
-  { columns, columnTypes }: QueryResult,
-): boolean {
-  if (sql.includes('*') && maySelectAll(wordsOf(sql))) return false;
-  return expected.every(
-    ({ name, type }, at) => name === columns[at] && (type ?? '') === columnTypes?.[at],
-  );
 }
 
 function secondsSince(beganAt: number): number {

@@ -29,7 +29,6 @@ import {
   type Compiled,
   IS_CANCELLED,
   type OpenOptions,
-  type QueryResult,
   type ResultForm,
   type RunResult,
   TOTAL_PAGES,
@@ -114,17 +113,12 @@ export class BridgedConnection {
     const statement = classify(sql);
     // A reading pragma may name a database that only this connection has attached.
     if (statement.pragma !== undefined && statement.isRead) return { reader: true, readonly: true };
-    const own = await this.#describe(sql).catch(onlyMistakes);
-    const described =
-      statement.pragma === undefined
-        ? own
-        : await this.#watched(() => this.#place.database.prepare(sql).describe()).catch(
-            onlyMistakes,
-          );
-    if (described !== undefined) {
-      const { columns, readonly } = described;
-      return { reader: columns.length > 0, readonly, columns: own?.columns };
-    }
+    const described = await (statement.pragma === undefined
+      ? this.#describe(sql)
+      : this.#watched(() => this.#place.database.prepare(sql).describe())
+    ).catch(onlyMistakes);
+    if (described !== undefined)
+      return { reader: described.columns.length > 0, readonly: described.readonly };
     const readsPragma = statement.pragma !== undefined && statement.pragma.value === undefined;
     const reader = statement.isRead || readsPragma || statement.hasReturning();
     return { reader, readonly: isReadOnlyKind(sql) };
@@ -148,12 +142,12 @@ export class BridgedConnection {
     timeZone: string,
   ): Promise<RunResult> {
     this.#timeZone = timeZone;
-    const { columns, columnTypes, rows } = await this.#execute(sql, values, {
+    const { columns, rows } = await this.#execute(sql, values, {
       integers: form.bigints ? 'bigint' : 'auto',
       firstRowOnly: form.rows !== 'all',
     });
     const wanted = form.rows === 'all' ? rows : rows.slice(0, form.rows === 'first' ? 1 : 0);
-    return { columns, columnTypes, rows: wanted.map(withOwnBytes), ...this.#connection.counters };
+    return { columns, rows: wanted.map(withOwnBytes), ...this.#connection.counters };
   }
 
   async exec(script: string, timeZone: string): Promise<void> {
@@ -175,7 +169,7 @@ export class BridgedConnection {
     text: string,
     values: readonly Value[],
     how: ExecuteOptions,
-  ): Promise<QueryResult> {
+  ): Promise<Pick<RunResult, 'columns' | 'rows'>> {
     const connection = this.#connection;
     const { database } = this.#place;
     const run = (query: string) => this.#watched(() => connection.execute(query, []));

@@ -39,7 +39,7 @@ await client.execute("INSERT INTO t VALUES ('added')");
 deepStrictEqual(await valuesOf(reading), ['kept']);
 await reading.commit();
 
-// Another connection alters a table. `*` follows at once, and a declared type after one run, as in the package.
+// Another connection alters a table. The next run of each statement describes the new columns.
 const altered = createClient({ url: 'file:shared-altered.db' });
 const other = new Database('shared-altered.db');
 other.exec("CREATE TABLE t (gone, x INTEGER); INSERT INTO t VALUES ('gone', 1)");
@@ -48,8 +48,8 @@ const rowOf = async () => ({ ...(await altered.execute('SELECT * FROM t')).rows[
 deepStrictEqual([await typesOf(), await rowOf()], [['INTEGER'], { gone: 'gone', x: 1 }]);
 other.exec("DROP TABLE t; CREATE TABLE t (x TEXT, added); INSERT INTO t VALUES ('new', 2)");
 deepStrictEqual(await rowOf(), { x: 'new', added: 2 });
-deepStrictEqual(await valuesOf(altered), ['new']);
 deepStrictEqual(await typesOf(), ['TEXT']);
+deepStrictEqual(await valuesOf(altered), ['new']);
 await altered.executeMultiple('DROP TABLE t; CREATE TABLE t (x BLOB)');
 deepStrictEqual(await typesOf(), ['BLOB']);
 
