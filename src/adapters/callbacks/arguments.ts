@@ -11,10 +11,18 @@ export interface CallArguments {
   readonly callback: Callback | undefined;
 }
 
+export interface ArgumentRules {
+  /**
+   * Whether values that follow an array or object are ignored, as in the package. Otherwise that array or object counts as
+   * one of the values, and is refused.
+   */
+  readonly ignoresLaterArguments?: boolean;
+}
+
 /** Reads parameters (one by one, or in one array or object), followed by an optional callback. */
-export function callArguments(rest: readonly unknown[]): CallArguments {
+export function callArguments(rest: readonly unknown[], rules: ArgumentRules): CallArguments {
   const callback = callbackOf(rest);
-  const parameters = parametersOf(callback === undefined ? rest : rest.slice(0, -1));
+  const parameters = parametersOf(callback === undefined ? rest : rest.slice(0, -1), rules);
   return { parameters, callback };
 }
 
@@ -36,10 +44,10 @@ export function notify(
   }
 }
 
-function parametersOf(given: readonly unknown[]): Parameters | undefined {
-  const [first] = given;
-  // The package ignores whatever follows an array or an object.
-  const all = isOtherObject(first) ? listed(first) : given;
+function parametersOf(given: readonly unknown[], rules: ArgumentRules): Parameters | undefined {
+  const [first, ...later] = given;
+  const isAlone = rules.ignoresLaterArguments || later.every((value) => value === undefined);
+  const all = isAlone && isOtherObject(first) ? listed(first) : given;
   if (Object.keys(all).length === 0) return undefined;
   // Libraries pass undefined for "no parameters". It still clears those of a prepared statement.
   return given.every((value) => value === undefined) ? [] : mapParameters(all, converted);

@@ -8,13 +8,21 @@ import {
   type Parameters,
   withGetter,
 } from '../connection/index.ts';
-import { type Callback, callArguments, callbackOf, notify } from './arguments.ts';
+import {
+  type ArgumentRules,
+  type Callback,
+  callArguments,
+  callbackOf,
+  notify,
+} from './arguments.ts';
 import type { CallbackQueue } from './queue.ts';
 
 type PlainRow = Record<string, unknown>;
 
 /** What a statement needs of its connection. */
-export interface StatementHost extends Pick<AdapterConnection, 'execute' | 'stream'> {
+export interface StatementHost
+  extends Pick<AdapterConnection, 'execute' | 'stream'>,
+    ArgumentRules {
   readonly queue: CallbackQueue;
   /** Passes an error to a callback, whose `this` is `self`, or handles it if the call has none. */
   report(error: unknown, callback: Callback | undefined, self: object): void;
@@ -111,7 +119,7 @@ export class Statement<Owner> {
   each(...rest: unknown[]): this {
     const hasTwo = callbackOf(rest) !== undefined && callbackOf(rest.slice(0, -1)) !== undefined;
     const complete = hasTwo ? callbackOf(rest) : undefined;
-    const { parameters, callback } = callArguments(hasTwo ? rest.slice(0, -1) : rest);
+    const { parameters, callback } = callArguments(hasTwo ? rest.slice(0, -1) : rest, this.#host);
     this.#host.queue.enqueue(async () => {
       let count = 0;
       try {
@@ -141,7 +149,7 @@ export class Statement<Owner> {
   }
 
   #call(rest: readonly unknown[], answer: () => Promise<unknown>): this {
-    const { parameters, callback } = callArguments(rest);
+    const { parameters, callback } = callArguments(rest, this.#host);
     this.#host.queue.enqueue(async () => {
       try {
         this.#begin(parameters);

@@ -22,11 +22,17 @@ export const OPEN_MODES = {
 /** The class `Database` of the package `sqlite3`. */
 export class CallbackDatabase extends EventEmitter implements Sqlite3Database {
   readonly filename: string;
-  readonly #connection = new Sqlite3Connection();
+  readonly #connection: Sqlite3Connection;
 
   /** `rest` may have the mode, and end with a callback, which is called when the database is open. */
-  constructor(open: () => Promise<Sqlite3Settings>, filename: string, rest: readonly unknown[]) {
+  constructor(
+    open: () => Promise<Sqlite3Settings>,
+    filename: string,
+    rest: readonly unknown[],
+    { driverDefaults = false } = {},
+  ) {
     super();
+    this.#connection = new Sqlite3Connection(driverDefaults);
     this.filename = filename;
     const [mode] = rest;
     const isReadOnly = typeof mode === 'number' && (mode & OPEN_MODES.OPEN_READONLY) !== 0;

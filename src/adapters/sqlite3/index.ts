@@ -52,7 +52,8 @@ export function sqlite3({
         filename === ':memory:'
           ? { ...(await openInMemory()), transaction }
           : { database, transaction, settleOutcomes };
-      super(driverDefaults ? () => open().then(withPackageDefaults) : open, filename, rest);
+      const settingsOf = driverDefaults ? () => open().then(withPackageDefaults) : open;
+      super(settingsOf, filename, rest, { driverDefaults });
     }
   }
   const module: Sqlite3Module = {

@@ -44,14 +44,15 @@ export async function asRegistered(opened: OpenedDatabase): Promise<Sqlite3Setti
   }
 }
 
-/** The package binds any other object as this string, whatever its `toString` returns, and leaves the rest unbound. */
-export function packageFallback(value: unknown, { hasOlderNumbers }: Sqlite3Settings): unknown {
-  if (isOtherObject(value)) return '[object Object]';
-  const isUnbound = typeof value === 'symbol' || (typeof value === 'bigint' && !hasOlderNumbers);
-  return isUnbound ? undefined : value;
+/** The package binds any other object as this string, whatever its `toString` returns. Emmett's event store relies on it. */
+export function packageFallback(value: unknown): unknown {
+  return isOtherObject(value) ? '[object Object]' : value;
 }
 
-/** Binds as the package does: only booleans and whole numbers of 32 bits are integers. */
+/**
+ * Binds as the package does: booleans and whole numbers of 32 bits are integers, and other numbers floats. A bigint,
+ * which the package would replace by NULL, is an integer too.
+ */
 export function packageValues(values: readonly unknown[]): unknown[] {
   return ExactValues.from(values, (value) => {
     if (isDate(value)) return value.getTime();

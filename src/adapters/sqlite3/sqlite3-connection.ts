@@ -27,11 +27,16 @@ import { cannotConnect, sqlite3Error } from './sqlite3-errors.ts';
 /** A connection that takes SQL and parameters, and reports errors, as the package `sqlite3` does. */
 export class Sqlite3Connection implements StatementHost {
   readonly queue = new CallbackQueue();
+  readonly ignoresLaterArguments: boolean;
   #opened: DriverConnection | undefined;
   #settings: Sqlite3Settings | undefined;
   /** Set from when the cluster could not be reached until an attempt succeeds, or the connection is closed. */
   #openAgain: (() => Promise<void>) | undefined;
   isOpen = false;
+
+  constructor(ignoresLaterArguments: boolean) {
+    this.ignoresLaterArguments = ignoresLaterArguments;
+  }
 
   /**
    * If the cluster cannot be reached, each later statement tries again, and reports its own failure. The package has no
@@ -97,9 +102,7 @@ export class Sqlite3Connection implements StatementHost {
     const [first = ''] = sql.includes(';') ? splitStatements(sql) : [sql];
     const settings = this.#settings;
     const given =
-      settings?.isExact === true
-        ? mapParameters(parameters, (value) => packageFallback(value, settings))
-        : parameters;
+      settings?.isExact === true ? mapParameters(parameters, packageFallback) : parameters;
     const values = positional(first, given);
     if (settings?.hasPackageNumbers === true) return [first, packageValues(values)];
     if (settings?.hasOlderNumbers === true) await refuseFloatKeys(settings.database, values);

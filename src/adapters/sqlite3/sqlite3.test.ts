@@ -66,6 +66,7 @@ function loseNextCommit(): void {
 test.each<[string, unknown[]]>([
   ['?, ?', [7, 'Ada']],
   ['?, ?', [[7, 'Ada']]],
+  ['?, ?', [[7, 'Ada'], undefined]],
   ['$id, $name', [{ $id: 7, $name: 'Ada' }]],
   ['$1, $2', [{ $1: 7, $2: 'Ada' }]],
 ])('parameters for %s may be %j', async (places, parameters) => {
@@ -91,6 +92,16 @@ test.each<[string, unknown[]]>([
   const row = { id: 7, name: null };
   expect(await call(db, 'all', 'select * from shop')).toMatchObject({ answer: [row] });
 });
+
+test.each([[[7, 'Ada']], [[]], [{ 1: 7 }]])(
+  '%j is refused as the first of several values',
+  async (first) => {
+    const db = await open();
+    const { error } = await call(db, 'run', 'insert into shop values (?, ?)', first, 'Bob');
+    expect(error).toMatchObject({ code: 'INVALID_ARGUMENT' });
+    expect(await database.query('select * from shop')).toEqual([]);
+  },
+);
 
 test('a violated constraint has the code, the number and the message of the package', async () => {
   const db = await open();

@@ -1,5 +1,4 @@
 export { parameterNames } from '../../common/sql/index.ts';
-export type { Compiled } from '../protocol.ts';
 export { Bridge, resultOf } from './bridge.ts';
 export { noteDeletion } from './deleted-files.ts';
 export { fileOf } from './file-uri.ts';

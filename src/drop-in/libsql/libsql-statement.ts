@@ -117,7 +117,9 @@ function boundValues(sql: string, args: readonly unknown[]): Value[] {
   return parameterNames(sql).map((name) => {
     if (name === undefined || first === null)
       throw new TypeError('A single object binds named parameters: pass other values in an array');
-    return toValue(Reflect.get(first, name.slice(1)));
+    // The package overlooks a key that has its prefix, and stores NULL in place of the value.
+    const key = Reflect.has(first, name.slice(1)) ? name.slice(1) : name;
+    return toValue(Reflect.get(first, key));
   });
 }
 

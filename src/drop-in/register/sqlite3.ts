@@ -72,7 +72,9 @@ class ClusterDatabase extends CallbackDatabase {
     // A later attempt to open the file may follow a change of the working directory.
     const { path } = fileOf(filename);
     const absolute = path && absolutePath(path);
-    super(() => open(absolute, mustExist).then(asRegistered), filename, rest);
+    super(() => open(absolute, mustExist).then(asRegistered), filename, rest, {
+      driverDefaults: true,
+    });
     this.on('newListener', refuseChangeEvent);
   }
 }

@@ -42,6 +42,9 @@ const DIFFERENCES = {
   'large parameter': [selected('SELECT CAST(? AS TEXT)', 2 ** 31), '2147483648.0', '2147483648'],
   'date parameter': [selected('SELECT typeof(?)', new Date(5)), 'real', 'integer'],
   'bigint parameter': [selected('SELECT ?', 5n), null, 5],
+  'bigint beyond 64 bits': [selected('SELECT ?', 2n ** 64n), null, 'INTEGER_RANGE'],
+  'symbol parameter': [selected('SELECT ?', Symbol('name')), null, 'INVALID_ARGUMENT'],
+  'value after an array': [selected('SELECT ?2', ['a', 'b'], 'c'), 'b', 'INVALID_ARGUMENT'],
   'object parameter': [selected('SELECT ?', [{}]), '[object Object]', 'INVALID_ARGUMENT'],
   'ArrayBuffer parameter': [selected('SELECT typeof(?)', [new ArrayBuffer(1)]), 'text', 'blob'],
   'bare name': [selected('SELECT $a', { a: 1 }), 'SQLITE_RANGE', 1],
@@ -96,6 +99,9 @@ const DIFFERENCES = {
  */
 const REMAINING = {
   'journal mode': 'wal',
+  'bigint parameter': 5,
+  'bigint beyond 64 bits': 'INTEGER_RANGE',
+  'symbol parameter': 'INVALID_ARGUMENT',
   'ArrayBuffer parameter': 'blob',
   'bare name': 1,
   'ended transaction': ['TX_ABORTED', false],

@@ -3,15 +3,12 @@ import { deepStrictEqual } from 'node:assert';
 import { inspect } from 'node:util';
 import { onBoth } from './compare.mjs';
 
-/** An ArrayBuffer is in differences.mjs. A DataView would abort the process of the package. */
+/** ArrayBuffers, bigints and symbols are in differences.mjs. A DataView would abort the process of the package. */
 const VALUES = [
   undefined,
   null,
   true,
   false,
-  Symbol('name'),
-  5n,
-  2n ** 64n,
   0,
   -0,
   7,

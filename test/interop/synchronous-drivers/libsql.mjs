@@ -50,6 +50,13 @@ const fitsTransaction = (sql) => !/journal_mode|synchronous|temp_store/.test(sql
 const hasRows = (sql) => /^(SELECT|VALUES|PRAGMA)|RETURNING/.test(sql);
 const SCRIPTED = SQL.filter((sql) => !hasRows(sql));
 
+/** libSQL binds NULL for a key that has its prefix. test/process/client/values.test.ts shows that Quorate binds the value. */
+function withBareKeys(args) {
+  if (Array.isArray(args)) return args;
+  const bare = Object.entries(args).map(([key, value]) => [key.replace(/^[:@$?]/, ''), value]);
+  return Object.fromEntries(bare);
+}
+
 function generator(seed) {
   const { below, pick } = randomOf(seed);
   const several = (make) => Array.from({ length: below(4) }, make);
@@ -95,7 +102,7 @@ function generator(seed) {
 
   const direct = () => {
     const sql = pick(SQL);
-    const args = argumentsFor(sql, [undefined]);
+    const args = withBareKeys(argumentsFor(sql, [undefined]));
     const mode = pick(['raw', 'pluck', 'safeIntegers', undefined]);
     const method = pick(['get', 'all', 'iterate', 'columns', hasRows(sql) ? 'all' : 'run']);
     // If a statement has rolled back, libSQL's transaction() hides its error behind that of a second ROLLBACK.
