@@ -1,4 +1,12 @@
-import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  cpSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
@@ -7,13 +15,13 @@ import { afterAll, expect, test } from 'vitest';
 import { Program } from '../process/program.ts';
 import { installPackages } from './packages.ts';
 import { interoperabilityRequired } from './peers.ts';
-import { freePort } from './processes.ts';
+import { freePort, runCommand } from './processes.ts';
 
 /* The manual lists Drizzle 1.0 beside the version of the checkout, with which scripts/check/package/pack-check.js runs the sample. */
 
 const checkout = fileURLToPath(new URL('../..', import.meta.url));
 const root = mkdtempSync(join(tmpdir(), 'quorate-drizzle-1-'));
-const packages = ['--ignore-scripts', '--legacy-peer-deps', 'drizzle-orm@1.0.0-rc.5', 'ws@8.23.4'];
+const packages = ['--ignore-scripts', '--legacy-peer-deps', 'drizzle-orm@1.0.0-rc.6', 'ws@8.23.4'];
 const installed = await installPackages(root, packages);
 
 afterAll(() => rmSync(root, { recursive: true, force: true }));
@@ -36,6 +44,8 @@ const hidden = sql\`select 7 as length, 8 as "0"\`;
 const relational = related.query.item.findFirst({ columns: {}, extras: { length: sql\`7\` } });
 console.log(JSON.stringify(await db.batch([db.all(hidden), db.get(hidden), db.values(hidden), relational])));
 await db.get(sql\`select \${new Date()}\`).catch(({ cause }) => console.log(cause.name));
+const overdue = related.select().from(item).where(sql\`\${new Date(1)} = id\`).toSQL();
+console.log((await database.live(overdue.sql, overdue.params).next()).value.length);
 const refuse = (tx) => {
   const { rollback } = tx.session.tx;
   tx.session.tx.rollback = () => rollback().then(() => Promise.reject('unconfirmed reads'));
@@ -78,7 +88,71 @@ test.skipIf(installed.code !== 0 && !interoperabilityRequired)(
     ).toEqual({
       code: 0,
       stderr: '',
-      stdout: `${rows}${rows}undefined\n[ { length: 7 } ] { length: 7 }\n${batch}\nTypeError\nunconfirmed reads\nTX_STRAY_WRITE 2\n`,
+      stdout: `${rows}${rows}undefined\n[ { length: 7 } ] { length: 7 }\n${batch}\nTypeError\n1\nunconfirmed reads\nTX_STRAY_WRITE 2\n`,
+    });
+  },
+);
+
+/** Each expected error shows that a type has not silently become `any`. */
+const typedProgram = (tables: string, option: string): string => `
+import * as orm from 'drizzle-orm';
+import type { Database } from 'quorate';
+import { type DrizzleTransaction, drizzle, migrate, type QuorateDrizzle } from 'quorate/drizzle';
+${SCHEMA}
+declare const database: Database;
+const tables = ${tables};
+const db = drizzle({ database, ${option}: tables, strictDates: true });
+const named: QuorateDrizzle<typeof tables> = db;
+const transaction: typeof db.transaction = (run, config) => db.transaction(run, { retries: 3, ...config });
+const find = async (tx: DrizzleTransaction<typeof tables>) => await tx.query.item.findMany();
+
+export async function use() {
+  await migrate(db, { migrationsFolder: 'drizzle' });
+  const [selected] = await drizzle({ database }).select().from(item);
+  const [found] = await db.query.item.findMany();
+  const [inTransaction] = await transaction(find, { mode: 'concurrent' });
+  const [[inBatch]] = await db.batch([db.select().from(item)]);
+  const { rowsAffected } = await db.delete(item);
+  const numbers = [selected.id, found.id, inTransaction.id, inBatch.id, rowsAffected];
+  numbers satisfies number[];
+  // @ts-expect-error
+  numbers satisfies string[];
+  // @ts-expect-error
+  db.query.missing;
+  // @ts-expect-error
+  drizzle({ database, ${option}: 7 });
+  // @ts-expect-error
+  db.insert(item).values({ id: 1 });
+}`;
+
+test.skipIf(installed.code !== 0 && !interoperabilityRequired).each([
+  ['0.45', checkout, typedProgram('{ item }', 'schema')],
+  ['1.0', root, typedProgram('orm.defineRelations({ item })', 'relations')],
+])(
+  'queries and their results have types with Drizzle %s',
+  async (version, installedIn, program) => {
+    const project = join(root, version);
+    for (const part of ['dist/types', 'dist/esm-types', 'package.json']) {
+      cpSync(join(checkout, part), join(project, 'node_modules/quorate', part), {
+        recursive: true,
+      });
+    }
+    const orm = 'node_modules/drizzle-orm';
+    symlinkSync(join(installedIn, orm), join(project, orm), 'junction');
+    const files = ['db.mts', 'db.cts'].map((name) => join(project, name));
+    for (const file of files) writeFileSync(file, program);
+    const compiler = [process.execPath, join(checkout, 'node_modules/typescript/bin/tsc')];
+    const flags = [
+      '--ignoreConfig',
+      '--noEmit',
+      '--strict',
+      '--skipLibCheck',
+      '--module',
+      'nodenext',
+    ];
+    expect(await runCommand([...compiler, ...flags, ...files], { limitMs: 240_000 })).toEqual({
+      code: 0,
+      output: '',
     });
   },
 );

@@ -132,6 +132,21 @@ test('strictDates also keeps a bare Date out of a live query', async () => {
   await expect(firstResult(sql`at = ${at}`)).rejects.toThrow('DateWithoutColumn');
 });
 
+test.each([false, true])(
+  'a live query binds what its query does, with driverDefaults: %s',
+  async (driverDefaults) => {
+    const { $client: database } = await filled(`live-values-${driverDefaults}`);
+    const db = drizzle({ database, driverDefaults });
+    for (const value of [new Date(5_000), 7, 7n, 1.5, true, 'text', null]) {
+      const query = db.select({ bound: sql`quote(${value})`.as('bound') }).from(author);
+      const { sql: text, params } = query.toSQL();
+      const results = database.live(text, params);
+      expect((await results.next()).value).toEqual(await query);
+      await results.return?.();
+    }
+  },
+);
+
 test('get returns undefined if there is no row, also in transactions and batches', async () => {
   const db = await filled('missing');
   const none = sql`select name from author where id = 9`;

@@ -1,16 +1,14 @@
 import type { DrizzleConfig } from 'drizzle-orm';
 import type { BatchItem, BatchResponse } from 'drizzle-orm/batch';
 import * as driver from 'drizzle-orm/libsql/driver-core';
-import type { BaseSQLiteDatabase, SQLiteTransactionConfig } from 'drizzle-orm/sqlite-core';
+import type { SQLiteTransactionConfig } from 'drizzle-orm/sqlite-core';
 import type { AnyDatabase } from '../../client/public.ts';
-import type { Client, ResultSet } from '../libsql/index.ts';
+import type { Client } from '../libsql/index.ts';
 import { openClient } from '../libsql/libsql-client.ts';
+import { adaptParameters, type Dialect, refuseDates } from './parameters.ts';
 import { correctBatches, correctRawRows } from './raw-rows.ts';
-import { type Dialect, markDates, refuseDates } from './strict-dates.ts';
 import { adaptTransactions, type DrizzleInternals } from './transactions.ts';
-
-/** A Drizzle schema: its tables and relations by name. */
-export type Tables = Record<string, unknown>;
+import type { DrizzleDatabase, Tables } from './versions.ts';
 
 export interface Config<T extends Tables = Record<string, never>> extends DrizzleConfig<T> {
   readonly database: AnyDatabase;
@@ -46,12 +44,12 @@ export interface TransactionConfig extends SQLiteTransactionConfig {
 
 /** The `tx` that Drizzle passes to the callback of a transaction. */
 export type DrizzleTransaction<T extends Tables> = Parameters<
-  Parameters<BaseSQLiteDatabase<'async', ResultSet, T>['transaction']>[0]
+  Parameters<DrizzleDatabase<T>['transaction']>[0]
 >[0];
 
 /** A Drizzle database. `$client` is the underlying Quorate database. */
 export interface QuorateDrizzle<T extends Tables = Record<string, never>>
-  extends BaseSQLiteDatabase<'async', ResultSet, T> {
+  extends DrizzleDatabase<T> {
   transaction<R>(
     run: (tx: DrizzleTransaction<T>) => Promise<R>,
     config?: TransactionConfig,
@@ -90,7 +88,7 @@ export function drizzle<T extends Tables = Record<string, never>>({
     { reportsFailedRollback: true, checkArguments: strictDates ? refuseDates : undefined },
   );
   const db = construct<T>(client, config);
-  if (strictDates) markDates(db.dialect);
+  adaptParameters(db.dialect, { strictDates, driverDefaults });
   correctRawRows(db.session);
   correctBatches(db.session);
   adaptTransactions(db, client);

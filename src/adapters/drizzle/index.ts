@@ -7,7 +7,7 @@ export {
   type DrizzleTransaction,
   drizzle,
   type QuorateDrizzle,
-  type Tables,
   type TransactionConfig,
 } from './drizzle.ts';
 export { type MigrateConfig, migrate } from './migrate.ts';
+export type { DrizzleDatabase, Tables } from './versions.ts';
