@@ -1,18 +1,27 @@
 import { type Args, ExactValues, withContext } from '../../client/index.ts';
 import { isPlainObject, QuorateError, type Value } from '../../common/base/index.ts';
 import { processTimeZone } from '../../common/platform/index.ts';
-import { parameterNames } from '../../common/sql/index.ts';
+import { parameterNames, placeholdersOf } from '../../common/sql/index.ts';
 import { type Parameters, toArguments } from './values.ts';
 
 /* Parameters as `better-sqlite3` and libSQL take and bind them. */
 
 /** Returns the client's arguments. With `driverDefaults`, every number is a REAL, and NaN is NULL. */
 export function boundArguments(sql: string, values: Parameters, driverDefaults = false): Args {
-  if (!driverDefaults) return toArguments(values);
+  if (!driverDefaults) return inOrderOfAppearance(sql, toArguments(values));
   const list = Array.isArray(values) ? values : spreadParameters(sql, [values]);
   return inOwnTimeZone(
     ExactValues.from(list, (value) => (Number.isNaN(value) ? null : (value ?? null)) as Value),
   );
+}
+
+/**
+ * Lets an array fill `$2, $1` from left to right, as in SQLite's drivers. The client refuses that unless the arguments
+ * have a context. Other statements get none, because they are faster without.
+ */
+export function inOrderOfAppearance<T extends object>(sql: string, args: T): T {
+  const isOutOfOrder = sql.includes('$') && placeholdersOf(sql).hasDollarsOutOfOrder;
+  return isOutOfOrder ? withContext(args, {}) : args;
 }
 
 /** Makes a statement with these parameters, or a script with these options, use the application's time zone. */

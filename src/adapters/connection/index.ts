@@ -7,7 +7,12 @@ export {
 } from './adapter-connection.ts';
 export { AdapterDatabase, countersLost, type Route } from './adapter-database.ts';
 export type { AdapterTransaction } from './adapter-transaction.ts';
-export { boundArguments, inOwnTimeZone, spreadParameters } from './driver-parameters.ts';
+export {
+  boundArguments,
+  inOrderOfAppearance,
+  inOwnTimeZone,
+  spreadParameters,
+} from './driver-parameters.ts';
 export {
   harmlessToRepeat,
   hasUnknownOutcome,

@@ -2,7 +2,7 @@ import { ExactValues } from '../../client/index.ts';
 import type { Args, InValue as QuorateValue } from '../../client/public.ts';
 import { copyOfBytes, isBlobParameter, isDate, isInt64 } from '../../common/base/index.ts';
 import { parameterNames } from '../../common/sql/index.ts';
-import { inOwnTimeZone } from '../connection/index.ts';
+import { inOrderOfAppearance, inOwnTimeZone } from '../connection/index.ts';
 import type { InArgs, InStatement, IntMode, InValue } from './libsql-types.ts';
 
 const INTEGER_FORMS = { number: Number, bigint: BigInt, string: String } as const;
@@ -41,7 +41,8 @@ function withArgs(rules: ValueRules, sql: string, args: InArgs | undefined): Sta
   if (rules.driverDefaults)
     return { sql, args: inOwnTimeZone(libsqlArguments(sql, args ?? [], rules.intMode)) };
   if (args === undefined || args === null) return { sql };
-  if (Array.isArray(args)) return { sql, args: Array.from(args, toValue) };
+  if (Array.isArray(args))
+    return { sql, args: inOrderOfAppearance(sql, Array.from(args, toValue)) };
   const byName = byBareName(args);
   const named: Record<string, QuorateValue> = {};
   for (const name of parameterNames(sql)) {

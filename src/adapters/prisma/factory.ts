@@ -1,7 +1,12 @@
 import { abortCallback } from '../../client/index.ts';
 import type { InValue, ResultSet, Transactional } from '../../client/public.ts';
 import { PARAMETERS_MAX, quoteIdentifier } from '../../common/sql/index.ts';
-import { AdapterDatabase, type AdapterTransaction, executeScript } from '../connection/index.ts';
+import {
+  AdapterDatabase,
+  type AdapterTransaction,
+  executeScript,
+  inOrderOfAppearance,
+} from '../connection/index.ts';
 import type { OrmTransactionOptions } from '../connection/transaction-options.ts';
 import { DriverAdapterError, prismaError } from './prisma-errors.ts';
 import type {
@@ -76,9 +81,10 @@ function queryable(
 ): SqlQueryable {
   const options = { rows: 'indexed', integers: driverDefaults ? 'bigint' : undefined } as const;
   const execute = (query: SqlQuery): Promise<ResultSet> =>
-    mapped(inTransaction, () =>
-      executor.execute(query.sql, toArguments(query, dates, driverDefaults) as InValue[], options),
-    );
+    mapped(inTransaction, () => {
+      const args = toArguments(query, dates, driverDefaults) as InValue[];
+      return executor.execute(query.sql, inOrderOfAppearance(query.sql, args), options);
+    });
   return {
     ...INFO,
     queryRaw: async (query) => toPrismaResult(await execute(query)),

@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { FakeCluster } from '../../../test/fakes/fake-cluster.ts';
 import type { Args, BatchStatement } from '../types/index.ts';
 import { rowFactory } from './results.ts';
-import { toParameters } from './values.ts';
+import { toParameters, toStatement } from './values.ts';
 
 /** What callers without types may pass. */
 function untyped(args: unknown): Args {
@@ -138,4 +138,34 @@ test.each([
   [[Number.NaN], 'parameter 1 is NaN'],
 ])('%j: the message names the parameter', (args, message) => {
   expect(() => toParameters(untyped(args))).toThrow(message);
+});
+
+describe('an array for $N', () => {
+  test.each(['$2, $1', '$10, $9', '$1, $3, $2', '$2, ?, $1', '$2::int, $1::text'])(
+    'is refused for %s',
+    (places) => {
+      expect(() => toStatement(`select ${places}`, places.split(','))).toThrow(
+        expect.objectContaining({
+          code: 'PARAMETERS',
+          message: expect.stringContaining('write ?N'),
+        }),
+      );
+    },
+  );
+
+  test.each([
+    '$1, $2, $1',
+    '$9, $10',
+    '$0, $1',
+    '?2, ?1',
+    '$b, $a',
+    '$2nd, $1st',
+    "'$3', a$3, /* $3 */ $1, $2",
+  ])('is accepted for %s', (places) => {
+    expect(toStatement(`select ${places}`, [1, 2]).parameters.values).toEqual([1, 2]);
+  });
+
+  test('is not needed by EXPLAIN', () => {
+    expect(toStatement('explain select $2, $1').parameters.values).toEqual([]);
+  });
 });

@@ -119,6 +119,7 @@ export function toParameters(args: Args | undefined, dates?: DateFormat): Extens
 /**
  * Converts any form of statement for the protocol. Throws the errors of `toValue`, and PARAMETERS for a placeholder
  * without a value. The client must check that, because SQLite, dqlite's protocol and older servers would bind NULL.
+ * Also throws PARAMETERS for an array whose values would not go to `$1`, `$2` and so on in that order.
  */
 export function toStatement(
   statement: BatchStatement,
@@ -149,6 +150,7 @@ export function toStatement(
   const placeholders = placeholdersOf(text);
   const isShort = parameters.kind === 'named' || parameters.values.length < placeholders.count;
   if (isShort) refuseMissing(text, parameters, placeholders.names);
+  if (placeholders.hasDollarsOutOfOrder) refuseArray(parameters);
   return { sql: text, parameters };
 }
 
@@ -202,6 +204,14 @@ function refuseMissing(
     const message = `parameter ${parameter} has no value; pass null for an SQL NULL`;
     throw new QuorateError('PARAMETERS', message, { rawCode: SQLITE.RANGE });
   }
+}
+
+/** Only the parameters of a driver have a context, and a driver binds as its original does. EXPLAIN may have no values. */
+function refuseArray({ kind, values, context }: ExtensionParameters): void {
+  if (kind === 'named' || context !== undefined || values.length === 0) return;
+  const message =
+    'the $N placeholders are out of order, and SQLite would bind the array in the order in which they appear, whatever their numbers; write ?N instead, as in ?1 and ?2';
+  throw new QuorateError('PARAMETERS', message, { rawCode: SQLITE.RANGE });
 }
 
 /** Whether `given` has a value for a placeholder. If SQL has both `:a` and `@a`, the key `a` binds only the first. */

@@ -14,6 +14,7 @@ test('placeholders are numbered as in SQLite', () => {
     [5, '?'],
   ]);
   expect(placeholdersOf('select ?3, ?, :x, ?1')).toEqual({
+    hasDollarsOutOfOrder: false,
     count: 5,
     names: new Map([
       [3, '?3'],
@@ -31,7 +32,7 @@ test.each([
   'select a::text',
   '',
 ])('%j has none', (sql) => {
-  expect(placeholdersOf(sql)).toEqual({ count: 0, names: new Map() });
+  expect(placeholdersOf(sql)).toEqual({ count: 0, names: new Map(), hasDollarsOutOfOrder: false });
   expect(firstPlaceholder(sql)).toBeUndefined();
 });
 

@@ -7,18 +7,25 @@ import { IN_WORD, PARAMETER } from './tokenizer.ts';
 const MARK = /['"`[?$@:#]|--|\/\*/g;
 const PLACEHOLDER = new RegExp(PARAMETER, 'y');
 const WORD_CHARACTER = new RegExp(IN_WORD);
+/** SQLite takes a cast such as `$1::int` for a part of the name. */
+const DOLLAR_NUMBER = /^\$(\d+)(?:$|::)/;
 
 export interface Placeholders {
   /** Number of values that SQLite needs, which is the greatest number of a placeholder. */
   readonly count: number;
   /** Name of each placeholder by its number (from 1); `?` if unnamed. Numbers that the SQL skips have no entry. */
   readonly names: ReadonlyMap<number, string>;
+  /**
+   * Whether a placeholder in PostgreSQL's style first appears after one with a higher number, as in `$2, $1`. To SQLite
+   * these are only names, so the first value of a list goes to `$2`.
+   */
+  readonly hasDollarsOutOfOrder: boolean;
 }
 
 /** SQLite refuses a statement with more, such as `SELECT ?999999999`. */
 export const PARAMETERS_MAX = 32_766;
 
-const NONE: Placeholders = { count: 0, names: new Map() };
+const NONE: Placeholders = { count: 0, names: new Map(), hasDollarsOutOfOrder: false };
 /**
  * Limits of the cache of placeholders by SQL text: entries, and length of a text. Applications repeat few texts often.
  */
@@ -62,7 +69,18 @@ function numbered(sql: string): Placeholders {
       names.set(++count, placeholder);
     }
   }
-  return count === 0 ? NONE : { count, names };
+  return count === 0 ? NONE : { count, names, hasDollarsOutOfOrder: areOutOfOrder(seen) };
+}
+
+function areOutOfOrder(names: Iterable<string>): boolean {
+  let previous = 0;
+  for (const name of names) {
+    const digits = DOLLAR_NUMBER.exec(name)?.[1];
+    if (digits === undefined) continue;
+    if (Number(digits) < previous) return true;
+    previous = Number(digits);
+  }
+  return false;
 }
 
 /** Returns the first placeholder in a text of any length; undefined if there is none. */

@@ -102,7 +102,7 @@ export type KnownErrorCode =
   // A [client of the dqlite protocol](docs/reference/dqlite-differences.md#clients-of-the-dqlite-protocol) sent a query, or a
   // statement with RETURNING, as an Exec request. Send it as a Query request.
   | 'ROWS_NOT_EXPECTED'
-  // A placeholder has no value, or a value has no placeholder.
+  // A placeholder has no value, a value has no placeholder, or an array is given for `$N` that are out of order (write `?N`).
   | 'PARAMETERS'
   // Synonym of `PARAMETERS`, reported by the server when a script is sent with named parameters.
   | 'BAD_PARAMETERS'
