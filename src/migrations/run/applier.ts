@@ -111,8 +111,9 @@ export async function applyMigration(
 
 /** A failed migration is rolled back. The leader reports 'unknown' only because the request has recorded the attempt. */
 function asRolledBack(error: unknown): unknown {
-  if (!(error instanceof QuorateError) || !MIGRATION_FAILURES.has(error.code)) return error;
+  if (!(error instanceof QuorateError) || error.outcome !== 'unknown') return error;
   const { code, message, cause } = error;
+  if (!MIGRATION_FAILURES.has(code)) return error;
   return new QuorateError(code, message, { ...error, cause, outcome: 'rolled-back' });
 }
 
