@@ -23,7 +23,7 @@ const node = await startNode({
   log: (record) => console.log(JSON.stringify(record)),
 });
 const database = node.database('notes', { schema: { migrations } });
-const db = drizzle({ database, settleOutcomes: true });
+const db = drizzle({ database, settleOutcomes: true, strictDates: true });
 
 const app = new Hono();
 app.get('/notes', async (c) => c.json(await db.select().from(note).limit(100)));

@@ -15,7 +15,7 @@ const database = connect({
   tls: { ca: readFileSync(env.CA_FILE) },
   schema: { migrations: await migrationsFromFolder('drizzle') },
 });
-const db = drizzle({ database, settleOutcomes: true });
+const db = drizzle({ database, settleOutcomes: true, strictDates: true });
 
 const app = new Hono();
 app.get('/readyz', (c) => {

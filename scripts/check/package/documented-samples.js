@@ -108,14 +108,12 @@ const PROJECTS = {
     'drizzle/meta/_journal.json':
       '{"version":"7","dialect":"sqlite","entries":[{"idx":0,"version":"6","when":1,"tag":"0000_note"}]}',
     'drizzle/0000_note.sql': NOTES,
-    'schema.ts': `import { integer, sqliteTable, text } from 'drizzle-orm/sqlite-core';
-      export const note = sqliteTable('note', { id: integer().primaryKey(), text: text().notNull() });`,
+    'schema.ts': blocks('docs/integrations/drizzle.md', 'ts')[1],
   },
   knex: MIGRATION,
   kysely: {
     ...MIGRATION,
-    'tables.ts': `import type { Generated } from 'kysely';
-      export interface Tables { note: { id: Generated<number>; text: string } }`,
+    'tables.ts': blocks('docs/integrations/kysely.md', 'ts')[1],
   },
   prisma: {
     'prisma/schema.prisma': blocks('docs/integrations/prisma.md', 'prisma')[0],
@@ -126,9 +124,7 @@ const PROJECTS = {
   sequelize: MIGRATION,
   typeorm: {
     ...MIGRATION,
-    'entities.ts': `import { EntitySchema } from 'typeorm';
-      const id = { type: Number, primary: true, generated: true } as const;
-      export const entities = [new EntitySchema({ name: 'Note', columns: { id, text: { type: String } } })];`,
+    'entities.ts': blocks('docs/integrations/typeorm.md', 'ts')[1],
   },
 };
 
@@ -141,9 +137,15 @@ const setUp = (orm, use) => ({
   },
 });
 
-/** For a sample that imports the set-up of an ORM. */
+/** Returns a reader's files once the set-up of an ORM is saved. */
+const projectOf = (orm) => ({
+  ...PROJECTS[orm],
+  'db.ts': blocks(`docs/integrations/${orm}.md`, 'ts')[0],
+});
+
+/** For a sample that imports the set-up of an ORM, and leaves its node open. */
 const besideSetUp = (orm, use, files = {}) => ({
-  files: { ...PROJECTS[orm], 'db.ts': blocks(`docs/integrations/${orm}.md`, 'ts')[0], ...files },
+  files: { ...projectOf(orm), ...files },
   after: `import { node } from './db.js'; ${NOTE} ${use} await node.close();`,
 });
 
@@ -353,6 +355,12 @@ const SURROUNDINGS = {
     "await transaction((transaction) => db.query('select id from note', { transaction }));",
   ),
   typeorm: setUp('typeorm', "await transaction((manager) => manager.save('Note', NOTE));"),
+  'drizzle-read-and-write': { files: projectOf('drizzle') },
+  'knex-read-and-write': { files: projectOf('knex') },
+  'kysely-read-and-write': { files: projectOf('kysely') },
+  'prisma-read-and-write': { files: projectOf('prisma'), command: ['prisma', 'generate'] },
+  'sequelize-read-and-write': { files: projectOf('sequelize') },
+  'typeorm-read-and-write': { files: projectOf('typeorm') },
   // Programs load these samples with `require`, and ask Knex for SQLite.
   'applications-directus': replacedClient('sqlite3', "{ connection: { filename: 'unused' } }"),
   'applications-n8n': {
@@ -376,6 +384,7 @@ const SURROUNDINGS = {
   connections: {
     before: `${START}await db.execute('CREATE TABLE parent (id INTEGER PRIMARY KEY, name TEXT)');`,
   },
+  'queries-json': { before: START, after: "if (sizes[1] !== 40) throw new Error('other sizes');" },
   'queries-rows': {
     before: `import { startNode } from 'quorate';
       const node = await startNode({ temporary: true });
