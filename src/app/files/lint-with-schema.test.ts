@@ -36,6 +36,15 @@ it('D4: what disappears with a dropped table', () => {
     of('create table n(id integer primary key); drop table p; alter table n rename to p'),
   ).toEqual(['D1warn']);
   expect(of('drop table r')).toEqual(['D1warn', 'V1error']);
+  const rebuild = `create table n as select * from p; drop table p; create table p(id integer primary key);
+    insert into p select * from n; drop table n;`;
+  const purge = 'delete from p where id = 1';
+  expect(of(rebuild + purge)).toEqual(['D4warn']);
+  expect(of(`${rebuild} pragma foreign_keys = on; ${purge}`)).toEqual([]);
+  expect(of(`${rebuild} pragma foreign_keys = off; ${purge}`)).toEqual([]);
+  expect(of(`drop table if exists n; create table n(a); ${purge}`)).toEqual([]);
+  expect(of(`-- quorate: recreate="p"\n${rebuild}`)).toEqual([]);
+  expect(of(`-- quorate: recreate=p,q\n${rebuild}`)).toEqual(['D4error']);
 });
 
 it('a backfill misses rows that older code inserts, unless a trigger fills them', () => {

@@ -5,6 +5,7 @@ import { afterAll, expect, test } from 'vitest';
 import type { Transaction } from '../../client/index.ts';
 import { digestOf } from '../../common/migration-rules/index.ts';
 import { batchMigration, sqlMigration } from '../../migrations/index.ts';
+import { checkWithoutCluster } from './check-migrations.ts';
 import { migrationsFromFolder } from './migration-files.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'quorate-folder-'));
@@ -162,6 +163,29 @@ test('classes of TypeORM run with the result of the handle', async () => {
   if (step?.step === 'code') await step.run({} as Transaction);
   expect(ran).toEqual(['a']);
 });
+
+test('modules can be lenient, and say which tables may lose rows', async () => {
+  const text = "export const mayLoseRows = ['a']; export function up() {}";
+  const directory = folder({ '1_a.mjs': text, '2_b.mjs': text });
+  const migrations = await migrationsFromFolder(directory, { lenientUntil: '1_a' });
+  expect(migrations.step('1_a')).toMatchObject({ mayLoseRows: ['a'], origin: { isLenient: true } });
+  expect(migrations.step('2_b')?.origin?.isLenient).toBeUndefined();
+});
+
+test.each([
+  ['-- quorate: recreate=a\n-- +goose Up', 1],
+  ['-- +goose Up\n-- quorate: recreate=a', 0],
+])(
+  'the check reports an option recreate that is cut off with the header: %s',
+  async (header, errors) => {
+    const directory = folder({
+      '1_a.sql': '-- +goose Up\ncreate table a (x);',
+      '2_b.sql': `${header}\ncreate table b (x); insert into b select x from a; drop table a; alter table b rename to a;`,
+    });
+    const findings = checkWithoutCluster([await migrationsFromFolder(directory)]);
+    expect(findings.filter(({ code }) => code === 'D4')).toHaveLength(errors);
+  },
+);
 
 test('a module in a subdirectory is refused, because it would be left out', async () => {
   const directory = folder({ '1_a.mjs': 'export function up() {}' });

@@ -14,7 +14,7 @@ export const SOURCE_OPTIONS = {
   '-m, --migrations PATH': 'a directory of migrations, or a module that exports `migrations`',
   ...FOLDER_OPTIONS,
   '--lenient-until NAME':
-    'up to this migration, allow double-quoted strings, foreign keys to missing tables, and deleted rows',
+    'up to this migration, allow what plain SQLite allows, such as double-quoted strings and deleted rows',
 };
 
 /**

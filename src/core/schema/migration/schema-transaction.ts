@@ -36,7 +36,7 @@ import {
 } from './column-change/steps.ts';
 import { Compatibility, type CompatibilityContext } from './compatibility.ts';
 import { keepCounters } from './counters.ts';
-import { ForeignKeyRule } from './foreign-keys/rule.ts';
+import { ForeignKeyRule, keepingReferences } from './foreign-keys/rule.ts';
 import { forgetJob } from './job.ts';
 import {
   type Changes,
@@ -172,7 +172,9 @@ export function applyBatch(
   const change = changeOfStep(context, 'fill');
   const step: RangeChange = (after, upto, compares) =>
     keepingLaterValues(context, appliedFirst(context, request.overtakenBy), batch.step, () =>
-      runStep(store.sql, entry.name, batch, { after, upto }, request.mayLoseRows, compares),
+      keepingReferences(store.sql, batch.step, request.mayLoseRows, () =>
+        runStep(store.sql, entry.name, batch, { after, upto }, request.mayLoseRows, compares),
+      ),
     );
   const done =
     change === undefined

@@ -6,7 +6,15 @@ import {
   namesOf,
   type SchemaScript,
 } from '../../../../common/migration-rules/index.ts';
-import { classify, droppedTable, foldCase, quoteIdentifier } from '../../../../common/sql/index.ts';
+import {
+  changeOf,
+  classify,
+  droppedTable,
+  find,
+  foldCase,
+  quoteIdentifier,
+  wordsOf,
+} from '../../../../common/sql/index.ts';
 import { ACTION, type InternalSql } from '../../../engine/index.ts';
 import { type Catalog, type ForeignKey, readForeignKeys } from '../catalog.ts';
 import { writingWords } from '../checks/affected-tables.ts';
@@ -49,6 +57,8 @@ export class ForeignKeyRule {
   readonly #saved: SavedRows;
   /** The actions that a function's DROPs have left out, in the belief that they are part of rebuilds. */
   readonly #withheld: Loss[] = [];
+  /** The tables that were dropped without foreign keys. */
+  readonly #dropped = new Set<string>();
   /** What a function has said so far. */
   #pragmas: KeyPragmas = {};
   #previous = '';
@@ -107,10 +117,10 @@ export class ForeignKeyRule {
   check(after: Catalog, tableNames: NewNames): void {
     const isFunction = this.#script === undefined;
     if (isFunction && this.#options.lenient) return;
-    this.#references.check(bothReadings);
+    const orLenient = this.mayCascade && !this.#options.lenient ? `. ${LENIENT_REMEDY}` : '';
+    this.#references.check((loss) => bothReadings(loss) + orLenient);
     this.#saved.check();
-    const remedy = this.mayCascade ? `${NO_CASCADES}. ${LENIENT_REMEDY}` : NO_CASCADES;
-    this.#violations.check(after, tableNames, remedy);
+    this.#violations.check(after, tableNames, NO_CASCADES + orLenient);
     this.#checkWithheld(after, tableNames);
   }
 
@@ -121,7 +131,8 @@ export class ForeignKeyRule {
       !isOff && mayBeRebuild && dropped !== undefined && this.#spares(statement, foldCase(dropped));
     if (this.#script?.rebuilds.length !== 0) this.#saved.prepareFor(statement);
     if (!this.#beginsOn) return false;
-    const isEnforced = !isOff && !isSpared;
+    const isEnforced = !isOff && !isSpared && !this.#fillsRebuiltTable(statement);
+    if (!isEnforced && dropped !== undefined) this.#dropped.add(foldCase(dropped));
     if (!isEnforced) this.#violations.watch(namesOf(statement));
     if (dropped !== undefined || classify(statement).isDml) {
       this.#references.prepareFor(statement, isEnforced);
@@ -144,6 +155,25 @@ export class ForeignKeyRule {
       this.#withheld.push(...losses.filter(({ event }) => event === 'DELETE'));
     }
     return keys.length > 0;
+  }
+
+  /**
+   * Whether a statement may be the copy of a rebuild, which only the final check can judge. SQLite would refuse the
+   * violations that the old table has, and miscounts if rows already refer to those that it inserts.
+   */
+  #fillsRebuiltTable(statement: string): boolean {
+    if (this.#script?.rebuilds.length === 0) return false;
+    const words = wordsOf(statement);
+    const change = changeOf(words);
+    if (change.kind !== 'insert' || find(words, ['select']) < 0) return false;
+    const { table } = change;
+    if (!this.#dropped.has(table)) {
+      if (this.#options.lenient || this.#before.userTables.has(table)) return false;
+      const keys = readForeignKeys(this.#sql);
+      const isParent = keys.some(({ parent }) => parent === table);
+      if (isParent || !keys.some(({ child }) => child === table)) return false;
+    }
+    return writesOf(this.#sql, statement).added.length === 0;
   }
 
   #hasReferences({ child, from }: ForeignKey): boolean {
@@ -194,7 +224,7 @@ export class ForeignKeyRule {
     connection.setForeignKeys(1);
     try {
       connection.execute(`PRAGMA defer_foreign_keys = ${areDeferred ? 'ON' : 'OFF'}`);
-      refusingLosses(sql, unasked, bothReadings, execute);
+      refusingLosses(sql, unasked, (loss) => `${bothReadings(loss)}. ${LENIENT_REMEDY}`, execute);
       // This makes SQLite forget deferred violations. It would not notice if an unenforced statement resolved them.
       connection.execute('PRAGMA defer_foreign_keys = OFF');
     } catch (error) {
@@ -217,8 +247,26 @@ export class ForeignKeyRule {
   }
 }
 
-function bothReadings({ key }: Loss): string {
-  return `if that is intended, list ${key.child} in mayLoseRows; to keep them, ${TURN_OFF}. ${LENIENT_REMEDY}`;
+/** Runs one batch of a backfill with `execute`. Counting the references for each batch would take quadratic time. */
+export function keepingReferences<T>(
+  sql: InternalSql,
+  statement: string,
+  mayLoseRows: readonly string[],
+  execute: () => T,
+): T {
+  const unasked = writesOf(sql, statement).losses.filter(
+    ({ key, action }) =>
+      action !== 'CASCADE' && !mayLose(mayLoseRows, key.child) && !mayLose(mayLoseRows, key.parent),
+  );
+  return refusingLosses(sql, unasked, ifIntended, execute);
+}
+
+function ifIntended({ key }: Loss): string {
+  return `if that is intended, list ${key.child} in mayLoseRows`;
+}
+
+function bothReadings(loss: Loss): string {
+  return `${ifIntended(loss)}; to keep them, ${TURN_OFF}`;
 }
 
 /** Explains SQLite's refusal to delete a row that others refer to. */

@@ -1,0 +1,206 @@
+import { readFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import { describe, expect, it } from 'vitest';
+import {
+  Backfill,
+  Release,
+  SchemaCluster,
+} from '../../../../../test/support/machine/schema-cluster.ts';
+import { useSqlite } from '../../../../../test/support/machine/world.ts';
+import { splitStatements } from '../../../../common/sql/index.ts';
+
+useSqlite(
+  readFileSync(createRequire(import.meta.url).resolve('@sqlite.org/sqlite-wasm/sqlite3.wasm')),
+);
+
+const [OFF, ON] = ['off', 'on'].map((value) => `pragma foreign_keys = ${value};`);
+const ROLE = '(id integer primary key, name)';
+const REBUILD = `create table fresh ${ROLE}; insert into fresh select * from role; drop table role; alter table fresh rename to role;`;
+const REFILL = `create temp table away as select * from role; drop table role; create table role ${ROLE};
+  insert into role select * from away; drop table away;`;
+const PURGE = 'delete from role where id = 2;';
+const RESEED = `${PURGE} insert into role values (2, 'visitor');`;
+const SAVE = 'create table saved as select * from member;';
+const PUT_BACK = 'insert into member select * from saved; drop table saved;';
+const MEMBERS = "select ifnull(group_concat(ifnull(role, '-'), ''), '') from member";
+const LENIENT = { lenient: true };
+const losing = (...mayLoseRows: string[]): object => ({ mayLoseRows });
+
+function firstStep(action: string, more = '') {
+  const sql = `create table role ${ROLE}; insert into role values (1, 'owner'), (2, 'guest');
+    create table member (name, role references role on delete ${action});
+    insert into member values ('Ada', 1), ('Bob', 2); ${more}`;
+  return { name: '0001', kind: 'expand', sql } as const;
+}
+
+/** Applies SQL after `first`. Returns the code of the error, or else the result of `query`: by default each member's role. */
+function outcome(
+  form: string,
+  first: ReturnType<typeof firstStep>,
+  sql: string,
+  options: object = {},
+  query = MEMBERS,
+  written = '',
+): unknown {
+  const release = new Release(first, { name: '0002', kind: 'breaking', sql });
+  const cluster = new SchemaCluster();
+  cluster.register('1', release);
+  expect(cluster.migrate(release, '0001').code).toBe('done');
+  for (const each of splitStatements(written)) cluster.world.run(each, [], { session: 6 });
+  const before = cluster.look(query);
+  const asFunction = (): { code: string } => {
+    const session = { session: 7 };
+    cluster.begin(release, '0002', session, options);
+    for (const each of splitStatements(sql)) {
+      cluster.world.run(each, [], session);
+    }
+    return cluster.ask({ op: 'end', run: 'run-1' }, session);
+  };
+  const { code } = form === 'file' ? cluster.migrate(release, '0002', options) : asFunction();
+  if (code === 'done') return cluster.look(query);
+  expect(cluster.look(query)).toEqual(before);
+  return code;
+}
+
+describe.each(['file', 'function'])('a %s', (form) => {
+  it.each(['cascade', 'set null', 'set default', 'restrict'])(
+    'keeps references in a rebuild: on delete %s',
+    (action) => {
+      for (const sql of [REBUILD, REFILL, ON + REBUILD]) {
+        expect(outcome(form, firstStep(action), sql, losing('*'))).toBe('12');
+      }
+    },
+  );
+
+  it.each([
+    ['set null', RESEED, {}, 'ROWCOUNT_TRIPWIRE'],
+    ['set null', `${RESEED} update member set name = 'x'`, {}, 'ROWCOUNT_TRIPWIRE'],
+    ['set null', `${RESEED} update member set name = 'x'`, LENIENT, '1-'],
+    ['set null', `${RESEED} update member set role = 2 where role is null`, {}, '12'],
+    ['set null', `update member set role = null; ${RESEED}`, {}, '--'],
+    ['set null', RESEED, losing('member'), '1-'],
+    ['set null', OFF + RESEED, {}, '12'],
+    ['set null', OFF + PURGE, losing('*'), 'FK_VIOLATION'],
+    ['set null', `drop table role; create table role ${ROLE}`, losing('role'), '--'],
+    ['cascade', REBUILD.replace('*', 'id + 2, name'), {}, 'FK_VIOLATION'],
+    ['cascade', SAVE + REBUILD + PUT_BACK, {}, 'MIGRATION_FAILED'],
+    ['cascade', SAVE + REBUILD + PUT_BACK, LENIENT, form === 'file' ? '1212' : '12'],
+    ['cascade', SAVE + OFF + REBUILD + PUT_BACK, {}, '1212'],
+    ['cascade', `${SAVE + REBUILD} delete from member; ${PUT_BACK}`, {}, '12'],
+    ['cascade', `${SAVE + REBUILD} insert into member values ('Cy', 1)`, {}, '121'],
+    ['cascade', 'alter table role rename to rank', {}, '12'],
+  ])('on delete %s: %s %o', (action, sql, options, expected) => {
+    expect(outcome(form, firstStep(action), sql, options)).toBe(expected);
+  });
+
+  it('may put rows back if that adds none', () => {
+    const first = firstStep('cascade', 'create unique index one on member (name)');
+    expect(
+      outcome(form, first, SAVE + REBUILD + PUT_BACK.replace('insert', 'insert or ignore')),
+    ).toBe('12');
+  });
+
+  it('rebuilds a table that already violates a key', () => {
+    const sql = `${ON} create table fresh (name, role references role); insert into fresh select * from member;
+      drop table member; alter table fresh rename to member; ${REBUILD}`;
+    const orphan = `${OFF} insert into member values ('Cy', 9)`;
+    expect(outcome(form, firstStep('cascade'), sql, {}, MEMBERS, orphan)).toBe('129');
+  });
+});
+
+it.each([
+  ['cascade', RESEED, losing('role'), 'ROWCOUNT_TRIPWIRE'],
+  ['cascade', `${RESEED} insert into member values ('Cy', 1)`, {}, 'ROWCOUNT_TRIPWIRE'],
+  ['cascade', "replace into role values (2, 'visitor')", {}, 'ROWCOUNT_TRIPWIRE'],
+  ['cascade', "replace into role values (3, 'visitor')", {}, '12'],
+  ['cascade', RESEED, losing('member'), '1'],
+  ['cascade', RESEED, { ...LENIENT, ...losing('*') }, '12'],
+  ['cascade', OFF + RESEED, {}, '12'],
+  ['cascade', `update member set role = 1; ${PURGE}`, losing('role'), '11'],
+  ['cascade', "insert into member values ('Cy', 3); insert into role values (3, 'new')", {}, '123'],
+  ['set null', RESEED, losing('role'), 'ROWCOUNT_TRIPWIRE'],
+  ['set null', RESEED, losing('member'), '1-'],
+  ['set null on update cascade', 'update role set id = 3 where id = 2', {}, '13'],
+  ['restrict on update set null', 'update role set id = 3 where id = 2', {}, 'ROWCOUNT_TRIPWIRE'],
+  ['restrict', RESEED, {}, 'FK_VIOLATION'],
+  ['no action', `pragma defer_foreign_keys = on; ${RESEED}`, {}, '12'],
+  ['no action deferrable initially deferred', RESEED, {}, '12'],
+  ['no action deferrable initially deferred', PURGE, losing('role'), 'FK_VIOLATION'],
+])(
+  'a file that begins without foreign keys acts as in SQLite, but loses nothing unasked: on delete %s: %s %o',
+  (action, sql, options, expected) => {
+    expect(outcome('file', firstStep(action), OFF + REBUILD + ON + sql, options)).toBe(expected);
+    const precaution = 'drop table if exists other; create table other (a);';
+    // With '*', version 0.4.0 has not turned foreign keys off for this file.
+    if (!('lenient' in options))
+      expect(outcome('file', firstStep(action), precaution + sql, options)).toBe(expected);
+  },
+);
+
+it('nothing cascades in a file with a rebuild and no pragma', () => {
+  expect(outcome('file', firstStep('cascade'), REBUILD + RESEED, losing('*'))).toBe('12');
+});
+
+it.each([
+  ['', '--'],
+  ['select count(*) from role;', '--'],
+  ['select * from role;', 'MIGRATION_FAILED'],
+  ['select * from role; delete from role;', '--'],
+  [`select * from role; ${OFF}`, '12'],
+])('a function drops a table for good after "%s"', (before, expected) => {
+  const sql = `${before} drop table role; create table fresh as select * from member;
+    drop table member; alter table fresh rename to member`;
+  expect(outcome('function', firstStep('set null'), sql, losing('role'))).toBe(expected);
+});
+
+it('a backfill clears no reference unasked', () => {
+  const run =
+    'replace into role select id, upper(name) from role where id > :after and id <= :upto';
+  const fill = new Backfill('0002', { table: 'role', key: 'id', rows: 2, run });
+  const release = new Release(firstStep('set null'), fill);
+  for (const [options, code] of [
+    [{}, 'ROWCOUNT_TRIPWIRE'],
+    [losing('member'), 'done'],
+  ] as const) {
+    const cluster = new SchemaCluster();
+    cluster.register('1', release);
+    cluster.migrate(release, '0001');
+    expect(cluster.batch(release, fill, options).code).toBe(code);
+  }
+});
+
+describe('the option recreate', () => {
+  const first = firstStep('cascade', 'create unique index named on role (name)');
+  const INDEXES = "select count(*) from sqlite_schema where name = 'named' and tbl_name = 'role'";
+  const renameFirst = (
+    between: string,
+  ): string => `pragma legacy_alter_table = on; alter table role rename to old;
+    create table role ${ROLE}; insert into role select * from old; ${between} drop table old`;
+
+  it.each([
+    ['-- quorate: recreate=role', REBUILD, 1, 1],
+    ['select 1;\n-- quorate: recreate = ROLE', REFILL, 1, 1],
+    ['-- quorate: recreate="role"', REBUILD, 1, 0],
+    ['-- quorate: recreate=member, role', REBUILD, 1, 0],
+    ['  -- quorate: recreate=role', REBUILD, 1, 0],
+    ['-- quorate: recreate=role', renameFirst(''), 1, 0],
+    ['-- quorate: recreate=role', renameFirst('drop index named;'), 0, 0],
+    ['-- quorate: recreate=rule', REBUILD, 'MIGRATION_FAILED', 0],
+    ['-- quorate: recreate=rule', `${REBUILD} create index named on role (name)`, 1, 1],
+  ])('%s: %s', (header, sql, expected, ifLenient) => {
+    expect(outcome('file', first, `${header}\n${sql}`, {}, INDEXES)).toBe(expected);
+    expect(outcome('file', first, `${header}\n${sql}`, LENIENT, INDEXES)).toBe(ifLenient);
+  });
+});
+
+it.each([
+  ['savepoint a; update member set role = 1; release a', 'MIGRATION_INVALID', '11'],
+  ['savepoint a; drop table member; rollback to a', 'MIGRATION_INVALID', '12'],
+  ['update member set role = 1; rollback', 'MIGRATION_INVALID', 'MIGRATION_INVALID'],
+  ['vacuum', 'MIGRATION_INVALID', '12'],
+  ["vacuum into 'copy'", 'MIGRATION_INVALID', 'MIGRATION_INVALID'],
+  ['create view broken as select * from missing', 'DANGLING_OBJECT', '12'],
+])('an old file: %s', (sql, expected, ifLenient) => {
+  expect(outcome('file', firstStep('cascade'), sql)).toBe(expected);
+  expect(outcome('file', firstStep('cascade'), sql, LENIENT)).toBe(ifLenient);
+});

@@ -1,0 +1,87 @@
+import { cpSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import process from 'node:process';
+import { fileURLToPath } from 'node:url';
+import { afterAll, expect, test } from 'vitest';
+import { IS_FULL_RUN } from '../support/full-run.ts';
+import { INSTALLING, installPackages } from './packages.ts';
+import { interoperabilityRequired } from './peers.ts';
+import { freePort, runCommand } from './processes.ts';
+
+/*
+ * Migrations that real tools write must do on filled tables what they do in the tool (`migration-tools/compare.mjs`).
+ * QUORATE_SEED and QUORATE_RUNS choose the histories. QUORATE_CHECKOUT names another built checkout to test.
+ */
+
+const checkout = fileURLToPath(new URL('../..', import.meta.url));
+const {
+  QUORATE_SEED = '1',
+  QUORATE_RUNS = IS_FULL_RUN ? '20' : '3',
+  QUORATE_CHECKOUT = checkout,
+} = process.env;
+const MIGRATIONS_PER_HISTORY = 5;
+/** For a busy machine. A history needs less than a second of CPU. */
+const LIMIT_MS = 240_000 + 10_000 * Number(QUORATE_RUNS);
+const PACKAGE = {
+  dependencies: {
+    '@prisma/adapter-better-sqlite3': '7.10.1',
+    '@prisma/schema-engine-wasm': '8.1.0-1.d1b3f377ca835d73fd50954a5e22128b9ebdd6b8',
+    'better-sqlite3': '13.2.0',
+    'drizzle-kit': '0.31.11',
+    'drizzle-orm': '0.45.4',
+    knex: '3.3.0',
+    kysely: '0.28.18',
+    sequelize: '6.37.8',
+    typeorm: '1.1.1',
+    ws: '8.23.4',
+  },
+  // Prisma's adapter asks for a version that would have to be compiled.
+  overrides: { 'better-sqlite3': '13.2.0' },
+};
+
+const root = mkdtempSync(join(tmpdir(), 'quorate-migration-tools-'));
+afterAll(() => rmSync(root, { recursive: true, force: true }));
+writeFileSync(join(root, 'package.json'), JSON.stringify(PACKAGE));
+const installed = await installPackages(root, ['--ignore-scripts', '--legacy-peer-deps']);
+cpSync(fileURLToPath(new URL('migration-tools', import.meta.url)), root, { recursive: true });
+for (const part of ['dist/app', 'package.json']) {
+  cpSync(join(QUORATE_CHECKOUT, part), join(root, 'node_modules/quorate', part), {
+    recursive: true,
+  });
+}
+
+test
+  .skipIf(installed.code !== 0 && !interoperabilityRequired)
+  .each(['typeorm', 'drizzle', 'prisma', 'knex', 'kysely', 'sequelize'])(
+  'the histories of %s end as on plain SQLite',
+  async (tool) => {
+    expect(installed).toMatchObject({ code: 0 });
+    const program = [
+      join(checkout, '.ci/node'),
+      '24',
+      'node',
+      '--no-warnings',
+      join(root, 'compare.mjs'),
+    ];
+    const args = [
+      `127.0.0.1:${await freePort()}`,
+      join(checkout, 'dist'),
+      QUORATE_SEED,
+      QUORATE_RUNS,
+      tool,
+    ];
+    const { code, output } = await runCommand([...program, ...args], {
+      ...INSTALLING,
+      limitMs: LIMIT_MS,
+    });
+    expect(code, output).toBe(0);
+    const reports: { fault?: unknown }[] = output
+      .trim()
+      .split('\n')
+      .map((line) => JSON.parse(line));
+    expect(reports.filter(({ fault }) => fault)).toEqual([]);
+    expect(reports).toHaveLength(MIGRATIONS_PER_HISTORY * Number(QUORATE_RUNS));
+  },
+  LIMIT_MS,
+);
