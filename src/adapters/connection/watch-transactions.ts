@@ -1,9 +1,14 @@
-import { watchMethod } from '../../client/index.ts';
+import { Attempt, watchMethod } from '../../client/index.ts';
 import { QuorateError } from '../../common/base/index.ts';
+import { setImmediate } from '../../common/platform/index.ts';
 import { adaptSequelize } from './sequelize.ts';
 
 /** The methods by which Prisma, MikroORM and Sequelize run a callback in a transaction. */
 const METHODS = ['$transaction', 'transactional', 'transaction'];
+
+interface Prisma {
+  $transaction(...args: unknown[]): unknown;
+}
 
 /**
  * Shows Quorate the callbacks of an ORM's transactions. If a callback awaits a write outside its transaction by mistake,
@@ -19,5 +24,19 @@ export function watchTransactions<T extends object>(orm: T): T {
   }
   watchMethod(orm, name);
   adaptSequelize(orm);
+  if (name === '$transaction') separateBatches(orm as Prisma);
   return orm;
+}
+
+/**
+ * Prisma begins all `$transaction([…])` of one tick in the async context of the first. So under `retryTransaction`, which
+ * finds its transaction by that context, each gets a tick of its own.
+ */
+function separateBatches(prisma: Prisma): void {
+  const { $transaction } = prisma;
+  prisma.$transaction = function (...args) {
+    const begin = (): unknown => $transaction.apply(this, args);
+    const isRetriedBatch = Array.isArray(args[0]) && Attempt.current() !== undefined;
+    return isRetriedBatch ? new Promise((resolve) => setImmediate(resolve)).then(begin) : begin();
+  };
 }

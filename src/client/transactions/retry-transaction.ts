@@ -13,6 +13,9 @@ export interface RetryOptions {
  * a conflict, has rolled that transaction back. So `run` must have no side effects outside the transaction. It is never
  * repeated once the transaction has committed or may have, nor if it has begun none. The last retry of a concurrent
  * transaction takes the write lock, and so cannot conflict. Throws the error of the last run.
+ *
+ * The transaction is found by async context. So put a queue or limiter around `retryTransaction`, not inside `run`. The
+ * transactions of the synchronous drop-in drivers run on another thread, and are not repeated.
  * @example await retryTransaction(() => knex.transaction(placeOrder), { retries: 3 });
  */
 export async function retryTransaction<T>(

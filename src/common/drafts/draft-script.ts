@@ -21,7 +21,7 @@ const OWN_NUMBERS = 2 ** 52;
 
 /** What the scripts of one client or node share: a clock, and what earlier transactions have taught them. */
 export interface ScriptContext {
-  readonly clock: Pick<Clock, 'now'>;
+  readonly clock: Pick<Clock, 'now' | 'wallMs'>;
   readonly random: Random;
   readonly idUses: IdUses;
   readonly contention: Contention;
@@ -70,6 +70,7 @@ export class RecordedStep implements Step {
 export class DraftScript {
   readonly #context: ScriptContext;
   readonly #beganAt: number;
+  readonly #beganInSecond: number;
   readonly #database: string;
   readonly #firstStep: Step;
   readonly #steps: RecordedStep[] = [];
@@ -91,6 +92,7 @@ export class DraftScript {
     this.#context = context;
     this.#database = database;
     this.#beganAt = context.clock.now();
+    this.#beganInSecond = this.#second();
   }
 
   get isEmpty(): boolean {
@@ -170,7 +172,9 @@ export class DraftScript {
     // A replay has used the ticket up.
     if (!isConflict) this.#ticket = 0;
     const { idUses, clock } = this.#context;
-    this.#rate?.record(isConflict, clock.now());
+    // When a second ends, all drafts that have shown it conflict together. The write lock would only make them queue.
+    const mayBeClock = !this.#firstStep.checksClock && this.#second() !== this.#beganInSecond;
+    if (!(isConflict && mayBeClock)) this.#rate?.record(isConflict, clock.now());
     idUses.record(this.#database, this.#insertedRows(), isConflict);
   }
 
@@ -223,6 +227,10 @@ export class DraftScript {
   #mayHaveShownIds(): boolean {
     const at = this.#steps.findIndex(({ sequences }) => sequences !== undefined);
     return at >= 0 && this.#steps.slice(at).some(hasShownIds);
+  }
+
+  #second(): number {
+    return Math.floor(this.#context.clock.wallMs() / 1_000);
   }
 
   #ageMs(): number {

@@ -4,7 +4,7 @@ import { deepStrictEqual, ok, rejects } from 'node:assert';
 import { randomUUID } from 'node:crypto';
 import { subscribe } from 'node:diagnostics_channel';
 import process from 'node:process';
-import { connect, quorateErrorOf } from 'quorate';
+import { connect, quorateErrorOf, retryTransaction } from 'quorate';
 
 const COUNT = 4;
 const CONCURRENT = { mode: 'concurrent' };
@@ -26,6 +26,7 @@ const ORMS = {
     });
     return {
       ...callsOn(prisma),
+      batch: () => prisma.$transaction([prisma.account.findFirst(), callsOn(prisma).add()]),
       transaction: (run) =>
         prisma.$transaction((tx) => run(callsOn(tx)), { maxWait: 60_000, timeout: 60_000 }),
     };
@@ -183,4 +184,9 @@ const mistaken = orm.transaction(async ({ add }) => {
 });
 await rejects(mistaken, (error) => quorateErrorOf(error)?.code === 'TX_STRAY_WRITE');
 deepStrictEqual([await orm.balance(), locks], [COUNT + 1, []]);
+
+if (orm.batch !== undefined) {
+  await Promise.all(Array.from({ length: 8 }, () => retryTransaction(orm.batch)));
+  deepStrictEqual(await orm.balance(), COUNT + 9);
+}
 await database.close();

@@ -78,3 +78,28 @@ test('wrong arguments are refused with an example', async () => {
   await expect(retryTransaction(failing, 3 as never)).rejects.toThrow('{ retries: 3 }');
   await expect(retryTransaction(failing, { retries: Number.NaN })).rejects.toThrow('a number');
 });
+
+const stamped = (waitMs: number) => async (tx: Transaction) => {
+  runs++;
+  await tx.query('insert into t values (unixepoch()) returning x');
+  await stack.sleep(waitMs);
+};
+
+test('transactions that all meet the end of a second do not take the lock for contention', async () => {
+  const order = () => shop.transaction(stamped(400), { mode: 'concurrent', retries: 3 });
+  const [{ ms }] = await stack.run(shop.query("select unixepoch('subsec') * 1000 % 1000 as ms"));
+  await stack.run(stack.sleep(1_800 - Number(ms)));
+  await stack.run(Promise.all(Array.from({ length: 60 }, order)));
+  const seconds = await stack.run(shop.query('select distinct x from t'));
+  expect([runs, seconds.length]).toEqual([120, 1]);
+});
+
+test.for([2_500, 8_000])(
+  'retries that show the time leave one attempt under the lock within %i ms',
+  async (timeoutMs) => {
+    await stack.run(
+      shop.transaction(stamped(1_100), { mode: 'concurrent', retries: 10, timeoutMs }),
+    );
+    expect(await stack.run(shop.query('select x from t'))).toHaveLength(1);
+  },
+);
