@@ -1,7 +1,7 @@
-import { readFile } from 'node:fs/promises';
-import { messageOf, settingsText } from '../../common/base/index.ts';
+import { messageOf } from '../../common/base/index.ts';
 import { type CommandInput, parseTokens, UsageError } from '../../settings/index.ts';
 import type { NodeCredentials, NodeOptions } from '../options.ts';
+import { polledFile } from './polled-file.ts';
 import type { CredentialSource } from './watched-credentials.ts';
 
 /** Returns the files that a running node reloads. Tokens are apart, so that a bad certificate delays no revocation. */
@@ -9,9 +9,12 @@ export function credentialSources(
   input: CommandInput,
   { tls, http }: Partial<NodeOptions>,
 ): readonly CredentialSource[] {
+  const polls = new Map<string, () => Promise<string>>();
   const read = (option: string): Promise<string> => {
     const file = input.required(option);
-    return readFile(file).then(settingsText, (error: unknown) => {
+    const poll = polls.get(option) ?? polledFile(file);
+    polls.set(option, poll);
+    return poll().catch((error: unknown) => {
       throw new UsageError(`--${option}: cannot read ${file}: ${messageOf(error)}`);
     });
   };
