@@ -1,5 +1,5 @@
 import type { Cluster } from '../client/index.ts';
-import { codeOf, isError, QuorateError } from '../common/base/index.ts';
+import { CLOSED_AFTER_HANDSHAKE, codeOf, isError, QuorateError } from '../common/base/index.ts';
 import type { WorkProgress } from '../common/metrics/index.ts';
 import {
   type ClusterReplies,
@@ -88,6 +88,6 @@ function tlsFaultOf(error: unknown): TlsFault | undefined {
   // Node's code is CERT_HAS_EXPIRED, or that of a TLS alert, which ends with CERTIFICATE_EXPIRED.
   if (code.endsWith('_EXPIRED')) return 'expired';
   if (code === 'CERT_NOT_YET_VALID') return 'not-yet-valid';
-  if (code === 'CLOSED_AFTER_HANDSHAKE') return 'unexplained';
+  if (code === CLOSED_AFTER_HANDSHAKE) return 'unexplained';
   return isError(error) ? tlsFaultOf(error.cause) : undefined;
 }

@@ -92,3 +92,6 @@ export function isShortage(error: unknown): boolean {
 export function adviceFor(error: unknown): string | undefined {
   return SYSTEM_ERRORS[codeOf(error)]?.advice;
 }
+
+/** The code of a connection that a TLS server has closed on receiving the certificate. Users see it only as a `cause`. */
+export const CLOSED_AFTER_HANDSHAKE = 'CLOSED_AFTER_HANDSHAKE';

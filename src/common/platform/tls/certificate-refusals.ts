@@ -1,4 +1,4 @@
-import { QuorateError } from '../../base/index.ts';
+import { CLOSED_AFTER_HANDSHAKE, QuorateError } from '../../base/index.ts';
 import { tlsReason } from './credentials.ts';
 
 /** Servers check our certificate at once, so a connection that lasted longer than this closed for another reason. */
@@ -69,5 +69,5 @@ export class CertificateRefusals {
 /** `quorate status` knows this code, by which it tells a running node from one that is down. */
 function closedAfterHandshake(address: string, cause: Error | undefined): Error {
   const text = `${address} closed the connection right after receiving the certificate`;
-  return Object.assign(new Error(text, { cause }), { code: 'CLOSED_AFTER_HANDSHAKE' });
+  return Object.assign(new Error(text, { cause }), { code: CLOSED_AFTER_HANDSHAKE });
 }
