@@ -358,7 +358,7 @@ export type KnownErrorCode =
   | 'HISTORY_MISMATCH'
   // The migrations directory is missing or empty, or it contains a file that is not UTF-8 or does not belong there.
   | 'MIGRATION_FOLDER'
-  // Two migration files have the same number or name. Give the newer file the next free number.
+  // Two migration files have the same number or name. Renumber them as the message says, and keep their order.
   | 'MIGRATION_DUPLICATE'
   // A number is missing from the sequence of migration files. Add the file, or allow gaps with `gaps: true` (`--gaps`).
   | 'MIGRATION_GAP'

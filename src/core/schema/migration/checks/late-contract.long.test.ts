@@ -66,6 +66,16 @@ function contractAfter(
 }
 
 const UNDOING = [
+  [
+    'alter table user add check (email <> 0)',
+    'drop view emails; create table person as select * from user; drop table user',
+    'table user',
+  ],
+  [
+    REQUIRE_LEGACY,
+    REBUILD.replace('email)', 'email, former)').replace('email from', 'email, legacy from'),
+    'table user',
+  ],
   [REBUILD_WITH_PHONE, 'alter table user drop phone', 'table user'],
   [REBUILD_WITH_PHONE.replaceAll('id, email, legacy', 'id, email'), DROP_LEGACY, 'table user'],
   [REBUILD_WITH_PHONE, `${DROP_LEGACY}; alter table user add legacy`, 'table user'],

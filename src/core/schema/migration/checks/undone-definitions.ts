@@ -48,8 +48,9 @@ export function undoesDefinition(
     later.created.has(part) ||
     (isTouched(part) && (isReplaced || (to.has(part) && !from.has(part))));
   const isLost = (part: string): boolean => {
-    if (!now.has(part)) return isNew(part);
-    if (part === key) return false;
+    // The values of what is dropped may have moved to another table or column, without the constraints that `later` has added.
+    if (part === key) return !now.has(key) && (isNew(key) || later.all.has(key));
+    if (!now.has(part)) return isNew(part) || (later.all.has(part) && !own.all.has(part));
     // A column that is added again is another column, even if it has the same definition.
     if (own.created.has(part)) return isReplaced || isNew(part);
     return own.removed.has(part) && later.created.has(part);
