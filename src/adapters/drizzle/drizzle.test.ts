@@ -144,6 +144,13 @@ test.each([false, true])(
       expect((await results.next()).value).toEqual(await query);
       await results.return?.();
     }
+    const rename = db
+      .update(author)
+      .set({ name: sql`${5}` })
+      .where(eq(author.id, 1))
+      .returning({ name: author.name });
+    const { sql: text, params } = rename.toSQL();
+    expect(await database.query(text, params, { key: 'rename' })).toEqual(await rename);
   },
 );
 

@@ -210,7 +210,7 @@ function refuseMissing(
 function refuseArray({ kind, values, context }: ExtensionParameters): void {
   if (kind === 'named' || context !== undefined || values.length === 0) return;
   const message =
-    'the $N placeholders are out of order, and SQLite would bind the array in the order in which they appear, whatever their numbers; write ?N instead, as in ?1 and ?2';
+    'the $N placeholders are out of order, and SQLite would bind the array in the order in which they appear, whatever their numbers. If the first value is meant for $1, write ?N instead, as in ?2 and ?1. If the array is already in the order of appearance, renumber the placeholders in that order';
   throw new QuorateError('PARAMETERS', message, { rawCode: SQLITE.RANGE });
 }
 
