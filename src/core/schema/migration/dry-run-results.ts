@@ -1,4 +1,9 @@
-import type { ManifestEntry, MigrationDryRun } from '../../../common/migration-rules/index.ts';
+import type {
+  ManifestEntry,
+  MigrationDryRun,
+  Program,
+  SchemaState,
+} from '../../../common/migration-rules/index.ts';
 
 export function skipped({ name, kind }: ManifestEntry, message: string): MigrationDryRun {
   const noWork = { ms: 0, statements: 0, pages: 0, entryPages: 0, batches: 0, changedRows: 0 };
@@ -6,6 +11,20 @@ export function skipped({ name, kind }: ManifestEntry, message: string): Migrati
   const sameRows = { rows: [], violationsBefore: 0, violationsAfter: 0 };
   const nothing = { ...noWork, ...noDelay, ...sameRows, fingerprint: '', changes: [], broken: [] };
   return { name, kind, outcome: 'skipped', code: '', message, ...nothing };
+}
+
+/** Returns reports for the migrations that were skipped because an earlier one did not complete. */
+export function notReached(
+  program: Program,
+  { contracts, version }: SchemaState,
+  tried: ReadonlyMap<string, MigrationDryRun>,
+): MigrationDryRun[] {
+  const last = [...tried.values()].findLast(({ outcome }) => outcome !== 'applied');
+  if (last === undefined) return [];
+  return program.manifest.entries
+    .filter(({ name }) => !tried.has(name) && !Object.hasOwn(contracts, name))
+    .filter(({ name }) => (program.ordinal(name) ?? Number.POSITIVE_INFINITY) > version)
+    .map((entry) => skipped(entry, `the earlier migration ${last.name} failed or was skipped`));
 }
 
 /** Whether the order of migrations can vary: a `contract` migration is followed by one of another kind. */

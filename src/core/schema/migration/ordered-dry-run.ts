@@ -40,7 +40,7 @@ import { omittedRules } from './column-change/omitted-rules.ts';
 import { changeOfStep } from './column-change/steps.ts';
 import type { LockOut } from './compatibility.ts';
 import { type Measured, measuring, rowChanges } from './dry-run-measures.ts';
-import { skipped } from './dry-run-results.ts';
+import { notReached, skipped } from './dry-run-results.ts';
 import { FootprintWatch } from './footprint.ts';
 import { repeat } from './repeat.ts';
 import { meaningOf, schemaDifference } from './schema-difference.ts';
@@ -208,7 +208,7 @@ class OrderedDryRun {
       if (repeats && repeatsAtOnce && manifest.ordinal(next.name) === manifest.min)
         repeated = this.#tryRepeatable();
     }
-    const migrations = [...tried.values(), ...this.#skipped()];
+    const migrations = [...tried.values(), ...notReached(manifest, this.#store.state(), tried)];
     const sum = before?.catalog.objects.map(meaningOf) ?? [];
     for (const [table, count] of before?.rows ?? []) sum.push(`${table}: ${count} rows`);
     for (const { name, outcome, code } of migrations) {
@@ -226,18 +226,6 @@ class OrderedDryRun {
     const all = pending(this.#request.manifest, this.#store.state());
     const due = all.filter(({ name }) => !this.#tried.has(name));
     return order === 'early' ? due[0] : (due.find(inLine) ?? due[0]);
-  }
-
-  /** Returns reports for the migrations that were skipped because an earlier one did not complete. */
-  #skipped(): MigrationDryRun[] {
-    const last = [...this.#tried.values()].findLast(({ outcome }) => outcome !== 'applied');
-    if (last === undefined) return [];
-    const { contracts, version } = this.#store.state();
-    const program = this.#request.manifest;
-    return program.manifest.entries
-      .filter(({ name }) => !this.#tried.has(name) && !Object.hasOwn(contracts, name))
-      .filter(({ name }) => (program.ordinal(name) ?? Number.POSITIVE_INFINITY) > version)
-      .map((entry) => skipped(entry, `the earlier migration ${last.name} failed or was skipped`));
   }
 
   /**
