@@ -1,6 +1,6 @@
 import { Attempt, watchMethod } from '../../client/index.ts';
-import { QuorateError } from '../../common/base/index.ts';
-import { setImmediate } from '../../common/platform/index.ts';
+import { pause, QuorateError } from '../../common/base/index.ts';
+import { systemClock } from '../../common/platform/index.ts';
 import { adaptSequelize } from './sequelize.ts';
 
 /** The methods by which Prisma, MikroORM and Sequelize run a callback in a transaction. */
@@ -37,6 +37,6 @@ function separateBatches(prisma: Prisma): void {
   prisma.$transaction = function (...args) {
     const begin = (): unknown => $transaction.apply(this, args);
     const isRetriedBatch = Array.isArray(args[0]) && Attempt.current() !== undefined;
-    return isRetriedBatch ? new Promise((resolve) => setImmediate(resolve)).then(begin) : begin();
+    return isRetriedBatch ? pause(systemClock, 0).then(begin) : begin();
   };
 }
