@@ -7,7 +7,7 @@ import { expectQuorateError } from '../workloads/index.ts';
 import type { World } from '../world/world.ts';
 import { SimulatedBucket } from './bucket.ts';
 import { BackupMember, type BackupSetting } from './member.ts';
-import { BackupPromises } from './promises.ts';
+import { type AcknowledgedWrite, BackupPromises } from './promises.ts';
 
 /** The promises are checked this often. */
 const STEP_MS = 500;
@@ -24,6 +24,15 @@ export interface ClusterPlan extends Pick<BackupSetting, 'schedule' | 'tools' | 
   readonly writeEveryMs: number;
 }
 
+/** What is left of a history after its hosts were reverted. */
+export interface AbandonedHistory {
+  readonly objects: ReadonlyMap<string, Uint8Array>;
+  readonly writes: readonly AcknowledgedWrite[];
+  readonly nextId: number;
+  /** By `Scheduler.now`. */
+  readonly endedAt: number;
+}
+
 /** A cluster with scheduled backups, an application that writes to it, and the checks of what the backups promise. */
 export class BackupCluster {
   readonly bucket: SimulatedBucket;
@@ -38,6 +47,7 @@ export class BackupCluster {
   readonly #random: Random;
   readonly #client: Client;
   #isInWrite = false;
+  #nextId = 1;
 
   constructor(world: World, plan: ClusterPlan) {
     this.#world = world;
@@ -85,9 +95,10 @@ export class BackupCluster {
   }
 
   async #write(): Promise<never> {
-    for (let id = 1; ; id++) {
+    for (;;) {
       await this.#world.sleep(this.#random.float() * 2 * this.#plan.writeEveryMs);
       if (!this.isWriting) continue;
+      const id = this.#nextId++;
       this.#isInWrite = true;
       await this.#insert(id).catch(expectQuorateError);
       if (id % 15 === 0) await this.#replaceTenant(id / 15).catch(() => undefined);
@@ -103,7 +114,8 @@ export class BackupCluster {
     const sentAt = this.#world.scheduler.wallMs();
     const { index } = await database.execute('insert into t values (?, ?)', [id, body], CALL);
     const isDated = !this.#world.invariants.wholePages.undated.has(index);
-    this.promises.writes.push({ id, index, isDated, sentAt, at: this.#world.scheduler.wallMs() });
+    const { writes, wasClockWrong: mayBeMisdated } = this.promises;
+writes.push({ id, index, isDated, mayBeMisdated, sentAt, at: this.#world.scheduler.wallMs() });
   }
 
   /** Databases come and go, so old backups have files that no newer one has. */
@@ -183,6 +195,33 @@ export class BackupCluster {
     await this.#world.drive(survivor.start('resume'), SETUP_MS, 'the recovered node');
   }
 
+  /** Stops the application, and waits for its last write. */
+  async pauseWrites(): Promise<void> {
+    this.isWriting = false;
+    await this.until(() => !this.#isInWrite, SETUP_MS);
+  }
+
+  abandon(): AbandonedHistory {
+    const { bucket, promises } = this;
+    const endedAt = this.#world.scheduler.now();
+    return { objects: new Map(bucket.objects), writes: promises.writes, nextId: this.#nextId, endedAt };
+  }
+
+  /** Cuts the power of all hosts. Their disks stay as they are, while the bucket and the time go through `history`. */
+  async skip(history: AbandonedHistory): Promise<void> {
+    const { fleet, scheduler } = this.#world;
+    for (const machine of fleet.processes) machine.stop(true);
+    await this.#world.advance(history.endedAt - scheduler.now());
+    this.bucket.replaceAll(history.objects);
+    this.promises.abandoned.push(history.writes);
+    this.#nextId = history.nextId;
+  }
+
+  /** The names that this cluster has in the names of its backups: one for each line. */
+  get lines(): ReadonlySet<string> {
+    return new Set([...this.folders.keys()].map((name) => must(parseBackupName(name)).cluster));
+  }
+
   /** Returns the names of the files in each folder of this cluster. */
   get folders(): ReadonlyMap<string, readonly string[]> {
     const folders = new Map<string, string[]>();
@@ -202,7 +241,9 @@ export class BackupCluster {
     const untidy = (): string => {
       const folders = [...this.folders];
       const whole = folders.filter(([, files]) => files.includes(MANIFEST));
-      if (whole.length > must(this.#plan.schedule.keep)) return `${whole.length} backups`;
+      // Abandoned lines keep their backups until scheduled ones have replaced them.
+      const shares = isStrict ? 1 : Math.min(2, this.lines.size);
+      if (whole.length > shares * must(this.#plan.schedule.keep)) return `${whole.length} backups`;
       // Without its manifest, nothing shows that the copy of a deleted database is ours to remove.
       const isUnlisted = ([name, files]: (typeof folders)[number]): boolean =>
         this.promises.damaged.get(name) === MANIFEST &&

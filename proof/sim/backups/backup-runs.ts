@@ -3,9 +3,10 @@ import { Violation } from '../invariants/violation.ts';
 import { drawProfile, type FormatPlan } from '../profile/profile.ts';
 import { drawPartition } from '../world/partitions.ts';
 import { type Platform, streamOf, World } from '../world/world.ts';
-import { BackupCluster } from './backup-cluster.ts';
+import { type AbandonedHistory, BackupCluster } from './backup-cluster.ts';
 import { type CallFault, DAMAGES, type Damage, FULL } from './bucket.ts';
 import { damageFile, TARGETS, type Target } from './damaged-files.ts';
+import type { BackupMember } from './member.ts';
 import type { BackupTools } from './tools.ts';
 
 const DAY_MS = 86_400_000;
@@ -21,6 +22,9 @@ const CALM_MS = 20_000;
 
 /** After its faults, a run is restored to a moment in each period of this length. */
 const MOMENTS_APART_MS = 10_000;
+
+/** How far the clock of a host is ahead when it boots without a time source. The first gives the year 1970. */
+const CLOCK_ERRORS_MS = [-20_454 * DAY_MS, -40 * DAY_MS, -900_000, -900_000, 900_000, 7_300 * DAY_MS] as const;
 
 const OUTAGES = ['slow', 'full', 'full', 'read-only', 'gone', 'silent'] as const;
 const MISHAPS = ['refused', 'refused-after', 'lost-answer', 'cut', 'cut', 'cut-after'] as const;
@@ -39,10 +43,16 @@ const FAULTS = [
   'delete',
   'damage',
   'damage',
+  'revert',
+'revert',
+'revert',
+  'wrong-clock',
+'wrong-clock',
+'wrong-clock',
 ] as const;
 
-/** Seeds reach the last three by outages, mishaps and kills. */
-type Fault = (typeof FAULTS)[number] | 'full' | 'unfinished-upload' | 'restart-in-outage';
+/** Seeds reach the last four by outages, mishaps, kills and wrong clocks. */
+type Fault = (typeof FAULTS)[number] | 'full' | 'unfinished-upload' | 'restart-in-outage' | 'slow-clock';
 
 export interface BackupRunOptions extends Platform {
   readonly tools: BackupTools;
@@ -79,7 +89,7 @@ function worldOf(options: BackupRunOptions, seed: number, nodes: number): World 
 
 /** Runs one seed: a cluster with scheduled backups meets faults of the bucket, its hosts and its network. */
 export function runBackupSeed(options: BackupRunOptions, seed: number): Promise<BackupRunReport> {
-  return new BackupRun(options, seed).run();
+  return runThroughReverts((abandoned) => new BackupRun(options, seed, abandoned).run());
 }
 
 /** Runs three nodes through a single fault. With a daily backup, no scheduled one hides what the fault has done. */
@@ -88,7 +98,22 @@ export function runWithOneFault(
   fault: Fault,
   everyMs: number = DAY_MS,
 ): Promise<BackupRunReport> {
-  return new BackupRun({ ...options, keepsLog: true }, 1, { nodes: 3, everyMs }).run([fault]);
+  return runThroughReverts((abandoned) => new BackupRun({ ...options, keepsLog: true }, 1, abandoned, { nodes: 3, everyMs }).run([fault]));
+}
+
+/**
+ * A revert takes all hosts back, and the invariants of consensus must go back with them. So a run ends at a revert, and
+ * is repeated: the same seed leads to the same moment of the snapshot, and there the run gets the bucket of the first.
+ */
+async function runThroughReverts(
+  run: (abandoned: readonly AbandonedHistory[]) => Promise<BackupRunReport | AbandonedHistory>,
+): Promise<BackupRunReport> {
+  const abandoned: AbandonedHistory[] = [];
+  for (;;) {
+    const outcome = await run(abandoned);
+    if ('traceHash' in outcome) return outcome;
+    abandoned.push(outcome);
+  }
 }
 
 class BackupRun {
@@ -96,8 +121,10 @@ class BackupRun {
   readonly #random: Random;
   readonly #cluster: BackupCluster;
   readonly #everyMs: number;
+  readonly #abandoned: readonly AbandonedHistory[];
 
-  constructor(options: BackupRunOptions, seed: number, given?: { nodes: number; everyMs: number }) {
+  constructor(options: BackupRunOptions, seed: number, abandoned: readonly AbandonedHistory[], given?: { nodes: number; everyMs: number }) {
+this.#abandoned = abandoned;
     this.#random = streamOf(seed, 'backup faults');
     this.#world = worldOf(options, seed, given?.nodes ?? this.#pick([1, 3, 3]));
     this.#everyMs = given?.everyMs ?? this.#pick([30_000, 60_000, DAY_MS]);
@@ -115,14 +142,22 @@ class BackupRun {
     });
   }
 
-  async run(given?: readonly Fault[]): Promise<BackupRunReport> {
+  async run(given?: readonly Fault[]): Promise<BackupRunReport | AbandonedHistory> {
     const cluster = this.#cluster;
     await cluster.start();
     await cluster.advance(this.#random.float() * 25_000);
     const faults = given ?? Array.from({ length: ROUNDS }, () => this.#pick(FAULTS));
     for (const fault of faults) {
       this.#world.say(`fault: ${fault}`);
-      await this.#inject(fault);
+      if (fault === 'revert') {
+        await this.#heal();
+        await cluster.pauseWrites();
+        const history = this.#abandoned.at(cluster.promises.abandoned.length);
+        if (history === undefined) return await this.#liveUntilRevert();
+        await this.#revert(history);
+      } else await this.#inject(fault);
+      if (cluster.lines.size > cluster.promises.abandoned.length + 1)
+        throw new Violation('LINE', `a new line has begun without a revert: ${[...cluster.lines]}`);
       // Half of the faults of hosts and network last into the next fault.
       if (this.#random.float() < 0.5) this.#repair();
     }
@@ -168,6 +203,11 @@ class BackupRun {
     if (fault === 'recover') return await this.#recover();
     if (fault === 'delete') return await this.#deleteBackups();
     if (fault === 'damage') return await this.#damage();
+    if (fault === 'wrong-clock') {
+      const hosts = this.#pick([members, members, [member]]);
+      return await this.#bootWithWrongClock(hosts, this.#pick(CLOCK_ERRORS_MS), durationMs);
+    }
+    if (fault === 'slow-clock') return await this.#bootWithWrongClock(members, -900_000, 42_000);
     if (fault === 'full') return await this.#outage(fault, 60_000);
     if (fault === 'unfinished-upload') return await this.#cutCompletion();
     if (fault === 'restart-in-outage') return await this.#restartInOutage();
@@ -194,6 +234,58 @@ class BackupRun {
     await cluster.advance(durationMs);
     cluster.isWriting = true;
     bucket.fault = () => undefined;
+  }
+
+  async #liveUntilRevert(): Promise<AbandonedHistory> {
+    const cluster = this.#cluster;
+    // After a restart, both histories have the same terms too.
+    if (this.#random.float() < 0.5) this.#cutPower();
+    this.#repair();
+    cluster.isWriting = true;
+    await cluster.advance(this.#pick([5_000, 20_000, 70_000]));
+    return cluster.abandon();
+  }
+
+  async #revert(history: AbandonedHistory): Promise<void> {
+    const cluster = this.#cluster;
+    const { promises } = cluster;
+    await cluster.skip(history);
+    this.#world.say('all hosts are reverted');
+    const before = await promises.restore();
+    this.#repair();
+    cluster.isWriting = true;
+    // Meanwhile, the new history may overtake the archive.
+    if (this.#random.float() < 0.4) await this.#outage('gone', this.#pick([20_000, 42_000]));
+    await cluster.expectSaved(HEAL_MS, 'a revert');
+    await this.#heal();
+    const isNewLine = (await promises.restore()).cluster !== before.cluster;
+    if (!isNewLine || this.#everyMs < DAY_MS) return;
+    const line = before.cluster.includes('line') ? before.cluster : `${before.cluster}line1`;
+    const { ids } = await promises.restore(undefined, line);
+    if ([...ids].join() !== [...before.ids].join())
+      throw new Violation('LINE', 'the abandoned line has changed');
+  }
+
+  /** After a power cut, the clocks of some hosts are wrong until they are synchronized. */
+  async #bootWithWrongClock(hosts: readonly BackupMember[], errorMs: number, durationMs: number): Promise<void> {
+    const cluster = this.#cluster;
+    await this.#heal();
+    await cluster.advance(this.#random.float() * 5_000);
+    const { promises } = cluster;
+    const good = Math.floor(this.#world.scheduler.wallMs()) - 1_000;
+    this.#cutPower();
+    this.#world.say(`${hosts.length} hosts boot with clocks that are ${errorMs} ms ahead`);
+    promises.wasClockWrong = true;
+    for (const { machine } of hosts) machine.clockErrorMs = errorMs;
+    this.#repair();
+    await cluster.advance(durationMs);
+    await cluster.expectSaved(HEAL_MS, 'a boot with a wrong clock');
+    await promises.checkMoment(good);
+    for (const { machine } of hosts) machine.clockErrorMs = 0;
+  }
+
+  #cutPower(): void {
+    for (const machine of this.#world.fleet.processes) machine.stop(true);
   }
 
   #killSoon(host: string): void {

@@ -35,7 +35,7 @@ function failure(run: string): (cause: unknown) => never {
 }
 
 test(
-  'seeds: backups keep their promises under faults (SAVED, LAG, KEPT, TIDY, GAP, INTACT, WHEN)',
+  'seeds: backups keep their promises under faults (SAVED, LAG, KEPT, TIDY, GAP, INTACT, WHEN, LINE)',
   async () => {
     const quiet: number[] = [];
     const failed: string[] = [];
@@ -112,6 +112,15 @@ test('an upload that the server has not finished is no backup', async () => {
 
 test('writes reach the backups within half a minute of a recovery', async () => {
   expect((await runWithOneFault(options, 'recover')).restores).toBeGreaterThan(5);
+});
+
+test('after all hosts are reverted, new writes reach the backups, and old ones stay (LINE)', async () => {
+  expect((await runWithOneFault(options, 'revert')).restores).toBeGreaterThan(5);
+});
+
+test('after a boot with slow clocks, a restore has no write from after its time (WHEN)', async () => {
+  const { moments } = await runWithOneFault({ ...options, formats: 'format 2' }, 'slow-clock');
+  expect(moments.slice(0, 3)).toEqual([false, false, false]);
 });
 
 test.each([

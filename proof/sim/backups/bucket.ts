@@ -70,6 +70,12 @@ export class SimulatedBucket {
     this.version++;
   }
 
+  /** Makes these the only objects. */
+  replaceAll(objects: ReadonlyMap<string, Uint8Array>): void {
+    for (const key of this.objects.keys()) if (!objects.has(key)) this.erase(key);
+    for (const [key, bytes] of objects) this.#set(key, bytes);
+  }
+
   damage(key: string, damage: Damage): void {
     const bytes = Uint8Array.from(must(this.objects.get(key)));
     // The last bytes may be padding or white space.

@@ -5,6 +5,7 @@ import { LATE_RUN_MS } from '../../../src/core/offline/index.ts';
 import { Violation } from '../invariants/violation.ts';
 import type { Scheduler } from '../twins/scheduler.ts';
 import type { BackupMember, BackupSetting } from './member.ts';
+import type { Restored } from './tools.ts';
 
 /** Above this lag, the status must not be OK. */
 const LAG_MAX_MS = 30_000;
@@ -20,6 +21,8 @@ export interface AcknowledgedWrite {
   readonly at: number;
   /** Whether its entry has a commit time. */
   readonly isDated: boolean;
+  /** Whether a clock had been wrong by then, so that its commit time may be. */
+  readonly mayBeMisdated: boolean;
 }
 
 /** How far a process had applied the log at each check. */
@@ -35,6 +38,10 @@ export class BackupPromises {
   readonly damaged = new Map<string, string>();
   /** Number of restores that were run. */
   restores = 0;
+  /** Whether any host has had a wrong clock. */
+  wasClockWrong = false;
+  /** The acknowledged writes of each history that a revert has ended, from the beginning. */
+  readonly abandoned: (readonly AcknowledgedWrite[])[] = [];
   readonly #setting: BackupSetting;
   readonly #scheduler: Scheduler;
   #restored: { readonly version: number; readonly ids: ReadonlySet<number> | undefined } = {
@@ -83,41 +90,58 @@ export class BackupPromises {
   }
 
   /**
-   * WHEN: a restore to a time has the writes from before it and none from after it, or is refused. Resolves to false if
-   * it is refused. The log must be archived up to that time.
+   * WHEN: a restore to a time has the writes from before it and none from after it, or is refused. With a wrong clock it
+   * may end earlier, at the time that it reports. Resolves to false if it is refused. The log must be archived up to
+   * that time.
    */
   async checkMoment(at: number): Promise<boolean> {
-    const { bucket, tools, schedule } = this.#setting;
-    // An old backup counts as damaged while it is being deleted.
-    const ids = await tools
-      .restoredIds(bucket.objects, schedule.encryptionKey, at)
-      .catch((error: unknown) => {
-        if (messageOf(error).includes('clock'))
-          throw new Violation('WHEN', `all clocks are right, but: ${messageOf(error)}`);
-        return ignore('BACKUP_NOT_FOUND', 'BACKUP_DAMAGED')(error);
-      });
-    if (ids === undefined) return false;
-    const wrong = this.writes.find((write) =>
-      ids.has(write.id)
-        ? Math.floor(write.sentAt) > at
-        : write.at < at - (write.isDated ? 0 : LATE_RUN_MS),
-    );
+    const restored = await this.restore(at).catch((error: unknown) => {
+      if (!this.wasClockWrong && messageOf(error).includes('clock'))
+        throw new Violation('WHEN', `all clocks are right, but: ${messageOf(error)}`);
+      if (this.abandoned.length > 0 && messageOf(error).includes('--cluster')) return undefined;
+      // An old backup counts as damaged while it is being deleted.
+      return ignore('BACKUP_NOT_FOUND', 'BACKUP_DAMAGED')(error);
+    });
+    if (restored === undefined) return false;
+    const { ids, time } = restored;
+const wrong = this.#historyOf(ids).find((write) =>
+        ids.has(write.id)
+          ? Math.floor(write.sentAt) > at
+          : write.at < (write.mayBeMisdated ? time : at) - (write.isDated ? 0 : LATE_RUN_MS),
+      );
     if (wrong === undefined) return true;
     const verb = ids.has(wrong.id) ? 'has' : 'lacks';
     const text = `a restore to ${new Date(at).toISOString()} ${verb} the write at ${wrong.index}, which was acknowledged at ${new Date(wrong.at).toISOString()}`;
     throw new Violation('WHEN', text);
   }
 
+  restore(at?: number, cluster?: string): Promise<Restored> {
+    const { bucket, tools, schedule } = this.#setting;
+    return tools.restore(bucket.objects, schedule.encryptionKey, at, cluster);
+  }
+
+  /** LINE: returns the history that has all these writes. */
+  #historyOf(ids: ReadonlySet<number>): readonly AcknowledgedWrite[] {
+    const histories = [this.writes, ...this.abandoned];
+    const among = (writes: readonly AcknowledgedWrite[]): number =>
+      new Set(writes.map(({ id }) => id).filter((id) => ids.has(id))).size;
+    const history = histories.find((each) => among(each) === among(histories.flat()));
+    if (history === undefined) throw new Violation('LINE', 'a restore joins two histories');
+    return history;
+  }
+
   /** KEPT: a write that could be restored once always can. */
   async #restore(): Promise<void> {
-    const { bucket, tools, schedule } = this.#setting;
+    const { bucket } = this.#setting;
     const { version, ids: before } = this.#restored;
     if (version === bucket.version) return;
     this.restores++;
-    const ids = await tools.restoredIds(bucket.objects, schedule.encryptionKey).catch((error) => {
+    const restored = await this.restore().catch((error) => {
       if (before === undefined) return undefined;
       throw new Violation('KEPT', `a restore is no longer possible: ${messageOf(error)}`);
     });
+    const ids = restored?.ids;
+    if (ids !== undefined) this.#historyOf(ids);
     const lost = this.writes.find(({ id }) => before?.has(id) && !ids?.has(id));
     if (lost !== undefined)
       throw new Violation(
@@ -131,6 +155,8 @@ export class BackupPromises {
   #checkSaved({ machine, report }: BackupMember): void {
     const write = this.oldestUnsaved;
     const { last = '', loggedTo = 0 } = report ?? {};
+    // A time by a clock that was ahead says nothing. LAG does not depend on wall clocks.
+    if (this.wasClockWrong && loggedTo > this.#scheduler.wallMs()) return;
     if (write === undefined || write.at >= loggedTo || this.#vandalized.has(last)) return;
     const early = Math.round(loggedTo - write.at);
     const text = `a restore lacks the write at ${write.index}, acknowledged ${early} ms before the time up to which ${machine.address} calls the log archived`;

@@ -16,7 +16,7 @@ import {
 import { Engine } from '../../../src/core/engine/index.ts';
 import { filePages } from '../../../src/core/pages/index.ts';
 import { Scheduler } from '../twins/scheduler.ts';
-import type { BackupTools } from './tools.ts';
+import type { BackupTools, Restored } from './tools.ts';
 
 /** Restores with the product's own code, which needs real files. So it keeps a copy of the bucket in a directory. */
 export class RealTools implements BackupTools {
@@ -40,15 +40,16 @@ export class RealTools implements BackupTools {
     return createHash('sha256').update(bytes).digest('hex');
   }
 
-  async restoredIds(
+  async restore(
     objects: ReadonlyMap<string, Uint8Array>,
     encryptionKey: string | undefined,
     at?: number,
-  ): Promise<ReadonlySet<number>> {
+ cluster?: string,
+  ): Promise<Restored> {
     const source = await openSource(this.#copy(objects), undefined, encryptionKey);
     const temporary = mkdtempSync(join(this.#root, 'restore-'));
     try {
-      const { backup, stop } = await findRestorePoint(source, at, temporary, undefined);
+      const { backup, stop } = await findRestorePoint({ ...source, cluster }, at, temporary, undefined);
       const files: string[] = [];
       for (const { file, sha256 } of backup.manifest.databases) {
         const path = await source.storage.local(backup.folder.name, file, temporary);
@@ -57,7 +58,8 @@ export class RealTools implements BackupTools {
         files.push(await decryptedPath(path, temporary, encryptionKey));
       }
       const restored = stop ? Object.values(await rollForward(backup, files, stop)) : files;
-      return new Set(restored.flatMap((path) => this.#idsIn(readFileSync(path))));
+      const ids = new Set(restored.flatMap((path) => this.#idsIn(readFileSync(path))));
+return { ids, time: (stop ?? backup.manifest).time, cluster: backup.manifest.cluster };
     } finally {
       rmSync(temporary, { recursive: true });
     }

@@ -160,6 +160,8 @@ export class SimulatedProcess {
   onDryRun: (() => void) | undefined;
   /** The latest start. */
   started: StartedNode | undefined;
+  /** How far its wall clock is ahead, as after a boot without a time source. */
+  clockErrorMs = 0;
   /** Speed of its clock. */
   readonly #clockRate: number;
   /** The disk call that will fail, counted from now on. */
@@ -229,7 +231,7 @@ export class SimulatedProcess {
     if (this.scrapped || this.displaced) return;
     const environment = this.#environment;
     const clock = new ProcessClock(environment.scheduler, this.#clockRate, () =>
-      environment.wallOffsetMs(this.id),
+      environment.wallOffsetMs(this.id) + this.clockErrorMs,
     );
     this.#clock = clock;
     environment.note(this.address, `node ${this.id} starts (${mode})`);
