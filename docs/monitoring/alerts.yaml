@@ -81,6 +81,10 @@ groups:
         expr: max by (job) (quorate_backup_lag_seconds) > 30
         for: 1m
         annotations: { summary: 'writes are not reaching the backups: run quorate status to see the cause', see: 'operate/check-backups.md' }
+      - alert: QuorateCommitTimeStuck
+        expr: max by (job) (quorate_commit_time_ahead_seconds) > 10 and on (job) count by (job) (quorate_backup_lag_seconds)
+        for: 1m
+        annotations: { summary: 'new writes cannot be restored by their time, because a clock is behind or was ahead', see: 'reference/backup-reference.md#clocks-and-the-precision-of-a-restore' }
       - alert: QuorateErrorsLogged
         expr: increase(quorate_log_messages_total{level="error"}[10m]) > 0 or increase(quorate_log_messages_total{level="warn"}[10m]) > 5
         annotations: { summary: '{{ $labels.instance }} has logged errors or repeated warnings: check its log', see: 'operate/troubleshooting.md' }

@@ -29,6 +29,12 @@ export function backupWarnings(states: States, newest: string): readonly string[
     return `no reachable member has the encryption key ${keyId}, which is needed to restore ${which}: ${namesText([...names].sort().reverse())}. Add that key to the --backup-key-file, below the current key, or delete those backups`;
   });
   const current = states.filter(({ backup }) => backup?.last === newest);
+  const abandoned = new Set(current.flatMap(({ backup }) => backup?.abandonedLines ?? []));
+  for (const line of abandoned) {
+    warnings.push(
+      `the cluster was reverted to an earlier state, so its backups have begun a new line. The writes that the revert has undone can be restored with quorate restore --cluster ${line}, until newer backups replace those of that line`,
+    );
+  }
   const damaged = [...new Set(current.flatMap(({ backup }) => backup?.damaged ?? []))].sort();
   if (damaged.length === 0) return warnings;
   const text = `in the newest backup, pragma integrity_check fails for ${namesText(damaged)}. The backup keeps the damaged data, and other databases are not affected. Run the same pragma on the live database; then fix the problems that it reports, or restore an earlier state with quorate restore --only`;

@@ -25,6 +25,8 @@ export const RELEASE_2 = '1076d65c';
 export const RELEASE_0_2 = 'c983f073';
 /** Version 0.3.0. */
 export const RELEASE_0_3 = 'b82be002';
+/** Version 0.4.0. */
+export const RELEASE_0_4 = '9a9cb9a2';
 
 export interface Release {
   readonly commit: string;
@@ -44,6 +46,7 @@ export const RELEASES: readonly Release[] = [
   { commit: '86e31e1d', hasScheduledBackups: true, hasEncryption: true, logFormat: 1 },
   { commit: RELEASE_0_2, hasScheduledBackups: true, hasEncryption: true, logFormat: 2 },
   { commit: RELEASE_0_3, hasScheduledBackups: true, hasEncryption: true, logFormat: 2 },
+  { commit: RELEASE_0_4, hasScheduledBackups: true, hasEncryption: true, logFormat: 2 },
 ];
 
 const CHECKOUT = fileURLToPath(new URL('../..', import.meta.url));

@@ -115,7 +115,7 @@ export class BackupCluster {
     const { index } = await database.execute('insert into t values (?, ?)', [id, body], CALL);
     const isDated = !this.#world.invariants.wholePages.undated.has(index);
     const { writes, wasClockWrong: mayBeMisdated } = this.promises;
-writes.push({ id, index, isDated, mayBeMisdated, sentAt, at: this.#world.scheduler.wallMs() });
+    writes.push({ id, index, isDated, mayBeMisdated, sentAt, at: this.#world.scheduler.wallMs() });
   }
 
   /** Databases come and go, so old backups have files that no newer one has. */
@@ -204,14 +204,22 @@ writes.push({ id, index, isDated, mayBeMisdated, sentAt, at: this.#world.schedul
   abandon(): AbandonedHistory {
     const { bucket, promises } = this;
     const endedAt = this.#world.scheduler.now();
-    return { objects: new Map(bucket.objects), writes: promises.writes, nextId: this.#nextId, endedAt };
+    return {
+      objects: new Map(bucket.objects),
+      writes: promises.writes,
+      nextId: this.#nextId,
+      endedAt,
+    };
   }
 
-  /** Cuts the power of all hosts. Their disks stay as they are, while the bucket and the time go through `history`. */
-  async skip(history: AbandonedHistory): Promise<void> {
-    const { fleet, scheduler } = this.#world;
-    for (const machine of fleet.processes) machine.stop(true);
-    await this.#world.advance(history.endedAt - scheduler.now());
+  /** Keeps the disks of all hosts as they are, and perhaps their memory, while the bucket and the time go through `history`. */
+  async skip(history: AbandonedHistory, keepsMemory: boolean): Promise<void> {
+    for (const member of this.members) {
+      member.pausedUntil = history.endedAt + STEP_MS;
+      if (keepsMemory) member.machine.pause(member.pausedUntil);
+      else member.machine.stop(true);
+    }
+    await this.#world.advance(history.endedAt - this.#world.scheduler.now());
     this.bucket.replaceAll(history.objects);
     this.promises.abandoned.push(history.writes);
     this.#nextId = history.nextId;

@@ -24,7 +24,14 @@ const CALM_MS = 20_000;
 const MOMENTS_APART_MS = 10_000;
 
 /** How far the clock of a host is ahead when it boots without a time source. The first gives the year 1970. */
-const CLOCK_ERRORS_MS = [-20_454 * DAY_MS, -40 * DAY_MS, -900_000, -900_000, 900_000, 7_300 * DAY_MS] as const;
+const CLOCK_ERRORS_MS = [
+  -20_454 * DAY_MS,
+  -40 * DAY_MS,
+  -900_000,
+  -900_000,
+  900_000,
+  7_300 * DAY_MS,
+] as const;
 
 const OUTAGES = ['slow', 'full', 'full', 'read-only', 'gone', 'silent'] as const;
 const MISHAPS = ['refused', 'refused-after', 'lost-answer', 'cut', 'cut', 'cut-after'] as const;
@@ -44,15 +51,21 @@ const FAULTS = [
   'damage',
   'damage',
   'revert',
-'revert',
-'revert',
+  'revert',
+  'revert',
   'wrong-clock',
-'wrong-clock',
-'wrong-clock',
+  'wrong-clock',
+  'wrong-clock',
 ] as const;
 
-/** Seeds reach the last four by outages, mishaps, kills and wrong clocks. */
-type Fault = (typeof FAULTS)[number] | 'full' | 'unfinished-upload' | 'restart-in-outage' | 'slow-clock';
+/** Seeds reach the last five by outages, mishaps, kills, wrong clocks and reverts. */
+type Fault =
+  | (typeof FAULTS)[number]
+  | 'full'
+  | 'unfinished-upload'
+  | 'restart-in-outage'
+  | 'slow-clock'
+  | 'far-revert';
 
 export interface BackupRunOptions extends Platform {
   readonly tools: BackupTools;
@@ -98,7 +111,9 @@ export function runWithOneFault(
   fault: Fault,
   everyMs: number = DAY_MS,
 ): Promise<BackupRunReport> {
-  return runThroughReverts((abandoned) => new BackupRun({ ...options, keepsLog: true }, 1, abandoned, { nodes: 3, everyMs }).run([fault]));
+  return runThroughReverts((abandoned) =>
+    new BackupRun({ ...options, keepsLog: true }, 1, abandoned, { nodes: 3, everyMs }).run([fault]),
+  );
 }
 
 /**
@@ -123,8 +138,13 @@ class BackupRun {
   readonly #everyMs: number;
   readonly #abandoned: readonly AbandonedHistory[];
 
-  constructor(options: BackupRunOptions, seed: number, abandoned: readonly AbandonedHistory[], given?: { nodes: number; everyMs: number }) {
-this.#abandoned = abandoned;
+  constructor(
+    options: BackupRunOptions,
+    seed: number,
+    abandoned: readonly AbandonedHistory[],
+    given?: { nodes: number; everyMs: number },
+  ) {
+    this.#abandoned = abandoned;
     this.#random = streamOf(seed, 'backup faults');
     this.#world = worldOf(options, seed, given?.nodes ?? this.#pick([1, 3, 3]));
     this.#everyMs = given?.everyMs ?? this.#pick([30_000, 60_000, DAY_MS]);
@@ -149,11 +169,14 @@ this.#abandoned = abandoned;
     const faults = given ?? Array.from({ length: ROUNDS }, () => this.#pick(FAULTS));
     for (const fault of faults) {
       this.#world.say(`fault: ${fault}`);
-      if (fault === 'revert') {
+      if (fault === 'revert' || fault === 'far-revert') {
         await this.#heal();
         await cluster.pauseWrites();
         const history = this.#abandoned.at(cluster.promises.abandoned.length);
-        if (history === undefined) return await this.#liveUntilRevert();
+        if (history === undefined)
+          return await this.#liveUntilRevert(
+            fault === 'revert' ? [5_000, 20_000, 70_000] : [30_000],
+          );
         await this.#revert(history);
       } else await this.#inject(fault);
       if (cluster.lines.size > cluster.promises.abandoned.length + 1)
@@ -236,21 +259,23 @@ this.#abandoned = abandoned;
     bucket.fault = () => undefined;
   }
 
-  async #liveUntilRevert(): Promise<AbandonedHistory> {
+  async #liveUntilRevert(durationsMs: readonly number[]): Promise<AbandonedHistory> {
     const cluster = this.#cluster;
     // After a restart, both histories have the same terms too.
     if (this.#random.float() < 0.5) this.#cutPower();
     this.#repair();
     cluster.isWriting = true;
-    await cluster.advance(this.#pick([5_000, 20_000, 70_000]));
+    await cluster.advance(this.#pick(durationsMs));
     return cluster.abandon();
   }
 
   async #revert(history: AbandonedHistory): Promise<void> {
     const cluster = this.#cluster;
     const { promises } = cluster;
-    await cluster.skip(history);
-    this.#world.say('all hosts are reverted');
+    // Nothing can stop a write to the bucket that the snapshot has caught after its check (see LINE).
+    const keepsMemory = this.#pick([false, false, true]) && cluster.bucket.isIdle;
+    await cluster.skip(history, keepsMemory);
+    this.#world.say(`all hosts are reverted${keepsMemory ? ' with their memory' : ''}`);
     const before = await promises.restore();
     this.#repair();
     cluster.isWriting = true;
@@ -267,7 +292,11 @@ this.#abandoned = abandoned;
   }
 
   /** After a power cut, the clocks of some hosts are wrong until they are synchronized. */
-  async #bootWithWrongClock(hosts: readonly BackupMember[], errorMs: number, durationMs: number): Promise<void> {
+  async #bootWithWrongClock(
+    hosts: readonly BackupMember[],
+    errorMs: number,
+    durationMs: number,
+  ): Promise<void> {
     const cluster = this.#cluster;
     await this.#heal();
     await cluster.advance(this.#random.float() * 5_000);
@@ -387,7 +416,8 @@ export async function runWithDamage(
   await cluster.start();
   await cluster.expectSaved(GAP_MS, 'the start');
   await cluster.advance(CALM_MS);
-  if (cluster.bucket.downloads > 0)
+  // Each of the other members compares the end of the log with its own, once.
+  if (cluster.bucket.downloads > nodes - 1)
     throw new Violation('INTACT', 'a member has downloaded files that it wrote itself');
   const problems = await damageFile(cluster, target, damage);
   await cluster.expectTidy(HEAL_MS, false);

@@ -115,7 +115,7 @@ test('writes reach the backups within half a minute of a recovery', async () => 
 });
 
 test('after all hosts are reverted, new writes reach the backups, and old ones stay (LINE)', async () => {
-  expect((await runWithOneFault(options, 'revert')).restores).toBeGreaterThan(5);
+  expect((await runWithOneFault(options, 'far-revert')).restores).toBeGreaterThan(5);
 });
 
 test('after a boot with slow clocks, a restore has no write from after its time (WHEN)', async () => {

@@ -59,10 +59,16 @@ export class SimulatedBucket {
   readonly #random: Random;
   readonly #uploads = new Map<string, Uint8Array[]>();
   readonly #tags = new Map<string, string>();
+  #calledAt = 0;
 
   constructor(scheduler: Scheduler, random: Random) {
     this.#scheduler = scheduler;
     this.#random = random;
+  }
+
+  /** Whether every call that has met no fault is answered. */
+  get isIdle(): boolean {
+    return this.#scheduler.now() - this.#calledAt > 2 * LATENCY_MS;
   }
 
   erase(key: string): void {
@@ -94,6 +100,7 @@ export class SimulatedBucket {
         if (!clock.alive) return promise;
         if (request.signal?.aborted) return Promise.reject(request.signal.reason);
         this.calls++;
+        this.#calledAt = this.#scheduler.now();
         const fault = this.fault(host, request);
         const timer = clock.after(request.timeoutMs, () => reject(new Error('no response')));
         const unlisten = onAbort(request.signal, () => reject(request.signal?.reason));

@@ -66,6 +66,7 @@ export class BackupMember {
         address,
         status: async () => node.status(),
         report: () => node.report(),
+        logEvidence: (upTo) => node.logEvidence(upTo),
         readLog: async (after) => {
           const piece = await node.readLog(after);
           // Writes and deletions come between the beginning of a backup's log and its copies (BASE).

@@ -1,4 +1,4 @@
-import { MANIFEST, parseManifest } from '../../../src/backups/index.ts';
+import { MANIFEST, parseBackupName, parseManifest } from '../../../src/backups/index.ts';
 import { ignore, messageOf } from '../../../src/common/base/index.ts';
 import type { Node } from '../../../src/core/node/index.ts';
 import { LATE_RUN_MS } from '../../../src/core/offline/index.ts';
@@ -104,15 +104,26 @@ export class BackupPromises {
     });
     if (restored === undefined) return false;
     const { ids, time } = restored;
-const wrong = this.#historyOf(ids).find((write) =>
-        ids.has(write.id)
-          ? Math.floor(write.sentAt) > at
-          : write.at < (write.mayBeMisdated ? time : at) - (write.isDated ? 0 : LATE_RUN_MS),
-      );
-    if (wrong === undefined) return true;
+    const wrong = this.#historyOf(ids).find((write) =>
+      ids.has(write.id)
+        ? Math.floor(write.sentAt) > at
+        : write.at < (write.mayBeMisdated ? time : at) - (write.isDated ? 0 : LATE_RUN_MS),
+    );
+    if (wrong === undefined || this.#hasOnlyWrongClock(at)) return true;
     const verb = ids.has(wrong.id) ? 'has' : 'lacks';
     const text = `a restore to ${new Date(at).toISOString()} ${verb} the write at ${wrong.index}, which was acknowledged at ${new Date(wrong.at).toISOString()}`;
     throw new Violation('WHEN', text);
+  }
+
+  /** Without commit times, only a backup with a right date from before `at` can show that a later date is wrong. */
+  #hasOnlyWrongClock(at: number): boolean {
+    if (!this.wasClockWrong || this.writes.every(({ isDated }) => isDated)) return false;
+    const beganAt = this.#scheduler.wallMs() - this.#scheduler.now();
+    return [...this.#setting.bucket.objects.keys()].every((key) => {
+      const [folder, file] = key.split('/');
+      const time = parseBackupName(folder)?.time ?? 0;
+      return file !== MANIFEST || time < beganAt || time > at;
+    });
   }
 
   restore(at?: number, cluster?: string): Promise<Restored> {

@@ -44,12 +44,17 @@ export class RealTools implements BackupTools {
     objects: ReadonlyMap<string, Uint8Array>,
     encryptionKey: string | undefined,
     at?: number,
- cluster?: string,
+    cluster?: string,
   ): Promise<Restored> {
     const source = await openSource(this.#copy(objects), undefined, encryptionKey);
     const temporary = mkdtempSync(join(this.#root, 'restore-'));
     try {
-      const { backup, stop } = await findRestorePoint({ ...source, cluster }, at, temporary, undefined);
+      const { backup, stop } = await findRestorePoint(
+        { ...source, cluster },
+        at,
+        temporary,
+        undefined,
+      );
       const files: string[] = [];
       for (const { file, sha256 } of backup.manifest.databases) {
         const path = await source.storage.local(backup.folder.name, file, temporary);
@@ -59,7 +64,7 @@ export class RealTools implements BackupTools {
       }
       const restored = stop ? Object.values(await rollForward(backup, files, stop)) : files;
       const ids = new Set(restored.flatMap((path) => this.#idsIn(readFileSync(path))));
-return { ids, time: (stop ?? backup.manifest).time, cluster: backup.manifest.cluster };
+      return { ids, time: (stop ?? backup.manifest).time, cluster: backup.manifest.cluster };
     } finally {
       rmSync(temporary, { recursive: true });
     }

@@ -20,6 +20,6 @@ export interface BackupTools {
     objects: ReadonlyMap<string, Uint8Array>,
     encryptionKey: string | undefined,
     at?: number,
- cluster?: string,
+    cluster?: string,
   ): Promise<Restored>;
 }

@@ -230,8 +230,10 @@ export class SimulatedProcess {
   async start(mode: 'bootstrap' | 'wait' | 'resume'): Promise<void> {
     if (this.scrapped || this.displaced) return;
     const environment = this.#environment;
-    const clock = new ProcessClock(environment.scheduler, this.#clockRate, () =>
-      environment.wallOffsetMs(this.id) + this.clockErrorMs,
+    const clock = new ProcessClock(
+      environment.scheduler,
+      this.#clockRate,
+      () => environment.wallOffsetMs(this.id) + this.clockErrorMs,
     );
     this.#clock = clock;
     environment.note(this.address, `node ${this.id} starts (${mode})`);

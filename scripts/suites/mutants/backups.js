@@ -80,8 +80,8 @@ export const backups = [
     patches: [
       [
         SUPERVISOR,
-        'if (this.#applied.index <= this.#confirmed) return 0;',
-        'if (this.#applied.index <= this.#confirmed || this.isArchiving) return 0;',
+        'if (this.#applied.index <= saved) return 0;',
+        'if (this.#applied.index <= saved || this.isArchiving) return 0;',
       ],
     ],
     directed: FULL,
@@ -113,6 +113,18 @@ export const backups = [
     rule: 'WHEN',
     patches: [['backups/restore/commit-time-cut.ts', 'shown >= included.time || ', '']],
     directed: ['backups/restore/commit-time-cut.test.ts', 'far ahead'],
+  },
+  {
+    name: 'backups-continue-another-history',
+    rule: 'LINE',
+    patches: [
+      [
+        'backups/schedule/history-check.ts',
+        "WORST_FIRST.find((each) => verdicts.includes(each)) ?? 'own'",
+        "WORST_FIRST.find(() => false) ?? 'own'",
+      ],
+    ],
+    directed: [SIMULATED, 'all hosts are reverted'],
   },
   {
     name: 'backups-remove-the-old-one-first',

@@ -124,6 +124,7 @@ export async function startThreaded(
     },
     status: () => thread.call('status'),
     report: () => thread.call('report'),
+    logEvidence: (upTo) => thread.call('logEvidence', upTo),
     readLog: (after) => thread.call('readLog', after),
     confirm: (question, done) =>
       void thread.call('confirm', question).then(done, () => done(undefined)),

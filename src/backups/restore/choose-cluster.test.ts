@@ -79,3 +79,19 @@ test('an unreadable backup counts as a cluster, and an interrupted one does not'
     notes: [expect.stringContaining('backups of another cluster (one)')],
   });
 });
+
+test('a restore takes the current line, and an abandoned one only by its number (LINE)', async () => {
+  const folders = [backup(1, 'a'), backup(9, 'a'), backup(8, 'aline2'), backup(5, 'aline10')];
+  for (const choice of [{}, { cluster: 'a' }, { ownCluster: 'aline10' }]) {
+    expect(await choose(folders, choice)).toEqual({
+      name: backup(5, 'aline10').name,
+      notes: [expect.stringMatching(/the current line.*--cluster aline1 or --cluster aline2$/)],
+    });
+  }
+  await expect(choose(folders, {}, at(2))).rejects.toThrow(/begins after.*--cluster aline1:/s);
+  await expect(choose(folders, { ownCluster: 'a' })).rejects.toThrow('not on the newest line');
+  expect(await choose(folders, { cluster: 'aline1' }, at(2))).toEqual({
+    name: backup(1, 'a').name,
+    notes: [expect.stringContaining('ABANDONED')],
+  });
+});

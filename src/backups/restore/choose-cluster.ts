@@ -1,16 +1,21 @@
 import { namesText, QuorateError } from '../../common/base/index.ts';
 import {
   type BackupSource,
+  clustersIn,
   foldersOfCluster,
   isMadeBy,
   type RestoreTarget,
 } from '../storage/catalogue.ts';
+import { linesBefore, linesOf, parseLine, selectorOf } from '../storage/lines.ts';
 import { MANIFEST, parseBackupName } from '../storage/manifest.ts';
 import { type BackupFolder, readManifest } from '../storage/storage.ts';
 
+const REVERTED =
+  'the backups have several lines, because the cluster was reverted to an earlier state';
+
 /** Which cluster's backups a restore takes, if the destination has those of several. */
 export interface ClusterChoice {
-  /** The cluster that the user has selected. */
+  /** The cluster that the user has selected, or one of its lines. */
   readonly cluster?: string | undefined;
   /** The running cluster into which the restore writes, if it has taken a backup. */
   readonly ownCluster?: string | undefined;
@@ -28,7 +33,8 @@ export interface ClusterFolders {
 /**
  * Lists the folders of the cluster whose backups are restored: the selected one, else the only one, else the running
  * cluster itself. Time never decides, since the newest backups may be those of staging, or of an empty cluster that
- * wiped hosts have just created. Throws OPTIONS with a list of the clusters if nothing decides.
+ * wiped hosts have just created. Of the cluster's lines it takes the current one, unless another is selected. Throws
+ * OPTIONS with a list of the clusters if nothing decides.
  */
 export async function chooseCluster(
   source: ChosenSource,
@@ -39,34 +45,61 @@ export async function chooseCluster(
   const all = await source.folders(signal, at);
   // A folder that this user cannot read may well be a backup, and the one that is meant.
   const backups = all.filter(({ files, isForbidden }) => files.has(MANIFEST) || isForbidden);
-  const clusters = [...new Set(backups.flatMap((folder) => clusterOf(folder) ?? []))].sort();
-  if (clusters.length === 0) return { folders: all, notes: [] };
-  const own = foldersOfCluster(backups, ownCluster ?? '');
-  const hasOwn = own.some((backup) => isMadeBy(backup, at));
-  const chosen = cluster ?? (clusters.length === 1 ? clusters[0] : hasOwn ? ownCluster : undefined);
-  if (chosen === undefined || !clusters.includes(chosen)) {
-    const lines = await Promise.all(
-      clusters.map((each) => describe(source, backups, each, signal)),
-    );
-    const why =
-      cluster === undefined
-        ? `${from} holds the backups of ${clusters.length} clusters${own.length > 0 ? ', and those of this cluster begin after the requested time' : ''}`
-        : `${from} has no backup of the cluster ${cluster}`;
-    throw new QuorateError(
-      'OPTIONS',
-      `${why}. Select the cluster to restore with the option cluster (--cluster):\n${lines.join('\n')}`,
-    );
+  const names = clustersIn(backups).sort();
+  if (names.length === 0) return { folders: all, notes: [] };
+  const refusal = async (why: string): Promise<QuorateError> => {
+    const rows = await Promise.all(names.map((each) => describe(source, backups, each, signal)));
+    const remedy = 'Select the cluster to restore with the option cluster (--cluster)';
+    return new QuorateError('OPTIONS', `${why}. ${remedy}:\n${rows.join('\n')}`);
+  };
+  const reachesBack = (line: string): boolean =>
+    foldersOfCluster(backups, line).some((backup) => isMadeBy(backup, at));
+  const clusters = [...new Set(names.map((name) => parseLine(name).origin))];
+  const own = linesOf(names, ownCluster ?? '');
+  const meant = cluster ?? (clusters.length === 1 ? clusters[0] : own.find(reachesBack));
+  if (meant === undefined) {
+    const late = own.length > 0 ? ', and those of this cluster begin after the requested time' : '';
+    throw await refusal(`${from} holds the backups of ${clusters.length} clusters${late}`);
   }
+  const { origin } = parseLine(meant);
+  const lines = linesOf(names, origin);
+  const isLineSelected = cluster !== undefined && cluster !== origin;
+  const chosen = isLineSelected ? lines.find((line) => selectorOf(line) === cluster) : lines.at(-1);
+  if (chosen === undefined) throw await refusal(`${from} has no backup of the cluster ${cluster}`);
+  if (!isLineSelected && !reachesBack(chosen) && lines.some(reachesBack))
+    throw await refusal(`${REVERTED}, and the current line begins after the requested point`);
+  if (!isLineSelected && linesBefore(lines, chosen).some((line) => line === ownCluster))
+    throw await refusal(`${REVERTED}, and the running cluster is not on the newest line`);
   const folders = all.filter((folder) => (clusterOf(folder) ?? chosen) === chosen);
-  if (cluster !== undefined) return { folders, notes: [] };
+  return {
+    folders,
+    notes: [...clusterNotes(source, clusters, origin), ...lineNotes(lines, chosen)],
+  };
+}
+
+function clusterNotes(
+  { from, cluster, ownCluster }: ChosenSource,
+  clusters: readonly string[],
+  chosen: string,
+): string[] {
+  if (cluster !== undefined) return [];
   const others = clusters.filter((each) => each !== chosen);
   if (others.length > 0) {
-    const note = `using this cluster's own backups. ${from} also holds backups of ${namesText(others)}; to restore those, select their cluster with --cluster`;
-    return { folders, notes: [note] };
+    return [
+      `using this cluster's own backups. ${from} also holds backups of ${namesText(others)}; to restore those, select their cluster with --cluster`,
+    ];
   }
-  const isForeign = ownCluster !== undefined && ownCluster !== chosen;
-  const note = `these are the backups of another cluster (${chosen}), not of this one (${ownCluster})`;
-  return { folders, notes: isForeign ? [note] : [] };
+  if (ownCluster === undefined || parseLine(ownCluster).origin === chosen) return [];
+  return [`these are the backups of another cluster (${chosen}), not of this one (${ownCluster})`];
+}
+
+function lineNotes(lines: readonly string[], chosen: string): string[] {
+  const others = lines
+    .filter((line) => line !== chosen)
+    .map((line) => `--cluster ${selectorOf(line)}`);
+  if (others.length === 0) return [];
+  const which = chosen === lines.at(-1) ? 'the current line' : 'an ABANDONED line';
+  return [`${REVERTED}. This restore uses ${which}; for another one, pass ${others.join(' or ')}`];
 }
 
 function clusterOf({ name }: BackupFolder): string | undefined {
@@ -93,5 +126,6 @@ async function describe(
     },
     () => 'cannot be read',
   );
-  return `  --cluster ${cluster}${cluster === ownCluster ? ' (this cluster)' : ''}: ${period}; the newest ${content}`;
+  const hasLines = linesOf(clustersIn(backups), cluster).length > 1;
+  return `  --cluster ${hasLines ? selectorOf(cluster) : cluster}${cluster === ownCluster ? ' (this cluster)' : ''}: ${period}; the newest ${content}`;
 }

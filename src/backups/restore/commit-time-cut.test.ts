@@ -9,7 +9,7 @@ import { encodeFrames, stampCommitTime } from '../../common/wire/index.ts';
 import { encodeRun } from '../../core/log/index.ts';
 import { openSource, type RestoreTarget } from '../storage/catalogue.ts';
 import { logFileName } from '../storage/log-files.ts';
-import { backupName, MANIFEST, manifestText } from '../storage/manifest.ts';
+import { backupName, MANIFEST, type Manifest, manifestText } from '../storage/manifest.ts';
 import { findRestorePoint } from './restore-point.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'quorate-cut-'));
@@ -20,16 +20,32 @@ const YEAR = 365 * 86_400;
 /** A write's commit time, the time of its run, and `since` if that is late. All are in seconds. */
 type Write = readonly [commit: number | undefined, archived: number, since?: number];
 
+interface Layout {
+  readonly damagedFrom?: number;
+  readonly index?: number;
+  /** Later backups, whose log stays in the folder of the first. */
+  readonly others?: readonly Pick<Manifest, 'time' | 'index' | 'commitMs'>[];
+}
+
 /** Stores a backup from second 1 with its log, and returns a function that finds where a restore stops. */
-function archive(writes: readonly Write[], perFile: number, { damagedFrom = 0, index = 0 } = {}) {
+function archive(
+  writes: readonly Write[],
+  perFile: number,
+  { damagedFrom = 0, index = 0, others = [] }: Layout = {},
+) {
   const databases = [{ name: 'app', file: 'app.sqlite', bytes: 4, sha256: '0'.repeat(64) }];
   const origin = { cluster: 'one', period: 0, node: 'n1:1' };
   const manifest = { ...origin, time: 1_000, index, logAfter: 0, databases };
   const from = mkdtempSync(join(root, 'backups-'));
   const folder = join(from, backupName(manifest));
-  mkdirSync(folder);
-  writeFileSync(join(folder, 'app.sqlite'), 'text');
-  writeFileSync(join(folder, MANIFEST), manifestText(manifest));
+  for (const each of [
+    manifest,
+    ...others.map((other) => ({ ...manifest, ...other, logAfter: other.index })),
+  ]) {
+    mkdirSync(join(from, backupName(each)));
+    writeFileSync(join(from, backupName(each), 'app.sqlite'), 'text');
+    writeFileSync(join(from, backupName(each), MANIFEST), manifestText(each));
+  }
   const runs = writes.map(([commit, archived, since], i) => {
     const data = encodeFrames('app', [2], () => undefined);
     if (commit !== undefined) stampCommitTime(data, commit * 1_000);
@@ -83,11 +99,27 @@ test.each(PER_FILE)('a time that a clock has shown twice means the first (%i)', 
 });
 
 test.each(PER_FILE)(
-  'a step that the leader has noticed leaves no time in doubt (%i)',
+  'a step that the leader has noticed leaves no earlier time in doubt (%i)',
   async (n) => {
     const stopAt = archive([...inTime(110, 120), ...stuckAt(127, 57, 104, 116), ...inTime(130)], n);
     expect(await stopAt(125)).toEqual([2, expect.stringMatching(/set back.*--at-index 5$/)]);
-    expect(await stopAt(128)).toEqual([5]);
+    await expect(stopAt(128)).rejects.toThrow(/set back.*--at-index 3.*--at-index 5$/);
+  },
+);
+
+test.each(PER_FILE)('times after a boot with a slow clock are refused (%i)', async (n) => {
+  // The last write before the power cut is archived after it, by the slow clock.
+  const stopAt = archive([...inTime(700), ...stuckAt(710, 115, 120, 130), ...inTime(750)], n);
+  await expect(stopAt(725)).rejects.toThrow(/set back.*--at-index 2.*--at-index 4$/);
+  expect(await stopAt(755)).toEqual([5]);
+});
+
+test.each([720_000, undefined])(
+  'backups with past dates hide no earlier time (%s)',
+  async (commitMs) => {
+    const others = [4, 5].map((index) => ({ time: index * 10_000, index, commitMs }));
+    const stopAt = archive([...inTime(700, 710, 720), ...stuckAt(720, 39, 49, 59)], 1, { others });
+    expect(await stopAt(715)).toEqual([2, expect.stringContaining('set back')]);
   },
 );
 

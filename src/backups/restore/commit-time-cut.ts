@@ -1,12 +1,16 @@
 import { codeOf, ignore, QuorateError } from '../../common/base/index.ts';
 import { commitTimeOf } from '../../common/wire/index.ts';
 import { LATE_RUN_MS, type LogRun } from '../../core/offline/index.ts';
+import type { Manifest } from '../storage/manifest.ts';
 import {
+  CLOCK_SKEW_MS,
+  checkNotSetBack,
   isoOf,
   isWriteTo,
   type LoggedBackup,
   type LogPoint,
   runsAfter,
+  setBack,
   untilDamage,
 } from './read-log.ts';
 
@@ -14,9 +18,6 @@ import {
 //
 // Commit times do not decrease, so they stand still while the leader's clock is behind an earlier one. The time of each
 // run, from the archiving member's clock, is the witness that reveals this. It never moves the cut.
-
-/** Clocks that differ by no more than this agree. */
-const CLOCK_SKEW_MS = 3_000;
 
 /** What commit times say about the end of a restore. */
 export interface CommitTimeCut {
@@ -34,6 +35,7 @@ export interface CommitTimeCut {
 /** A command in the archived log. */
 interface Write {
   readonly index: number;
+  readonly term: number;
   /** Undefined in log format 1. */
   readonly commitMs: number | undefined;
   readonly run: LogRun;
@@ -48,7 +50,8 @@ export async function cutByCommitTime(
   const { manifest } = backup;
   const named = indexNamedBy(backup, at);
   let included: LogPoint = { last: manifest.index, time: manifest.time };
-  let isExact = false;
+  /** The last write that is included for its commit time, unless one without a commit time follows it. */
+  let last: Write | undefined;
   let lastUndated = 0;
   /** The first write that has the newest commit time. */
   let newest: Write | undefined;
@@ -60,35 +63,52 @@ export async function cutByCommitTime(
   for await (const write of writesIn(runsNeeded(backup, start, at))) {
     const { index, commitMs, run } = write;
     if (commitMs === undefined) {
-      isExact = false;
+      last = undefined;
       lastUndated = index;
       if (earliestTime(run) > at + CLOCK_SKEW_MS) break;
     } else if (commitMs <= at || index <= named) {
       if (commitMs !== newest?.commitMs) newest = write;
-      const isStandingStill = earliestTime(run) > Math.max(at, newest.run.time);
-      if (isStandingStill) throw await wrongClock(backup, at, start, commitMs);
       if (newest === write) repeated = undefined;
-      else if (run.time < newest.run.time - CLOCK_SKEW_MS) repeated ??= index;
+      if (hasStoodStill(write, newest, manifest)) {
+        // Only the clock of the archiving member dates this write.
+        if (run.time > at && index > named) throw await wrongClock(backup, at, start, commitMs);
+        if (run.time < Math.max(commitMs, newest.run.time) - CLOCK_SKEW_MS) repeated ??= index;
+      }
       const time = Math.max(included.time, Math.min(commitMs, at));
       included = { last: Math.max(included.last, index), time };
-      isExact = true;
+      last = write;
     } else if (index > manifest.index || isWriteTo(run.entries[index - run.first], isWanted)) {
-      note = await confirmExcluded(backup, at, included, { index, commitMs, run });
+      note = await confirmExcluded(backup, at, included, { ...write, commitMs });
       limit = index - 1;
       break;
     }
   }
   if (repeated !== undefined && included.last > named)
     throw setBack(at, repeated - 1, included.last);
+  // After log format 1, commit times begin anew, so a slow clock does not make them stand still.
+  if (last?.commitMs !== undefined && included.last > named) {
+    const { commitMs, run } = last;
+    // A run from after `at` does not show that the write is from before it. The time of the backup is a lower bound.
+    const isUnwitnessed = run.time > at && commitMs < manifest.time;
+    const time = isUnwitnessed ? commitMs : Math.max(commitMs, run.time);
+    await checkNotSetBack(backup, { last: included.last, time }, at);
+  }
+  const isExact = last !== undefined;
   return { included, limit, isExact, hasUndated: lastUndated > included.last, note };
 }
 
-/** No clock calls the writes after `before` later than the target, but it is unknown how far the clock had come. */
-function setBack(at: number, before: number, last: number): QuorateError {
-  return new QuorateError(
-    'BACKUP_NOT_FOUND',
-    `a clock was set back, and it is unknown whether that was before or after ${isoOf(at)}. To restore without the writes that followed, use --at-index ${before}. To restore with them, use --at-index ${last}`,
-  );
+/**
+ * Whether a write has only inherited its commit time. `first` is the first known write with that time. Writes of the
+ * same millisecond have one leader, and are not archived seconds apart.
+ */
+function hasStoodStill(write: Write, first: Write, manifest: Manifest): boolean {
+  const { index, term, commitMs = 0, run } = write;
+  if (term !== first.term || earliestTime(run) > first.run.time) return true;
+  if (run.time !== first.run.time && run.time < Math.max(commitMs, first.run.time) - CLOCK_SKEW_MS)
+    return true;
+  // The write that the time belongs to may be from before the backup.
+  const isAsBackup = index > manifest.index && commitMs === manifest.commitMs;
+  return isAsBackup && Math.abs(manifest.time - commitMs) > CLOCK_SKEW_MS;
 }
 
 /** Messages recommend the times of backups and log files. Such a time includes that file, even if clocks differ. */
@@ -97,15 +117,21 @@ function indexNamedBy({ chain, manifest }: LoggedBackup, at: number): number {
   return file?.last ?? (at === manifest.time ? manifest.index : 0);
 }
 
-/** Returns a point shortly before the cut, so that a long log is not read twice. */
+/**
+ * Returns a point shortly before the cut, so that a long log is not read twice. The commit time advances between the
+ * two, so the point is not among writes whose time stands still.
+ */
 async function startOfSearch(backup: LoggedBackup, at: number): Promise<LogPoint> {
   const { chain, manifest } = backup;
   const later = chain.findIndex(({ time }) => time > at);
+  let followingMs = 0;
   for (let i = (later < 0 ? chain.length : later) - 1; i > 0; i--) {
     const writes = writesIn(runsAfter({ ...backup, chain: [chain[i]] }, chain[i - 1]));
     const first = (await writes.next().catch(ignore('BACKUP_DAMAGED')))?.value;
     if (first === undefined) continue;
-    if ((first.commitMs ?? 0) <= Math.min(at, first.run.time + CLOCK_SKEW_MS)) return chain[i - 1];
+    const { commitMs, run } = first;
+    if (commitMs === undefined || commitMs < followingMs) return chain[i - 1];
+    if (commitMs <= Math.min(at, run.time + CLOCK_SKEW_MS)) followingMs = commitMs;
   }
   return { last: manifest.logAfter ?? 0, time: manifest.time };
 }
@@ -202,8 +228,9 @@ async function wrongClock(
 
 async function* writesIn(runs: AsyncIterable<LogRun>): AsyncGenerator<Write, undefined> {
   for await (const run of runs) {
-    for (const [i, { type, data }] of run.entries.entries())
-      if (type === 'command') yield { index: run.first + i, commitMs: commitTimeOf(data), run };
+    for (const [i, { type, term, data }] of run.entries.entries())
+      if (type === 'command')
+        yield { index: run.first + i, term, commitMs: commitTimeOf(data), run };
   }
   return undefined;
 }

@@ -12,13 +12,15 @@ import {
 import { commitTimeOf, outlineOf } from '../../common/wire/index.ts';
 import { type LogRun, readRuns } from '../../core/offline/index.ts';
 import { decryptedPath } from '../storage/encrypted-files.ts';
-import { type LogFile, logFilesIn, type StoredLog } from '../storage/log-files.ts';
+import { followGrowth, type LogFile, type StoredLog } from '../storage/log-files.ts';
 import type { Manifest } from '../storage/manifest.ts';
 import type { BackupFolder, BackupStorage } from '../storage/storage.ts';
 
 const unpack = promisify(gunzip);
 /** Number of Raft log files that a restore fetches in parallel. Most of these files are small. */
 const AT_ONCE = 8;
+/** Clocks that differ by no more than this agree. */
+export const CLOCK_SKEW_MS = 3_000;
 
 /** A backup that is being restored, with its log, which may go on in the folders of later backups. */
 export interface LoggedBackup extends StoredLog {
@@ -115,32 +117,45 @@ export function isWriteTo({ type, data }: Entry, isWanted: (name: string) => boo
   return database !== undefined && database !== CLAIMS_DATABASE && isWanted(database);
 }
 
+/** Refuses to end among writes that a clock has dated before earlier ones, since they may be from after `at`. */
+export async function checkNotSetBack(
+  backup: LoggedBackup,
+  stop: LogPoint,
+  at: number,
+): Promise<void> {
+  const { chain, manifest } = backup;
+  const limit = stop.time + CLOCK_SKEW_MS;
+  const before = [{ last: manifest.index, time: manifest.time }, ...chain].findLast(
+    ({ last, time }) => last < stop.last && time <= at && time > limit,
+  );
+  // A file that was only archived late has a later time too.
+  if (before !== undefined && (await lastKnownTime(backup, before)) > limit)
+    throw setBack(at, before.last, stop.last);
+}
+
+/** No clock calls the writes after `before` later than the target, but it is unknown how far the clock had come. */
+export function setBack(at: number, before: number, last: number): QuorateError {
+  return new QuorateError(
+    'BACKUP_NOT_FOUND',
+    `a clock was set back, and it is unknown whether that was before or after ${isoOf(at)}. To restore without the writes that followed, use --at-index ${before}. To restore with them, use --at-index ${last}`,
+  );
+}
+
 export function isoOf(time: number): string {
   return new Date(time).toISOString();
 }
 
-/**
- * Fetches a log file. If the cluster is still running, the file may be gone: every few seconds a growing file is
- * replaced by a longer one with a new name. That one is then fetched instead.
- */
-async function fetchFile(backup: LoggedBackup, file: LogFile): Promise<Uint8Array> {
-  const { storage, temporary, signal } = backup;
-  const { folder, first, last } = file;
-  for (let { name } = file; ; ) {
-    try {
-      const local = await storage.local(folder, name, temporary, signal);
-      const path = await decryptedPath(local, temporary, storage.encryptionKey);
-      const bytes = await readFile(path);
-      if (dirname(path) === temporary) await rm(path);
-      return bytes;
-    } catch (error) {
-      const listed = await storage.folder(folder, signal);
-      if (listed === undefined || listed.files.has(name)) throw error;
-      const grown = logFilesIn(listed).find((other) => other.first <= first && other.last >= last);
-      if (grown === undefined) throw error;
-      name = grown.name;
-    }
-  }
+function fetchFile(
+  { storage, temporary, signal }: LoggedBackup,
+  file: LogFile,
+): Promise<Uint8Array> {
+  return followGrowth(storage, file, signal, async (name) => {
+    const local = await storage.local(file.folder, name, temporary, signal);
+    const path = await decryptedPath(local, temporary, storage.encryptionKey);
+    const bytes = await readFile(path);
+    if (dirname(path) === temporary) await rm(path);
+    return bytes;
+  });
 }
 
 /** Creates the error for a damaged log. `done` is the last point up to which the log was readable. */

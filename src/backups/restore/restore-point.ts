@@ -10,6 +10,7 @@ import {
 import { logOf } from '../storage/log-files.ts';
 import { readManifest } from '../storage/storage.ts';
 import { type ChosenSource, chooseCluster } from './choose-cluster.ts';
+import { chooseBackupBefore } from './dated-backup.ts';
 import { type LogStop, logPointAt } from './log-point.ts';
 import { isoOf, type LoggedBackup, type LogPoint, lastKnownTime } from './read-log.ts';
 
@@ -58,7 +59,10 @@ export async function findRestorePoint(
 ): Promise<RestorePoint> {
   const { from, storage } = source;
   const { folders, notes: ofCluster } = await chooseCluster(source, at, signal);
-  const chosen = chooseBackup(folders, from, at);
+  const chosen =
+    typeof at === 'number'
+      ? await chooseBackupBefore(source, folders, at, signal)
+      : chooseBackup(folders, from, at);
   const { name, previous, skipped } = chosen;
   const notes = [...ofCluster, ...skipped.map((each) => `skipped: ${each}`)];
   const pathOf = (backup: string): string => `${from.replace(/\/+$/, '')}/${backup}`;

@@ -178,6 +178,6 @@ test('a clock that was wrong for a while does not hide earlier and later writes'
   expect(await stateAt(behind, 55_000)).toBe(6);
   // It is unknown whose clock is right: better too little than later changes.
   expect(await stateAt([[1_000, 20_000], [30_000, 10_000], [40_000]], 25_000)).toBe(2);
-  // By no clock is anything later.
-  expect(await stateAt([[20_000], [30_000], [10_000]], 40_000)).toBe(3);
+  // The last write may be from any time after the one before it.
+  await expect(stateAt([[20_000], [30_000], [10_000]], 40_000)).rejects.toThrow('set back');
 });

@@ -1,8 +1,13 @@
 import { constants, copyFile, stat } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
-import { CLAIMS_DATABASE, DecodeError, PAGE_SIZE_BYTES } from '../../common/base/index.ts';
+import {
+  CLAIMS_DATABASE,
+  DecodeError,
+  type Entry,
+  PAGE_SIZE_BYTES,
+} from '../../common/base/index.ts';
 import { openDisk } from '../../common/platform/index.ts';
-import { LogApplier } from '../../core/offline/index.ts';
+import { entryChecksum, LogApplier, type LogRun } from '../../core/offline/index.ts';
 import { temporaryFailure } from '../storage/temporary-directory.ts';
 import { damaged, type LoggedBackup, type LogPoint, runsOf } from './read-log.ts';
 
@@ -31,12 +36,11 @@ export async function rollForward(
     }
     for (const name of manifest.deleted ?? []) applier.skipUntilDeleted(name);
     let done: LogPoint = { last: manifest.logAfter ?? 0, time: manifest.time };
-    let term = 0;
+    let previous: Entry | undefined;
     for await (const run of runsOf(backup, needed, () => done)) {
       if (done.last >= stop.last) break;
       const skipped = done.last + 1 - run.first;
-      const isOther = skipped === 0 && term !== 0 && ![0, term].includes(run.previousTerm);
-      if (skipped < 0 || isOther) {
+      if (skipped < 0 || (previous !== undefined && !continues(run, skipped, previous))) {
         throw damaged(
           backup,
           `entry ${run.first} of the archived log does not continue the entries before it`,
@@ -51,7 +55,7 @@ export async function rollForward(
         // The entry may have a commit time before `done.time`, so only an index is sure to leave it out.
         throw damaged(backup, what, done, `state that can be restored is --at-index ${done.last}`);
       });
-      term = entries.at(-1)?.term ?? term;
+      previous = entries.at(-1);
       const last = done.last + entries.length;
       done = { last, time: last < manifest.index ? manifest.time : run.time };
     }
@@ -63,4 +67,11 @@ export async function rollForward(
   } finally {
     await applier.close();
   }
+}
+
+/** Whether a run, of which `skipped` entries are applied already, agrees with the last applied entry (LINE). */
+function continues({ previousTerm, entries }: LogRun, skipped: number, previous: Entry): boolean {
+  if (skipped === 0) return previousTerm === 0 || previousTerm === previous.term;
+  const same = entries.at(skipped - 1);
+  return same === undefined || entryChecksum(same) === entryChecksum(previous);
 }

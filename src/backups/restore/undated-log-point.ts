@@ -2,6 +2,7 @@ import { QuorateError } from '../../common/base/index.ts';
 import { LATE_RUN_MS } from '../../core/offline/index.ts';
 import { steadyTimes } from '../storage/log-files.ts';
 import {
+  checkNotSetBack,
   isoOf,
   isWriteTo,
   type LoggedBackup,
@@ -31,6 +32,7 @@ export async function undatedLogPoint(
   const mark = await lastPointBefore(backup, at);
   const found = mark !== undefined && mark.last >= included.last ? mark : included;
   const stop = await extendUpTo(backup, found, at);
+  await checkNotSetBack(backup, stop, at);
   if (stop.last >= limit) return { last: limit, time: stop.time };
   await checkNoLateWrites(backup, stop, at, isWanted, limit);
   return stop;

@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { type BackupReport, type Clock, messageOf, namesText } from '../../common/base/index.ts';
 import { backupName, type Manifest, timeOfBackup } from '../storage/manifest.ts';
+import type { HistoryCheck } from './history-check.ts';
 import type { LogSupervisor } from './log-supervisor.ts';
 import type { BackupContext } from './make-backup.ts';
 import type { Retention } from './retention.ts';
@@ -18,9 +19,12 @@ const DAMAGED =
   'some databases in the backup fail pragma integrity_check. They were backed up as they are, and the other databases are not affected';
 const MISMATCH =
   'a replica differed from the leader, so later writes may be impossible to restore from the newest backup. A new backup is being made';
+const REVERTED =
+  'the backups have writes that this cluster lacks, as after a revert to a snapshot. New writes are not backed up until the first backup of a new line is finished';
 
 interface Sources {
   readonly supervisor: LogSupervisor | undefined;
+  readonly history: HistoryCheck;
   readonly retention: Retention;
   readonly survey: BackupSurvey;
   readonly verifier: BackupVerifier;
@@ -54,10 +58,12 @@ export class BackupReporter {
    */
   publish(last: string, takenAfter: number, hasMismatch: boolean): void {
     const { log, node } = this.#context;
-    const { supervisor, retention, survey, verifier } = this.#sources;
+    const { supervisor, history, retention, survey, verifier } = this.#sources;
     const { loggedTo, lagMs } = this.#progress(last, verifier.isDamaged || hasMismatch);
     const mismatch = hasMismatch ? MISMATCH : '';
-    const logProblem = this.missingMount || supervisor?.problem || verifier.problem || mismatch;
+    const reverted = history.isAbandoned(last) ? REVERTED : '';
+    const logProblem =
+      this.missingMount || reverted || supervisor?.problem || verifier.problem || mismatch;
     const report = {
       last,
       problem: this.problem || logProblem || retention.problemAfter(last) || this.#lateness(last),

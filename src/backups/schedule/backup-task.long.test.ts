@@ -95,6 +95,11 @@ async function outcomeOf({
       id: node.id,
       address: node.address,
       status: status ?? (() => node.status()),
+      logEvidence: async () => ({
+        applied: (await node.status()).applied,
+        checksums: new Map(),
+        commitMs: 0,
+      }),
       readLog: () => Promise.reject(new Error('no log is wanted')),
       report: () => node.measurements(),
       updateReport: ({ backup = { last: '', problem: '' } }) => {

@@ -11,10 +11,17 @@ import { sleep } from '../../common/platform/index.ts';
 import type { NodeStatus } from '../../core/node/index.ts';
 import { foldersOfCluster, missingFile } from '../storage/catalogue.ts';
 import { keyIdsOf } from '../storage/encrypted-files.ts';
-import { backupName, MANIFEST, type Manifest, timeOfBackup } from '../storage/manifest.ts';
+import {
+  backupName,
+  MANIFEST,
+  type Manifest,
+  parseBackupName,
+  timeOfBackup,
+} from '../storage/manifest.ts';
 import { type BackupFolder, findManifest, readManifest } from '../storage/storage.ts';
 import { BackupReporter } from './backup-reporter.ts';
 import { type Claim, type ClaimResult, Claims, extraPeriod, type LastBackup } from './claims.ts';
+import { type ChosenLine, HistoryCheck } from './history-check.ts';
 import { LogSupervisor } from './log-supervisor.ts';
 import { type BackupContext, makeBackup, savedDatabases, stagingKey } from './make-backup.ts';
 import { MountCheck } from './mount-check.ts';
@@ -76,6 +83,7 @@ export class BackupTask {
   readonly #clock: Clock;
   readonly #claims: Claims;
   readonly #log: LogSupervisor | undefined;
+  readonly #history: HistoryCheck;
   readonly #mount: MountCheck;
   readonly #retention: Retention;
   readonly #survey: BackupSurvey;
@@ -102,7 +110,7 @@ export class BackupTask {
   /** On a spare, which has no data to back up: when it noticed that no other member makes the scheduled backups. */
   #idleSince: number | undefined;
   /** Start time of the latest schedule period whose backup is known to be finished, in ms since 1970. */
-  #donePeriod = 0;
+  #donePeriod: number | undefined;
   #maker: Maker = NOBODY;
 
   constructor(options: BackupContext) {
@@ -112,7 +120,9 @@ export class BackupTask {
     this.#claims = new Claims(client.database(CLAIMS_DATABASE), String(node.id), node.address);
     const archivedElsewhereUntil = async (): Promise<number | undefined> =>
       (await this.#statusOf(this.#last?.address))?.backup?.loggedTo;
-    const log = { storage, platform, readLog: node.readLog, archivedElsewhereUntil };
+    this.#history = new HistoryCheck(options, this.#claims);
+    const judgeLineOf = this.#history.judgeLineOf.bind(this.#history);
+    const log = { storage, platform, readLog: node.readLog, judgeLineOf, archivedElsewhereUntil };
     this.#log = schedule.log === false ? undefined : new LogSupervisor(log);
     this.#mount = new MountCheck(storage, this.#claims);
     this.#retention = new Retention(options);
@@ -120,6 +130,7 @@ export class BackupTask {
     this.#verifier = new BackupVerifier(storage, platform);
     this.#reporter = new BackupReporter(options, {
       supervisor: this.#log,
+      history: this.#history,
       retention: this.#retention,
       survey: this.#survey,
       verifier: this.#verifier,
@@ -130,6 +141,7 @@ export class BackupTask {
     void this.#repeat(HEARTBEAT_MS, () => this.#heartbeat());
     void this.#repeat(WATCH_MS, (signal) => this.#watchLog(signal));
     void this.#repeat(WATCH_MS, (signal) => this.#verify(signal));
+    if (this.#log === undefined) void this.#checkHistoryOnce();
     this.#running = this.#run();
   }
 
@@ -316,6 +328,19 @@ export class BackupTask {
     this.#publishReport();
   }
 
+  /** Without a log, no supervisor notices a revert. The check before the next backup would, but that may be days away. */
+  async #checkHistoryOnce(): Promise<void> {
+    const { signal } = this.#abort;
+    while (!signal.aborted) {
+      await sleep(this.#clock, CHECK_MS, signal).catch(() => undefined);
+      if (signal.aborted || this.#last === undefined || !this.#hasAnything) continue;
+      const verdict = await this.#history
+        .judgeLineOf(this.#last.name, signal)
+        .catch(() => 'pending');
+      if (verdict !== 'pending') return;
+    }
+  }
+
   /** Only the members that write a backup read it back, since the others may not see the same disk. */
   async #verify(signal: AbortSignal): Promise<void> {
     const verifier = this.#verifier;
@@ -332,6 +357,7 @@ export class BackupTask {
 
   /** Name of the newest backup if it is damaged or its log cannot be continued, so that an extra one is needed. */
   get #toReplace(): string | undefined {
+    if (this.#history.isAbandoned(this.#lastName)) return this.#lastName;
     return this.#verifier.toReplace ?? this.#log?.lostIn;
   }
 
@@ -399,22 +425,34 @@ export class BackupTask {
   }
 
   async #make(taken: ClaimResult, isExtra: boolean, closing: AbortSignal): Promise<number> {
-    const { period, cluster, claim, last } = taken;
+    const { period, claim, last } = taken;
     const { storage } = this.#options;
     const lost = new AbortController();
     const signal = AbortSignal.any([closing, lost.signal]);
     this.#maker = { is: 'this member', period, lost };
     const startedAt = this.#clock.now();
     let made: Manifest;
+    let line: ChosenLine;
     try {
       const missing = await this.#mount.check(last, signal);
       if (missing !== '') throw new QuorateError('FILE_FAILED', missing);
-      const folders = await storage.folders(signal).catch(() => []);
-      const earlier = claim.beat === 0 ? undefined : await this.#find(folders, taken, signal);
+      line = await this.#history.chooseLine(taken, signal);
+      const { cluster, folders, isContinued } = line;
+      const earlier =
+        claim.beat > 0 && isContinued ? await this.#find(folders, taken, signal) : undefined;
       // If this fails, the removal of old backups tries again, and reports it.
       await removeUnfinished(storage, folders, cluster, signal).catch(() => undefined);
-      const confirm = (): Promise<void> => this.#confirm(period, signal);
-      const job = { ...taken, isExtra, supervisor: this.#log, confirm };
+      const confirm = async (): Promise<void> => {
+        await this.#history.confirmLine(cluster, last?.name, signal);
+        await this.#confirm(period, signal);
+      };
+      const job = {
+        ...taken,
+        cluster,
+        isExtra: isExtra || line.isNew,
+        supervisor: this.#log,
+        confirm,
+      };
       made = earlier ?? (await makeBackup(this.#options, job, signal));
     } catch (error) {
       this.#maker = NOBODY;
@@ -429,7 +467,7 @@ export class BackupTask {
     }
     const name = backupName(made);
     // Copy any Raft entries that the previous backup lacks, so that every moment up to the new one can be restored.
-    if (last !== undefined) {
+    if (last !== undefined && line.isContinued) {
       await this.#log?.complete(last.name, made.index, closing).catch(() => undefined);
     }
     // Only the leader's record counts: another member may have taken this backup over, and be deleting its files.
@@ -457,12 +495,14 @@ export class BackupTask {
   /** Finds a complete backup for this scheduled time, left by a member that stopped before recording it as done. */
   async #find(
     folders: readonly BackupFolder[],
-    { period, cluster }: ClaimResult,
+    { period, cluster, last }: ClaimResult,
     signal: AbortSignal,
   ): Promise<Manifest | undefined> {
     const { storage } = this.#options;
+    // A clock that was set back comes to the period of an older backup again.
+    const after = parseBackupName(last?.name ?? '')?.index ?? 0;
     for (const folder of foldersOfCluster(folders, cluster)) {
-      if (folder.time < period || !folder.files.has(MANIFEST)) continue;
+      if (folder.time < period || folder.index <= after || !folder.files.has(MANIFEST)) continue;
       // A backup with an unreadable manifest does not count.
       const manifest = await readManifest(storage, folder.name, signal).catch(() => undefined);
       if (manifest?.period === period && !missingFile(folder, manifest)) return manifest;

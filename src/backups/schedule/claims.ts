@@ -25,8 +25,11 @@ const TABLES = [
   'create table if not exists destination (node text primary key, place text not null, endpoint text, region text)',
   'insert or ignore into cluster values (1, lower(hex(randomblob(5))))',
 ];
-/** SQL that reopens future backup times, which a clock running ahead has marked as done, so they are not skipped. */
-const FREE = `update backup set period_ms = -number where state = 'done' and period_ms > ${NOW_MS}`;
+/**
+ * SQL that reopens future backup times, which a clock running ahead has marked as done, so they are not skipped.
+ * The new keys are far apart, because extra backups count on from them.
+ */
+const FREE = `update backup set period_ms = -number * 100000 where state = 'done' and period_ms > ${NOW_MS}`;
 /**
  * SQL condition for an unfinished backup that this node (id ?2) may take over: one that it began before a restart, or
  * one of node ?4 whose heartbeat counter is still stuck at ?5.
@@ -35,12 +38,14 @@ const IS_FREE = '(node = ?2 or (node = ?4 and beat = ?5))';
 /**
  * Returns SQL that reserves a scheduled backup for this node, unless that backup is done or a live member is making any
  * backup. `why` is an SQL expression that says why an unscheduled backup is needed, stored in the column `problem`.
+ * A row that is taken again becomes the last one, since a clock that was set back can return to an old period.
  */
 const take = (why: string, condition: string): string => `
   insert into backup (period_ms, node, address, beat, state, problem)
   select ?1, ?2, ?3, 0, 'running', ${why}
   where not exists (select 1 from backup where state = 'running' and period_ms <> ?1 and not ${IS_FREE}) and ${condition}
-  on conflict (period_ms) do update set node = ?2, address = ?3, beat = beat + 1, state = 'running', problem = excluded.problem
+  on conflict (period_ms) do update set node = ?2, address = ?3, beat = beat + 1, state = 'running', problem = excluded.problem,
+    number = (select max(number) + (max(number) > backup.number) from backup as others)
   where state = 'failed' or (state = 'running' and ${IS_FREE})`;
 const TAKE = take("''", 'true');
 /** SQL that reserves an extra backup, needed when copying the Raft log into the newest backup (?6) has broken off. */
@@ -60,6 +65,11 @@ const LAST = `select name, node, address, period_ms from backup where state = 'd
 const RECORD_DESTINATION = `
   insert into destination values (?1, ?2, ?3, ?4) on conflict (node) do update set place = ?2, endpoint = ?3, region = ?4
   where (place, endpoint, region) is not (?2, ?3, ?4)`;
+/** Statements that always make a log entry. */
+const PROBE = [
+  'create table if not exists probe (only_one integer primary key, count integer not null)',
+  'insert into probe values (1, 1) on conflict (only_one) do update set count = count + 1',
+];
 export const CLUSTER_NAME = 'select name from cluster';
 const PRUNE = `delete from backup where number <= (select max(number) from backup) - ${KEPT}`;
 
@@ -177,6 +187,22 @@ export class Claims {
     const results = await this.#batch([...tables, LAST], signal);
     this.#hasTables = true;
     return { last: lastOf(results[tables.length]), index: indexOf(results) };
+  }
+
+  /** Whether the cluster's log is known to have had no entry `index` before this call. A C leader reports no indexes. */
+  async endsBefore(index: number, signal: AbortSignal): Promise<boolean> {
+    const reported = (await this.state(signal)).index;
+    if (reported === 0 || reported >= index) return false;
+    // Only a new entry is sure to follow all others, including those that change no database.
+    const written = indexOf(await this.#batch(PROBE, signal));
+    return written > 0 && written <= index;
+  }
+
+  /** Gives the following backups the name of a new line, unless another member has done so. Returns their name. */
+  async beginLine(abandoned: string, name: string, signal: AbortSignal): Promise<string> {
+    const sql = 'update cluster set name = ? where name = ?';
+    const [, { rows }] = await this.#batch([[sql, [name, abandoned]], CLUSTER_NAME], signal);
+    return String(rows[0].name);
   }
 
   async recordDestination(

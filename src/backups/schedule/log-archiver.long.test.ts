@@ -165,6 +165,7 @@ test('another member continues when the writing member stops, and of two writers
     storage,
     platform,
     readLog: (after: number | undefined) => log.read(after),
+    judgeLineOf: async () => 'own' as const,
     archivedElsewhereUntil,
   };
   const [one, two] = [new LogSupervisor(options), new LogSupervisor(options)];
@@ -243,6 +244,7 @@ test('if nobody can continue the log, a new backup is requested with the reason'
     storage,
     platform,
     readLog: (after: number | undefined) => log.read(after),
+    judgeLineOf: async () => 'own' as const,
     archivedElsewhereUntil: async () => (isWritten ? Date.now() - behindMs : undefined),
   };
   let now = 0;
@@ -309,6 +311,7 @@ test('a backup storage that hangs is reported, and closing does not wait for it'
     storage,
     platform,
     readLog: (after) => log.read(after),
+    judgeLineOf: async () => 'own' as const,
     archivedElsewhereUntil,
   });
   let now = 0;
@@ -340,6 +343,7 @@ test('for a long log only new files are listed, even if an index gets another di
     storage,
     platform,
     readLog: (after) => log.read(after),
+    judgeLineOf: async () => 'own' as const,
     archivedElsewhereUntil,
   });
   let now = 0;
@@ -371,6 +375,7 @@ test('the log between two backups is complete although the member that wrote it 
     storage,
     platform,
     readLog: (after: number | undefined) => log.read(after),
+    judgeLineOf: async () => 'own' as const,
     archivedElsewhereUntil,
   };
   const { signal } = new AbortController();

@@ -121,6 +121,11 @@ export class LogArchiver {
     this.shipped = after;
   }
 
+  /** Whether somebody else has stored this file, with entries that this writer has not stored yet. */
+  isOvertakenBy({ last, name }: LogEnd): boolean {
+    return last > this.shipped && !this.#names.has(name);
+  }
+
   /** Whether another member has written the newest stored log file, and has got at least as far as this writer. */
   isSurpassed({ last, name }: LogEnd): boolean {
     // A write that lands after this writer has given way would make the other one give way, too.

@@ -2,6 +2,7 @@ import { messageOf, must } from '../../common/base/index.ts';
 import { unlessAborted } from '../../common/platform/index.ts';
 import type { LogPiece } from '../../core/node/index.ts';
 import { encryptedBytes, keyWithId } from '../storage/encrypted-files.ts';
+import { logFilesIn, parseLogFileName } from '../storage/log-files.ts';
 import { backupName, type Manifest } from '../storage/manifest.ts';
 import type { BackupStorage } from '../storage/storage.ts';
 import {
@@ -19,6 +20,8 @@ import { Timeline } from './timeline.ts';
 /** Interval at which a member lists the newest backup, and the shorter one while something seems to be wrong. */
 const CHECK_MS = 10_000;
 const RECHECK_MS = 2_000;
+/** If a listing has not succeeded for this long, another history may have been ahead of this member unnoticed. */
+const UNWATCHED_MS = 15_000;
 /** Interval at which all files of the newest backup are listed, and not only the new ones. */
 const FULL_CHECK_MS = 300_000;
 /** A working archiver stores each entry within `USUAL_LAG_MS`. After `TAKE_OVER_MS`, another member starts to archive. */
@@ -31,10 +34,19 @@ const FINISH_MS = 2_000;
 /** A member that cannot continue the log gives the others this long to do so, before it asks for a new backup. */
 const OTHERS_WAIT_MS = 12_000;
 
+/**
+ * Whether the end of a line is part of this member's history. 'pending' = the member must apply more entries to tell.
+ * 'unknown' = it is past that end, but cannot compare the entries there. It must not continue that log, but a new backup
+ * may stay in the line, because a gap then separates the two.
+ */
+export type HistoryVerdict = 'own' | 'foreign' | 'pending' | 'unknown';
+
 export interface LogSupervisorOptions {
   readonly storage: BackupStorage;
   readonly platform: Pick<BackupPlatform, 'clock' | 'gzip' | 'writeLog'>;
   readonly readLog: ReadLog;
+  /** See `HistoryCheck`. Lists the whole destination. */
+  judgeLineOf(newest: string, signal: AbortSignal): Promise<HistoryVerdict>;
   /** Asks the member that made the newest backup for its `archivedUntil`; undefined = it does not archive the log. */
   archivedElsewhereUntil(): Promise<number | undefined>;
 }
@@ -68,6 +80,7 @@ export class LogSupervisor {
   #listed: { readonly archive: Archive; readonly fullyAt: number } | undefined;
   /** The last entry that a restore would have, according to the last listing. No archiver's word counts here. */
   #confirmed = 0;
+  #confirmedAt = 0;
   /** The furthest entry that the log of the newest backup is known to have had. */
   #reached = 0;
   /** When this member had applied which entry, by `Clock.now`. */
@@ -76,6 +89,8 @@ export class LogSupervisor {
   #hasDataSince: number | undefined;
   /** Up to which entry the leader may have acknowledged writes when, in ms since 1970. */
   readonly #acknowledged = new Timeline();
+  /** The last verdict on the archive, and where its log ended then. A process that has just started has none. */
+  #judged: { readonly verdict: HistoryVerdict; readonly end: number } | undefined;
   #checkAt = 0;
   /** When the destination last answered a check, and why it has not since; '' = it has not refused either. */
   #answer = { at: 0, failure: '' };
@@ -109,9 +124,13 @@ export class LogSupervisor {
    * never too low, except that it counts from this member's start at most. Undefined if this member has no data.
    */
   get lagMs(): number | undefined {
+    return this.#lagBehind(this.#confirmed);
+  }
+
+  #lagBehind(saved: number): number | undefined {
     if (this.#hasDataSince === undefined) return undefined;
-    if (this.#applied.index <= this.#confirmed) return 0;
-    return this.#now - (this.#applied.completeAt(this.#confirmed) ?? this.#hasDataSince);
+    if (this.#applied.index <= saved) return 0;
+    return this.#now - (this.#applied.completeAt(saved) ?? this.#hasDataSince);
   }
 
   /** Name of the newest backup if no more Raft entries can be added to it, so that only a new one saves later writes. */
@@ -195,7 +214,9 @@ export class LogSupervisor {
     const archiver = must(this.#next);
     this.#next = undefined;
     this.follow(name, true);
-    archiver.start(this.#options.storage, name);
+    this.#judged = { verdict: 'own', end: manifest.index };
+    this.#confirmedAt = this.#now;
+    archiver.start(this.#storageFor(archiver, manifest), name);
     const old = this.#current;
     this.#current = { archiver, manifest };
     await old?.archiver.finish(FINISH_MS);
@@ -244,15 +265,23 @@ export class LogSupervisor {
     const mayBeElsewhere = isMakersOnly && !newest.isOurs;
     const makersTime = mayBeElsewhere ? await this.#options.archivedElsewhereUntil() : undefined;
     const isElsewhere = makersTime !== undefined;
+    const isFirstTurn = !wasListed && (newest.isOurs || isAlone);
+    const applied = this.#applied.index;
+    const isProven = typeof found !== 'string' && (await this.#judge(found, isFirstTurn, signal));
     if (this.#newest !== newest || signal.aborted) return;
+    const verdict = this.#judged?.verdict;
     if (typeof found !== 'string') {
-      this.#confirmed = restorableIndex(found.manifest, endOf(found).last);
+      const restorable = restorableIndex(found.manifest, endOf(found).last);
+      this.#confirmedAt = this.#now;
+      if (verdict === 'own') this.#confirmed = restorable;
+      else if (verdict === 'pending') this.#confirmed = Math.min(restorable, applied);
+      else this.#confirmed = verdict === 'foreign' ? 0 : Math.min(restorable, this.#confirmed);
       this.#reached = Math.max(this.#reached, shipped, endOf(found).last);
     } else if (isElsewhere && !wasListed) {
       const behindMs = this.#options.platform.clock.wallMs() - makersTime;
       this.#confirmed = this.#applied.neededFor(this.#now - behindMs);
     } else if (found !== 'missing' || newest.isOurs || wasListed) this.#confirmed = 0;
-    const isDue = (this.lagMs ?? 0) > TAKE_OVER_MS || (!wasListed && (newest.isOurs || isAlone));
+    const isDue = isProven && ((this.lagMs ?? 0) > TAKE_OVER_MS || isFirstTurn);
     const wasArchiving = this.isArchiving;
     const stopping = this.#steerArchiver(found, shipped, isDue);
     this.#noteObstacle(isElsewhere ? undefined : this.#obstacle(found, newest), isAlone);
@@ -261,6 +290,44 @@ export class LogSupervisor {
     const isFallingBehind = (this.lagMs ?? 0) > USUAL_LAG_MS && this.problem === '';
     if (isDeciding || isFallingBehind) this.#checkAt = this.#now + RECHECK_MS;
     await stopping;
+  }
+
+  /**
+   * Compares the archive with this member's history if there is a reason to (LINE). Returns true if that has just shown
+   * that this member may continue the log.
+   */
+  async #judge(found: Archive, isFirstTurn: boolean, signal: AbortSignal): Promise<boolean> {
+    if (this.#hasDataSince === undefined) return false;
+    const end = endOf(found).last;
+    const before = this.#judged;
+    const archiver = this.#current?.archiver;
+    const lagMs = this.#lagBehind(restorableIndex(found.manifest, end)) ?? 0;
+    const mayResume = archiver === undefined && (isFirstTurn || lagMs > TAKE_OVER_MS);
+    // A virtual machine can be reverted with its memory, and so without a restart.
+    const isUnexpected =
+      end > Math.max(this.#applied.index, this.#acknowledged.index) ||
+      archiver?.isSurpassed(endOf(found)) === true;
+    const isTrusted =
+      before?.verdict === 'own' && !isUnexpected && this.#now - this.#confirmedAt < UNWATCHED_MS;
+    if (isTrusted && !mayResume) return false;
+    const verdict = await this.#noting(this.#options.judgeLineOf(found.name, signal));
+    // A backup that this member has published meanwhile is better evidence.
+    if (this.#judged !== before) return false;
+    // An earlier proof still holds when the entries are compacted. And a log grows only by a member that has a proof.
+    const hasGrown = before?.verdict === 'unknown' && end > before.end;
+    const isOwn = verdict === 'own' || (verdict === 'unknown' && (isTrusted || hasGrown));
+    this.#judged = { verdict: isOwn ? 'own' : verdict, end };
+    return isOwn;
+  }
+
+  /** Notes whether the destination has answered. */
+  async #noting<T>(call: Promise<T>): Promise<T> {
+    const answer = await call.catch((error: unknown) => {
+      this.#answer = { ...this.#answer, failure: messageOf(error) };
+      throw error;
+    });
+    this.#answer = { at: this.#now, failure: '' };
+    return answer;
   }
 
   async #list(newest: Newest, shipped: number, signal: AbortSignal): Promise<Archive | NoArchive> {
@@ -272,11 +339,7 @@ export class LogSupervisor {
     const listing = isFull
       ? readArchive(storage, newest.name, signal, known?.manifest)
       : extendArchive(storage, known, expected, signal);
-    const found = await listing.catch((error: unknown) => {
-      this.#answer = { ...this.#answer, failure: messageOf(error) };
-      throw error;
-    });
-    this.#answer = { at: this.#now, failure: '' };
+    const found = await this.#noting(listing);
     if (this.#newest === newest) {
       const listedAt = isFull ? startedAt : fullyAt;
       this.#listed = typeof found === 'string' ? undefined : { archive: found, fullyAt: listedAt };
@@ -287,7 +350,8 @@ export class LogSupervisor {
   /** Starts this member's archiver if it `isDue`, or stops it. It had stored the entry `shipped` before the listing. */
   async #steerArchiver(found: Archive | NoArchive, shipped: number, isDue: boolean): Promise<void> {
     const archiver = this.#current?.archiver;
-    if (typeof found === 'string') return await this.#stop(0);
+    if (typeof found === 'string' || this.#judged?.verdict === 'foreign')
+      return await this.#stop(0);
     const end = endOf(found);
     if (archiver === undefined) {
       if (!isDue || this.#hasDataSince === undefined || this.#lacksKey(found)) return;
@@ -307,18 +371,41 @@ export class LogSupervisor {
 
   /** Starts writing the log of a backup, from where it ends. */
   #resume(archive: Archive): LogArchiver {
-    const { storage, readLog, platform } = this.#options;
+    const { readLog, platform } = this.#options;
     const archiver = new LogArchiver(endOf(archive).last, readLog, platform);
+    archiver.start(this.#storageFor(archiver, archive.manifest), archive.name);
+    return archiver;
+  }
+
+  #storageFor(archiver: LogArchiver, { keyId }: Manifest): LogStorage {
+    const { storage } = this.#options;
     // The log gets the key of its backup, even if that is no longer this member's first key. Otherwise the backup would
     // need two keys, and its manifest would not say so.
-    const { keyId } = archive.manifest;
     const key = keyId === undefined ? undefined : keyWithId(storage.encryptionKey, keyId);
-    const withKey: LogStorage = {
-      write: (folder, file, bytes, signal) => storage.write(folder, file, bytes, signal, key),
+    return {
+      write: async (folder, file, bytes, signal) => {
+        await this.#checkNotOvertaken(archiver, file, must(signal));
+        await storage.write(folder, file, bytes, signal, key);
+      },
       remove: (folder, files, signal) => storage.remove(folder, files, signal),
     };
-    archiver.start(withKey, archive.name);
-    return archiver;
+  }
+
+  /**
+   * Throws if `file` might overlap files of another history (LINE). An archiver whose virtual machine was reverted with
+   * its memory has no other sign of that.
+   */
+  async #checkNotOvertaken(
+    archiver: LogArchiver,
+    file: string,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const { storage, judgeLineOf } = this.#options;
+    const { first, folder } = must(parseLogFileName(archiver.folder, file));
+    const listed = await storage.folder(folder, signal, `log-${first}-`);
+    // The other history may also have removed this backup.
+    if (listed && !logFilesIn(listed).some((each) => archiver.isOvertakenBy(each))) return;
+    if ((await judgeLineOf(folder, signal)) !== 'own') throw new Error(OVERTAKEN);
   }
 
   #lacksKey({ manifest: { keyId } }: Archive): boolean {
@@ -342,6 +429,8 @@ export class LogSupervisor {
     if (this.#lacksKey(found))
       return (this.lagMs ?? 0) > TAKE_OVER_MS ? { why: LACKS_KEY, isOwn: true } : undefined;
     const archiver = this.#current?.archiver;
+    if (archiver === undefined && this.#judged?.verdict === 'unknown')
+      return { why: `${NOT_COMPARABLE}, ${WHY_COMPACTED}`, isOwn: true };
     if (archiver?.isBroken !== true) return undefined;
     return { why: `${archiver.problem}, ${WHY_COMPACTED}`, isOwn: true };
   }
@@ -363,5 +452,8 @@ const NOT_FOUND_HERE =
   'this member cannot find that backup, and the member that made it is no longer archiving the log';
 const LACKS_KEY =
   'this member lacks the encryption key of that backup; give all members the same --backup-key-file';
+const OVERTAKEN = 'the archived log has entries that this member cannot find in its own log';
+const NOT_COMPARABLE =
+  'the last archived entries cannot be read, or were compacted away on this member';
 const WHY_COMPACTED =
   'because the backup destination was unavailable or is too slow for the write load, or because the cluster was recovered';

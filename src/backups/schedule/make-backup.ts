@@ -7,8 +7,8 @@ import {
   utf8,
 } from '../../common/base/index.ts';
 import type { NodeReport } from '../../common/metrics/index.ts';
-import { inParallel, sleep } from '../../common/platform/index.ts';
-import type { LogPiece, NodeStatus, ProgramReport } from '../../core/node/index.ts';
+import { inParallel, sleep, unlessAborted } from '../../common/platform/index.ts';
+import type { LogEvidence, LogPiece, NodeStatus, ProgramReport } from '../../core/node/index.ts';
 import type { BackupSchedule } from '../options.ts';
 import { backupFilesIn, keyIdsOf } from '../storage/encrypted-files.ts';
 import { fileNames, MANIFEST, type Manifest, manifestText } from '../storage/manifest.ts';
@@ -33,6 +33,8 @@ export interface BackedUpNode {
   report(): Promise<NodeReport>;
   /** See `readCommittedLog` in `src/core/node`. May never resolve when the node is stuck or closed. */
   readLog(after: number | undefined): Promise<LogPiece | undefined>;
+  /** See `readLogEvidence` in `src/core/node`. Like `readLog`, it may never resolve. */
+  logEvidence(upTo: number): Promise<LogEvidence>;
   /** Merges `report` into the node's status. Fields that the report omits keep their values. */
   updateReport(report: ProgramReport): void;
 }
@@ -100,7 +102,7 @@ export async function makeBackup(
         'all databases were deleted while the backup was being made',
       );
     }
-    const { applied } = await node.status();
+    const { applied, commitMs } = await unlessAborted(node.logEvidence(0), signal);
     const index = indexes.reduce((one, other) => Math.max(one, other), applied);
     // A backup's name has whole seconds. Round up, so that no data in the backup is newer than the time in its name.
     const time = Math.ceil(platform.clock.wallMs() / 1_000) * 1_000;
@@ -124,6 +126,7 @@ export async function makeBackup(
         };
       }),
       logAfter: start?.last,
+      commitMs: commitMs || undefined,
       deleted: deleted.length === 0 ? undefined : deleted,
       keyId: keyIdsOf(encryptionKey).at(0),
       isExtra: job.isExtra || undefined,

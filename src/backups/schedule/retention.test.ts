@@ -116,3 +116,19 @@ test('a series of extra backups displaces only a quarter of the scheduled ones',
     await removeOld(destination, destination.add(index, { isExtra: true }), 8);
   expect(destination.indexes).toEqual([3, 4, 5, 6, 7, 8, 19, 20]);
 });
+
+test('LINE: only scheduled backups displace those of an abandoned line', async () => {
+  const destination = new Destination();
+  for (const index of [50, 60]) destination.add(index);
+  const left: number[][] = [];
+  for (const index of [10, 20, 30]) {
+    const newest = destination.add(index, { cluster: 'oneline2', isExtra: index === 10 });
+    await removeOld(destination, newest, 2);
+    left.push(destination.indexes);
+  }
+  expect(left).toEqual([
+    [50, 60, 10],
+    [60, 10, 20],
+    [20, 30],
+  ]);
+});

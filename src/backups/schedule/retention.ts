@@ -1,6 +1,7 @@
 import { ignore, messageOf, QuorateError } from '../../common/base/index.ts';
-import { foldersOfCluster, missingFile } from '../storage/catalogue.ts';
+import { clustersIn, foldersOfCluster, missingFile } from '../storage/catalogue.ts';
 import { isEncryptedBackup } from '../storage/encrypted-files.ts';
+import { linesBefore } from '../storage/lines.ts';
 import { isLogFile, logOf } from '../storage/log-files.ts';
 import {
   type BackupName,
@@ -88,7 +89,8 @@ export async function removeOld(
   keep: number,
   signal?: AbortSignal,
 ): Promise<Retained> {
-  const own = foldersOfCluster(await storage.folders(signal), newest.cluster);
+  const folders = await storage.folders(signal);
+  const own = foldersOfCluster(folders, newest.cluster);
   const name = backupName(newest);
   const replacement = own.find((folder) => folder.name === name);
   if (replacement === undefined || !isIntact({ ...replacement, manifest: newest }))
@@ -106,7 +108,36 @@ export async function removeOld(
   const removable = unwanted.filter(({ name }) => !needed.has(name));
   // Without a manifest, as after an upload by an older release, delete the file names that the newest backup has.
   for (const folder of removable) await remove(storage, folder, folder.manifest ?? newest, signal);
+  const manifests = [newest, ...older.filter(isIntact).map(({ manifest }) => manifest)];
+  const scheduled = manifests.filter((manifest) => manifest?.isExtra !== true).length;
+  await removeAbandoned(storage, folders, newest, keep - scheduled, signal);
   return { kept, isDone: removable.length === unwanted.length };
+}
+
+/**
+ * Removes all but the last `keep` backups of the lines before that of `newest`. Those lines have acknowledged writes
+ * that exist nowhere else, so only scheduled backups displace them, and the first backup of a line counts as extra.
+ */
+async function removeAbandoned(
+  storage: RetainingStorage,
+  folders: readonly BackupFolder[],
+  newest: Manifest,
+  keep: number,
+  signal: AbortSignal | undefined,
+): Promise<void> {
+  const abandoned = linesBefore(clustersIn(folders), newest.cluster).flatMap((line) =>
+    foldersOfCluster(folders, line).sort((one, other) => one.index - other.index),
+  );
+  const kept: OwnFolder[] = [];
+  for (const listed of abandoned.reverse()) {
+    const folder = await describe(storage, listed, signal);
+    const last = kept.find(({ cluster }) => cluster === folder.cluster);
+    const hasEnd =
+      last?.manifest && foldersThatContinue(last.manifest, [last], [last, folder]).size > 0;
+    if (kept.length >= keep && !hasEnd)
+      await remove(storage, folder, folder.manifest ?? newest, signal);
+    else if (isIntact(folder)) kept.push(folder);
+  }
 }
 
 /**

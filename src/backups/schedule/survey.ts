@@ -1,15 +1,19 @@
 import { type BackupReport, type Clock, ignore } from '../../common/base/index.ts';
-import { foldersOfCluster } from '../storage/catalogue.ts';
+import { clustersIn, foldersOfCluster } from '../storage/catalogue.ts';
 import { keyIdsOf } from '../storage/encrypted-files.ts';
+import { linesBefore, selectorOf } from '../storage/lines.ts';
 import { MANIFEST, type Manifest, parseBackupName } from '../storage/manifest.ts';
 import { type BackupStorage, readManifest } from '../storage/storage.ts';
 
-/** While backups lack their key, the survey is repeated this often, so that it notices when they have been deleted. */
+/** While backups lack their key or are abandoned, the survey is repeated this often, to notice their deletion. */
 const REPEAT_MS = 60_000;
 /** Delay before a survey that has failed is tried again. */
 const RETRY_MS = 10_000;
 
-type BackupFindings = Pick<BackupReport, 'place' | 'keyIds' | 'locked' | 'damaged'>;
+type BackupFindings = Pick<
+  BackupReport,
+  'place' | 'keyIds' | 'locked' | 'damaged' | 'abandonedLines'
+>;
 type Summary = Pick<Manifest, 'keyId'> & Pick<BackupFindings, 'damaged'>;
 
 /** Finds out for the status what could not be restored: damaged databases, and backups whose key this member lacks. */
@@ -35,8 +39,13 @@ export class BackupSurvey {
       return;
     this.#retryAt = this.#clock.now() + RETRY_MS;
     const summaries = new Map<string, Summary>();
-    for (const { name, files } of foldersOfCluster(await this.#storage.folders(signal), cluster)) {
-      if (!files.has(MANIFEST)) continue;
+    const backups = (await this.#storage.folders(signal)).filter(({ files }) =>
+      files.has(MANIFEST),
+    );
+    const abandoned = linesBefore(clustersIn(backups), cluster);
+    for (const { name } of [...abandoned, cluster].flatMap((line) =>
+      foldersOfCluster(backups, line),
+    )) {
       const summary = this.#summaries.get(name) ?? (await this.#summarize(name, signal));
       if (summary !== undefined) summaries.set(name, summary);
     }
@@ -44,7 +53,13 @@ export class BackupSurvey {
     const locked = [...summaries].flatMap(([name, { keyId }]) =>
       keyId === undefined || keyIds.includes(keyId) ? [] : [{ name, keyId }],
     );
-    this.findings = { place, keyIds, locked, damaged: summaries.get(newest)?.damaged };
+    this.findings = {
+      place,
+      keyIds,
+      locked,
+      damaged: summaries.get(newest)?.damaged,
+      ...(abandoned.length > 0 && { abandonedLines: abandoned.map(selectorOf) }),
+    };
     this.#summaries = summaries;
     this.#retryAt = 0;
     this.#surveyed = { newest, at: this.#clock.now() };
@@ -52,7 +67,9 @@ export class BackupSurvey {
 
   #isCurrent(newest: string): boolean {
     if (this.#surveyed?.newest !== newest) return false;
-    return this.findings.locked?.length === 0 || this.#clock.now() - this.#surveyed.at < REPEAT_MS;
+    const { locked, abandonedLines } = this.findings;
+    const hasNoFindings = locked?.length === 0 && abandonedLines === undefined;
+    return hasNoFindings || this.#clock.now() - this.#surveyed.at < REPEAT_MS;
   }
 
   async #summarize(name: string, signal: AbortSignal): Promise<Summary | undefined> {

@@ -45,7 +45,7 @@ export interface ChosenBackup {
 }
 
 /** A folder that is named like a backup, with the parts of that name. The backup may be incomplete. */
-type NamedFolder = BackupFolder & BackupName;
+export type NamedFolder = BackupFolder & BackupName;
 
 /** What to restore from: a directory or bucket with many backups, or one backup that the user has named. */
 export interface BackupSource {
@@ -122,6 +122,11 @@ function problemOf({ name, files, isForbidden }: BackupFolder): string | undefin
   return files.has(MANIFEST) ? undefined : 'is still being written, or was interrupted';
 }
 
+/** Returns the names of the clusters and lines that have folders here, each once. */
+export function clustersIn(folders: readonly BackupFolder[]): string[] {
+  return [...new Set(folders.flatMap(({ name }) => parseBackupName(name)?.cluster ?? []))];
+}
+
 /** Returns the folders that are named like backups of this cluster. */
 export function foldersOfCluster(folders: readonly BackupFolder[], cluster: string): NamedFolder[] {
   return folders.flatMap((folder) => {
@@ -155,13 +160,14 @@ function targetText(at: RestoreTarget): string {
 }
 
 /**
- * Selects the newest backup, or the last one before `at`. The backups among the folders must be of one
- * cluster. Throws BACKUP_NOT_FOUND.
+ * Selects the newest backup, or the last one before `at` that is not `misdated`. The backups among the folders must be
+ * of one line. Throws BACKUP_NOT_FOUND.
  */
 export function chooseBackup(
   folders: readonly BackupFolder[],
   from: string,
   at?: RestoreTarget,
+  misdated: ReadonlySet<string> = new Set(),
 ): ChosenBackup {
   const skipped: string[] = [];
   const backups: NamedFolder[] = [];
@@ -175,7 +181,8 @@ export function chooseBackup(
   const rest = skipped.splice(SKIPPED_MAX).length;
   if (rest > 0) skipped.push(`and ${rest} more, which --list shows`);
   backups.sort((one, other) => one.index - other.index || one.time - other.time);
-  const usable = typeof at === 'number' ? withoutSkewedClocks(backups) : backups;
+  const dated = backups.filter(({ name }) => !misdated.has(name));
+  const usable = typeof at === 'number' ? withoutSkewedClocks(dated) : backups;
   const earlier = usable.filter((backup) => isMadeBy(backup, at));
   const later = usable.filter((backup) => !isMadeBy(backup, at));
   const chosen = earlier.at(-1);
@@ -188,7 +195,7 @@ export function chooseBackup(
         : '; to restore a file that quorate backup wrote, pass it as DATABASE=FILE';
     throw new QuorateError('BACKUP_NOT_FOUND', `${from} has no backup${when}${others || remedy}`);
   }
-  const next = later.find(({ index }) => index > chosen.index);
+  const next = [...later, ...backups].find(({ index }) => index > chosen.index);
   return { name: chosen.name, previous: earlier.at(-2)?.name, next, skipped };
 }
 

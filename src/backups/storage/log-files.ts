@@ -1,5 +1,5 @@
 import { MANIFEST, type Manifest, parseBackupName } from './manifest.ts';
-import type { BackupFolder } from './storage.ts';
+import type { BackupFolder, BackupStorage } from './storage.ts';
 
 /**
  * A file of backed-up Raft entries, such as `log-1735-1800-2026-12-20T140512.250Z.gz`. It is stored in the folder of
@@ -65,6 +65,30 @@ export function chainFrom(files: readonly LogFile[], first: number): readonly Lo
 
 export function logFilesIn({ name, files }: BackupFolder): readonly LogFile[] {
   return [...files.keys()].flatMap((file) => parseLogFileName(name, file) ?? []);
+}
+
+/**
+ * Calls `read` with the name of a log file. If the cluster is still running, the file may be gone: every few seconds a
+ * growing file is replaced by a longer one with a new name. That one is then read instead.
+ */
+export async function followGrowth<T>(
+  storage: BackupStorage,
+  file: LogFile,
+  signal: AbortSignal | undefined,
+  read: (name: string) => Promise<T>,
+): Promise<T> {
+  const { folder, first, last } = file;
+  for (let { name } = file; ; ) {
+    try {
+      return await read(name);
+    } catch (error) {
+      const listed = await storage.folder(folder, signal);
+      if (listed === undefined || listed.files.has(name)) throw error;
+      const grown = logFilesIn(listed).find((other) => other.first <= first && other.last >= last);
+      if (grown === undefined) throw error;
+      name = grown.name;
+    }
+  }
 }
 
 /** The log files that were stored after a backup, for point-in-time restores. */

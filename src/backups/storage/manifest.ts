@@ -38,7 +38,7 @@ export interface BackupName {
   readonly time: number;
   /** Last log index that the node had applied when all databases had been copied. */
   readonly index: number;
-  /** Cluster that made the backup: a random name that the cluster gives itself for its backups. */
+  /** Cluster that made the backup: a random name that the cluster gives itself, and its line (see `lines.ts`). */
   readonly cluster: string;
 }
 
@@ -50,6 +50,8 @@ export interface Manifest extends BackupName {
   readonly databases: readonly BackedUpDatabase[];
   /** Index after which Raft entries are stored with the backup, to be applied to its files; undefined = none are. */
   readonly logAfter?: number | undefined;
+  /** No write in the backup has a later commit time. Missing in log format 1, and up to release 0.4.0. */
+  readonly commitMs?: number | undefined;
   /** Names of databases that were deleted during the backup, before they were copied. */
   readonly deleted?: readonly string[] | undefined;
   /** Id of the key that encrypts the files and the log. Undefined if there is none, or an older release wrote them. */
@@ -127,6 +129,7 @@ const FIELDS = objectOf({
     }),
   ),
   logAfter: optional(count),
+  commitMs: optional(count),
   deleted: optional(listOf(text())),
   keyId: optional(text()),
   isExtra: optional(flag),

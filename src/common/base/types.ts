@@ -59,6 +59,8 @@ export interface BackupReport {
   readonly locked?: readonly { readonly name: string; readonly keyId: string }[] | undefined;
   /** The databases that have failed their integrity check in the newest backup. */
   readonly damaged?: readonly string[] | undefined;
+  /** The lines of backups from before a revert to a snapshot, each as `--cluster` selects it. */
+  readonly abandonedLines?: readonly string[] | undefined;
   /** No backup is outstanding because of a log entry up to this index (see `NodeStatus.mismatchIndex`). */
   readonly takenAfter?: number | undefined;
 }

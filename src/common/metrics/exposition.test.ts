@@ -23,6 +23,7 @@ describe.each(['prometheus', 'openmetrics'] as const)('%s', (format) => {
     expect(valuesOf('quorate_member_reachable')).toEqual([0]);
     const backupAt = Date.parse('2026-12-20T14:00:07Z') / 1_000;
     expect(valuesOf('quorate_last_backup_time_seconds')).toEqual([backupAt]);
+    expect(valuesOf('quorate_commit_time_ahead_seconds', { commitAheadMs: 60_000 })).toEqual([60]);
     expect(valuesOf('quorate_backup_lag_seconds')).toEqual([4.5]);
     expect(valuesOf('quorate_backup_log_time_seconds')).toEqual([1_797_775_500]);
     const commits = parse().get('quorate_commit_duration_seconds')?.samples ?? [];

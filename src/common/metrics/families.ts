@@ -262,7 +262,7 @@ function ofData(measured: NodeMeasurements): Metrics {
   };
 }
 
-function ofBackups({ backup }: NodeMeasurements): Metrics {
+function ofBackups({ backup, commitAheadMs }: NodeMeasurements): Metrics {
   // The name of a backup begins with its time: 2026-12-20T140007Z-…
   const [, day, hour, minute, second] =
     /^(.{10}T)(\d\d)(\d\d)(\d\dZ)/.exec(backup?.last ?? '') ?? [];
@@ -279,6 +279,10 @@ function ofBackups({ backup }: NodeMeasurements): Metrics {
     quorate_backup_lag_seconds: [
       'Age of the oldest write that this node has not found in the backup destination.',
       seconds(backup?.lagMs),
+    ],
+    quorate_commit_time_ahead_seconds: [
+      "How far the commit time of new writes is ahead of the leader's clock. A restore to a time cannot tell such writes apart. It is 0 on other nodes.",
+      seconds(commitAheadMs ?? 0),
     ],
     quorate_backup_failing: [
       '1 if this node reports a problem with scheduled backups or with archiving the log.',

@@ -15,7 +15,15 @@ export interface NodeActivity {
 export interface NodeReport
   extends Pick<
     NodeMeasurements,
-    'at' | 'raft' | 'log' | 'backup' | 'requests' | 'timerDelay' | 'databases' | 'slowStatements'
+    | 'at'
+    | 'raft'
+    | 'log'
+    | 'backup'
+    | 'commitAheadMs'
+    | 'requests'
+    | 'timerDelay'
+    | 'databases'
+    | 'slowStatements'
   > {
   readonly memory: Pick<
     MemoryMeasurements,

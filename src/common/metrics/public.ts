@@ -32,6 +32,8 @@ export interface NodeMeasurements {
   readonly log?: LogMeasurements | undefined;
   /** State of the scheduled backups; missing if the node makes none. */
   readonly backup?: BackupReport | undefined;
+  /** On the leader: how far the commit time of new writes is ahead of its clock; missing if it is not. */
+  readonly commitAheadMs?: number | undefined;
   readonly requests: RequestMeasurements;
   /** Delays of timers on the consensus thread: how long the thread was busy or was waiting for a CPU. */
   readonly timerDelay: LatencyHistogram;

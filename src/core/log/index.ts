@@ -19,6 +19,7 @@ export { findLog, openLog } from './open-log.ts';
 export { replaceLog } from './replace-log.ts';
 export {
   encodeRun,
+  entryChecksum,
   LATE_RUN_MS,
   type LogRun,
   RUN_ENTRIES_MAX,

@@ -1,13 +1,15 @@
-import { logIndex } from '../../common/base/index.ts';
+import { type Entry, logIndex } from '../../common/base/index.ts';
 import { commitTimeOf } from '../../common/wire/index.ts';
-import { encodeRun, LATE_RUN_MS, RUN_ENTRIES_MAX } from '../log/index.ts';
+import { encodeRun, entryChecksum, LATE_RUN_MS, RUN_ENTRIES_MAX } from '../log/index.ts';
 import type { NodeContext } from './context.ts';
-import type { LogPiece } from './contract.ts';
+import type { LogEvidence, LogPiece } from './contract.ts';
 import type { Replica } from './replica.ts';
 import type { Snapshots } from './snapshots/snapshots.ts';
 
 /** Size limit of a `LogPiece`, in bytes of entry data. A single entry may be larger. */
 const PIECE_BYTES = 4 * 1024 * 1024;
+/** One entry is too little evidence: a barrier, or a write without a commit time, can be the same in two histories. */
+const EVIDENCE_ENTRIES = 16;
 
 /** Minimum time in ms between two records of the commit index. In log format 1, a restore is this precise. */
 const APART_MS = 1_000;
@@ -73,7 +75,7 @@ export async function readCommittedLog(
   node: MarkingNode,
   after: number | undefined,
 ): Promise<LogPiece | undefined> {
-  const { calls, raft, replica, log, marks, options } = node;
+  const { calls, raft, replica, marks, options } = node;
   const now = options.clock.wallMs();
   if (after === undefined) {
     const { id, index, databases: cut } = await calls.cut(calls.nextId());
@@ -88,10 +90,7 @@ export async function readCommittedLog(
   const first = logIndex(after + 1);
   const last = logIndex(Math.min(marked, applied, after + RUN_ENTRIES_MAX));
   const previousTerm = raft.log.termOf(logIndex(after)) ?? 0;
-  const entries =
-    first >= raft.log.firstCachedIndex
-      ? raft.entries(first, last, PIECE_BYTES)
-      : await log.readEntries(first, Math.min(last, raft.durability.stored), PIECE_BYTES);
+  const entries = await readEntries(node, first, last);
   if (entries.length === 0) return undefined;
   const end = after + entries.length;
   const isLate = time - since > LATE_RUN_MS;
@@ -107,4 +106,30 @@ export async function readCommittedLog(
   const command = isLate && !isAll ? entries.findLast(({ type }) => type === 'command') : undefined;
   const reached = Math.min(time, (command && commitTimeOf(command.data)) ?? time);
   return { last: end, time: reached, isAll, bytes };
+}
+
+/** Describes the last applied entries up to the index `upTo`, as far as the log still has them. */
+export async function readLogEvidence(node: MarkingNode, upTo: number): Promise<LogEvidence> {
+  const applied = node.replica.applied.index;
+  const { commitMs } = node.logFormat;
+  const last = Math.min(upTo, applied);
+  const checksums = new Map<number, string>();
+  let next = Math.max(1, last + 1 - EVIDENCE_ENTRIES);
+  while (next <= last) {
+    const entries = await readEntries(node, next, last);
+    // A snapshot has replaced this entry.
+    if (entries.length === 0) next++;
+    for (const entry of entries) checksums.set(next++, entryChecksum(entry));
+  }
+  return { applied, checksums, commitMs };
+}
+
+async function readEntries(
+  { raft, log }: NodeContext,
+  first: number,
+  last: number,
+): Promise<readonly Entry[]> {
+  return first >= raft.log.firstCachedIndex
+    ? raft.entries(logIndex(first), logIndex(last), PIECE_BYTES)
+    : await log.readEntries(first, Math.min(last, raft.durability.stored), PIECE_BYTES);
 }

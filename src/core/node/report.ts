@@ -52,6 +52,7 @@ export function nodeReport(
       writes: recorder.logWrites.histogram(),
     },
     backup: status.backup,
+    commitAheadMs: status.commitAheadMs,
     requests: recorder.requests.measurements(queue, parts.router.context.openDrafts.total),
     timerDelay: recorder.timerDelay.histogram(),
     memory: {

@@ -1,5 +1,6 @@
 export {
   DirectoryView,
+  entryChecksum,
   LATE_RUN_MS,
   type LogRun,
   loadAnyStarts,

@@ -5,7 +5,7 @@ import {
   type Entry,
   term,
 } from '../../../common/base/index.ts';
-import { BATCH_ENTRIES_MAX, format, INTEGER, struct } from '../../../common/wire/index.ts';
+import { BATCH_ENTRIES_MAX, crc32, format, INTEGER, struct } from '../../../common/wire/index.ts';
 import { batchBytes, encodeBatch, readBatch } from './batch.ts';
 
 const HEADER = struct({
@@ -37,6 +37,11 @@ export interface LogRun {
 }
 
 export const RUN_ENTRIES_MAX: number = BATCH_ENTRIES_MAX;
+
+/** Tells apart the entries that two histories have at one index. Only commands count with their content. */
+export function entryChecksum(entry: Entry): string {
+  return `${entry.term} ${entry.type === 'command' ? crc32(entry.data) : entry.type}`;
+}
 
 /** Encodes consecutive log entries for a backup, into a new buffer that can be transferred to another thread. */
 export function encodeRun(run: LogRun): Uint8Array<ArrayBuffer> {

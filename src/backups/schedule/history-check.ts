@@ -1,0 +1,207 @@
+import { QuorateError } from '../../common/base/index.ts';
+import { sleep, unlessAborted } from '../../common/platform/index.ts';
+import type { LogEvidence } from '../../core/node/index.ts';
+import { entryChecksum, type LogRun, readRuns } from '../../core/offline/index.ts';
+import { clustersIn, foldersOfCluster, type NamedFolder } from '../storage/catalogue.ts';
+import { UnusedDirectory } from '../storage/directory-storage.ts';
+import { decryptedBytes } from '../storage/encrypted-files.ts';
+import { linesOf, nextLine, selectorOf } from '../storage/lines.ts';
+import { followGrowth, type LogFile, logFilesIn } from '../storage/log-files.ts';
+import { MANIFEST, parseBackupName } from '../storage/manifest.ts';
+import type { BackupFolder } from '../storage/storage.ts';
+import type { ClaimResult, Claims } from './claims.ts';
+import { bytesOf } from './file-content.ts';
+import type { HistoryVerdict } from './log-supervisor.ts';
+import { type BackupContext, stagingKey } from './make-backup.ts';
+
+const WORST_FIRST: readonly HistoryVerdict[] = ['foreign', 'pending', 'unknown'];
+/** Time limit for a member that makes a backup to apply the entries that are archived already. */
+const BEHIND_MS = 10_000;
+const BEHIND_POLL_MS = 500;
+const BEHIND =
+  'this node is behind the archived log, so it cannot make the backup; another member may make it instead';
+
+/** Where the next backup belongs. */
+export interface ChosenLine {
+  /** The name of the line, for `Manifest.cluster`. */
+  readonly cluster: string;
+  /** All folders of the destination. */
+  readonly folders: readonly BackupFolder[];
+  /** True if the backup is the first after an abandoned line. */
+  readonly isNew: boolean;
+  /** True if the backups and the log before it are known to be of this history. */
+  readonly isContinued: boolean;
+}
+
+/**
+ * Finds out whether the end of a line belongs to this member's history (LINE).
+ *
+ * Example: a host is reverted to a snapshot from entry 100, and the archive ends at entry 160. While the leader's log is
+ * shorter than that, the archive cannot be its own. Once it is longer, entry 160 may even have the same term in both, so
+ * the content of the last entries is compared.
+ */
+export class HistoryCheck {
+  readonly #context: BackupContext;
+  readonly #claims: Claims;
+  /** The line that was last found to hold another history. */
+  #foreign: string | undefined;
+
+  constructor(context: BackupContext, claims: Claims) {
+    this.#context = context;
+    this.#claims = claims;
+  }
+
+  /** Whether the line of this backup has been found to hold another history. */
+  isAbandoned(backup: string): boolean {
+    return this.#foreign !== undefined && this.#foreign === parseBackupName(backup)?.cluster;
+  }
+
+  /**
+   * Returns the line for a backup that this member has claimed, and begins a new one if necessary. Throws the read errors
+   * of the storage, and TIMEOUT.
+   */
+  async chooseLine({ cluster, last }: ClaimResult, signal: AbortSignal): Promise<ChosenLine> {
+    const { storage, schedule, platform, node, log } = this.#context;
+    const { clock } = platform;
+    const folders = await this.#folders(signal).catch(async (error: unknown) => {
+      // Backups without a log cannot be joined, so they may go to a destination that is only writable.
+      if (schedule.log === false) return [];
+      // If a directory cannot be created either, that error has the better remedy.
+      await storage.stage(stagingKey(cluster, node));
+      await storage.removeStaged(stagingKey(cluster, node));
+      throw error;
+    });
+    const deadline = clock.now() + BEHIND_MS;
+    let verdict = await this.#judge(folders, cluster, last?.name, signal);
+    while (verdict === 'pending') {
+      if (clock.now() > deadline) throw new QuorateError('TIMEOUT', BEHIND);
+      await sleep(clock, BEHIND_POLL_MS, signal);
+      verdict = await this.#judge(folders, cluster, last?.name, signal);
+    }
+    if (verdict !== 'foreign') {
+      const isNew = last !== undefined && parseBackupName(last.name)?.cluster !== cluster;
+      return { cluster, folders, isNew, isContinued: verdict === 'own' && !isNew };
+    }
+    const name = await this.#claims.beginLine(
+      cluster,
+      nextLine(clustersIn(folders), cluster),
+      signal,
+    );
+    log(
+      'warn',
+      `beginning the new line ${name} of backups, because ${storage.url} has writes that this cluster lacks, as after a revert to a snapshot. To restore those writes, use quorate restore --cluster ${selectorOf(linesOf(clustersIn(folders), cluster).at(-1) ?? cluster)}`,
+    );
+    await storage.removeStaged(cluster).catch(() => undefined);
+    return { cluster: name, folders, isNew: true, isContinued: false };
+  }
+
+  /** Throws ABORTED if the line has turned out to be foreign, as after a revert to the memory of a half-made backup. */
+  async confirmLine(
+    line: string,
+    recorded: string | undefined,
+    signal: AbortSignal,
+  ): Promise<void> {
+    // The line was checked when the backup began, so a failed listing is no reason to discard hours of work.
+    await this.#folders(signal)
+      .then((folders) => this.#judge(folders, line, recorded, signal))
+      .catch(() => undefined);
+    if (this.#foreign === line)
+      throw new QuorateError(
+        'ABORTED',
+        'the cluster was reverted to a snapshot during this backup',
+      );
+  }
+
+  /** Lists the destination, which need not exist yet. */
+  async #folders(signal: AbortSignal): Promise<readonly BackupFolder[]> {
+    return await this.#context.storage.folders(signal).catch((error: unknown) => {
+      if (error instanceof UnusedDirectory) return [];
+      throw error;
+    });
+  }
+
+  /** Judges the line of the backup that the cluster has recorded as its newest. */
+  async judgeLineOf(recorded: string, signal: AbortSignal): Promise<HistoryVerdict> {
+    const line = parseBackupName(recorded)?.cluster ?? '';
+    return await this.#judge(await this.#folders(signal), line, recorded, signal);
+  }
+
+  /** `recorded` is the newest backup that the cluster knows of. Throws the read errors of the storage. */
+  async #judge(
+    folders: readonly BackupFolder[],
+    line: string,
+    recorded: string | undefined,
+    signal: AbortSignal,
+  ): Promise<HistoryVerdict> {
+    const isSuperseded = linesOf([...clustersIn(folders), line], line).at(-1) !== line;
+    if (isSuperseded) this.#foreign = line;
+    if (this.#foreign === line) return 'foreign';
+    const all = foldersOfCluster(folders, line);
+    const known = all.find(({ name }) => name === recorded);
+    const furthest = all.reduce((best, each) => (endOf(each) > endOf(best) ? each : best), known);
+    const verdicts: HistoryVerdict[] = [];
+    for (const folder of new Set([known, furthest])) {
+      // The record of a backup is a part of this history, and so vouches for the entries in that backup.
+      if (folder === undefined || (folder === known && endOf(folder) <= folder.index)) continue;
+      verdicts.push(await this.#judgeEnd(folder, signal));
+    }
+    const verdict = WORST_FIRST.find((each) => verdicts.includes(each)) ?? 'own';
+    if (verdict === 'foreign') this.#foreign = line;
+    return verdict;
+  }
+
+  async #judgeEnd(folder: NamedFolder, signal: AbortSignal): Promise<HistoryVerdict> {
+    const end = endOf(folder);
+    const { applied, checksums } = await unlessAborted(this.#context.node.logEvidence(end), signal);
+    const equal = await this.#compare(folder, checksums, signal);
+    if (equal === 'different') return 'foreign';
+    if (equal.has(end)) return 'own';
+    if (applied > end) return 'unknown';
+    const isAhead =
+      applied < end && (await this.#claims.endsBefore(end, signal).catch(() => false));
+    return isAhead ? 'foreign' : 'pending';
+  }
+
+  /** Returns the indexes of the entries that the folder has too, unless one of them differs there. */
+  async #compare(
+    folder: BackupFolder,
+    checksums: LogEvidence['checksums'],
+    signal: AbortSignal,
+  ): Promise<ReadonlySet<number> | 'different'> {
+    const indexes = [...checksums.keys()];
+    const equal = new Set<number>();
+    for (const file of logFilesIn(folder)) {
+      if (!indexes.some((index) => index >= file.first && index <= file.last)) continue;
+      for (const { first, entries } of await this.#runsIn(file, signal)) {
+        for (const [i, entry] of entries.entries()) {
+          const own = checksums.get(first + i);
+          if (own === undefined) continue;
+          if (own !== entryChecksum(entry)) return 'different';
+          equal.add(first + i);
+        }
+      }
+    }
+    return equal;
+  }
+
+  /** A file that is damaged, or whose key this member lacks, proves nothing. */
+  async #runsIn(file: LogFile, signal: AbortSignal): Promise<readonly LogRun[]> {
+    const { storage, platform } = this.#context;
+    const stored = await followGrowth(storage, file, signal, (name) =>
+      bytesOf(storage.read(file.folder, name, signal)),
+    );
+    try {
+      const packed = decryptedBytes(stored, storage.encryptionKey);
+      return packed === undefined ? [] : [...readRuns(await platform.gunzip(packed))];
+    } catch {
+      return [];
+    }
+  }
+}
+
+/** Returns the last entry that a restore could take from a folder; 0 = none. */
+function endOf(folder: NamedFolder | undefined): number {
+  if (folder === undefined) return 0;
+  const copied = folder.files.has(MANIFEST) ? folder.index : 0;
+  return logFilesIn(folder).reduce((end, { last }) => Math.max(end, last), copied);
+}

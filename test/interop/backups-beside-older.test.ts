@@ -1,0 +1,71 @@
+import { existsSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import process from 'node:process';
+import { afterAll, expect, test } from 'vitest';
+import { parseBackupName } from '../../src/backups/index.ts';
+import { connect } from '../../src/index.ts';
+import { answerOf } from '../process/program.ts';
+import { ONE_BACKUP } from '../support/backup-interval.ts';
+import { buildRelease, RELEASE_0_4 } from './earlier-releases.ts';
+import { lead, votersAmong } from './members.ts';
+import { eventually, freePort, NodeProcess, runCommand } from './processes.ts';
+
+const root = mkdtempSync(join(tmpdir(), 'quorate-mixed-backups-'));
+const backups = join(root, 'backups');
+const old = join(root, 'release', 'bin', 'quorate.js');
+const nodes: NodeProcess[] = [];
+
+afterAll(async () => {
+  await Promise.all(nodes.map((node) => node.stop('SIGKILL')));
+  rmSync(root, { recursive: true, force: true });
+});
+
+function isArchived(index: number): boolean {
+  const files = existsSync(backups)
+    ? readdirSync(backups, { recursive: true, encoding: 'utf8' })
+    : [];
+  return files.some((name) => Number(/^[^.]+\/log-\d+-(\d+)-.*\.gz$/.exec(name)?.[1]) >= index);
+}
+
+test('members of this release and of 0.4.0 keep one archive, whichever of them leads or archives', async () => {
+  await buildRelease(RELEASE_0_4, join(root, 'release'));
+  const ports = [await freePort(), await freePort(), await freePort()];
+  const servers = ports.map((port) => `127.0.0.1:${port}`);
+  const programs = [undefined, old, undefined];
+  const start = async (i: number): Promise<void> => {
+    // The third member takes no backups, so the two releases must take over from each other.
+    const schedule = i < 2 ? ['--backup-every', ONE_BACKUP.flag, '--backup-to', backups] : [];
+    const flags = [...schedule, ...(i === 0 ? [] : ['--join', servers[0]])];
+    nodes[i] = NodeProcess.inPlace(ports[i], join(root, `data-${i}`), flags, programs[i]);
+    await nodes[i].start();
+  };
+  for (const i of ports.keys()) await start(i);
+  await votersAmong(servers.join(), 3);
+  const client = connect({ servers, database: 'app', timeoutMs: 120_000 });
+  await client.execute('create table t (id integer primary key)');
+  await eventually('a backup', async () => isArchived(1) || undefined);
+  for (const [id, killed] of [0, 1, 0].entries()) {
+    await lead(client, servers[killed]);
+    await nodes[killed].stop('SIGKILL');
+    const { index } = await eventually('a write', () =>
+      client.execute('insert or ignore into t values (?)', [id]),
+    );
+    await eventually('its log', async () => isArchived(index) || undefined);
+    await start(killed);
+    await votersAmong(servers.join(), 3);
+  }
+  await client.close();
+  expect(readdirSync(backups).flatMap((name) => parseBackupName(name) ?? [])).toHaveLength(1);
+
+  const restore = ['restore', '-s', servers.join(), '--only', 'app', backups, '--as'];
+  expect(await answerOf([...restore, 'by-new'])).toMatchObject({ code: 0 });
+  expect(await runCommand([process.execPath, old, ...restore, 'by-old'])).toMatchObject({
+    code: 0,
+  });
+  for (const database of ['by-new', 'by-old']) {
+    const restored = connect({ servers, database, timeoutMs: 120_000 });
+    expect(await restored.query('select id from t')).toEqual([{ id: 0 }, { id: 1 }, { id: 2 }]);
+    await restored.close();
+  }
+});
