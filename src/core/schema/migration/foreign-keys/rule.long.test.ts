@@ -20,6 +20,7 @@ const REFILL = `create temp table away as select * from role; drop table role; c
   insert into role select * from away; drop table away;`;
 const PURGE = 'delete from role where id = 2;';
 const RESEED = `${PURGE} insert into role values (2, 'visitor');`;
+const RENUMBER = 'update role set id = 3 where id = 2';
 const SAVE = 'create table saved as select * from member;';
 const PUT_BACK = 'insert into member select * from saved; drop table saved;';
 const MEMBERS = "select ifnull(group_concat(ifnull(role, '-'), ''), '') from member";
@@ -79,6 +80,8 @@ describe.each(['file', 'function'])('a %s', (form) => {
     ['set null', `${RESEED} update member set role = 2 where role is null`, {}, '12'],
     ['set null', `update member set role = null; ${RESEED}`, {}, '--'],
     ['set null', RESEED, losing('member'), '1-'],
+    ['cascade on update set null', RENUMBER, {}, 'ROWCOUNT_TRIPWIRE'],
+    ['cascade on update set null', `delete from role where 0; ${RENUMBER}`, LENIENT, '1-'],
     ['set null', OFF + RESEED, {}, '12'],
     ['set null', OFF + PURGE, losing('*'), 'FK_VIOLATION'],
     ['set null', `drop table role; create table role ${ROLE}`, losing('role'), '--'],
@@ -120,8 +123,8 @@ it.each([
   ['cascade', "insert into member values ('Cy', 3); insert into role values (3, 'new')", {}, '123'],
   ['set null', RESEED, losing('role'), 'ROWCOUNT_TRIPWIRE'],
   ['set null', RESEED, losing('member'), '1-'],
-  ['set null on update cascade', 'update role set id = 3 where id = 2', {}, '13'],
-  ['restrict on update set null', 'update role set id = 3 where id = 2', {}, 'ROWCOUNT_TRIPWIRE'],
+  ['set null on update cascade', RENUMBER, {}, '13'],
+  ['restrict on update set null', RENUMBER, {}, 'ROWCOUNT_TRIPWIRE'],
   ['restrict', RESEED, {}, 'FK_VIOLATION'],
   ['no action', `pragma defer_foreign_keys = on; ${RESEED}`, {}, '12'],
   ['no action deferrable initially deferred', RESEED, {}, '12'],

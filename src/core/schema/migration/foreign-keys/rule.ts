@@ -242,8 +242,11 @@ export class ForeignKeyRule {
     // Whoever lets a table lose rows accepts what the keys to it do, as far as they knew them.
     if (mayLose(mayLoseRows, parent)) return isAddedLater?.(key) === true;
     if (!lenient) return true;
-    const writes = this.#script?.writes ?? new Set();
-    return namesRemoval(writes) && writes.has(parent) && !writes.has(child);
+    // Version 0.4.0 watched only ON DELETE, in a file that names the parent table and does not write the other.
+    const script = this.#script;
+    if (script === undefined || script.writes.has(child)) return false;
+    const words = writingWords(script);
+    return key.onDelete.startsWith('SET') && namesRemoval(words) && words.has(parent);
   }
 }
 
