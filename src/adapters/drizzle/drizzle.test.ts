@@ -150,7 +150,8 @@ test.each([false, true])(
       .where(eq(author.id, 1))
       .returning({ name: author.name });
     const { sql: text, params } = rename.toSQL();
-    expect(await database.query(text, params, { key: 'rename' })).toEqual(await rename);
+    const keyed = await database.query(text, params as number[], { key: 'rename' });
+    expect(keyed).toEqual(await rename);
   },
 );
 
