@@ -85,7 +85,7 @@ export async function resetDatabase(database: ClusterDatabase): Promise<void> {
     .flatMap(({ participants }) => participants)
     .find(({ state, silentMs = SILENT_MS }) => state === 'active' && silentMs < SILENT_MS);
   if (running !== undefined) {
-    const why = `${running.kind} ${running.id} is still running and would apply its migrations again: stop that application first`;
+    const why = `${running.kind} ${running.address ?? running.id} is still running and would apply its migrations again: stop that application first`;
     throw new QuorateError('UNDO_REFUSED', why);
   }
   // A database without migrations may be the wrong one, and its schema could not be built again.

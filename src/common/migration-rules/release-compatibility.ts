@@ -2,6 +2,9 @@ import { shellCommand } from '../base/index.ts';
 import { inLine, type ManifestEntry, type Program } from './manifest.ts';
 import type { AppliedMigration, SchemaState } from './schema-state.ts';
 
+const UNDO_ADVICE =
+  'On a single development node, as after switching branches, quorate migrate undo reverts the newest applied migration (docs/migrations/development.md)';
+
 /** Why an instance may not use a database, or not yet. */
 export interface Incompatibility {
   readonly code:
@@ -38,18 +41,33 @@ export function whyIncompatible(
 /**
  * Returns why an instance may not register with the database; undefined = it may. Unlike `whyIncompatible`, this
  * accepts a database that lacks migrations which the instance needs, because it will then apply them or wait for them.
+ * `members` has the addresses of the cluster's members by id.
  */
 export function whyCannotRegister(
   program: Program,
   state: SchemaState,
-  history: History,
+  recorded: History,
+  members: ReadonlyMap<string, string> = new Map(),
 ): Incompatibility | undefined {
-  return (
+  const history = withAddresses(recorded, members);
+  const found =
     epochGap(program, state, history) ??
     diverged(program, state, history) ??
     tooNew(program, state, history) ??
-    relabelled(program, state, history)
-  );
+    relabelled(program, state, history);
+  if (found?.code !== 'SCHEMA_DIVERGED' || members.size !== 1) return found;
+  return { code: found.code, message: `${found.message}. ${UNDO_ADVICE}` };
+}
+
+/** Returns a history that names the member which has applied a migration by its address, instead of its id. */
+function withAddresses(history: History, members: ReadonlyMap<string, string>): History {
+  const shown = (applied: AppliedMigration | undefined): AppliedMigration | undefined =>
+    applied && { ...applied, by: members.get(applied.by) ?? applied.by };
+  return {
+    at: (version) => shown(history.at(version)),
+    contract: (name) => shown(history.contract(name)),
+    named: (name) => shown(history.named(name)),
+  };
 }
 
 /** Returns an error if the database lacks a migration that was squashed, so that the instance cannot apply it. */

@@ -53,7 +53,10 @@ it('the newest migration is changed and tried again; a branch is left by taking 
   );
   expect(await application('select nmae from item')).toEqual([{ nmae: null }]);
   write('0002_name.expand.sql', 'alter table item add column name text');
-  await expect(application('select 1')).rejects.toMatchObject({ code: 'SCHEMA_DIVERGED' });
+  await expect(application('select 1')).rejects.toMatchObject({
+    code: 'SCHEMA_DIVERGED',
+    message: expect.stringMatching(/by 127\.0\.0\.1:\d+.*quorate migrate undo/),
+  });
 
   const at = ['-m', folder, '--dir', dir, '-d', 'app'];
   const redone = await quorate(['migrate', 'redo', ...at]);

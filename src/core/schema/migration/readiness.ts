@@ -40,7 +40,7 @@ export function readiness(
   attemptsMax: number,
   ignored: readonly Wait['obstacle'][] = [],
 ): 'applied' | 'ready' {
-  const state = store.stateFor(program);
+  const state = store.stateFor(program, presence);
   // The migration may have been applied under a different name.
   if (isApplied(program, state, entry.name) || store.named(entry.name) !== undefined) {
     return 'applied';

@@ -31,7 +31,7 @@ const UNUSED_MAX = 100;
 /** Reports, without writing, whether an instance fits the schema and what is pending. Throws like `register`. */
 export function report(sql: InternalSql, program: Program, presence: Presence): NamespaceReport {
   const store = new SchemaStore(sql, program.manifest.namespace);
-  const state = store.stateFor(program);
+  const state = store.stateFor(program, presence);
   refuseUnfitRelease(store, program);
   const reason = whyIncompatible(program, state, store);
   const { version, floor, generation, phase } = state;

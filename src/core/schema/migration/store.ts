@@ -11,6 +11,7 @@ import {
   type ManifestEntry,
   PARTICIPANT,
   type Participant,
+  type Presence,
   type Program,
   parseDeclaration,
   participantOf,
@@ -84,9 +85,9 @@ export class SchemaStore implements History {
   }
 
   /** Returns the database's migration state. Throws if the instance's migrations conflict with the applied ones. */
-  stateFor(program: Program): SchemaState {
+  stateFor(program: Program, presence?: Presence): SchemaState {
     const state = this.state();
-    const problem = whyCannotRegister(program, state, this);
+    const problem = whyCannotRegister(program, state, this, presence?.members);
     if (problem !== undefined) throw new QuorateError(problem.code, problem.message);
     return state;
   }

@@ -1,5 +1,9 @@
 import { QuorateError } from '../../../common/base/index.ts';
-import { type SchemaRequest, schemaScript } from '../../../common/migration-rules/index.ts';
+import {
+  type Presence,
+  type SchemaRequest,
+  schemaScript,
+} from '../../../common/migration-rules/index.ts';
 import { readCatalog } from './catalog.ts';
 import { watchForLostData } from './checks/lost-data.ts';
 import { forgetJob } from './job.ts';
@@ -16,7 +20,7 @@ import { TableTracker } from './table-tracker.ts';
 export function undo(
   store: SchemaStore,
   { namespace, name, sql: text, loseRows }: SchemaRequest<'undo'>,
-  memberCount: number | undefined,
+  { members }: Presence,
   isRunning: (id: string) => boolean,
 ): { readonly version: number } {
   const { sql } = store;
@@ -29,13 +33,13 @@ export function undo(
       newest === undefined ? 'no migration is applied' : `the newest one is ${newest[1]}`;
     throw refused(`${name} is not the newest migration of namespace '${namespace}': ${last}`);
   }
-  if (memberCount !== 1) {
-    const why = `the cluster has ${memberCount ?? 'an unknown number of'} members, but a migration can only be undone on a single node`;
+  if (members?.size !== 1) {
+    const why = `the cluster has ${members?.size ?? 'an unknown number of'} members, but a migration can only be undone on a single node`;
     throw refused(why);
   }
   const running = store.participants().find(({ id, state }) => state === 'active' && isRunning(id));
   if (running !== undefined) {
-    const why = `${running.kind} ${running.id} is still running and would apply the migration again: stop that application first`;
+    const why = `${running.kind} ${members.get(running.id) ?? running.id} is still running and would apply the migration again: stop that application first`;
     throw refused(why);
   }
   const [sequence = null, , number, before] = newest;

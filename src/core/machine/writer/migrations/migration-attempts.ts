@@ -203,14 +203,14 @@ function noteAttempt(work: SchemaWork, request: Request, checksum: string): obje
       statements.isAwaited(work.database.name, id),
     );
     if (silent !== undefined) {
-      const why = `${request.name} is waiting a few seconds for instance ${who(silent.id, silent.release)} to tell the new leader which SQL statements it runs`;
+      const why = `${request.name} is waiting a few seconds for instance ${who(work, silent.id, silent.release)} to tell the new leader which SQL statements it runs`;
       throw new QuorateError('MIGRATION_BLOCKED', why);
     }
     const demand = request.rehearse && demandOf(work, context);
     if (demand && (demand.maySkip || demand.trial !== undefined)) return demand;
     context.store.reopen();
     // Store this error in advance. It stays as the attempt's result if the instance or the leader dies midway.
-    const error = `the migration did not finish, because either the leader or the instance that requested it, ${who(request.by, request.release)}, stopped`;
+    const error = `the migration did not finish, because either the leader or the instance that requested it, ${who(work, request.by, request.release)}, stopped`;
     context.store.job(context.entry).attempt(error);
     return undefined;
   });
@@ -252,8 +252,9 @@ export function forEachTemplate(
   }
 }
 
-function who(id: string, release: string): string {
-  return release === '' ? id : `${id} (release ${release})`;
+function who({ participants }: SchemaWork, id: string, release: string): string {
+  const name = participants.presence().members?.get(id) ?? id;
+  return release === '' ? name : `${name} (release ${release})`;
 }
 
 /**

@@ -337,7 +337,7 @@ function changeRecord(work: SchemaWork, store: SchemaStore, request: RecordChang
       return { noted: true };
     }
     case 'undo':
-      return undo(store, request, state.members.all?.length, (id) =>
+      return undo(store, request, participants.presence(), (id) =>
         participants.hadRecentContact(id),
       );
   }

@@ -73,7 +73,7 @@ export function retryAfterOlderClients(
   program: Program,
   presence: Presence,
 ): boolean {
-  const freed = pending(program, store.stateFor(program)).filter((entry) => {
+  const freed = pending(program, store.stateFor(program, presence)).filter((entry) => {
     const hasWaited = store.job(entry).attempts.breaks?.hadEarlierClient === true;
     return hasWaited && findOlderClient(store, entry, presence) === undefined;
   });
