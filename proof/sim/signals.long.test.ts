@@ -57,3 +57,13 @@ test.each([6, 7, 8])('the reads of new and demoted spares are current (seed %i)'
   const trace = await run(seed, { kind: 'rolling-restart' }, { spares: 2, load: 'idle' });
   expect(trace).toContain('until it is a spare');
 });
+
+test.each([
+  { seed: 9800090, event: 'the spare becomes a voter' },
+  { seed: 9800127, event: 'that follower becomes the leader' },
+])('a broken link from a spare to a follower is reported when $event', async ({ seed }) => {
+  const lines: string[] = [];
+  const trace = (line: string): number => lines.push(line);
+  await runSeed({ ...platform, seed, hours: 0.01, profileName: 'spares', trace });
+  expect(lines.join('\n')).toMatch(/(\S+) is cut off until it is a spare.*split-followers \1/s);
+});

@@ -9,6 +9,7 @@ afterEach(() => {
   vi.restoreAllMocks();
 });
 
+const NODE = { listedAsSpare() {}, spareReachedLeader() {}, spareLostLeader() {} };
 const MEMBERS = [1n, 3n].map((id) => ({ id, address: `n${id}:1`, role: 'voter' }) as const);
 const LEADER = { id: 1n, address: 'n1:1' };
 
@@ -23,7 +24,7 @@ async function said(answer: StatusReply, looks: readonly [at: number, isLed: boo
     servers: [],
     ask: async () => new Map(),
     askMembers: ask,
-    spare: () => undefined,
+    node: NODE,
     otherClusters: () => undefined,
   });
   const status = { id: 3n, address: 'n3:1', memberRole: 'voter', members: MEMBERS, followers: [] };
@@ -64,7 +65,7 @@ test('a member with a leader asks join servers that are not members whether they
       return new Map();
     },
     askMembers: () => Promise.reject(new Error('there is a leader')),
-    spare: () => undefined,
+    node: NODE,
     otherClusters: () => undefined,
   });
   const status = { id: 3n, memberRole: 'voter', leader: LEADER } as const;
@@ -82,7 +83,7 @@ test('the only voter has nobody to ask why there is no leader', async () => {
     servers: ['n1:1', 'n2:1'],
     ask: async () => new Map(),
     askMembers,
-    spare: () => undefined,
+    node: NODE,
     otherClusters: () => undefined,
   });
   const status = { id: 1n, memberRole: 'voter', members: [MEMBERS[0]] };

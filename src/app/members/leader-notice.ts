@@ -1,11 +1,12 @@
-import { type Clock, type Notice, sameAddress } from '../../common/base/index.ts';
-import type { NodeStatus } from '../../core/node/index.ts';
+import { type Clock, type NodeId, type Notice, sameAddress } from '../../common/base/index.ts';
+import type { Node, NodeStatus } from '../../core/node/index.ts';
 import {
   assessCluster,
   type ClusterReplies,
   diagnoseLeaderless,
   foreignAddresses,
   leaderOf,
+  replyOf,
   type StatusReply,
   splitBrainWarning,
 } from '../../health/index.ts';
@@ -28,12 +29,8 @@ export interface LeaderNoticeOptions {
   ask(addresses: readonly string[]): Promise<ReadonlyMap<string, StatusReply>>;
   /** Asks the nodes at these addresses for their status, and then all members that those nodes list. */
   askMembers(addresses: readonly string[]): Promise<ClusterReplies>;
-  /**
-   * Records the log index at which the leader lists this node as a spare, or undefined when that is in doubt again. A
-   * spare has to ask the leader for its role, because leaders send nothing to spares. `canRead` = it has just reached a
-   * leader that answers queries.
-   */
-  spare(index: number | undefined, canRead?: boolean): void;
+  /** Is told what a spare finds out. A spare has to ask for its role, because leaders send nothing to spares. */
+  readonly node: Pick<Node, 'listedAsSpare' | 'spareReachedLeader' | 'spareLostLeader'>;
   /** Records where a different cluster answers, so that `quorate status` asks there too. */
   otherClusters(addresses: readonly string[] | undefined): void;
 }
@@ -45,6 +42,8 @@ export interface LeaderNoticeOptions {
 export class LeaderNotice {
   readonly #options: LeaderNoticeOptions;
   #leaderlessSince: number | undefined;
+  /** The leader that this node, as a spare, has last reached. */
+  #reachedLeader: NodeId | undefined;
   #askAgainAt = Number.NEGATIVE_INFINITY;
 
   constructor(options: LeaderNoticeOptions) {
@@ -53,7 +52,7 @@ export class LeaderNotice {
 
   /** Call this about once a second. `heardMs` is the time since the last message from the leader. */
   async check(status: NodeStatus, heardMs: number): Promise<void> {
-    const { clock, notice, spare } = this.#options;
+    const { clock, notice, node } = this.#options;
     const { leader, memberRole } = status;
     // A non-voter starts no elections, so its `leader` stays set when the leader dies. Use a timeout to detect that.
     const isLeaderless =
@@ -63,7 +62,7 @@ export class LeaderNotice {
     if (isLeaderless !== wasLeaderless) this.#askAgainAt = now;
     this.#leaderlessSince = isLeaderless ? (this.#leaderlessSince ?? now) : undefined;
     if (wasLeaderless && !isLeaderless) {
-      spare(undefined);
+      node.listedAsSpare(undefined);
       notice.resolved('this node is in contact with a leader again, and can serve clients');
     }
     if (now < this.#askAgainAt) return;
@@ -72,7 +71,7 @@ export class LeaderNotice {
   }
 
   async #explain(status: NodeStatus, now: number, since: number): Promise<void> {
-    const { notice, servers, askMembers, spare } = this.#options;
+    const { notice, servers, askMembers, node } = this.#options;
     const { id, members } = status;
     const voters = members.filter((member) => member.role === 'voter' && member.id !== id);
     const others = members.length === 0 ? servers : voters.map(({ address }) => address);
@@ -81,9 +80,21 @@ export class LeaderNotice {
     const { isSpare, isCertain, why } = diagnoseLeaderless(status, asked);
     const canRead = isSpare === true && assessCluster(asked).reads;
     const isEarly = now - since < WARN_AFTER_MS;
+    const leader = leaderOf(asked);
     // A C leader reports no index, but the next entry that reaches this node is due to a promotion.
-    const index = leaderOf(asked)?.state?.commit ?? status.commit + 1;
-    if (isSpare !== undefined) spare(isSpare ? index : undefined, canRead);
+    const index = leader?.state?.commit ?? status.commit + 1;
+    if (isSpare !== undefined) node.listedAsSpare(isSpare ? index : undefined);
+    if (canRead) {
+      this.#reachedLeader = leader?.id;
+      node.spareReachedLeader(missedFollowers(asked));
+    } else if (
+      leader !== undefined &&
+      leader.state === undefined &&
+      leader.id !== this.#reachedLeader
+    ) {
+      // The last contact outlasts an election, but says nothing about the link to the winner.
+      node.spareLostLeader();
+    }
     if (canRead) this.#askAgainAt = now + SPARE_MS;
     else if (isEarly && !isSpare) this.#askAgainAt = since + WARN_AFTER_MS;
     if (why !== undefined && (isCertain || !isEarly)) notice.log(why);
@@ -102,4 +113,13 @@ export class LeaderNotice {
     otherClusters(foreign.length === 0 ? undefined : foreign);
     if (foreign.length > 0) notice.log(splitBrainWarning(members.length, foreign));
   }
+}
+
+/** Returns the members that answer the leader, but have not answered this node. */
+function missedFollowers(asked: ClusterReplies): NodeId[] {
+  const followers = leaderOf(asked)?.state?.followers ?? [];
+  return asked.members
+    .filter((member) => ['none', 'refused'].includes(replyOf(member, asked.answers).kind))
+    .map(({ id }) => id)
+    .filter((id) => followers.some((each) => each.id === id && each.state !== 'silent'));
 }

@@ -83,10 +83,7 @@ export class RoleManager {
       notice: new Notice(clock, context.log),
       ask: (addresses) => askAll(this.#client.cluster, addresses),
       askMembers: (addresses) => this.#askMembers(addresses),
-      spare: (index, canRead) => {
-        node.listedAsSpare(index);
-        if (canRead) node.spareReachedLeader();
-      },
+      node,
       otherClusters: (otherClusters) => {
         node.program = { ...node.program, otherClusters };
       },

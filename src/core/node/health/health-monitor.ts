@@ -91,6 +91,10 @@ export class HealthMonitor {
     this.#spareContactAt = this.#node.options.clock.now();
   }
 
+  spareLostLeader(): void {
+    this.#spareContactAt = undefined;
+  }
+
   #hasSampleWithin(ms: number): boolean {
     const { newestAt } = this.#samples;
     return newestAt !== undefined && this.#node.options.clock.now() - newestAt < ms;

@@ -17,35 +17,54 @@ interface Contact {
 
 interface ReachingNode extends NodeContext {
   readonly otherMembers: OtherMembers;
+  readonly replica: { isDetached(): boolean };
   readonly oldCopyCheck: { readonly question: WhoRequest };
 }
 
 /**
  * Finds out whether a voting follower reaches the other ones. Raft sends nothing between them until the leader fails, so
  * a wrong firewall rule would otherwise show only when it prevents that election. Stand-bys ask too, so that the answer
- * is known when they are promoted.
+ * is known when they are promoted. A spare knows it from its search for the leader, in which it asks every member.
  */
 export class VoterReach {
   readonly #node: ReachingNode;
   readonly #contacts = new Map<NodeId, Contact>();
+  /** These count as unreachable from the moment of a promotion, until a question shows otherwise. */
+  #missedAsSpare = new Set<NodeId>();
 
   constructor(node: ReachingNode) {
     this.#node = node;
   }
 
   unreachable(): NodeId[] {
-    return [...this.#contacts].flatMap(([id, { failures }]) => (failures < FAILURES_MAX ? [] : id));
+    const isUnreachable = (id: NodeId): boolean =>
+      this.#missedAsSpare.has(id) || (this.#contacts.get(id)?.failures ?? 0) >= FAILURES_MAX;
+    return this.#otherFollowers()
+      .map(({ id }) => id)
+      .filter(isUnreachable);
+  }
+
+  /** Records the members that answer the leader, but have not answered this spare. */
+  spareMissed(ids: readonly NodeId[]): void {
+    this.#missedAsSpare = new Set(ids);
   }
 
   /** Call this about once a second. */
   check(): void {
+    if (this.#node.replica.isDetached()) {
+      this.#contacts.clear();
+      return;
+    }
     const now = this.#node.options.clock.now();
     const voters = this.#otherFollowers();
-    for (const id of this.#contacts.keys()) {
-      if (!voters.some((voter) => voter.id === id)) this.#contacts.delete(id);
+    for (const id of [...this.#contacts.keys(), ...this.#missedAsSpare]) {
+      if (voters.some((voter) => voter.id === id)) continue;
+      this.#contacts.delete(id);
+      this.#missedAsSpare.delete(id);
     }
     for (const voter of voters) {
-      const contact = this.#contacts.get(voter.id) ?? { askAt: now + ASK_AGAIN_MS, failures: 0 };
+      const askAt = this.#missedAsSpare.has(voter.id) ? now : now + ASK_AGAIN_MS;
+      const contact = this.#contacts.get(voter.id) ?? { askAt, failures: 0 };
       this.#contacts.set(voter.id, contact);
       if (contact.askAt <= now) void this.#ask(voter, contact);
     }
@@ -53,8 +72,7 @@ export class VoterReach {
 
   #otherFollowers(): readonly Member[] {
     const { raft, members, otherMembers } = this.#node;
-    const hasLog = members.some(({ id, role }) => id === raft.id && role !== 'spare');
-    if (raft.role === 'leader' || !hasLog) return [];
+    if (raft.role === 'leader') return [];
     // Old versions of C dqlite never answer the question.
     return members.filter(
       ({ id, role }) =>
@@ -69,6 +87,7 @@ export class VoterReach {
     const isReached = answer.kind === 'quorate' && answer.id === id;
     // If the leader does not hear the voter either, the fault is that voter's, and this node must stay ready.
     const isLinkBroken = !isReached && (await this.#isHeardByLeader(id));
+    if (isLinkBroken === false) this.#missedAsSpare.delete(id);
     if (isLinkBroken !== undefined) contact.failures = isLinkBroken ? contact.failures + 1 : 0;
     contact.askAt = options.clock.now() + (contact.failures === 0 ? ASK_AGAIN_MS : 0);
   }
