@@ -88,6 +88,39 @@ test('a spare passes reads on, whether new or demoted, until it has a replica ag
   await expect.poll(() => spare.database('shop').local?.get(PRICE)?.cents, SOON).toBe(200);
 });
 
+test('the dashboard of a spare reads from another member', async () => {
+  const first = await start({ roles: 'manual' });
+  await first.database('shop').execute('create table price as select 100 as cents');
+  const http = { address: await freeAddress(), dashboard: 'read' } as const;
+  const spare = await start({ roles: 'manual', http, join: [first.address] });
+  await spare.ready();
+  const expected = { tables: 'cents', sizes: 'price', sql: '100', migrations: '"lines"' };
+  for (const [name, text] of Object.entries(expected)) {
+    const response = await fetch(`http://${http.address}/dashboard/api/${name}`, {
+      method: 'POST',
+      headers: { 'content-type': 'application/json' },
+      body: JSON.stringify({ database: 'shop', sql: PRICE }),
+    });
+    expect(await response.text()).toContain(text);
+    expect(response.status).toBe(200);
+  }
+});
+
+test('a member that has handed over its role reads its replica as soon as it is ready again', async () => {
+  const nodes = await startPeers();
+  const join = nodes.map(({ address }) => address);
+  const fourth = await start({ join });
+  await fourth.database('shop').execute('create table price as select 100 as cents');
+  await expect.poll(async () => (await fourth.status()).memberRole, SOON).toBe('stand-by');
+  for (const [cents, node] of nodes.entries()) {
+    await node.close();
+    await fourth.database('shop').execute('update price set cents = ?', [cents]);
+    const restarted = await start({ address: node.address, peers: join });
+    await restarted.ready();
+    expect(restarted.database('shop').local?.get(PRICE)).toMatchObject({ cents });
+  }
+});
+
 test('peers that are ready survive a failure, also after an unfit certificate was offered', async () => {
   const nodes = await startPeers({ tls: issued('node') });
   for (const node of nodes) {

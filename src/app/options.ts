@@ -245,7 +245,8 @@ export interface QuorateNode<D extends object = Row> extends AsyncDisposable {
    * TIMEOUT after `timeoutMs` (default 60 000 for the node, no limit for migrations).
    *
    * When three or more `peers` create a cluster, it also waits until they are voters, so that the first writes survive
-   * a failure. After 10 s, or at `timeoutMs`, it resolves without them.
+   * a failure. A spare that is about to be promoted waits for its replica, which `db.local` needs. Each of these two
+   * waits ends without an error after 10 s, or at `timeoutMs`.
    * @example
    * await node.ready();
    * server.listen(8080);

@@ -31,6 +31,7 @@ import { backupDestination } from './files/backup-destination.ts';
 import { HttpPort } from './http-port.ts';
 import type { SharedReplica } from './in-process/leased-reader.ts';
 import { logOrDrop, recordingLogger, standardErrorSink } from './logging.ts';
+import { isReplicaDue } from './members/due-replica.ts';
 import { FirstVoters } from './members/first-voters.ts';
 import { InstanceReadiness } from './monitoring/instance-readiness.ts';
 import { Measurements } from './monitoring/measurements.ts';
@@ -259,8 +260,10 @@ class RunningNode implements QuorateNode {
       const { state, reason } = isMember ? readiness : own;
       // Migrations may take as long as they need, unless the caller sets a limit.
       const limitMs = options.timeoutMs ?? (isMember ? Number.POSITIVE_INFINITY : READY_MS);
-      const isLate = systemClock.now() - startedAt > limitMs;
-      if (state !== 'not-ready' && (isLate || !(await this.#waitsForVoters()))) return;
+      const waitedMs = systemClock.now() - startedAt;
+      const isLate = waitedMs > limitMs;
+      if (state !== 'not-ready' && (isLate || !(await this.#waitsForRoles(status, waitedMs))))
+        return;
       if (isLate) {
         throw new QuorateError('TIMEOUT', `this instance is not ready: ${reason}`, {
           retryable: true,
@@ -270,7 +273,8 @@ class RunningNode implements QuorateNode {
     }
   }
 
-  async #waitsForVoters(): Promise<boolean> {
+  async #waitsForRoles(status: NodeStatus, waitedMs: number): Promise<boolean> {
+    if (await isReplicaDue(this.cluster, status, waitedMs)) return true;
     return (await this.#parts.handle.isFoundingMember()) && (await this.#firstVoters.arePending());
   }
 

@@ -4,6 +4,7 @@ export { assessCluster, type ClusterHealth } from './health.ts';
 export { diagnoseLeaderless } from './leaderless.ts';
 export { memberFacts } from './member-facts.ts';
 export { nodeReadiness } from './node-readiness.ts';
+export { pendingRoleProblem, wantedRolesOf } from './pending-role.ts';
 export { resourceWarnings } from './resource-warnings.ts';
 export { foreignAddresses, splitBrainWarning } from './split-brain.ts';
 export {

@@ -18,7 +18,7 @@ export const reportMigrations: Call = async (question, context, signal) => {
     tls: context.tlsFlags,
   };
   const { statuses, waits } = await withDatabase(context, where.database, (database) =>
-    readOverview(database, undefined, { signal, timeoutMs: LOOK_MS, readFrom: where.servers }),
+    readOverview(database, undefined, { signal, timeoutMs: LOOK_MS, readFrom: 'any' }),
   );
   const lines = statuses.map((status): MigrationsReport => {
     const { namespace, participants } = status;

@@ -1,0 +1,30 @@
+import { expect, test } from 'vitest';
+import type { Cluster, StatusReport } from '../../client/index.ts';
+import { QuorateError, type Role } from '../../common/base/index.ts';
+import { isReplicaDue } from './due-replica.ts';
+
+const SPARE = { id: 3n, memberRole: 'spare' } as StatusReport;
+
+function clusterWith(status: () => Promise<unknown>): Cluster {
+  return { leader: async () => ({ address: 'a:1' }), status } as unknown as Cluster;
+}
+
+/** Three voters, whose leader lists the fourth member as `own`. Without `standbys`, roles are manual. */
+function listing(own: Role, standbys?: number): Cluster {
+  const members = ['voter', 'voter', 'voter', own].map((role, i) => ({ id: BigInt(i), role }));
+  const wantedRoles = standbys === undefined ? undefined : { voters: 3, standbys };
+  return clusterWith(async () => ({ members, profile: { startFlags: [], wantedRoles } }));
+}
+
+test('a spare waits for a role that is vacant or already its own, for a limited time', async () => {
+  expect(await isReplicaDue(listing('spare', 1), SPARE, 0)).toBe(true);
+  expect(await isReplicaDue(listing('stand-by', 1), SPARE, 0)).toBe(true);
+  expect(await isReplicaDue(listing('spare', 1), SPARE, 10_000)).toBe(false);
+});
+
+test('a spare that may stay one does not wait', async () => {
+  const ledByC = clusterWith(() => Promise.reject(new QuorateError('NOT_SUPPORTED', 'no status')));
+  for (const cluster of [listing('spare', 0), listing('spare'), ledByC]) {
+    expect(await isReplicaDue(cluster, SPARE, 0)).toBe(false);
+  }
+});

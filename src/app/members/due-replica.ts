@@ -1,0 +1,31 @@
+import type { Cluster, StatusReport } from '../../client/index.ts';
+import { codeOf } from '../../common/base/index.ts';
+import { pendingRoleProblem, wantedRolesOf } from '../../health/index.ts';
+
+/** A promotion takes about a second, unless the leader cannot reach the spare or has much data to send. */
+const WAIT_MS = 10_000;
+const CALL = { timeoutMs: 1_000 };
+
+/**
+ * Whether to go on waiting because this node is a spare that the leader is about to promote. A member that handed over
+ * its role restarts in that state, in which `db.local` has nothing to read.
+ */
+export async function isReplicaDue(
+  cluster: Pick<Cluster, 'leader' | 'status'>,
+  own: StatusReport,
+  waitedMs: number,
+): Promise<boolean> {
+  if (own.memberRole !== 'spare' || waitedMs >= WAIT_MS) return false;
+  try {
+    const leader = await cluster.leader(CALL);
+    if (leader === undefined) return true;
+    const state = await cluster.status(leader.address, CALL);
+    const listed = state.members.find(({ id }) => id === own.id);
+    if (listed === undefined) return false;
+    if (listed.role !== 'spare') return true;
+    return pendingRoleProblem(listed, state.members, wantedRolesOf(state, [own])) !== undefined;
+  } catch (error) {
+    // A C dqlite leader does not say whether it assigns roles.
+    return codeOf(error) !== 'NOT_SUPPORTED';
+  }
+}
