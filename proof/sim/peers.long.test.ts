@@ -2,15 +2,14 @@ import process from 'node:process';
 import { expect, test } from 'vitest';
 import { SeededRandom } from '../../src/common/base/index.ts';
 import { IS_FULL_RUN } from '../../test/support/full-run.ts';
+import { FIRST_SEED, IS_SEARCH, runsOr } from '../../test/support/seeds.ts';
 import { loadSqlite, sha256, turn } from './platform.ts';
 import { drawProfile, type Profile } from './profile/profile.ts';
 import { Peers } from './world/peers.ts';
 import { World } from './world/world.ts';
 
-/* More seeds: PEERS_SEEDS=FIRST,COUNT npx vitest run proof/sim/peers.long.test.ts. PEERS_TRACE=1 prints the events. */
-const [first, count] = (process.env.PEERS_SEEDS ?? (IS_FULL_RUN ? '1,40' : '1,10'))
-  .split(',')
-  .map(Number);
+/* More seeds: QUORATE_SEED=FIRST QUORATE_RUNS=COUNT npx vitest run proof/sim/peers.long.test.ts. PEERS_TRACE=1 prints the events. */
+const [first, count] = [FIRST_SEED, runsOr(IS_FULL_RUN ? 40 : 10)];
 /** It is odd, so that both kinds of kill occur. */
 const CALL_STEP = IS_FULL_RUN ? 1 : 5;
 const platform = { module: loadSqlite(), hash: sha256, turn };
@@ -70,5 +69,5 @@ test('the bootstrap completes after a kill at any disk call of a restored founde
 test('the bootstrap completes after a kill at any disk call of a peer', async () => {
   expect(await killAtEachCall(1, 0)).toBeGreaterThan(20);
   // The peer of a restored founder makes many more calls, since it receives a snapshot.
-  if (process.env.PEERS_SEEDS !== undefined) await killAtEachCall(1, 1);
+  if (IS_SEARCH) await killAtEachCall(1, 1);
 });

@@ -13,12 +13,13 @@ import {
   startNode,
 } from '../../dist/index.js';
 import { freePort } from '../../test/interop/processes.ts';
+import { runsOr } from '../../test/support/seeds.ts';
 import { ignoreFailure, withResolvers } from '../common/base/index.ts';
 
 /*
  * One tenant takes all that it can get of each thing that a node shares (src/core/DESIGN.md, "What tenants share"), and
  * keeps it until another tenant has done its work. No time limit can end that, so without a fair share the test hangs.
- * Each seed pairs the rows with other kinds of tenants, and FAIR_SEEDS=4 runs all pairs.
+ * Each seed pairs the rows with other kinds of tenants, and QUORATE_RUNS=4 runs all pairs.
  */
 
 const pem = (name: string): Buffer =>
@@ -27,7 +28,7 @@ const tls = { cert: pem('shared.crt'), key: pem('shared.key') };
 const dir = mkdtempSync(join(tmpdir(), 'quorate-fair-'));
 const MIB = 2 ** 20;
 const HOUR_MS = 3_600_000;
-const SEEDS = Number(process.env.FAIR_SEEDS ?? 1);
+const SEEDS = runsOr(1);
 const counted = (rows: number) =>
   `with recursive c(n) as (select 1 union all select n + 1 from c where n < ${rows})`;
 const countTo = (rows: number) => `(${counted(rows)} select max(n) from c)`;

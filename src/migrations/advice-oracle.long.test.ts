@@ -31,6 +31,7 @@ import {
   factsOf,
   isNamedIn,
 } from '../../test/support/migrations/schema-facts.ts';
+import { FIRST_SEED, IS_SEARCH, runsOr } from '../../test/support/seeds.ts';
 import { checkWithoutCluster } from '../app/index.ts';
 import { must } from '../common/base/index.ts';
 import { quoteIdentifier, wordsOf } from '../common/sql/index.ts';
@@ -47,9 +48,8 @@ import {
  * its message has named. Plain SQLite says what that is.
  */
 
-/** `ADVISED_RELEASES=1000` runs the full search. */
-const RELEASES = Number(process.env.ADVISED_RELEASES ?? 12);
-const FIRST_SEED = Number(process.env.ADVISED_FIRST_SEED ?? 1);
+/** `QUORATE_RUNS=1000` runs the full search. */
+const RELEASES = runsOr(12);
 const ONE_NODE = { nodes: 1, addresses: 1 };
 
 // ---- findings ----
@@ -383,7 +383,7 @@ test(
         noteFault('followSize'),
       );
     }
-    if (process.env.ADVISED_RELEASES !== undefined) console.log(followed);
+    if (IS_SEARCH) console.log(followed);
     expect(faults.join('\n')).toBe('');
     const edits = [
       'kind=expand',

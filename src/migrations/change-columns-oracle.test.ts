@@ -8,14 +8,14 @@ import {
   ordinaryChange,
   type Twins,
 } from '../../test/support/migrations/ordinary-changes.ts';
+import { FIRST_SEED, runsOr } from '../../test/support/seeds.ts';
 import { QuorateError } from '../common/base/index.ts';
 import { changeColumns } from './change-columns.ts';
 import { defineMigrations } from './define.ts';
 import { sqlMigration } from './steps.ts';
 
-/** Schemas for each operation. `CHANGE_SCHEMAS=250` runs 1,000 in all. */
-const SCHEMAS = Number(process.env.CHANGE_SCHEMAS ?? 3);
-const FIRST_SEED = Number(process.env.CHANGE_FIRST_SEED ?? 1);
+/** Schemas for each operation. `QUORATE_RUNS=250` runs 1,000 in all. */
+const SCHEMAS = runsOr(3);
 const STATEMENTS = { before: 6, beside: 30, after: 12 };
 const SCHEMA = `select name, sql from sqlite_schema where tbl_name not glob '__quorate_*' order by name`;
 const TRIGGERS = `select sql from sqlite_schema where type = 'trigger' and tbl_name <> 'listing' order by rowid`;

@@ -8,15 +8,15 @@ import {
   ordinaryMigration,
 } from '../../test/support/migrations/ordinary-migrations.ts';
 import { TwoReleases } from '../../test/support/migrations/two-releases.ts';
+import { FIRST_SEED, IS_SEARCH, runsOr } from '../../test/support/seeds.ts';
 import { ignoreFailure, QuorateError } from '../common/base/index.ts';
 import { schemaScript } from '../common/migration-rules/index.ts';
 import { quoteIdentifier } from '../common/sql/index.ts';
 import { defineMigrations, operate, type SqlStep, sqlMigration } from './index.ts';
 
-/** `JUDGED_MIGRATIONS=1000` runs the full search. */
-const RELEASES = Number(process.env.JUDGED_MIGRATIONS ?? 60);
-const ON_A_CLUSTER = Number(process.env.JUDGED_MIGRATIONS ?? 12);
-const FIRST_SEED = Number(process.env.JUDGED_FIRST_SEED ?? 1);
+/** `QUORATE_RUNS=1000` runs the full search. */
+const RELEASES = runsOr(60);
+const ON_A_CLUSTER = runsOr(12);
 const STATEMENTS = 40;
 const TABLES = `select name from sqlite_schema where type = 'table' and name not glob '__quorate_*' and name not glob 'sqlite_*' order by 1`;
 
@@ -117,7 +117,7 @@ test(
         faults.push(`seed ${seed}: ${error}, beside ${JSON.stringify(release.files)}`);
       }
     }
-    if (process.env.JUDGED_MIGRATIONS !== undefined) console.log(counts);
+    if (IS_SEARCH) console.log(counts);
     expect(faults.join('\n')).toBe('');
     expect(counts.served).toBeGreaterThan(RELEASES / 5);
     expect(counts.paused).toBeGreaterThan(RELEASES / 5);
@@ -281,7 +281,7 @@ test(
         faults.push(`seed ${seed}: ${error}, with ${files}`);
       });
     }
-    if (process.env.JUDGED_MIGRATIONS !== undefined) console.log(outcomes);
+    if (IS_SEARCH) console.log(outcomes);
     expect(faults.join('\n')).toBe('');
     for (const outcome of ['applied', 'failed', 'proved', 'accepted']) {
       expect(outcomes[outcome], outcome).toBeGreaterThan(ON_A_CLUSTER / 10);

@@ -97,7 +97,7 @@ it('from every version to the last one: equal schema and equal rows', () => {
   );
   expect(new Set(fingerprints).size).toBeGreaterThan(60);
   // All steps from one version, and the next step from every fourth. QUORATE_HISTORY=all: all steps from all (minutes).
-  const thorough = process.env.QUORATE_HISTORY === 'all';
+  const thorough = process.env.THOROUGH !== undefined;
   const whole = (from: number): boolean => thorough || from === 76;
   for (const [from, length] of lengths.entries()) {
     if (from % 4 !== 0 && !thorough) continue;

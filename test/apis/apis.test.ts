@@ -10,6 +10,7 @@ import {
   type Row,
   startNode,
 } from '../../dist/index.js';
+import { runsOr } from '../support/seeds.ts';
 import { adapterApis } from './adapters.ts';
 import type { Api } from './api.ts';
 import { compare } from './comparison.ts';
@@ -21,8 +22,8 @@ import { loadSqlite } from './sqlite.ts';
 import { compareTexts, WAYS } from './texts.ts';
 
 const [NODE, HTTP] = ['127.0.0.1:9761', '127.0.0.1:9762'];
-/** Set for a search that takes longer: API_MINUTES=60 npx vitest run test/apis */
-const MINUTES = Number(process.env.API_MINUTES ?? 0);
+/** For a search of so many minutes: QUORATE_RUNS=60 npx vitest run test/apis/apis */
+const MINUTES = runsOr(0);
 const TIME = MINUTES * 60_000 + 60_000;
 const parameters: fc.Parameters<unknown> =
   MINUTES === 0

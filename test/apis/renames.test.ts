@@ -18,14 +18,14 @@ import {
   type Spelling,
   type Turn,
 } from '../support/migrations/ordinary-schemas.ts';
+import { FIRST_SEED, IS_SEARCH, runsOr } from '../support/seeds.ts';
 import { loadSqlite, PlainSqlite } from './sqlite.ts';
 
 /* Two releases write in turn across a rename. Each gets the answers of plain SQLite with the schema that it knows. */
 
 const NODE = '127.0.0.1:9769';
-/** For a longer search: RENAME_SCHEMAS=1000 npx vitest run test/apis/renames */
-const SCHEMAS = Number(process.env.RENAME_SCHEMAS ?? 6);
-const FIRST_SEED = Number(process.env.RENAME_SEED ?? 1);
+/** For a longer search: QUORATE_RUNS=1000 npx vitest run test/apis/renames */
+const SCHEMAS = runsOr(6);
 
 const dir = mkdtempSync(join(tmpdir(), 'quorate-renames-'));
 let node: QuorateNode;
@@ -41,7 +41,7 @@ beforeAll(async () => {
 afterAll(async () => {
   await node.close();
   rmSync(dir, { recursive: true });
-  if (process.env.RENAME_SCHEMAS !== undefined) console.log(Object.fromEntries(counts));
+  if (IS_SEARCH) console.log(Object.fromEntries(counts));
 });
 
 interface Answer {

@@ -10,6 +10,6 @@ export default defineConfig({
     ],
     testTimeout: 3_600_000,
     maxWorkers: 1,
-    env: { CRASH_DRAWS: process.env.CRASH_DRAWS ?? '6' },
+    env: { QUORATE_RUNS: process.env.QUORATE_RUNS ?? '6' },
   },
 });

@@ -6,13 +6,13 @@ import { expect, onTestFinished, test } from 'vitest';
 import { withResolvers } from '../../src/common/base/index.ts';
 import { quoteIdentifier } from '../../src/common/sql/index.ts';
 import * as current from '../../src/index.ts';
+import { FIRST_SEED, IS_SEARCH, runsOr } from '../support/seeds.ts';
 import { buildRelease, RELEASE_0_2 } from './earlier-releases.ts';
 import { generatedRelease, type Library } from './generated-releases.ts';
 import { freePort } from './processes.ts';
 
-/** `APPLIED_RELEASES=300` runs the full search. */
-const RELEASES = Number(process.env.APPLIED_RELEASES ?? 10);
-const FIRST_SEED = Number(process.env.APPLIED_FIRST_SEED ?? 1);
+/** `QUORATE_RUNS=300` runs the full search. */
+const RELEASES = runsOr(10);
 /** A migration that needs another namespace or a hook may fail until it has used up its attempts. */
 const FAILURES_MAX = 3;
 /** Releases that run side by side, since most of their time is the pause after a failure. */
@@ -111,7 +111,7 @@ test(
       for (const seed of seeds) await compare(seed);
     };
     await Promise.all(Array.from({ length: AT_ONCE }, lane));
-    if (process.env.APPLIED_RELEASES !== undefined) console.log(`0.2.0 has applied ${applied}`);
+    if (IS_SEARCH) console.log(`0.2.0 has applied ${applied}`);
     expect(refused.join('\n')).toBe('');
     expect(applied).toBeGreaterThan(RELEASES / 3);
   },

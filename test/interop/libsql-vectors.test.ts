@@ -1,7 +1,6 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import process from 'node:process';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import {
   type Database,
@@ -9,20 +8,17 @@ import {
   type QuorateNode,
   startNode,
 } from '../../dist/index.js';
+import { seedsOr } from '../support/seeds.ts';
 import { installLibsql, type Libsql } from './libsql.ts';
 import { interoperabilityRequired } from './peers.ts';
 import { type GeneratedIndex, VectorScript } from './vector-scripts.ts';
 
 /*
  * Runs seeded statements on Quorate and on real libSQL. Both must accept and refuse the same ones, and keep the same
- * rows. docs/reference/libsql-differences.md lists the differences, which the generator avoids. More seeds: VECTOR_SEEDS=1000.
+ * rows. docs/reference/libsql-differences.md lists the differences, which the generator avoids. More seeds: QUORATE_RUNS=1000.
  */
 
-const FIRST_SEED = Number(process.env.VECTOR_FIRST_SEED ?? 1);
-const SEEDS = Array.from(
-  { length: Number(process.env.VECTOR_SEEDS ?? 12) },
-  (_, i) => FIRST_SEED + i,
-);
+const SEEDS = seedsOr(12);
 const STEPS = 60;
 
 const root = mkdtempSync(join(tmpdir(), 'quorate-libsql-vectors-'));

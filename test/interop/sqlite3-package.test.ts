@@ -5,13 +5,14 @@ import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type QuorateNode, startNode } from '../../dist/index.js';
+import { runsOr } from '../support/seeds.ts';
 import { installPackages } from './packages.ts';
 import { interoperabilityRequired } from './peers.ts';
 import { type CommandResult, freePort, runCommand } from './processes.ts';
 
 /* quorate/sqlite3 beside the package that it replaces. QUORATE_RUNS sets the number of seeds. */
 
-const SEEDS = Number(process.env.QUORATE_RUNS ?? 5);
+const SEEDS = runsOr(5);
 /** For a busy machine. The compiler needs 25 s of CPU. */
 const BUILD_LIMIT_MS = 600_000;
 

@@ -1,10 +1,10 @@
 // Forces generated statements down every path, ends them at every step, page read and allocation, and compares answers,
 // counters, errors and the stored data with plain SQLite.
 //
-//   PATHS_MINUTES=60 npx vitest run test/paths    fresh seeds, every fault, values up to 5 MB
-//   PATHS_SEED=123 npx vitest run test/paths      one seed of such a run again
+//   QUORATE_SEED=123 QUORATE_RUNS=50 npx vitest run test/paths/paths    every fault, values up to 5 MB
 import { expect, test } from 'vitest';
 import type { FaultPoint } from '../../src/core/engine/index.ts';
+import { IS_SEARCH, seedsOr } from '../support/seeds.ts';
 import { Comparison } from './comparison.ts';
 import { type Call, CHECKS, Generator, type Program } from './generator.ts';
 import { Fault, Stack, TARGET } from './stack.ts';
@@ -108,16 +108,11 @@ async function trySeed(seed: number, effort: Effort): Promise<void> {
 }
 
 const effortOf = (seed: number): Effort => (seed % 8 < 2 ? HUGE : FULL);
-const { PATHS_MINUTES, PATHS_SEED } = process.env;
 
-if (PATHS_SEED !== undefined) {
-  test(`seed ${PATHS_SEED}`, () => trySeed(Number(PATHS_SEED), effortOf(Number(PATHS_SEED))), 0);
-} else if (PATHS_MINUTES !== undefined) {
-  test('fresh seeds', { timeout: 0 }, async () => {
-    const end = Date.now() + Number(PATHS_MINUTES) * 60_000;
-    const first = Math.floor(Math.random() * 2 ** 31);
-    for (let seed = first; Date.now() < end; seed++) await trySeed(seed, effortOf(seed));
-    console.log(`from seed ${first}:`, Object.fromEntries([...counts].sort()));
+if (IS_SEARCH) {
+  test('further seeds', { timeout: 0 }, async () => {
+    for (const seed of seedsOr(0)) await trySeed(seed, effortOf(seed));
+    console.log(Object.fromEntries([...counts].sort()));
   });
 } else {
   test('a statement takes effect once, on every path and wherever it is ended (M21, M22, M23)', {

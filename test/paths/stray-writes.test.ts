@@ -1,7 +1,6 @@
 // Seeded programs that write outside of an open transaction, on simulated time. The oracle is a mirror of the table.
 
 import { AsyncLocalStorage } from 'node:async_hooks';
-import process from 'node:process';
 import { callbackify, promisify } from 'node:util';
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import type { CallOptions, Database, Executor, Transaction } from '../../src/client/index.ts';
@@ -12,9 +11,10 @@ import {
   withResolvers,
 } from '../../src/common/base/index.ts';
 import { picker } from '../support/picker.ts';
+import { runsOr } from '../support/seeds.ts';
 import { Stack } from './stack.ts';
 
-const SEEDS = Number(process.env.STRAY_WRITE_SEEDS ?? 40);
+const SEEDS = runsOr(40);
 
 type Write = (sql: string) => Promise<unknown>;
 type Callback = (inside: Write) => Promise<void>;

@@ -1,15 +1,14 @@
-import process from 'node:process';
 import { beforeAll, expect, test } from 'vitest';
 import { loadSqlite as loadModel } from '../../../test/apis/sqlite.ts';
 import { LibraryWorkload } from '../../../test/support/adapters/library-workload.ts';
+import { IS_SEARCH, seedsOr } from '../../../test/support/seeds.ts';
 import { loadSqlite, sha256, turn } from '../platform.ts';
 import { runSeed } from '../run.ts';
 
 /* The adapters' emulated connection under all faults. QUORATE_RUNS sets the number of seeds, QUORATE_SEED the first. */
 
 const platform = { module: loadSqlite(), hash: sha256, turn };
-const FIRST = Number(process.env.QUORATE_SEED ?? 1);
-const SEEDS = Array.from({ length: Number(process.env.QUORATE_RUNS ?? 5) }, (_, i) => FIRST + i);
+const SEEDS = seedsOr(5);
 
 beforeAll(loadModel);
 
@@ -22,6 +21,6 @@ test.each(SEEDS)('an emulated connection does what plain SQLite does, seed %i', 
     workload,
     profile: { thinkMs: 60, clients: 4, faultEveryMs: 1500 },
   });
-  if (process.env.QUORATE_RUNS !== undefined) console.log(seed, JSON.stringify(workload.counts));
+  if (IS_SEARCH) console.log(seed, JSON.stringify(workload.counts));
   expect(workload.counts.statements).toBeGreaterThan(0);
 });

@@ -1,6 +1,7 @@
 import process from 'node:process';
 import { afterAll, expect, test } from 'vitest';
 import { IS_FULL_RUN } from '../../../test/support/full-run.ts';
+import { FIRST_SEED, IS_SEARCH, runsOr } from '../../../test/support/seeds.ts';
 import { loadSqlite, sha256, turn } from '../platform.ts';
 import {
   CALL_FAULTS,
@@ -13,12 +14,10 @@ import {
 import { RealTools } from './real-tools.ts';
 
 /*
- * More seeds: BACKUP_SEEDS=FIRST,COUNT npx vitest run proof/sim/backups -t seeds; add BACKUP_TRACE=1 to see what happens.
+ * More seeds: QUORATE_SEED=FIRST QUORATE_RUNS=COUNT npx vitest run proof/sim/backups -t seeds; add BACKUP_TRACE=1 to see what happens.
  * Every fault at every call, and not one fault at every seventh: BACKUP_CALLS=all npx vitest run proof/sim/backups -t call
  */
-const [first, count] = (process.env.BACKUP_SEEDS ?? (IS_FULL_RUN ? '1,6' : '1,2'))
-  .split(',')
-  .map(Number);
+const [first, count] = [FIRST_SEED, runsOr(IS_FULL_RUN ? 6 : 2)];
 const CALL_STEP = IS_FULL_RUN ? 7 : 21;
 const LIMIT_MS = 3_600_000;
 const module = loadSqlite();
@@ -50,7 +49,7 @@ test(
           return `FAILED: ${error}`;
         },
       );
-      if (process.env.BACKUP_SEEDS) process.stdout.write(`seed ${seed}: ${outcome}\n`);
+      if (IS_SEARCH) process.stdout.write(`seed ${seed}: ${outcome}\n`);
     }
     expect(failed).toEqual([]);
     // In a long search, the faults of a rare seed leave little time for writes and restores.

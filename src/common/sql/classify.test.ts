@@ -1,12 +1,13 @@
 import initSqlite from '@sqlite.org/sqlite-wasm';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { FIRST_SEED, runsOr } from '../../../test/support/seeds.ts';
 import { classify, isOn, type StatementKind, statementStart } from './index.ts';
 
 /** Set CLASSIFY_SEED and CLASSIFY_RUNS for a longer search. */
 const SEARCH = {
-  seed: Number(process.env.CLASSIFY_SEED ?? 1),
-  numRuns: Number(process.env.CLASSIFY_RUNS ?? 1500),
+  seed: FIRST_SEED,
+  numRuns: runsOr(1500),
 };
 
 const { capi, oo1 } = await initSqlite();

@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { codeOf, EnginePair, rows, testEngine } from '../../../test/support/engine-pair.ts';
+import { runsOr } from '../../../test/support/seeds.ts';
 import { QuorateError } from '../../common/base/index.ts';
 
 const NOT_LEADER = 10250;
@@ -185,6 +186,6 @@ test('a transaction that is not committed leaves no trace in any later one, in t
         expect([k.end(), expected.end()]).toEqual([0, 0]);
       },
     ),
-    { numRuns: Number(process.env.QUORATE_RUNS ?? 12) },
+    { numRuns: runsOr(12) },
   );
 });

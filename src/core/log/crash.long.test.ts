@@ -1,4 +1,3 @@
-import process from 'node:process';
 import * as fc from 'fast-check';
 import { afterAll, describe, expect, it } from 'vitest';
 import { encryptedDisk } from '../../../proof/sim/platform.ts';
@@ -21,6 +20,7 @@ import {
 } from '../../../test/support/log/disk-faults.ts';
 import { LogDriver } from '../../../test/support/log/log-driver.ts';
 import { EVERYTHING, SCENARIOS, type Scenario } from '../../../test/support/log/scenarios.ts';
+import { runsOr } from '../../../test/support/seeds.ts';
 import {
   logIndex,
   QuorateError,
@@ -33,7 +33,7 @@ import { scanClosedSegment } from './segments/segment-scan.ts';
 import { forgetNode } from './state-files/forget.ts';
 
 /** Random draws per call and kind of failure (npm run test:crash). 0: the kinds take turns from call to call. */
-const DRAWS = Number(process.env.CRASH_DRAWS ?? 0);
+const DRAWS = runsOr(0);
 /** Without draws, one kind of failure hits one call out of so many. */
 const TURN = IS_FULL_RUN ? 4 : WAYS.length;
 /** Errors that a fault may cause; anything else is a defect. */

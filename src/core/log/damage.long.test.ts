@@ -1,7 +1,6 @@
 import { createHash } from 'node:crypto';
 import { readdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { afterAll, describe, expect, it } from 'vitest';
 import type { SimulatedDisk } from '../../../proof/sim/twins/disk.ts';
@@ -9,6 +8,7 @@ import { SimulatedDisk as Disk } from '../../../proof/sim/twins/disk.ts';
 import { diskWith, type Image, imageOf } from '../../../test/support/log/disk-faults.ts';
 import { LogDriver } from '../../../test/support/log/log-driver.ts';
 import { regionsOf } from '../../../test/support/log/regions.ts';
+import { IS_SEARCH } from '../../../test/support/seeds.ts';
 import { assert, QuorateError, SeededRandom } from '../../common/base/index.ts';
 import { openLog, type SnapshotSink } from './index.ts';
 
@@ -286,7 +286,7 @@ describe('damage is always refused, repaired or quarantined, and never served', 
     expect(await damageAll('crashed', image, history)).toEqual([]);
   });
 
-  const all = process.env.CRASH_DRAWS !== undefined;
+  const all = IS_SEARCH;
   const directories = readdirSync(ROOT).filter(
     (name) => !name.endsWith('.json') && (all || QUICK.has(name)),
   );
@@ -295,7 +295,7 @@ describe('damage is always refused, repaired or quarantined, and never served', 
   });
 
   afterAll(() => {
-    if (process.env.CRASH_DRAWS !== undefined) console.log(table());
+    if (IS_SEARCH) console.log(table());
   });
 });
 

@@ -12,6 +12,7 @@ import {
   useSqlite,
   World,
 } from '../../../test/support/machine/world.ts';
+import { runsOr } from '../../../test/support/seeds.ts';
 import { logIndex, randomBelow, SeededRandom } from '../../common/base/index.ts';
 import type { Submit } from './messages.ts';
 import { SqlGuard } from './statement/guard.ts';
@@ -321,7 +322,7 @@ test('statements that run inside long ones of other databases, or begin again, l
       run.verify();
       inside += run.inside;
     }),
-    { numRuns: Number(process.env.QUORATE_RUNS ?? 10) },
+    { numRuns: runsOr(10) },
   );
   expect(inside).toBeGreaterThan(0);
   expect(keep.mock.results.filter(({ value }) => value === true).length).toBeGreaterThan(0);

@@ -10,6 +10,7 @@ import {
   useSqlite,
   World,
 } from '../../../test/support/machine/world.ts';
+import { runsOr } from '../../../test/support/seeds.ts';
 import { logIndex, must, randomBelow, SeededRandom } from '../../common/base/index.ts';
 
 useSqlite(
@@ -274,7 +275,7 @@ describe('random clients and leaders', () => {
         run.finish();
         run.verify();
       }),
-      { numRuns: Number(process.env.QUORATE_RUNS ?? 15) },
+      { numRuns: runsOr(15) },
     );
   });
 });

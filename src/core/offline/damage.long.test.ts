@@ -1,4 +1,3 @@
-import process from 'node:process';
 import { isDeepStrictEqual } from 'node:util';
 import { describe, expect, test } from 'vitest';
 import { damage, intactReach } from '../../../test/support/offline/damage.ts';
@@ -9,6 +8,7 @@ import {
   mount,
   writeDirectory,
 } from '../../../test/support/offline/written-directory.ts';
+import { seedsOr } from '../../../test/support/seeds.ts';
 import {
   type Disk,
   DiskError,
@@ -25,8 +25,8 @@ import { readDirectory } from './read-directory.ts';
 import { rebuildCluster } from './rebuild-cluster.ts';
 import { inspectDirectory } from './report.ts';
 
-/** For a longer search: DAMAGE_SEEDS=100 npx vitest run src/core/offline/damage */
-const SEEDS = Array.from({ length: Number(process.env.DAMAGE_SEEDS ?? 2) }, (_, i) => i + 1);
+/** For a longer search: QUORATE_RUNS=100 npx vitest run src/core/offline/damage */
+const SEEDS = seedsOr(2);
 const LOST_SEGMENT = /(-\d{16}|open-\d): (remove|empty)/;
 const OWNER = { ...MEMBER, isWaiting: false };
 

@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
 import { RandomRun } from '../../../test/support/raft/random-run.ts';
+import { FIRST_SEED, runsOr } from '../../../test/support/seeds.ts';
 import { assert, randomBelow, SeededRandom } from '../../common/base/index.ts';
 
-const SEEDS = Number(process.env.RAFT_SEEDS ?? 200);
-const FIRST = Number(process.env.RAFT_FIRST_SEED ?? 1);
-const STEPS = Number(process.env.RAFT_STEPS ?? 3000);
+const SEEDS = runsOr(200);
+const STEPS = 3000;
 
 test(`no invariant breaks and every healed cluster makes progress, ${SEEDS} seeds (R1, R4, R8, R10, ES, LIVE)`, {
   timeout: 60_000 + SEEDS * 200,
@@ -18,7 +18,7 @@ test(`no invariant breaks and every healed cluster makes progress, ${SEEDS} seed
     changes: 0,
     transfers: 0,
   };
-  for (let seed = FIRST; seed < FIRST + SEEDS; seed++) {
+  for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed++) {
     const run = new RandomRun(seed);
     try {
       run.shake(STEPS);

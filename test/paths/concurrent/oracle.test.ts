@@ -1,15 +1,14 @@
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
-import process from 'node:process';
 import { expect, test } from 'vitest';
 import type { StatementEvent } from '../../../src/client/index.ts';
 import { SeededRandom } from '../../../src/common/base/index.ts';
 import type { FastPath } from '../../../src/common/paths/index.ts';
+import { seedsOr } from '../../support/seeds.ts';
 import { Stack } from '../stack.ts';
 import { History } from './history.ts';
 import { generateSchema } from './programs.ts';
 
-const FIRST = Number(process.env.FIRST_SEED ?? 1);
-const SEEDS = Array.from({ length: Number(process.env.SEEDS ?? 9) }, (_, i) => FIRST + i);
+const SEEDS = seedsOr(9);
 
 /** Where drafts run: on the application's thread, on the consensus thread, or only on readers. */
 const PATHS: FastPath[][] = [

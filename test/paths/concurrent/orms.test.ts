@@ -1,17 +1,16 @@
 // Orders of six ORMs, each on tables of its own with generated ids and timestamps. The oracle is plain SQLite.
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
-import process from 'node:process';
 import { expect, onTestFinished, test } from 'vitest';
 import type { Database, Executor, ResultSet, StatementEvent } from '../../../src/client/index.ts';
 import { randomBelow, SeededRandom } from '../../../src/common/base/index.ts';
 import type { FastPath } from '../../../src/common/paths/index.ts';
+import { seedsOr } from '../../support/seeds.ts';
 import { describeRows, Oracle } from '../oracle.ts';
 import { Stack } from '../stack.ts';
 import { ORMS, type Send } from './orm-programs.ts';
 import { type Argument, pick } from './programs.ts';
 
-const FIRST = Number(process.env.FIRST_SEED ?? 1);
-const SEEDS = Array.from({ length: Number(process.env.SEEDS ?? 3) }, (_, i) => FIRST + i);
+const SEEDS = seedsOr(3);
 const PATHS: FastPath[][] = [
   ['application-transaction', 'consensus-transaction'],
   ['consensus-transaction'],

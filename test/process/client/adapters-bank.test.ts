@@ -1,7 +1,6 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import process from 'node:process';
 import { createDatabase } from 'db0';
 import createKnex, { type Knex } from 'knex';
 import { Kysely, sql } from 'kysely';
@@ -16,6 +15,7 @@ import { sqlite3 } from '../../../dist/adapters/sqlite3/index.js';
 import { typeormDriver } from '../../../dist/adapters/typeorm/index.js';
 import { connect, type Database, quorateErrorOf } from '../../../dist/index.js';
 import { IS_FULL_RUN } from '../../support/full-run.ts';
+import { IS_SEARCH, runsOr } from '../../support/seeds.ts';
 import { FailingCluster } from '../failing-cluster.ts';
 
 /*
@@ -23,7 +23,7 @@ import { FailingCluster } from '../failing-cluster.ts';
  * teller who keeps a record of what was acknowledged. QUORATE_RUNS sets the number of leaders that are killed.
  */
 
-const KILLS = Number(process.env.QUORATE_RUNS ?? (IS_FULL_RUN ? 3 : 1));
+const KILLS = runsOr(IS_FULL_RUN ? 3 : 1);
 /** `booking` has no unique column, so a write that ran twice shows. Its foreign key is violated on purpose. */
 const TABLES = `create table account (id integer primary key, balance integer); insert into account values (1, 0), (2, 0);
   create table booking (number integer, kind text, branch integer references account)`;
@@ -213,7 +213,7 @@ test('every adapter recovers by itself, and no write is lost or doubled', async 
     ).toEqual([0 - transfers, transfers]);
     if (/(retries|batch|script)$/.test(name)) expect(rolledBack, name).toBe(0);
   }
-  if (process.env.QUORATE_RUNS !== undefined) {
+  if (IS_SEARCH) {
     console.table(
       banks.map(({ name, acknowledged, rolledBack }) => ({
         name,

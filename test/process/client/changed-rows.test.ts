@@ -10,13 +10,13 @@ import { protocolApis } from '../../apis/protocols.ts';
 import { freePort } from '../../interop/processes.ts';
 import { RowMirror, rowTexts } from '../../support/row-mirror.ts';
 import { type RowProgram, rowProgram } from '../../support/row-programs.ts';
+import { FIRST_SEED, runsOr } from '../../support/seeds.ts';
 
 /* On every way to write, a mirror that is fed by `db.changes({ rows })` stays equal to its tables. */
 
 const [NODE, HTTP] = [`127.0.0.1:${await freePort()}`, `127.0.0.1:${await freePort()}`];
-/** Number of schemas, which take turns on the ways. For a longer search: ROW_SCHEMAS=1000 */
-const SCHEMAS = Number(process.env.ROW_SCHEMAS ?? 20);
-const FIRST_SEED = Number(process.env.ROW_SEED ?? 1);
+/** Number of schemas, which take turns on the ways. For a longer search: QUORATE_RUNS=1000 */
+const SCHEMAS = runsOr(20);
 const PLAIN = { rows: 'plain' } as const;
 
 const dir = mkdtempSync(join(tmpdir(), 'quorate-changed-rows-'));

@@ -8,12 +8,13 @@ import { type Change, connect, type Database, startNode } from '../../../dist/in
 import { checkChanges } from '../../../proof/sim/checkers/index.ts';
 import { randomBelow, SeededRandom } from '../../../src/common/base/index.ts';
 import { votersAmong } from '../../interop/members.ts';
+import { runsOr } from '../../support/seeds.ts';
 import { Program, quorateInProcess, startProgram } from '../program.ts';
 
-/* Whatever is written and whoever is killed: every listener hears of every change. CHANGES_SECONDS=3600 runs for an hour. */
+/* Whatever is written and whoever is killed: every listener hears of every change. QUORATE_RUNS=3600 runs for an hour. */
 
-const SECONDS = Number(process.env.CHANGES_SECONDS ?? 12);
-const SEED = Number(process.env.CHANGES_SEED ?? Date.now() % 1_000_000);
+const SECONDS = runsOr(12);
+const SEED = Number(process.env.QUORATE_SEED ?? Date.now() % 1_000_000);
 const KILL_EVERY_MS = 6_000;
 
 const root = mkdtempSync(join(tmpdir(), 'quorate-changes-'));

@@ -1,6 +1,6 @@
 // Pipelined transactions in three real processes, whose leader is killed, frozen and replaced (M30).
 //
-//   PIPELINED_MINUTES=10 npm run test:interop -- pipelined    goes on for that long
+//   QUORATE_RUNS=10 npm run test:interop -- pipelined    goes on for so many minutes
 import { type ChildProcess, fork } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -8,6 +8,7 @@ import { join } from 'node:path';
 import { afterAll, expect, test, vi } from 'vitest';
 import { connect } from '../../../dist/index.js';
 import { freePort } from '../../interop/processes.ts';
+import { runsOr } from '../../support/seeds.ts';
 
 interface Report {
   readonly token: string;
@@ -20,7 +21,7 @@ interface Report {
 }
 
 const WAIT = { timeout: 120_000, interval: 50 };
-const MINUTES = Number(process.env.PIPELINED_MINUTES ?? 0);
+const MINUTES = runsOr(0);
 const root = mkdtempSync(join(tmpdir(), 'quorate-pipelined-'));
 const instances: ChildProcess[] = [];
 const reports: Report[] = [];

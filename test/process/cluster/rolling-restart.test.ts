@@ -7,6 +7,7 @@ import { fileURLToPath } from 'node:url';
 import { afterEach, expect, test } from 'vitest';
 import { connect } from '../../../dist/index.js';
 import { freePort } from '../../interop/processes.ts';
+import { IS_SEARCH, runsOr } from '../../support/seeds.ts';
 import { Program, startProgram } from '../program.ts';
 import { INSERT, writeUntil } from './restart-load.mjs';
 
@@ -15,9 +16,9 @@ import { INSERT, writeUntil } from './restart-load.mjs';
  * write. Every writer keeps a ledger of what it was told, and the database must agree with it.
  */
 
-/** Set RESTARTS and RESTART_NODES for a longer run. */
-const RESTARTS = Number(process.env.RESTARTS ?? 3);
-const NODES = Number(process.env.RESTART_NODES ?? 3);
+/** For a longer run, QUORATE_RUNS sets the number of restarts, and THOROUGH=1 adds two nodes. */
+const RESTARTS = runsOr(3);
+const NODES = process.env.THOROUGH === undefined ? 3 : 5;
 const APPLICATION = fileURLToPath(new URL('restart-load.mjs', import.meta.url));
 /** Long enough that a busy machine causes no election, which could leave an outcome unknown. */
 const ELECTION_MS = 5_000;
@@ -271,8 +272,7 @@ test.each([
     expect(stored.size).toBe(committed());
     const ways = new Set([...stored.keys()].map((id) => id.replace(/-\S+| \d+$/g, '')));
     expect(ways.size).toBe(nodes > 1 ? 15 : 11);
-    if (process.env.RESTARTS !== undefined)
-      console.log(`${entries.length} writes, ${stored.size} committed`);
+    if (IS_SEARCH) console.log(`${entries.length} writes, ${stored.size} committed`);
   },
   3_600_000,
 );

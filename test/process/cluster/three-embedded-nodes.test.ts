@@ -81,7 +81,7 @@ describe('three nodes in this process, threads on', () => {
     const leader = await leaderNode();
     const { term } = await leader.status();
     const own = leader.database(DATABASE);
-    const seconds = Number(process.env.LONG_QUERY_SECONDS ?? 4);
+    const seconds = 4;
     let running = true;
     const endless =
       'WITH RECURSIVE c(x) AS (SELECT 1 UNION ALL SELECT x + 1 FROM c) SELECT count(*) FROM c';

@@ -1,4 +1,3 @@
-import process from 'node:process';
 import { afterEach, expect, it } from 'vitest';
 import { IS_FULL_RUN } from '../../support/full-run.ts';
 import { Program } from '../program.ts';
@@ -10,7 +9,7 @@ import { type Release, Service } from './rollout/service.ts';
  */
 
 /** Rows of each batch of the backfill, one a second: with 3 it takes more than a minute. */
-const BATCH_ROWS = Number(process.env.BATCH_ROWS ?? 50);
+const BATCH_ROWS = 50;
 
 afterEach(() => Program.killAll());
 

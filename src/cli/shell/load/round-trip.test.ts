@@ -1,11 +1,11 @@
 import { execFileSync } from 'node:child_process';
-import process from 'node:process';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type ShellWorld, startShellWorld } from '../../../../test/support/cli/shell-world.ts';
 import { hasSqlite3 } from '../../../../test/support/engine-pair.ts';
 import { ordinarySchema } from '../../../../test/support/migrations/ordinary-schemas.ts';
+import { seedsOr } from '../../../../test/support/seeds.ts';
 
-const SEEDS = Array.from({ length: Number(process.env.QUORATE_RUNS ?? 10) }, (_, i) => i + 1);
+const SEEDS = seedsOr(10);
 /** Has bytes that are not UTF-8, and a counter beyond its rows. */
 const LEGACY = `CREATE TABLE legacy(id INTEGER PRIMARY KEY AUTOINCREMENT, name);
   INSERT INTO legacy(name) VALUES (0.1), (x'fc'), (NULL); DELETE FROM legacy WHERE id = 3;`;

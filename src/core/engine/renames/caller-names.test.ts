@@ -5,12 +5,13 @@ import {
   type SpelledSql,
 } from '../../../../test/support/migrations/ordinary-schemas.ts';
 import { picker } from '../../../../test/support/picker.ts';
+import { FIRST_SEED, runsOr } from '../../../../test/support/seeds.ts';
 import { QuorateError, SeededRandom, utf8 } from '../../../common/base/index.ts';
 import { nameIn, type Rename } from '../../../common/sql/index.ts';
 import { PageStore, SlotArena } from '../../pages/index.ts';
 import { type Connection, type DoubleQuotes, eitherNames, oldNames } from '../index.ts';
 
-const SCHEMAS = Number(process.env.RENAME_SCHEMAS ?? 12);
+const SCHEMAS = runsOr(12);
 
 let pair: EnginePair;
 
@@ -248,7 +249,7 @@ const DISTURBANCES = [
   'begin; create temp table scratch (a); rollback',
 ];
 
-it.each(Array.from({ length: SCHEMAS }, (_, i) => i + 1))(
+it.each(Array.from({ length: SCHEMAS }, (_, i) => FIRST_SEED + i))(
   'old names, new names and either give the answers of unrenamed databases: seed %i',
   (seed) => {
     const schema = ordinarySchema(seed, { without: ['fts5 external content'] });

@@ -2,13 +2,13 @@ import { afterAll, afterEach, describe, expect, it } from 'vitest';
 import { EnginePair, one, rows } from '../../../../test/support/engine-pair.ts';
 import { collidingNames, onlyAnswer } from '../../../../test/support/migrations/colliding-names.ts';
 import { ordinarySchema } from '../../../../test/support/migrations/ordinary-schemas.ts';
+import { FIRST_SEED, runsOr } from '../../../../test/support/seeds.ts';
 import { QuorateError } from '../../../common/base/index.ts';
 import { nameIn, type Rename } from '../../../common/sql/index.ts';
 import { PageStore, SlotArena } from '../../pages/index.ts';
 import { type Connection, type DoubleQuotes, eitherNames } from '../index.ts';
 
-const SCHEMAS = Number(process.env.RENAME_SCHEMAS ?? 12);
-const FIRST_SEED = Number(process.env.RENAME_SEED ?? 1);
+const SCHEMAS = runsOr(12);
 
 let pair: EnginePair;
 

@@ -61,8 +61,8 @@ const STATEMENTS = [
   'update child set note = 1 returning parent',
   'drop table parent',
 ];
-/** Distance between the points that are tried. For all of them: ROW_FAULT_STRIDE=1 */
-const STRIDE = Number(process.env.ROW_FAULT_STRIDE ?? 61);
+/** Distance between the points that are tried. For all of them: THOROUGH=1 */
+const STRIDE = process.env.THOROUGH === undefined ? 61 : 1;
 
 test.each(['step', 'page', 'allocation'] as const)(
   'a statement that fails at any %s changes its tables and the log together, or neither (E11)',

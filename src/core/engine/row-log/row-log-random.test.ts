@@ -1,15 +1,14 @@
-import process from 'node:process';
 import { expect, test } from 'vitest';
 import { EnginePair, rows } from '../../../../test/support/engine-pair.ts';
 import { RowMirror, rowTexts } from '../../../../test/support/row-mirror.ts';
 import { type RowProgram, rowProgram } from '../../../../test/support/row-programs.ts';
+import { FIRST_SEED, runsOr } from '../../../../test/support/seeds.ts';
 import { fromHexadecimal, must, QuorateError, type Value } from '../../../common/base/index.ts';
 import { LOGGED, quoteIdentifier, ROW_LOG_TABLES } from '../../../common/sql/index.ts';
 import type { Connection } from '../connections/connection.ts';
 
-/** For a longer search: ROW_SCHEMAS=10000 npx vitest run src/core/engine/row-log/row-log-random.test.ts */
-const SCHEMAS = Number(process.env.ROW_SCHEMAS ?? 50);
-const FIRST_SEED = Number(process.env.ROW_SEED ?? 1);
+/** For a longer search: QUORATE_RUNS=10000 npx vitest run src/core/engine/row-log/row-log-random.test.ts */
+const SCHEMAS = runsOr(50);
 
 function rowsOf(connection: Connection, table: string): Record<string, Value>[] {
   const names = rows(connection, 'select name from pragma_table_xinfo(?)', table).flat();
@@ -103,7 +102,7 @@ test('the log has exactly the changed rows, and statements behave as they do wit
     try {
       changes += check(program, logged, twin.writer);
     } catch (error) {
-      console.error(`ROW_SEED=${seed}\n${program.schema.join(';\n')}`);
+      console.error(`QUORATE_SEED=${seed}\n${program.schema.join(';\n')}`);
       throw error;
     }
     expect([logged.end(), twin.end()]).toEqual([0, 0]);

@@ -3,6 +3,7 @@ import { encryptedDisk } from '../../../../proof/sim/platform.ts';
 import { SimulatedDisk } from '../../../../proof/sim/twins/disk.ts';
 import { IS_FULL_RUN } from '../../../../test/support/full-run.ts';
 import { diskWith, failing, imageOf, WAYS } from '../../../../test/support/log/disk-faults.ts';
+import { runsOr } from '../../../../test/support/seeds.ts';
 import {
   type Disk,
   DiskError,
@@ -19,7 +20,7 @@ import { type Checkpoint, loadCheckpoint } from './checkpoint-file.ts';
 import { PageFile } from './page-file.ts';
 
 /** Number of runs with random changes and faults. */
-const SEEDS = Number(process.env.PAGE_FILE_SEEDS ?? (IS_FULL_RUN ? 4 : 1));
+const SEEDS = runsOr(IS_FULL_RUN ? 4 : 1);
 
 /** For each database the numbers that fill its pages, page 1 first; 0 = an empty page. */
 type State = Record<string, number[]>;

@@ -4,6 +4,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { packed } from '../../../../test/support/batches.ts';
 import { useSqlite, World } from '../../../../test/support/machine/world.ts';
+import { runsOr } from '../../../../test/support/seeds.ts';
 import type { Value } from '../../../common/base/index.ts';
 import type { ExtensionParameters } from '../../../common/wire/index.ts';
 
@@ -110,7 +111,7 @@ describe('the loop for rows of a batch', () => {
           single.settle();
         }
       }),
-      { numRuns: Number(process.env.QUORATE_RUNS ?? 8), examples: [[[[KEEPS_A_ROW]]]] },
+      { numRuns: runsOr(8), examples: [[[[KEEPS_A_ROW]]]] },
     );
   });
 

@@ -3,6 +3,7 @@ import { createRequire } from 'node:module';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { content, onSqlThread, useSqlite, World } from '../../../../test/support/machine/world.ts';
+import { runsOr } from '../../../../test/support/seeds.ts';
 import { must } from '../../../common/base/index.ts';
 import type { Submit } from '../messages.ts';
 
@@ -109,7 +110,7 @@ describe('writes that come together', () => {
         }
         expect(content(together)).toEqual(content(alone));
       }),
-      { numRuns: Number(process.env.QUORATE_RUNS ?? 6) },
+      { numRuns: runsOr(6) },
     );
   });
 
@@ -153,7 +154,7 @@ describe('writes that come together', () => {
         });
         expect(found[0]).toEqual(found[1]);
       }),
-      { numRuns: Number(process.env.QUORATE_RUNS ?? 6) },
+      { numRuns: runsOr(6) },
     );
   });
 

@@ -1,10 +1,11 @@
 import { expect, test } from 'vitest';
 import type { SimulatedDisk } from '../../../../proof/sim/twins/disk.ts';
 import { Cluster } from '../../../../test/support/node/cluster.ts';
+import { runsOr } from '../../../../test/support/seeds.ts';
 import { type NodeId, randomBelow, SeededRandom } from '../../../common/base/index.ts';
 
 /** Number of runs with random writes and crashes. */
-const SEEDS = Number(process.env.SCRUB_SEEDS ?? 6);
+const SEEDS = runsOr(6);
 /** Has no repeated part, so that the compression of a snapshot leaves its first occurrence as it is. */
 const SECRET = 'Zq7#xW2!kP9v';
 const IDS = [1n, 2n, 3n];

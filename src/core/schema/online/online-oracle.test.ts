@@ -1,11 +1,11 @@
 import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
-import process from 'node:process';
 import { expect, test } from 'vitest';
 import { packed } from '../../../../test/support/batches.ts';
 import { ForkClient, forksOf } from '../../../../test/support/machine/fork-client.ts';
 import { contentOf, OnlineRun } from '../../../../test/support/machine/online-run.ts';
 import { useSqlite } from '../../../../test/support/machine/world.ts';
+import { FIRST_SEED, IS_SEARCH, runsOr } from '../../../../test/support/seeds.ts';
 import { QuorateError, SeededRandom } from '../../../common/base/index.ts';
 import type { RestoreStep } from '../../../common/wire/index.ts';
 import type { InternalSql } from '../../engine/index.ts';
@@ -15,9 +15,8 @@ useSqlite(
   readFileSync(createRequire(import.meta.url).resolve('@sqlite.org/sqlite-wasm/sqlite3.wasm')),
 );
 
-/** For a longer search: ONLINE_MIGRATIONS=500 ONLINE_FIRST_SEED=1000 npx vitest run online-oracle */
-const MIGRATIONS = Number(process.env.ONLINE_MIGRATIONS ?? 8);
-const FIRST_SEED = Number(process.env.ONLINE_FIRST_SEED ?? 1);
+/** For a longer search: QUORATE_RUNS=500 QUORATE_SEED=1000 npx vitest run online-oracle */
+const MIGRATIONS = runsOr(8);
 /** Writers stop after this many batches, so that the migration ends. */
 const DISTURBED_STEPS = 150;
 
@@ -315,7 +314,7 @@ test(
         throw new Error(`seed ${seed}`, { cause: error });
       }
     }
-    if (process.env.ONLINE_MIGRATIONS !== undefined) console.log(counts);
+    if (IS_SEARCH) console.log(counts);
     expect(counts.get('applied')).toBeGreaterThan(MIGRATIONS / 2);
     expect(counts.get('filled in key order')).toBeGreaterThan(MIGRATIONS / 4);
   },

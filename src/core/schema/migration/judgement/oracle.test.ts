@@ -1,4 +1,3 @@
-import process from 'node:process';
 import sqliteAsItIs, { type Database } from '@sqlite.org/sqlite-wasm';
 import { expect, test } from 'vitest';
 import { brokenStatements } from '../../../../../test/support/machine/broken-statements.ts';
@@ -6,10 +5,11 @@ import {
   type StatementPairs,
   statementPairs,
 } from '../../../../../test/support/machine/statement-pairs.ts';
+import { FIRST_SEED, runsOr } from '../../../../../test/support/seeds.ts';
 import { must } from '../../../../common/base/index.ts';
 import { statementShape } from '../../../../common/sql/index.ts';
 
-const SEEDS = Number(process.env.STATEMENT_SEEDS ?? 30);
+const SEEDS = runsOr(30);
 /** Values for `?1` and `?2`: rows that exist and rows that do not, duplicates, and NULL. */
 const VALUES = [1, 2, 7].flatMap((first) => [1, 3, 8, null].map((second) => [first, second]));
 
@@ -84,7 +84,7 @@ test('a migration waits for each older statement that it harms in plain SQLite, 
   const missed: string[] = [];
   const falseAlarms: string[] = [];
   const counts = { harmed: 0, harmless: 0 };
-  for (let seed = 1; seed <= SEEDS; seed++) {
+  for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed++) {
     const pairs = statementPairs(seed);
     const { schema, migration, newData, statements } = pairs;
     const [old, fresh] = [schema, `${schema}; ${migration}`].map((sql) => {
