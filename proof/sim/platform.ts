@@ -20,10 +20,13 @@ const KEYS = parseFileKeys('5e'.repeat(32));
 
 // What a run needs of the platform. None of it decides what happens.
 
-/** SQLite from the development dependency. */
+let sqlite: WebAssembly.Module | undefined;
+
+/** SQLite from the development dependency. It is compiled once for all runs and test files of a process. */
 export function loadSqlite(): WebAssembly.Module {
   const require = createRequire(import.meta.url);
-  return compileSqlite(readFileSync(require.resolve('@sqlite.org/sqlite-wasm/sqlite3.wasm')));
+  sqlite ??= compileSqlite(readFileSync(require.resolve('@sqlite.org/sqlite-wasm/sqlite3.wasm')));
+  return sqlite;
 }
 
 /** Lets all promises settle, without a turn of the event loop: ticks run when the queue of microtasks is empty. */

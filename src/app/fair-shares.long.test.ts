@@ -1,6 +1,4 @@
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import {
   connect,
@@ -12,8 +10,9 @@ import {
   sqlMigration,
   startNode,
 } from '../../dist/index.js';
-import { freePort } from '../../test/interop/processes.ts';
+import { freePort } from '../../test/support/processes/processes.ts';
 import { runsOr } from '../../test/support/seeds.ts';
+import { directoryForFile } from '../../test/support/temporary-directory.ts';
 import { ignoreFailure, withResolvers } from '../common/base/index.ts';
 
 /*
@@ -25,7 +24,7 @@ import { ignoreFailure, withResolvers } from '../common/base/index.ts';
 const pem = (name: string): Buffer =>
   readFileSync(new URL(`../../testdata/tls/${name}`, import.meta.url));
 const tls = { cert: pem('shared.crt'), key: pem('shared.key') };
-const dir = mkdtempSync(join(tmpdir(), 'quorate-fair-'));
+const dir = directoryForFile('fair');
 const MIB = 2 ** 20;
 const HOUR_MS = 3_600_000;
 const SEEDS = runsOr(1);
@@ -53,7 +52,6 @@ beforeAll(async () => {
 
 afterAll(async () => {
   await node.close({ handover: false });
-  rmSync(dir, { recursive: true });
 });
 
 /** A tenant that takes what it can get. */

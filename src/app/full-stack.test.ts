@@ -1,21 +1,13 @@
-import { readFileSync } from 'node:fs';
-import { createRequire } from 'node:module';
 import { expect, it } from 'vitest';
+import { loadSqlite } from '../../proof/sim/platform.ts';
 import { FakeCluster } from '../../test/fakes/fake-cluster.ts';
 import { Release, SchemaCluster, type Step } from '../../test/support/machine/schema-cluster.ts';
-import { useSqlite } from '../../test/support/machine/world.ts';
 import { DatabaseReader } from '../client/in-process/local-reader.ts';
 import { must, SeededRandom } from '../common/base/index.ts';
-import { compileSqlite } from '../core/engine/index.ts';
 import { Forks, ShortReader } from '../core/machine/index.ts';
 import { NodePages } from './in-process/pages.ts';
 import { SharedFreshness } from './in-process/shared-freshness.ts';
 import { takeValues } from './in-process/take-values.ts';
-
-const SQLITE = readFileSync(
-  createRequire(import.meta.url).resolve('@sqlite.org/sqlite-wasm/sqlite3.wasm'),
-);
-useSqlite(SQLITE);
 
 const STEP: Step = {
   name: '0001',
@@ -65,7 +57,7 @@ function published() {
   const store = must(directory.find('main.db'));
   const options = {
     directory: () => directory,
-    module: () => compileSqlite(SQLITE),
+    module: loadSqlite,
     engineBytes: 2 ** 30,
     clock: cluster.world.clock,
     random: new SeededRandom(1),

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { freePort } from '../../test/interop/processes.ts';
+import { freePort } from '../../test/support/processes/processes.ts';
 import type { Readiness } from '../common/base/index.ts';
 import { HttpPort, type ServedNode } from './http-port.ts';
 

@@ -1,8 +1,6 @@
-import { readFileSync } from 'node:fs';
-import { createRequire } from 'node:module';
 import { afterEach, expect, onTestFinished, test, vi } from 'vitest';
 import { Release, SchemaCluster } from '../../test/support/machine/schema-cluster.ts';
-import { members, ReaderWorld, useSqlite, World } from '../../test/support/machine/world.ts';
+import { members, ReaderWorld, World } from '../../test/support/machine/world.ts';
 import { HELLO_WORD, SessionHarness } from '../../test/support/session-harness.ts';
 import { WireClient } from '../../test/support/wire-client.ts';
 import {
@@ -16,10 +14,6 @@ import { ABILITIES, LARGE_TRANSACTIONS } from '../common/wire/index.ts';
 import { MachineCalls } from '../core/node/machine-calls.ts';
 import { LogTail } from '../core/raft/log-tail.ts';
 import { startNode } from './start-node.ts';
-
-useSqlite(
-  readFileSync(createRequire(import.meta.url).resolve('@sqlite.org/sqlite-wasm/sqlite3.wasm')),
-);
 
 afterEach(() => {
   vi.restoreAllMocks();

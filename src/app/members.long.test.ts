@@ -1,8 +1,8 @@
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, expect, onTestFinished, test } from 'vitest';
-import { freePort } from '../../test/interop/processes.ts';
+import { expect, onTestFinished, test } from 'vitest';
+import { freePort } from '../../test/support/processes/processes.ts';
+import { directoryForFile } from '../../test/support/temporary-directory.ts';
 import { connect } from './connect.ts';
 import type { NodeOptions, QuorateNode } from './options.ts';
 import { startNode } from './start-node.ts';
@@ -18,9 +18,7 @@ const issued = (name: string) => ({
 });
 const SOON = { timeout: 30_000 };
 const PRICE = 'select cents from price';
-const root = mkdtempSync(join(tmpdir(), 'quorate-members-'));
-
-afterAll(() => rmSync(root, { recursive: true }));
+const root = directoryForFile('members');
 
 const freeAddress = async (): Promise<string> => `127.0.0.1:${await freePort()}`;
 

@@ -1,10 +1,10 @@
 import { once } from 'node:events';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { connect as connectTcp, createServer, type Socket } from 'node:net';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, expect, onTestFinished, test, vi } from 'vitest';
-import { freePort } from '../../test/interop/processes.ts';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { freePort } from '../../test/support/processes/processes.ts';
+import { directoryForFile } from '../../test/support/temporary-directory.ts';
 import type { TokenStore } from '../client/index.ts';
 import { parseAddress } from '../common/base/index.ts';
 import { TcpNetwork } from '../common/platform/index.ts';
@@ -21,9 +21,7 @@ const pem = (name: string): Buffer =>
 const tls = { cert: pem('shared.crt'), key: pem('shared.key') };
 const WITH_TOKENS = { tls, acceptTokens: true };
 const SOON = { timeout: 30_000 };
-const root = mkdtempSync(join(tmpdir(), 'quorate-mapping-'));
-
-afterAll(() => rmSync(root, { recursive: true }));
+const root = directoryForFile('mapping');
 
 const freeAddress = async (): Promise<string> => `127.0.0.1:${await freePort()}`;
 

@@ -1,8 +1,7 @@
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { freePort } from '../../test/interop/processes.ts';
+import { freePort } from '../../test/support/processes/processes.ts';
+import { directoryForFile } from '../../test/support/temporary-directory.ts';
 import { createClient } from '../adapters/libsql/index.ts';
 import { PrismaQuorate } from '../adapters/prisma/index.ts';
 import type { Database, Transactional } from '../client/index.ts';
@@ -16,7 +15,7 @@ import { startNode } from './start-node.ts';
 const pem = (name: string): Buffer =>
   readFileSync(new URL(`../../testdata/tls/${name}`, import.meta.url));
 const tls = { cert: pem('shared.crt'), key: pem('shared.key') };
-const dir = mkdtempSync(join(tmpdir(), 'quorate-read-only-'));
+const dir = directoryForFile('read-only');
 const ITEM = sqlMigration('0001_item', 'CREATE TABLE item (name); INSERT INTO item VALUES (1)');
 const COUNT = 'SELECT count(*) AS n FROM item';
 const INSERT = 'INSERT INTO item VALUES (1)';
@@ -32,7 +31,6 @@ beforeAll(async () => {
 
 afterAll(async () => {
   await node.close({ handover: false });
-  rmSync(dir, { recursive: true });
 });
 
 /** Creates a database with one item, and opens it with all rights and with the token. */

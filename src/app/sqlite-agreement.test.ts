@@ -1,16 +1,11 @@
-import { readFileSync } from 'node:fs';
-import { createRequire } from 'node:module';
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
+import { loadSqlite } from '../../proof/sim/platform.ts';
 import { must } from '../common/base/index.ts';
 import { SystemRandom, systemClock } from '../common/platform/index.ts';
 import { placeholdersOf, timestamp } from '../common/sql/index.ts';
-import { compileSqlite, Engine, type Statement } from '../core/engine/index.ts';
+import { Engine, type Statement } from '../core/engine/index.ts';
 import { PageStore, SlotArena } from '../core/pages/index.ts';
-
-const SQLITE = readFileSync(
-  createRequire(import.meta.url).resolve('@sqlite.org/sqlite-wasm/sqlite3.wasm'),
-);
 
 /** Expressions with placeholders, and with what looks like one. */
 const EXPRESSIONS = [
@@ -45,7 +40,7 @@ const EXPRESSIONS = [
   "'''?'",
 ];
 
-const engine = new Engine(compileSqlite(SQLITE), {
+const engine = new Engine(loadSqlite(), {
   clock: systemClock,
   random: new SystemRandom(),
 });

@@ -1,15 +1,15 @@
 import { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type ConnectionOptions, connect as connectTls, createSecureContext } from 'node:tls';
 import { afterAll, afterEach, beforeAll, describe, expect, test, vi } from 'vitest';
-import { freePort } from '../../test/interop/processes.ts';
 import { encodeRequest, type SentRequest } from '../../test/support/batches.ts';
 import { everyRequest, run, schemaRequest } from '../../test/support/every-request.ts';
+import { freePort } from '../../test/support/processes/processes.ts';
 import { RawClient, type RawMessage } from '../../test/support/raw-client.ts';
 import { HELLO_WORD } from '../../test/support/session-harness.ts';
+import { directoryForFile } from '../../test/support/temporary-directory.ts';
 import type { TokenOptions } from '../client/index.ts';
 import { must, parseAddress } from '../common/base/index.ts';
 import {
@@ -36,7 +36,7 @@ const CERTIFIED = trusting(tls);
 const SOON = { timeout: 60_000 };
 const OTHER_ID = 99;
 
-const root = mkdtempSync(join(tmpdir(), 'quorate-rights-'));
+const root = directoryForFile('rights');
 const nodes: QuorateNode[] = [];
 const log: string[] = [];
 const secrets: string[] = [];
@@ -78,7 +78,6 @@ afterEach(() => {
 
 afterAll(async () => {
   for (const node of nodes.reverse()) await node.close({ handover: false });
-  rmSync(root, { recursive: true, force: true });
   expect(log.filter((line) => secrets.some((token) => line.includes(token.slice(-64))))).toEqual(
     [],
   );

@@ -1,20 +1,15 @@
 import { readdirSync, readFileSync } from 'node:fs';
-import { createRequire } from 'node:module';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { expect, it } from 'vitest';
 import { Release, SchemaCluster, type Step } from '../../test/support/machine/schema-cluster.ts';
-import { useSqlite, type World } from '../../test/support/machine/world.ts';
+import type { World } from '../../test/support/machine/world.ts';
 import { readFolder } from './index.ts';
 
 /*
  * The migrations of a real application, LXD: 82 of them, about 70 tables, and rebuilds of tables with references.
  * Whatever version a program finds, it ends with the same schema and rows.
  */
-
-useSqlite(
-  readFileSync(createRequire(import.meta.url).resolve('@sqlite.org/sqlite-wasm/sqlite3.wasm')),
-);
 
 const DIRECTORY = fileURLToPath(new URL('../../test/history/migrations', import.meta.url));
 const folder = await readFolder(

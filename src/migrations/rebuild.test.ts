@@ -1,13 +1,6 @@
-import { readFileSync } from 'node:fs';
-import { createRequire } from 'node:module';
 import { describe, expect, it } from 'vitest';
 import { Release, SchemaCluster, type Step } from '../../test/support/machine/schema-cluster.ts';
-import { useSqlite } from '../../test/support/machine/world.ts';
 import { type RebuildOptions, rebuildTable } from './rebuild.ts';
-
-useSqlite(
-  readFileSync(createRequire(import.meta.url).resolve('@sqlite.org/sqlite-wasm/sqlite3.wasm')),
-);
 
 const TABLES: Step = {
   name: '0001',

@@ -1,13 +1,12 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, expect, test } from 'vitest';
+import { expect, test } from 'vitest';
+import { directoryForFile } from '../../test/support/temporary-directory.ts';
 import { credentialSources } from '../app/credentials/credential-files.ts';
 import { CommandInput } from './command-input.ts';
 import { parseTokens, tokensOf } from './http-options.ts';
 
-const root = mkdtempSync(join(tmpdir(), 'quorate-tokens-'));
-afterAll(() => rmSync(root, { recursive: true, force: true }));
+const root = directoryForFile('tokens');
 
 const LINES = ['#staging', '#', '', '  one  # für Zoë', '\t# old: three', 'tw#o', ''];
 const ENCODINGS: Record<string, (text: string) => Uint8Array> = {

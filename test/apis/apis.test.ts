@@ -1,6 +1,3 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import fc from 'fast-check';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import {
@@ -11,6 +8,7 @@ import {
   startNode,
 } from '../../dist/index.js';
 import { runsOr } from '../support/seeds.ts';
+import { directoryForFile } from '../support/temporary-directory.ts';
 import { adapterApis } from './adapters.ts';
 import type { Api } from './api.ts';
 import { compare } from './comparison.ts';
@@ -30,7 +28,7 @@ const parameters: fc.Parameters<unknown> =
     ? { numRuns: 60 }
     : { numRuns: Number.POSITIVE_INFINITY, interruptAfterTimeLimit: MINUTES * 20_000 };
 
-const dir = mkdtempSync(join(tmpdir(), 'quorate-apis-'));
+const dir = directoryForFile('apis');
 let node: QuorateNode;
 let last = 0;
 const fresh = (): Database<Row> => node.database(`d${++last}`);
@@ -46,7 +44,6 @@ beforeAll(async () => {
 
 afterAll(async () => {
   await node.close();
-  rmSync(dir, { recursive: true });
   if (MINUTES > 0) console.log(Object.fromEntries(counts));
 });
 

@@ -1,6 +1,3 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import {
   connect,
@@ -19,6 +16,7 @@ import {
   type Turn,
 } from '../support/migrations/ordinary-schemas.ts';
 import { FIRST_SEED, IS_SEARCH, runsOr } from '../support/seeds.ts';
+import { directoryForFile } from '../support/temporary-directory.ts';
 import { loadSqlite, PlainSqlite } from './sqlite.ts';
 
 /* Two releases write in turn across a rename. Each gets the answers of plain SQLite with the schema that it knows. */
@@ -27,7 +25,7 @@ const NODE = '127.0.0.1:9769';
 /** For a longer search: QUORATE_RUNS=1000 npx vitest run test/apis/renames */
 const SCHEMAS = runsOr(6);
 
-const dir = mkdtempSync(join(tmpdir(), 'quorate-renames-'));
+const dir = directoryForFile('renames');
 let node: QuorateNode;
 const counts = new Map<string, number>();
 const count = (what: string): void => void counts.set(what, (counts.get(what) ?? 0) + 1);
@@ -40,7 +38,6 @@ beforeAll(async () => {
 
 afterAll(async () => {
   await node.close();
-  rmSync(dir, { recursive: true });
   if (IS_SEARCH) console.log(Object.fromEntries(counts));
 });
 

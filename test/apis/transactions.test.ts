@@ -1,7 +1,4 @@
 // Transactions as few people write them. They run on the thread of the program, on that of consensus or on the SQL thread, and nobody can tell.
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import {
   connect,
@@ -11,7 +8,8 @@ import {
   startNode,
   type Transaction,
 } from '../../dist/index.js';
-import { freePort } from '../interop/processes.ts';
+import { freePort } from '../support/processes/processes.ts';
+import { directoryForFile } from '../support/temporary-directory.ts';
 import { SCHEMA } from './programs.ts';
 
 const SETUP = `
@@ -169,7 +167,7 @@ const PROGRAMS: Readonly<Record<string, Program>> = {
   },
 };
 
-const dir = mkdtempSync(join(tmpdir(), 'quorate-transactions-'));
+const dir = directoryForFile('transactions');
 let node: QuorateNode;
 let last = 0;
 
@@ -181,7 +179,6 @@ beforeAll(async () => {
 
 afterAll(async () => {
   await node.close({ handover: false });
-  rmSync(dir, { recursive: true });
 });
 
 function shown(value: unknown): string {

@@ -3,8 +3,8 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
-import { INSTALLING } from '../interop/packages.ts';
-import { runCommand } from '../interop/processes.ts';
+import { INSTALLING } from '../support/processes/packages.ts';
+import { runCommand } from '../support/processes/processes.ts';
 
 const CHECKOUT = fileURLToPath(new URL('../..', import.meta.url));
 /** Installations take gigabytes, so they stay outside the checkout, and are kept for the next run. */

@@ -1,18 +1,18 @@
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
 import type { BrowserContext, Locator, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { ClusterReport } from '../../src/dashboard/public.ts';
-import { freePort } from '../interop/processes.ts';
-import { Program, startProgram } from '../process/program.ts';
+import { freePort } from '../support/processes/processes.ts';
+import { Program, startProgram } from '../support/processes/program.ts';
+import { directoryForFile } from '../support/temporary-directory.ts';
 import { CHROMIUM, DESK, openBrowser, PHONE } from './browser.ts';
 import { Stage } from './stage.ts';
 
 /* The dashboard in a real browser. With SCREENSHOTS=DIRECTORY it also keeps what it sees. */
 
-const root = mkdtempSync(join(tmpdir(), 'quorate-browser-'));
+const root = directoryForFile('browser');
 const pictures = process.env.SCREENSHOTS;
 const faults: string[] = [];
 let stage: Stage;
@@ -63,7 +63,6 @@ describe.skipIf(CHROMIUM === undefined)('in a browser', () => {
     await browser?.close();
     await stage?.close();
     await Program.killAll();
-    rmSync(root, { recursive: true, force: true });
   });
 
   test('the cluster is understood at a glance', async () => {

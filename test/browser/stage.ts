@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { connect, type Database, defineMigrations, sqlMigration } from '../../dist/index.js';
-import { freePort } from '../interop/processes.ts';
-import { type Program, startProgram } from '../process/program.ts';
+import { freePort } from '../support/processes/processes.ts';
+import { type Program, startProgram } from '../support/processes/program.ts';
 
 /** A transfer of leadership gives up after this time. The default is too short for CPUs that are shared with a browser. */
 const ELECTION_TIMEOUT = '3s';

@@ -1,15 +1,14 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
 import { withResolvers } from '../../src/common/base/index.ts';
 import { quoteIdentifier } from '../../src/common/sql/index.ts';
 import * as current from '../../src/index.ts';
+import { freePort } from '../support/processes/processes.ts';
 import { FIRST_SEED, IS_SEARCH, runsOr } from '../support/seeds.ts';
+import { directoryForTest } from '../support/temporary-directory.ts';
 import { buildRelease, RELEASE_0_2 } from './earlier-releases.ts';
 import { generatedRelease, type Library } from './generated-releases.ts';
-import { freePort } from './processes.ts';
 
 /** `QUORATE_RUNS=300` runs the full search. */
 const RELEASES = runsOr(10);
@@ -88,8 +87,7 @@ async function contentsOf(
 test(
   'a generated release that version 0.2.0 applies whole is applied today, with the same result',
   async () => {
-    const root = mkdtempSync(join(tmpdir(), 'quorate-applied-releases-'));
-    onTestFinished(() => rmSync(root, { recursive: true, force: true }));
+    const root = directoryForTest('applied-releases');
     await buildRelease(RELEASE_0_2, join(root, 'built'));
     const library = await import(pathToFileURL(join(root, 'built/dist/app/quorate.js')).href);
     const older = await startVersion(library, join(root, 'older'));

@@ -1,24 +1,23 @@
-import { existsSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
 import { afterAll, expect, test } from 'vitest';
 import { parseBackupName } from '../../src/backups/index.ts';
 import { connect } from '../../src/index.ts';
-import { answerOf } from '../process/program.ts';
 import { ONE_BACKUP } from '../support/backup-interval.ts';
+import { lead, votersAmong } from '../support/processes/members.ts';
+import { eventually, freePort, NodeProcess, runCommand } from '../support/processes/processes.ts';
+import { answerOf } from '../support/processes/program.ts';
+import { directoryForFile } from '../support/temporary-directory.ts';
 import { buildRelease, RELEASE_0_4 } from './earlier-releases.ts';
-import { lead, votersAmong } from './members.ts';
-import { eventually, freePort, NodeProcess, runCommand } from './processes.ts';
 
-const root = mkdtempSync(join(tmpdir(), 'quorate-mixed-backups-'));
+const root = directoryForFile('mixed-backups');
 const backups = join(root, 'backups');
 const old = join(root, 'release', 'bin', 'quorate.js');
 const nodes: NodeProcess[] = [];
 
 afterAll(async () => {
   await Promise.all(nodes.map((node) => node.stop('SIGKILL')));
-  rmSync(root, { recursive: true, force: true });
 });
 
 function isArchived(index: number): boolean {

@@ -1,13 +1,12 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import * as app from '../../src/index.ts';
+import { eventually, freePort, NodeProcess } from '../support/processes/processes.ts';
+import { directoryForFile } from '../support/temporary-directory.ts';
 import { buildRelease, RELEASE_2 } from './earlier-releases.ts';
-import { eventually, freePort, NodeProcess } from './processes.ts';
 
-const root = mkdtempSync(join(tmpdir(), 'quorate-column-change-'));
+const root = directoryForFile('column-change');
 const release = join(root, 'release');
 const nodes: NodeProcess[] = [];
 const clients: { close(): Promise<void> }[] = [];
@@ -17,7 +16,6 @@ beforeAll(() => buildRelease(RELEASE_2, release));
 afterAll(async () => {
   await Promise.all(clients.map((client) => client.close()));
   await Promise.all(nodes.map((node) => node.stop('SIGKILL')));
-  rmSync(root, { recursive: true, force: true });
 });
 
 const FIRST = `create table item (id integer primary key, price real not null); insert into item values (1, 19.99)`;

@@ -1,30 +1,20 @@
-import {
-  cpSync,
-  mkdirSync,
-  mkdtempSync,
-  readFileSync,
-  rmSync,
-  symlinkSync,
-  writeFileSync,
-} from 'node:fs';
-import { tmpdir } from 'node:os';
+import { cpSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
-import { afterAll, expect, test } from 'vitest';
-import { Program } from '../process/program.ts';
-import { installPackages } from './packages.ts';
+import { expect, test } from 'vitest';
+import { installPackages } from '../support/processes/packages.ts';
+import { freePort, runCommand } from '../support/processes/processes.ts';
+import { Program } from '../support/processes/program.ts';
+import { directoryForFile } from '../support/temporary-directory.ts';
 import { interoperabilityRequired } from './peers.ts';
-import { freePort, runCommand } from './processes.ts';
 
 /* The manual lists Drizzle 1.0 beside the version of the checkout, with which scripts/check/package/pack-check.js runs the sample. */
 
 const checkout = fileURLToPath(new URL('../..', import.meta.url));
-const root = mkdtempSync(join(tmpdir(), 'quorate-drizzle-1-'));
+const root = directoryForFile('drizzle-1');
 const packages = ['--ignore-scripts', '--legacy-peer-deps', 'drizzle-orm@1.0.0-rc.6', 'ws@8.23.4'];
 const installed = await installPackages(root, packages);
-
-afterAll(() => rmSync(root, { recursive: true, force: true }));
 
 const SCHEMA = `import { integer, sqliteTable, text } from 'drizzle-orm/sqlite-core';
 export const item = sqliteTable('item', { id: integer().primaryKey(), name: text().notNull() });`;

@@ -2,10 +2,10 @@ import { mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { DropInProject } from '../process/drop-in-project.ts';
-import { Program } from '../process/program.ts';
+import { DropInProject } from '../support/processes/drop-in-project.ts';
+import { freePort, NodeProcess } from '../support/processes/processes.ts';
+import { Program } from '../support/processes/program.ts';
 import { buildRelease } from './earlier-releases.ts';
-import { freePort, NodeProcess } from './processes.ts';
 
 /* quorate/register on a leader of the first release that had it, and beside that release's own instances. */
 

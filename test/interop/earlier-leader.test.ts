@@ -3,9 +3,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { startNode } from '../../src/index.ts';
+import { freePort, NodeProcess } from '../support/processes/processes.ts';
 import { expectOrdinaryTransactions } from './concurrent-fallback.ts';
 import { buildRelease, RELEASE_2 } from './earlier-releases.ts';
-import { freePort, NodeProcess } from './processes.ts';
 
 it('a transaction moves from the thread of an application to a leader of an earlier version, and a concurrent one takes the lock', async () => {
   const root = mkdtempSync(join(tmpdir(), 'quorate-earlier-leader-'));

@@ -15,7 +15,7 @@ import { join } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { ignore } from '../../src/common/base/index.ts';
-import { runCommand } from './processes.ts';
+import { runCommand } from '../support/processes/processes.ts';
 
 /** The commit whose formats and protocols are version 1. */
 export const RELEASE_1 = 'afbc95b';

@@ -1,20 +1,19 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { afterAll, expect, test } from 'vitest';
 import * as app from '../../src/index.ts';
+import { freePort, NodeProcess } from '../support/processes/processes.ts';
+import { directoryForFile } from '../support/temporary-directory.ts';
 import { buildRelease, RELEASE_0_2 } from './earlier-releases.ts';
-import { freePort, NodeProcess } from './processes.ts';
 
-const root = mkdtempSync(join(tmpdir(), 'quorate-unfinished-work-'));
+const root = directoryForFile('unfinished-work');
 const clients: app.Database[] = [];
 let node: NodeProcess | undefined;
 
 afterAll(async () => {
   await Promise.all(clients.map((client) => client.close()));
   await node?.stop('SIGKILL');
-  rmSync(root, { recursive: true, force: true });
 });
 
 const PATIENT = { timeout: 60_000 };

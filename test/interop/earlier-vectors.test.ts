@@ -1,18 +1,16 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { connect } from '../../src/index.ts';
+import { lead } from '../support/processes/members.ts';
+import { freePort, NodeProcess } from '../support/processes/processes.ts';
+import { directoryForFile } from '../support/temporary-directory.ts';
 import { buildRelease, RELEASE_2 } from './earlier-releases.ts';
-import { lead } from './members.ts';
-import { freePort, NodeProcess } from './processes.ts';
 
-const root = mkdtempSync(join(tmpdir(), 'quorate-earlier-vectors-'));
+const root = directoryForFile('earlier-vectors');
 const nodes: NodeProcess[] = [];
 
 afterAll(async () => {
   await Promise.all(nodes.map((node) => node.stop('SIGKILL')));
-  rmSync(root, { recursive: true, force: true });
 });
 
 test('vector indexes of an earlier release keep working during and after an upgrade', async () => {

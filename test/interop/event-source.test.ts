@@ -1,19 +1,19 @@
 import { type ChildProcess, spawn } from 'node:child_process';
-import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { connect, type QuorateNode, startNode } from '../../dist/index.js';
-import { votersAmong } from './members.ts';
-import { installPackages } from './packages.ts';
+import { votersAmong } from '../support/processes/members.ts';
+import { installPackages } from '../support/processes/packages.ts';
+import { eventually, freePort } from '../support/processes/processes.ts';
+import { directoryForFile } from '../support/temporary-directory.ts';
 import { interoperabilityRequired } from './peers.ts';
-import { eventually, freePort } from './processes.ts';
 
 /* Changed rows reach a real EventSource through a real nginx, across the restart of a node and the loss of the leader. */
 
 const NGINX = '/usr/sbin/nginx';
-const root = mkdtempSync(join(tmpdir(), 'quorate-event-source-'));
+const root = directoryForFile('event-source');
 const installed = await installPackages(root, ['--ignore-scripts', 'eventsource@3.0.7']);
 const missing =
   (installed.code === 0 ? undefined : installed.output.trim()) ??
@@ -32,7 +32,6 @@ afterAll(async () => {
   for (const source of sources) source.close();
   nginx?.kill();
   await Promise.all(nodes.map((node) => node.close()));
-  rmSync(root, { recursive: true, force: true });
 });
 
 test('EventSource can be installed where it is required', () => {

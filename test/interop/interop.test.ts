@@ -1,19 +1,24 @@
 import { execFileSync } from 'node:child_process';
 import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { connect } from '../../src/app/index.ts';
 import { defineMigrations, sqlMigration } from '../../src/migrations/public.ts';
-import { answerOf } from '../process/program.ts';
+import {
+  caughtUp,
+  type ListedMember,
+  listMembers,
+  votersAmong,
+} from '../support/processes/members.ts';
+import { eventually, freePort, NodeProcess, runCommand } from '../support/processes/processes.ts';
+import { answerOf } from '../support/processes/program.ts';
+import { directoryForFile } from '../support/temporary-directory.ts';
 import { expectOrdinaryTransactions } from './concurrent-fallback.ts';
 import { convertToFormat1, FORMAT_1, formatsIn } from './log-formats.ts';
-import { caughtUp, type ListedMember, listMembers, votersAmong } from './members.ts';
 import { buildPeers, interoperabilityRequired, type Peers } from './peers.ts';
-import { eventually, freePort, NodeProcess, runCommand } from './processes.ts';
 
-const root = mkdtempSync(join(tmpdir(), 'quorate-interop-'));
+const root = directoryForFile('interop');
 const running: NodeProcess[] = [];
 const built = await buildPeers();
 const peers: Peers =
@@ -113,10 +118,6 @@ function goDriver(nodes: readonly NodeProcess[], test: string, onOutput?: (text:
 
 afterEach(async () => {
   await Promise.all(running.splice(0).map((node) => node.stop('SIGKILL')));
-});
-
-afterAll(() => {
-  rmSync(root, { recursive: true, force: true });
 });
 
 it('has peers to test against where they are required', () => {

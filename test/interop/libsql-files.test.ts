@@ -1,25 +1,24 @@
 import { execFileSync } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
 import { type QuorateNode, restoreCluster, startNode } from '../../dist/index.js';
-import { answerOf } from '../process/program.ts';
-import { PATIENT } from '../process/three-nodes.ts';
+import { freePort } from '../support/processes/processes.ts';
+import { answerOf } from '../support/processes/program.ts';
+import { PATIENT } from '../support/processes/three-nodes.ts';
+import { directoryForFile } from '../support/temporary-directory.ts';
 import { installLibsql } from './libsql.ts';
 import { interoperabilityRequired } from './peers.ts';
-import { freePort } from './processes.ts';
 
 /* Files and dumps with vector indexes, on their way from real libSQL into a cluster and out of it again. */
 
-const root = mkdtempSync(join(tmpdir(), 'quorate-libsql-files-'));
+const root = directoryForFile('libsql-files');
 const libsql = await installLibsql(root);
 const nodes: QuorateNode[] = [];
 let names = 0;
 
 afterAll(async () => {
   for (const node of nodes) await node.close();
-  rmSync(root, { recursive: true, force: true });
 });
 
 const newPath = (): string => join(root, `${++names}`);

@@ -1,6 +1,3 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import {
   type Database,
@@ -9,6 +6,7 @@ import {
   startNode,
 } from '../../dist/index.js';
 import { seedsOr } from '../support/seeds.ts';
+import { directoryForFile } from '../support/temporary-directory.ts';
 import { installLibsql, type Libsql } from './libsql.ts';
 import { interoperabilityRequired } from './peers.ts';
 import { type GeneratedIndex, VectorScript } from './vector-scripts.ts';
@@ -21,9 +19,8 @@ import { type GeneratedIndex, VectorScript } from './vector-scripts.ts';
 const SEEDS = seedsOr(12);
 const STEPS = 60;
 
-const root = mkdtempSync(join(tmpdir(), 'quorate-libsql-vectors-'));
+const root = directoryForFile('libsql-vectors');
 const libsql = await installLibsql(root);
-afterAll(() => rmSync(root, { recursive: true, force: true }));
 
 type Rows = unknown[][];
 type Place = Pick<Database, 'execute'>;

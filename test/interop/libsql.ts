@@ -1,6 +1,6 @@
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
-import { installPackages } from './packages.ts';
+import { installPackages } from '../support/processes/packages.ts';
 
 /** The parts of a database of the package `libsql` that the tests use. */
 export interface Libsql {

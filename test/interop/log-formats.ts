@@ -1,7 +1,7 @@
 import { expect } from 'vitest';
 import { openDisk } from '../../src/common/platform/index.ts';
 import { findLog } from '../../src/core/log/index.ts';
-import { eventually, type NodeProcess } from './processes.ts';
+import { eventually, type NodeProcess } from '../support/processes/processes.ts';
 
 export const FORMAT_1 = ['--raft-log-format', '1'];
 

@@ -1,13 +1,13 @@
-import { cpSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { cpSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
-import { afterAll, expect, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { IS_FULL_RUN } from '../support/full-run.ts';
-import { INSTALLING, installPackages } from './packages.ts';
+import { INSTALLING, installPackages } from '../support/processes/packages.ts';
+import { freePort, runCommand } from '../support/processes/processes.ts';
+import { directoryForFile } from '../support/temporary-directory.ts';
 import { interoperabilityRequired } from './peers.ts';
-import { freePort, runCommand } from './processes.ts';
 
 /*
  * Migrations that real tools write must do on filled tables what they do in the tool (`migration-tools/compare.mjs`).
@@ -40,8 +40,7 @@ const PACKAGE = {
   overrides: { 'better-sqlite3': '13.2.0' },
 };
 
-const root = mkdtempSync(join(tmpdir(), 'quorate-migration-tools-'));
-afterAll(() => rmSync(root, { recursive: true, force: true }));
+const root = directoryForFile('migration-tools');
 writeFileSync(join(root, 'package.json'), JSON.stringify(PACKAGE));
 const installed = await installPackages(root, ['--ignore-scripts', '--legacy-peer-deps']);
 cpSync(fileURLToPath(new URL('migration-tools', import.meta.url)), root, { recursive: true });

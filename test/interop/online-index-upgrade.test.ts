@@ -1,18 +1,17 @@
-import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import { schemaAccess } from '../../src/client/index.ts';
 import { withResolvers } from '../../src/common/base/index.ts';
 import { connect, type Database, defineMigrations, sqlMigration } from '../../src/index.ts';
+import { eventually, freePort, NodeProcess } from '../support/processes/processes.ts';
+import { directoryForFile } from '../support/temporary-directory.ts';
 import { buildRelease, RELEASE_0_3 } from './earlier-releases.ts';
-import { eventually, freePort, NodeProcess } from './processes.ts';
 
-const root = mkdtempSync(join(tmpdir(), 'quorate-online-index-'));
+const root = directoryForFile('online-index');
 const OLD = join(root, 'release/bin/quorate.js');
 
 beforeAll(() => buildRelease(RELEASE_0_3, join(root, 'release')));
-afterAll(() => rmSync(root, { recursive: true, force: true }));
 
 const ROWS = 12_000;
 const TABLE = sqlMigration(

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join, relative } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
-import { runCommand } from './processes.ts';
+import { runCommand } from '../support/processes/processes.ts';
 
 const GO_LIBRARIES = '/usr/share/gocode';
 /**

@@ -1,19 +1,24 @@
-import { cpSync, mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { cpSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type QuorateNode, startNode } from '../../dist/index.js';
-import { Program } from '../process/program.ts';
-import { PATIENT } from '../process/three-nodes.ts';
-import { generatePrismaClient, INSTALLING, installPackages, ORM_PACKAGES } from './packages.ts';
+import {
+  generatePrismaClient,
+  INSTALLING,
+  installPackages,
+  ORM_PACKAGES,
+} from '../support/processes/packages.ts';
+import { type CommandResult, freePort, runCommand } from '../support/processes/processes.ts';
+import { Program } from '../support/processes/program.ts';
+import { PATIENT } from '../support/processes/three-nodes.ts';
+import { directoryForFile } from '../support/temporary-directory.ts';
 import { interoperabilityRequired } from './peers.ts';
-import { type CommandResult, freePort, runCommand } from './processes.ts';
 
 /* Programs that others wrote, as their registries have them. */
 
-const root = mkdtempSync(join(tmpdir(), 'quorate-programs-'));
+const root = directoryForFile('programs');
 const build = fileURLToPath(new URL('../../dist', import.meta.url));
 cpSync(fileURLToPath(new URL('programs', import.meta.url)), root, { recursive: true });
 
@@ -65,7 +70,6 @@ describe.skipIf(missing !== undefined)(`beside a node (${missing ?? 'installed'}
   afterAll(async () => {
     await node.close();
     await Program.killAll();
-    rmSync(root, { recursive: true, force: true });
   });
 
   const succeeded: CommandResult = { code: 0, output: '' };

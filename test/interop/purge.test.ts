@@ -1,17 +1,21 @@
-import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, afterEach, expect, it, onTestFinished } from 'vitest';
-import { Program, quorateInProcess, startInProcess, stopAll } from '../process/program.ts';
+import { afterEach, expect, it, onTestFinished } from 'vitest';
+import { freePort, NodeProcess } from '../support/processes/processes.ts';
+import {
+  Program,
+  quorateInProcess,
+  startInProcess,
+  stopAll,
+} from '../support/processes/program.ts';
+import { directoryForFile } from '../support/temporary-directory.ts';
 import { buildRelease, RELEASE_2 } from './earlier-releases.ts';
 import { buildCNode, interoperabilityRequired } from './peers.ts';
-import { freePort, NodeProcess } from './processes.ts';
 
-const root = mkdtempSync(join(tmpdir(), 'quorate-purge-members-'));
+const root = directoryForFile('purge-members');
 const MANUAL = { roles: 'manual' } as const;
 
 afterEach(stopAll);
-afterAll(() => rmSync(root, { recursive: true, force: true }));
 
 const purgeCommand = (address: string) => ['delete', '-s', address, 'app', '--purge', '--yes'];
 

@@ -1,13 +1,13 @@
-import { cpSync, existsSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { cpSync, existsSync, mkdtempSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, afterEach, expect, it } from 'vitest';
+import { afterEach, expect, it } from 'vitest';
 import { connect } from '../../src/app/index.ts';
-import { lead } from './members.ts';
+import { lead } from '../support/processes/members.ts';
+import { eventually, freePort, NodeProcess, quorate } from '../support/processes/processes.ts';
+import { directoryForFile } from '../support/temporary-directory.ts';
 import { buildCNode } from './peers.ts';
-import { eventually, freePort, NodeProcess, quorate } from './processes.ts';
 
-const root = mkdtempSync(join(tmpdir(), 'quorate-c-recovery-'));
+const root = directoryForFile('c-recovery');
 const running: NodeProcess[] = [];
 const open: Connection[] = [];
 const program = join(root, 'c-node');
@@ -51,10 +51,6 @@ async function killAll(): Promise<void> {
 }
 
 afterEach(killAll);
-
-afterAll(() => {
-  rmSync(root, { recursive: true, force: true });
-});
 
 it.skipIf(missing !== undefined)(
   `what is left of a cluster with C nodes is recovered, whoever wrote it, and C nodes join it ${missing ?? ''}`,

@@ -1,21 +1,21 @@
 import { createHash } from 'node:crypto';
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { existsSync, mkdirSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
-import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
+import { afterEach, beforeAll, describe, expect, it } from 'vitest';
 import * as app from '../../src/index.ts';
-import { answerOf } from '../process/program.ts';
+import { lead, oneOfEach } from '../support/processes/members.ts';
+import { eventually, freePort, NodeProcess, runCommand } from '../support/processes/processes.ts';
+import { answerOf } from '../support/processes/program.ts';
+import { directoryForFile } from '../support/temporary-directory.ts';
 import { buildRelease, RELEASE_1 } from './earlier-releases.ts';
 import { FORMAT_1 } from './log-formats.ts';
-import { lead, oneOfEach } from './members.ts';
-import { eventually, freePort, NodeProcess, runCommand } from './processes.ts';
 
 const { connect } = app;
 
 type Listener = (event: app.SchemaEvent) => void;
 
-const root = mkdtempSync(join(tmpdir(), 'quorate-release-1-'));
+const root = directoryForFile('release-1');
 const release1 = join(root, 'release-1');
 const data = fileURLToPath(new URL('../../testdata/release-1', import.meta.url));
 const content = JSON.parse(readFileSync(join(data, 'content.json'), 'utf8'));
@@ -30,8 +30,6 @@ async function start(node: NodeProcess): Promise<NodeProcess> {
 afterEach(async () => {
   await Promise.all(running.splice(0).map((node) => node.stop('SIGKILL')));
 });
-
-afterAll(() => rmSync(root, { recursive: true, force: true }));
 
 function sha256(content: string | Uint8Array): string {
   return createHash('sha256').update(content).digest('hex');

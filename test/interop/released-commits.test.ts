@@ -1,30 +1,22 @@
-import {
-  cpSync,
-  existsSync,
-  lstatSync,
-  mkdtempSync,
-  readdirSync,
-  rmSync,
-  writeFileSync,
-} from 'node:fs';
-import { tmpdir } from 'node:os';
+import { cpSync, existsSync, lstatSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
 import { setTimeout as delay } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
-import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
+import { afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { type Database as Client, connect, type QuorateError } from '../../src/index.ts';
-import { answerOf } from '../process/program.ts';
 import { ONE_BACKUP } from '../support/backup-interval.ts';
 import { IS_FULL_RUN } from '../support/full-run.ts';
+import { lead, oneOfEach, votersAmong } from '../support/processes/members.ts';
+import { eventually, freePort, NodeProcess, runCommand } from '../support/processes/processes.ts';
+import { answerOf } from '../support/processes/program.ts';
+import { directoryForFile } from '../support/temporary-directory.ts';
 import { buildRelease, RELEASES } from './earlier-releases.ts';
 import { convertToFormat1, FORMAT_1, formatsIn } from './log-formats.ts';
-import { lead, oneOfEach, votersAmong } from './members.ts';
-import { eventually, freePort, NodeProcess, runCommand } from './processes.ts';
 
 /* The promises of docs/operate/upgrade.md, for each released commit: its data opens, and its nodes work beside ours. */
 
-const root = mkdtempSync(join(tmpdir(), 'quorate-releases-'));
+const root = directoryForFile('releases');
 const keyFile = join(root, 'key');
 const KEY = 'c4'.repeat(32);
 writeFileSync(keyFile, KEY, { mode: 0o600 });
@@ -35,8 +27,6 @@ const running: NodeProcess[] = [];
 afterEach(async () => {
   await Promise.all(running.splice(0).map((node) => node.stop('SIGKILL')));
 });
-
-afterAll(() => rmSync(root, { recursive: true, force: true }));
 
 async function start(node: NodeProcess): Promise<NodeProcess> {
   running.push(node);

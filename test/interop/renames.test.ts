@@ -1,21 +1,20 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
+import { afterEach, beforeAll, expect, it } from 'vitest';
 import * as app from '../../src/index.ts';
 import { IS_FULL_RUN } from '../support/full-run.ts';
+import { lead, votersAmong } from '../support/processes/members.ts';
+import { eventually, freePort, NodeProcess } from '../support/processes/processes.ts';
+import { directoryForFile } from '../support/temporary-directory.ts';
 import { buildRelease, RELEASE_2 } from './earlier-releases.ts';
 import { FORMAT_1 } from './log-formats.ts';
-import { lead, votersAmong } from './members.ts';
-import { eventually, freePort, NodeProcess } from './processes.ts';
 
 /* Renames beside the nodes and clients of an earlier version of Quorate, which cannot serve old names. */
 
 type Library = typeof app;
 type Client = ReturnType<Library['connect']>;
 
-const root = mkdtempSync(join(tmpdir(), 'quorate-renames-'));
+const root = directoryForFile('renames');
 const EARLIER_PROGRAM = join(root, 'earlier', 'bin', 'quorate.js');
 const USER = `create table user (id integer primary key, full_name text not null);
   insert into user values (1, 'Ada')`;
@@ -33,8 +32,6 @@ afterEach(async () => {
   await Promise.all(clients.splice(0).map((client) => client.close()));
   await Promise.all(running.splice(0).map((node) => node.stop('SIGKILL')));
 });
-
-afterAll(() => rmSync(root, { recursive: true, force: true }));
 
 /** Starts a node of this version, or of the one whose `program` is given. */
 async function start(port: number, joins: string[], program?: string): Promise<NodeProcess> {

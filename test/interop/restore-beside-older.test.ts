@@ -1,17 +1,15 @@
-import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { connect } from '../../src/app/index.ts';
+import { eventually, freePort, NodeProcess } from '../support/processes/processes.ts';
+import { directoryForFile } from '../support/temporary-directory.ts';
 import { buildRelease, RELEASE_2 } from './earlier-releases.ts';
 import { buildCNode, interoperabilityRequired } from './peers.ts';
-import { eventually, freePort, NodeProcess } from './processes.ts';
 
-const root = mkdtempSync(join(tmpdir(), 'quorate-restore-older-'));
+const root = directoryForFile('restore-older');
 const cNode = join(root, 'c-node');
 const missing = await buildCNode(cNode);
-
-afterAll(() => rmSync(root, { recursive: true, force: true }));
 
 const FILL = `with recursive n(i) as (select 1 union all select i + 1 from n where i < ?)
   insert into t select i, randomblob(3000) from n`;

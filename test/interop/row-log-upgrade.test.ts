@@ -1,24 +1,22 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { afterAll, expect, test } from 'vitest';
 import { connect, type Database, type RowChange } from '../../dist/index.js';
 import { IS_FULL_RUN } from '../support/full-run.ts';
+import { lead, votersAmong } from '../support/processes/members.ts';
+import { freePort, NodeProcess } from '../support/processes/processes.ts';
+import { directoryForFile } from '../support/temporary-directory.ts';
 import { buildRelease, RELEASE_2 } from './earlier-releases.ts';
-import { lead, votersAmong } from './members.ts';
-import { freePort, NodeProcess } from './processes.ts';
 
 /* The earlier release logs changed rows with triggers, this one with the pre-update hook. They share one log. */
 
-const root = mkdtempSync(join(tmpdir(), 'quorate-row-log-upgrade-'));
+const root = directoryForFile('row-log-upgrade');
 const nodes: NodeProcess[] = [];
 const clients: Database[] = [];
 
 afterAll(async () => {
   await Promise.all(clients.map((client) => client.close()));
   await Promise.all(nodes.map((node) => node.stop('SIGKILL')));
-  rmSync(root, { recursive: true, force: true });
 });
 
 function brief({ old, new: row }: RowChange): string {

@@ -1,19 +1,19 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
 import { afterAll, describe, expect, onTestFinished, test } from 'vitest';
 import { connect } from '../../dist/index.js';
-import { FaultyHost, prepareFaults } from '../process/host/faults.ts';
-import { PROGRAM, Program, startInProcess, stopAll } from '../process/program.ts';
-import { votersAmong } from './members.ts';
-import { installPackages } from './packages.ts';
+import { FaultyHost, prepareFaults } from '../support/processes/faults.ts';
+import { votersAmong } from '../support/processes/members.ts';
+import { installPackages } from '../support/processes/packages.ts';
+import { eventually, freePort } from '../support/processes/processes.ts';
+import { PROGRAM, Program, startInProcess, stopAll } from '../support/processes/program.ts';
+import { directoryForFile } from '../support/temporary-directory.ts';
 import { interoperabilityRequired } from './peers.ts';
-import { eventually, freePort } from './processes.ts';
 
 /* Nodes in other runtimes than Node.js. */
 
-const root = mkdtempSync(join(tmpdir(), 'quorate-runtimes-'));
+const root = directoryForFile('runtimes');
 const installed = await installPackages(root, ['bun@1.5.0', 'deno@2.9.6']);
 const missing = installed.code === 0 ? undefined : installed.output.trim();
 
@@ -25,7 +25,6 @@ const RUNTIMES = [
 
 afterAll(async () => {
   await stopAll();
-  rmSync(root, { recursive: true, force: true });
 });
 
 test('the runtimes can be installed where they are required', () => {

@@ -1,16 +1,15 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { PROGRAM, Program, startInProcess, stopAll } from '../process/program.ts';
+import { eventually, freePort } from '../support/processes/processes.ts';
+import { PROGRAM, Program, startInProcess, stopAll } from '../support/processes/program.ts';
+import { directoryForFile } from '../support/temporary-directory.ts';
 import { interoperabilityRequired } from './peers.ts';
-import { eventually, freePort } from './processes.ts';
 import { seaweedfsProblem, startSeaweedfs } from './seaweedfs.ts';
 
 /* Backups to an S3 server that others wrote. */
 
-const root = mkdtempSync(join(tmpdir(), 'quorate-s3-'));
+const root = directoryForFile('s3');
 const missing = await seaweedfsProblem();
 /** With characters that must be encoded, in a URL and in its signature. */
 const TO = 's3://bucket/daily backups/ü+1';
@@ -18,7 +17,6 @@ let s3: Awaited<ReturnType<typeof startSeaweedfs>>;
 
 afterAll(async () => {
   await stopAll();
-  rmSync(root, { recursive: true, force: true });
 });
 
 test('SeaweedFS is installed where it is required', () => {

@@ -1,8 +1,8 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { AwsClient } from 'aws4fetch';
-import { Program } from '../process/program.ts';
-import { eventually, freePort, runCommand } from './processes.ts';
+import { eventually, freePort, runCommand } from '../support/processes/processes.ts';
+import { Program } from '../support/processes/program.ts';
 
 const KEYS = { accessKeyId: 'TESTKEYID', secretAccessKey: 'test/secret+key' };
 

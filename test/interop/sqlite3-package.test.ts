@@ -1,14 +1,14 @@
-import { cpSync, mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { cpSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type QuorateNode, startNode } from '../../dist/index.js';
+import { installPackages } from '../support/processes/packages.ts';
+import { type CommandResult, freePort, runCommand } from '../support/processes/processes.ts';
 import { runsOr } from '../support/seeds.ts';
-import { installPackages } from './packages.ts';
+import { directoryForFile } from '../support/temporary-directory.ts';
 import { interoperabilityRequired } from './peers.ts';
-import { type CommandResult, freePort, runCommand } from './processes.ts';
 
 /* quorate/sqlite3 beside the package that it replaces. QUORATE_RUNS sets the number of seeds. */
 
@@ -16,7 +16,7 @@ const SEEDS = runsOr(5);
 /** For a busy machine. The compiler needs 25 s of CPU. */
 const BUILD_LIMIT_MS = 600_000;
 
-const root = mkdtempSync(join(tmpdir(), 'quorate-sqlite3-package-'));
+const root = directoryForFile('sqlite3-package');
 const build = fileURLToPath(new URL('../../dist', import.meta.url));
 cpSync(fileURLToPath(new URL('sqlite3-package', import.meta.url)), root, { recursive: true });
 
@@ -42,8 +42,6 @@ async function install(): Promise<CommandResult> {
 
 const { code, output } = await install();
 const missing = code === 0 ? undefined : output.trim().slice(-2000);
-
-afterAll(() => rmSync(root, { recursive: true, force: true }));
 
 test('the package sqlite3 can be built where it is required', () => {
   if (interoperabilityRequired) expect(missing).toBe(undefined);

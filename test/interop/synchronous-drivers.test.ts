@@ -4,12 +4,12 @@ import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type QuorateNode, startNode } from '../../dist/index.js';
-import { DropInProject, quiet } from '../process/drop-in-project.ts';
-import { Program } from '../process/program.ts';
 import { IS_FULL_RUN } from '../support/full-run.ts';
-import { INSTALLING, installPackages } from './packages.ts';
+import { DropInProject, quiet } from '../support/processes/drop-in-project.ts';
+import { INSTALLING, installPackages } from '../support/processes/packages.ts';
+import { type CommandResult, freePort, runCommand } from '../support/processes/processes.ts';
+import { Program } from '../support/processes/program.ts';
 import { interoperabilityRequired } from './peers.ts';
-import { type CommandResult, freePort, runCommand } from './processes.ts';
 import { recordRequests } from './request-recorder.ts';
 
 /* The replacements of better-sqlite3, node:sqlite and libsql beside the real drivers. QUORATE_RUNS sets the number of seeds. */

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { connect } from '../../dist/index.js';
-import { handOver } from '../interop/members.ts';
-import { eventually, freePort, NodeProcess } from '../interop/processes.ts';
+import { handOver } from '../support/processes/members.ts';
+import { eventually, freePort, NodeProcess } from '../support/processes/processes.ts';
 
 /** Three nodes, each in its own process, whose leader can be taken away. Each fault ends when all three serve again. */
 export class FailingCluster {

@@ -1,32 +1,22 @@
 // A leader and a follower without consensus: one engine writes, and each seal is applied to a second store.
 import { execFileSync } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { createRequire } from 'node:module';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { loadSqlite } from '../../proof/sim/platform.ts';
 import { QuorateError, SeededRandom, type Value } from '../../src/common/base/index.ts';
 import {
   type Connection,
   type ConnectionOptions,
-  compileSqlite,
   Engine,
   type EngineOptions,
 } from '../../src/core/engine/index.ts';
 import { PageStore, type Seal, SlotArena, sizeAfterUpdate } from '../../src/core/pages/index.ts';
 
 const PAGE_BYTES = 4096;
-let compiled: WebAssembly.Module | undefined;
-
-/** The module of the pinned SQLite build, compiled once per process. */
-export function sqliteModule(): WebAssembly.Module {
-  compiled ??= compileSqlite(
-    readFileSync(createRequire(import.meta.url).resolve('@sqlite.org/sqlite-wasm/sqlite3.wasm')),
-  );
-  return compiled;
-}
 
 export function testEngine(options: Partial<EngineOptions> = {}): Engine {
-  return new Engine(sqliteModule(), {
+  return new Engine(loadSqlite(), {
     clock: { wallMs: () => 1_700_000_000_000 },
     random: new SeededRandom(7),
     ...options,

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type QuorateNode, startNode } from '../../dist/index.js';
-import { freePort } from '../interop/processes.ts';
+import { freePort } from './processes/processes.ts';
 
 /** Two nodes in the process of the test, the second of which has joined the first. */
 export interface LeaderAndFollower {

@@ -1,6 +1,7 @@
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { loadSqlite } from '../../proof/sim/platform.ts';
 import { LIMITS, type Limits, silent } from '../../src/common/base/index.ts';
 import { NodeRecorder } from '../../src/common/metrics/index.ts';
 import {
@@ -11,7 +12,6 @@ import {
   systemClock,
   TcpNetwork,
 } from '../../src/common/platform/index.ts';
-import { compileSqlite } from '../../src/core/engine/index.ts';
 import {
   type FromMachine,
   type FromReader,
@@ -23,11 +23,7 @@ import {
 import { FoundDirectory, Node } from '../../src/core/node/index.ts';
 import { Server, type ServerOptions } from '../../src/core/server/index.ts';
 
-const SQLITE = compileSqlite(
-  readFileSync(
-    new URL('../../node_modules/@sqlite.org/sqlite-wasm/dist/sqlite3.wasm', import.meta.url),
-  ),
-);
+const SQLITE = loadSqlite();
 
 /** One real node on one thread, with real sockets and a real directory. */
 export interface SingleNode {

@@ -1,5 +1,4 @@
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { eq, relations, type SQL, sql } from 'drizzle-orm';
 import { integer, sqliteTable, text } from 'drizzle-orm/sqlite-core';
@@ -7,6 +6,7 @@ import { afterAll, beforeAll, expect, expectTypeOf, test } from 'vitest';
 import { drizzle, migrate } from '../../../dist/adapters/drizzle/index.js';
 import { connect, QuorateError, type QuorateNode } from '../../../dist/index.js';
 import { startTestNode } from '../../../test/support/adapters/test-node.ts';
+import { directoryForFile } from '../../../test/support/temporary-directory.ts';
 
 const author = sqliteTable('author', {
   id: integer().primaryKey(),
@@ -23,7 +23,7 @@ const bookRelations = relations(book, ({ one }) => ({
 }));
 const schema = { author, book, authorRelations, bookRelations };
 
-const directory = mkdtempSync(join(tmpdir(), 'quorate-drizzle-'));
+const directory = directoryForFile('drizzle');
 let node: QuorateNode;
 let count = 0;
 
@@ -61,7 +61,6 @@ beforeAll(async () => {
 
 afterAll(async () => {
   await node.close();
-  rmSync(directory, { recursive: true, force: true });
 });
 
 const named = (name: string) => drizzle({ database: node.database(name), schema });

@@ -6,8 +6,8 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vit
 import { quorateClient, rejectFailedCommits } from '../../../dist/adapters/knex/index.js';
 import { sqlite3 } from '../../../dist/adapters/sqlite3/index.js';
 import { type Database, type QuorateNode, startNode } from '../../../dist/index.js';
-import { freePort } from '../../../test/interop/processes.ts';
 import { startTestNode } from '../../../test/support/adapters/test-node.ts';
+import { freePort } from '../../../test/support/processes/processes.ts';
 
 let node: QuorateNode;
 let database: Database;

@@ -1,11 +1,11 @@
-import { existsSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { existsSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
-import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
+import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { type Sqlite3Database, sqlite3 } from '../../../dist/adapters/sqlite3/index.js';
 import { type Database, QuorateError, type QuorateNode } from '../../../dist/index.js';
 import { startTestNode } from '../../../test/support/adapters/test-node.ts';
+import { directoryForTest } from '../../../test/support/temporary-directory.ts';
 
 let node: QuorateNode;
 let database: Database;
@@ -326,8 +326,7 @@ test("Sequelize's default storage is refused", () => {
 });
 
 test('a backup needs a file but no table, and makes no step after finish', async () => {
-  const directory = mkdtempSync(join(tmpdir(), 'quorate-sqlite3-'));
-  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const directory = directoryForTest('sqlite3');
   const db = new (sqlite3({ database: node.database('unwritten') }).Database)('x.db');
   const [empty, vacuumed, late] = ['empty', 'vacuumed', 'late'].map((name) =>
     join(directory, name),
@@ -346,8 +345,7 @@ test('a backup needs a file but no table, and makes no step after finish', async
 });
 
 test('VACUUM INTO and backup write a file that can be restored, and only backup replaces one', async () => {
-  const directory = mkdtempSync(join(tmpdir(), 'quorate-sqlite3-'));
-  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const directory = directoryForTest('sqlite3');
   const db = await open();
   await call(db, 'run', "insert into shop values (1, 'a')");
   const vacuum = () =>

@@ -1,12 +1,11 @@
-import { mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, test } from 'vitest';
+import { directoryForTest } from '../../../test/support/temporary-directory.ts';
 import { polledFile } from './polled-file.ts';
 
 test('the next poll finds a file that was rewritten, swapped by a link, or removed', async () => {
-  const root = mkdtempSync(join(tmpdir(), 'quorate-polled-'));
-  onTestFinished(() => rmSync(root, { recursive: true }));
+  const root = directoryForTest('polled');
   const [first, second, link] = ['first', 'second', 'link'].map((name) => join(root, name));
   const read = polledFile(link);
   const expectText = async (text: string): Promise<void> => {

@@ -1,13 +1,12 @@
-import { mkdtempSync, readdirSync, readSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readdirSync, readSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, expect, test } from 'vitest';
+import { expect, test } from 'vitest';
+import { directoryForFile } from '../../../test/support/temporary-directory.ts';
 import { must, PAGE_SIZE_BYTES } from '../../common/base/index.ts';
 import { ScratchSpace } from '../../core/offline/index.ts';
 import { openScratchFile } from './scratch-space.ts';
 
-const dir = mkdtempSync(join(tmpdir(), 'quorate-scratch-'));
-afterAll(() => rmSync(dir, { recursive: true }));
+const dir = directoryForFile('scratch');
 
 function checkRoundTrip(space: ScratchSpace): void {
   const slots = Array.from({ length: 5 }, () => space.allocate());

@@ -1,17 +1,15 @@
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, expect, test } from 'vitest';
+import { expect, test } from 'vitest';
+import { directoryForFile } from '../../../test/support/temporary-directory.ts';
 import type { Transaction } from '../../client/index.ts';
 import { digestOf } from '../../common/migration-rules/index.ts';
 import { batchMigration, sqlMigration } from '../../migrations/index.ts';
 import { checkWithoutCluster } from './check-migrations.ts';
 import { migrationsFromFolder } from './migration-files.ts';
 
-const root = mkdtempSync(join(tmpdir(), 'quorate-folder-'));
+const root = directoryForFile('folder');
 let made = 0;
-
-afterAll(() => rmSync(root, { recursive: true, force: true }));
 
 function folder(files: Readonly<Record<string, string>>): string {
   const directory = join(root, String(++made));

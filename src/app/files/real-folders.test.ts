@@ -1,19 +1,17 @@
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { afterAll, expect, test } from 'vitest';
+import { expect, test } from 'vitest';
 import type { World } from '../../../proof/sim/world/world.ts';
 import { Copy, story, undeclared } from '../../../test/support/migrations/copies.ts';
+import { directoryForFile } from '../../../test/support/temporary-directory.ts';
 import { type Migrations, verifySchema } from '../../migrations/index.ts';
 import { lintMigrations } from './check-migrations.ts';
 import { migrationsFromFolder } from './migration-files.ts';
 
 /* Folders with the flaws and the past of real projects, applied in a simulated cluster. */
 
-const root = mkdtempSync(join(tmpdir(), 'quorate-real-'));
+const root = directoryForFile('real');
 let made = 0;
-
-afterAll(() => rmSync(root, { recursive: true, force: true }));
 
 function folder(files: Readonly<Record<string, string>>): string {
   const directory = join(root, String(++made));

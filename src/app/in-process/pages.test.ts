@@ -1,19 +1,11 @@
-import { readFileSync } from 'node:fs';
-import { createRequire } from 'node:module';
 import { afterEach, describe, expect, it } from 'vitest';
+import { loadSqlite } from '../../../proof/sim/platform.ts';
 import { Release, SchemaCluster, type Step } from '../../../test/support/machine/schema-cluster.ts';
-import { useSqlite } from '../../../test/support/machine/world.ts';
 import { DatabaseReader } from '../../client/in-process/local-reader.ts';
 import { must, SeededRandom } from '../../common/base/index.ts';
 import { declarationOf } from '../../common/migration-rules/index.ts';
-import { compileSqlite } from '../../core/engine/index.ts';
 import { NodePages } from './pages.ts';
 import { SharedFreshness } from './shared-freshness.ts';
-
-const SQLITE = readFileSync(
-  createRequire(import.meta.url).resolve('@sqlite.org/sqlite-wasm/sqlite3.wasm'),
-);
-useSqlite(SQLITE);
 
 const ONE: Step = {
   name: '0001',
@@ -35,7 +27,7 @@ function replica(cluster: SchemaCluster) {
   const pages = new NodePages({
     directory: () => cluster.world.machine.directory,
     freshness: new SharedFreshness(),
-    module: () => compileSqlite(SQLITE),
+    module: loadSqlite,
     statementMs: 10_000,
     engineBytes: 2 ** 30,
     clock: cluster.world.clock,

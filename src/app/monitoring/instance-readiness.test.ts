@@ -2,7 +2,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { freePort } from '../../../test/interop/processes.ts';
+import { freePort } from '../../../test/support/processes/processes.ts';
 import { defineMigrations, sqlMigration } from '../../migrations/index.ts';
 import { startNode } from '../start-node.ts';
 

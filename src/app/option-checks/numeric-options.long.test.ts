@@ -1,10 +1,10 @@
 import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
-import { freePort } from '../../../test/interop/processes.ts';
+import { freePort } from '../../../test/support/processes/processes.ts';
+import { directoryForFile } from '../../../test/support/temporary-directory.ts';
 import type { Database } from '../../client/index.ts';
 import { LIMITS, QuorateError } from '../../common/base/index.ts';
 import { batchMigration, defineMigrations, sqlMigration } from '../../migrations/index.ts';
@@ -17,7 +17,7 @@ import { startNode } from '../start-node.ts';
 
 const HUGE = [2 ** 32, 2 ** 32 + 1, Number.POSITIVE_INFINITY];
 const REFUSED = { code: expect.stringMatching(/^(INVALID_ARGUMENT|OPTIONS)$/) };
-const root = mkdtempSync(join(tmpdir(), 'quorate-numbers-'));
+const root = directoryForFile('numbers');
 /** Node warns of a timer beyond 2^31 ms, and fires it at once. */
 const overflows: string[] = [];
 const onWarning = ({ name, stack = '' }: Error): unknown =>
@@ -54,7 +54,6 @@ afterAll(async () => {
   process.off('warning', onWarning);
   await handles[2].close();
   for (const node of nodes) await node.close({ handover: false });
-  rmSync(root, { recursive: true, force: true });
 });
 
 type Given = (value: number) => Partial<NodeOptions>;

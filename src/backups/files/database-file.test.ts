@@ -1,17 +1,15 @@
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, mkdtempSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
-import { afterAll, describe, expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { hasSqlite3 } from '../../../test/support/engine-pair.ts';
+import { directoryForFile } from '../../../test/support/temporary-directory.ts';
 import { encryptedBytes } from '../storage/encrypted-files.ts';
 import { openDatabaseFile } from './database-file.ts';
 import { openImportedFile } from './imported-file.ts';
 
-const root = mkdtempSync(join(tmpdir(), 'quorate-file-'));
-
-afterAll(() => rmSync(root, { recursive: true }));
+const root = directoryForFile('file');
 
 /** Why a file cannot be used; '' when it can. */
 async function judge(path: string, open = openDatabaseFile): Promise<string> {

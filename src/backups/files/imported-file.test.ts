@@ -9,17 +9,17 @@ import {
   symlinkSync,
   writeFileSync,
 } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, describe, expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { hasSqlite3 } from '../../../test/support/engine-pair.ts';
+import { directoryForFile } from '../../../test/support/temporary-directory.ts';
 import { contentOf } from '../../common/platform/index.ts';
 import { EmptyFileError } from './database-file.ts';
 import { openImportedFile } from './imported-file.ts';
 
 /* The oracle is the program sqlite3, which opens a copy of the same files. */
 
-const root = mkdtempSync(join(tmpdir(), 'quorate-import-'));
+const root = directoryForFile('import');
 const ROWS = `CREATE TABLE t AS WITH n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT 60)
   SELECT i, printf('%.*c', i * 37 % 2000, 'x') AS text FROM n;
   CREATE INDEX by_text ON t (text); DELETE FROM t WHERE i % 3 = 0; PRAGMA user_version = 7;`;
@@ -27,8 +27,6 @@ const CONTENT =
   'SELECT rowid, * FROM t; PRAGMA user_version; PRAGMA auto_vacuum; PRAGMA integrity_check';
 const SPILLED = "PRAGMA cache_size = 1; BEGIN; UPDATE t SET text = upper(text) || '!';";
 const ENDINGS = ['', 'BEGIN; INSERT INTO t VALUES (0, 0);', SPILLED];
-
-afterAll(() => rmSync(root, { recursive: true }));
 
 const sqlite3 = (path: string, input: string): string =>
   execFileSync('sqlite3', [path], { input, encoding: 'utf8' });

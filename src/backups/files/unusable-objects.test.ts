@@ -1,16 +1,14 @@
 import { execFileSync } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, describe, expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { hasSqlite3 } from '../../../test/support/engine-pair.ts';
+import { directoryForFile } from '../../../test/support/temporary-directory.ts';
 import { openDatabaseFile } from './database-file.ts';
 import { refuseUnusableObjects } from './unusable-objects.ts';
 
-const root = mkdtempSync(join(tmpdir(), 'quorate-schema-'));
+const root = directoryForFile('schema');
 let files = 0;
-
-afterAll(() => rmSync(root, { recursive: true }));
 
 /** Returns the check's complaint about a database that the sqlite3 program has made; '' = none. */
 async function judge(script: string): Promise<string> {

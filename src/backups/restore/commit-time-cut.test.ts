@@ -1,9 +1,9 @@
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, mkdtempSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import fc from 'fast-check';
-import { afterAll, expect, test } from 'vitest';
+import { expect, test } from 'vitest';
+import { directoryForFile } from '../../../test/support/temporary-directory.ts';
 import { must, term } from '../../common/base/index.ts';
 import { encodeFrames, stampCommitTime } from '../../common/wire/index.ts';
 import { encodeRun } from '../../core/log/index.ts';
@@ -12,8 +12,7 @@ import { logFileName } from '../storage/log-files.ts';
 import { backupName, MANIFEST, type Manifest, manifestText } from '../storage/manifest.ts';
 import { findRestorePoint } from './restore-point.ts';
 
-const root = mkdtempSync(join(tmpdir(), 'quorate-cut-'));
-afterAll(() => rmSync(root, { recursive: true, force: true }));
+const root = directoryForFile('cut');
 
 const YEAR = 365 * 86_400;
 

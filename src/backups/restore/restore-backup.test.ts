@@ -1,23 +1,14 @@
 import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import {
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  writeFileSync,
-} from 'node:fs';
-import { tmpdir } from 'node:os';
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, expect, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { hasSqlite3 } from '../../../test/support/engine-pair.ts';
+import { directoryForFile } from '../../../test/support/temporary-directory.ts';
 import { backupName, MANIFEST, type Manifest, manifestText } from '../storage/manifest.ts';
 import { restoreBackup } from './restore-backup.ts';
 
-const root = mkdtempSync(join(tmpdir(), 'quorate-restore-test-'));
-afterAll(() => rmSync(root, { recursive: true, force: true }));
+const root = directoryForFile('restore-test');
 
 /** A backup with one database, whose file is a text. */
 function writeBackup(): string {

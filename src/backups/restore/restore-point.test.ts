@@ -2,7 +2,8 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, test } from 'vitest';
+import { directoryForTest } from '../../../test/support/temporary-directory.ts';
 import { term } from '../../common/base/index.ts';
 import { encodeRun } from '../../core/log/index.ts';
 import { openSource } from '../storage/catalogue.ts';
@@ -41,8 +42,7 @@ test('a restore warns if the log of the newest backup is missing or left out', a
 });
 
 test('a gap begins at the last recorded time, and the writes archived after that can be asked for', async () => {
-  const root = mkdtempSync(join(tmpdir(), 'quorate-point-'));
-  onTestFinished(() => rmSync(root, { recursive: true, force: true }));
+  const root = directoryForTest('point');
   const databases = [{ name: 'app', file: 'app.sqlite', bytes: 4, sha256: '0'.repeat(64) }];
   const [folder] = [2, 50].map((index) => {
     const time = index * 2_000;

@@ -4,13 +4,12 @@ import {
   readdirSync,
   readFileSync,
   renameSync,
-  rmSync,
   writeFileSync,
 } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
-import { afterAll, expect, test } from 'vitest';
+import { expect, test } from 'vitest';
+import { directoryForFile } from '../../../test/support/temporary-directory.ts';
 import { must, PAGE_SIZE_BYTES, term } from '../../common/base/index.ts';
 import { encodeFrames } from '../../common/wire/index.ts';
 import { encodeRun } from '../../core/log/index.ts';
@@ -20,8 +19,7 @@ import { backupName, type Manifest } from '../storage/manifest.ts';
 import { logPointAt } from './log-point.ts';
 import { rollForward } from './roll-forward.ts';
 
-const root = mkdtempSync(join(tmpdir(), 'quorate-replay-'));
-afterAll(() => rmSync(root, { recursive: true, force: true }));
+const root = directoryForFile('replay');
 
 /** A database of one page, whose last byte tells which entry wrote it. */
 function page(index: number): Uint8Array {

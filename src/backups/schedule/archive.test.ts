@@ -1,7 +1,7 @@
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, test } from 'vitest';
+import { directoryForTest } from '../../../test/support/temporary-directory.ts';
 import { DirectoryStorage } from '../storage/directory-storage.ts';
 import { logFileName } from '../storage/log-files.ts';
 import { backupName, MANIFEST, manifestText } from '../storage/manifest.ts';
@@ -21,8 +21,7 @@ const name = backupName(manifest);
 
 /** Returns a destination whose backup has these log files, each given as `FIRST-LAST`. */
 function destinationWith(log: readonly string[]): DirectoryStorage {
-  const root = mkdtempSync(join(tmpdir(), 'quorate-archive-'));
-  onTestFinished(() => rmSync(root, { recursive: true, force: true }));
+  const root = directoryForTest('archive');
   mkdirSync(join(root, name));
   writeFileSync(join(root, name, MANIFEST), manifestText(manifest));
   writeFileSync(join(root, name, 'app.sqlite'), 'four');

@@ -1,17 +1,9 @@
-import {
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  renameSync,
-  rmSync,
-} from 'node:fs';
-import { tmpdir } from 'node:os';
+import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { ONE_BACKUP } from '../../../test/support/backup-interval.ts';
+import { directoryForFile } from '../../../test/support/temporary-directory.ts';
 import type { QuorateNode } from '../../app/options.ts';
 import { startNode } from '../../app/start-node.ts';
 import type { Client } from '../../client/index.ts';
@@ -29,7 +21,7 @@ import { BackupTask } from './backup-task.ts';
 import { Claims } from './claims.ts';
 import { hostPlatform } from './host-platform.ts';
 
-const root = mkdtempSync(join(tmpdir(), 'quorate-task-'));
+const root = directoryForFile('task');
 let node: QuorateNode;
 
 beforeAll(async () => {
@@ -38,7 +30,6 @@ beforeAll(async () => {
 
 afterAll(async () => {
   await node.close();
-  rmSync(root, { recursive: true, force: true });
 });
 
 interface Given {

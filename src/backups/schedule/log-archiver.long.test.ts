@@ -1,9 +1,9 @@
 import { randomBytes } from 'node:crypto';
 import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { afterAll, afterEach, expect, test, vi } from 'vitest';
+import { afterEach, expect, test, vi } from 'vitest';
+import { directoryForFile } from '../../../test/support/temporary-directory.ts';
 import { must, withResolvers } from '../../common/base/index.ts';
 import { systemClock } from '../../common/platform/index.ts';
 import type { LogPiece } from '../../core/node/index.ts';
@@ -15,10 +15,9 @@ import { hostPlatform } from './host-platform.ts';
 import { LogArchiver, type LogStorage } from './log-archiver.ts';
 import { LogSupervisor } from './log-supervisor.ts';
 
-const root = mkdtempSync(join(tmpdir(), 'quorate-log-'));
+const root = directoryForFile('log');
 
 afterEach(() => void vi.restoreAllMocks());
-afterAll(() => rmSync(root, { recursive: true, force: true }));
 
 const platform = hostPlatform(root, new DirectoryStorage(root));
 const archivedElsewhereUntil = (): Promise<number> => Promise.resolve(Date.now());

@@ -1,7 +1,7 @@
-import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, test } from 'vitest';
+import { directoryForTest } from '../../../test/support/temporary-directory.ts';
 import { DirectoryStorage } from '../storage/directory-storage.ts';
 import { keyIdsOf, openBackupFile } from '../storage/encrypted-files.ts';
 import { isLogFile } from '../storage/log-files.ts';
@@ -13,8 +13,7 @@ const [OWN, OTHER] = ['a', 'b'].map((digit) => digit.repeat(64));
 
 /** Lets a member with this key file continue the log of a backup that has the key `OWN`. Returns the log's files. */
 async function logWrittenWith(keyFile: string | undefined): Promise<string[]> {
-  const root = mkdtempSync(join(tmpdir(), 'quorate-supervisor-'));
-  onTestFinished(() => rmSync(root, { recursive: true, force: true }));
+  const root = directoryForTest('supervisor');
   const databases = [{ name: 'app', file: 'app.sqlite', bytes: 4, sha256: '0'.repeat(64) }];
   const manifest = {
     time: 1_000,

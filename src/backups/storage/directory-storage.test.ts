@@ -3,21 +3,18 @@ import {
   mkdirSync,
   mkdtempSync,
   readdirSync,
-  rmSync,
   symlinkSync,
   writeFileSync,
 } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, expect, test } from 'vitest';
+import { expect, test } from 'vitest';
+import { directoryForFile } from '../../../test/support/temporary-directory.ts';
 import { removeOld } from '../schedule/retention.ts';
 import { DirectoryStorage, leavesFreeSpace } from './directory-storage.ts';
 import { logFileName } from './log-files.ts';
 import { backupName, MANIFEST, type Manifest, manifestText } from './manifest.ts';
 
-const root = mkdtempSync(join(tmpdir(), 'quorate-storage-'));
-
-afterAll(() => rmSync(root, { recursive: true, force: true }));
+const root = directoryForFile('storage');
 
 function manifestAt(index: number): Manifest {
   const databases = [{ name: 'app', file: 'app.sqlite', bytes: 1, sha256: 'a'.repeat(64) }];

@@ -1,15 +1,14 @@
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, test } from 'vitest';
+import { directoryForTest } from '../../../test/support/temporary-directory.ts';
 import { DirectoryStorage } from './directory-storage.ts';
 import { backupsHolding } from './holding-backups.ts';
 import { logFileName } from './log-files.ts';
 import { backupName, MANIFEST, manifestText } from './manifest.ts';
 
 test('a backup is listed unless it cannot hold the deleted database', async () => {
-  const root = mkdtempSync(join(tmpdir(), 'quorate-holding-'));
-  onTestFinished(() => rmSync(root, { recursive: true, force: true }));
+  const root = directoryForTest('holding');
   let time = 0;
   const write = (cluster: string, index: number, database: string, hasLog: boolean): string => {
     time += 1_000;

@@ -1,13 +1,13 @@
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
-import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test, vi } from 'vitest';
 import { type S3Fault, type S3Request, S3Server } from '../../../test/support/s3-server.ts';
+import { directoryForFile } from '../../../test/support/temporary-directory.ts';
 import { openDisk, timeLimit } from '../../common/platform/index.ts';
 import { connectToBucket } from './open-bucket.ts';
 import { partBytesFor, type S3Client } from './s3-client.ts';
@@ -15,7 +15,7 @@ import { s3Settings } from './s3-options.ts';
 
 let server: S3Server;
 let client: S3Client;
-const root = mkdtempSync(join(tmpdir(), 'quorate-s3-'));
+const root = directoryForFile('s3');
 const { signal } = new AbortController();
 const text = (content: string): Uint8Array<ArrayBuffer> => new TextEncoder().encode(content);
 
@@ -44,7 +44,6 @@ afterEach(() => {
 
 afterAll(async () => {
   await server.close();
-  rmSync(root, { recursive: true, force: true });
 });
 
 test('objects are written, listed over several pages, read and removed', async () => {

@@ -1,19 +1,19 @@
 import { once } from 'node:events';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { createServer, type IncomingMessage } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test, vi } from 'vitest';
 import { S3Server } from '../../../test/support/s3-server.ts';
+import { directoryForFile } from '../../../test/support/temporary-directory.ts';
 import { systemClock } from '../../common/platform/index.ts';
 import { connectToBucket } from './open-bucket.ts';
 import { S3CredentialCache } from './s3-credentials.ts';
 import { s3Settings } from './s3-options.ts';
 
 const HOUR_MS = 3_600_000;
-const root = mkdtempSync(join(tmpdir(), 'quorate-credentials-'));
+const root = directoryForFile('credentials');
 const tokenFile = join(root, 'token');
 let s3: S3Server;
 let agentUrl: string;
@@ -40,7 +40,6 @@ afterAll(async () => {
   agent.closeAllConnections();
   agent.close();
   await s3.close();
-  rmSync(root, { recursive: true, force: true });
 });
 
 function containerAnswer(token: string, expiresAt: number): [number, string] {

@@ -1,15 +1,13 @@
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, expect, test } from 'vitest';
+import { expect, test } from 'vitest';
+import { directoryForFile } from '../../../test/support/temporary-directory.ts';
 import { migrationsFromFolder } from '../../app/index.ts';
 import { changedSince } from './since.ts';
 
-const root = mkdtempSync(join(tmpdir(), 'quorate-since-'));
+const root = directoryForFile('since');
 const folder = join(root, 'db', 'migrations');
-
-afterAll(() => rmSync(root, { recursive: true, force: true }));
 
 function git(...args: string[]): void {
   const who = ['-c', 'user.name=test', '-c', 'user.email=test@localhost'];

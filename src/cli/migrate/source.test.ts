@@ -1,15 +1,13 @@
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { afterAll, expect, test } from 'vitest';
+import { expect, test } from 'vitest';
+import { directoryForFile } from '../../../test/support/temporary-directory.ts';
 import { CommandInput } from '../../settings/command-input.ts';
 import { declaredMigrations } from './source.ts';
 
-const root = mkdtempSync(join(tmpdir(), 'quorate-source-'));
+const root = directoryForFile('source');
 const entryPoint = pathToFileURL(join(import.meta.dirname, '../../migrations/index.ts')).href;
-
-afterAll(() => rmSync(root, { recursive: true, force: true }));
 
 function file(name: string, text: string): string {
   const path = join(root, name);

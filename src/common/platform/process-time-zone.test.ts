@@ -1,16 +1,15 @@
-import { copyFileSync, existsSync, mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { copyFileSync, existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, expect, test, vi } from 'vitest';
+import { directoryForFile } from '../../../test/support/temporary-directory.ts';
 import { timeZoneNamed } from '../time-zones/index.ts';
 import { processTimeZone } from './process-time-zone.ts';
 
 const ZONES = '/usr/share/zoneinfo';
-const root = mkdtempSync(join(tmpdir(), 'quorate-zones-'));
+const root = directoryForFile('zones');
 
 afterAll(() => {
   vi.unstubAllEnvs();
-  rmSync(root, { recursive: true });
 });
 
 test.runIf(existsSync(ZONES)).each([

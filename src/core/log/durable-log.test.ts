@@ -1,8 +1,7 @@
-import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
+import { readdirSync } from 'node:fs';
+import { beforeEach, describe, expect, it } from 'vitest';
 import { type DiskCall, SimulatedDisk } from '../../../proof/sim/twins/disk.ts';
+import { directoryForTest } from '../../../test/support/temporary-directory.ts';
 import {
   type Configuration,
   type Entry,
@@ -478,8 +477,7 @@ describe('snapshots', () => {
   });
 
   it('may be aborted while the log is closing, as when a node stops during a transfer', async () => {
-    const dir = mkdtempSync(join(tmpdir(), 'quorate-log-'));
-    onTestFinished(() => rmSync(dir, { recursive: true, force: true }));
+    const dir = directoryForTest('log');
     const { log } = await openLog(await openDisk(dir), { segmentBytes: SEGMENT_BYTES });
     const writer = await log.beginInstall(info(1), 100);
     await writer.write(CONTENT);

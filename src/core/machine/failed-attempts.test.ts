@@ -1,17 +1,12 @@
-import { readFileSync } from 'node:fs';
-import { createRequire } from 'node:module';
 import { describe, expect, it } from 'vitest';
+import { loadSqlite } from '../../../proof/sim/platform.ts';
 import { ForkClient, forksOf } from '../../../test/support/machine/fork-client.ts';
-import { ReaderWorld, sqlite, useSqlite, World } from '../../../test/support/machine/world.ts';
+import { ReaderWorld, World } from '../../../test/support/machine/world.ts';
 import { LIMITS, SeededRandom, Threshold } from '../../common/base/index.ts';
 import { LOGGED, ROW_LOG_TABLES } from '../../common/sql/index.ts';
 import type { ReadEnvironment } from './fork/connection-pool.ts';
 import { Forks } from './fork/forks.ts';
 import { ShortReader } from './fork/short-reader.ts';
-
-useSqlite(
-  readFileSync(createRequire(import.meta.url).resolve('@sqlite.org/sqlite-wasm/sqlite3.wasm')),
-);
 
 function ready(...schema: readonly string[]): World {
   const world = new World();
@@ -29,7 +24,7 @@ function stored(world: World, sql: string): unknown[] {
 function published({ machine, clock }: World): ReadEnvironment {
   const { engineBytes } = LIMITS;
   const random = new SeededRandom(3);
-  return { module: sqlite, clock, random, directory: () => machine.directory, engineBytes };
+  return { module: loadSqlite, clock, random, directory: () => machine.directory, engineBytes };
 }
 
 const shortForks = (world: World): Forks => Forks.short(published(world));

@@ -1,5 +1,3 @@
-import { readFileSync } from 'node:fs';
-import { createRequire } from 'node:module';
 import { describe, expect, test } from 'vitest';
 import { packed } from '../../../test/support/batches.ts';
 import {
@@ -8,17 +6,12 @@ import {
   rowsOf,
   statementWork,
   submission,
-  useSqlite,
   World,
 } from '../../../test/support/machine/world.ts';
 import { LIMITS, type Tenant, THRESHOLDS } from '../../common/base/index.ts';
 import type { Submit, Work } from './messages.ts';
 
 /* The order in which a thread serves its tenants. `src/app/fair-shares.long.test.ts` has all that a node shares. */
-
-useSqlite(
-  readFileSync(createRequire(import.meta.url).resolve('@sqlite.org/sqlite-wasm/sqlite3.wasm')),
-);
 
 const counted = (rows: number) =>
   `with recursive c(n) as (select 1 union all select n + 1 from c where n < ${rows})`;

@@ -1,19 +1,7 @@
-import { readFileSync } from 'node:fs';
-import { createRequire } from 'node:module';
 import { describe, expect, it } from 'vitest';
-import {
-  content,
-  Follower,
-  members,
-  useSqlite,
-  World,
-} from '../../../test/support/machine/world.ts';
+import { content, Follower, members, World } from '../../../test/support/machine/world.ts';
 import { logIndex } from '../../common/base/index.ts';
 import { ABILITIES, decodeCommand, LARGE_TRANSACTIONS } from '../../common/wire/index.ts';
-
-useSqlite(
-  readFileSync(createRequire(import.meta.url).resolve('@sqlite.org/sqlite-wasm/sqlite3.wasm')),
-);
 
 const LARGE =
   'with recursive c(n) as (select 1 union all select n + 1 from c where n < 20) insert into t(x) select randomblob(4000) from c';

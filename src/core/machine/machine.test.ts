@@ -1,18 +1,11 @@
-import { readFileSync } from 'node:fs';
-import { createRequire } from 'node:module';
 import { describe, expect, it } from 'vitest';
 import {
   content,
   Follower,
   ReaderWorld,
   rowsOf,
-  useSqlite,
   World,
 } from '../../../test/support/machine/world.ts';
-
-useSqlite(
-  readFileSync(createRequire(import.meta.url).resolve('@sqlite.org/sqlite-wasm/sqlite3.wasm')),
-);
 
 function ready(sql = 'create table t(id integer primary key, x)'): World {
   const world = new World();

@@ -1,5 +1,3 @@
-import { readFileSync } from 'node:fs';
-import { createRequire } from 'node:module';
 import fc from 'fast-check';
 import { expect, test, vi } from 'vitest';
 import { packed } from '../../../test/support/batches.ts';
@@ -9,17 +7,12 @@ import {
   onSqlThread,
   rowsOf,
   submission,
-  useSqlite,
   World,
 } from '../../../test/support/machine/world.ts';
 import { runsOr } from '../../../test/support/seeds.ts';
 import { logIndex, randomBelow, SeededRandom } from '../../common/base/index.ts';
 import type { Submit } from './messages.ts';
 import { SqlGuard } from './statement/guard.ts';
-
-useSqlite(
-  readFileSync(createRequire(import.meta.url).resolve('@sqlite.org/sqlite-wasm/sqlite3.wasm')),
-);
 
 const DATABASES = ['a.db', 'b.db', 'c.db'];
 const SESSIONS = 3;

@@ -1,5 +1,3 @@
-import { readFileSync } from 'node:fs';
-import { createRequire } from 'node:module';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
@@ -7,15 +5,10 @@ import {
   Follower,
   onSqlThread,
   rowsOf,
-  useSqlite,
   World,
 } from '../../../test/support/machine/world.ts';
 import { runsOr } from '../../../test/support/seeds.ts';
 import { logIndex, must, randomBelow, SeededRandom } from '../../common/base/index.ts';
-
-useSqlite(
-  readFileSync(createRequire(import.meta.url).resolve('@sqlite.org/sqlite-wasm/sqlite3.wasm')),
-);
 
 const ACCOUNTS = 8;
 const SUM = ACCOUNTS * 100;

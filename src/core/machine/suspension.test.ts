@@ -1,5 +1,3 @@
-import { readFileSync } from 'node:fs';
-import { createRequire } from 'node:module';
 import { expect, onTestFinished, test } from 'vitest';
 import { Release, SchemaCluster } from '../../../test/support/machine/schema-cluster.ts';
 import {
@@ -8,16 +6,11 @@ import {
   rowsOf,
   statementWork,
   submission,
-  useSqlite,
   World,
 } from '../../../test/support/machine/world.ts';
 import { THRESHOLDS } from '../../common/base/index.ts';
 import { encodeSteps } from '../../common/drafts/index.ts';
 import type { Work } from './messages.ts';
-
-useSqlite(
-  readFileSync(createRequire(import.meta.url).resolve('@sqlite.org/sqlite-wasm/sqlite3.wasm')),
-);
 
 const counted = (rows: number | string) =>
   `with recursive c(n) as (select 1 union all select n + 1 from c where n < ${rows})`;

@@ -1,7 +1,8 @@
+import { loadSqlite } from '../../../proof/sim/platform.ts';
 import { PAGE_SIZE_BYTES, QuorateError } from '../../../src/common/base/index.ts';
 import { type Connection, Engine } from '../../../src/core/engine/index.ts';
 import { PageStore, SlotArena, sizeAfterUpdate } from '../../../src/core/pages/index.ts';
-import { dump, EnginePair, sqliteModule } from '../../support/engine-pair.ts';
+import { dump, EnginePair } from '../../support/engine-pair.ts';
 import type { Target } from '../target.ts';
 import { randomOf } from './check.ts';
 
@@ -60,7 +61,7 @@ export const databasePagesTarget: Target = {
     };
     const { pages: size } = sizeAfterUpdate(update, 0);
     if (!goesWell(() => store.apply(update, size, 1))) return;
-    const engine = new Engine(sqliteModule(), { clock: { wallMs: () => 1 }, random });
+    const engine = new Engine(loadSqlite(), { clock: { wallMs: () => 1 }, random });
     let progress = 0;
     goesWell(() => {
       const hooks = { progress: () => ++progress > PROGRESS_MAX };

@@ -1,8 +1,7 @@
 // Orders through the six real ORMs, on nodes that run on simulated time, so that no count depends on the host's speed.
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
-import { copyFileSync, mkdtempSync, rmSync } from 'node:fs';
+import { copyFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import type { Database, StatementEvent } from '../../../src/client/index.ts';
@@ -11,7 +10,12 @@ import { retryTransaction } from '../../../src/client/public.ts';
 import { QuorateError } from '../../../src/common/base/index.ts';
 import { Connection } from '../../../src/core/engine/connections/connection.ts';
 import { BatchingPort, Stack, type Thread } from '../../paths/stack.ts';
-import { generatePrismaClient, installPackages, ORM_PACKAGES } from '../packages.ts';
+import {
+  generatePrismaClient,
+  installPackages,
+  ORM_PACKAGES,
+} from '../../support/processes/packages.ts';
+import { directoryForFile } from '../../support/temporary-directory.ts';
 import { SHOPS, type Shop } from './shops.mjs';
 
 type Mode = 'write' | 'concurrent';
@@ -77,7 +81,7 @@ const SCHEMA = `begin; ${OTHER_TABLES.join('')}
   create table line (${KEY}, sale integer references sale, price integer); commit`;
 const ORDER_TABLE = /[`"](article|sale|line)[`"]/;
 
-const root = mkdtempSync(join(tmpdir(), 'quorate-orders-'));
+const root = directoryForFile('orders');
 let stack: Stack;
 let other: Database;
 let locks: string[] = [];
@@ -105,7 +109,6 @@ beforeAll(async () => {
 afterAll(async () => {
   vi.restoreAllMocks();
   unsubscribe('quorate:statement', noteLock);
-  rmSync(root, { recursive: true, force: true });
   await stack.close();
 });
 

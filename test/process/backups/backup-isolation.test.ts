@@ -1,18 +1,17 @@
 import { randomBytes } from 'node:crypto';
-import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { restoreBackup } from '../../../src/backups/index.ts';
-import { answerOf, startInProcess, stopAll } from '../program.ts';
+import { answerOf, startInProcess, stopAll } from '../../support/processes/program.ts';
+import { directoryForFile } from '../../support/temporary-directory.ts';
 
-const root = mkdtempSync(join(tmpdir(), 'quorate-backup-isolation-'));
+const root = directoryForFile('backup-isolation');
 const PATIENCE = { timeout: 90_000, interval: 200 };
 const YEAR_MS = 365 * 86_400_000;
 
 afterAll(async () => {
   await stopAll();
-  rmSync(root, { recursive: true, force: true });
 });
 
 const backupsIn = (to: string): string[] =>

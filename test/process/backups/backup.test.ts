@@ -1,14 +1,11 @@
 import {
   existsSync,
-  mkdtempSync,
   readdirSync,
   readFileSync,
   readlinkSync,
-  rmSync,
   symlinkSync,
   writeFileSync,
 } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import {
@@ -19,10 +16,11 @@ import {
   sqlMigration,
   startNode,
 } from '../../../dist/index.js';
-import { freePort } from '../../interop/processes.ts';
-import { Program, quorate, quorateInProcess } from '../program.ts';
+import { freePort } from '../../support/processes/processes.ts';
+import { Program, quorate, quorateInProcess } from '../../support/processes/program.ts';
+import { directoryForFile } from '../../support/temporary-directory.ts';
 
-const root = mkdtempSync(join(tmpdir(), 'quorate-backup-'));
+const root = directoryForFile('backup');
 const file = (name: string): string => join(root, name);
 const TABLES = sqlMigration(
   '0001_tables',
@@ -41,7 +39,6 @@ beforeAll(async () => {
 afterAll(async () => {
   await node.close();
   await Program.killAll();
-  rmSync(root, { recursive: true, force: true });
 });
 
 test('a backup made during writes starts a new cluster that has all acknowledged writes', async () => {

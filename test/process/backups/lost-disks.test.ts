@@ -4,9 +4,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { type NodeOptions, type QuorateNode, startNode } from '../../../dist/index.js';
-import { eventually, freePort } from '../../interop/processes.ts';
 import { ONE_BACKUP } from '../../support/backup-interval.ts';
-import { answerOf, quorate, stopAll } from '../program.ts';
+import { eventually, freePort } from '../../support/processes/processes.ts';
+import { answerOf, quorate, stopAll } from '../../support/processes/program.ts';
 
 /* Nodes start on empty directories, while the destination has a backup that the last of the peers has taken. */
 

@@ -1,16 +1,22 @@
 import { spawnSync } from 'node:child_process';
-import { copyFileSync, mkdtempSync, rmSync } from 'node:fs';
+import { copyFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { QuorateNode } from '../../../dist/index.js';
-import { answerOf, PROGRAM, Program, startInProcess, stopAll } from '../program.ts';
+import {
+  answerOf,
+  PROGRAM,
+  Program,
+  startInProcess,
+  stopAll,
+} from '../../support/processes/program.ts';
+import { directoryForFile } from '../../support/temporary-directory.ts';
 
 /* `quorate restore --move` with the files of an application in WAL mode. */
 
-const root = mkdtempSync(join(tmpdir(), 'quorate-move-'));
+const root = directoryForFile('move');
 const CONTAINER = ['-r', '--pid', '--fork', '--mount-proc'];
 const hasContainers = spawnSync('unshare', [...CONTAINER, 'true']).status === 0;
 const hasSqlite = Number.parseInt(process.versions.node, 10) >= 24;
@@ -22,7 +28,6 @@ beforeAll(async () => {
 
 afterAll(async () => {
   await stopAll();
-  rmSync(root, { recursive: true, force: true });
 });
 
 function application(name: string): { exec(sql: string): void; close(): void } {

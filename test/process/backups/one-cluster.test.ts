@@ -1,9 +1,8 @@
-import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
-import { listMembers } from '../../interop/members.ts';
-import { eventually, freePort } from '../../interop/processes.ts';
+import { listMembers } from '../../support/processes/members.ts';
+import { eventually, freePort } from '../../support/processes/processes.ts';
 import {
   Program,
   quorate,
@@ -12,11 +11,12 @@ import {
   startInProcess,
   startProgram,
   stopAll,
-} from '../program.ts';
+} from '../../support/processes/program.ts';
+import { directoryForFile } from '../../support/temporary-directory.ts';
 
 /* After a restore, and where a single node gets another address: the usual commands lead to one cluster, with all data. */
 
-const root = mkdtempSync(join(tmpdir(), 'quorate-one-'));
+const root = directoryForFile('one');
 const backup = join(root, 'app.sqlite');
 let made = 0;
 
@@ -74,7 +74,6 @@ afterEach(stopAll);
 
 afterAll(async () => {
   await stopAll();
-  rmSync(root, { recursive: true, force: true });
 });
 
 describe('a restored node and two empty ones, all started with the same list', () => {

@@ -1,17 +1,17 @@
 import { createHash } from 'node:crypto';
-import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { afterAll, afterEach, expect, test, vi } from 'vitest';
 import { type QuorateNode, startNode } from '../../../dist/index.js';
-import { eventually, freePort } from '../../interop/processes.ts';
 import { ONE_BACKUP } from '../../support/backup-interval.ts';
+import { eventually, freePort } from '../../support/processes/processes.ts';
+import { Program, quorate, quorateInProcess } from '../../support/processes/program.ts';
+import { PATIENT } from '../../support/processes/three-nodes.ts';
 import { S3Server } from '../../support/s3-server.ts';
-import { Program, quorate, quorateInProcess } from '../program.ts';
-import { PATIENT } from '../three-nodes.ts';
+import { directoryForFile } from '../../support/temporary-directory.ts';
 
-const root = mkdtempSync(join(tmpdir(), 'quorate-moments-'));
+const root = directoryForFile('moments');
 const file = (name: string): string => join(root, name);
 const nodes: QuorateNode[] = [];
 
@@ -21,7 +21,6 @@ afterEach(async () => {
 
 afterAll(async () => {
   await Program.killAll();
-  rmSync(root, { recursive: true, force: true });
 });
 
 const DAY_MS = 86_400_000;

@@ -1,17 +1,15 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { connect, type QuorateNode } from '../../../dist/index.js';
-import { eventually } from '../../interop/processes.ts';
-import { Program, startInProcess, stopAll } from '../program.ts';
+import { eventually } from '../../support/processes/processes.ts';
+import { Program, startInProcess, stopAll } from '../../support/processes/program.ts';
+import { directoryForFile } from '../../support/temporary-directory.ts';
 
-const root = mkdtempSync(join(tmpdir(), 'quorate-purge-backup-log-'));
+const root = directoryForFile('purge-backup-log');
 const PATIENCE = { timeout: 90_000, interval: 200 };
 
 afterAll(async () => {
   await stopAll();
-  rmSync(root, { recursive: true, force: true });
 });
 
 test('a purge leaves no gap in the log of the backups while the member that copies it is down', async () => {

@@ -1,17 +1,22 @@
-import { mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { connect } from '../../../src/app/index.ts';
-import { eventually, freePort } from '../../interop/processes.ts';
 import { ONE_BACKUP } from '../../support/backup-interval.ts';
 import { BALANCED, LedgerLoad, type LedgerMark } from '../../support/ledger-load.ts';
-import { PROGRAM, Program, quorateInProcess, startProgram } from '../program.ts';
+import { eventually, freePort } from '../../support/processes/processes.ts';
+import {
+  PROGRAM,
+  Program,
+  quorateInProcess,
+  startProgram,
+} from '../../support/processes/program.ts';
+import { directoryForFile } from '../../support/temporary-directory.ts';
 
 /* Restores and copies in a cluster of three processes under load. Each is first killed in the middle. */
 
-const root = mkdtempSync(join(tmpdir(), 'quorate-restore-drill-'));
+const root = directoryForFile('restore-drill');
 const backups = join(root, 'backups');
 const temporary = join(root, 'temporary');
 const nodes = new Map<string, Program>();
@@ -119,7 +124,6 @@ afterAll(async () => {
   await Promise.all([appLoad?.stop(), otherLoad?.stop()]);
   await Promise.all(clients.map((client) => client.close()));
   await Program.killAll();
-  rmSync(root, { recursive: true, force: true });
 });
 
 async function expectNoLoss(): Promise<void> {

@@ -1,13 +1,13 @@
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { connect, defineMigrations, type QuorateNode, sqlMigration } from '../../../dist/index.js';
-import { eventually } from '../../interop/processes.ts';
 import { ONE_BACKUP } from '../../support/backup-interval.ts';
-import { answerOf, startInProcess, stopAll } from '../program.ts';
+import { eventually } from '../../support/processes/processes.ts';
+import { answerOf, startInProcess, stopAll } from '../../support/processes/program.ts';
+import { directoryForFile } from '../../support/temporary-directory.ts';
 
-const root = mkdtempSync(join(tmpdir(), 'quorate-restore-running-'));
+const root = directoryForFile('restore-running');
 const backups = join(root, 'backups');
 const keyFile = join(root, 'key');
 const KEY = 'ab'.repeat(32);
@@ -22,7 +22,6 @@ beforeAll(async () => {
 
 afterAll(async () => {
   await stopAll();
-  rmSync(root, { recursive: true, force: true });
 });
 
 async function saved(name: string): Promise<string> {

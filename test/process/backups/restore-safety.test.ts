@@ -1,25 +1,23 @@
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import {
-  cpSync,
-  mkdirSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  writeFileSync,
-} from 'node:fs';
-import { tmpdir } from 'node:os';
+import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { QuorateNode } from '../../../dist/index.js';
-import { eventually } from '../../interop/processes.ts';
-import { answerOf, PROGRAM, Program, startInProcess, stopAll } from '../program.ts';
+import { eventually } from '../../support/processes/processes.ts';
+import {
+  answerOf,
+  PROGRAM,
+  Program,
+  startInProcess,
+  stopAll,
+} from '../../support/processes/program.ts';
+import { directoryForFile } from '../../support/temporary-directory.ts';
 
 /* A restore does not destroy the wrong thing. Production and staging share a destination; `plain` takes no backups. */
 
-const root = mkdtempSync(join(tmpdir(), 'quorate-restore-safety-'));
+const root = directoryForFile('restore-safety');
 const backups = join(root, 'backups');
 const keyFile = join(root, 'key');
 const KEY = 'cd'.repeat(32);
@@ -52,7 +50,6 @@ beforeAll(async () => {
 
 afterAll(async () => {
   await stopAll();
-  rmSync(root, { recursive: true, force: true });
 });
 
 const newestOf = async (node: QuorateNode) => (await node.status()).backup?.last ?? '';

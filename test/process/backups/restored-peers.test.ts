@@ -1,19 +1,19 @@
-import { mkdtempSync, renameSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdtempSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
+import { afterEach, beforeAll, expect, test } from 'vitest';
 import {
   type NodeOptions,
   type QuorateNode,
   restoreCluster,
   startNode,
 } from '../../../src/app/index.ts';
-import { freePort } from '../../interop/processes.ts';
-import { quorateInProcess } from '../program.ts';
+import { freePort } from '../../support/processes/processes.ts';
+import { quorateInProcess } from '../../support/processes/program.ts';
+import { directoryForFile } from '../../support/temporary-directory.ts';
 
 /* Nodes with the same peer list, of which one or several start on a restored directory. */
 
-const root = mkdtempSync(join(tmpdir(), 'quorate-restored-peers-'));
+const root = directoryForFile('restored-peers');
 const backup = join(root, 'app.sqlite');
 const PATIENT = { timeout: 60_000, interval: 250 };
 const nodes: QuorateNode[] = [];
@@ -53,7 +53,6 @@ beforeAll(async () => {
 afterEach(async () => {
   await Promise.all(nodes.splice(0).map((node) => node.close({ handover: false })));
 });
-afterAll(() => rmSync(root, { recursive: true, force: true }));
 
 test('a restored node waits for all its peers, and then gives them its data', async () => {
   const [first, second, last] = await threeHosts();

@@ -1,20 +1,10 @@
-import {
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  writeFileSync,
-} from 'node:fs';
-import { tmpdir } from 'node:os';
+import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { type BackupSchedule, type QuorateNode, startNode } from '../../../dist/index.js';
-import { handOver } from '../../interop/members.ts';
-import { eventually, freePort } from '../../interop/processes.ts';
 import { ONE_BACKUP } from '../../support/backup-interval.ts';
-import { S3Server } from '../../support/s3-server.ts';
+import { handOver } from '../../support/processes/members.ts';
+import { eventually, freePort } from '../../support/processes/processes.ts';
 import {
   Program,
   quorate,
@@ -22,9 +12,11 @@ import {
   quorateInterrupted,
   startInProcess,
   stopAll,
-} from '../program.ts';
+} from '../../support/processes/program.ts';
+import { S3Server } from '../../support/s3-server.ts';
+import { directoryForFile } from '../../support/temporary-directory.ts';
 
-const root = mkdtempSync(join(tmpdir(), 'quorate-scheduled-'));
+const root = directoryForFile('scheduled');
 const file = (name: string): string => join(root, name);
 const nodes: QuorateNode[] = [];
 let s3: S3Server;
@@ -40,7 +32,6 @@ afterEach(async () => {
 afterAll(async () => {
   await stopAll();
   await s3.close();
-  rmSync(root, { recursive: true, force: true });
 });
 
 async function start(

@@ -1,16 +1,14 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type Database, type QuorateNode, type RowChange, startNode } from '../../../dist/index.js';
 import { quoteIdentifier } from '../../../src/common/sql/index.ts';
 import type { Api, ApiSession } from '../../apis/api.ts';
 import { nativeApis } from '../../apis/native.ts';
 import { protocolApis } from '../../apis/protocols.ts';
-import { freePort } from '../../interop/processes.ts';
+import { freePort } from '../../support/processes/processes.ts';
 import { RowMirror, rowTexts } from '../../support/row-mirror.ts';
 import { type RowProgram, rowProgram } from '../../support/row-programs.ts';
 import { FIRST_SEED, runsOr } from '../../support/seeds.ts';
+import { directoryForFile } from '../../support/temporary-directory.ts';
 
 /* On every way to write, a mirror that is fed by `db.changes({ rows })` stays equal to its tables. */
 
@@ -19,7 +17,7 @@ const [NODE, HTTP] = [`127.0.0.1:${await freePort()}`, `127.0.0.1:${await freePo
 const SCHEMAS = runsOr(20);
 const PLAIN = { rows: 'plain' } as const;
 
-const dir = mkdtempSync(join(tmpdir(), 'quorate-changed-rows-'));
+const dir = directoryForFile('changed-rows');
 let node: QuorateNode;
 
 beforeAll(async () => {
@@ -29,7 +27,6 @@ beforeAll(async () => {
 
 afterAll(async () => {
   await node.close();
-  rmSync(dir, { recursive: true });
 });
 
 /** A way that sends each statement through `send`, which gets only single writes and schema changes. */

@@ -1,15 +1,15 @@
-import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
-import { afterAll, afterEach, expect, onTestFinished, test } from 'vitest';
+import { afterEach, expect, onTestFinished, test } from 'vitest';
 import { type Change, connect, type Database, startNode } from '../../../dist/index.js';
 import { checkChanges } from '../../../proof/sim/checkers/index.ts';
 import { randomBelow, SeededRandom } from '../../../src/common/base/index.ts';
-import { votersAmong } from '../../interop/members.ts';
+import { votersAmong } from '../../support/processes/members.ts';
+import { Program, quorateInProcess, startProgram } from '../../support/processes/program.ts';
 import { runsOr } from '../../support/seeds.ts';
-import { Program, quorateInProcess, startProgram } from '../program.ts';
+import { directoryForFile } from '../../support/temporary-directory.ts';
 
 /* Whatever is written and whoever is killed: every listener hears of every change. QUORATE_RUNS=3600 runs for an hour. */
 
@@ -17,11 +17,10 @@ const SECONDS = runsOr(12);
 const SEED = Number(process.env.QUORATE_SEED ?? Date.now() % 1_000_000);
 const KILL_EVERY_MS = 6_000;
 
-const root = mkdtempSync(join(tmpdir(), 'quorate-changes-'));
+const root = directoryForFile('changes');
 const sleep = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
 afterEach(() => Program.killAll());
-afterAll(() => rmSync(root, { recursive: true, force: true }));
 
 const TABLES = ['item', 'stock', 'import', 'log'] as const;
 type Table = (typeof TABLES)[number];

@@ -1,16 +1,14 @@
 // Concurrent transactions on real threads, which share pages and pins through memory.
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { connect, type Database, type StatementEvent, startNode } from '../../../dist/index.js';
 import { withResolvers } from '../../../src/common/base/index.ts';
-import { freePort } from '../../interop/processes.ts';
+import { freePort } from '../../support/processes/processes.ts';
+import { directoryForFile } from '../../support/temporary-directory.ts';
 
 const OPEN = 500;
 const WAVES = 10;
-const dir = mkdtempSync(join(tmpdir(), 'quorate-concurrent-'));
+const dir = directoryForFile('concurrent');
 const address = `127.0.0.1:${await freePort()}`;
 const node = await startNode({ dir, address, limits: { transactionTotalMs: 600_000 } });
 await node.ready();
@@ -28,7 +26,6 @@ afterAll(async () => {
   unsubscribe('quorate:statement', noteLock);
   await remote.close();
   await node.close();
-  rmSync(dir, { recursive: true, force: true });
 });
 
 test('500 transactions of an embedded client and 500 of a remote one are open at once, on different versions', async () => {

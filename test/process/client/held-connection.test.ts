@@ -1,12 +1,12 @@
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { connect, type Database, type DatabaseConnection, startNode } from '../../../dist/index.js';
-import { handOver } from '../../interop/members.ts';
-import { freePort } from '../../interop/processes.ts';
 import {
   type LeaderAndFollower,
   startLeaderAndFollower,
 } from '../../support/leader-and-follower.ts';
+import { handOver } from '../../support/processes/members.ts';
+import { freePort } from '../../support/processes/processes.ts';
 
 /* What SQLite keeps on a connection, as applications meet it. */
 

@@ -3,11 +3,11 @@ import fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { HostedNode } from '../../../dist/app/in-process/hosted-node.js';
 import { connect, type Database, type QuorateNode, startNode } from '../../../dist/index.js';
-import { freePort } from '../../interop/processes.ts';
 import {
   type LeaderAndFollower,
   startLeaderAndFollower,
 } from '../../support/leader-and-follower.ts';
+import { freePort } from '../../support/processes/processes.ts';
 import { ENDLESS } from '../../support/wire-client.ts';
 
 /* Reads that a client in the process of a node runs itself, beside the same reads by a client elsewhere. */

@@ -1,14 +1,13 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { type QuorateNode, startNode } from '../../../dist/index.js';
-import { handOver } from '../../interop/members.ts';
-import { freePort } from '../../interop/processes.ts';
+import { handOver } from '../../support/processes/members.ts';
+import { freePort } from '../../support/processes/processes.ts';
+import { directoryForFile } from '../../support/temporary-directory.ts';
 
 /* Reads on the application's thread of three voters, whose other threads and sockets are real. */
 
-const root = mkdtempSync(join(tmpdir(), 'quorate-lease-reads-'));
+const root = directoryForFile('lease-reads');
 const nodes: QuorateNode[] = [];
 const READ = 'SELECT n FROM stock WHERE id = 1';
 
@@ -43,7 +42,6 @@ beforeAll(async () => {
 
 afterAll(async () => {
   await Promise.all(nodes.map((node) => node.close({ handover: false })));
-  rmSync(root, { recursive: true, force: true });
 });
 
 test('a linearizable read needs no round of the leader, on any voter (M25)', async () => {

@@ -2,13 +2,13 @@ import { execFileSync } from 'node:child_process';
 import process from 'node:process';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { connect, type Database, type QuorateNode } from '../../../dist/index.js';
-import { eventually } from '../../interop/processes.ts';
 import {
   type LeaderAndFollower,
   startLeaderAndFollower,
 } from '../../support/leader-and-follower.ts';
+import { eventually } from '../../support/processes/processes.ts';
+import { PROGRAM } from '../../support/processes/program.ts';
 import { ENDLESS } from '../../support/wire-client.ts';
-import { PROGRAM } from '../program.ts';
 
 const ROWS = 40;
 

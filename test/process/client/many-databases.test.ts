@@ -1,5 +1,4 @@
-import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { connect, migrationsFromFolder } from '../../../src/app/index.ts';
@@ -9,9 +8,10 @@ import {
   quorateInProcess,
   quorateInterrupted,
   startProgram,
-} from '../program.ts';
+} from '../../support/processes/program.ts';
+import { directoryForFile } from '../../support/temporary-directory.ts';
 
-const root = mkdtempSync(join(tmpdir(), 'quorate-many-'));
+const root = directoryForFile('many');
 const CUSTOMERS = 12;
 let address: string;
 
@@ -27,7 +27,6 @@ beforeAll(async () => {
 
 afterAll(async () => {
   await Program.killAll();
-  rmSync(root, { recursive: true, force: true });
 });
 
 test('one command migrates, checks and saves all databases that match, and names those that failed', async () => {

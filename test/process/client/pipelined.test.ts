@@ -2,13 +2,12 @@
 //
 //   QUORATE_RUNS=10 npm run test:interop -- pipelined    goes on for so many minutes
 import { type ChildProcess, fork } from 'node:child_process';
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test, vi } from 'vitest';
 import { connect } from '../../../dist/index.js';
-import { freePort } from '../../interop/processes.ts';
+import { freePort } from '../../support/processes/processes.ts';
 import { runsOr } from '../../support/seeds.ts';
+import { directoryForFile } from '../../support/temporary-directory.ts';
 
 interface Report {
   readonly token: string;
@@ -22,14 +21,13 @@ interface Report {
 
 const WAIT = { timeout: 120_000, interval: 50 };
 const MINUTES = runsOr(0);
-const root = mkdtempSync(join(tmpdir(), 'quorate-pipelined-'));
+const root = directoryForFile('pipelined');
 const instances: ChildProcess[] = [];
 const reports: Report[] = [];
 let starts = 0;
 
 afterAll(() => {
   for (const instance of instances) instance.kill('SIGKILL');
-  rmSync(root, { recursive: true, force: true, maxRetries: 5 });
 });
 
 function hears(instance: ChildProcess, text: string): Promise<void> {

@@ -12,7 +12,7 @@ import {
   type StatementEvent,
   startNode,
 } from '../../../dist/index.js';
-import { freePort } from '../../interop/processes.ts';
+import { freePort } from '../../support/processes/processes.ts';
 
 /* What `quorate:statement` tells, and the recipes of docs/operate/tracing.md. */
 

@@ -16,9 +16,9 @@ import {
   sqlMigration,
   startNode,
 } from '../../../dist/index.js';
-import { freePort } from '../../interop/processes.ts';
-import { DropInProject, quiet } from '../drop-in-project.ts';
-import { PROGRAM, Program, quorateInProcess } from '../program.ts';
+import { DropInProject, quiet } from '../../support/processes/drop-in-project.ts';
+import { freePort } from '../../support/processes/processes.ts';
+import { PROGRAM, Program, quorateInProcess } from '../../support/processes/program.ts';
 
 /* What an application does, with a token and no certificate. */
 

@@ -4,9 +4,9 @@ import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { startNode } from '../../../dist/index.js';
-import { freePort } from '../../interop/processes.ts';
-import { DropInProject } from '../drop-in-project.ts';
-import { Program } from '../program.ts';
+import { DropInProject } from '../../support/processes/drop-in-project.ts';
+import { freePort } from '../../support/processes/processes.ts';
+import { Program } from '../../support/processes/program.ts';
 
 /* Each kind of value and placeholder, through each API: it comes back equal, is refused, or is converted as the manual says. */
 

@@ -1,9 +1,8 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import { caughtUp, listMembers, votersAmong } from '../../interop/members.ts';
-import { eventually, freePort } from '../../interop/processes.ts';
+import { caughtUp, listMembers, votersAmong } from '../../support/processes/members.ts';
+import { eventually, freePort } from '../../support/processes/processes.ts';
 import {
   Program,
   quorate,
@@ -11,15 +10,15 @@ import {
   startInProcess,
   startProgram,
   stopAll,
-} from '../program.ts';
+} from '../../support/processes/program.ts';
+import { directoryForFile } from '../../support/temporary-directory.ts';
 
 /* What a slip of the pen in the options of a joining node may do to the cluster: nothing. */
 
-const root = mkdtempSync(join(tmpdir(), 'quorate-joining-'));
+const root = directoryForFile('joining');
 
 afterAll(async () => {
   await stopAll();
-  rmSync(root, { recursive: true, force: true });
 });
 
 describe('a cluster of three', () => {

@@ -1,10 +1,9 @@
-import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { QuorateNode } from '../../../dist/index.js';
-import { listMembers, votersAmong } from '../../interop/members.ts';
-import { eventually } from '../../interop/processes.ts';
+import { listMembers, votersAmong } from '../../support/processes/members.ts';
+import { eventually } from '../../support/processes/processes.ts';
 import {
   type Program,
   quorate,
@@ -12,11 +11,12 @@ import {
   startInProcess,
   startProgram,
   stopAll,
-} from '../program.ts';
+} from '../../support/processes/program.ts';
+import { directoryForFile } from '../../support/temporary-directory.ts';
 
 /* Members that come back without what they had acknowledged. */
 
-const root = mkdtempSync(join(tmpdir(), 'quorate-lost-'));
+const root = directoryForFile('lost');
 
 interface Started {
   readonly directory: string;
@@ -69,7 +69,6 @@ beforeAll(async () => {
 
 afterAll(async () => {
   await stopAll();
-  rmSync(root, { recursive: true, force: true });
 });
 
 describe('a member that lost its disk', () => {

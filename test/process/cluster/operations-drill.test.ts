@@ -1,18 +1,23 @@
 import { randomBytes } from 'node:crypto';
 import * as fs from 'node:fs';
 import { request } from 'node:https';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { connect } from '../../../src/app/index.ts';
-import { freePort } from '../../interop/processes.ts';
 import { BALANCED, LedgerLoad } from '../../support/ledger-load.ts';
-import { Program, quorateInProcess, startInProcess, stopAll } from '../program.ts';
+import { freePort } from '../../support/processes/processes.ts';
+import {
+  Program,
+  quorateInProcess,
+  startInProcess,
+  stopAll,
+} from '../../support/processes/program.ts';
+import { directoryForFile } from '../../support/temporary-directory.ts';
 
 /* Three processes under load are bootstrapped, get a new certificate, and are encrypted. One is killed in the middle of each. */
 
-const root = fs.mkdtempSync(join(tmpdir(), 'quorate-operations-'));
+const root = directoryForFile('operations');
 const path = (name: string) =>
   fileURLToPath(new URL(`../../../testdata/tls/${name}`, import.meta.url));
 const pem = (...names: string[]) => names.map((name) => fs.readFileSync(path(name))).join('');
@@ -98,7 +103,6 @@ beforeAll(async () => {
 afterAll(async () => {
   await Promise.all([load?.stop(), database.close()]);
   await stopAll();
-  fs.rmSync(root, { recursive: true, force: true });
 });
 
 test('the same command on all nodes creates one cluster, although its founder is killed', async () => {

@@ -3,8 +3,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { connect, type QuorateNode, startNode } from '../../../dist/index.js';
-import { listMembers } from '../../interop/members.ts';
-import { eventually, freePort } from '../../interop/processes.ts';
+import { listMembers } from '../../support/processes/members.ts';
+import { eventually, freePort } from '../../support/processes/processes.ts';
 import {
   Program,
   quorate,
@@ -12,7 +12,7 @@ import {
   startInProcess,
   startProgram,
   stopAll,
-} from '../program.ts';
+} from '../../support/processes/program.ts';
 
 /* What operators of several nodes do wrong, or too fast: the cluster goes on, or says what to do, and has all that it acknowledged. */
 

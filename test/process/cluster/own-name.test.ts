@@ -1,12 +1,12 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
 import { afterAll, expect, test } from 'vitest';
-import { freePort } from '../../interop/processes.ts';
-import { PROGRAM, Program } from '../program.ts';
+import { freePort } from '../../support/processes/processes.ts';
+import { PROGRAM, Program } from '../../support/processes/program.ts';
+import { directoryForFile } from '../../support/temporary-directory.ts';
 
-const root = mkdtempSync(join(tmpdir(), 'quorate-own-name-'));
+const root = directoryForFile('own-name');
 const record = join(root, 'record');
 const resolver = join(root, 'resolver.cjs');
 
@@ -23,7 +23,6 @@ writeFileSync(
 
 afterAll(async () => {
   await Program.killAll();
-  rmSync(root, { recursive: true, force: true });
 });
 
 test('a node waits for its own name, can be stopped meanwhile, and says that the name leads to loopback', async () => {

@@ -1,22 +1,12 @@
 import { once } from 'node:events';
-import {
-  chownSync,
-  cpSync,
-  mkdtempSync,
-  readdirSync,
-  renameSync,
-  rmSync,
-  statSync,
-  writeFileSync,
-} from 'node:fs';
+import { chownSync, cpSync, readdirSync, renameSync, statSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { connect } from '../../../dist/index.js';
-import { votersAmong } from '../../interop/members.ts';
-import { eventually, freePort } from '../../interop/processes.ts';
+import { votersAmong } from '../../support/processes/members.ts';
+import { eventually, freePort } from '../../support/processes/processes.ts';
 import {
   type Program,
   quorate,
@@ -24,9 +14,10 @@ import {
   startInProcess,
   startProgram,
   stopAll,
-} from '../program.ts';
+} from '../../support/processes/program.ts';
+import { directoryForFile } from '../../support/temporary-directory.ts';
 
-const root = mkdtempSync(join(tmpdir(), 'quorate-recover-'));
+const root = directoryForFile('recover');
 const dir = (name: number | string): string => join(root, String(name));
 const addresses: string[] = [];
 const nodes: Program[] = [];
@@ -76,7 +67,6 @@ beforeAll(async () => {
 
 afterAll(async () => {
   await stopAll();
-  rmSync(root, { recursive: true, force: true });
 });
 
 test('a majority that is gone: recovered from what is left, and the lost members stay out (M20)', async () => {

@@ -1,21 +1,26 @@
-import { cpSync, mkdtempSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { cpSync, readdirSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { afterAll, expect, test } from 'vitest';
 import { connect } from '../../../dist/index.js';
-import { eventually, freePort } from '../../interop/processes.ts';
-import { PROGRAM, Program, quorateInProcess, startProgram, stopAll } from '../program.ts';
+import { eventually, freePort } from '../../support/processes/processes.ts';
+import {
+  PROGRAM,
+  Program,
+  quorateInProcess,
+  startProgram,
+  stopAll,
+} from '../../support/processes/program.ts';
+import { directoryForFile } from '../../support/temporary-directory.ts';
 
 const FLIP_BIT = fileURLToPath(new URL('flip-bit.cjs', import.meta.url));
 
-const root = mkdtempSync(join(tmpdir(), 'quorate-remedies-'));
+const root = directoryForFile('remedies');
 const at = (name: string): string => join(root, name);
 
 afterAll(async () => {
   await stopAll();
-  rmSync(root, { recursive: true, force: true });
 });
 
 async function rowsAfter(address: string, ...statements: string[]): Promise<number> {

@@ -6,9 +6,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { afterEach, expect, test } from 'vitest';
 import { connect } from '../../../dist/index.js';
-import { freePort } from '../../interop/processes.ts';
+import { freePort } from '../../support/processes/processes.ts';
+import { Program, startProgram } from '../../support/processes/program.ts';
 import { IS_SEARCH, runsOr } from '../../support/seeds.ts';
-import { Program, startProgram } from '../program.ts';
 import { INSERT, writeUntil } from './restart-load.mjs';
 
 /*

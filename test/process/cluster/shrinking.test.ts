@@ -1,15 +1,13 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
-import { votersAmong } from '../../interop/members.ts';
-import { quorateInProcess, startInProcess, stopAll } from '../program.ts';
+import { votersAmong } from '../../support/processes/members.ts';
+import { quorateInProcess, startInProcess, stopAll } from '../../support/processes/program.ts';
+import { directoryForFile } from '../../support/temporary-directory.ts';
 
-const root = mkdtempSync(join(tmpdir(), 'quorate-shrinking-'));
+const root = directoryForFile('shrinking');
 
 afterAll(async () => {
   await stopAll();
-  rmSync(root, { recursive: true, force: true });
 });
 
 test('a cluster of three shrinks to one node without a pause', async () => {

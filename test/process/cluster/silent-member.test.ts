@@ -1,11 +1,10 @@
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { startNode } from '../../../dist/index.js';
-import { freePort } from '../../interop/processes.ts';
+import { freePort } from '../../support/processes/processes.ts';
+import { directoryForTest } from '../../support/temporary-directory.ts';
 
 test.for([
   ['frozen', true, 'CONNECTION_LOST rolled-back', ['other']],
@@ -14,8 +13,7 @@ test.for([
   'the transaction of a %s instance (threads: %s) ends as %s',
   { timeout: 120_000 },
   async ([fault, threads, end, rows], { onTestFinished }) => {
-    const root = mkdtempSync(join(tmpdir(), 'quorate-silent-'));
-    onTestFinished(() => rmSync(root, { recursive: true, force: true, maxRetries: 10 }));
+    const root = directoryForTest('silent');
     const leader = await startNode({
       dir: join(root, '1'),
       address: `127.0.0.1:${await freePort()}`,

@@ -1,14 +1,13 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { connect, type QuorateNode, startNode } from '../../../dist/index.js';
-import { eventually, freePort } from '../../interop/processes.ts';
+import { eventually, freePort } from '../../support/processes/processes.ts';
+import { directoryForFile } from '../../support/temporary-directory.ts';
 
 type Handle = ReturnType<typeof connect>;
 
-const root = mkdtempSync(join(tmpdir(), 'quorate-embedded-'));
+const root = directoryForFile('embedded');
 const DATABASE = 'app';
 let nodes: QuorateNode[] = [];
 let db: Handle;
@@ -36,7 +35,6 @@ beforeAll(async () => {
 afterAll(async () => {
   await db.close();
   await Promise.all(nodes.map((node) => node.close({ handover: false })));
-  rmSync(root, { recursive: true, force: true });
 });
 
 async function leaderNode(): Promise<QuorateNode> {

@@ -1,6 +1,4 @@
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import {
@@ -11,12 +9,13 @@ import {
   type QuorateNode,
   startNode,
 } from '../../../dist/index.js';
-import { freePort } from '../../interop/processes.ts';
-import { quorateInProcess } from '../program.ts';
+import { freePort } from '../../support/processes/processes.ts';
+import { quorateInProcess } from '../../support/processes/program.ts';
+import { directoryForFile } from '../../support/temporary-directory.ts';
 
 /* Finding and ending what is in the way, and the record of administrative acts. */
 
-const root = mkdtempSync(join(tmpdir(), 'quorate-activity-'));
+const root = directoryForFile('activity');
 const records: LogRecord[] = [];
 const ENDLESS =
   'WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n) SELECT count(*) FROM n';
@@ -61,7 +60,6 @@ afterAll(async () => {
   await remote.close();
   await follower.close({ handover: false });
   await leader.close({ handover: false });
-  rmSync(root, { recursive: true, force: true });
 });
 
 test.each<[string, () => Database]>([

@@ -1,16 +1,14 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { connect } from '../../../src/app/index.ts';
-import { eventually } from '../../interop/processes.ts';
-import { quorate, startInProcess, stopAll } from '../program.ts';
+import { eventually } from '../../support/processes/processes.ts';
+import { quorate, startInProcess, stopAll } from '../../support/processes/program.ts';
+import { directoryForFile } from '../../support/temporary-directory.ts';
 
-const root = mkdtempSync(join(tmpdir(), 'quorate-delete-'));
+const root = directoryForFile('delete');
 
 afterAll(async () => {
   await stopAll();
-  rmSync(root, { recursive: true, force: true });
 });
 
 test('a database is deleted when that was confirmed, and no other one', async () => {

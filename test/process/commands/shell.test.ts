@@ -1,5 +1,4 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 import process from 'node:process';
@@ -10,12 +9,19 @@ import { whyNoLeader } from '../../../src/cli/database-hints.ts';
 import { Output } from '../../../src/cli/shell/output/output.ts';
 import { ShellSession } from '../../../src/cli/shell/shell-session.ts';
 import { interact } from '../../../src/cli/shell/terminal.ts';
-import { freePort } from '../../interop/processes.ts';
-import { PROGRAM, Program, quorate, quorateInProcess, startProgram } from '../program.ts';
+import { freePort } from '../../support/processes/processes.ts';
+import {
+  PROGRAM,
+  Program,
+  quorate,
+  quorateInProcess,
+  startProgram,
+} from '../../support/processes/program.ts';
+import { directoryForFile } from '../../support/temporary-directory.ts';
 
 /* `quorate shell` and `quorate cluster` against a node in a process of its own. */
 
-const root = mkdtempSync(join(tmpdir(), 'quorate-shell-'));
+const root = directoryForFile('shell');
 let address = '';
 
 beforeAll(async () => {
@@ -24,7 +30,6 @@ beforeAll(async () => {
 
 afterAll(async () => {
   await Program.killAll();
-  rmSync(root, { recursive: true, force: true });
 });
 
 const shell = (args: readonly string[], input = '') =>

@@ -3,18 +3,16 @@ import {
   copyFileSync,
   existsSync,
   mkdirSync,
-  mkdtempSync,
   readdirSync,
   readFileSync,
   rmSync,
   writeFileSync,
 } from 'node:fs';
 import { createServer } from 'node:net';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
-import { afterAll, afterEach, describe, expect, test } from 'vitest';
-import { eventually, freePort } from '../../interop/processes.ts';
+import { afterEach, describe, expect, test } from 'vitest';
+import { eventually, freePort } from '../../support/processes/processes.ts';
 import {
   PROGRAM,
   Program,
@@ -23,11 +21,12 @@ import {
   startInProcess,
   startProgram,
   stopAll,
-} from '../program.ts';
+} from '../../support/processes/program.ts';
+import { directoryForFile } from '../../support/temporary-directory.ts';
 
 /* `quorate start` as an operator meets it: what it prints, how it ends, which directories it refuses. */
 
-const root = mkdtempSync(join(tmpdir(), 'quorate-start-'));
+const root = directoryForFile('start');
 let directories = 0;
 
 function newDirectory(): string {
@@ -62,8 +61,6 @@ function contents(directory: string): Map<string, string> {
 }
 
 afterEach(stopAll);
-
-afterAll(() => rmSync(root, { recursive: true, force: true }));
 
 describe('a node in the foreground', () => {
   test('without options it goes on with what is in the working directory, and says where that is', async () => {

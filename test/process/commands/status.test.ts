@@ -1,19 +1,23 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { hostname, tmpdir } from 'node:os';
+import { hostname } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
-import { afterAll, afterEach, expect, test } from 'vitest';
+import { afterEach, expect, test } from 'vitest';
 import { connect } from '../../../dist/index.js';
-import { eventually, freePort } from '../../interop/processes.ts';
-import { quorate, quorateInProcess, startInProcess, startProgram, stopAll } from '../program.ts';
+import { eventually, freePort } from '../../support/processes/processes.ts';
+import {
+  quorate,
+  quorateInProcess,
+  startInProcess,
+  startProgram,
+  stopAll,
+} from '../../support/processes/program.ts';
+import { directoryForFile } from '../../support/temporary-directory.ts';
 
 /* `quorate status` as whoever is woken at night meets it, and a script that looks at its exit code. */
 
-const root = mkdtempSync(join(tmpdir(), 'quorate-status-'));
+const root = directoryForFile('status');
 
 afterEach(stopAll);
-
-afterAll(() => rmSync(root, { recursive: true, force: true }));
 
 test('exits with 0 while all is well, and names a member that is gone', async () => {
   const first = await startInProcess(join(root, '1'));

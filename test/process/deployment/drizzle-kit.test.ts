@@ -2,8 +2,8 @@ import { readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { connect } from '../../../dist/index.js';
-import { freePort } from '../../interop/processes.ts';
 import { IS_FULL_RUN } from '../../support/full-run.ts';
+import { freePort } from '../../support/processes/processes.ts';
 import { freeVariables, Project } from './recipes/project.ts';
 
 /* The real drizzle-kit with the configuration of docs/integrations/drizzle.md. Only the port is replaced. */

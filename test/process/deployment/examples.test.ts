@@ -1,23 +1,22 @@
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdtempSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
-import { afterAll, afterEach, expect, it, onTestFinished, vi } from 'vitest';
-import { votersAmong } from '../../interop/members.ts';
-import { freePort } from '../../interop/processes.ts';
+import { afterEach, expect, it, onTestFinished, vi } from 'vitest';
 import { IS_FULL_RUN } from '../../support/full-run.ts';
-import { Program } from '../program.ts';
+import { votersAmong } from '../../support/processes/members.ts';
+import { freePort } from '../../support/processes/processes.ts';
+import { Program } from '../../support/processes/program.ts';
+import { directoryForFile } from '../../support/temporary-directory.ts';
 
 /* What examples/ shows. The stories, with shorter pauses, end with 1 when a request fails or the story takes another way. */
 
 const EXAMPLES = fileURLToPath(new URL('../../../examples', import.meta.url));
 const LIMIT_MS = 280_000;
 
-const root = mkdtempSync(join(tmpdir(), 'quorate-examples-'));
+const root = directoryForFile('examples');
 
 afterEach(() => Program.killAll());
-afterAll(() => rmSync(root, { recursive: true, force: true }));
 
 /** Runs one that needs no other, on a node of its own. */
 async function alone(name: string) {

@@ -1,19 +1,23 @@
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
 import { afterAll, expect, test } from 'vitest';
 import { shellCommand } from '../../../src/common/base/index.ts';
-import { PROGRAM, Program, quorateInProcess, startProgram } from '../program.ts';
+import {
+  PROGRAM,
+  Program,
+  quorateInProcess,
+  startProgram,
+} from '../../support/processes/program.ts';
+import { directoryForFile } from '../../support/temporary-directory.ts';
 
 /* Follows docs/operate/lost-key.md for a single node, whose memory has the last copy of its key. */
 
 const PAGE = readFileSync(new URL('../../../docs/operate/lost-key.md', import.meta.url), 'utf8');
-const root = mkdtempSync(join(tmpdir(), 'quorate-lost-key-'));
+const root = directoryForFile('lost-key');
 
 afterAll(async () => {
   await Program.killAll();
-  rmSync(root, { recursive: true, force: true });
 });
 
 /** Returns the first commands below a heading. */

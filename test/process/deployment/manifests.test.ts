@@ -1,25 +1,24 @@
 import { execFileSync } from 'node:child_process';
 import { X509Certificate } from 'node:crypto';
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { request } from 'node:https';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
 import { json } from 'node:stream/consumers';
-import { afterAll, afterEach, expect, it, onTestFinished } from 'vitest';
+import { afterEach, expect, it, onTestFinished } from 'vitest';
 import { parse, parseAllDocuments } from 'yaml';
-import { freePort } from '../../interop/processes.ts';
+import { freePort } from '../../support/processes/processes.ts';
+import { PROGRAM, Program, quorateInProcess } from '../../support/processes/program.ts';
 import { S3Server } from '../../support/s3-server.ts';
-import { PROGRAM, Program, quorateInProcess } from '../program.ts';
+import { directoryForFile } from '../../support/temporary-directory.ts';
 
 /* The commands of the manifests in examples/, as plain processes without a shell: names, paths and ports are replaced, nothing else. */
 
-const root = mkdtempSync(join(tmpdir(), 'quorate-manifests-'));
+const root = directoryForFile('manifests');
 const example = (path: string) =>
   readFileSync(new URL(`../../../examples/${path}`, import.meta.url), 'utf8');
 
 afterEach(() => Program.killAll());
-afterAll(() => rmSync(root, { recursive: true, force: true }));
 
 /** Runs the assignments and the `mkdir`, `cp` and `openssl` lines of a README in a new directory, and returns it. */
 function secretsOf(readme: string): string {

@@ -1,12 +1,12 @@
 import * as fs from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, expect, onTestFailed, test } from 'vitest';
 import { connect } from '../../../dist/index.js';
-import { freePort } from '../../interop/processes.ts';
-import { PROGRAM, Program } from '../program.ts';
+import { freePort } from '../../support/processes/processes.ts';
+import { PROGRAM, Program } from '../../support/processes/program.ts';
+import { directoryForFile } from '../../support/temporary-directory.ts';
 
 /* Runs the commands for separate nodes in docs/operate/production.md in a shell. Only hosts, ports and paths are replaced. */
 
@@ -19,7 +19,7 @@ const [RECIPE, SECTION] = fs
 const LINES = SECTION.split('\n');
 const PATIENT = { timeout: 120_000, interval: 100 };
 
-const root = fs.mkdtempSync(join(tmpdir(), 'quorate-production-tokens-'));
+const root = directoryForFile('production-tokens');
 /** The directories of the nodes' hosts, and of the application's. The latter never has a private key. */
 const [hosts, application] = ['hosts', 'application'].map((name) => join(root, name));
 const addresses: string[] = [];
@@ -104,7 +104,6 @@ beforeAll(async () => {
 
 afterAll(async () => {
   await Program.killAll();
-  fs.rmSync(root, { recursive: true, force: true });
 });
 
 test('the page shows a part of the example', () => {

@@ -1,14 +1,14 @@
 import { execFile, execFileSync } from 'node:child_process';
 import * as fs from 'node:fs';
 import { get } from 'node:https';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { freePort } from '../../interop/processes.ts';
-import { Program, quorate } from '../program.ts';
+import { freePort } from '../../support/processes/processes.ts';
+import { Program, quorate } from '../../support/processes/program.ts';
+import { directoryForFile } from '../../support/temporary-directory.ts';
 
 /* Follows docs/operate/production.md with three processes. Only host names, ports and paths are replaced. */
 
@@ -22,7 +22,7 @@ const CLUSTER = /^CLUSTER='(.*)'$/m.exec(PAGE)?.[1] ?? '';
 const UNIT = fs.readFileSync(join(EXAMPLE, 'notes.service'), 'utf8');
 const PATIENT = { timeout: 120_000, interval: 500 };
 
-const root = fs.mkdtempSync(join(tmpdir(), 'quorate-production-'));
+const root = directoryForFile('production');
 const [secrets, release, backups] = ['secrets', 'release', 'backups'].map((name) =>
   join(root, name),
 );
@@ -146,7 +146,6 @@ beforeAll(async () => {
 
 afterAll(async () => {
   await Program.killAll();
-  fs.rmSync(root, { recursive: true, force: true });
 });
 
 test('the page shows the files of the example', () => {

@@ -1,9 +1,9 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import { connect } from '../../../dist/index.js';
-import { caughtUp, votersAmong } from '../../interop/members.ts';
 import { IS_FULL_RUN } from '../../support/full-run.ts';
-import type { Program } from '../program.ts';
+import { caughtUp, votersAmong } from '../../support/processes/members.ts';
+import type { Program } from '../../support/processes/program.ts';
 import { freeVariables, Project, type Variables } from './recipes/project.ts';
 
 /* Three instances of a service on the set-up of each page in docs/integrations, whose clients never retry. */

@@ -2,9 +2,9 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type QuorateNode, startNode } from '../../../dist/index.js';
-import { freePort } from '../../interop/processes.ts';
-import { DropInProject } from '../drop-in-project.ts';
-import { Program } from '../program.ts';
+import { DropInProject } from '../../support/processes/drop-in-project.ts';
+import { freePort } from '../../support/processes/processes.ts';
+import { Program } from '../../support/processes/program.ts';
 
 /* Where the drivers of quorate/register must behave as the real ones, and not as Quorate's other clients. */
 

@@ -11,8 +11,8 @@ import { join } from 'node:path';
 import process from 'node:process';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { QuorateNode } from '../../../dist/index.js';
-import { DropInProject } from '../drop-in-project.ts';
-import { Program, startInProcess, stopAll } from '../program.ts';
+import { DropInProject } from '../../support/processes/drop-in-project.ts';
+import { Program, startInProcess, stopAll } from '../../support/processes/program.ts';
 
 /* An application finds its data after each ordinary kind of deployment, without any setting. */
 

@@ -3,9 +3,9 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { connect } from '../../../dist/index.js';
 import { IS_FULL_RUN } from '../../support/full-run.ts';
-import { DropInProject, quiet } from '../drop-in-project.ts';
+import { DropInProject, quiet } from '../../support/processes/drop-in-project.ts';
+import { Program } from '../../support/processes/program.ts';
 import { FailingCluster } from '../failing-cluster.ts';
-import { Program } from '../program.ts';
 
 /* Unchanged programs for the synchronous drivers, while real leaders are killed. */
 

@@ -10,9 +10,9 @@ import {
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type QuorateNode, startNode } from '../../../dist/index.js';
-import { freePort } from '../../interop/processes.ts';
-import { DropInProject } from '../drop-in-project.ts';
-import { Program } from '../program.ts';
+import { DropInProject } from '../../support/processes/drop-in-project.ts';
+import { freePort } from '../../support/processes/processes.ts';
+import { Program } from '../../support/processes/program.ts';
 
 /* Which modules quorate/register replaces, and which database a file is. */
 

@@ -2,8 +2,8 @@ import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import type { QuorateNode } from '../../../dist/index.js';
-import { DropInProject } from '../drop-in-project.ts';
-import { Program, startInProcess, stopAll } from '../program.ts';
+import { DropInProject } from '../../support/processes/drop-in-project.ts';
+import { Program, startInProcess, stopAll } from '../../support/processes/program.ts';
 
 /* Several instances of a program that was written to run alone. Two busy workers are in drop-in-failover.test.ts. */
 

@@ -1,10 +1,10 @@
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, afterEach, expect, test } from 'vitest';
-import { freePort } from '../../interop/processes.ts';
 import { IS_FULL_RUN } from '../../support/full-run.ts';
-import { DropInProject } from '../drop-in-project.ts';
-import { Program } from '../program.ts';
+import { DropInProject } from '../../support/processes/drop-in-project.ts';
+import { freePort } from '../../support/processes/processes.ts';
+import { Program } from '../../support/processes/program.ts';
 
 /* Queries on the caller's thread, in three instances that each have a node, so that two of them are followers. */
 

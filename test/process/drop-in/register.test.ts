@@ -3,9 +3,9 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type QuorateNode, startNode } from '../../../dist/index.js';
-import { freePort } from '../../interop/processes.ts';
-import { DropInProject, quiet } from '../drop-in-project.ts';
-import { Program } from '../program.ts';
+import { DropInProject, quiet } from '../../support/processes/drop-in-project.ts';
+import { freePort } from '../../support/processes/processes.ts';
+import { Program } from '../../support/processes/program.ts';
 
 /* quorate/register in real processes. test/interop/synchronous-drivers.test.ts compares it with the real drivers. */
 

@@ -1,23 +1,22 @@
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
 import { afterAll, expect, test } from 'vitest';
 import { startNode } from '../../../dist/index.js';
-import { freePort } from '../../interop/processes.ts';
 import { ONE_BACKUP } from '../../support/backup-interval.ts';
-import { answerOf, Program, startInProcess, stopAll } from '../program.ts';
+import { freePort } from '../../support/processes/processes.ts';
+import { answerOf, Program, startInProcess, stopAll } from '../../support/processes/program.ts';
+import { directoryForFile } from '../../support/temporary-directory.ts';
 
 /* A node does not disturb the process and the project in which it runs. */
 
-const root = mkdtempSync(join(tmpdir(), 'quorate-guest-'));
+const root = directoryForFile('guest');
 const ENTRY = JSON.stringify(new URL('../../../dist/app/quorate.js', import.meta.url).href);
 const anyAddress = async () => `127.0.0.1:${await freePort()}`;
 
 afterAll(async () => {
   await stopAll();
-  rmSync(root, { recursive: true, force: true });
 });
 
 function file(name: string, text: string): string {

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
-import { freePort } from '../../interop/processes.ts';
+import { freePort } from '../../support/processes/processes.ts';
 
 const CHECKOUT = fileURLToPath(new URL('../../..', import.meta.url));
 

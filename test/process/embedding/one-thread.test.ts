@@ -1,14 +1,13 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type QuorateNode, startNode } from '../../../dist/index.js';
-import { freePort } from '../../interop/processes.ts';
+import { freePort } from '../../support/processes/processes.ts';
+import { directoryForFile } from '../../support/temporary-directory.ts';
 import { ENDLESS } from '../../support/wire-client.ts';
 
 /* `threads: false`: SQL, consensus and sockets share the thread of the test. */
 
-const root = mkdtempSync(join(tmpdir(), 'quorate-one-thread-'));
+const root = directoryForFile('one-thread');
 let node: QuorateNode;
 
 beforeAll(async () => {
@@ -22,7 +21,6 @@ beforeAll(async () => {
 
 afterAll(async () => {
   await node.close({ handover: false });
-  rmSync(root, { recursive: true, force: true });
 });
 
 test('a statement without end fails, and the node goes on leading (M8)', async () => {

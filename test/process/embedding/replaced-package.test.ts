@@ -1,20 +1,13 @@
-import {
-  cpSync,
-  mkdirSync,
-  mkdtempSync,
-  renameSync,
-  rmSync,
-  symlinkSync,
-  writeFileSync,
-} from 'node:fs';
+import { cpSync, mkdirSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
-import { afterAll, expect, onTestFinished, test } from 'vitest';
+import { afterAll, expect, test } from 'vitest';
 import { connect } from '../../../dist/index.js';
-import { freePort } from '../../interop/processes.ts';
-import { Program } from '../program.ts';
+import { freePort } from '../../support/processes/processes.ts';
+import { Program } from '../../support/processes/program.ts';
+import { directoryForTest } from '../../support/temporary-directory.ts';
 
 const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
 
@@ -22,8 +15,7 @@ afterAll(() => Program.killAll());
 
 /** Makes a copy of the package, and chooses a data directory and an address for its node. */
 async function install(): Promise<{ installed: string; dir: string; address: string }> {
-  const parent = mkdtempSync(join(tmpdir(), 'quorate-replaced-'));
-  onTestFinished(() => rmSync(parent, { recursive: true }));
+  const parent = directoryForTest('replaced');
   const installed = join(parent, 'quorate');
   mkdirSync(installed);
   for (const name of ['bin', 'dist/app', 'dist/dashboard/page', 'package.json']) {

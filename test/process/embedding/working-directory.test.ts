@@ -1,14 +1,14 @@
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { existsSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
 import { afterAll, beforeEach, expect, test } from 'vitest';
 import { migrationsFromFolder, restoreCluster, startNode } from '../../../dist/index.js';
-import { freePort } from '../../interop/processes.ts';
+import { freePort } from '../../support/processes/processes.ts';
+import { directoryForFile } from '../../support/temporary-directory.ts';
 
 /* A relative path means the working directory at the moment of the call, wherever the program goes afterwards. */
 
-const root = mkdtempSync(join(tmpdir(), 'quorate-cwd-'));
+const root = directoryForFile('cwd');
 const before = process.cwd();
 const home = join(root, 'home');
 const elsewhere = join(root, 'elsewhere');
@@ -19,7 +19,6 @@ beforeEach(() => process.chdir(home));
 
 afterAll(() => {
   process.chdir(before);
-  rmSync(root, { recursive: true, force: true });
 });
 
 test.each([true, false])(

@@ -1,22 +1,21 @@
 // A node in a process with limits, with another user's files, or with an application that takes what both need.
-import { chmodSync, chownSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { chmodSync, chownSync, mkdtempSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { afterAll, describe, expect, test } from 'vitest';
-import { freePort } from '../../interop/processes.ts';
-import { type Finished, PROGRAM, Program, startProgram } from '../program.ts';
+import { freePort } from '../../support/processes/processes.ts';
+import { type Finished, PROGRAM, Program, startProgram } from '../../support/processes/program.ts';
+import { directoryForFile } from '../../support/temporary-directory.ts';
 
 const APPLICATION = fileURLToPath(new URL('application.mjs', import.meta.url));
 const KIB_PER_GIB = 2 ** 20;
 const NOBODY = 65_534;
 const IS_ROOT = process.getuid?.() === 0;
 
-const root = mkdtempSync(join(tmpdir(), 'quorate-shared-'));
+const root = directoryForFile('shared');
 afterAll(async () => {
   await Program.killAll();
-  rmSync(root, { recursive: true, force: true });
 });
 
 const newDirectory = (): string => mkdtempSync(join(root, 'node-'));

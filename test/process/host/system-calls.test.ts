@@ -5,9 +5,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { connect } from '../../../src/app/index.ts';
 import type { Database } from '../../../src/index.ts';
-import { freePort } from '../../interop/processes.ts';
-import { Program } from '../program.ts';
-import { FaultyHost, prepareFaults } from './faults.ts';
+import { FaultyHost, prepareFaults } from '../../support/processes/faults.ts';
+import { freePort } from '../../support/processes/processes.ts';
+import { Program } from '../../support/processes/program.ts';
 
 /**
  * The errors of Linux's manual pages, and ENOMEM and ESTALE where other sources add them. ENOENT and EEXIST are left

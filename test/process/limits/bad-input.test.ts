@@ -1,17 +1,17 @@
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import type { ClientResponse } from '../../../src/common/wire/index.ts';
-import { eventually } from '../../interop/processes.ts';
+import { eventually } from '../../support/processes/processes.ts';
+import { Program, startProgram } from '../../support/processes/program.ts';
 import { RawClient } from '../../support/raw-client.ts';
 import { HELLO_WORD } from '../../support/session-harness.ts';
+import { directoryForFile } from '../../support/temporary-directory.ts';
 import { ENDLESS, WireClient } from '../../support/wire-client.ts';
-import { Program, startProgram } from '../program.ts';
 
 /* Bytes and statements that nobody should send, to a node in a process of its own: it must go on serving. */
 
-const root = mkdtempSync(join(tmpdir(), 'quorate-bad-'));
+const root = directoryForFile('bad');
 const raws: RawClient[] = [];
 let program: Program;
 let address = '';
@@ -30,7 +30,6 @@ beforeAll(async () => {
 afterAll(async () => {
   witness.raw.close();
   await Program.killAll();
-  rmSync(root, { recursive: true, force: true });
 });
 
 /** After everything: a write and a read on an old connection, and a new connection. */

@@ -1,20 +1,18 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { connect } from '../../../src/app/index.ts';
-import { eventually } from '../../interop/processes.ts';
+import { eventually } from '../../support/processes/processes.ts';
+import { Program, startProgram } from '../../support/processes/program.ts';
 import { RawClient } from '../../support/raw-client.ts';
 import { HELLO_WORD } from '../../support/session-harness.ts';
-import { Program, startProgram } from '../program.ts';
+import { directoryForFile } from '../../support/temporary-directory.ts';
 
 /* A program that opens connections and forgets them. */
 
-const root = mkdtempSync(join(tmpdir(), 'quorate-full-'));
+const root = directoryForFile('full');
 
 afterAll(async () => {
   await Program.killAll();
-  rmSync(root, { recursive: true, force: true });
 });
 
 test('members elect a leader even while clients hold all connections', async () => {

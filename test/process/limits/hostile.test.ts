@@ -1,20 +1,20 @@
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { connect } from '../../../src/app/index.ts';
 import { logIndex, term } from '../../../src/common/base/index.ts';
 import type { RaftMessage } from '../../../src/common/cluster/index.ts';
 import { encodeRaftConnect, encodeRaftMessage } from '../../../src/common/wire/index.ts';
-import { eventually } from '../../interop/processes.ts';
+import { eventually } from '../../support/processes/processes.ts';
+import { Program, startProgram } from '../../support/processes/program.ts';
 import { RawClient } from '../../support/raw-client.ts';
 import { HELLO_WORD } from '../../support/session-harness.ts';
+import { directoryForFile } from '../../support/temporary-directory.ts';
 import { WireClient } from '../../support/wire-client.ts';
-import { Program, startProgram } from '../program.ts';
 
 /* Peers that are none, connections without end and statements that want everything, against a node in a process of its own. */
 
-const root = mkdtempSync(join(tmpdir(), 'quorate-hostile-'));
+const root = directoryForFile('hostile');
 const raws: RawClient[] = [];
 let program: Program;
 let address = '';
@@ -38,7 +38,6 @@ beforeAll(async () => {
 afterAll(async () => {
   witness.raw.close();
   await Program.killAll();
-  rmSync(root, { recursive: true, force: true });
 });
 
 /** After everything: the old connection writes, and the term is what it was. */

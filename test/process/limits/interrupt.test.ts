@@ -1,14 +1,13 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { type QuorateNode, startNode } from '../../../dist/index.js';
-import { freePort } from '../../interop/processes.ts';
+import { freePort } from '../../support/processes/processes.ts';
+import { directoryForFile } from '../../support/temporary-directory.ts';
 import { ENDLESS, WireClient } from '../../support/wire-client.ts';
 
 /* Queries without end, on a node with threads: its sockets are served while SQL runs. */
 
-const root = mkdtempSync(join(tmpdir(), 'quorate-interrupt-'));
+const root = directoryForFile('interrupt');
 const clients: WireClient[] = [];
 let node: QuorateNode;
 
@@ -29,7 +28,6 @@ afterEach(() => {
 
 afterAll(async () => {
   await node.close({ handover: false });
-  rmSync(root, { recursive: true, force: true });
 });
 
 describe('Interrupt and going away', () => {

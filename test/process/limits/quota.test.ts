@@ -1,6 +1,5 @@
 import { execFileSync, spawnSync } from 'node:child_process';
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdtempSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, type TestContext, test } from 'vitest';
 import {
@@ -11,8 +10,9 @@ import {
   sqlMigration,
   startNode,
 } from '../../../dist/index.js';
-import { freePort } from '../../interop/processes.ts';
-import { PATIENT } from '../three-nodes.ts';
+import { freePort } from '../../support/processes/processes.ts';
+import { PATIENT } from '../../support/processes/three-nodes.ts';
+import { directoryForFile } from '../../support/temporary-directory.ts';
 
 const QUOTA = 40;
 const FULL = {
@@ -23,7 +23,7 @@ const FULL = {
 };
 /** Small enough for every fast path, and takes about a page. */
 const INSERT = 'insert into t values (randomblob(3000))';
-const root = mkdtempSync(join(tmpdir(), 'quorate-quota-'));
+const root = directoryForFile('quota');
 let leader: QuorateNode;
 let follower: QuorateNode;
 let databases = 0;
@@ -85,7 +85,6 @@ beforeAll(async () => {
 afterAll(async () => {
   await follower.close({ handover: false });
   await leader.close({ handover: false });
-  rmSync(root, { recursive: true });
 });
 
 describe.each(Object.entries(CLIENTS))('through %s', (client, open) => {

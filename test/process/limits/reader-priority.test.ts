@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import process from 'node:process';
 import { expect, test } from 'vitest';
 import { startNode } from '../../../dist/index.js';
-import { freePort } from '../../interop/processes.ts';
+import { freePort } from '../../support/processes/processes.ts';
 
 /** Priorities of the threads of this process, the most urgent first. */
 function priorities(): number[] {

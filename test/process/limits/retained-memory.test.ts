@@ -2,15 +2,13 @@
 //
 //   THOROUGH=1 npm run test:interop -- retained-memory       runs more turns, and so finds smaller leaks
 //   USES='Knex|lock' npm run test:interop -- retained-memory   runs only some uses, to find the one that leaks
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { afterAll, expect, test } from 'vitest';
-import { freePort } from '../../interop/processes.ts';
 import { IS_FULL_RUN } from '../../support/full-run.ts';
-import { Program } from '../program.ts';
+import { freePort } from '../../support/processes/processes.ts';
+import { Program } from '../../support/processes/program.ts';
+import { directoryForFile } from '../../support/temporary-directory.ts';
 
 const APPLICATION = fileURLToPath(new URL('retained-memory/application.mjs', import.meta.url));
 const IS_THOROUGH = process.env.THOROUGH !== undefined;
@@ -31,10 +29,9 @@ const V8_FLAGS = [
   '--single-threaded-gc',
 ];
 
-const cwd = mkdtempSync(join(tmpdir(), 'quorate-retained-'));
+const cwd = directoryForFile('retained');
 afterAll(async () => {
   await Program.killAll();
-  rmSync(cwd, { recursive: true, force: true });
 });
 
 test.runIf(IS_FULL_RUN)(

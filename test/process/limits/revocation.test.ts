@@ -1,22 +1,20 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { connect } from '../../../dist/index.js';
 import { EXISTING } from '../../../src/client/admin/tokens.ts';
 import { encodeRequest } from '../../support/batches.ts';
 import { run } from '../../support/every-request.ts';
+import { startProgram, stopAll } from '../../support/processes/program.ts';
 import { RawClient } from '../../support/raw-client.ts';
 import { HELLO_WORD } from '../../support/session-harness.ts';
+import { directoryForFile } from '../../support/temporary-directory.ts';
 import { ENDLESS } from '../../support/wire-client.ts';
-import { startProgram, stopAll } from '../program.ts';
 
-const root = mkdtempSync(join(tmpdir(), 'quorate-revocation-'));
+const root = directoryForFile('revocation');
 const FAILURE = 35;
 
 afterAll(async () => {
   await stopAll();
-  rmSync(root, { recursive: true, force: true });
 });
 
 test('a token cannot put off its revocation by keeping all readers busy, however many tokens are in use', async () => {

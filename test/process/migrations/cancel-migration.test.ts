@@ -1,6 +1,3 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import {
   codeMigration,
@@ -12,10 +9,11 @@ import {
   type Transaction,
 } from 'quorate';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
-import { freePort } from '../../interop/processes.ts';
-import { answerOf } from '../program.ts';
+import { freePort } from '../../support/processes/processes.ts';
+import { answerOf } from '../../support/processes/program.ts';
+import { directoryForFile } from '../../support/temporary-directory.ts';
 
-const dir = mkdtempSync(join(tmpdir(), 'quorate-cancel-migration-'));
+const dir = directoryForFile('cancel-migration');
 const POLL = { timeout: 30_000 };
 const GATE = sqlMigration('0001_gate', 'create table gate (x); insert into gate values (1)');
 const NAME = '0002_endless';
@@ -36,7 +34,6 @@ beforeAll(async () => {
 
 afterAll(async () => {
   await node.close();
-  rmSync(dir, { recursive: true, force: true });
 });
 
 test.each([

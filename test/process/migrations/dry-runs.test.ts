@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { defineMigrations, planMigrations, sqlMigration, startNode } from 'quorate';
 import { expect, onTestFinished, test } from 'vitest';
-import { freePort } from '../../interop/processes.ts';
+import { freePort } from '../../support/processes/processes.ts';
 
 const FIRST = sqlMigration(
   '0001_file',

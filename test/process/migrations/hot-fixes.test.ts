@@ -1,16 +1,16 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdtempSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { connect, migrationsFromFolder, type QuorateNode } from '../../../dist/index.js';
-import { answerOf } from '../program.ts';
-import { startThreeNodes } from '../three-nodes.ts';
+import { answerOf } from '../../support/processes/program.ts';
+import { startThreeNodes } from '../../support/processes/three-nodes.ts';
+import { directoryForFile } from '../../support/temporary-directory.ts';
 
 /* Does on three nodes exactly what the error messages say. */
 
 type Files = Readonly<Record<string, string>>;
 
-const root = mkdtempSync(join(tmpdir(), 'quorate-hot-fixes-'));
+const root = directoryForFile('hot-fixes');
 const nodes: QuorateNode[] = [];
 const INIT = { '0001_post.sql': 'create table post (id integer primary key, title text)' };
 
@@ -44,7 +44,6 @@ beforeAll(async () => {
 
 afterAll(async () => {
   await Promise.all(nodes.map((node) => node.close({ handover: false })));
-  rmSync(root, { recursive: true, force: true });
 });
 
 it('two branches that change one table serve after the command from the error', async () => {

@@ -1,16 +1,14 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { migrationsFromFolder, type QuorateNode } from '../../../dist/index.js';
-import { startThreeNodes } from '../three-nodes.ts';
+import { startThreeNodes } from '../../support/processes/three-nodes.ts';
+import { directoryForFile } from '../../support/temporary-directory.ts';
 
 /* The long history of src/migrations/long-history.long.test.ts on three real nodes: in one go, and with a stop in the middle. */
 
 const DIRECTORY = fileURLToPath(new URL('../../history/migrations', import.meta.url));
 const MIDDLE = '0041_nodes_state';
-const root = mkdtempSync(join(tmpdir(), 'quorate-history-'));
+const root = directoryForFile('history');
 const nodes: QuorateNode[] = [];
 
 beforeAll(async () => {
@@ -19,7 +17,6 @@ beforeAll(async () => {
 
 afterAll(async () => {
   await Promise.all(nodes.map((node) => node.close({ handover: false })));
-  rmSync(root, { recursive: true, force: true });
 });
 
 it('three nodes: a stop in the middle of the history and another node for the rest make no difference', async () => {

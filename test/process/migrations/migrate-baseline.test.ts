@@ -1,15 +1,15 @@
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { type Database, type QuorateNode, startNode } from '../../../dist/index.js';
-import { freePort } from '../../interop/processes.ts';
-import { answerOf } from '../program.ts';
-import { PATIENT } from '../three-nodes.ts';
+import { freePort } from '../../support/processes/processes.ts';
+import { answerOf } from '../../support/processes/program.ts';
+import { PATIENT } from '../../support/processes/three-nodes.ts';
+import { directoryForFile } from '../../support/temporary-directory.ts';
 
 /* A node whose database another tool has migrated, and an operator who takes its history over. */
 
-const root = mkdtempSync(join(tmpdir(), 'quorate-baseline-'));
+const root = directoryForFile('baseline');
 const FIXTURE = 'test/fixtures/migrations/prisma';
 let node: QuorateNode;
 let database: Database;
@@ -29,7 +29,6 @@ beforeAll(async () => {
 
 afterAll(async () => {
   await node.close({ handover: false });
-  rmSync(root, { recursive: true, force: true });
 });
 
 it('shows what it would do, does it once, and the next migration follows', async () => {

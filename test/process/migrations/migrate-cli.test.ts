@@ -1,15 +1,15 @@
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { type Database, migrationsFromFolder, type QuorateNode } from '../../../dist/index.js';
-import { eventually, freePort } from '../../interop/processes.ts';
-import { answerOf, Program } from '../program.ts';
-import { startThreeNodes } from '../three-nodes.ts';
+import { eventually, freePort } from '../../support/processes/processes.ts';
+import { answerOf, Program } from '../../support/processes/program.ts';
+import { startThreeNodes } from '../../support/processes/three-nodes.ts';
+import { directoryForFile } from '../../support/temporary-directory.ts';
 
 /* Three real nodes, directories of migrations, and an operator with nothing but the command line. */
 
-const root = mkdtempSync(join(tmpdir(), 'quorate-migrate-'));
+const root = directoryForFile('migrate');
 const nodes: QuorateNode[] = [];
 let servers = '';
 /** A copy of the first release, which nobody upgrades. */
@@ -54,7 +54,6 @@ beforeAll(async () => {
 afterAll(async () => {
   await Program.killAll();
   await Promise.all(nodes.map((node) => node.close({ handover: false })));
-  rmSync(root, { recursive: true, force: true });
 });
 
 it('up applies what it may, names the program that blocks the rest, and ends once the suggested command was run', async () => {

@@ -1,15 +1,15 @@
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { migrationsFromFolder, restoreCluster, startNode } from '../../../dist/index.js';
-import { freePort } from '../../interop/processes.ts';
-import { Program, quorate, quorateInProcess } from '../program.ts';
-import { PATIENT, startThreeNodes } from '../three-nodes.ts';
+import { freePort } from '../../support/processes/processes.ts';
+import { Program, quorate, quorateInProcess } from '../../support/processes/program.ts';
+import { PATIENT, startThreeNodes } from '../../support/processes/three-nodes.ts';
+import { directoryForFile } from '../../support/temporary-directory.ts';
 
 /* A developer with an application that has its database inside, and a directory of migrations that changes all the time. */
 
-const root = mkdtempSync(join(tmpdir(), 'quorate-develop-'));
+const root = directoryForFile('develop');
 const folder = join(root, 'migrations');
 const dir = join(root, 'data');
 let address = '';
@@ -43,7 +43,6 @@ beforeAll(async () => {
 
 afterAll(async () => {
   await Program.killAll();
-  rmSync(root, { recursive: true, force: true });
 });
 
 it('the newest migration is changed and tried again; a branch is left by taking back what it added', async () => {

@@ -1,6 +1,4 @@
 import { execFile } from 'node:child_process';
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
 import { promisify } from 'node:util';
@@ -14,9 +12,10 @@ import {
   sqlMigration,
   startNode,
 } from '../../../dist/index.js';
-import { eventually, freePort } from '../../interop/processes.ts';
+import { eventually, freePort } from '../../support/processes/processes.ts';
+import { directoryForFile } from '../../support/temporary-directory.ts';
 
-const root = mkdtempSync(join(tmpdir(), 'quorate-migrations-'));
+const root = directoryForFile('migrations');
 const nodes: QuorateNode[] = [];
 
 const ITEM = sqlMigration('0001_item', 'create table item (id integer primary key, title text)', {
@@ -43,7 +42,6 @@ beforeAll(async () => {
 
 afterAll(async () => {
   await Promise.all(nodes.map((node) => node.close({ handover: false })));
-  rmSync(root, { recursive: true, force: true });
 });
 
 function upgraded(node: QuorateNode, migrations: Migrations, events: SchemaEvent[] = []) {

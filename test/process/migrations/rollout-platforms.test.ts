@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import process from 'node:process';
 import { startNode } from 'quorate';
 import { afterEach, expect, it, onTestFinished } from 'vitest';
-import { freePort } from '../../interop/processes.ts';
-import { Program } from '../program.ts';
+import { freePort } from '../../support/processes/processes.ts';
+import { Program } from '../../support/processes/program.ts';
 import { type Release, Service } from './rollout/service.ts';
 
 /*

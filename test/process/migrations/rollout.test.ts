@@ -1,6 +1,6 @@
 import { afterEach, expect, it } from 'vitest';
 import { IS_FULL_RUN } from '../../support/full-run.ts';
-import { Program } from '../program.ts';
+import { Program } from '../../support/processes/program.ts';
 import { type Release, Service } from './rollout/service.ts';
 
 /*

@@ -1,7 +1,7 @@
 import process from 'node:process';
 import { afterEach, expect, it } from 'vitest';
 import { IS_FULL_RUN } from '../../support/full-run.ts';
-import { Program } from '../program.ts';
+import { Program } from '../../support/processes/program.ts';
 import { type Release, type Rollout, Service } from './rollout/service.ts';
 
 /*

@@ -1,14 +1,14 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { connect, defineMigrations, sqlMigration } from '../../../dist/index.js';
-import { freePort } from '../../interop/processes.ts';
-import { Program, quorate, startProgram } from '../program.ts';
+import { freePort } from '../../support/processes/processes.ts';
+import { Program, quorate, startProgram } from '../../support/processes/program.ts';
+import { directoryForFile } from '../../support/temporary-directory.ts';
 
 /* `quorate dashboard`, as it is typed. */
 
-const root = mkdtempSync(join(tmpdir(), 'quorate-dashboard-'));
+const root = directoryForFile('dashboard');
 const tokens = join(root, 'tokens');
 let port: string;
 let address: string;
@@ -22,7 +22,6 @@ beforeAll(async () => {
 
 afterAll(async () => {
   await Program.killAll();
-  rmSync(root, { recursive: true });
 });
 
 const post = (name: string, question: object, token = ''): Promise<Response> =>

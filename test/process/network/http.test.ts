@@ -1,21 +1,21 @@
 import assert from 'node:assert/strict';
 import { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { request } from 'node:https';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { WebSocket } from 'ws';
 import { type QuorateNode, startNode } from '../../../dist/index.js';
-import { votersAmong } from '../../interop/members.ts';
-import { freePort } from '../../interop/processes.ts';
-import { quorate } from '../program.ts';
+import { votersAmong } from '../../support/processes/members.ts';
+import { freePort } from '../../support/processes/processes.ts';
+import { quorate } from '../../support/processes/program.ts';
+import { directoryForFile } from '../../support/temporary-directory.ts';
 
 /* The HTTP port of a cluster, as clients of libSQL meet it when the leader goes. */
 
-const root = mkdtempSync(join(tmpdir(), 'quorate-http-'));
+const root = directoryForFile('http');
 const path = (name: string): string =>
   fileURLToPath(new URL(`../../../testdata/tls/${name}`, import.meta.url));
 const nodes: { readonly node: QuorateNode; readonly url: string }[] = [];
@@ -35,7 +35,6 @@ beforeAll(async () => {
 
 afterAll(async () => {
   await Promise.all(nodes.map(({ node }) => node.close({ handover: false })));
-  rmSync(root, { recursive: true });
 });
 
 // biome-ignore lint/suspicious/noExplicitAny: tests look at whatever came

@@ -5,12 +5,12 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { NodeMeasurements, QuorateNode } from '../../../dist/index.js';
 import { startNode } from '../../../dist/index.js';
-import { freePort } from '../../interop/processes.ts';
 import { parseExposition } from '../../support/exposition-parser.ts';
 import {
   type LeaderAndFollower,
   startLeaderAndFollower,
 } from '../../support/leader-and-follower.ts';
+import { freePort } from '../../support/processes/processes.ts';
 
 /* What nodes say of themselves, in the process and at the HTTP port. */
 

@@ -1,13 +1,13 @@
-import { chmodSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { chmodSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { connect, type LogRecord, type QuorateNode, startNode } from '../../../dist/index.js';
-import { freePort } from '../../interop/processes.ts';
-import { quorate, startProgram } from '../program.ts';
+import { freePort } from '../../support/processes/processes.ts';
+import { quorate, startProgram } from '../../support/processes/program.ts';
+import { directoryForFile } from '../../support/temporary-directory.ts';
 
-const root = mkdtempSync(join(tmpdir(), 'quorate-tls-'));
+const root = directoryForFile('tls');
 const path = (name: string): string =>
   fileURLToPath(new URL(`../../../testdata/tls/${name}`, import.meta.url));
 // As bytes, which have to cross to the thread that listens.
@@ -31,7 +31,6 @@ beforeAll(async () => {
 
 afterAll(async () => {
   await Promise.all(nodes.map((node) => node.close({ handover: false })));
-  rmSync(root, { recursive: true });
 });
 
 test('every node and every client with the certificate writes and reads, off loopback without `insecure`', async () => {

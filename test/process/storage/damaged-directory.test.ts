@@ -1,14 +1,18 @@
-import { mkdtempSync, readdirSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readdirSync, statSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
-import { Program, quorateInProcess, startInProcess, stopAll } from '../program.ts';
+import {
+  Program,
+  quorateInProcess,
+  startInProcess,
+  stopAll,
+} from '../../support/processes/program.ts';
+import { directoryForFile } from '../../support/temporary-directory.ts';
 
-const root = mkdtempSync(join(tmpdir(), 'quorate-damaged-'));
+const root = directoryForFile('damaged');
 
 afterAll(async () => {
   await stopAll();
-  rmSync(root, { recursive: true, force: true });
 });
 
 test.each([

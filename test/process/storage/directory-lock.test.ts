@@ -1,14 +1,14 @@
 import { spawnSync } from 'node:child_process';
-import { mkdtempSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readdirSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
 import { afterAll, describe, expect, test } from 'vitest';
-import { Program } from '../program.ts';
+import { Program } from '../../support/processes/program.ts';
+import { directoryForFile } from '../../support/temporary-directory.ts';
 
 /* Two containers with one volume: each has a network of its own, and the program `flock` is missing in both. */
 
-const root = mkdtempSync(join(tmpdir(), 'quorate-lock-'));
+const root = directoryForFile('lock');
 const writer = join(root, 'writer.mjs');
 const library = new URL('../../../dist/index.js', import.meta.url).href;
 const canUnshare = spawnSync('unshare', ['-rn', 'true']).status === 0;
@@ -43,7 +43,6 @@ function container(dir: string, name: string): Program {
 
 afterAll(async () => {
   await Program.killAll();
-  rmSync(root, { recursive: true, force: true });
 });
 
 describe.runIf(canUnshare)('a data directory on a volume of two containers', () => {

@@ -1,14 +1,12 @@
 import { createHash } from 'node:crypto';
-import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { type QuorateNode, startNode } from '../../../dist/app/index.js';
 import { listBackups, openSource, restoreBackup } from '../../../dist/backups/index.js';
-import { freePort } from '../../interop/processes.ts';
 import { ONE_BACKUP } from '../../support/backup-interval.ts';
 import { IS_FULL_RUN } from '../../support/full-run.ts';
-import { S3Server } from '../../support/s3-server.ts';
+import { freePort } from '../../support/processes/processes.ts';
 import {
   Program,
   quorate,
@@ -16,14 +14,15 @@ import {
   startInProcess,
   startProgram,
   stopAll,
-} from '../program.ts';
+} from '../../support/processes/program.ts';
+import { S3Server } from '../../support/s3-server.ts';
+import { directoryForFile } from '../../support/temporary-directory.ts';
 
-const root = mkdtempSync(join(tmpdir(), 'quorate-encryption-'));
+const root = directoryForFile('encryption');
 const SECRET = 'the quick brown fox';
 
 afterAll(async () => {
   await stopAll();
-  rmSync(root, { recursive: true, force: true });
 });
 
 function keyFile(name: string, text: string): string {

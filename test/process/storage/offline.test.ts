@@ -2,14 +2,12 @@ import {
   cpSync,
   existsSync,
   mkdirSync,
-  mkdtempSync,
   readdirSync,
   readFileSync,
   rmSync,
   statSync,
   writeFileSync,
 } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
@@ -21,9 +19,10 @@ import {
   startInProcess,
   startProgram,
   stopAll,
-} from '../program.ts';
+} from '../../support/processes/program.ts';
+import { directoryForFile } from '../../support/temporary-directory.ts';
 
-const root = mkdtempSync(join(tmpdir(), 'quorate-offline-'));
+const root = directoryForFile('offline');
 const file = (name: string): string => join(root, name);
 /** The directory of a node that was killed. */
 const dead = file('dead');
@@ -125,7 +124,6 @@ beforeAll(async () => {
 
 afterAll(async () => {
   await stopAll();
-  rmSync(root, { recursive: true, force: true });
 });
 
 test('a dump says which entries an idle member cannot prove committed, and how to get them', async () => {

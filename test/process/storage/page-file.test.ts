@@ -1,14 +1,18 @@
-import { existsSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { existsSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
-import { Program, quorate, quorateInProcess, startProgram } from '../program.ts';
+import {
+  Program,
+  quorate,
+  quorateInProcess,
+  startProgram,
+} from '../../support/processes/program.ts';
+import { directoryForFile } from '../../support/temporary-directory.ts';
 
-const root = mkdtempSync(join(tmpdir(), 'quorate-pages-'));
+const root = directoryForFile('pages');
 
 afterAll(async () => {
   await Program.killAll();
-  rmSync(root, { recursive: true, force: true });
 });
 
 /** 2 MB in rows that differ. */

@@ -1,22 +1,26 @@
 import { randomBytes } from 'node:crypto';
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { connect } from '../../../src/app/index.ts';
-import { eventually, freePort } from '../../interop/processes.ts';
 import { IS_FULL_RUN } from '../../support/full-run.ts';
 import { BALANCED, LedgerLoad } from '../../support/ledger-load.ts';
-import { Program, quorateInProcess, startProgram, stopAll } from '../program.ts';
+import { eventually, freePort } from '../../support/processes/processes.ts';
+import {
+  Program,
+  quorateInProcess,
+  startProgram,
+  stopAll,
+} from '../../support/processes/program.ts';
+import { directoryForFile } from '../../support/temporary-directory.ts';
 
-const root = mkdtempSync(join(tmpdir(), 'quorate-purge-'));
+const root = directoryForFile('purge');
 /** Has no repeated part, so that the compression of a snapshot leaves its first occurrence as it is. */
 const SECRET = 'Zq7#xW2!kP9v';
 const PATIENCE = { timeout: 90_000, interval: 200 };
 
 afterAll(async () => {
   await stopAll();
-  rmSync(root, { recursive: true, force: true });
 });
 
 function filesWithSecret(directory: string): string[] {

@@ -1,17 +1,20 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { logIndex } from '../../../src/common/base/index.ts';
 import { openDisk } from '../../../src/common/platform/index.ts';
 import { openLog } from '../../../src/core/log/index.ts';
-import { Program, quorateInProcess, startInProcess, stopAll } from '../program.ts';
+import {
+  Program,
+  quorateInProcess,
+  startInProcess,
+  stopAll,
+} from '../../support/processes/program.ts';
+import { directoryForFile } from '../../support/temporary-directory.ts';
 
-const root = mkdtempSync(join(tmpdir(), 'quorate-unreadable-'));
+const root = directoryForFile('unreadable');
 
 afterAll(async () => {
   await stopAll();
-  rmSync(root, { recursive: true, force: true });
 });
 
 /** What an older release meets that is started on the directory of a newer one. */

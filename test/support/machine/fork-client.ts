@@ -1,3 +1,4 @@
+import { loadSqlite } from '../../../proof/sim/platform.ts';
 import {
   must,
   QuorateError,
@@ -11,7 +12,7 @@ import type { Fork } from '../../../src/core/machine/fork/fork.ts';
 import { Forks } from '../../../src/core/machine/fork/forks.ts';
 import { movedChanges } from '../../../src/core/machine/fork/staged-changes.ts';
 import type { MovedTransaction, SqlAnswer, Submit } from '../../../src/core/machine/messages.ts';
-import { rowsOf, sqlite, statementWork, type World } from './world.ts';
+import { rowsOf, statementWork, type World } from './world.ts';
 
 const UNLIMITED: RunLimit = { budget: { progress: 1e9, pages: new Threshold(1e9) } };
 const DATABASE = 'main.db';
@@ -26,7 +27,7 @@ export function forksOf(
   mustNotWaitForDisk = false,
 ): Forks {
   return new Forks({
-    module: sqlite,
+    module: loadSqlite,
     clock,
     random: new SeededRandom(3),
     directory: () => machine.directory,

@@ -1,3 +1,4 @@
+import { loadSqlite } from '../../../proof/sim/platform.ts';
 import { withMemoryFiles } from '../../../proof/sim/twins/temporary-file.ts';
 import {
   type Clock,
@@ -20,7 +21,6 @@ import {
   RowSetReader,
   type TransactionChanges,
 } from '../../../src/common/wire/index.ts';
-import { compileSqlite } from '../../../src/core/engine/index.ts';
 import { Machine } from '../../../src/core/machine/machine.ts';
 import type {
   FromMachine,
@@ -44,17 +44,6 @@ import { readable } from '../batches.ts';
 /** Rewrites a query so that the SQL thread runs it instead of a reader: only that thread knows `changes()`. */
 export function onSqlThread(query: string): string {
   return `with unused as (select changes()) ${query}`;
-}
-
-let compiled: WebAssembly.Module | undefined;
-
-/** Sets the bytes of sqlite3.wasm. Test files read them, because pure modules do not read files. */
-export function useSqlite(bytes: Uint8Array): void {
-  compiled = compileSqlite(bytes);
-}
-
-export function sqlite(): WebAssembly.Module {
-  return must(compiled, 'useSqlite was not called');
 }
 
 /** A clock that only a test advances. */
@@ -204,7 +193,7 @@ export class World {
     this.machine = new Machine({
       port: this.port,
       readers: feed ? [{ post: (message) => feed.put(message), drain: () => undefined }] : [],
-      module: sqlite(),
+      module: loadSqlite(),
       clock: this.clock,
       random: new SeededRandom(1),
       arena: this.arena,
@@ -470,7 +459,7 @@ export class ReaderWorld {
   ) {
     this.reader = new Reader({
       port: this.port,
-      module: sqlite(),
+      module: loadSqlite(),
       clock,
       random: new SeededRandom(2),
       directory,

@@ -1,4 +1,4 @@
-import { readFileSync } from 'node:fs';
+import { loadSqlite } from '../../../proof/sim/platform.ts';
 import { SimulatedDisk } from '../../../proof/sim/twins/disk.ts';
 import { likeC } from '../../../proof/sim/twins/like-c.ts';
 import { CALM_NETWORK, SimulatedNetwork } from '../../../proof/sim/twins/network.ts';
@@ -16,7 +16,6 @@ import {
 import { PAGES_NAME, type ReadStoredPage } from '../../../src/common/cluster/index.ts';
 import { NodeRecorder } from '../../../src/common/metrics/index.ts';
 import { crc32 } from '../../../src/common/wire/index.ts';
-import { compileSqlite } from '../../../src/core/engine/index.ts';
 import {
   Forks,
   type FromMachine,
@@ -40,11 +39,7 @@ import { SlotArena } from '../../../src/core/pages/index.ts';
 import { Server } from '../../../src/core/server/index.ts';
 import { FakeMachine, FakeReader, FakeStore } from './fake-machine.ts';
 
-const SQLITE = compileSqlite(
-  readFileSync(
-    new URL('../../../node_modules/@sqlite.org/sqlite-wasm/dist/sqlite3.wasm', import.meta.url),
-  ),
-);
+const SQLITE = loadSqlite();
 const DELAYS = { lowestMs: 0.02, highestMs: 0.2, holdRate: 0, holdMs: 0 };
 const FAULTS = { ...CALM_NETWORK, latencyMs: 0.3, jitterMs: 0.2 };
 

@@ -1,6 +1,5 @@
 import { execFileSync } from 'node:child_process';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, expect, test, vi } from 'vitest';
 import {
@@ -9,9 +8,10 @@ import {
   startShellWorld,
 } from '../../../../test/support/cli/shell-world.ts';
 import { hasSqlite3 } from '../../../../test/support/engine-pair.ts';
+import { directoryForFile } from '../../../../test/support/temporary-directory.ts';
 import { CsvReader } from '../csv/csv-reader.ts';
 
-const directory = mkdtempSync(join(tmpdir(), 'quorate-import-'));
+const directory = directoryForFile('import');
 const path = join(directory, 'a file.csv');
 let world: ShellWorld;
 let notes: string[] = [];
@@ -29,7 +29,6 @@ beforeEach(() => {
 afterAll(async () => {
   vi.restoreAllMocks();
   await world.close();
-  rmSync(directory, { recursive: true });
 });
 
 const TABLE = 'create table item(id integer primary key, name text, price real);';

@@ -1,16 +1,16 @@
 import { execFileSync } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
 import fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { type ShellWorld, startShellWorld } from '../../../../test/support/cli/shell-world.ts';
 import { hasSqlite3 } from '../../../../test/support/engine-pair.ts';
+import { directoryForFile } from '../../../../test/support/temporary-directory.ts';
 import { sqlValue } from '../../../common/sql/index.ts';
 import { CsvReader } from '../csv/csv-reader.ts';
 
-const directory = mkdtempSync(join(tmpdir(), 'quorate-output-'));
+const directory = directoryForFile('output');
 const path = join(directory, 'out');
 let world: ShellWorld;
 
@@ -20,7 +20,6 @@ beforeAll(async () => {
 
 afterAll(async () => {
   await world.close();
-  rmSync(directory, { recursive: true });
 });
 
 const SELECT = `select 1 as a, 'it''s "one", a|b' as "b c", null as n union all select -22, '', 'x';`;

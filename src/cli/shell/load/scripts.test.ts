@@ -1,5 +1,4 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import {
@@ -7,8 +6,9 @@ import {
   type ShellWorld,
   startShellWorld,
 } from '../../../../test/support/cli/shell-world.ts';
+import { directoryForFile } from '../../../../test/support/temporary-directory.ts';
 
-const directory = mkdtempSync(join(tmpdir(), 'quorate-scripts-'));
+const directory = directoryForFile('scripts');
 const path = join(directory, 'script.sql');
 let world: ShellWorld;
 let databases = 0;
@@ -21,7 +21,6 @@ beforeAll(async () => {
 afterAll(async () => {
   vi.restoreAllMocks();
   await world.close();
-  rmSync(directory, { recursive: true });
 });
 
 /** Reads a file in a new database, on which `before` has run. */

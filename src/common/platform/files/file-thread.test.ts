@@ -1,16 +1,15 @@
 import { scrypt } from 'node:crypto';
-import { closeSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { closeSync, openSync, readFileSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { build } from 'rolldown';
-import { afterAll, expect, test } from 'vitest';
+import { expect, test } from 'vitest';
+import { directoryForFile } from '../../../../test/support/temporary-directory.ts';
 import { openDisk } from '../disk/disk.ts';
 import { type FileTask, FileThread } from './file-thread.ts';
 
-const directory = mkdtempSync(join(tmpdir(), 'quorate-file-thread-'));
-afterAll(() => rmSync(directory, { recursive: true, force: true }));
+const directory = directoryForFile('file-thread');
 
 const QUEUED = 60;
 

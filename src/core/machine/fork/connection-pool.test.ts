@@ -1,19 +1,15 @@
-import { readFileSync } from 'node:fs';
-import { createRequire } from 'node:module';
 import { expect, test } from 'vitest';
+import { loadSqlite } from '../../../../proof/sim/platform.ts';
 import { ManualClock } from '../../../../test/support/machine/world.ts';
 import { SeededRandom } from '../../../common/base/index.ts';
-import { compileSqlite } from '../../engine/index.ts';
 import { PageStore, SlotArena } from '../../pages/index.ts';
 import { type ForkConnection, ForkConnectionPool } from './connection-pool.ts';
 import { DirectRun } from './direct-run.ts';
 
-const WASM = createRequire(import.meta.url).resolve('@sqlite.org/sqlite-wasm/sqlite3.wasm');
-
 test('keeps as many connections as fit its memory, and closes the least recently used', () => {
   const connectionBytes = 18 * 1024 * 1024;
   const pool = new ForkConnectionPool({
-    module: () => compileSqlite(readFileSync(WASM)),
+    module: loadSqlite,
     directory: () => ({ find: () => undefined }),
     engineBytes: 2 ** 30,
     connectionBytes,

@@ -1,18 +1,12 @@
-import { readFileSync } from 'node:fs';
-import { createRequire } from 'node:module';
 import { expect, it } from 'vitest';
 import { ForkClient, forksOf } from '../../../../test/support/machine/fork-client.ts';
 import { TestPageFile } from '../../../../test/support/machine/page-file.ts';
-import { statementWork, useSqlite, World } from '../../../../test/support/machine/world.ts';
+import { statementWork, World } from '../../../../test/support/machine/world.ts';
 import { DamagedPage, must, QuorateError } from '../../../common/base/index.ts';
 import { UNDECLARED } from '../../../common/migration-rules/index.ts';
 import type { Statement } from '../../engine/index.ts';
 import type { Fork } from './fork.ts';
 import type { Forks } from './forks.ts';
-
-useSqlite(
-  readFileSync(createRequire(import.meta.url).resolve('@sqlite.org/sqlite-wasm/sqlite3.wasm')),
-);
 
 /** A leader that has just started: all pages but the first are on the disk only. */
 function started(): World {

@@ -1,14 +1,8 @@
-import { readFileSync } from 'node:fs';
-import { createRequire } from 'node:module';
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { ForkClient, forksOf, type Told } from '../../../../test/support/machine/fork-client.ts';
-import { Follower, ReaderWorld, useSqlite, World } from '../../../../test/support/machine/world.ts';
+import { Follower, ReaderWorld, World } from '../../../../test/support/machine/world.ts';
 import { must, PAGE_SIZE_BYTES, Threshold } from '../../../common/base/index.ts';
-
-useSqlite(
-  readFileSync(createRequire(import.meta.url).resolve('@sqlite.org/sqlite-wasm/sqlite3.wasm')),
-);
 
 const TREE = `with recursive n (i) as (select 1 union all select i + 1 from n where i <`;
 const SCHEMA = [

@@ -1,17 +1,10 @@
-import { readFileSync } from 'node:fs';
-import { createRequire } from 'node:module';
 import { describe, expect, it } from 'vitest';
-import { useSqlite, World } from '../../../../test/support/machine/world.ts';
+import { loadSqlite } from '../../../../proof/sim/platform.ts';
+import { World } from '../../../../test/support/machine/world.ts';
 import { SeededRandom, type Value } from '../../../common/base/index.ts';
 import { ExtensionRowsReader } from '../../../common/wire/index.ts';
-import { compileSqlite } from '../../engine/index.ts';
 import { Forks } from './forks.ts';
 import { type ShortAnswer, ShortReader } from './short-reader.ts';
-
-const SQLITE = readFileSync(
-  createRequire(import.meta.url).resolve('@sqlite.org/sqlite-wasm/sqlite3.wasm'),
-);
-useSqlite(SQLITE);
 
 const many = (count: number) =>
   `with recursive c(n) as (select 1 union all select n + 1 from c where n < ${count}) select n, printf('%050d', n) from c`;
@@ -21,7 +14,7 @@ class Reads {
   readonly world = new World();
   readonly #reader = new ShortReader(
     Forks.short({
-      module: () => compileSqlite(SQLITE),
+      module: loadSqlite,
       directory: () => this.world.machine.directory,
       engineBytes: 2 ** 30,
       clock: this.world.clock,

@@ -1,19 +1,7 @@
-import { readFileSync } from 'node:fs';
-import { createRequire } from 'node:module';
 import { expect, test } from 'vitest';
-import {
-  onSqlThread,
-  ReaderWorld,
-  useSqlite,
-  World,
-} from '../../../../test/support/machine/world.ts';
+import { onSqlThread, ReaderWorld, World } from '../../../../test/support/machine/world.ts';
 import { TemporaryDisk } from '../../../../test/support/temporary-disk.ts';
 import { ENGINE_IDLE_BYTES, ENGINE_REPLACE_DELAY_MS } from '../../engine/index.ts';
-
-const bytes = readFileSync(
-  createRequire(import.meta.url).resolve('@sqlite.org/sqlite-wasm/sqlite3.wasm'),
-);
-useSqlite(bytes);
 
 const LARGE = 'select length(hex(zeroblob(30000000)))';
 

@@ -1,18 +1,11 @@
-import { readFileSync } from 'node:fs';
-import { createRequire } from 'node:module';
 import { expect, test } from 'vitest';
 import {
   ReaderWorld,
   statementWork,
   submission,
-  useSqlite,
   World,
 } from '../../../../test/support/machine/world.ts';
 import type { Submit } from '../messages.ts';
-
-useSqlite(
-  readFileSync(createRequire(import.meta.url).resolve('@sqlite.org/sqlite-wasm/sqlite3.wasm')),
-);
 
 /** Small, since each reading of the clock takes a millisecond here. */
 const LIMITS = { transactionTotalMs: 600, transactionIdleMs: 100 };

@@ -1,12 +1,6 @@
-import { readFileSync } from 'node:fs';
-import { createRequire } from 'node:module';
 import { expect, test } from 'vitest';
-import { ReaderWorld, rowsOf, useSqlite, World } from '../../../../test/support/machine/world.ts';
+import { ReaderWorld, rowsOf, World } from '../../../../test/support/machine/world.ts';
 import { decodeDraftAnswer, encodeSteps } from '../../../common/drafts/index.ts';
-
-useSqlite(
-  readFileSync(createRequire(import.meta.url).resolve('@sqlite.org/sqlite-wasm/sqlite3.wasm')),
-);
 
 const SESSIONS = Array.from({ length: 20 }, (_, i) => -1 - i);
 

@@ -1,22 +1,10 @@
-import { readFileSync } from 'node:fs';
-import { createRequire } from 'node:module';
 import { describe, expect, it } from 'vitest';
 import { packed } from '../../../../test/support/batches.ts';
-import {
-  ReaderWorld,
-  rowsOf,
-  TestPort,
-  useSqlite,
-  World,
-} from '../../../../test/support/machine/world.ts';
+import { ReaderWorld, rowsOf, TestPort, World } from '../../../../test/support/machine/world.ts';
 import { MessageReader } from '../../../common/wire/index.ts';
 import type { Submit } from '../messages.ts';
 import { SharedDirectory } from '../shared-directory.ts';
 import type { DirectoryMessage } from '../store-directory.ts';
-
-useSqlite(
-  readFileSync(createRequire(import.meta.url).resolve('@sqlite.org/sqlite-wasm/sqlite3.wasm')),
-);
 
 const READ_ONLY: Partial<Submit> = { session: 9 };
 

@@ -1,19 +1,12 @@
-import { readFileSync } from 'node:fs';
-import { createRequire } from 'node:module';
 import { expect, test } from 'vitest';
 import {
   ReaderWorld,
   statementWork,
   submission,
-  useSqlite,
   World,
 } from '../../../../test/support/machine/world.ts';
 import { TemporaryDisk } from '../../../../test/support/temporary-disk.ts';
 import { LIMITS } from '../../../common/base/index.ts';
-
-useSqlite(
-  readFileSync(createRequire(import.meta.url).resolve('@sqlite.org/sqlite-wasm/sqlite3.wasm')),
-);
 
 const CONNECTIONS = 128;
 const MANY =

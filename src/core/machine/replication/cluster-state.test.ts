@@ -1,12 +1,6 @@
-import { readFileSync } from 'node:fs';
-import { createRequire } from 'node:module';
 import { expect, test } from 'vitest';
-import { content, Follower, useSqlite, World } from '../../../../test/support/machine/world.ts';
+import { content, Follower, World } from '../../../../test/support/machine/world.ts';
 import { decodeCommand, encodeFrames, frameImage } from '../../../common/wire/index.ts';
-
-useSqlite(
-  readFileSync(createRequire(import.meta.url).resolve('@sqlite.org/sqlite-wasm/sqlite3.wasm')),
-);
 
 /** The pages as sent by a leader that leaves out pages of zeroes. */
 function withHoles(bytes: Uint8Array): Uint8Array {

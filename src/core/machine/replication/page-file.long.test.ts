@@ -1,15 +1,7 @@
-import { readFileSync } from 'node:fs';
-import { createRequire } from 'node:module';
 import { describe, expect, it } from 'vitest';
 import { memoryFile } from '../../../../proof/sim/twins/temporary-file.ts';
 import { TestPageFile } from '../../../../test/support/machine/page-file.ts';
-import {
-  content,
-  ReaderWorld,
-  readCut,
-  useSqlite,
-  World,
-} from '../../../../test/support/machine/world.ts';
+import { content, ReaderWorld, readCut, World } from '../../../../test/support/machine/world.ts';
 import {
   ByteWriter,
   logIndex,
@@ -17,10 +9,6 @@ import {
   randomBelow,
   SeededRandom,
 } from '../../../common/base/index.ts';
-
-useSqlite(
-  readFileSync(createRequire(import.meta.url).resolve('@sqlite.org/sqlite-wasm/sqlite3.wasm')),
-);
 
 /** Quicker than `toEqual` for so many bytes. */
 function expectSame(found: Uint8Array, expected: Uint8Array): void {

@@ -1,21 +1,14 @@
-import { readFileSync } from 'node:fs';
-import { createRequire } from 'node:module';
 import { describe, expect, it } from 'vitest';
 import {
   content,
   Follower,
   ReaderWorld,
   readCut,
-  useSqlite,
   World,
 } from '../../../../test/support/machine/world.ts';
 import { logIndex } from '../../../common/base/index.ts';
 import { snapshotContentBytes } from '../../../common/wire/index.ts';
 import type { Submit } from '../messages.ts';
-
-useSqlite(
-  readFileSync(createRequire(import.meta.url).resolve('@sqlite.org/sqlite-wasm/sqlite3.wasm')),
-);
 
 function ready(): World {
   const world = new World();

@@ -1,11 +1,5 @@
-import { readFileSync } from 'node:fs';
-import { createRequire } from 'node:module';
 import { expect, test, vi } from 'vitest';
-import { onSqlThread, useSqlite, World } from '../../../../test/support/machine/world.ts';
-
-useSqlite(
-  readFileSync(createRequire(import.meta.url).resolve('@sqlite.org/sqlite-wasm/sqlite3.wasm')),
-);
+import { onSqlThread, World } from '../../../../test/support/machine/world.ts';
 
 function ready() {
   const world = new World();

@@ -1,16 +1,10 @@
-import { readFileSync } from 'node:fs';
-import { createRequire } from 'node:module';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { packed } from '../../../../test/support/batches.ts';
-import { useSqlite, World } from '../../../../test/support/machine/world.ts';
+import { World } from '../../../../test/support/machine/world.ts';
 import { runsOr } from '../../../../test/support/seeds.ts';
 import type { Value } from '../../../common/base/index.ts';
 import type { ExtensionParameters } from '../../../common/wire/index.ts';
-
-useSqlite(
-  readFileSync(createRequire(import.meta.url).resolve('@sqlite.org/sqlite-wasm/sqlite3.wasm')),
-);
 
 const SESSION = { session: 1 };
 const NAMES = [':a', ':b'];

@@ -1,11 +1,5 @@
-import { readFileSync } from 'node:fs';
-import { createRequire } from 'node:module';
 import { expect, it } from 'vitest';
-import { useSqlite, World } from '../../../../test/support/machine/world.ts';
-
-useSqlite(
-  readFileSync(createRequire(import.meta.url).resolve('@sqlite.org/sqlite-wasm/sqlite3.wasm')),
-);
+import { World } from '../../../../test/support/machine/world.ts';
 
 it('a transaction begins without waiting for the commit before it, and sees it all the same', () => {
   const world = new World();

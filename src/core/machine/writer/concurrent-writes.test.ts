@@ -1,15 +1,9 @@
-import { readFileSync } from 'node:fs';
-import { createRequire } from 'node:module';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { content, onSqlThread, useSqlite, World } from '../../../../test/support/machine/world.ts';
+import { content, onSqlThread, World } from '../../../../test/support/machine/world.ts';
 import { runsOr } from '../../../../test/support/seeds.ts';
 import { must } from '../../../common/base/index.ts';
 import type { Submit } from '../messages.ts';
-
-useSqlite(
-  readFileSync(createRequire(import.meta.url).resolve('@sqlite.org/sqlite-wasm/sqlite3.wasm')),
-);
 
 const SCHEMA = [
   'create table t(id integer primary key, x unique, n default 0 check(n < 100))',

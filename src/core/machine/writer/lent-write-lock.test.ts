@@ -1,19 +1,12 @@
-import { readFileSync } from 'node:fs';
-import { createRequire } from 'node:module';
 import { describe, expect, it } from 'vitest';
 import { ForkClient, forksOf } from '../../../../test/support/machine/fork-client.ts';
 import {
   Follower,
   ReaderWorld,
-  useSqlite,
   World,
   type WorldOptions,
 } from '../../../../test/support/machine/world.ts';
 import { logIndex, must } from '../../../common/base/index.ts';
-
-useSqlite(
-  readFileSync(createRequire(import.meta.url).resolve('@sqlite.org/sqlite-wasm/sqlite3.wasm')),
-);
 
 const IDLE_MS = 100;
 const TOTAL_MS = 1_000;

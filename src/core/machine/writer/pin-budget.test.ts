@@ -1,11 +1,5 @@
-import { readFileSync } from 'node:fs';
-import { createRequire } from 'node:module';
 import { expect, it, vi } from 'vitest';
-import { useSqlite, World } from '../../../../test/support/machine/world.ts';
-
-useSqlite(
-  readFileSync(createRequire(import.meta.url).resolve('@sqlite.org/sqlite-wasm/sqlite3.wasm')),
-);
+import { World } from '../../../../test/support/machine/world.ts';
 
 function spy(world: World) {
   const store = world.machine.directory.find('main.db');

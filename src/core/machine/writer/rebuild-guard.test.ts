@@ -1,12 +1,6 @@
-import { readFileSync } from 'node:fs';
-import { createRequire } from 'node:module';
 import { beforeEach, describe, expect, test } from 'vitest';
 import { packed } from '../../../../test/support/batches.ts';
-import { onSqlThread, useSqlite, World } from '../../../../test/support/machine/world.ts';
-
-useSqlite(
-  readFileSync(createRequire(import.meta.url).resolve('@sqlite.org/sqlite-wasm/sqlite3.wasm')),
-);
+import { onSqlThread, World } from '../../../../test/support/machine/world.ts';
 
 const REBUILD = [
   'pragma foreign_keys = OFF',

@@ -1,19 +1,12 @@
-import { readFileSync } from 'node:fs';
-import { createRequire } from 'node:module';
 import { expect, test } from 'vitest';
 import { packed } from '../../../../test/support/batches.ts';
 import {
   onSqlThread,
   statementWork,
   submission,
-  useSqlite,
   World,
 } from '../../../../test/support/machine/world.ts';
 import type { Submit, Work } from '../messages.ts';
-
-useSqlite(
-  readFileSync(createRequire(import.meta.url).resolve('@sqlite.org/sqlite-wasm/sqlite3.wasm')),
-);
 
 /** Small, since each reading of the clock takes a millisecond here. */
 const LIMITS = { transactionTotalMs: 1200, transactionIdleMs: 100, writeQueueMs: 300 };

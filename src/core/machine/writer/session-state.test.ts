@@ -1,14 +1,7 @@
-import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { packed } from '../../../../test/support/batches.ts';
-import { onSqlThread, useSqlite, World } from '../../../../test/support/machine/world.ts';
+import { onSqlThread, World } from '../../../../test/support/machine/world.ts';
 import type { Submit, Work } from '../messages.ts';
-
-useSqlite(
-  readFileSync(
-    new URL('../../../../node_modules/@sqlite.org/sqlite-wasm/dist/sqlite3.wasm', import.meta.url),
-  ),
-);
 
 const A: Partial<Submit> = { session: 1 };
 const B: Partial<Submit> = { session: 2 };

@@ -1,19 +1,7 @@
-import { readFileSync } from 'node:fs';
-import { createRequire } from 'node:module';
 import { expect, it } from 'vitest';
 import { packed } from '../../../../test/support/batches.ts';
 
-import {
-  onSqlThread,
-  ReaderWorld,
-  rowsOf,
-  useSqlite,
-  World,
-} from '../../../../test/support/machine/world.ts';
-
-useSqlite(
-  readFileSync(createRequire(import.meta.url).resolve('@sqlite.org/sqlite-wasm/sqlite3.wasm')),
-);
+import { onSqlThread, ReaderWorld, rowsOf, World } from '../../../../test/support/machine/world.ts';
 
 const LIMIT_MS = 50;
 const counted = (rows: number) =>

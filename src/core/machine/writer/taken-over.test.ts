@@ -1,13 +1,7 @@
-import { readFileSync } from 'node:fs';
-import { createRequire } from 'node:module';
 import { describe, expect, it } from 'vitest';
-import { useSqlite, World } from '../../../../test/support/machine/world.ts';
+import { World } from '../../../../test/support/machine/world.ts';
 import { must } from '../../../common/base/index.ts';
 import type { Submit } from '../messages.ts';
-
-useSqlite(
-  readFileSync(createRequire(import.meta.url).resolve('@sqlite.org/sqlite-wasm/sqlite3.wasm')),
-);
 
 const A: Partial<Submit> = { session: 1 };
 const B: Partial<Submit> = { session: 2 };

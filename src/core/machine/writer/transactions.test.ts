@@ -1,14 +1,8 @@
-import { readFileSync } from 'node:fs';
-import { createRequire } from 'node:module';
 import { describe, expect, it } from 'vitest';
 import { packed } from '../../../../test/support/batches.ts';
-import { onSqlThread, rowsOf, useSqlite, World } from '../../../../test/support/machine/world.ts';
+import { onSqlThread, rowsOf, World } from '../../../../test/support/machine/world.ts';
 import type { Value } from '../../../common/base/index.ts';
 import type { Submit } from '../messages.ts';
-
-useSqlite(
-  readFileSync(createRequire(import.meta.url).resolve('@sqlite.org/sqlite-wasm/sqlite3.wasm')),
-);
 
 const A: Partial<Submit> = { session: 1 };
 const B: Partial<Submit> = { session: 2 };

@@ -1,5 +1,3 @@
-import { readFileSync } from 'node:fs';
-import { createRequire } from 'node:module';
 import { describe, expect, it } from 'vitest';
 import { packed } from '../../../../test/support/batches.ts';
 import {
@@ -7,12 +5,7 @@ import {
   SchemaCluster,
   type Step,
 } from '../../../../test/support/machine/schema-cluster.ts';
-import { useSqlite } from '../../../../test/support/machine/world.ts';
 import { digestOf, Program } from '../../../common/migration-rules/index.ts';
-
-useSqlite(
-  readFileSync(createRequire(import.meta.url).resolve('@sqlite.org/sqlite-wasm/sqlite3.wasm')),
-);
 
 const ONE: Step = { name: '0001', kind: 'expand', sql: 'create table t(id integer primary key)' };
 const TWO: Step = { name: '0002', kind: 'expand', sql: 'create table u(id integer primary key)' };

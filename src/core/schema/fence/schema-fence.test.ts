@@ -1,5 +1,3 @@
-import { readFileSync } from 'node:fs';
-import { createRequire } from 'node:module';
 import { describe, expect, it } from 'vitest';
 import { packed } from '../../../../test/support/batches.ts';
 import {
@@ -7,13 +5,9 @@ import {
   SchemaCluster,
   type Step,
 } from '../../../../test/support/machine/schema-cluster.ts';
-import { ReaderWorld, useSqlite } from '../../../../test/support/machine/world.ts';
+import { ReaderWorld } from '../../../../test/support/machine/world.ts';
 import { declarationOf } from '../../../common/migration-rules/index.ts';
 import type { Submit } from '../../machine/messages.ts';
-
-useSqlite(
-  readFileSync(createRequire(import.meta.url).resolve('@sqlite.org/sqlite-wasm/sqlite3.wasm')),
-);
 
 const ONE: Step = {
   name: '0001_user',

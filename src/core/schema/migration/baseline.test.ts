@@ -1,16 +1,9 @@
-import { readFileSync } from 'node:fs';
-import { createRequire } from 'node:module';
 import { expect, it } from 'vitest';
 import {
   Release,
   SchemaCluster,
   type Step,
 } from '../../../../test/support/machine/schema-cluster.ts';
-import { useSqlite } from '../../../../test/support/machine/world.ts';
-
-useSqlite(
-  readFileSync(createRequire(import.meta.url).resolve('@sqlite.org/sqlite-wasm/sqlite3.wasm')),
-);
 
 const DROP: Step = { name: '0001_drop', kind: 'contract', sql: 'drop table old' };
 const NEW: Step = { name: '0002_new', kind: 'expand', sql: 'create table u (id integer)' };

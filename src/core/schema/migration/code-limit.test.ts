@@ -1,12 +1,5 @@
-import { readFileSync } from 'node:fs';
-import { createRequire } from 'node:module';
 import { expect, it } from 'vitest';
 import { Release, SchemaCluster } from '../../../../test/support/machine/schema-cluster.ts';
-import { useSqlite } from '../../../../test/support/machine/world.ts';
-
-useSqlite(
-  readFileSync(createRequire(import.meta.url).resolve('@sqlite.org/sqlite-wasm/sqlite3.wasm')),
-);
 
 const TABLE = { name: '0001', kind: 'expand', sql: 'create table a (x)' } as const;
 const CODE = { name: '0002', kind: 'expand', sql: 'code' } as const;

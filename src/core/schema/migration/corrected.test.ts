@@ -1,5 +1,3 @@
-import { readFileSync } from 'node:fs';
-import { createRequire } from 'node:module';
 import { describe, expect, it } from 'vitest';
 import { EnginePair } from '../../../../test/support/engine-pair.ts';
 import {
@@ -8,13 +6,8 @@ import {
   SchemaCluster,
   type Step,
 } from '../../../../test/support/machine/schema-cluster.ts';
-import { useSqlite } from '../../../../test/support/machine/world.ts';
 import { InternalSql } from '../../engine/connections/internal-sql.ts';
 import { SchemaStore } from './store.ts';
-
-useSqlite(
-  readFileSync(createRequire(import.meta.url).resolve('@sqlite.org/sqlite-wasm/sqlite3.wasm')),
-);
 
 describe('attempts are counted per version of the SQL', () => {
   const text = (sql: string): Step => ({ name: '0001', kind: 'expand', sql });

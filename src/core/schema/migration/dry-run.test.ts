@@ -1,6 +1,4 @@
 import { createHash } from 'node:crypto';
-import { readFileSync } from 'node:fs';
-import { createRequire } from 'node:module';
 import { describe, expect, it } from 'vitest';
 import {
   Backfill,
@@ -8,7 +6,7 @@ import {
   SchemaCluster,
   type Step,
 } from '../../../../test/support/machine/schema-cluster.ts';
-import { ReaderWorld, rowsOf, useSqlite } from '../../../../test/support/machine/world.ts';
+import { ReaderWorld, rowsOf } from '../../../../test/support/machine/world.ts';
 import { LIMITS, must } from '../../../common/base/index.ts';
 import {
   type DryRunReport,
@@ -17,10 +15,6 @@ import {
   type MigrationDryRun,
   Program,
 } from '../../../common/migration-rules/index.ts';
-
-useSqlite(
-  readFileSync(createRequire(import.meta.url).resolve('@sqlite.org/sqlite-wasm/sqlite3.wasm')),
-);
 
 const BASE: Step = {
   name: '0001',

@@ -1,5 +1,3 @@
-import { readFileSync } from 'node:fs';
-import { createRequire } from 'node:module';
 import { describe, expect, it } from 'vitest';
 import {
   Backfill,
@@ -7,11 +5,7 @@ import {
   SchemaCluster,
   type Step,
 } from '../../../../test/support/machine/schema-cluster.ts';
-import { members, useSqlite } from '../../../../test/support/machine/world.ts';
-
-useSqlite(
-  readFileSync(createRequire(import.meta.url).resolve('@sqlite.org/sqlite-wasm/sqlite3.wasm')),
-);
+import { members } from '../../../../test/support/machine/world.ts';
 
 const ONE: Step = {
   name: '0001_user',

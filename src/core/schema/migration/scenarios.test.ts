@@ -1,5 +1,3 @@
-import { readFileSync } from 'node:fs';
-import { createRequire } from 'node:module';
 import { describe, expect, it } from 'vitest';
 import {
   Release,
@@ -12,15 +10,10 @@ import {
   members,
   ReaderWorld,
   rowsOf,
-  useSqlite,
   type World,
 } from '../../../../test/support/machine/world.ts';
 import { logIndex } from '../../../common/base/index.ts';
 import { declarationOf, Program } from '../../../common/migration-rules/index.ts';
-
-useSqlite(
-  readFileSync(createRequire(import.meta.url).resolve('@sqlite.org/sqlite-wasm/sqlite3.wasm')),
-);
 
 /* The failures of an upgrade that src/migrations/DESIGN.md lists, seen from the leader. */
 

@@ -1,16 +1,10 @@
-import { readFileSync } from 'node:fs';
-import { createRequire } from 'node:module';
 import { expect, it } from 'vitest';
 import {
   Release,
   SchemaCluster,
   type Step,
 } from '../../../../test/support/machine/schema-cluster.ts';
-import { members, useSqlite } from '../../../../test/support/machine/world.ts';
-
-useSqlite(
-  readFileSync(createRequire(import.meta.url).resolve('@sqlite.org/sqlite-wasm/sqlite3.wasm')),
-);
+import { members } from '../../../../test/support/machine/world.ts';
 
 const ONE: Step = { name: '0001_a', kind: 'expand', sql: 'create table a (x, y)' };
 const TWO: Step = { name: '0002_b', kind: 'breaking', sql: 'alter table a add column nmae text' };

@@ -1,18 +1,12 @@
-import { readFileSync } from 'node:fs';
-import { createRequire } from 'node:module';
 import { describe, expect, it } from 'vitest';
 import { contentOf, OnlineRun } from '../../../../test/support/machine/online-run.ts';
 import { Release } from '../../../../test/support/machine/schema-cluster.ts';
-import { members, useSqlite } from '../../../../test/support/machine/world.ts';
+import { members } from '../../../../test/support/machine/world.ts';
 import { schemaScript } from '../../../common/migration-rules/index.ts';
 import { outlineOf } from '../../../common/wire/index.ts';
 import { readCatalog } from '../migration/catalog.ts';
 import { ABANDONED_MS } from './online-migrations.ts';
 import { whyNotOnline } from './plan.ts';
-
-useSqlite(
-  readFileSync(createRequire(import.meta.url).resolve('@sqlite.org/sqlite-wasm/sqlite3.wasm')),
-);
 
 const TABLE = `create table t (id integer primary key, a int, b text);
   with recursive n(i) as (select 1 union all select i + 1 from n where i < 1000)

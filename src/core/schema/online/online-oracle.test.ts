@@ -1,19 +1,12 @@
-import { readFileSync } from 'node:fs';
-import { createRequire } from 'node:module';
 import { expect, test } from 'vitest';
 import { packed } from '../../../../test/support/batches.ts';
 import { ForkClient, forksOf } from '../../../../test/support/machine/fork-client.ts';
 import { contentOf, OnlineRun } from '../../../../test/support/machine/online-run.ts';
-import { useSqlite } from '../../../../test/support/machine/world.ts';
 import { FIRST_SEED, IS_SEARCH, runsOr } from '../../../../test/support/seeds.ts';
 import { QuorateError, SeededRandom } from '../../../common/base/index.ts';
 import type { RestoreStep } from '../../../common/wire/index.ts';
 import type { InternalSql } from '../../engine/index.ts';
 import { ABANDONED_MS } from './online-migrations.ts';
-
-useSqlite(
-  readFileSync(createRequire(import.meta.url).resolve('@sqlite.org/sqlite-wasm/sqlite3.wasm')),
-);
 
 /** For a longer search: QUORATE_RUNS=500 QUORATE_SEED=1000 npx vitest run online-oracle */
 const MIGRATIONS = runsOr(8);

@@ -6,9 +6,9 @@ import { fileURLToPath } from 'node:url';
 import { build } from 'rolldown';
 import { expect, onTestFinished } from 'vitest';
 import { samples } from '../../../../scripts/check/package/documented-samples.js';
-import { installPackages, PRISMA_OFFLINE } from '../../../interop/packages.ts';
-import { freePort } from '../../../interop/processes.ts';
-import { Program } from '../../program.ts';
+import { installPackages, PRISMA_OFFLINE } from '../../../support/processes/packages.ts';
+import { freePort } from '../../../support/processes/processes.ts';
+import { Program } from '../../../support/processes/program.ts';
 
 const CHECKOUT = fileURLToPath(new URL('../../../..', import.meta.url));
 

@@ -6,8 +6,8 @@ import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { expect } from 'vitest';
 import type { SchemaPolicy } from '../../../../src/client/index.ts';
-import { freePort } from '../../../interop/processes.ts';
-import { Program } from '../../program.ts';
+import { freePort } from '../../../support/processes/processes.ts';
+import { Program } from '../../../support/processes/program.ts';
 
 const COPY = fileURLToPath(new URL('copy.mjs', import.meta.url));
 /** These limits only end a request that hangs. */

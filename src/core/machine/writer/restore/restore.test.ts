@@ -1,5 +1,3 @@
-import { readFileSync } from 'node:fs';
-import { createRequire } from 'node:module';
 import { describe, expect, it } from 'vitest';
 import {
   content,
@@ -7,15 +5,10 @@ import {
   members,
   onSqlThread,
   rowsOf,
-  useSqlite,
   World,
 } from '../../../../../test/support/machine/world.ts';
 import { must, PAGE_SIZE_BYTES, randomBelow, SeededRandom } from '../../../../common/base/index.ts';
 import type { RestoreGoal, RestoreStep } from '../../../../common/wire/index.ts';
-
-useSqlite(
-  readFileSync(createRequire(import.meta.url).resolve('@sqlite.org/sqlite-wasm/sqlite3.wasm')),
-);
 
 const MAIN = 'main.db';
 const RESTORER = 77;

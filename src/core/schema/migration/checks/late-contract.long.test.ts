@@ -1,13 +1,6 @@
-import { readFileSync } from 'node:fs';
-import { createRequire } from 'node:module';
 import { describe, expect, test } from 'vitest';
 import { Release, SchemaCluster } from '../../../../../test/support/machine/schema-cluster.ts';
-import { useSqlite } from '../../../../../test/support/machine/world.ts';
 import { InternalSql } from '../../../engine/index.ts';
-
-useSqlite(
-  readFileSync(createRequire(import.meta.url).resolve('@sqlite.org/sqlite-wasm/sqlite3.wasm')),
-);
 
 const INIT = {
   name: '1_init',

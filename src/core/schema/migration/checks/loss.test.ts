@@ -1,5 +1,3 @@
-import { readFileSync } from 'node:fs';
-import { createRequire } from 'node:module';
 import { describe, expect, it } from 'vitest';
 import {
   Backfill,
@@ -7,11 +5,6 @@ import {
   SchemaCluster,
   type Step,
 } from '../../../../../test/support/machine/schema-cluster.ts';
-import { useSqlite } from '../../../../../test/support/machine/world.ts';
-
-useSqlite(
-  readFileSync(createRequire(import.meta.url).resolve('@sqlite.org/sqlite-wasm/sqlite3.wasm')),
-);
 
 function backfill(create: string, batch: { readonly run: string }, more: object = {}) {
   const fill = new Backfill('0002', { table: 't', key: 'id', rows: 2, ...batch });

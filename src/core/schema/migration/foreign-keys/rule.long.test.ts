@@ -1,17 +1,10 @@
-import { readFileSync } from 'node:fs';
-import { createRequire } from 'node:module';
 import { describe, expect, it } from 'vitest';
 import {
   Backfill,
   Release,
   SchemaCluster,
 } from '../../../../../test/support/machine/schema-cluster.ts';
-import { useSqlite } from '../../../../../test/support/machine/world.ts';
 import { splitStatements } from '../../../../common/sql/index.ts';
-
-useSqlite(
-  readFileSync(createRequire(import.meta.url).resolve('@sqlite.org/sqlite-wasm/sqlite3.wasm')),
-);
 
 const [OFF, ON] = ['off', 'on'].map((value) => `pragma foreign_keys = ${value};`);
 const ROLE = '(id integer primary key, name)';

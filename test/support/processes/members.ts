@@ -1,5 +1,5 @@
-import { connect } from '../../dist/index.js';
-import type { Cluster } from '../../src/index.ts';
+import { connect } from '../../../dist/index.js';
+import type { Cluster } from '../../../src/index.ts';
 import { eventually } from './processes.ts';
 
 /** As `quorate cluster list --json` shows it. */

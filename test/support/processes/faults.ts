@@ -4,7 +4,7 @@ import { constants, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
-import { PROGRAM, Program } from '../program.ts';
+import { PROGRAM, Program } from './program.ts';
 
 const CONTROL_BYTES = 64;
 /** Offsets in the control file of `faults.c`. */

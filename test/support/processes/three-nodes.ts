@@ -1,6 +1,6 @@
 import { join } from 'node:path';
-import { type QuorateNode, startNode } from '../../dist/index.js';
-import { freePort } from '../interop/processes.ts';
+import { type QuorateNode, startNode } from '../../../dist/index.js';
+import { freePort } from './processes.ts';
 
 /** Half of the election timeout is the longest statement without threads, and other tests may use the processors meanwhile. */
 export const PATIENT = { threads: false, electionTimeoutMs: 20_000, heartbeatMs: 300 };

@@ -2,11 +2,11 @@
 // the host is.
 import { once } from 'node:events';
 import process from 'node:process';
-import '../../dist/app/quorate-cli.js';
+import '../../../dist/app/quorate-cli.js';
 
 const waiting = setInterval(() => undefined, 60_000);
 const begin = once(process, 'SIGUSR2');
 console.log('loaded');
 await begin;
 clearInterval(waiting);
-await import('../../bin/quorate.js');
+await import('../../../bin/quorate.js');

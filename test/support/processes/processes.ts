@@ -5,7 +5,7 @@ import { createServer } from 'node:net';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 
-const PROGRAM = fileURLToPath(new URL('../../bin/quorate.js', import.meta.url));
+const PROGRAM = fileURLToPath(new URL('../../../bin/quorate.js', import.meta.url));
 
 /** A node under test: Quorate's command line or the C program. Ended by pid at the end of the test. */
 export class NodeProcess {

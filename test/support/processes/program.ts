@@ -4,12 +4,12 @@ import { once } from 'node:events';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { vi } from 'vitest';
-import { main } from '../../dist/cli/main.js';
-import { type NodeOptions, type QuorateNode, startNode } from '../../dist/index.js';
-import { freePort } from '../interop/processes.ts';
+import { main } from '../../../dist/cli/main.js';
+import { type NodeOptions, type QuorateNode, startNode } from '../../../dist/index.js';
+import { freePort } from './processes.ts';
 
 /** Quorate's command line. */
-export const PROGRAM = fileURLToPath(new URL('../../bin/quorate.js', import.meta.url));
+export const PROGRAM = fileURLToPath(new URL('../../../bin/quorate.js', import.meta.url));
 const GATE = fileURLToPath(new URL('gate.mjs', import.meta.url));
 const INTERRUPT = new URL('interrupt-at-first-file.mjs', import.meta.url).href;
 
