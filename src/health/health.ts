@@ -6,7 +6,7 @@ import { withBlockedWrites } from './blocked-writes.ts';
 import { withBrokenLinks } from './broken-links.ts';
 import { settingWarnings } from './differing-settings.ts';
 import { encryptionWarnings } from './encryption.ts';
-import { missingEvidenceWarnings } from './evidence-up-to-86e31e1d.ts';
+import { missingEvidenceWarnings } from './evidence-up-to-build-6.ts';
 import { type DowngradeProgress, downgradeProgress } from './log-downgrade.ts';
 import { lagOf } from './member-facts.ts';
 import { contradictionProblems, mismatchWarnings } from './mismatches.ts';

@@ -4,7 +4,7 @@ import { TABLES_EXIST } from '../common/migration-rules/index.ts';
 import type { Migrations } from './define.ts';
 import { SchemaClient } from './schema-client.ts';
 
-/* Only for leaders of release 1, which is afbc95b. */
+/* Only for leaders of the first release, which is 0.1.0 build 1. */
 
 const BEGUN =
   'select 1 from __quorate_schema_job where ns = ?1 and name = ?2 and after_key is not null';

@@ -4,7 +4,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import * as app from '../../src/index.ts';
 import { eventually, freePort, NodeProcess } from '../support/processes/processes.ts';
 import { directoryForFile } from '../support/temporary-directory.ts';
-import { buildRelease, RELEASE_2 } from './earlier-releases.ts';
+import { BUILD_6, buildRelease, RELEASE_2 } from './earlier-releases.ts';
 
 const root = directoryForFile('column-change');
 const release = join(root, 'release');
@@ -100,9 +100,9 @@ it('finishes the column changes of an earlier version, and begins its own when a
   }
 });
 
-it('finishes a change during which 86e31e1d has accepted a trigger that inserts into both sides', async () => {
-  const built = join(root, '86e31e1d');
-  await buildRelease('86e31e1d', built);
+it('finishes a change during which 0.1.0 build 6 has accepted a trigger that inserts into both sides', async () => {
+  const built = join(root, BUILD_6);
+  await buildRelease(BUILD_6, built);
   const port = await freePort();
   const run = async (program?: string): Promise<NodeProcess> => {
     const node = NodeProcess.inPlace(port, join(root, 'both-sides'), [], program);

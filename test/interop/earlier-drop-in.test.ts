@@ -5,7 +5,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { DropInProject } from '../support/processes/drop-in-project.ts';
 import { freePort, NodeProcess } from '../support/processes/processes.ts';
 import { Program } from '../support/processes/program.ts';
-import { buildRelease } from './earlier-releases.ts';
+import { BUILD_6, buildRelease } from './earlier-releases.ts';
 
 /* quorate/register on a leader of the first release that had it, and beside that release's own instances. */
 
@@ -16,7 +16,7 @@ const port = await freePort();
 let leader: NodeProcess;
 
 beforeAll(async () => {
-  await buildRelease('86e31e1d', earlier);
+  await buildRelease(BUILD_6, earlier);
   const program = join(earlier, 'bin', 'quorate.js');
   leader = NodeProcess.inPlace(port, join(project.root, 'leader'), [], program);
   await leader.start();

@@ -21,6 +21,8 @@ import { runCommand } from '../support/processes/processes.ts';
 export const RELEASE_1 = 'afbc95b';
 /** A later commit, which renames a column in three steps and records changed rows with triggers. */
 export const RELEASE_2 = '1076d65c';
+/** The last build of version 0.1.0. */
+export const BUILD_6 = '86e31e1d';
 /** Version 0.2.0, the first that writes log format 2. */
 export const RELEASE_0_2 = 'c983f073';
 /** Version 0.3.0. */
@@ -43,7 +45,7 @@ export const RELEASES: readonly Release[] = [
   { commit: '7972d717', hasScheduledBackups: true, hasEncryption: false, logFormat: 1 },
   { commit: RELEASE_2, hasScheduledBackups: true, hasEncryption: true, logFormat: 1 },
   { commit: '914cc468', hasScheduledBackups: true, hasEncryption: true, logFormat: 1 },
-  { commit: '86e31e1d', hasScheduledBackups: true, hasEncryption: true, logFormat: 1 },
+  { commit: BUILD_6, hasScheduledBackups: true, hasEncryption: true, logFormat: 1 },
   { commit: RELEASE_0_2, hasScheduledBackups: true, hasEncryption: true, logFormat: 2 },
   { commit: RELEASE_0_3, hasScheduledBackups: true, hasEncryption: true, logFormat: 2 },
   { commit: RELEASE_0_4, hasScheduledBackups: true, hasEncryption: true, logFormat: 2 },

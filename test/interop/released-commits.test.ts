@@ -11,7 +11,7 @@ import { lead, oneOfEach, votersAmong } from '../support/processes/members.ts';
 import { eventually, freePort, NodeProcess, runCommand } from '../support/processes/processes.ts';
 import { answerOf } from '../support/processes/program.ts';
 import { directoryForFile } from '../support/temporary-directory.ts';
-import { buildRelease, RELEASES } from './earlier-releases.ts';
+import { BUILD_6, buildRelease, RELEASES } from './earlier-releases.ts';
 import { convertToFormat1, FORMAT_1, formatsIn } from './log-formats.ts';
 
 /* The promises of docs/operate/upgrade.md, for each released commit: its data opens, and its nodes work beside ours. */
@@ -200,7 +200,7 @@ describe.each(RELEASES)('commit $commit', (tested) => {
       if (!hasScheduledBackups) return;
       await succeed(...restore, at('from-log'), ...backupKey, at('backups'));
       await expectItems(port, at('from-log'), 55);
-      if (kind !== 'plain' || (logFormat === 1 && commit !== '86e31e1d')) return;
+      if (kind !== 'plain' || (logFormat === 1 && commit !== BUILD_6)) return;
 
       // This release continues the same archive with deltas, so a release without them then refuses it.
       node = await start(NodeProcess.inPlace(port, at('spanning'), schedule));
@@ -264,7 +264,7 @@ describe.each(RELEASES)('commit $commit', (tested) => {
     );
   }
 
-  if (commit === '86e31e1d') {
+  if (commit === BUILD_6) {
     it.runIf(runsBeside)(
       'it joins a cluster of log format 2, and opens its directory once that is converted',
       async () => {

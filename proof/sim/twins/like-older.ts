@@ -10,7 +10,7 @@ import {
 import type { NodeRequest, NodeServices, NodeSession } from '../../../src/core/node/index.ts';
 
 /**
- * Returns the services of a node that behaves on the wire as the release 1076d65c does for renames and column changes.
+ * Returns the services of a node that behaves on the wire as 0.1.0 build 4 does for renames and column changes.
  * It does not announce that it serves old names. As the leader it ignores the terms of a rename and of a migration without
  * a kind, which are then breaking ones, and does not know the request that begins a column change. All else is the present code.
  */

@@ -19,13 +19,13 @@ const MARKERS_MIN = 1_000;
 /**
  * Leaders of older releases let clients write only to some internal tables, among them `__quorate_key_…`. Without a
  * rowid, the table leaves `last_insert_rowid()` alone. `changes` is NULL if write `number` was cancelled. Otherwise it
- * has both `changes()` and `total_changes()`, since release 86e31e1d needs exactly these columns. Only its writer reads a row.
+ * has both `changes()` and `total_changes()`, since 0.1.0 build 6 needs exactly these columns. Only its writer reads a row.
  */
 const TABLE = '__quorate_key_marker';
 
 export { TABLE as MARKER_TABLE };
 
-/** Part of the table's stored definition, unless release 86e31e1d has created it. The columns are the same. */
+/** Part of the table's stored definition, unless 0.1.0 build 6 has created it. The columns are the same. */
 const VERSION = '/* version 2 */';
 const CREATE = `create table if not exists ${TABLE} ( ${VERSION}
   id text primary key, number integer not null, changes integer, last_rowid integer, at_ms integer not null
@@ -49,7 +49,7 @@ const READ = `select changes, last_rowid from ${TABLE} where id = ?`;
 const EXPIRE = `delete from ${TABLE} where at_ms < ${NOW_MS} - ${RETENTION_MS}
   and id not in (select id from ${TABLE} order by at_ms desc limit ${MARKERS_MIN})`;
 
-/** Whether the first recorded write to a database came from release 86e31e1d. */
+/** Whether the first recorded write to a database came from 0.1.0 build 6. */
 export async function hasUnversionedMarkers(database: Transactional): Promise<boolean> {
   const query = 'select 1 from sqlite_schema where name = ? and instr(sql, ?) = 0';
   const found = await database.first(query, [TABLE, VERSION], { consistency: 'linearizable' });

@@ -2,7 +2,7 @@ import type { ConnectionCounters } from '../../client/index.ts';
 import { classify, findOutside, partsOf, type Word, wordsOf } from '../../common/sql/index.ts';
 import { countersLost } from '../connection/index.ts';
 
-/* Only for servers that take no counters with a statement: C dqlite, and releases up to 86e31e1d. */
+/* Only for servers that take no counters with a statement: C dqlite, and releases up to 0.1.0. */
 
 /** A statement in which calls have been replaced by their values. */
 export interface Substituted {

@@ -3,7 +3,7 @@ import { isDate, QuorateError, quorateErrorOf } from '../../common/base/index.ts
 import { quoteIdentifier } from '../../common/sql/index.ts';
 
 /*
- * Only for databases that release 86e31e1d has written to first. It bound every whole number as an integer, so its TEXT
+ * Only for databases that 0.1.0 build 6 has written to first. It bound every whole number as an integer, so its TEXT
  * columns have '2147483648' where the package has '2147483648.0'. Its databases keep that rule, and so would miss the
  * keys of a file that was imported from the package.
  */

@@ -9,7 +9,7 @@ import type { StorageOptions } from '../storage/storage.ts';
 export interface RecordedBackups {
   /** The cluster's name in the names of its backups. */
   readonly cluster: string | undefined;
-  /** Undefined if only releases up to c983f073 have made backups. */
+  /** Undefined if only releases up to 0.2.0 have made backups. */
   readonly destination: Pick<StorageOptions, 'to' | 's3'> | undefined;
 }
 

@@ -12,7 +12,7 @@ import { openImportedFile } from '../files/imported-file.ts';
 import { LibsqlIndexes } from '../files/libsql-indexes.ts';
 import { refuseUnusableObjects } from '../files/unusable-objects.ts';
 import { clusterBackups } from './backup-reports.ts';
-import { outdatedIndexWarnings } from './full-text-up-to-86e31e1d.ts';
+import { outdatedIndexWarnings } from './full-text-up-to-build-6.ts';
 import { damageRefusal } from './restore-backup.ts';
 import { isFileSource, type RestoreSource, withRestoreSource } from './restore-source.ts';
 import { restoredTokenNotes } from './restored-tokens.ts';

@@ -13,7 +13,7 @@ import {
   untilDamage,
 } from './read-log.ts';
 
-// Only for log format 1, whose entries have no commit time: archives of releases up to 86e31e1d, and clusters that are
+// Only for log format 1, whose entries have no commit time: archives of releases up to 0.1.0, and clusters that are
 // on that format. Such entries are dated by the member that archived them.
 
 export const UNDATED_NOTE: string = `this part of the archived log is in log format 1, which has no commit times. The restored state is consistent, but it may lack the writes of the last ${LATE_RUN_MS / 1_000} s before the requested time, by the clock of the member that archived them`;

@@ -18,7 +18,7 @@ import type {
   Transactional,
 } from '../types/index.ts';
 import { CHECK_LOCK, isTransient, withTables } from './internal-tables.ts';
-import { packAsOlderRelease } from './key-hash-of-7972d717.ts';
+import { packAsOlderRelease } from './key-hash-of-build-3.ts';
 import { type Packed, packValue, unpackValue } from './packed-value.ts';
 
 /** The newest `KEYS_MIN` idempotency keys are always kept, regardless of their age. At most `KEYS_MAX` are kept. */

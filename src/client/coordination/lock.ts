@@ -19,7 +19,7 @@ import type {
   TransactionOptions,
 } from '../types/index.ts';
 import { CHECK_LOCK, hasLostLock } from './internal-tables.ts';
-import { explainOlderLeader } from './leader-up-to-3a6550a.ts';
+import { explainOlderLeader } from './leader-up-to-build-2.ts';
 import { Leases, type TakeOptions } from './lease.ts';
 
 /** How long closing a database waits for callbacks that hold locks, in ms. */

@@ -4,7 +4,7 @@ import { Call } from '../call.ts';
 import { closedError } from '../call-errors.ts';
 import type { Dispatcher, Task } from '../links/dispatcher.ts';
 import type { Endpoint } from '../links/link.ts';
-import { pollOlderNode } from './poll-up-to-86e31e1d.ts';
+import { pollOlderNode } from './poll-up-to-build-6.ts';
 
 /** Pause in ms between an answer and the next request, so that the writes of a busy cluster are reported together. */
 const PACE_MS = 50;

@@ -2,7 +2,7 @@ import { QuorateError } from '../../common/base/index.ts';
 import { classify, findOutside, wordsOf } from '../../common/sql/index.ts';
 import type { StatementText } from '../../common/wire/index.ts';
 
-/* Only for servers that take no context with a statement: C dqlite, and releases up to 86e31e1d. */
+/* Only for servers that take no context with a statement: C dqlite, and releases up to 0.1.0. */
 
 /** Returns the statement for such a server, which uses its own time zone. Throws SESSION_STATE if it needs the counters. */
 export function withoutContext(statement: StatementText): StatementText {

@@ -1,5 +1,5 @@
 /*
- * Releases up to 1076d65c made three migrations of a `change=` that only renames: NAME, NAME.fill and NAME.drop. A
+ * Releases up to 0.1.0 build 4 made three migrations of a `change=` that only renames: NAME, NAME.fill and NAME.drop. A
  * database that has applied the first of them continues with these, and they keep their places in its history.
  */
 

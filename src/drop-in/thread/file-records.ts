@@ -112,7 +112,7 @@ export class FileRecords {
     return found?.name === name;
   }
 
-  /** Whether release 86e31e1d was the first to write to the database. */
+  /** Whether 0.1.0 build 6 was the first to write to the database. */
   isOfOlderRelease(name: string): Promise<boolean> {
     return this.#ask(name, hasUnversionedMarkers);
   }

@@ -6,7 +6,7 @@ import {
   splitStatements,
 } from '../../common/sql/index.ts';
 
-/* Only for leaders that describe nothing inside a transaction: C dqlite, and releases up to 86e31e1d. */
+/* Only for leaders that describe nothing inside a transaction: C dqlite, and releases up to 0.1.0. */
 
 /** Matches a column name such as `id:1`. SQLite adds such a suffix to duplicate column names in a subquery. */
 const REPEATED = /^(.*):\d+$/s;

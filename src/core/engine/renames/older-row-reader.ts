@@ -1,6 +1,6 @@
 import { quoteText, type Rename, ROW_LOG } from '../../../common/sql/index.ts';
 
-/** The query with which the client of release 1076d65c reads changed rows. It knows nothing of renames. */
+/** The query with which the client of 0.1.0 build 4 reads changed rows. It knows nothing of renames. */
 export const OLDER_ROW_QUERY = `select number, name, columns, old, new from ${ROW_LOG} where number >= ? order by number limit 200`;
 
 /**

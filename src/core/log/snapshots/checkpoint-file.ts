@@ -32,7 +32,7 @@ const HEAD = struct({
 });
 
 /**
- * Holds the term of the committed entry, which is 0 in the header. Releases up to c983f073 have no tail, and so take
+ * Holds the term of the committed entry, which is 0 in the header. Releases up to 0.2.0 have no tail, and so take
  * the checkpoint for that of another log: they leave its pages alone and read the log, where they meet any entry in a
  * format that they must refuse (M32). With a new format in the header, they would overwrite the pages.
  */

@@ -1,5 +1,5 @@
 /*
- * Nodes of release 1076d65c lack the ability VECTOR_DEFINITIONS, and read the definition of a vector index with these
+ * Nodes of 0.1.0 build 4 lack the ability VECTOR_DEFINITIONS, and read the definition of a vector index with these
  * patterns. If one definition does not match, such a node fails every write to any table with a vector index while it
  * leads.
  */

@@ -1,7 +1,7 @@
 import { type Member, type Role, sameAddress } from '../../../common/base/index.ts';
 import type { Peer } from '../../raft/index.ts';
 import type { DiallingNode } from './dialler.ts';
-import { askMembers } from './members-up-to-afbc95b.ts';
+import { askMembers } from './members-up-to-build-1.ts';
 import { probeTarget } from './probe.ts';
 
 /**

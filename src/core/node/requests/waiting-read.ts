@@ -143,7 +143,7 @@ function verifyIndexLater(
 
 /**
  * Runs the read once this replica has applied `minimumIndex`, which may not exist yet, or on timeout. Clients up to
- * 86e31e1d wait for changes in this way.
+ * 0.1.0 build 6 wait for changes in this way.
  */
 function awaitNextEntry(context: RequestContext, read: WaitingRead): void {
   const { applied } = context.node.replica;

@@ -3,7 +3,7 @@ import { encodeRaftMessage, LARGE_DATABASES, READS_FORMAT_2 } from '../../../com
 import { noticeMessage } from '../peers/notices.ts';
 import type { SendingNode } from '../peers/transport.ts';
 import { pause } from './cut-task.ts';
-import { refuseLarge } from './size-up-to-3a6550a.ts';
+import { refuseLarge } from './size-up-to-build-2.ts';
 
 const OUTDATED = 'a newer snapshot has replaced it, and will be sent instead';
 

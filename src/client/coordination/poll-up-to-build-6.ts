@@ -6,7 +6,7 @@ import { INTEGER_READERS } from '../rows/results.ts';
 import { withoutParameters } from '../rows/values.ts';
 
 /**
- * Stands in for the request Watch at C nodes, and at builds of release 0.1.0 up to 86e31e1d. They cannot tell which
+ * Stands in for the request Watch at C nodes, and at nodes of 0.1.0. They cannot tell which
  * databases have changed. A query of `database` waits for a log entry after `after`; the oldest nodes answer it at once.
  */
 export async function pollOlderNode(

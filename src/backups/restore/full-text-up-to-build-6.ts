@@ -3,7 +3,7 @@ import { messageOf } from '../../common/base/index.ts';
 import { outdatedFullTextIndexes, quoteIdentifier } from '../../common/sql/index.ts';
 import { liveSchema } from './table-preview.ts';
 
-// Only for leaders of releases up to 86e31e1d, which restore tables without rebuilding their full-text indexes.
+// Only for leaders of releases up to 0.1.0, which restore tables without rebuilding their full-text indexes.
 
 /** Returns a warning for each index that such a leader has left outdated. Never rejects, since the restore is committed. */
 export async function outdatedIndexWarnings(

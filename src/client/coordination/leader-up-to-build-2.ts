@@ -1,6 +1,6 @@
 import { QuorateError } from '../../common/base/index.ts';
 
-/** Turns RESERVED_TABLE into NOT_SUPPORTED: a leader up to 3a6550a refuses writes to `__quorate_*` tables. */
+/** Turns RESERVED_TABLE into NOT_SUPPORTED: a leader up to 0.1.0 build 2 refuses writes to `__quorate_*` tables. */
 export function explainOlderLeader(error: unknown): unknown {
   if (!(error instanceof QuorateError) || error.code !== 'RESERVED_TABLE') return error;
   const text =

@@ -2,7 +2,7 @@ import type { FollowerReport, StatusReport } from '../client/index.ts';
 import type { HealthEvidence, Member } from '../common/base/index.ts';
 import { EVIDENCE_LIMIT_MS } from '../common/cluster/index.ts';
 
-/* Only for members that report no evidence of their progress: C dqlite, and releases up to 86e31e1d. */
+/* Only for members that report no evidence of their progress: C dqlite, and releases up to 0.1.0. */
 
 /** A member that lags by more entries than this cannot catch up in moments. */
 const LAG_MAX = 10_000;
@@ -24,7 +24,7 @@ export function missingEvidenceWarnings(
 }
 
 /**
- * For leaders up to 86e31e1d, which report a follower's state and lag but no times. Of such a leader itself, and of the
+ * For leaders up to 0.1.0, which report a follower's state and lag but no times. Of such a leader itself, and of the
  * followers of a C dqlite leader, nothing is known but that they answer.
  */
 export function evidenceWithoutTimes(seen: FollowerReport | undefined): HealthEvidence {

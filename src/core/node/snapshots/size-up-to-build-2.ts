@@ -1,7 +1,7 @@
 import { LIMITS, QuorateError } from '../../../common/base/index.ts';
 import type { SendingNode } from '../peers/transport.ts';
 
-/* Only for members without the ability LARGE_DATABASES: C dqlite, and releases up to 3a6550a. */
+/* Only for members without the ability LARGE_DATABASES: C dqlite, and releases up to 0.1.0 build 2. */
 
 /** Throws if a database is too large for an older member, which would receive it whole and refuse it, repeatedly. */
 export async function refuseLarge({ calls }: SendingNode): Promise<void> {
