@@ -22,6 +22,8 @@ type Write = readonly [commit: number | undefined, archived: number, since?: num
 interface Layout {
   readonly damagedFrom?: number;
   readonly index?: number;
+  /** Overrides for the manifest of every backup. */
+  readonly all?: Pick<Manifest, 'logAfter' | 'commitMs'>;
   /** Later backups, whose log stays in the folder of the first. */
   readonly others?: readonly Pick<Manifest, 'time' | 'index' | 'commitMs'>[];
 }
@@ -30,7 +32,7 @@ interface Layout {
 function archive(
   writes: readonly Write[],
   perFile: number,
-  { damagedFrom = 0, index = 0, others = [] }: Layout = {},
+  { damagedFrom = 0, index = 0, others = [], all }: Layout = {},
 ) {
   const databases = [{ name: 'app', file: 'app.sqlite', bytes: 4, sha256: '0'.repeat(64) }];
   const origin = { cluster: 'one', period: 0, node: 'n1:1' };
@@ -43,7 +45,7 @@ function archive(
   ]) {
     mkdirSync(join(from, backupName(each)));
     writeFileSync(join(from, backupName(each), 'app.sqlite'), 'text');
-    writeFileSync(join(from, backupName(each), MANIFEST), manifestText(each));
+    writeFileSync(join(from, backupName(each), MANIFEST), manifestText({ ...each, ...all }));
   }
   const runs = writes.map(([commit, archived, since], i) => {
     const data = encodeFrames('app', [2], () => undefined);
@@ -121,6 +123,29 @@ test.each([720_000, undefined])(
     expect(await stopAt(715)).toEqual([2, expect.stringContaining('set back')]);
   },
 );
+
+const AFTER_A_FAST_CLOCK = [1, 2].map((index) => ({
+  time: index * 20_000,
+  index,
+  commitMs: YEAR * 1_000,
+}));
+
+test('without a log, an old backup does not stand in for one whose date is in doubt', async () => {
+  const all = { logAfter: undefined };
+  const stopAt = archive([], 1, { others: AFTER_A_FAST_CLOCK, all });
+  await expect(stopAt(50)).rejects.toThrow(/--at \S+00:40.000Z.*--at \S+00:01.000Z$/);
+  expect(await stopAt(40)).toEqual([undefined, expect.stringContaining('000040Z-2-one')]);
+  const first = [undefined, expect.stringContaining('000001Z-0-one')];
+  expect(await stopAt(1)).toEqual(first);
+  // By its date, this backup is no closer to the requested time than the first.
+  const others = [{ time: 0, index: 1, commitMs: 60_000 }];
+  expect(await archive([], 1, { others, all })(50)).toEqual(first);
+});
+
+test('if the dates of all backups are in doubt, the refusal names the closest', async () => {
+  const stopAt = archive([], 1, { others: AFTER_A_FAST_CLOCK, all: { commitMs: YEAR * 1_000 } });
+  await expect(stopAt(50)).rejects.toThrow(/--at \S+00:40.000Z/);
+});
 
 test.each(PER_FILE)('times after a clock was far ahead are refused (%i)', async (n) => {
   for (const archived of [30, YEAR]) {

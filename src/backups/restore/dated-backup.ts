@@ -6,7 +6,7 @@ import {
   type NamedFolder,
 } from '../storage/catalogue.ts';
 import { logFilesIn, logOf } from '../storage/log-files.ts';
-import { MANIFEST, type Manifest } from '../storage/manifest.ts';
+import { backupName, MANIFEST, type Manifest } from '../storage/manifest.ts';
 import { type BackupFolder, readManifest } from '../storage/storage.ts';
 import type { ChosenSource } from './choose-cluster.ts';
 import { CLOCK_SKEW_MS, isoOf } from './read-log.ts';
@@ -23,19 +23,39 @@ export async function chooseBackupBefore(
   signal: AbortSignal | undefined,
 ): Promise<ChosenBackup> {
   const misdated = new Set<string>();
+  /** Of the misdated backups, the one whose date is closest to `at`. */
+  let closest: Manifest | undefined;
   for (;;) {
     const chosen = chooseBackup(folders, from, at, misdated);
     const manifest = await readManifest(storage, chosen.name, signal);
     const line = foldersOfCluster(folders, manifest.cluster);
-    if (isFromBefore(manifest, line, at)) return chosen;
+    if (isFromBefore(manifest, line, at)) {
+      // The later date may be right, if a clock was ahead before. Without a log, all writes in between would be missing.
+      if (
+        manifest.logAfter === undefined &&
+        closest !== undefined &&
+        closest.time > manifest.time
+      ) {
+        throw new QuorateError(
+          'BACKUP_NOT_FOUND',
+          `it is unknown which backup is the last from before ${isoOf(at)}. ${doubtAbout(closest)}. For the last backup that is known to be earlier, use --at ${isoOf(manifest.time)}`,
+        );
+      }
+      return chosen;
+    }
+    if (closest === undefined || manifest.time > closest.time) closest = manifest;
     misdated.add(chosen.name);
     const others = line.filter(({ name, files }) => files.has(MANIFEST) && !misdated.has(name));
     if (others.some(({ time }) => time <= at)) continue;
     throw new QuorateError(
       'BACKUP_NOT_FOUND',
-      `${from} has no backup that is known to be from before ${isoOf(at)}. The backup ${chosen.name} has writes with a later time than its own, because a host's clock was wrong. To restore the state of that backup, use --at ${isoOf(manifest.time)}; a later state needs --at-index`,
+      `${from} has no backup that is known to be from before ${isoOf(at)}. ${doubtAbout(closest)}; a later state needs --at-index`,
     );
   }
+}
+
+function doubtAbout(manifest: Manifest): string {
+  return `The backup ${backupName(manifest)} has writes with a later time than its own, because a host's clock was wrong. To restore the state of that backup, use --at ${isoOf(manifest.time)}`;
 }
 
 function isFromBefore(manifest: Manifest, line: readonly NamedFolder[], at: number): boolean {
