@@ -23,6 +23,7 @@ const BENCHMARKS = {
   'changed-rows': ['the cost of logging changed rows', 'build/bench/changed-rows.js'],
   'drop-in': ['the synchronous drivers beside better-sqlite3', 'bench/drop-in.mjs'],
   fence: ['what declared migrations add to a transaction', 'bench/fence.mjs'],
+  idle: ['the wake-ups, writes and memory of an idle node', 'bench/idle.mjs'],
   many: ['10,000 databases on one node', 'bench/many-databases.mjs'],
   memory: ['a large database with little memory', 'bench/little-memory.mjs'],
   tokens: ['clients with a token beside those with a certificate', 'bench/tokens.mjs'],
