@@ -1,7 +1,12 @@
 import { QuorateError } from '../../../../common/base/index.ts';
 import { RESERVED_PREFIX } from '../../../../common/migration-rules/index.ts';
-import { foldCase, quoteIdentifier, quoteText } from '../../../../common/sql/index.ts';
-import { ACTION, type AuthorizerRequest, type InternalSql } from '../../../engine/index.ts';
+import { foldCase, quoteIdentifier, quoteText, wordsOf } from '../../../../common/sql/index.ts';
+import {
+  ACTION,
+  type AuthorizerRequest,
+  type InternalSql,
+  orSqlError,
+} from '../../../engine/index.ts';
 import { type ForeignKey, readForeignKeys } from '../catalog.ts';
 import { accessRequests } from '../judgement/compile.ts';
 
@@ -24,7 +29,11 @@ export interface Writes {
 }
 
 /** Compiles a statement with and without foreign keys. The difference is what their actions may do. */
-export function writesOf(sql: InternalSql, statement: string): Writes {
+export function writesOf(
+  sql: InternalSql,
+  statement: string,
+  possible = (): readonly Loss[] => possibleLosses(sql),
+): Writes {
   const compiled = (withForeignKeys: boolean): AuthorizerRequest[] =>
     accessRequests(sql.connection, statement, withForeignKeys).filter(
       ({ action }) => action === ACTION.DELETE || action === ACTION.UPDATE,
@@ -37,8 +46,7 @@ export function writesOf(sql: InternalSql, statement: string): Writes {
     );
     if (at >= 0) added.splice(at, 1);
   }
-  const keys = added.length === 0 ? [] : readForeignKeys(sql);
-  const losses = keys.flatMap(lossesOf).filter(({ key, action }) => {
+  const losses = (added.length === 0 ? [] : possible()).filter(({ key, action }) => {
     if (action !== 'CASCADE') return assigns(added, key);
     return added.some(
       (each) => each.action === ACTION.DELETE && foldCase(each.first ?? '') === key.child,
@@ -57,6 +65,11 @@ export function assigns(requests: readonly AuthorizerRequest[], key: ForeignKey)
   );
 }
 
+/** Returns the actions of all foreign keys that can lose data. */
+export function possibleLosses(sql: InternalSql): Loss[] {
+  return readForeignKeys(sql).flatMap(lossesOf);
+}
+
 export function lossesOf(key: ForeignKey): Loss[] {
   const losses: Loss[] = [];
   const { onDelete, onUpdate } = key;
@@ -73,9 +86,15 @@ export function isClearedSql(sql: InternalSql, { key, action }: Loss, row: strin
     const [[fallback]] =
       sql.texts`select ifnull(dflt_value, 'null') from pragma_table_xinfo(${key.child}, 'main')
       where name = ${column} collate nocase`;
-    return `${row}.${quoteIdentifier(column)} is (${action === 'SET DEFAULT' ? fallback : 'null'})`;
+    return `${row}.${quoteIdentifier(column)} is (${action === 'SET DEFAULT' ? expressionOf(sql, fallback) : 'null'})`;
   });
   return conditions.join(' and ');
+}
+
+/** Returns a column's default as an expression. SQLite takes a name there for a string, as in DEFAULT "none". */
+function expressionOf(sql: InternalSql, fallback: string): string {
+  const failure = orSqlError(() => sql.connection.prepare(`select (${fallback})`)?.release());
+  return failure instanceof QuorateError ? quoteText(wordsOf(fallback)[0].written) : fallback;
 }
 
 export function lossText({ key, event, action }: Loss): string {
@@ -87,30 +106,47 @@ export function lossText({ key, event, action }: Loss): string {
 }
 
 /**
- * Runs one statement with `execute`, and throws ROWCOUNT_TRIPWIRE as soon as one of these actions hits a row. Temporary
- * triggers notice that: SQLite runs an action once the parent row is gone, and fires the child table's triggers for it.
- * The caller must roll back after any error.
+ * Temporary triggers that notice when an action hits a row: SQLite runs an action once the parent row is gone, and fires
+ * the child table's triggers for it.
  */
-export function refusingLosses<T>(
-  sql: InternalSql,
-  losses: readonly Loss[],
-  remedy: (loss: Loss) => string,
-  execute: () => T,
-): T {
-  const nameOf = (i: number): string => `${RESERVED_PREFIX}loss_${i}`;
-  for (const [i, loss] of losses.entries()) executePrivileged(sql, triggerOf(sql, loss, nameOf(i)));
-  try {
-    const result = execute();
-    for (const i of losses.keys()) executePrivileged(sql, `drop trigger temp.${nameOf(i)}`);
-    return result;
-  } catch (error) {
-    if (!(error instanceof QuorateError)) throw error;
-    const { cause, statementIndex } = error;
-    const hit = losses.find((_, i) => cause instanceof QuorateError && cause.message === nameOf(i));
-    if (hit === undefined) throw error;
-    const why = `${lossText(hit)}: ${remedy(hit)}`;
-    throw new QuorateError('ROWCOUNT_TRIPWIRE', why, { statementIndex });
+export class LossTriggers {
+  readonly #sql: InternalSql;
+  #losses: readonly Loss[] = [];
+
+  constructor(sql: InternalSql) {
+    this.#sql = sql;
   }
+
+  /** Replaces the watched actions. That costs nothing if they are the same, as for the many statements of a seed. */
+  watch(losses: readonly Loss[]): void {
+    const sql = this.#sql;
+    const old = this.#losses;
+    if (losses.length === old.length && losses.every((loss, i) => loss === old[i])) return;
+    for (const i of old.keys()) executePrivileged(sql, `drop trigger temp.${nameOf(i)}`);
+    for (const [i, loss] of losses.entries())
+      executePrivileged(sql, triggerOf(sql, loss, nameOf(i)));
+    this.#losses = losses;
+  }
+
+  /** Runs one statement with `execute`. Throws ROWCOUNT_TRIPWIRE. The caller must roll back after any error. */
+  run<T>(remedy: (loss: Loss) => string, execute: () => T): T {
+    try {
+      return execute();
+    } catch (error) {
+      if (!(error instanceof QuorateError)) throw error;
+      const { cause, statementIndex } = error;
+      const hit = this.#losses.find(
+        (_, i) => cause instanceof QuorateError && cause.message === nameOf(i),
+      );
+      if (hit === undefined) throw error;
+      const why = `${lossText(hit)}: ${remedy(hit)}`;
+      throw new QuorateError('ROWCOUNT_TRIPWIRE', why, { statementIndex });
+    }
+  }
+}
+
+function nameOf(position: number): string {
+  return `${RESERVED_PREFIX}loss_${position}`;
 }
 
 function triggerOf(sql: InternalSql, loss: Loss, name: string): string {

@@ -2,7 +2,7 @@ import { QuorateError } from '../../../../common/base/index.ts';
 import { quoteIdentifier } from '../../../../common/sql/index.ts';
 import { type InternalSql, orSqlError } from '../../../engine/index.ts';
 import type { ForeignKey } from '../catalog.ts';
-import { assigns, isClearedSql, type Loss, writesOf } from './actions.ts';
+import { assigns, isClearedSql, type Loss, type Writes } from './actions.ts';
 
 /**
  * Notices references that SET NULL or SET DEFAULT clears, which changes no table's row count. They are counted before
@@ -13,6 +13,7 @@ export class ClearedReferences {
   readonly #isGuarded: (key: ForeignKey) => boolean;
   /** By the query that counts the references. `isAssigned`: the migration has since set the columns itself. */
   readonly #counted = new Map<string, { loss: Loss; before: number; isAssigned: boolean }>();
+  readonly #seen = new WeakSet<Loss>();
 
   constructor(sql: InternalSql, isGuarded: (key: ForeignKey) => boolean) {
     this.#sql = sql;
@@ -20,11 +21,13 @@ export class ClearedReferences {
   }
 
   /** Call this before each statement that can change rows. `isEnforced`: it runs with foreign keys on. */
-  prepareFor(statement: string, isEnforced: boolean): void {
+  prepareFor(writes: () => Writes, isEnforced: boolean): void {
     if (!isEnforced && this.#counted.size === 0) return;
     const sql = this.#sql;
-    const { own, losses } = writesOf(sql, statement);
+    const { own, losses } = writes();
     for (const loss of isEnforced ? losses : []) {
+      if (this.#seen.has(loss)) continue;
+      this.#seen.add(loss);
       if (loss.action === 'CASCADE' || !this.#isGuarded(loss.key)) continue;
       const query = `select count(*) from main.${quoteIdentifier(loss.key.child)} as child
         where not (${isClearedSql(sql, loss, 'child')})`;

@@ -1,10 +1,11 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import {
   Backfill,
   Release,
   SchemaCluster,
 } from '../../../../../test/support/machine/schema-cluster.ts';
 import { splitStatements } from '../../../../common/sql/index.ts';
+import { Connection } from '../../../engine/index.ts';
 
 const [OFF, ON] = ['off', 'on'].map((value) => `pragma foreign_keys = ${value};`);
 const ROLE = '(id integer primary key, name)';
@@ -13,6 +14,7 @@ const REFILL = `create temp table away as select * from role; drop table role; c
   insert into role select * from away; drop table away;`;
 const PURGE = 'delete from role where id = 2;';
 const RESEED = `${PURGE} insert into role values (2, 'visitor');`;
+const SEED = "replace into role values (3, 'visitor');";
 const RENUMBER = 'update role set id = 3 where id = 2';
 const SAVE = 'create table saved as select * from member;';
 const PUT_BACK = 'insert into member select * from saved; drop table saved;';
@@ -89,6 +91,26 @@ describe.each(['file', 'function'])('a %s', (form) => {
     expect(outcome(form, firstStep(action), sql, options)).toBe(expected);
   });
 
+  it.each(['"None"', 'None', "'None'"])('understands the default %s of a reference', (fallback) => {
+    const first = firstStep(
+      'cascade',
+      `create table tag (name primary key); insert into tag values ('None'), ('used'), ('free');
+      create table post (tag default ${fallback} references tag on delete set default); insert into post values ('used')`,
+    );
+    for (const start of ['', OFF + ON]) {
+      expect(outcome(form, first, `${start} replace into tag values ('free')`)).toBe('12');
+      expect(outcome(form, first, `${start} replace into tag values ('used')`)).toBe(
+        'ROWCOUNT_TRIPWIRE',
+      );
+    }
+  });
+
+  it('guards a key that is added between two seeds', () => {
+    const sql = `${OFF + ON + SEED} alter table member add deputy references role on delete set null;
+      update member set deputy = 3; ${SEED}`;
+    expect(outcome(form, firstStep('set null'), sql)).toBe('ROWCOUNT_TRIPWIRE');
+  });
+
   it('may put rows back if that adds none', () => {
     const first = firstStep('cascade', 'create unique index one on member (name)');
     expect(
@@ -112,6 +134,13 @@ it.each([
   ['cascade', RESEED, losing('member'), '1'],
   ['cascade', RESEED, { ...LENIENT, ...losing('*') }, '12'],
   ['cascade', OFF + RESEED, {}, '12'],
+  ['cascade', SEED + RESEED, {}, 'ROWCOUNT_TRIPWIRE'],
+  [
+    'cascade',
+    `${SEED + OFF + PURGE} delete from member where role = 2; insert into member values ('Bob', 3)`,
+    {},
+    '13',
+  ],
   ['cascade', `update member set role = 1; ${PURGE}`, losing('role'), '11'],
   ['cascade', "insert into member values ('Cy', 3); insert into role values (3, 'new')", {}, '123'],
   ['set null', RESEED, losing('role'), 'ROWCOUNT_TRIPWIRE'],
@@ -132,6 +161,17 @@ it.each([
       expect(outcome('file', firstStep(action), precaution + sql, options)).toBe(expected);
   },
 );
+
+it('the statements of a seed share their triggers', () => {
+  const triggersFor = (statements: number): number => {
+    const execute = vi.spyOn(Connection.prototype, 'execute');
+    expect(outcome('file', firstStep('cascade'), OFF + ON + SEED.repeat(statements))).toBe('12');
+    const created = execute.mock.calls.filter(([sql]) => sql.startsWith('create temp trigger'));
+    execute.mockRestore();
+    return created.length;
+  };
+  expect(triggersFor(20)).toBe(triggersFor(1));
+});
 
 it('nothing cascades in a file with a rebuild and no pragma', () => {
   expect(outcome('file', firstStep('cascade'), REBUILD + RESEED, losing('*'))).toBe('12');

@@ -21,7 +21,15 @@ import { writingWords } from '../checks/affected-tables.ts';
 import { namesRemoval } from '../checks/row-counts.ts';
 import { LENIENT_REMEDY } from '../query.ts';
 import type { NewNames } from '../table-tracker.ts';
-import { type Loss, lossesOf, lossText, refusingLosses, writesOf } from './actions.ts';
+import {
+  type Loss,
+  LossTriggers,
+  lossesOf,
+  lossText,
+  possibleLosses,
+  type Writes,
+  writesOf,
+} from './actions.ts';
 import { ClearedReferences } from './cleared-references.ts';
 import { SavedRows } from './saved-rows.ts';
 import { Violations } from './violations.ts';
@@ -55,6 +63,7 @@ export class ForeignKeyRule {
   readonly #violations: Violations;
   readonly #references: ClearedReferences;
   readonly #saved: SavedRows;
+  readonly #triggers: LossTriggers;
   /** The actions that a function's DROPs have left out, in the belief that they are part of rebuilds. */
   readonly #withheld: Loss[] = [];
   /** The tables that were dropped without foreign keys. */
@@ -62,6 +71,8 @@ export class ForeignKeyRule {
   /** What a function has said so far. */
   #pragmas: KeyPragmas = {};
   #previous = '';
+  /** Kept while the statements only change rows. */
+  #possibleLosses: readonly Loss[] | undefined;
 
   /** Call this before the first statement. No `script` = the migration is a function. */
   constructor(
@@ -81,6 +92,7 @@ export class ForeignKeyRule {
     this.#violations = new Violations(sql, before);
     this.#references = new ClearedReferences(sql, (key) => this.#isGuarded(key));
     this.#saved = new SavedRows(sql, script === undefined);
+    this.#triggers = new LossTriggers(sql);
     if (script && !this.#beginsOn) this.#violations.watch(writingWords(script));
   }
 
@@ -92,13 +104,15 @@ export class ForeignKeyRule {
 
   /** Runs the statement at this position of the script with `execute`. */
   readonly follow = (statement: string, execute: () => void, position: number): void => {
-    const { keyPragmas = [], rebuilds = [] } = this.#script ?? {};
+    const { keyPragmas = [], rebuilds = [], statements = [] } = this.#script ?? {};
     const isRebuild = rebuilds.some(({ dropped }) => dropped === position);
     const pragmas = keyPragmas[position];
     if (this.#decide(statement, pragmas.areOn === false, isRebuild && !this.#options.lenient)) {
       execute();
     } else if (this.#isTurnedOn(statement, position)) {
       this.#runTurnedOn(statement, pragmas, execute);
+      const next = statements.at(position + 1);
+      if (next === undefined || !this.#isTurnedOn(next, position + 1)) this.#triggers.watch([]);
     } else this.#sql.connection.withoutForeignKeys(execute);
   };
 
@@ -126,6 +140,8 @@ export class ForeignKeyRule {
 
   /** Returns whether SQLite enforces foreign keys for a statement, and prepares the checks that it needs. */
   #decide(statement: string, isOff: boolean, mayBeRebuild: boolean): boolean {
+    const { isDml } = classify(statement);
+    if (!isDml) this.#possibleLosses = undefined;
     const dropped = droppedTable(statement);
     const isSpared =
       !isOff && mayBeRebuild && dropped !== undefined && this.#spares(statement, foldCase(dropped));
@@ -134,10 +150,18 @@ export class ForeignKeyRule {
     const isEnforced = !isOff && !isSpared && !this.#fillsRebuiltTable(statement);
     if (!isEnforced && dropped !== undefined) this.#dropped.add(foldCase(dropped));
     if (!isEnforced) this.#violations.watch(namesOf(statement));
-    if (dropped !== undefined || classify(statement).isDml) {
-      this.#references.prepareFor(statement, isEnforced);
+    if (dropped !== undefined || isDml) {
+      this.#references.prepareFor(() => this.#writesOf(statement), isEnforced);
     }
     return isEnforced;
+  }
+
+  #writesOf(statement: string): Writes {
+    if (!classify(statement).isDml) return writesOf(this.#sql, statement);
+    return writesOf(this.#sql, statement, () => {
+      this.#possibleLosses ??= possibleLosses(this.#sql);
+      return this.#possibleLosses;
+    });
   }
 
   /** Whether a DROP TABLE must leave the referring rows alone. A table whose rows are not saved is dropped for good. */
@@ -211,20 +235,21 @@ export class ForeignKeyRule {
 
   /** Version 0.4.0 ran such a statement without any action, so none may hit a row unless `mayLoseRows` names its table. */
   #runTurnedOn(statement: string, { areDeferred }: KeyPragmas, execute: () => void): void {
-    const sql = this.#sql;
-    const { connection } = sql;
-    const { own, added, losses } = writesOf(sql, statement);
+    const { connection } = this.#sql;
+    const { own, added, losses } = this.#writesOf(statement);
+    this.#triggers.watch(
+      losses.filter(({ key }) => !mayLose(this.#options.mayLoseRows, key.child)),
+    );
     // The final check is enough for other statements, such as a rebuild's copy of rows that already violate a key.
     if (added.length === 0 && !own.some(({ action }) => action === ACTION.DELETE)) {
       execute();
       return;
     }
     this.#violations.watch(added.map(({ first = '' }) => foldCase(first)));
-    const unasked = losses.filter(({ key }) => !mayLose(this.#options.mayLoseRows, key.child));
     connection.setForeignKeys(1);
     try {
       connection.execute(`PRAGMA defer_foreign_keys = ${areDeferred ? 'ON' : 'OFF'}`);
-      refusingLosses(sql, unasked, (loss) => `${bothReadings(loss)}. ${LENIENT_REMEDY}`, execute);
+      this.#triggers.run((loss) => `${bothReadings(loss)}. ${LENIENT_REMEDY}`, execute);
       // This makes SQLite forget deferred violations. It would not notice if an unenforced statement resolved them.
       connection.execute('PRAGMA defer_foreign_keys = OFF');
     } catch (error) {
@@ -261,7 +286,11 @@ export function keepingReferences<T>(
     ({ key, action }) =>
       action !== 'CASCADE' && !mayLose(mayLoseRows, key.child) && !mayLose(mayLoseRows, key.parent),
   );
-  return refusingLosses(sql, unasked, ifIntended, execute);
+  const triggers = new LossTriggers(sql);
+  triggers.watch(unasked);
+  const result = triggers.run(ifIntended, execute);
+  triggers.watch([]);
+  return result;
 }
 
 function ifIntended({ key }: Loss): string {
