@@ -111,7 +111,9 @@ it('it is refused where other members or instances take part', () => {
   expect(undo(cluster, TWO.name, back).answer.message).toMatch(/the cluster has 3 members/);
   cluster.world.send({ kind: 'members', members: members('1') });
   cluster.register('1', new Release(ONE, TWO));
-  expect(undo(cluster, TWO.name, back).answer.message).toMatch(/node 1 is still running/);
+  expect(undo(cluster, TWO.name, back).answer.message).toMatch(
+    /node 10.0.0.1:9000 is still running/,
+  );
   cluster.ask({ op: 'leave', id: '1', boot: 'boot-1' });
   expect(undo(cluster, TWO.name, back).code).toBe('done');
 });
