@@ -1,8 +1,20 @@
 import { configDefaults, defineConfig, type TestUserConfig } from 'vitest/config';
+import { IS_SEARCH } from './test/support/seeds.ts';
 
 const FOLDERS = '{src,proof,bench,test/apis,test/fuzz,test/paths}';
 /** Tests that take long: whole clusters, many seeds, every crash. `npm test` leaves them to `npm run test:long`. */
 const LONG_TESTS = `${FOLDERS}/**/*.long.test.ts`;
+/** These run a few seeds in the short tier, and all in the long one. A search needs only one of the two. */
+const ORACLES = [
+  'src/core/engine/row-log/row-log-random.test.ts',
+  'src/core/schema/migration/judgement/oracle.test.ts',
+  'src/core/schema/online/online-oracle.test.ts',
+  'src/migrations/change-columns-oracle.test.ts',
+  'src/migrations/judged-oracle.test.ts',
+  'test/apis/apis.test.ts',
+  'test/paths/concurrent/oracle.test.ts',
+  'test/paths/stray-writes.test.ts',
+];
 
 const V8_FLAGS = [
   // Nearly all that tests allocate is garbage at once. With V8's usual heap, collecting it takes long.
@@ -36,13 +48,14 @@ export default defineConfig({
         test: {
           ...SHARED,
           name: 'short',
+          env: { TEST_TIER: 'short' },
           include: [`${FOLDERS}/**/*.test.ts`],
           exclude: [...configDefaults.exclude, LONG_TESTS],
           testTimeout: 180_000,
           hookTimeout: 180_000,
         },
       },
-      { test: { ...SHARED, name: 'long', include: [LONG_TESTS] } },
+      { test: { ...SHARED, name: 'long', include: [LONG_TESTS, ...(IS_SEARCH ? [] : ORACLES)] } },
     ],
   },
 });

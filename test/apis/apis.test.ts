@@ -7,7 +7,7 @@ import {
   type Row,
   startNode,
 } from '../../dist/index.js';
-import { runsOr } from '../support/seeds.ts';
+import { IS_SHORT_TIER, runsOr } from '../support/seeds.ts';
 import { directoryForFile } from '../support/temporary-directory.ts';
 import { adapterApis } from './adapters.ts';
 import type { Api } from './api.ts';
@@ -25,7 +25,7 @@ const MINUTES = runsOr(0);
 const TIME = MINUTES * 60_000 + 60_000;
 const parameters: fc.Parameters<unknown> =
   MINUTES === 0
-    ? { numRuns: 60 }
+    ? { numRuns: IS_SHORT_TIER ? 12 : 60 }
     : { numRuns: Number.POSITIVE_INFINITY, interruptAfterTimeLimit: MINUTES * 20_000 };
 
 const dir = directoryForFile('apis');

@@ -14,7 +14,7 @@ import { picker } from '../support/picker.ts';
 import { runsOr } from '../support/seeds.ts';
 import { Stack } from './stack.ts';
 
-const SEEDS = runsOr(40);
+const SEEDS = runsOr(40, 2);
 
 type Write = (sql: string) => Promise<unknown>;
 type Callback = (inside: Write) => Promise<void>;

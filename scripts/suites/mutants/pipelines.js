@@ -3,7 +3,7 @@ const profiles = ['pipelines'];
 const borrowing = 'client/in-process/borrowing-stream.ts';
 const pipelined = 'client/in-process/pipelined-stream.ts';
 const group = 'client/in-process/commit-group.ts';
-const tests = 'test/paths/pipelines.test.ts';
+const tests = 'test/paths/pipelines.long.test.ts';
 
 /** @type {readonly import('./catalogue.js').Mutant[]} */
 export const pipelines = [

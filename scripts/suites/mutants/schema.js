@@ -1,7 +1,7 @@
 // Deliberate bugs in schema migrations: the fence, the barrier, the history and the backfill.
 
 const profiles = ['migrations'];
-const ONLINE = 'core/schema/online/online-migrations.test.ts';
+const ONLINE = 'core/schema/online/online-migrations.long.test.ts';
 
 /** Ends the transaction, sends it to the log, and continues in another one. */
 const APART =

@@ -8,7 +8,7 @@ import { LOGGED, quoteIdentifier, ROW_LOG_TABLES } from '../../../common/sql/ind
 import type { Connection } from '../connections/connection.ts';
 
 /** For a longer search: QUORATE_RUNS=10000 npx vitest run src/core/engine/row-log/row-log-random.test.ts */
-const SCHEMAS = runsOr(50);
+const SCHEMAS = runsOr(50, 10);
 
 function rowsOf(connection: Connection, table: string): Record<string, Value>[] {
   const names = rows(connection, 'select name from pragma_table_xinfo(?)', table).flat();

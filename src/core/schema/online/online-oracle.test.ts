@@ -9,7 +9,7 @@ import type { InternalSql } from '../../engine/index.ts';
 import { ABANDONED_MS } from './online-migrations.ts';
 
 /** For a longer search: QUORATE_RUNS=500 QUORATE_SEED=1000 npx vitest run online-oracle */
-const MIGRATIONS = runsOr(8);
+const MIGRATIONS = runsOr(8, 2);
 /** Writers stop after this many batches, so that the migration ends. */
 const DISTURBED_STEPS = 150;
 
