@@ -15,7 +15,7 @@ import { quoteIdentifier } from '../common/sql/index.ts';
 import { defineMigrations, operate, type SqlStep, sqlMigration } from './index.ts';
 
 /** `QUORATE_RUNS=1000` runs the full search. */
-const RELEASES = runsOr(60, 30);
+const RELEASES = runsOr(60);
 const ON_A_CLUSTER = runsOr(12, 4);
 const STATEMENTS = 40;
 const TABLES = `select name from sqlite_schema where type = 'table' and name not glob '__quorate_*' and name not glob 'sqlite_*' order by 1`;
