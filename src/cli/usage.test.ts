@@ -56,7 +56,7 @@ describe('help and version', () => {
     const names = [...group.stdout.matchAll(/^ {2}([a-z-]+) {2}/gm)].map(([, name]) =>
       String(name),
     );
-    expect(names).toEqual(expect.arrayContaining(['status', 'hold', 'exclude']));
+    expect(names).toEqual(expect.arrayContaining(['status', 'hold', 'exclude', 'accept-order']));
     for (const name of names) {
       const help = await quorate(['migrate', name, '--help']);
       expect(help).toMatchObject({ code: 0, stderr: '' });

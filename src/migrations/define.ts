@@ -84,6 +84,8 @@ export interface RecordedMigration {
 type Recorded = Pick<ManifestEntry, 'kind' | 'checksum'>;
 
 interface Variant {
+  /** The declared names of moved or renumbered files, by the names that the database has recorded. */
+  readonly declaredNames?: ReadonlyMap<string, string> | undefined;
   /** Names of the migrations that the instance may apply; undefined = all. */
   readonly only?: ReadonlySet<string> | undefined;
   readonly recorded?: ReadonlyMap<string, Recorded> | undefined;
@@ -282,6 +284,14 @@ export class Migrations {
     return new Migrations(this.#options, { ...this.#variant, order });
   }
 
+  /**
+   * Returns the name that the application gives to a migration, which the database may know by an older one.
+   * @internal
+   */
+  declaredName(name: string): string {
+    return this.#variant.declaredNames?.get(name) ?? name;
+  }
+
   /** Returns this list with the names that `history` has for files that `drizzle-kit up` has moved, or a merge has renumbered. */
   #withMovedFiles(history: readonly RecordedMigration[]): Migrations {
     const isComplete = history.some(({ version }) => version === this.program.base + 1);
@@ -295,7 +305,11 @@ export class Migrations {
       return !isSquashed && (checksumOf(step) === row.checksum || isSameText(step, row));
     };
     const moved = isComplete ? withRecordedNames(this.#options, history, isRenumbered) : undefined;
-    return moved ? new Migrations({ ...this.#options, ...moved }, this.#variant) : this;
+    if (moved === undefined) return this;
+    const { names, ...list } = moved;
+    const declaredNames = new Map(this.#variant.declaredNames);
+    for (const [name, recorded] of names) declaredNames.set(recorded, this.declaredName(name));
+    return new Migrations({ ...this.#options, ...list }, { ...this.#variant, declaredNames });
   }
 
   /** Returns this list with the three steps of each rename that `history` has in that form. */

@@ -53,6 +53,14 @@ export const decisionCommands: readonly Command[] = [
     'accept an edit of an applied migration by recording its new checksum, without running it',
     async ([name = ''], input) => ['rerecord', await withChecksum(name, input)],
   ),
+  decisionCommand(
+    'accept-order MIGRATION MIGRATION…',
+    'let this database apply these migrations in another order than the list has',
+    (names) => {
+      if (names.length < 2) throw new UsageError('accept-order needs at least two migrations');
+      return ['accept-order', names.join('\n')];
+    },
+  ),
   plainCommand('accept-drift', '', 'accept schema changes that were made outside of migrations'),
   decisionCommand(
     'policy undeclared allow|read-only|refuse, or ddl allow|migrations-only',
@@ -77,14 +85,6 @@ export const hiddenDecisionCommands: readonly Command[] = [
     'skip-dry-run',
     'MIGRATION',
     'let a rollout go ahead although the dry run of a migration could not finish',
-  ),
-  decisionCommand(
-    'accept-order MIGRATION MIGRATION…',
-    'let this database apply these migrations in another order than the list has',
-    (names) => {
-      if (names.length < 2) throw new UsageError('accept-order needs at least two migrations');
-      return ['accept-order', names.join('\n')];
-    },
   ),
   plainCommand('finalize', 'MIGRATION', 'the same as release MIGRATION'),
   plainCommand(

@@ -19,6 +19,11 @@ interface List<E> {
   readonly servesFrom?: string | undefined;
 }
 
+interface MovedList<E> extends List<E> {
+  /** The recorded name of each moved file, by its name in the given list. */
+  readonly names: ReadonlyMap<string, string>;
+}
+
 type History = readonly { readonly name: string; readonly version: number }[];
 
 /**
@@ -30,7 +35,7 @@ export function withRecordedNames<E extends Listed>(
   list: List<E>,
   history: History,
   isRenumbered: (entry: E, recorded: string) => boolean,
-): List<E> | undefined {
+): MovedList<E> | undefined {
   const names = recordedNames(list.entries, history, isRenumbered);
   if (names.size === 0) return undefined;
   const renamed = (name: string): string => names.get(name) ?? name;
@@ -41,7 +46,7 @@ export function withRecordedNames<E extends Listed>(
   const moved = list.entries.flatMap(({ name, origin }) =>
     origin?.when === undefined ? [] : (names.get(name) ?? []),
   );
-  return { entries: inRecordedOrder(entries, history, new Set(moved)), servesFrom };
+  return { entries: inRecordedOrder(entries, history, new Set(moved)), servesFrom, names };
 }
 
 /**

@@ -56,7 +56,9 @@ export async function judgeOrder(
   const open = swaps.filter((swap) => {
     if (applied.has(swap[0]) && isOrderOfIndexes(recorded, swap)) return false;
     return !accepted.some(
-      (lines) => swap.every((name) => lines.has(name)) || lines.has(acceptanceOf(recorded, [swap])),
+      (lines) =>
+        swap.every((name) => lines.has(name) || lines.has(recorded.declaredName(name))) ||
+        lines.has(acceptanceOf(recorded, [swap])),
     );
   });
   if (open.length === 0) return {};

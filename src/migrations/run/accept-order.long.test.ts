@@ -6,6 +6,7 @@ import {
   codeMigration,
   defineMigrations,
   type MigrationsOptions,
+  operate,
   type Step,
   sqlMigration,
   verifySchema,
@@ -201,6 +202,25 @@ test('verify reports an order that is neither proved nor accepted', () =>
       { text: expect.stringContaining('accept-order') },
     ]);
   }));
+
+test.each([
+  ['0002_size', 'serves'],
+  ['0003_size', 'serves'],
+  ['0004_size', 'accept-order'],
+])('an order is accepted by the old or new name of a renumbered file: %s', (name, expected) =>
+  story(88, async (world) => {
+    const size = sqlMigration('0002_size', 'alter table tag add size', AUTO);
+    await run(world, [size]);
+    const decision = {
+      namespace: 'app',
+      value: `${TAG.name}\n${name}`,
+      by: 'operator',
+      reason: '',
+    };
+    await operate(undeclared(world), { action: 'accept-order', ...decision });
+    expect(await run(world, [TAG, { ...size, name: '0003_size' }])).toContain(expected);
+  }),
+);
 
 test('a file is taken for a renumbered one only if its title and SQL are the same, and that one is not squashed', () =>
   story(86, async (world) => {
