@@ -433,7 +433,7 @@ export class Connection extends Execution {
       return describesTables(first ?? '') || (first === 'schema_version' && second === undefined);
     }
     const request = { action, first, second, schema, source };
-    this.onAccess?.(request);
+    if (this.onAccess?.(request) === 'ignore') return 'ignore';
     if (isTriggerWork(request)) return this.#noteLoggedTable();
     if (this.names.readsAsNull(request) || this.#isProbeHit(request)) return 'ignore';
     if (isAlwaysAllowed(action)) return true;
