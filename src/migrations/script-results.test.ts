@@ -83,11 +83,16 @@ test.each([
   ),
 );
 
-const NOTES = `create table note (id integer primary key, body, revision default 0, size as (length(body)));
+const NOTES = `create table note (id integer primary key, body, revision default 0, edits default 0, size as (length(body)));
   create table audit (note);
   create table long (body);
   create view long_note as select 1 from note join long using (body);
-  create trigger audit after update on note begin insert into audit values (new.id); end;
+  create view whole as select * from note;
+  create view listed as select id, revision, edits from note where body is null;
+  create trigger audit after update of body on note begin
+    insert into audit values (new.id);
+    update note set edits = edits + 1 where id = new.id;
+  end;
   insert into note (body) values (null), ('aaaaa');
   insert into long values ('aaaa'), ('aaa'), ('aa')`;
 
@@ -96,6 +101,10 @@ test.each([
   ['select count(*) from note where size is null', 'BACKFILL_INCOMPLETE'],
   ['select count(*) from note where size > 1', undefined],
   ['select count(*) from note where revision < 9', undefined],
+  ['select count(*) from whole where body is null', 'BACKFILL_INCOMPLETE'],
+  ['select count(*) from listed', 'BACKFILL_INCOMPLETE'],
+  ['select count(*) from whole where edits < 9', undefined],
+  ['select count(*) from whole where size > 1', undefined],
   ['select count(*) from long_note', undefined],
   ['select count(*) from note natural join long', undefined],
   ['select count(*) < 20 from audit', undefined],
@@ -111,6 +120,27 @@ test.each([
     },
     ONE_NODE,
   ),
+);
+
+test.each(['function', 'batch', 'script'])(
+  'a migration (%s) is told why saved rows do not fit',
+  (form) =>
+    story(
+      6,
+      async (world) => {
+        const tables = `create table p (id integer primary key); insert into p values (1);
+      create table c (id integer primary key, p references p on delete cascade); insert into c values (1, 1)`;
+        const rebuild = `create table saved as select * from c; create table fresh (id integer primary key);
+      insert into fresh select * from p; drop table p; alter table fresh rename to p; insert into c select * from saved`;
+        const entries = [
+          sqlMigration('1_tables', tables),
+          FORMS[form]('2_rebuild', 'breaking', rebuild),
+        ];
+        const error = await new Deployments(world, 'app').run(entries);
+        expect(error?.message).toMatch(/remove the INSERT into c.*lenientUntil/);
+      },
+      ONE_NODE,
+    ),
 );
 
 test.each(['SQL', 'function'])('a migration (%s) that fails a check is rolled back', (form) =>

@@ -258,6 +258,11 @@ export class SchemaTransaction {
     this.#emptiedColumns.prepareFor(statement);
   }
 
+  /** Returns what to add to the error of the function's latest statement, if anything. */
+  adviceOn(error: unknown): string | undefined {
+    return this.#keys.adviceOn(error);
+  }
+
   /** Notes a statement that the migration's function has run. */
   noteStatement(statement: string): void {
     if (DEFINING.has(firstKeyword(statement))) this.#ddl.push(...splitStatements(statement));

@@ -26,6 +26,8 @@ export interface Writes {
   /** Those that the actions of foreign keys add. */
   readonly added: readonly AuthorizerRequest[];
   readonly losses: readonly Loss[];
+  /** The tables into which the statement or a trigger inserts, in lower case. */
+  readonly inserts: readonly string[];
 }
 
 /** Compiles a statement with and without foreign keys. The difference is what their actions may do. */
@@ -34,12 +36,15 @@ export function writesOf(
   statement: string,
   possible = (): readonly Loss[] => possibleLosses(sql),
 ): Writes {
-  const compiled = (withForeignKeys: boolean): AuthorizerRequest[] =>
-    accessRequests(sql.connection, statement, withForeignKeys).filter(
-      ({ action }) => action === ACTION.DELETE || action === ACTION.UPDATE,
-    );
-  const added = compiled(true);
-  const own = added.length === 0 ? [] : compiled(false);
+  const changesRow = ({ action }: AuthorizerRequest): boolean =>
+    action === ACTION.DELETE || action === ACTION.UPDATE;
+  const all = accessRequests(sql.connection, statement, true);
+  const inserts = all.flatMap(({ action, first = '' }) =>
+    action === ACTION.INSERT ? foldCase(first) : [],
+  );
+  const added = all.filter(changesRow);
+  const own =
+    added.length === 0 ? [] : accessRequests(sql.connection, statement).filter(changesRow);
   for (const { action, first, second } of own) {
     const at = added.findIndex(
       (each) => each.action === action && each.first === first && each.second === second,
@@ -52,7 +57,7 @@ export function writesOf(
       (each) => each.action === ACTION.DELETE && foldCase(each.first ?? '') === key.child,
     );
   });
-  return { own, added, losses };
+  return { own, added, losses, inserts };
 }
 
 /** Whether one of the requests updates a referring column of the key. */

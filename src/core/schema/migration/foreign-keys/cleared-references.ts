@@ -1,8 +1,9 @@
 import { QuorateError } from '../../../../common/base/index.ts';
-import { quoteIdentifier } from '../../../../common/sql/index.ts';
+import { changeOf, firstKeyword, quoteIdentifier, wordsOf } from '../../../../common/sql/index.ts';
 import { type InternalSql, orSqlError } from '../../../engine/index.ts';
 import type { ForeignKey } from '../catalog.ts';
-import { assigns, isClearedSql, type Loss, type Writes } from './actions.ts';
+import { assigns, isClearedSql, type Loss, lossText, type Writes } from './actions.ts';
+import { InterimCount } from './interim-count.ts';
 
 /**
  * Notices references that SET NULL or SET DEFAULT clears, which changes no table's row count. They are counted before
@@ -14,17 +15,21 @@ export class ClearedReferences {
   /** By the query that counts the references. `isAssigned`: the migration has since set the columns itself. */
   readonly #counted = new Map<string, { loss: Loss; before: number; isAssigned: boolean }>();
   readonly #seen = new WeakSet<Loss>();
+  /** Version 0.4.0 took no interim counts. */
+  readonly #isLenient: boolean;
+  #interim: InterimCount[] = [];
 
-  constructor(sql: InternalSql, isGuarded: (key: ForeignKey) => boolean) {
+  constructor(sql: InternalSql, isGuarded: (key: ForeignKey) => boolean, isLenient = false) {
     this.#sql = sql;
     this.#isGuarded = isGuarded;
+    this.#isLenient = isLenient;
   }
 
   /** Call this before each statement that can change rows. `isEnforced`: it runs with foreign keys on. */
-  prepareFor(writes: () => Writes, isEnforced: boolean): void {
+  prepareFor(statement: string, writes: () => Writes, isEnforced: boolean): void {
     if (!isEnforced && this.#counted.size === 0) return;
     const sql = this.#sql;
-    const { own, losses } = writes();
+    const { own, losses, inserts } = writes();
     for (const loss of isEnforced ? losses : []) {
       if (this.#seen.has(loss)) continue;
       this.#seen.add(loss);
@@ -32,9 +37,22 @@ export class ClearedReferences {
       const query = `select count(*) from main.${quoteIdentifier(loss.key.child)} as child
         where not (${isClearedSql(sql, loss, 'child')})`;
       if (this.#counted.has(query)) continue;
-      this.#counted.set(query, { loss, before: sql.count(query), isAssigned: false });
+      const before = sql.count(query);
+      this.#counted.set(query, { loss, before, isAssigned: false });
+      // If this statement already inserts referring rows, there is no moment for an interim count.
+      if (!this.#isLenient && !inserts.includes(loss.key.child))
+        this.#interim.push(new InterimCount(sql, loss, before));
     }
     for (const each of this.#counted.values()) each.isAssigned ||= assigns(own, each.loss.key);
+    this.#interim = this.#interim.filter((each) => each.followWrite(statement, { own, inserts }));
+  }
+
+  /** Call this before each statement that is no INSERT, UPDATE or DELETE. */
+  prepareForDefinition(statement: string): void {
+    if (firstKeyword(statement) === 'ROLLBACK') this.#interim = [];
+    if (this.#interim.length === 0) return;
+    const change = changeOf(wordsOf(statement));
+    this.#interim = this.#interim.filter((each) => each.followDefinition(change));
   }
 
   /** Throws ROWCOUNT_TRIPWIRE. */
@@ -50,5 +68,7 @@ export class ClearedReferences {
         `${writtenParent} from ${before} to ${after}: ${remedy(loss)}`;
       throw new QuorateError('ROWCOUNT_TRIPWIRE', why);
     }
+    const loss = this.#interim.find(({ hasFoundLoss }) => hasFoundLoss)?.loss;
+    if (loss) throw new QuorateError('ROWCOUNT_TRIPWIRE', `${lossText(loss)}: ${remedy(loss)}`);
   }
 }

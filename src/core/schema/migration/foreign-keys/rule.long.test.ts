@@ -15,6 +15,7 @@ const REFILL = `create temp table away as select * from role; drop table role; c
 const PURGE = 'delete from role where id = 2;';
 const RESEED = `${PURGE} insert into role values (2, 'visitor');`;
 const SEED = "replace into role values (3, 'visitor');";
+const REPLACE = "replace into role values (2, 'visitor');";
 const RENUMBER = 'update role set id = 3 where id = 2';
 const SAVE = 'create table saved as select * from member;';
 const PUT_BACK = 'insert into member select * from saved; drop table saved;';
@@ -105,6 +106,36 @@ describe.each(['file', 'function'])('a %s', (form) => {
     }
   });
 
+  const JOIN = "insert into member values ('Cy', 1);";
+  const HIDING = [
+    JOIN,
+    'alter table member rename to Person;',
+    'alter table member rename role to Rank;',
+  ];
+
+  it.each(HIDING)('notices references that are cleared before: %s', (hiding) => {
+    const run = (sql: string, options = {}): unknown =>
+      outcome(form, firstStep('set null'), sql + hiding, options, "select 'applied'");
+    expect(run(REPLACE)).toBe('ROWCOUNT_TRIPWIRE');
+    expect(run(SEED)).toBe('applied');
+    expect(run(OFF + REPLACE)).toBe('applied');
+    expect(run(REPLACE, losing('member'))).toBe('applied');
+    expect(run(REPLACE, LENIENT)).toBe('applied');
+  });
+
+  it.each([
+    `${SEED} insert into member values ('Cy', null); ${SEED + JOIN}`,
+    `${SEED} delete from member where role = 2; ${JOIN}`,
+    `${REPLACE + JOIN} update member set role = 2 where role is null`,
+    `${REPLACE} insert into member values ('Bob', 2); delete from member where role is null`,
+    `${REPLACE} replace into member (rowid, name, role) values (2, 'Bob', 2)`,
+    `${REPLACE + HIDING[1]} update person set role = 2 where role is null`,
+    `${REPLACE + HIDING[2]} update member set rank = 2 where rank is null`,
+    `${REPLACE + JOIN} alter table member drop role`,
+  ])('is applied if it leaves no reference cleared: %s', (sql) => {
+    expect(outcome(form, firstStep('set null'), sql, {}, "select 'applied'")).toBe('applied');
+  });
+
   it('guards a key that is added between two seeds', () => {
     const sql = `${OFF + ON + SEED} alter table member add deputy references role on delete set null;
       update member set deputy = 3; ${SEED}`;
@@ -187,6 +218,29 @@ it.each([
   const sql = `${before} drop table role; create table fresh as select * from member;
     drop table member; alter table fresh rename to member`;
   expect(outcome('function', firstStep('set null'), sql, losing('role'))).toBe(expected);
+  expect(outcome('function', firstStep('set null'), sql, { ...LENIENT, ...losing('role') })).toBe(
+    expected === 'MIGRATION_FAILED' ? '12' : expected,
+  );
+});
+
+it.each(['name primary key', 'name unique'])(
+  'a function that puts saved rows back is told why that fails: %s',
+  (name) => {
+    const plain = firstStep('cascade');
+    const first = { ...plain, sql: plain.sql.replace('member (name', `member (${name}`) };
+    expect(() => outcome('function', first, SAVE + REBUILD + PUT_BACK)).toThrow(
+      /UNIQUE constraint failed.*remove the INSERT into member.*lenientUntil/,
+    );
+    expect(outcome('function', first, SAVE + REBUILD)).toBe('12');
+    expect(outcome('function', first, SAVE + REBUILD + PUT_BACK, LENIENT)).toBe('12');
+    expect(() => outcome('function', first, SAVE + PUT_BACK)).toThrow('failed: member.name"');
+  },
+);
+
+it('a function that reads, drops, recreates and reseeds a table keeps the references', () => {
+  const sql = `select max(id) from role; drop table role; create table role ${ROLE};
+    insert into role values (1, 'a'), (2, 'b')`;
+  expect(outcome('function', firstStep('set null'), sql)).toBe('12');
 });
 
 it('a backfill clears no reference unasked', () => {

@@ -90,7 +90,7 @@ export class ForeignKeyRule {
       !script?.keyPragmas.some(({ areOn }) => areOn === false) &&
       !script?.rebuilds.some(({ table, isOwn }) => isOwn || before.userTables.has(table));
     this.#violations = new Violations(sql, before);
-    this.#references = new ClearedReferences(sql, (key) => this.#isGuarded(key));
+    this.#references = new ClearedReferences(sql, (key) => this.#isGuarded(key), options.lenient);
     this.#saved = new SavedRows(sql, script === undefined);
     this.#triggers = new LossTriggers(sql);
     if (script && !this.#beginsOn) this.#violations.watch(writingWords(script));
@@ -127,6 +127,11 @@ export class ForeignKeyRule {
     this.#previous = statement;
   }
 
+  /** Returns what to add to the error of a function's statement, if this rule has caused it. */
+  adviceOn(error: unknown): string | undefined {
+    return this.#options.lenient ? undefined : this.#saved.adviceOn(error);
+  }
+
   /** Call this after the last statement. Throws ROWCOUNT_TRIPWIRE, FK_VIOLATION or MIGRATION_FAILED. */
   check(after: Catalog, tableNames: NewNames): void {
     const isFunction = this.#script === undefined;
@@ -151,8 +156,9 @@ export class ForeignKeyRule {
     if (!isEnforced && dropped !== undefined) this.#dropped.add(foldCase(dropped));
     if (!isEnforced) this.#violations.watch(namesOf(statement));
     if (dropped !== undefined || isDml) {
-      this.#references.prepareFor(() => this.#writesOf(statement), isEnforced);
+      this.#references.prepareFor(statement, () => this.#writesOf(statement), isEnforced);
     }
+    if (!isDml) this.#references.prepareForDefinition(statement);
     return isEnforced;
   }
 

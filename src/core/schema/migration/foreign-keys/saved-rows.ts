@@ -16,6 +16,8 @@ import { LENIENT_REMEDY } from '../query.ts';
 const VARIABLES = Symbol('variables');
 type Holder = string | typeof VARIABLES;
 
+const DUPLICATE = new Set(['SQLITE_CONSTRAINT_PRIMARYKEY', 'SQLITE_CONSTRAINT_UNIQUE']);
+
 /**
  * Follows which tables a migration has saved the rows of, and where. Where DROP TABLE always cascades, as on
  * Cloudflare D1, a rebuild of `account` looks like this:
@@ -81,13 +83,13 @@ export class SavedRows {
   /** Throws MIGRATION_FAILED if saved rows were added to those that a DROP has kept. */
   check(): void {
     this.#watchRefill(undefined, []);
-    if (this.#doubled === undefined) return;
-    const { table, parent } = this.#doubled;
-    const why =
-      `the migration saves rows of ${table} and puts them back after it has rebuilt ${parent}. A rebuild keeps the rows ` +
-      `that refer to its table, so they would be there twice: remove the INSERT into ${table}, or, if it adds other rows, ` +
-      `put PRAGMA foreign_keys = OFF before the rebuild. ${LENIENT_REMEDY}`;
-    throw new QuorateError('MIGRATION_FAILED', why);
+    if (this.#doubled) throw new QuorateError('MIGRATION_FAILED', whyDoubled(this.#doubled));
+  }
+
+  /** Returns the cause and the remedy if a unique key has stopped the latest statement from putting saved rows back. */
+  adviceOn(error: unknown): string | undefined {
+    const isDuplicate = error instanceof QuorateError && DUPLICATE.has(error.extendedCode ?? '');
+    return isDuplicate && this.#refilled?.rows ? whyDoubled(this.#refilled) : undefined;
   }
 
   #save(sources: readonly string[], holder: Holder): void {
@@ -124,4 +126,12 @@ export class SavedRows {
     const all = find(words, ['*', 'from']);
     return all < 0 ? read : [...read, nameAt(words, all + 2).name];
   }
+}
+
+function whyDoubled({ table, parent }: { table: string; parent: string }): string {
+  return (
+    `the migration saves rows of ${table} and puts them back after it has rebuilt ${parent}. A rebuild keeps the rows ` +
+    `that refer to its table, so they would be there twice: remove the INSERT into ${table}, or, if it adds other rows, ` +
+    `put PRAGMA foreign_keys = OFF before the rebuild. ${LENIENT_REMEDY}`
+  );
 }
