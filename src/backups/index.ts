@@ -5,7 +5,7 @@ export { openImportedFile } from './files/imported-file.ts';
 export type { BackupSchedule } from './options.ts';
 export { findArchiveEnd } from './restore/archive-end.ts';
 export { watchArchive } from './restore/archive-watch.ts';
-export { type ClusterBackups, clusterBackups } from './restore/backup-reports.ts';
+export { type ClusterBackups, clusterBackups, ownBackups } from './restore/backup-reports.ts';
 export { lazyRestore } from './restore/lazy-restore.ts';
 export { moveFile } from './restore/move-file.ts';
 export { fillNewDirectory } from './restore/new-directory.ts';

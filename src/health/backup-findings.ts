@@ -32,7 +32,7 @@ export function backupWarnings(states: States, newest: string): readonly string[
   const abandoned = new Set(current.flatMap(({ backup }) => backup?.abandonedLines ?? []));
   for (const line of abandoned) {
     warnings.push(
-      `the cluster was reverted to an earlier state, so its backups have begun a new line. The writes that the revert has undone can be restored with quorate restore --cluster ${line}, until newer backups replace those of that line`,
+      `the cluster was reverted to an earlier state, or could not rule that out, so its backups have begun a new line. The writes that a revert has undone can be restored with quorate restore --cluster ${line}, until newer backups replace those of that line`,
     );
   }
   const damaged = [...new Set(current.flatMap(({ backup }) => backup?.damaged ?? []))].sort();

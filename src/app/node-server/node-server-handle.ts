@@ -125,6 +125,7 @@ export async function startThreaded(
     status: () => thread.call('status'),
     report: () => thread.call('report'),
     logEvidence: (upTo) => thread.call('logEvidence', upTo),
+    recordArchived: (file) => void thread.call('recordArchived', file).catch(() => undefined),
     readLog: (after) => thread.call('readLog', after),
     confirm: (question, done) =>
       void thread.call('confirm', question).then(done, () => done(undefined)),

@@ -95,3 +95,11 @@ test('a restore takes the current line, and an abandoned one only by its number 
     notes: [expect.stringContaining('ABANDONED')],
   });
 });
+
+test('until a reverted cluster has a new line, its old one is restored only by its number (LINE)', async () => {
+  const folders = [backup(1, 'a'), backup(2, 'b')];
+  const own = { ownCluster: 'a', isReverted: true };
+  await expect(choose(folders, own)).rejects.toThrow(/ABANDONED.*--cluster aline1$/);
+  expect((await choose(folders, { ...own, cluster: 'aline1' })).name).toBe(folders[0].name);
+  expect((await choose(folders, { ...own, cluster: 'b' })).name).toBe(folders[1].name);
+});

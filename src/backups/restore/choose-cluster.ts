@@ -19,6 +19,8 @@ export interface ClusterChoice {
   readonly cluster?: string | undefined;
   /** The running cluster into which the restore writes, if it has taken a backup. */
   readonly ownCluster?: string | undefined;
+  /** True if that cluster has abandoned the line `ownCluster`, and has no backup in a new one yet. */
+  readonly isReverted?: boolean | undefined;
 }
 
 /** A destination in which the backups of one cluster are selected. */
@@ -28,6 +30,8 @@ export interface ClusterFolders {
   /** The folders of the selected cluster, and those that belong to no cluster. */
   readonly folders: readonly BackupFolder[];
   readonly notes: readonly string[];
+  /** True if the selected line gets no more writes. */
+  readonly isAbandoned: boolean;
 }
 
 /**
@@ -46,7 +50,7 @@ export async function chooseCluster(
   // A folder that this user cannot read may well be a backup, and the one that is meant.
   const backups = all.filter(({ files, isForbidden }) => files.has(MANIFEST) || isForbidden);
   const names = clustersIn(backups).sort();
-  if (names.length === 0) return { folders: all, notes: [] };
+  if (names.length === 0) return { folders: all, notes: [], isAbandoned: false };
   const refusal = async (why: string): Promise<QuorateError> => {
     const rows = await Promise.all(names.map((each) => describe(source, backups, each, signal)));
     const remedy = 'Select the cluster to restore with the option cluster (--cluster)';
@@ -70,9 +74,18 @@ export async function chooseCluster(
     throw await refusal(`${REVERTED}, and the current line begins after the requested point`);
   if (!isLineSelected && linesBefore(lines, chosen).some((line) => line === ownCluster))
     throw await refusal(`${REVERTED}, and the running cluster is not on the newest line`);
+  const isAbandoned =
+    chosen !== lines.at(-1) || (source.isReverted === true && chosen === ownCluster);
+  if (isAbandoned && !isLineSelected && !source.isOne) {
+    throw new QuorateError(
+      'BACKUP_NOT_FOUND',
+      `the cluster was reverted to an earlier state, and has no backup of its current data yet. Try again when quorate status is OK. To restore the ABANDONED data from before the revert, pass --cluster ${selectorOf(chosen)}`,
+    );
+  }
   const folders = all.filter((folder) => (clusterOf(folder) ?? chosen) === chosen);
   return {
     folders,
+    isAbandoned,
     notes: [...clusterNotes(source, clusters, origin), ...lineNotes(lines, chosen)],
   };
 }

@@ -147,6 +147,13 @@ test('if the dates of all backups are in doubt, the refusal names the closest', 
   await expect(stopAt(50)).rejects.toThrow(/--at \S+00:40.000Z/);
 });
 
+test('if the dates of all backups are in doubt, the refusal names an index that can be restored', async () => {
+  const layout = { others: AFTER_A_FAST_CLOCK, all: { commitMs: YEAR * 1_000 } };
+  const stopAt = archive(stuckAt(YEAR, 15, 35, 45, 48, 55), 1, layout);
+  await expect(stopAt(50)).rejects.toThrow('--at-index 4,');
+  expect(await stopAt({ index: 4 })).toEqual([4]);
+});
+
 test.each(PER_FILE)('times after a clock was far ahead are refused (%i)', async (n) => {
   for (const archived of [30, YEAR]) {
     const stopAt = archive([...inTime(10, 20), ...stuckAt(YEAR, archived, 40, 50, 60)], n);

@@ -198,7 +198,11 @@ async function timeShownBefore(
 }
 
 /** Returns the index that `at` stands for by the clock of the archiving member. */
-async function lastArchivedBy(backup: LoggedBackup, at: number, start: LogPoint): Promise<number> {
+export async function lastArchivedBy(
+  backup: LoggedBackup,
+  at: number,
+  start: LogPoint,
+): Promise<number> {
   let { last } = start;
   for await (const { first, time, entries } of runsUpTo(backup, start, at))
     if (time <= at) last = first + entries.length - 1;

@@ -7,9 +7,10 @@ import {
 } from '../storage/catalogue.ts';
 import { logFilesIn, logOf } from '../storage/log-files.ts';
 import { backupName, MANIFEST, type Manifest } from '../storage/manifest.ts';
-import { type BackupFolder, readManifest } from '../storage/storage.ts';
+import type { BackupFolder } from '../storage/storage.ts';
 import type { ChosenSource } from './choose-cluster.ts';
-import { CLOCK_SKEW_MS, isoOf } from './read-log.ts';
+import { lastArchivedBy } from './commit-time-cut.ts';
+import { CLOCK_SKEW_MS, isoOf, type LoggedBackup } from './read-log.ts';
 
 /**
  * Selects the last backup that is known to be from before the time `at` (WHEN). Its name alone does not show that,
@@ -17,17 +18,17 @@ import { CLOCK_SKEW_MS, isoOf } from './read-log.ts';
  * states by applying more of the log. Throws BACKUP_NOT_FOUND and BACKUP_DAMAGED.
  */
 export async function chooseBackupBefore(
-  { storage, from }: ChosenSource,
+  { from }: ChosenSource,
   folders: readonly BackupFolder[],
   at: number,
-  signal: AbortSignal | undefined,
+  load: (name: string) => Promise<LoggedBackup>,
 ): Promise<ChosenBackup> {
   const misdated = new Set<string>();
   /** Of the misdated backups, the one whose date is closest to `at`. */
   let closest: Manifest | undefined;
   for (;;) {
     const chosen = chooseBackup(folders, from, at, misdated);
-    const manifest = await readManifest(storage, chosen.name, signal);
+    const { manifest } = await load(chosen.name);
     const line = foldersOfCluster(folders, manifest.cluster);
     if (isFromBefore(manifest, line, at)) {
       // The later date may be right, if a clock was ahead before. Without a log, all writes in between would be missing.
@@ -47,11 +48,20 @@ export async function chooseBackupBefore(
     misdated.add(chosen.name);
     const others = line.filter(({ name, files }) => files.has(MANIFEST) && !misdated.has(name));
     if (others.some(({ time }) => time <= at)) continue;
+    const later = await indexAdvice(await load(backupName(closest)), at);
     throw new QuorateError(
       'BACKUP_NOT_FOUND',
-      `${from} has no backup that is known to be from before ${isoOf(at)}. ${doubtAbout(closest)}; a later state needs --at-index`,
+      `${from} has no backup that is known to be from before ${isoOf(at)}. ${doubtAbout(closest)}${later}`,
     );
   }
+}
+
+/** Returns a sentence with the index that `at` seems to stand for; '' = the backup has no log. */
+async function indexAdvice(backup: LoggedBackup, at: number): Promise<string> {
+  const { index, time, logAfter } = backup.manifest;
+  if (logAfter === undefined) return '';
+  const last = await lastArchivedBy(backup, at, { last: index, time });
+  return `. To go by the clock of the member that archived the log, restore with --at-index ${last}, and check the result`;
 }
 
 function doubtAbout(manifest: Manifest): string {

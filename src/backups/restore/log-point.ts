@@ -42,9 +42,10 @@ async function pointOfEntry(backup: LoggedBackup, index: number): Promise<LogPoi
     throw new QuorateError('BACKUP_NOT_FOUND', why);
   }
   if (index > end) {
-    const advice = hasGap
-      ? 'The log has a gap there'
+    const ending = backup.isAbandoned
+      ? 'Its line was abandoned there'
       : 'If that entry is recent, try again in a few seconds, because the log is archived every 5 seconds';
+    const advice = hasGap ? 'The log has a gap there' : ending;
     const why = `the archived log of the backup ${folder.name} ends at index ${end}, before ${index}`;
     throw new QuorateError('BACKUP_NOT_FOUND', `${why}. ${advice}`);
   }

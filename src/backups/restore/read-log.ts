@@ -27,6 +27,8 @@ export interface LoggedBackup extends StoredLog {
   readonly storage: BackupStorage;
   readonly folder: BackupFolder;
   readonly manifest: Manifest;
+  /** True if the backup is of an abandoned line, whose log no longer grows. */
+  readonly isAbandoned?: boolean;
   /** Directory for downloaded files and for the databases that are built from them. */
   readonly temporary: string;
   readonly signal: AbortSignal | undefined;

@@ -189,11 +189,17 @@ function fileFailure(error: unknown, temporary: string): unknown {
 }
 
 /** A log that ends before `at` may lack writes: it is some seconds behind, or much more while it cannot be copied. */
-function checkReached({ manifest, chain }: LoggedBackup, at: number): void {
+function checkReached({ manifest, chain, isAbandoned }: LoggedBackup, at: number): void {
   const end = chain.reduce((latest, { time }) => Math.max(latest, time), manifest.time);
   // A backup made with `--backup-log off` never gets a log, and a note says so.
   if (at <= end || manifest.logAfter === undefined) return;
   const [last, wanted] = [end, at].map(isoOf);
+  if (isAbandoned) {
+    throw new QuorateError(
+      'BACKUP_NOT_FOUND',
+      `this line of backups was abandoned, and ends before ${wanted}. To restore its last state, use --at ${last}`,
+    );
+  }
   const gap = `last change in the backups is from ${last}, so writes between then and ${wanted} may be missing`;
   const advice =
     Math.abs(Date.now() - at) < RECENT_MS

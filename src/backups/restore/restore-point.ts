@@ -58,21 +58,21 @@ export async function findRestorePoint(
   isWanted: (name: string) => boolean = () => true,
 ): Promise<RestorePoint> {
   const { from, storage } = source;
-  const { folders, notes: ofCluster } = await chooseCluster(source, at, signal);
-  const chosen =
-    typeof at === 'number'
-      ? await chooseBackupBefore(source, folders, at, signal)
-      : chooseBackup(folders, from, at);
-  const { name, previous, skipped } = chosen;
-  const notes = [...ofCluster, ...skipped.map((each) => `skipped: ${each}`)];
-  const pathOf = (backup: string): string => `${from.replace(/\/+$/, '')}/${backup}`;
+  const { folders, isAbandoned, notes: ofCluster } = await chooseCluster(source, at, signal);
   const load = async (wanted: string): Promise<LoggedBackup> => {
     const whole = await readManifest(storage, wanted, signal);
     const manifest = { ...whole, databases: whole.databases.filter(({ name }) => isWanted(name)) };
     const folder = must(folders.find((each) => each.name === wanted));
     const own = foldersOfCluster(folders, manifest.cluster);
-    return { storage, folder, manifest, temporary, signal, ...logOf(own, manifest) };
+    return { storage, folder, manifest, temporary, signal, isAbandoned, ...logOf(own, manifest) };
   };
+  const chosen =
+    typeof at === 'number'
+      ? await chooseBackupBefore(source, folders, at, load)
+      : chooseBackup(folders, from, at);
+  const { name, previous, skipped } = chosen;
+  const notes = [...ofCluster, ...skipped.map((each) => `skipped: ${each}`)];
+  const pathOf = (backup: string): string => `${from.replace(/\/+$/, '')}/${backup}`;
   const backup = await load(name);
   const gapIn = (logged: LoggedBackup): Promise<QuorateError | undefined> =>
     gapOf(logged, chosen, at, { path: pathOf(logged.folder.name), isNamed: source.isOne });

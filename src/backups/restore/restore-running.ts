@@ -11,7 +11,7 @@ import { type DatabaseFile, openDatabaseFile } from '../files/database-file.ts';
 import { openImportedFile } from '../files/imported-file.ts';
 import { LibsqlIndexes } from '../files/libsql-indexes.ts';
 import { refuseUnusableObjects } from '../files/unusable-objects.ts';
-import { clusterBackups } from './backup-reports.ts';
+import { ownBackups } from './backup-reports.ts';
 import { outdatedIndexWarnings } from './full-text-up-to-build-6.ts';
 import { damageRefusal } from './restore-backup.ts';
 import { isFileSource, type RestoreSource, withRestoreSource } from './restore-source.ts';
@@ -28,9 +28,9 @@ export async function restoreRunning(
   const { as = name, tables, signal } = options;
   const own = isFileSource(from)
     ? undefined
-    : await clusterBackups(databaseHandleOf(database).context.cluster(), signal);
+    : await ownBackups(databaseHandleOf(database).context.cluster(), signal);
   const at = options.at === undefined ? undefined : Number(options.at);
-  const wanted = { ...options, at, only: [name], ownCluster: own?.name };
+  const wanted = { ...options, at, only: [name], ...own };
   return await withRestoreSource(from, wanted, async (source) => {
     const preview =
       tables && (await previewTables(database, as, source.databases[name], tables, signal));

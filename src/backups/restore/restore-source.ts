@@ -49,7 +49,7 @@ export async function withRestoreSource<T>(
   options: RestoreSourceOptions,
   use: (source: RestoreSource) => Promise<T>,
 ): Promise<T> {
-  const { at, only, except, cluster, ownCluster, signal } = options;
+  const { at, only, except, cluster, ownCluster, isReverted, signal } = options;
   if (isFileSource(from)) {
     if (at !== undefined) {
       const why = `${from} is a SQLite file, so it cannot be restored to a point in time: omit the option at (--at), or pass the backup destination instead`;
@@ -66,6 +66,7 @@ export async function withRestoreSource<T>(
     ...(await openSource(from, options.s3, options.backupKey)),
     cluster,
     ownCluster,
+    isReverted,
   };
   const temporary = await makeTemporary(systemTemporaryRoot(), 'quorate-restore-');
   try {

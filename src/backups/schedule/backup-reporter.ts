@@ -70,6 +70,7 @@ export class BackupReporter {
       ...(loggedTo && { loggedTo: Math.floor(loggedTo) }),
       ...(lagMs !== undefined && { lagMs: Math.ceil(lagMs) }),
       keepsLog: supervisor !== undefined,
+      history: history.stateOf(last),
       ...(takenAfter > 0 && { takenAfter }),
       ...survey.findings,
     };

@@ -1,5 +1,6 @@
 import type { NodeStatusReport } from '../../client/index.ts';
 import {
+  type BackupReport,
   CLAIMS_DATABASE,
   type Clock,
   ignore,
@@ -120,9 +121,10 @@ export class BackupTask {
     this.#claims = new Claims(client.database(CLAIMS_DATABASE), String(node.id), node.address);
     const archivedElsewhereUntil = async (): Promise<number | undefined> =>
       (await this.#statusOf(this.#last?.address))?.backup?.loggedTo;
-    this.#history = new HistoryCheck(options, this.#claims);
+    this.#history = new HistoryCheck(options, this.#claims, () => this.#otherReports());
     const judgeLineOf = this.#history.judgeLineOf.bind(this.#history);
-    const log = { storage, platform, readLog: node.readLog, judgeLineOf, archivedElsewhereUntil };
+    const { readLog, recordArchived } = node;
+    const log = { storage, platform, readLog, recordArchived, judgeLineOf, archivedElsewhereUntil };
     this.#log = schedule.log === false ? undefined : new LogSupervisor(log);
     this.#mount = new MountCheck(storage, this.#claims);
     this.#retention = new Retention(options);
@@ -141,7 +143,7 @@ export class BackupTask {
     void this.#repeat(HEARTBEAT_MS, () => this.#heartbeat());
     void this.#repeat(WATCH_MS, (signal) => this.#watchLog(signal));
     void this.#repeat(WATCH_MS, (signal) => this.#verify(signal));
-    if (this.#log === undefined) void this.#checkHistoryOnce();
+    void this.#checkHistoryOnce();
     this.#running = this.#run();
   }
 
@@ -188,9 +190,7 @@ export class BackupTask {
   async #backUpIfDue(signal: AbortSignal): Promise<number> {
     const { node, storage, schedule } = this.#options;
     const { everyMs } = schedule;
-    const isDone = this.#donePeriod === Math.floor(this.#clock.wallMs() / everyMs) * everyMs;
-    const isInDoubt = this.#unconfirmedKey !== undefined || this.#unrestorable > this.#takenAfter;
-    if (isDone && this.#toReplace === undefined && !isInDoubt) {
+    if (this.#isNothingDue) {
       this.#setProblem('');
       return this.#untilNext();
     }
@@ -217,6 +217,7 @@ export class BackupTask {
     let taken = await this.#claims.take(period, this.#staleClaim(status), signal);
     this.#log?.noteAcknowledged(taken.index, askedAt);
     this.#setLast(taken.last);
+    if (taken.last === undefined) this.#history.skip();
     if (!this.#isStagingClean) {
       await storage.removeStaged(stagingKey(taken.cluster, node)).catch(() => undefined);
       this.#isStagingClean = true;
@@ -241,10 +242,18 @@ export class BackupTask {
       this.#donePeriod = period;
     }
     if (this.#failures === 0) this.#setProblem('');
+    if (isMade && this.#isNothingDue) return this.#untilNext();
     // If the leader's clock is behind, its next period has not begun yet.
     if (isMade) return Math.min(CHECK_MS, everyMs - (now % everyMs));
     // The lag of this member grows until it hears of the first backup.
     return last === undefined ? Math.min(WATCH_MS, everyMs) : this.#idleMs;
+  }
+
+  get #isNothingDue(): boolean {
+    const { everyMs } = this.#options.schedule;
+    const isDone = this.#donePeriod === Math.floor(this.#clock.wallMs() / everyMs) * everyMs;
+    const isInDoubt = this.#unconfirmedKey !== undefined || this.#unrestorable > this.#takenAfter;
+    return isDone && this.#toReplace === undefined && !isInDoubt;
   }
 
   /** Whether this member was started with a key that the newest backup does not have, so that a new one is needed. */
@@ -328,16 +337,19 @@ export class BackupTask {
     this.#publishReport();
   }
 
-  /** Without a log, no supervisor notices a revert. The check before the next backup would, but that may be days away. */
+  /** Looks for a revert right after the start, since restores wait for that, and without a log no supervisor does it. */
   async #checkHistoryOnce(): Promise<void> {
     const { signal } = this.#abort;
-    while (!signal.aborted) {
-      await sleep(this.#clock, CHECK_MS, signal).catch(() => undefined);
+    for (let pauseMs = TICK_MS; !signal.aborted; ) {
+      await sleep(this.#clock, pauseMs, signal).catch(() => undefined);
       if (signal.aborted || this.#last === undefined || !this.#hasAnything) continue;
+      if (this.#history.stateOf(this.#last.name) === 'own') return;
       const verdict = await this.#history
         .judgeLineOf(this.#last.name, signal)
-        .catch(() => 'pending');
-      if (verdict !== 'pending') return;
+        .catch(() => this.#history.skip());
+      this.#publishReport();
+      if (verdict !== undefined && verdict !== 'pending') return;
+      pauseMs = CHECK_MS;
     }
   }
 
@@ -397,6 +409,15 @@ export class BackupTask {
     if (address === undefined) return undefined;
     const { cluster } = this.#options.client;
     return await cluster.status(address, { timeoutMs: STATUS_TIMEOUT_MS }).catch(() => undefined);
+  }
+
+  async #otherReports(): Promise<readonly (BackupReport | undefined)[]> {
+    const { node } = this.#options;
+    const { members } = await node.status();
+    const others = members.filter(({ id, role }) => id !== node.id && role !== 'spare');
+    return await Promise.all(
+      others.map(async ({ address }) => (await this.#statusOf(address))?.backup),
+    );
   }
 
   get #idleMs(): number {

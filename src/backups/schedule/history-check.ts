@@ -1,4 +1,4 @@
-import { QuorateError } from '../../common/base/index.ts';
+import { type BackupReport, QuorateError } from '../../common/base/index.ts';
 import { sleep, unlessAborted } from '../../common/platform/index.ts';
 import type { LogEvidence } from '../../core/node/index.ts';
 import { entryChecksum, type LogRun, readRuns } from '../../core/offline/index.ts';
@@ -14,12 +14,20 @@ import { bytesOf } from './file-content.ts';
 import type { HistoryVerdict } from './log-supervisor.ts';
 import { type BackupContext, stagingKey } from './make-backup.ts';
 
-const WORST_FIRST: readonly HistoryVerdict[] = ['foreign', 'pending', 'unknown'];
+/** 'unproven' = 'unknown' because the entries were compacted away, and nothing else rules out a revert. */
+type Verdict = HistoryVerdict | 'unproven';
+
+const WORST_FIRST: readonly Verdict[] = ['foreign', 'pending', 'unproven', 'unknown'];
+/** A member without a proof gives the others this long to find one, before it begins a new line. */
+const OTHERS_MS = 15_000;
 /** Time limit for a member that makes a backup to apply the entries that are archived already. */
 const BEHIND_MS = 10_000;
 const BEHIND_POLL_MS = 500;
 const BEHIND =
   'this node is behind the archived log, so it cannot make the backup; another member may make it instead';
+
+/** Asks each other member that has data for its report; undefined = it gives none. */
+type OtherReports = () => Promise<readonly (BackupReport | undefined)[]>;
 
 /** Where the next backup belongs. */
 export interface ChosenLine {
@@ -45,8 +53,13 @@ export class HistoryCheck {
   readonly #claims: Claims;
   /** The line that was last found to hold another history. */
   #foreign: string | undefined;
+  /** The line that has been shown to hold this history since the node's start, and so since any revert of its disk. */
+  #proven: string | undefined;
+  #isChecked = false;
+  readonly #otherReports: OtherReports;
 
-  constructor(context: BackupContext, claims: Claims) {
+  constructor(context: BackupContext, claims: Claims, otherReports: OtherReports) {
+    this.#otherReports = otherReports;
     this.#context = context;
     this.#claims = claims;
   }
@@ -54,6 +67,19 @@ export class HistoryCheck {
   /** Whether the line of this backup has been found to hold another history. */
   isAbandoned(backup: string): boolean {
     return this.#foreign !== undefined && this.#foreign === parseBackupName(backup)?.cluster;
+  }
+
+  /** Returns what is known about the line of this backup. */
+  stateOf(backup: string): NonNullable<BackupReport['history']> {
+    if (this.isAbandoned(backup)) return 'foreign';
+    if (this.#proven !== undefined && this.#proven === parseBackupName(backup)?.cluster)
+      return 'own';
+    return this.#isChecked ? 'unknown' : 'pending';
+  }
+
+  /** Call this if there is no backup to compare with, or none can be read, so that restores do not wait for a verdict. */
+  skip(): void {
+    this.#isChecked = true;
   }
 
   /**
@@ -78,7 +104,11 @@ export class HistoryCheck {
       await sleep(clock, BEHIND_POLL_MS, signal);
       verdict = await this.#judge(folders, cluster, last?.name, signal);
     }
-    if (verdict !== 'foreign') {
+    if (verdict === 'unproven') {
+      if (await this.#isProvenElsewhere(cluster, last?.name, signal)) this.#proven = cluster;
+      else this.#foreign = cluster;
+    }
+    if (this.#foreign !== cluster) {
       const isNew = last !== undefined && parseBackupName(last.name)?.cluster !== cluster;
       return { cluster, folders, isNew, isContinued: verdict === 'own' && !isNew };
     }
@@ -87,12 +117,34 @@ export class HistoryCheck {
       nextLine(clustersIn(folders), cluster),
       signal,
     );
+    const writes = verdict === 'unproven' ? 'can no longer compare with its log' : 'lacks';
     log(
       'warn',
-      `beginning the new line ${name} of backups, because ${storage.url} has writes that this cluster lacks, as after a revert to a snapshot. To restore those writes, use quorate restore --cluster ${selectorOf(linesOf(clustersIn(folders), cluster).at(-1) ?? cluster)}`,
+      `beginning the new line ${name} of backups, because ${storage.url} has writes that this cluster ${writes}, as after a revert to a snapshot. To restore those writes, use quorate restore --cluster ${selectorOf(linesOf(clustersIn(folders), cluster).at(-1) ?? cluster)}`,
     );
     await storage.removeStaged(cluster).catch(() => undefined);
     return { cluster: name, folders, isNew: true, isContinued: false };
+  }
+
+  /** Whether another member has a proof, or archives entries that this one can compare, as after it has caught up. */
+  async #isProvenElsewhere(
+    line: string,
+    recorded: string | undefined,
+    signal: AbortSignal,
+  ): Promise<boolean> {
+    const { clock } = this.#context.platform;
+    const deadline = clock.now() + OTHERS_MS;
+    for (;;) {
+      const reports = await this.#otherReports();
+      const hasProof = reports.some(
+        (report) => report?.history === 'own' && parseBackupName(report.last)?.cluster === line,
+      );
+      if (hasProof || this.#proven === line) return true;
+      if (reports.length === 0) return false;
+      if (clock.now() > deadline) break;
+      await sleep(clock, BEHIND_POLL_MS, signal);
+    }
+    return (await this.#judge(await this.#folders(signal), line, recorded, signal)) === 'own';
   }
 
   /** Throws ABORTED if the line has turned out to be foreign, as after a revert to the memory of a half-made backup. */
@@ -123,7 +175,8 @@ export class HistoryCheck {
   /** Judges the line of the backup that the cluster has recorded as its newest. */
   async judgeLineOf(recorded: string, signal: AbortSignal): Promise<HistoryVerdict> {
     const line = parseBackupName(recorded)?.cluster ?? '';
-    return await this.#judge(await this.#folders(signal), line, recorded, signal);
+    const verdict = await this.#judge(await this.#folders(signal), line, recorded, signal);
+    return verdict === 'unproven' ? 'unknown' : verdict;
   }
 
   /** `recorded` is the newest backup that the cluster knows of. Throws the read errors of the storage. */
@@ -132,31 +185,49 @@ export class HistoryCheck {
     line: string,
     recorded: string | undefined,
     signal: AbortSignal,
-  ): Promise<HistoryVerdict> {
+  ): Promise<Verdict> {
     const isSuperseded = linesOf([...clustersIn(folders), line], line).at(-1) !== line;
     if (isSuperseded) this.#foreign = line;
     if (this.#foreign === line) return 'foreign';
     const all = foldersOfCluster(folders, line);
     const known = all.find(({ name }) => name === recorded);
     const furthest = all.reduce((best, each) => (endOf(each) > endOf(best) ? each : best), known);
-    const verdicts: HistoryVerdict[] = [];
+    const newest = parseBackupName(recorded ?? '');
+    const verdicts: Verdict[] = [];
     for (const folder of new Set([known, furthest])) {
       // The record of a backup is a part of this history, and so vouches for the entries in that backup.
       if (folder === undefined || (folder === known && endOf(folder) <= folder.index)) continue;
-      verdicts.push(await this.#judgeEnd(folder, signal));
+      const found = await this.#judgeEnd(folder, signal);
+      const isVouchedFor = this.#proven === line || endOf(folder) <= (newest?.index ?? 0);
+      verdicts.push(found === 'unproven' && isVouchedFor ? 'unknown' : found);
     }
     const verdict = WORST_FIRST.find((each) => verdicts.includes(each)) ?? 'own';
     if (verdict === 'foreign') this.#foreign = line;
+    // A destination that lacks the recorded backup may be a disk that is not mounted yet.
+    if (verdict === 'own' && (known !== undefined || newest?.cluster !== line)) this.#proven = line;
+    if (verdict !== 'pending' && verdict !== 'unproven') this.#isChecked = true;
     return verdict;
   }
 
-  async #judgeEnd(folder: NamedFolder, signal: AbortSignal): Promise<HistoryVerdict> {
+  async #judgeEnd(folder: NamedFolder, signal: AbortSignal): Promise<Verdict> {
     const end = endOf(folder);
-    const { applied, checksums } = await unlessAborted(this.#context.node.logEvidence(end), signal);
+    const {
+      applied,
+      checksums,
+      archived,
+      recoveredAt = 0,
+    } = await unlessAborted(this.#context.node.logEvidence(end), signal);
     const equal = await this.#compare(folder, checksums, signal);
     if (equal === 'different') return 'foreign';
-    if (equal.has(end)) return 'own';
-    if (applied > end) return 'unknown';
+    const lastFiles = logFilesIn(folder).filter(({ last }) => last === end);
+    const isWrittenHere =
+      archived?.last === end && lastFiles.some(({ time }) => time === archived.time);
+    if (equal.has(end) || isWrittenHere) return 'own';
+    if (applied > end) {
+      // A recovery skips all indexes that were in use, so no index has two meanings.
+      const isCompacted = lastFiles.length > 0 && !checksums.has(end) && recoveredAt <= end;
+      return isCompacted ? 'unproven' : 'unknown';
+    }
     const isAhead =
       applied < end && (await this.#claims.endsBefore(end, signal).catch(() => false));
     return isAhead ? 'foreign' : 'pending';

@@ -34,6 +34,7 @@ async function logWrittenWith(keyFile: string | undefined): Promise<string[]> {
     storage,
     platform: hostPlatform(root, storage),
     readLog: async () => ({ last: 3, time: 2_000, isAll: true, bytes: new Uint8Array(8) }),
+    recordArchived: () => undefined,
     judgeLineOf: async () => 'own' as const,
     archivedElsewhereUntil: async () => undefined,
   });

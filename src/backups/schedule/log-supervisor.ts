@@ -1,6 +1,6 @@
 import { messageOf, must } from '../../common/base/index.ts';
 import { unlessAborted } from '../../common/platform/index.ts';
-import type { LogPiece } from '../../core/node/index.ts';
+import type { ArchivedFile, LogPiece } from '../../core/node/index.ts';
 import { encryptedBytes, keyWithId } from '../storage/encrypted-files.ts';
 import { logFilesIn, parseLogFileName } from '../storage/log-files.ts';
 import { backupName, type Manifest } from '../storage/manifest.ts';
@@ -36,8 +36,8 @@ const OTHERS_WAIT_MS = 12_000;
 
 /**
  * Whether the end of a line is part of this member's history. 'pending' = the member must apply more entries to tell.
- * 'unknown' = it is past that end, but cannot compare the entries there. It must not continue that log, but a new backup
- * may stay in the line, because a gap then separates the two.
+ * 'unknown' = it is past that end, but cannot compare the entries there. It must not continue that log, and
+ * `HistoryCheck.chooseLine` decides whether the next backup stays in the line.
  */
 export type HistoryVerdict = 'own' | 'foreign' | 'pending' | 'unknown';
 
@@ -45,6 +45,8 @@ export interface LogSupervisorOptions {
   readonly storage: BackupStorage;
   readonly platform: Pick<BackupPlatform, 'clock' | 'gzip' | 'writeLog'>;
   readonly readLog: ReadLog;
+  /** Called with each log file that the destination has confirmed. */
+  recordArchived(file: ArchivedFile): void;
   /** See `HistoryCheck`. Lists the whole destination. */
   judgeLineOf(newest: string, signal: AbortSignal): Promise<HistoryVerdict>;
   /** Asks the member that made the newest backup for its `archivedUntil`; undefined = it does not archive the log. */
@@ -386,6 +388,7 @@ export class LogSupervisor {
       write: async (folder, file, bytes, signal) => {
         await this.#checkNotOvertaken(archiver, file, must(signal));
         await storage.write(folder, file, bytes, signal, key);
+        this.#options.recordArchived(must(parseLogFileName(folder, file)));
       },
       remove: (folder, files, signal) => storage.remove(folder, files, signal),
     };
@@ -430,7 +433,7 @@ export class LogSupervisor {
       return (this.lagMs ?? 0) > TAKE_OVER_MS ? { why: LACKS_KEY, isOwn: true } : undefined;
     const archiver = this.#current?.archiver;
     if (archiver === undefined && this.#judged?.verdict === 'unknown')
-      return { why: `${NOT_COMPARABLE}, ${WHY_COMPACTED}`, isOwn: true };
+      return { why: NOT_COMPARABLE, isOwn: true };
     if (archiver?.isBroken !== true) return undefined;
     return { why: `${archiver.problem}, ${WHY_COMPACTED}`, isOwn: true };
   }
@@ -454,6 +457,6 @@ const LACKS_KEY =
   'this member lacks the encryption key of that backup; give all members the same --backup-key-file';
 const OVERTAKEN = 'the archived log has entries that this member cannot find in its own log';
 const NOT_COMPARABLE =
-  'the last archived entries cannot be read, or were compacted away on this member';
+  'this member cannot compare the last archived entries with its log, because they cannot be read or were compacted away';
 const WHY_COMPACTED =
   'because the backup destination was unavailable or is too slow for the write load, or because the cluster was recovered';

@@ -8,7 +8,13 @@ import {
 } from '../../common/base/index.ts';
 import type { NodeReport } from '../../common/metrics/index.ts';
 import { inParallel, sleep, unlessAborted } from '../../common/platform/index.ts';
-import type { LogEvidence, LogPiece, NodeStatus, ProgramReport } from '../../core/node/index.ts';
+import type {
+  ArchivedFile,
+  LogEvidence,
+  LogPiece,
+  NodeStatus,
+  ProgramReport,
+} from '../../core/node/index.ts';
 import type { BackupSchedule } from '../options.ts';
 import { backupFilesIn, keyIdsOf } from '../storage/encrypted-files.ts';
 import { fileNames, MANIFEST, type Manifest, manifestText } from '../storage/manifest.ts';
@@ -35,6 +41,8 @@ export interface BackedUpNode {
   readLog(after: number | undefined): Promise<LogPiece | undefined>;
   /** See `readLogEvidence` in `src/core/node`. Like `readLog`, it may never resolve. */
   logEvidence(upTo: number): Promise<LogEvidence>;
+  /** See `recordArchived` in `src/core/node`. */
+  recordArchived(file: ArchivedFile): void;
   /** Merges `report` into the node's status. Fields that the report omits keep their values. */
   updateReport(report: ProgramReport): void;
 }

@@ -14,5 +14,7 @@ test.each<[BackupReport[], string | undefined]>([
   [[{ ...IDLE, last: '' }], 'the first backup is not finished'],
   [[IDLE, IDLE], 'no member is archiving it at the moment'],
 ])('an undo is promised only while the log is being archived (%#)', (reports, obstacle) => {
-  expect(obstacleToUndo({ reports, newest: reports[0]?.last ?? '', name: 'a' })).toBe(obstacle);
+  expect(
+    obstacleToUndo({ reports, newest: reports[0]?.last ?? '', name: 'a', isComparing: false }),
+  ).toBe(obstacle);
 });

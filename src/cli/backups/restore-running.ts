@@ -1,5 +1,6 @@
 import {
-  clusterBackups,
+  isFileSource,
+  ownBackups,
   previewTables,
   type RestoreSource,
   type RestoreTarget,
@@ -60,18 +61,15 @@ export async function restoreIntoCluster(
     restored.length === 0 ? 'nothing was changed' : `${restored.length} databases were restored`;
   return await withDatabase({ ...connection, database: only[0] }, async (client) => {
     // Find the cluster first, since reading the backups may take long.
-    const own = await withWaitingNotice(connection.servers, () => clusterBackups(client.cluster));
+    await withWaitingNotice(connection.servers, () => client.cluster.members());
+    const own = isFileSource(from) ? undefined : await ownBackups(client.cluster);
     return await withRestoreProgress((signal, progress) => {
       progress.phase = `reading ${from}`;
-      return withRestoreSource(
-        from,
-        { ...wanted, ownCluster: own.name, signal },
-        async (source) => {
-          const run = { input, client, source, progress, restored, signal };
-          const plan = await announce(run, from, options);
-          return plan === undefined ? 1 : await restoreAll(run, plan, { ...options, signal });
-        },
-      );
+      return withRestoreSource(from, { ...wanted, ...own, signal }, async (source) => {
+        const run = { input, client, source, progress, restored, signal };
+        const plan = await announce(run, from, options);
+        return plan === undefined ? 1 : await restoreAll(run, plan, { ...options, signal });
+      });
     }, describeProgress);
   });
 }

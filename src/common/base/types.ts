@@ -59,6 +59,11 @@ export interface BackupReport {
   readonly locked?: readonly { readonly name: string; readonly keyId: string }[] | undefined;
   /** The databases that have failed their integrity check in the newest backup. */
   readonly damaged?: readonly string[] | undefined;
+  /**
+   * Whether the line of the newest backup holds the cluster's history. It is 'foreign' after a revert to a snapshot,
+   * until a new line has begun, and 'pending' until a member that has just started has compared the two.
+   */
+  readonly history?: 'own' | 'foreign' | 'pending' | 'unknown' | undefined;
   /** The lines of backups from before a revert to a snapshot, each as `--cluster` selects it. */
   readonly abandonedLines?: readonly string[] | undefined;
   /** No backup is outstanding because of a log entry up to this index (see `NodeStatus.mismatchIndex`). */

@@ -1,6 +1,13 @@
-import { type Entry, logIndex } from '../../common/base/index.ts';
+import { type Entry, logIndex, type TaskQueue } from '../../common/base/index.ts';
 import { commitTimeOf } from '../../common/wire/index.ts';
-import { encodeRun, entryChecksum, LATE_RUN_MS, RUN_ENTRIES_MAX } from '../log/index.ts';
+import {
+  ARCHIVED_FILE,
+  type ArchivedFile,
+  encodeRun,
+  entryChecksum,
+  LATE_RUN_MS,
+  RUN_ENTRIES_MAX,
+} from '../log/index.ts';
 import type { NodeContext } from './context.ts';
 import type { LogEvidence, LogPiece } from './contract.ts';
 import type { Replica } from './replica.ts';
@@ -63,6 +70,7 @@ export class CommitTimes {
 type MarkingNode = NodeContext & {
   readonly replica: Replica;
   readonly marks: CommitTimes;
+  readonly archivedWrites: TaskQueue;
   readonly snapshots: Snapshots;
 };
 
@@ -121,7 +129,23 @@ export async function readLogEvidence(node: MarkingNode, upTo: number): Promise<
     if (entries.length === 0) next++;
     for (const entry of entries) checksums.set(next++, entryChecksum(entry));
   }
-  return { applied, checksums, commitMs };
+  const isCompacted = upTo > 0 && upTo <= applied && !checksums.has(upTo);
+  const archived = isCompacted ? await ARCHIVED_FILE.load(node.options.disk) : undefined;
+  return { applied, checksums, commitMs, archived, recoveredAt: recoveryIndex(node) };
+}
+
+/** A recovery replaces the log by a snapshot that introduces a configuration of one member. */
+function recoveryIndex({ log: { snapshot } }: NodeContext): number | undefined {
+  if (snapshot?.configuration.members.length !== 1) return undefined;
+  return snapshot.configurationIndex === snapshot.index ? snapshot.index : undefined;
+}
+
+/** Stores `LogEvidence.archived`. A failure, as on a full disk, only leaves the node with less evidence. */
+export function recordArchived(node: MarkingNode, file: ArchivedFile): void {
+  if (node.stopping) return;
+  node.archivedWrites
+    .run(() => ARCHIVED_FILE.store(node.options.disk, file))
+    .catch(() => undefined);
 }
 
 async function readEntries(

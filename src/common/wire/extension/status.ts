@@ -139,6 +139,7 @@ export const STATUS_FIELDS = {
       keyIds: optional(listOf(text())),
       locked: optional(listOf(objectOf({ name: text(), keyId: text() }))),
       damaged: optional(listOf(text())),
+      history: optional(oneOf('own', 'foreign', 'pending', 'unknown')),
       abandonedLines: optional(listOf(text())),
       takenAfter: optional(count),
     }),

@@ -2,6 +2,7 @@ import type { Disk } from '../../../common/base/index.ts';
 import { CHECKPOINT_NAME, PAGES_NAME } from '../../../common/cluster/index.ts';
 import { snapshotMetaName, sortListing } from '../files/file-names.ts';
 import { removeDurably } from '../files/whole-file.ts';
+import { ARCHIVED_FILE } from './archived-file.ts';
 import { CLUSTER_FILE } from './cluster-file.ts';
 import { COMMIT_FILE } from './commit-file.ts';
 import { FLOOR_FILE } from './floor-file.ts';
@@ -10,7 +11,13 @@ import { MEMBERS_NAME } from './members-file.ts';
 import { MISMATCH_FILE } from './mismatch-file.ts';
 import { START_FILE } from './start-file.ts';
 
-const CLUSTER_FILES = [START_FILE.name, MEMBERS_NAME, CLUSTER_FILE.name, MISMATCH_FILE.name];
+const CLUSTER_FILES = [
+  START_FILE.name,
+  MEMBERS_NAME,
+  CLUSTER_FILE.name,
+  MISMATCH_FILE.name,
+  ARCHIVED_FILE.name,
+];
 
 /** Removes an earlier node's state files from a directory without a log, so that a new node does not inherit them. */
 export function forgetNode(disk: Disk): Promise<void> {
