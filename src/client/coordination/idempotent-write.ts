@@ -150,7 +150,7 @@ async function findStoredResults(
   if (rows.length === 0) return undefined;
   const [{ write, answer }] = rows;
   if (digests.includes(write)) return { results: JSON.parse(String(answer)), executedBy };
-  const text = `the idempotency key ${key} was already used for a committed write with different statements or values: use a new key for each write`;
+  const text = `the idempotency key ${key} was already used for a committed write with different statements or values. If this call is a retry, that write has taken effect, so do not send it again. Otherwise use a new key for each write`;
   throw new QuorateError('KEY_REUSED', text, { outcome: 'rolled-back' });
 }
 

@@ -79,7 +79,7 @@ export type KnownErrorCode =
   // Section: SQL and transactions
   //
   // This [idempotency key](docs/build/idempotency.md) belongs to a committed write with different
-  // statements or values. Use a new key for each write.
+  // statements or values. If the call is a retry, do not send it again. Otherwise use a new key for each write.
   | 'KEY_REUSED'
   // The [lock](docs/build/locks.md) is no longer held, because the process stalled or the
   // lock's callback has already returned. Leave the work to the next holder, and await every call inside the callback.
