@@ -123,21 +123,24 @@ test.each([
 );
 
 test.each(['function', 'batch', 'script'])(
-  'a migration (%s) is told why saved rows do not fit',
+  'a migration (%s) may put saved rows back, after more rebuilds than it has attempts',
   (form) =>
     story(
       6,
       async (world) => {
         const tables = `create table p (id integer primary key); insert into p values (1);
       create table c (id integer primary key, p references p on delete cascade); insert into c values (1, 1)`;
-        const rebuild = `create table saved as select * from c; create table fresh (id integer primary key);
-      insert into fresh select * from p; drop table p; alter table fresh rename to p; insert into c select * from saved`;
+        const rebuild =
+          `create table saved as select * from c; create table fresh (id integer primary key);
+      insert into fresh select * from p; drop table p; alter table fresh rename to p; insert into c select * from saved;
+      drop table saved;`.repeat(4);
         const entries = [
           sqlMigration('1_tables', tables),
           FORMS[form]('2_rebuild', 'breaking', rebuild),
         ];
-        const error = await new Deployments(world, 'app').run(entries);
-        expect(error?.message).toMatch(/remove the INSERT into c.*lenientUntil/);
+        const app = new Deployments(world, 'app');
+        expect(await app.run(entries)).toBeUndefined();
+        expect(await app.rows()).toEqual(inPlain([tables], rowsOf));
       },
       ONE_NODE,
     ),

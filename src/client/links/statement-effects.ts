@@ -41,7 +41,7 @@ export type TransactionEnd = 'commit' | 'rollback';
 
 /** Whether a request commits or rolls back its transaction; undefined = neither. Doing both counts as a commit. */
 export function transactionEnd(request: RequestStatements): TransactionEnd | undefined {
-  // The only request of kind 'schema' inside a transaction is the one that commits a migration.
+  // A request of kind 'schema' inside a transaction ends a migration.
   if (request.kind === 'schema') return 'commit';
   let end: TransactionEnd | undefined;
   for (const sql of textsOf(request)) end = end === 'commit' ? end : (endOf(sql) ?? end);

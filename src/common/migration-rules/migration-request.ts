@@ -265,7 +265,10 @@ const REQUESTS = {
    * function's statements in this session. `checksum` is '' if the instance sends none.
    */
   begin: { ...CLAIM, ...OPTIONS, ...WITH_REPEATABLE, checksum: REMARK },
-  end: { run: WORD },
+  /** `mayRerun`: the client understands the outcome 'rerun', after which it begins the migration again. */
+  end: { run: WORD, mayRerun: optional(flag) },
+  /** Rolls back a function that has thrown, and may also answer 'rerun'. An older leader refuses it. */
+  abandon: { run: WORD, mayRerun: optional(flag) },
   /**
    * Reports why a migration that is a function failed. The function runs in the instance, so only the instance knows
    * the reason. `isLate` means that the migration exceeded its time limit.

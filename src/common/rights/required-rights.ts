@@ -90,6 +90,7 @@ export const REQUIRED_RIGHTS = {
     batch: 'write',
     begin: 'write',
     end: 'write',
+    abandon: 'write',
     failed: 'write',
     tried: 'write',
     repeat: 'write',

@@ -37,7 +37,7 @@ export interface Applier extends Pick<Instance, 'client' | 'clock' | 'participan
 }
 
 interface ApplyResult {
-  readonly outcome: 'applied' | 'already' | 'begun';
+  readonly outcome: 'applied' | 'already' | 'begun' | 'rerun' | 'abandoned';
   readonly version: number;
   readonly pages: number;
   readonly ms: number;
@@ -180,8 +180,16 @@ function fromOlderLeader(op: string, name: string, error: unknown): unknown {
   return new QuorateError('MIGRATION_BLOCKED', upgradeFirst(name, 'the leader'), { cause: error });
 }
 
-/** Runs a migration that is written as a function, inside a transaction that the leader keeps open for it. */
-async function runCode(
+/** Runs a migration that is written as a function, and again if the leader has mistaken a DROP for a plain rebuild's. */
+async function runCode(applier: Applier, step: CodeStep, due: DueMigration): Promise<ApplyResult> {
+  for (;;) {
+    const result = await runCodeOnce(applier, step, due);
+    if (result.outcome !== 'rerun') return result;
+  }
+}
+
+/** Runs a migration's function inside a transaction that the leader keeps open for it. */
+async function runCodeOnce(
   applier: Applier,
   step: CodeStep,
   { migrations, claim }: DueMigration,
@@ -198,14 +206,23 @@ async function runCode(
     return begun;
   }
   onEvent({ kind: 'started', namespace, name });
+  const end = async (
+    op: 'end' | 'abandon',
+    limit: { readonly timeoutMs: number },
+  ): Promise<ApplyResult> =>
+    parseApplyResult(await open.schemaRequest(JSON.stringify({ op, run, mayRerun: true }), limit));
   try {
     await withinLimit(applier, step, step.run(open));
-    return parseApplyResult(
-      await open.schemaRequest(JSON.stringify({ op: 'end', run }), callFor(step)),
-    );
+    return await end('end', callFor(step));
   } catch (error) {
-    open.close();
     const failure = codeFailure(name, error);
+    // An ORM may have replaced the error of a statement, so only the leader can tell whether another run would help.
+    const isAsked = failure.code === 'MIGRATION_FAILED' && !open.closed;
+    const answer = isAsked
+      ? await end('abandon', { timeoutMs: REPORT_FAILURE_MS }).catch(() => undefined)
+      : undefined;
+    open.close();
+    if (answer?.outcome === 'rerun') return answer;
     // Tell the leader that the migration failed. It sees only the SQL, and not an exception in the migration function.
     if (!isUnrelatedToMigration(failure) && !applier.isClosed()) {
       const reason = failure.message.slice(0, REASON_MAX);

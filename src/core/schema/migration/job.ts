@@ -42,6 +42,8 @@ interface Details {
   readonly texts?: Readonly<Record<string, Attempts>>;
   readonly filled?: Filled;
   readonly anew?: boolean;
+  /** The DROPs that need their ON DELETE actions, in the function with this checksum. */
+  readonly acting?: { readonly checksum: string; readonly drops: readonly string[] } | undefined;
   /** Results of dry runs of this migration, keyed by the hash of the instance's migration list, newest last. */
   readonly trials?: Readonly<Record<string, Trial>>;
   readonly online?: OnlineProgress | undefined;
@@ -93,6 +95,25 @@ export class MigrationJob {
   /** Records why the last attempt failed. */
   failed(error: string): void {
     if (this.attempts.attempts > 0) this.#putAttempts({ ...this.attempts, error });
+    // A corrected function may have the same checksum.
+    if (this.actingDrops.length > 0) this.#putActing(undefined);
+  }
+
+  /** The DROPs of a function whose ON DELETE actions an earlier run has turned out to need. */
+  get actingDrops(): readonly string[] {
+    const { acting } = this.#read().details;
+    return acting?.checksum === this.#checksum ? acting.drops : [];
+  }
+
+  /** Records that the function must run again with the actions of these DROPs too. Counts as no attempt. */
+  needsActions(drops: readonly string[]): void {
+    this.cancelled();
+    this.#putActing({ checksum: this.#checksum, drops: [...this.actingDrops, ...drops] });
+  }
+
+  #putActing(acting: Details['acting']): void {
+    const { details, ...row } = this.#read();
+    this.#put(row, { ...details, acting });
   }
 
   /** Records why a dry run of the migration has failed, which counts as no attempt. */

@@ -225,7 +225,12 @@ export class SchemaTransaction {
       [...atRisk.columns].some(
         ([{ name }, added]) => name === child && from.some((each) => added.has(each)),
       );
-    this.#keys = new ForeignKeyRule(store.sql, before, counted, { ...request, isAddedLater });
+    const actingDrops = script ? [] : store.job(context.entry).actingDrops;
+    this.#keys = new ForeignKeyRule(store.sql, before, counted, {
+      ...request,
+      isAddedLater,
+      actingDrops,
+    });
     this.#checkSafety = watchSafety(store.sql, before, counted, request, this.#keys);
     this.#emptiedColumns = new EmptiedColumns(store.sql, atRisk);
     this.#keepCounters = keepCounters(store.sql, before);
@@ -263,6 +268,11 @@ export class SchemaTransaction {
     return this.#keys.adviceOn(error);
   }
 
+  /** The DROPs with whose ON DELETE actions the function may succeed, now that it has failed. */
+  get obstacles(): readonly string[] {
+    return this.#keys.obstacles;
+  }
+
   /** Notes a statement that the migration's function has run. */
   noteStatement(statement: string): void {
     if (DEFINING.has(firstKeyword(statement))) this.#ddl.push(...splitStatements(statement));
@@ -280,6 +290,7 @@ export class SchemaTransaction {
     if (this.#script === undefined) this.#tracker.prepareFor();
     const { tableNames } = this.#tracker;
     const after = isDefining ? readCatalog(store.sql, this.#script?.names) : this.#before;
+    if (this.#script === undefined) this.#keys.checkDrops(after, tableNames);
     compatibility.judge(after, request.change !== undefined);
     const { entry, renames, cautions, step } = compatibility;
     refuseUndoingLater(

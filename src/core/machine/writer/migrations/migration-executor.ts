@@ -1,11 +1,13 @@
 import {
   assert,
+  failure,
   LIMITS,
   QuorateError,
   type RequestFailure,
 } from '../../../../common/base/index.ts';
 import {
   MIGRATION_FAILURES,
+  type MigrationClaim,
   parseSchemaRequest,
   type SchemaRequest,
   silentNodes,
@@ -18,6 +20,7 @@ import {
   control,
   inheritOlderReleases,
   leave,
+  NeedsActions,
   programUpTo,
   pruneRegistrations,
   register,
@@ -36,6 +39,7 @@ import {
   begin,
   beginColumnChange,
   forEachTemplate,
+  note,
   noteFailure,
   reasonOf,
   recordFailure,
@@ -49,7 +53,8 @@ import { Sweeper } from './sweeper.ts';
 /** Requests about running instances and their statements. The leader's memory has the answer. */
 const IN_MEMORY = ['presence', 'statements', 'sent', 'heartbeat', 'disconnected'] as const;
 type InMemory = SchemaRequest<(typeof IN_MEMORY)[number]>;
-type Single = Exclude<SchemaRequest, InMemory | SchemaRequest<'end'>>;
+type Ending = SchemaRequest<'end' | 'abandon'>;
+type Single = Exclude<SchemaRequest, InMemory | Ending>;
 /** Requests that change the stored migration state of one namespace (a set of migrations) in a short transaction. */
 type RecordChange = SchemaRequest<'control' | 'baseline' | 'task' | 'failed' | 'tried' | 'undo'>;
 
@@ -78,7 +83,7 @@ export class MigrationExecutor {
     }
     const rights = rightsOf(job);
     requireSchemaRights(rights, request, database.name, this.#participants);
-    if (request.op === 'end') return this.#end(job, database, request.run);
+    if (request.op === 'end' || request.op === 'abandon') return this.#end(job, database, request);
     // These requests bypass the write queue.
     if (isInMemory(request)) {
       return this.#respond(
@@ -128,7 +133,7 @@ export class MigrationExecutor {
   }
 
   /** Ends the session's migration that is written in code: checks, records and commits it. */
-  #end(job: WriterJob, database: MachineDatabase, run: string): boolean {
+  #end(job: WriterJob, database: MachineDatabase, { op, run, mayRerun }: Ending): boolean {
     const state = this.#state;
     const { session } = job;
     const { ownConnection: connection, migration } = session;
@@ -144,8 +149,8 @@ export class MigrationExecutor {
     try {
       state.guard.run(job, () => {
         connection.privileged = true;
-        answer = migration.finish();
-        connection.execute('COMMIT');
+        answer = op === 'end' ? migration.finish() : { outcome: 'abandoned' };
+        connection.execute(op === 'end' ? 'COMMIT' : 'ROLLBACK');
       });
     } catch (error) {
       failed = error;
@@ -158,12 +163,32 @@ export class MigrationExecutor {
     // The client asked to end the transaction, so pass no failure: the session must not wait for a ROLLBACK.
     state.transactions.syncWithSqlite(job, base, undefined);
     session.leaveSessionConnection();
+    const obstacles = op === 'abandon' ? migration.obstacles : [];
+    const drops = failed instanceof NeedsActions ? failed.drops : obstacles;
+    if (drops.length > 0) return this.#askToRerun(work, request, drops, mayRerun);
     if (reason !== undefined) {
       noteFailure(work, request, failed, reason);
       return state.fail(job, reason);
     }
     assert(answer !== undefined, 'a finished migration has no report');
     return this.#answer(job, answer);
+  }
+
+  /** Has the client run a function again, in which `drops` will then have their ON DELETE actions. */
+  #askToRerun(
+    work: SchemaWork,
+    claim: MigrationClaim,
+    drops: readonly string[],
+    mayRerun = false,
+  ): boolean {
+    note(work, claim, (store, entry) => {
+      store.job(entry).needsActions(drops);
+      SchemaStore.touch(store.sql);
+    });
+    if (mayRerun) return this.#answer(work.job, { outcome: 'rerun' });
+    // An older client tries a blocked migration again by itself.
+    const why = `${claim.name} was rolled back and will run again, because it relies on the ON DELETE actions of a DROP TABLE`;
+    return this.#state.fail(work.job, failure('MIGRATION_BLOCKED', why));
   }
 
   #answer(job: WriterJob, answer: object): boolean {

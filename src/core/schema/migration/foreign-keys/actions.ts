@@ -75,7 +75,7 @@ export function possibleLosses(sql: InternalSql): Loss[] {
   return readForeignKeys(sql).flatMap(lossesOf);
 }
 
-export function lossesOf(key: ForeignKey): Loss[] {
+function lossesOf(key: ForeignKey): Loss[] {
   const losses: Loss[] = [];
   const { onDelete, onUpdate } = key;
   if (onDelete === 'CASCADE' || CLEARING.includes(onDelete)) {
@@ -170,7 +170,7 @@ function triggerOf(sql: InternalSql, loss: Loss, name: string): string {
     when ${conditions.join(' and ')} begin select raise(abort, ${quoteText(name)}); end`;
 }
 
-function executePrivileged({ connection }: InternalSql, statement: string): void {
+export function executePrivileged({ connection }: InternalSql, statement: string): void {
   const { privileged } = connection;
   connection.privileged = true;
   try {

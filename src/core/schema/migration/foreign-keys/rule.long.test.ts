@@ -51,7 +51,9 @@ function outcome(
     for (const each of splitStatements(sql)) {
       cluster.world.run(each, [], session);
     }
-    return cluster.ask({ op: 'end', run: 'run-1' }, session);
+    const ended = cluster.ask({ op: 'end', run: 'run-1' }, session);
+    // This is how a client of version 0.4.0 gets to the second run.
+    return ended.code === 'MIGRATION_BLOCKED' ? asFunction() : ended;
   };
   const { code } = form === 'file' ? cluster.migrate(release, '0002', options) : asFunction();
   if (code === 'done') return cluster.look(query);
@@ -82,7 +84,7 @@ describe.each(['file', 'function'])('a %s', (form) => {
     ['set null', OFF + PURGE, losing('*'), 'FK_VIOLATION'],
     ['set null', `drop table role; create table role ${ROLE}`, losing('role'), '--'],
     ['cascade', REBUILD.replace('*', 'id + 2, name'), {}, 'FK_VIOLATION'],
-    ['cascade', SAVE + REBUILD + PUT_BACK, {}, 'MIGRATION_FAILED'],
+    ['cascade', SAVE + REBUILD + PUT_BACK, {}, form === 'file' ? 'MIGRATION_FAILED' : '12'],
     ['cascade', SAVE + REBUILD + PUT_BACK, LENIENT, form === 'file' ? '1212' : '12'],
     ['cascade', SAVE + OFF + REBUILD + PUT_BACK, {}, '1212'],
     ['cascade', `${SAVE + REBUILD} delete from member; ${PUT_BACK}`, {}, '12'],
@@ -211,7 +213,8 @@ it('nothing cascades in a file with a rebuild and no pragma', () => {
 it.each([
   ['', '--'],
   ['select count(*) from role;', '--'],
-  ['select * from role;', 'MIGRATION_FAILED'],
+  ['select * from role;', '--'],
+  ['create table archive as select * from role;', '--'],
   ['select * from role; delete from role;', '--'],
   [`select * from role; ${OFF}`, '12'],
 ])('a function drops a table for good after "%s"', (before, expected) => {
@@ -219,8 +222,40 @@ it.each([
     drop table member; alter table fresh rename to member`;
   expect(outcome('function', firstStep('set null'), sql, losing('role'))).toBe(expected);
   expect(outcome('function', firstStep('set null'), sql, { ...LENIENT, ...losing('role') })).toBe(
-    expected === 'MIGRATION_FAILED' ? '12' : expected,
+    expected,
   );
+});
+
+describe.each([{}, LENIENT])('a function that archives and drops a table %o', (more) => {
+  const ARCHIVE =
+    'create table archive (id integer primary key, name); insert into archive select * from role; drop table role;';
+  const rebuildMember = (key = ''): string => `create table fresh (name, role ${key});
+    insert into fresh select * from member; drop table member; alter table fresh rename to member;`;
+  const options = { ...more, ...losing('*') };
+
+  it.each([
+    ['cascade', ARCHIVE + rebuildMember(), ''],
+    ['set null', `${ARCHIVE} drop table if exists role; ${rebuildMember()}`, '--'],
+    ['set null', REBUILD + ARCHIVE + rebuildMember(), '--'],
+    ['set null', REBUILD + rebuildMember() + ARCHIVE, '12'],
+    ['set null', ARCHIVE + rebuildMember('references archive'), '12'],
+  ])('on delete %s: %s', (action, sql, expected) => {
+    expect(outcome('function', firstStep(action), sql, options)).toBe(expected);
+  });
+});
+
+it('the second run of a rebuild loses nothing that the function does not put back', () => {
+  const first = firstStep(
+    'cascade',
+    'create table post (role references role on delete set null); insert into post values (1)',
+  );
+  expect(outcome('function', first, SAVE + REBUILD + PUT_BACK, losing('*'))).toBe(
+    'MIGRATION_FAILED',
+  );
+  expect(outcome('function', first, SAVE + REBUILD)).toBe('12');
+  const seed = `select * from member; ${REBUILD} insert into member values ('Cy', 1), ('Di', 2)`;
+  expect(outcome('function', firstStep('cascade'), seed)).toBe('MIGRATION_FAILED');
+  expect(outcome('function', firstStep('cascade'), OFF + seed)).toBe('1212');
 });
 
 it.each(['name primary key', 'name unique'])(

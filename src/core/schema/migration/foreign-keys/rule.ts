@@ -12,7 +12,6 @@ import {
   droppedTable,
   find,
   foldCase,
-  quoteIdentifier,
   wordsOf,
 } from '../../../../common/sql/index.ts';
 import { ACTION, type InternalSql } from '../../../engine/index.ts';
@@ -21,16 +20,9 @@ import { writingWords } from '../checks/affected-tables.ts';
 import { namesRemoval } from '../checks/row-counts.ts';
 import { LENIENT_REMEDY } from '../query.ts';
 import type { NewNames } from '../table-tracker.ts';
-import {
-  type Loss,
-  LossTriggers,
-  lossesOf,
-  lossText,
-  possibleLosses,
-  type Writes,
-  writesOf,
-} from './actions.ts';
+import { type Loss, LossTriggers, possibleLosses, type Writes, writesOf } from './actions.ts';
 import { ClearedReferences } from './cleared-references.ts';
+import { type Drop, FunctionDrops, NeedsActions } from './function-drops.ts';
 import { SavedRows } from './saved-rows.ts';
 import { Violations } from './violations.ts';
 
@@ -43,6 +35,8 @@ export interface KeyOptions {
   readonly mayLoseRows: readonly string[];
   /** Whether to read the migration as version 0.4.0 did (`lenientUntil`). */
   readonly lenient?: boolean | undefined;
+  /** The DROPs of a function whose actions an earlier run has turned out to need. */
+  readonly actingDrops?: readonly string[] | undefined;
   /** Whether a key was added by a migration that this one was written without. */
   readonly isAddedLater?: (key: ForeignKey) => boolean;
 }
@@ -64,8 +58,7 @@ export class ForeignKeyRule {
   readonly #references: ClearedReferences;
   readonly #saved: SavedRows;
   readonly #triggers: LossTriggers;
-  /** The actions that a function's DROPs have left out, in the belief that they are part of rebuilds. */
-  readonly #withheld: Loss[] = [];
+  readonly #drops: FunctionDrops;
   /** The tables that were dropped without foreign keys. */
   readonly #dropped = new Set<string>();
   /** What a function has said so far. */
@@ -93,6 +86,7 @@ export class ForeignKeyRule {
     this.#references = new ClearedReferences(sql, (key) => this.#isGuarded(key), options.lenient);
     this.#saved = new SavedRows(sql, script === undefined);
     this.#triggers = new LossTriggers(sql);
+    this.#drops = new FunctionDrops(sql, before, options.actingDrops);
     if (script && !this.#beginsOn) this.#violations.watch(writingWords(script));
   }
 
@@ -132,6 +126,28 @@ export class ForeignKeyRule {
     return this.#options.lenient ? undefined : this.#saved.adviceOn(error);
   }
 
+  /** The DROPs with whose actions a function that has failed may succeed. */
+  get obstacles(): string[] {
+    const drop = this.#saved.obstacle;
+    return drop === undefined ? [] : [drop.id];
+  }
+
+  /** Call this at the end of a function, before any other check judges its rows. Throws NeedsActions or MIGRATION_FAILED. */
+  checkDrops(after: Catalog, tableNames: NewNames): void {
+    const spared = this.#drops.wronglySpared(after, tableNames);
+    if (spared.length > 0) {
+      throw new NeedsActions(`the function drops ${spared[0].table} for good`, spared);
+    }
+    this.#saved.check();
+    const lost = this.#drops.findLoss(after, tableNames);
+    if (lost === undefined) return;
+    const why =
+      `the function rebuilds ${lost.drop.table} and then inserts referring rows, but does not put all rows of ${lost.table} back ` +
+      'as they were. A rebuild keeps the rows that refer to its table: remove the INSERT that puts them back, or, if it adds ' +
+      `other rows, put PRAGMA foreign_keys = OFF before the rebuild. ${LENIENT_REMEDY}`;
+    throw new QuorateError('MIGRATION_FAILED', why);
+  }
+
   /** Call this after the last statement. Throws ROWCOUNT_TRIPWIRE, FK_VIOLATION or MIGRATION_FAILED. */
   check(after: Catalog, tableNames: NewNames): void {
     const isFunction = this.#script === undefined;
@@ -140,7 +156,6 @@ export class ForeignKeyRule {
     this.#references.check((loss) => bothReadings(loss) + orLenient);
     this.#saved.check();
     this.#violations.check(after, tableNames, NO_CASCADES + orLenient);
-    this.#checkWithheld(after, tableNames);
   }
 
   /** Returns whether SQLite enforces foreign keys for a statement, and prepares the checks that it needs. */
@@ -148,8 +163,9 @@ export class ForeignKeyRule {
     const { isDml } = classify(statement);
     if (!isDml) this.#possibleLosses = undefined;
     const dropped = droppedTable(statement);
-    const isSpared =
-      !isOff && mayBeRebuild && dropped !== undefined && this.#spares(statement, foldCase(dropped));
+    const drop =
+      mayBeRebuild && dropped !== undefined ? this.#drops.identify(foldCase(dropped)) : undefined;
+    const isSpared = !isOff && drop !== undefined && this.#spares(statement, drop);
     if (this.#script?.rebuilds.length !== 0) this.#saved.prepareFor(statement);
     if (!this.#beginsOn) return false;
     const isEnforced = !isOff && !isSpared && !this.#fillsRebuiltTable(statement);
@@ -171,19 +187,18 @@ export class ForeignKeyRule {
   }
 
   /** Whether a DROP TABLE must leave the referring rows alone. A table whose rows are not saved is dropped for good. */
-  #spares(statement: string, table: string): boolean {
+  #spares(statement: string, drop: Drop): boolean {
+    const { table } = drop;
     if (this.#beginsOn && !this.#saved.has(table)) return false;
     const keys = readForeignKeys(this.#sql).filter(({ parent }) => parent === table);
-    const emptied = writesOf(this.#sql, statement).losses.flatMap(({ key, action }) =>
+    const { losses } = writesOf(this.#sql, statement);
+    const emptied = losses.flatMap(({ key, action }) =>
       action === 'CASCADE' && key.child !== table ? key.child : [],
     );
     // In version 0.4.0 a function's DROP cascaded, and one that saves the referring rows relies on that.
     if (this.#options.lenient && emptied.some((child) => this.#saved.has(child))) return false;
-    for (const child of emptied) this.#saved.keep(child, table);
-    if (this.#script === undefined) {
-      const losses = keys.filter((key) => this.#hasReferences(key)).flatMap(lossesOf);
-      this.#withheld.push(...losses.filter(({ event }) => event === 'DELETE'));
-    }
+    if (this.#script === undefined && this.#drops.decide(drop, losses)) return false;
+    for (const child of emptied) this.#saved.keep(child, drop);
     return keys.length > 0;
   }
 
@@ -204,33 +219,6 @@ export class ForeignKeyRule {
       if (isParent || !keys.some(({ child }) => child === table)) return false;
     }
     return writesOf(this.#sql, statement).added.length === 0;
-  }
-
-  #hasReferences({ child, from }: ForeignKey): boolean {
-    const filled = from.map((column) => `${quoteIdentifier(column)} is not null`).join(' and ');
-    return this.#sql.has(`select 1 from main.${quoteIdentifier(child)} where ${filled} limit 1`);
-  }
-
-  /** Refuses a function whose DROP was no rebuild after all, if the actions would have changed its result. */
-  #checkWithheld({ tables, foreignKeys }: Catalog, tableNames: NewNames): void {
-    const renamed = new Set([...tableNames.keys()].map(foldCase));
-    for (const loss of this.#withheld) {
-      const { child, from, parent, writtenParent } = loss.key;
-      const columns = tables.get(child)?.columns;
-      const refersElsewhere = foreignKeys.some(
-        (key) => key.child === child && key.from[0] === from[0],
-      );
-      if (tables.has(parent) || renamed.has(parent) || refersElsewhere || !columns) continue;
-      const differs =
-        loss.action === 'CASCADE'
-          ? mayLose(this.#options.mayLoseRows, child)
-          : columns.has(from[0]);
-      if (!differs) continue;
-      const why =
-        `the function reads ${writtenParent} and drops it, as a rebuild does, but does not create it again. ${lossText(loss)}: ` +
-        `if that is intended, run DELETE FROM ${quoteIdentifier(writtenParent)} before the DROP; otherwise ${TURN_OFF}`;
-      throw new QuorateError('MIGRATION_FAILED', why);
-    }
   }
 
   /** Whether a statement acts as in SQLite although its file has begun without foreign keys. */

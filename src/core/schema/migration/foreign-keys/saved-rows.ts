@@ -11,6 +11,7 @@ import {
 import { ACTION, type InternalSql } from '../../../engine/index.ts';
 import { accessRequests } from '../judgement/compile.ts';
 import { LENIENT_REMEDY } from '../query.ts';
+import { type Drop, NeedsActions } from './function-drops.ts';
 
 /** Stands for the variables of a function, among the tables that hold saved rows. */
 const VARIABLES = Symbol('variables');
@@ -32,11 +33,13 @@ export class SavedRows {
   readonly #sql: InternalSql;
   readonly #isFunction: boolean;
   readonly #holders = new Map<string, Set<Holder>>();
-  /** The saved tables whose rows the DROP of `parent` has kept. */
-  readonly #kept = new Map<string, { parent: string; holders: ReadonlySet<Holder> }>();
+  /** The saved tables whose rows a DROP has kept. */
+  readonly #kept = new Map<string, { drop: Drop; holders: ReadonlySet<Holder> }>();
   /** The table into which the latest statements have put saved rows, and its number of rows before them. */
-  #refilled: { table: string; parent: string; rows: number } | undefined;
-  #doubled: { table: string; parent: string } | undefined;
+  #refilled: { table: string; drop: Drop; rows: number } | undefined;
+  #doubled: { table: string; drop: Drop } | undefined;
+  /** The DROP that has kept the rows with which a statement has collided. */
+  #collided: Drop | undefined;
 
   constructor(sql: InternalSql, isFunction: boolean) {
     this.#sql = sql;
@@ -47,10 +50,10 @@ export class SavedRows {
     return this.#holders.has(table);
   }
 
-  /** Notes that the DROP of `parent` does not cascade to `table`, although the migration may expect that. */
-  keep(table: string, parent: string): void {
+  /** Notes that a DROP does not cascade to `table`, although the migration may expect that. */
+  keep(table: string, drop: Drop): void {
     const holders = this.#holders.get(table);
-    if (holders !== undefined) this.#kept.set(table, { parent, holders: new Set(holders) });
+    if (holders !== undefined) this.#kept.set(table, { drop, holders: new Set(holders) });
   }
 
   /** Call this before each statement. */
@@ -80,16 +83,23 @@ export class SavedRows {
     }
   }
 
-  /** Throws MIGRATION_FAILED if saved rows were added to those that a DROP has kept. */
+  /** Throws NeedsActions if saved rows were added to those that a DROP has kept. */
   check(): void {
     this.#watchRefill(undefined, []);
-    if (this.#doubled) throw new QuorateError('MIGRATION_FAILED', whyDoubled(this.#doubled));
+    if (this.#doubled) throw new NeedsActions(whyDoubled(this.#doubled), [this.#doubled.drop]);
+  }
+
+  /** The DROP whose kept rows may have made the function fail. */
+  get obstacle(): Drop | undefined {
+    return this.#collided ?? this.#doubled?.drop;
   }
 
   /** Returns the cause and the remedy if a unique key has stopped the latest statement from putting saved rows back. */
   adviceOn(error: unknown): string | undefined {
     const isDuplicate = error instanceof QuorateError && DUPLICATE.has(error.extendedCode ?? '');
-    return isDuplicate && this.#refilled?.rows ? whyDoubled(this.#refilled) : undefined;
+    if (!isDuplicate || !this.#refilled?.rows) return undefined;
+    this.#collided = this.#refilled.drop;
+    return whyDoubled(this.#refilled);
   }
 
   #save(sources: readonly string[], holder: Holder): void {
@@ -107,9 +117,7 @@ export class SavedRows {
     if (refills && last?.table === table) return;
     if (last && last.rows > 0 && this.#count(last.table) > last.rows) this.#doubled ??= last;
     this.#refilled =
-      refills && table && kept
-        ? { table, parent: kept.parent, rows: this.#count(table) }
-        : undefined;
+      refills && table && kept ? { table, drop: kept.drop, rows: this.#count(table) } : undefined;
   }
 
   #count(table: string): number {
@@ -128,9 +136,9 @@ export class SavedRows {
   }
 }
 
-function whyDoubled({ table, parent }: { table: string; parent: string }): string {
+function whyDoubled({ table, drop }: { table: string; drop: Drop }): string {
   return (
-    `the migration saves rows of ${table} and puts them back after it has rebuilt ${parent}. A rebuild keeps the rows ` +
+    `the migration saves rows of ${table} and puts them back after it has rebuilt ${drop.table}. A rebuild keeps the rows ` +
     `that refer to its table, so they would be there twice: remove the INSERT into ${table}, or, if it adds other rows, ` +
     `put PRAGMA foreign_keys = OFF before the rebuild. ${LENIENT_REMEDY}`
   );
