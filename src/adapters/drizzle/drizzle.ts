@@ -37,7 +37,8 @@ export interface TransactionConfig extends SQLiteTransactionConfig {
   readonly mode?: 'write' | 'concurrent' | undefined;
   /**
    * How many times the callback may be run again after a transient error, such as a leader change or a conflict, has
-   * rolled the transaction back. The callback must then have no side effects outside the transaction. Default 0.
+   * rolled the transaction back. The callback must then have no side effects outside the transaction. Conflicts are
+   * counted apart from other errors. Default 0.
    */
   readonly retries?: number | undefined;
 }

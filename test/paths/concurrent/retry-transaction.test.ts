@@ -2,6 +2,7 @@
 import { afterAll, beforeEach, expect, test } from 'vitest';
 import type { Transaction } from '../../../src/client/index.ts';
 import { retryTransaction } from '../../../src/client/public.ts';
+import { QuorateError } from '../../../src/common/base/index.ts';
 import { conflict } from '../../../src/common/drafts/index.ts';
 import { Stack } from '../stack.ts';
 
@@ -103,3 +104,10 @@ test.for([2_500, 8_000])(
     expect(await stack.run(shop.query('select x from t'))).toHaveLength(1);
   },
 );
+
+test('conflicts leave the retries for a failover, which may hit the attempt under the lock', async () => {
+  const lost = new QuorateError('TX_ABORTED', 'lost', { outcome: 'rolled-back', retryable: true });
+  const run = () => shop.transaction(() => Promise.reject(++runs <= 3 ? CONFLICT : lost));
+  await expect(stack.run(retryTransaction(run, { retries: 3 }))).rejects.toBe(lost);
+  expect(runs).toBe(7);
+});
