@@ -1,5 +1,6 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
-import { QuorateError } from '../../common/base/index.ts';
+import { QuorateError, quorateErrorOf } from '../../common/base/index.ts';
+import { isDraftConflict } from '../../common/drafts/index.ts';
 
 /** Whether a transaction will run again if it conflicts, or is the last of several runs, or neither can be relied on. */
 export type AttemptKind = 'repeatable' | 'last' | 'ordinary';
@@ -61,17 +62,23 @@ export class Attempt {
   }
 }
 
-/** Runs a transaction, and up to `retries` more while `mayRepeat` accepts the error of the one before. */
+/**
+ * Runs a transaction again while `mayRepeat` accepts its error: up to `retries` times after conflicts, and as often after
+ * other errors. With one count, conflicts could leave no retry for a failover during the attempt under the write lock.
+ */
 export async function withRetries<T>(
   retries: number,
   attempt: (kind: AttemptKind) => Promise<T>,
   mayRepeat: (error: unknown) => boolean | Promise<boolean>,
 ): Promise<T> {
+  const failures = { conflicts: 0, others: 0 };
   for (let earlier = 0; ; earlier++) {
     try {
       return await attempt(kindOfAttempt(earlier, retries));
     } catch (error) {
-      if (!(earlier < retries && (await mayRepeat(error)))) throw error;
+      const kind = isDraftConflict(quorateErrorOf(error) ?? {}) ? 'conflicts' : 'others';
+      if (!(failures[kind] < retries && (await mayRepeat(error)))) throw error;
+      failures[kind]++;
     }
   }
 }

@@ -1,11 +1,10 @@
 import { quorateErrorOf } from '../../common/base/index.ts';
-import { isDraftConflict } from '../../common/drafts/index.ts';
 import { invalidArgument } from '../call-errors.ts';
 import { checkOptions } from '../options.ts';
-import { Attempt, kindOfAttempt, mayRerunTransaction } from './attempts.ts';
+import { Attempt, type AttemptKind, mayRerunTransaction, withRetries } from './attempts.ts';
 
 export interface RetryOptions {
-  /** How many times the function may be run again after conflicts, and as often after other transient errors. Default 3. */
+  /** How many times the function may be run again. Conflicts are counted apart from other errors. Default 3. */
   readonly retries?: number | undefined;
 }
 
@@ -30,16 +29,12 @@ export async function retryTransaction<T>(
   }
   const { retries = 3 } = options;
   checkOptions({ retries });
-  // If conflicts used up all retries, a failover during the attempt under the write lock would fail the transaction.
-  const failures = { conflicts: 0, others: 0 };
-  for (;;) {
-    const attempt = new Attempt(kindOfAttempt(failures.conflicts + failures.others, retries));
-    try {
-      return await attempt.run(run);
-    } catch (error) {
-      const cause = quorateErrorOf(error);
-      if (!attempt.isRolledBack || !mayRerunTransaction(cause)) throw error;
-      if (failures[isDraftConflict(cause) ? 'conflicts' : 'others']++ >= retries) throw error;
-    }
-  }
+  let latest: Attempt;
+  const attempt = (kind: AttemptKind): Promise<T> => {
+    latest = new Attempt(kind);
+    return latest.run(run);
+  };
+  const mayRepeat = (error: unknown): boolean =>
+    latest.isRolledBack && mayRerunTransaction(quorateErrorOf(error));
+  return await withRetries(retries, attempt, mayRepeat);
 }

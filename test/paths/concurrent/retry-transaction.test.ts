@@ -107,7 +107,14 @@ test.for([2_500, 8_000])(
 
 test('conflicts leave the retries for a failover, which may hit the attempt under the lock', async () => {
   const lost = new QuorateError('TX_ABORTED', 'lost', { outcome: 'rolled-back', retryable: true });
-  const run = () => shop.transaction(() => Promise.reject(++runs <= 3 ? CONFLICT : lost));
-  await expect(stack.run(retryTransaction(run, { retries: 3 }))).rejects.toBe(lost);
-  expect(runs).toBe(7);
+  const work = () => Promise.reject(++runs <= 3 ? CONFLICT : lost);
+  const ways = [
+    () => retryTransaction(() => shop.transaction(work), { retries: 3 }),
+    () => shop.transaction(work, { mode: 'concurrent', retries: 3 }),
+  ];
+  for (const run of ways) {
+    runs = 0;
+    await expect(stack.run(run())).rejects.toBe(lost);
+    expect(runs).toBe(7);
+  }
 });
