@@ -135,6 +135,6 @@ export async function cVersion(directory: string, library?: string): Promise<str
   const debian = await run('dpkg-query', ['-W', '-f', `\${Version}`, 'libdqlite0'])
     .then(({ stdout }) => `, package ${stdout}`)
     .catch(() => '');
-  const origin = library === undefined ? debian : `, from ${library}`;
+  const origin = library === undefined ? debian : '';
   return `library ${version}${origin}, SQLite ${sqlite}`;
 }
