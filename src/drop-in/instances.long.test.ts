@@ -1,9 +1,9 @@
-import process from 'node:process';
 import { expect, test } from 'vitest';
 import { ProcessClock } from '../../proof/sim/twins/scheduler.ts';
 import type { World } from '../../proof/sim/world/world.ts';
 import { TestClock } from '../../test/fakes/test-clock.ts';
 import { formed, story } from '../../test/support/migrations/copies.ts';
+import { seedsOr } from '../../test/support/seeds.ts';
 import { checkWrites, DriverConnection } from '../adapters/index.ts';
 import { createClient, type Database } from '../client/index.ts';
 import { CLAIMS_DATABASE, type QuorateError, randomBelow } from '../common/base/index.ts';
@@ -15,7 +15,7 @@ import { STARTUP_LOCK_LOST, StartupLock } from './thread/startup-lock.ts';
 
 /* The startup lock, the guard of migrations and the standby on simulated time. The oracle is what the program does when it runs alone. */
 
-const SEEDS = Array.from({ length: process.env.THOROUGH ? 16 : 4 }, (_, at) => at + 1);
+const SEEDS = seedsOr(4);
 const HOSTS = ['a', 'b', 'c'];
 const MIGRATION = 'UPDATE item SET price = price * 100';
 const SALE = 'UPDATE item SET sold = sold + 1';

@@ -1,9 +1,9 @@
 import { readdirSync, readFileSync } from 'node:fs';
-import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { expect, it } from 'vitest';
 import { Release, SchemaCluster, type Step } from '../../test/support/machine/schema-cluster.ts';
 import type { World } from '../../test/support/machine/world.ts';
+import { IS_SEARCH } from '../../test/support/seeds.ts';
 import { readFolder } from './index.ts';
 
 /*
@@ -91,11 +91,10 @@ it('from every version to the last one: equal schema and equal rows', () => {
     'on_instance_delete,on_project_delete,storage_volumes_check_id,storage_volumes_snapshots_check_id',
   );
   expect(new Set(fingerprints).size).toBeGreaterThan(60);
-  // All steps from one version, and the next step from every fourth. QUORATE_HISTORY=all: all steps from all (minutes).
-  const thorough = process.env.THOROUGH !== undefined;
-  const whole = (from: number): boolean => thorough || from === 76;
+  // All steps from one version, and the next step from every fourth. A search takes all steps from all (minutes).
+  const whole = (from: number): boolean => IS_SEARCH || from === 76;
   for (const [from, length] of lengths.entries()) {
-    if (from % 4 !== 0 && !thorough) continue;
+    if (from % 4 !== 0 && !IS_SEARCH) continue;
     const next = successor(cluster.world, length);
     const to = whole(from) ? STEPS.length : from + 1;
     upgrade(next, from, to);

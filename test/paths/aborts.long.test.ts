@@ -1,13 +1,13 @@
 // Aborts each kind of write at every step of the simulator, also after a lost connection (DEF).
-import process from 'node:process';
 import { expect, test } from 'vitest';
 import { ABORTABLE_WRITES, Aborts, INSERT } from '../../proof/sim/workloads/aborts.ts';
 import { AdapterDatabase } from '../../src/adapters/connection/index.ts';
+import { IS_SEARCH } from '../support/seeds.ts';
 import { Stack } from './stack.ts';
 
 const FOLLOWER = 1;
 /** The connection is lost at every fourth step, and in the nightly run at every step. */
-const STRIDE = process.env.THOROUGH === undefined ? 4 : 1;
+const STRIDE = IS_SEARCH ? 1 : 4;
 const WRITES: typeof ABORTABLE_WRITES = {
   ...ABORTABLE_WRITES,
   'a settled statement': (database, id, options) =>

@@ -6,7 +6,7 @@ const { QUORATE_SEED = '1', QUORATE_RUNS, TEST_TIER } = process.env;
 
 export const FIRST_SEED = Number(QUORATE_SEED);
 
-/** Whether somebody has asked for a longer search, which may also print what it has tried. */
+/** Whether somebody has asked for a longer search, which tries all cases in place of a sample, and may print them. */
 export const IS_SEARCH = QUORATE_RUNS !== undefined;
 
 /** Whether this is `npm test`. The oracles that vitest.config.ts lists run briefly there, and in full in the long tier. */

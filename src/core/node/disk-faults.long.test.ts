@@ -1,11 +1,11 @@
-import process from 'node:process';
 import { describe, expect, it } from 'vitest';
 import type { DiskCall, DiskFault } from '../../../proof/sim/twins/disk.ts';
 import { Cluster } from '../../../test/support/node/cluster.ts';
+import { IS_SEARCH } from '../../../test/support/seeds.ts';
 import type { NodeId } from '../../common/base/index.ts';
 
 /** In the short run every 29th call fails, in the long one every call (npm run test:crash). */
-const STEP = process.env.CRASH_DRAWS === undefined ? 29 : 1;
+const STEP = IS_SEARCH ? 1 : 29;
 
 const WAYS: readonly (readonly [string, DiskFault])[] = [
   ['EIO', { kind: 'error', code: 'EIO' }],

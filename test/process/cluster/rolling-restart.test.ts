@@ -16,9 +16,9 @@ import { INSERT, writeUntil } from './restart-load.mjs';
  * write. Every writer keeps a ledger of what it was told, and the database must agree with it.
  */
 
-/** For a longer run, QUORATE_RUNS sets the number of restarts, and THOROUGH=1 adds two nodes. */
+/** For a longer run, QUORATE_RUNS sets the number of restarts, and adds a cluster of five. */
 const RESTARTS = runsOr(3);
-const NODES = process.env.THOROUGH === undefined ? 3 : 5;
+const SIZES = IS_SEARCH ? [3, 5] : [3];
 const APPLICATION = fileURLToPath(new URL('restart-load.mjs', import.meta.url));
 /** Long enough that a busy machine causes no election, which could leave an outcome unknown. */
 const ELECTION_MS = 5_000;
@@ -205,7 +205,7 @@ async function reconnectUntil(
 }
 
 test.each([
-  { nodes: NODES, restarts: RESTARTS },
+  ...SIZES.map((nodes) => ({ nodes, restarts: RESTARTS })),
   { nodes: 1, restarts: Math.ceil(RESTARTS / 3) },
 ])(
   '$restarts restarts in a cluster of $nodes leave no outcome unknown',

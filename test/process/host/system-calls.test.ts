@@ -8,6 +8,7 @@ import type { Database } from '../../../src/index.ts';
 import { FaultyHost, prepareFaults } from '../../support/processes/faults.ts';
 import { freePort } from '../../support/processes/processes.ts';
 import { Program } from '../../support/processes/program.ts';
+import { IS_SEARCH } from '../../support/seeds.ts';
 
 /**
  * The errors of Linux's manual pages, and ENOMEM and ESTALE where other sources add them. ENOENT and EEXIST are left
@@ -26,11 +27,8 @@ const FILE_ERRORS = {
   touch: 'EACCES EPERM EROFS',
   statfs: 'EINTR ENOMEM EACCES EIO ENOSYS EOVERFLOW',
 };
-/** Those pages also list errors for wrong arguments. A node treats them all alike, so only THOROUGH=1 tries each. */
-const ARGUMENT_ERRORS =
-  process.env.THOROUGH === undefined
-    ? ''
-    : ' EBADF EFAULT EINVAL EISDIR ELOOP ENAMETOOLONG ENOTDIR';
+/** Those pages also list errors for wrong arguments. A node treats them all alike, so only a search tries each. */
+const ARGUMENT_ERRORS = IS_SEARCH ? ' EBADF EFAULT EINVAL EISDIR ELOOP ENAMETOOLONG ENOTDIR' : '';
 /** A node lists its directory only when it starts. */
 const LIST_ERRORS = ['EMFILE', 'ENOMEM', 'EACCES'];
 const SOCKET_ERRORS = {

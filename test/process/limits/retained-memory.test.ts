@@ -1,6 +1,6 @@
 // A call that has ended takes no memory on any thread, however long its connection, transaction or feed lives.
 //
-//   THOROUGH=1 npm run test:interop -- retained-memory       runs more turns, and so finds smaller leaks
+//   QUORATE_RUNS=250 npm run test:interop -- retained-memory   runs more turns, and so finds smaller leaks
 //   USES='Knex|lock' npm run test:interop -- retained-memory   runs only some uses, to find the one that leaks
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
@@ -8,16 +8,16 @@ import { afterAll, expect, test } from 'vitest';
 import { IS_FULL_RUN } from '../../support/full-run.ts';
 import { freePort } from '../../support/processes/processes.ts';
 import { Program } from '../../support/processes/program.ts';
+import { IS_SEARCH, runsOr } from '../../support/seeds.ts';
 import { directoryForFile } from '../../support/temporary-directory.ts';
 
 const APPLICATION = fileURLToPath(new URL('retained-memory/application.mjs', import.meta.url));
-const IS_THOROUGH = process.env.THOROUGH !== undefined;
 /** The first round is a warm-up. A turn of all uses makes about 100 calls. */
 const ROUNDS = 4;
-const TURNS = IS_THOROUGH ? 250 : 25;
+const TURNS = runsOr(25);
 /** A single use exceeds this in a round if it retains its row of 8 KB in each turn. */
 const GROWTH_BYTES_MAX = 128 * 1024;
-const LIMIT_MS = IS_THOROUGH ? 1_800_000 : 280_000;
+const LIMIT_MS = IS_SEARCH ? 1_800_000 : 280_000;
 /** V8 would otherwise go on adding compiled code and its feedback to the heap, which looks like a leak. */
 const V8_FLAGS = [
   '--expose-gc',

@@ -1,11 +1,11 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import process from 'node:process';
 import { startNode } from 'quorate';
 import { afterEach, expect, it, onTestFinished } from 'vitest';
 import { freePort } from '../../support/processes/processes.ts';
 import { Program } from '../../support/processes/program.ts';
+import { IS_SEARCH } from '../../support/seeds.ts';
 import { type Release, Service } from './rollout/service.ts';
 
 /*
@@ -19,7 +19,7 @@ const PLATFORMS = [
   { nodes: 'remote', probes: 2 },
   { nodes: 'embedded', probes: 1 },
   { nodes: 'embedded', probes: 2 },
-].slice(0, process.env.THOROUGH === '1' ? undefined : 1);
+].slice(0, IS_SEARCH ? undefined : 1);
 
 const then = 'exclude';
 const ONE_PROBE = { lagging: { waitMs: 1, then } } as const;

@@ -1,7 +1,7 @@
-import process from 'node:process';
 import { afterEach, expect, it } from 'vitest';
 import { IS_FULL_RUN } from '../../support/full-run.ts';
 import { Program } from '../../support/processes/program.ts';
+import { IS_SEARCH } from '../../support/seeds.ts';
 import { type Release, type Rollout, Service } from './rollout/service.ts';
 
 /*
@@ -10,10 +10,11 @@ import { type Release, type Rollout, Service } from './rollout/service.ts';
  * there.
  */
 
-/** With LONG_TESTS the backfill takes about a minute, and one release comes while another is being rolled out. */
-const IS_LONG = process.env.LONG_TESTS !== undefined;
-/** Pause between two batches of the backfill. */
-const PAUSE_MS = IS_LONG ? 20_000 : 2_000;
+/**
+ * Pause between two batches of the backfill. With QUORATE_RUNS set, the backfill takes about a minute, and one release
+ * comes while another is being rolled out.
+ */
+const PAUSE_MS = IS_SEARCH ? 20_000 : 2_000;
 const BATCH_ROWS = 500;
 
 afterEach(() => Program.killAll());
@@ -143,7 +144,7 @@ it.runIf(IS_FULL_RUN)(
     expect(await release('3.0', CENTS, CENTS_CODE)).toEqual(stopped(/0009_note was applied/));
     expect(await release('3.1', WITHOUT_NOTE, CENTS_CODE, 1)).toMatchObject({ why: '' });
 
-    if (IS_LONG) {
+    if (IS_SEARCH) {
       expect(await release('4.0', INDEXED, CENTS_CODE, 2)).toMatchObject({ why: '' });
       expect(await release('4.1', LAST, CENTS_CODE)).toEqual(ALL);
     }

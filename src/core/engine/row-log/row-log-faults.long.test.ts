@@ -1,6 +1,6 @@
-import process from 'node:process';
 import { expect, test } from 'vitest';
 import { codeOf, EnginePair, rows } from '../../../../test/support/engine-pair.ts';
+import { IS_SEARCH } from '../../../../test/support/seeds.ts';
 import { SQLITE } from '../../../common/base/index.ts';
 import { LOGGED, ROW_LOG_TABLES } from '../../../common/sql/index.ts';
 import type { Connection } from '../connections/connection.ts';
@@ -61,8 +61,8 @@ const STATEMENTS = [
   'update child set note = 1 returning parent',
   'drop table parent',
 ];
-/** Distance between the points that are tried. For all of them: THOROUGH=1 */
-const STRIDE = process.env.THOROUGH === undefined ? 61 : 1;
+/** Distance between the points that are tried. A search tries all of them. */
+const STRIDE = IS_SEARCH ? 1 : 61;
 
 test.each(['step', 'page', 'allocation'] as const)(
   'a statement that fails at any %s changes its tables and the log together, or neither (E11)',
