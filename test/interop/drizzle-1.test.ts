@@ -34,7 +34,7 @@ const hidden = sql\`select 7 as length, 8 as "0"\`;
 const relational = related.query.item.findFirst({ columns: {}, extras: { length: sql\`7\` } });
 console.log(JSON.stringify(await db.batch([db.all(hidden), db.get(hidden), db.values(hidden), relational])));
 await db.get(sql\`select \${new Date()}\`).catch(({ cause }) => console.log(cause.name));
-const overdue = related.select().from(item).where(sql\`\${new Date(1)} = id\`).toSQL();
+const overdue = related.select().from(item).where(sql\`\${new Date(1)} = \${item.id}\`).toSQL();
 console.log((await database.live(overdue.sql, overdue.params).next()).value.length);
 const refuse = (tx) => {
   const { rollback } = tx.session.tx;

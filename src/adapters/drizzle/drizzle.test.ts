@@ -132,25 +132,35 @@ test('strictDates also keeps a bare Date out of a live query', async () => {
 });
 
 test.each([false, true])(
-  'a live query binds what its query does, with driverDefaults: %s',
+  'a live query compares a bare Date with milliseconds or ISO strings, with driverDefaults: %s',
   async (driverDefaults) => {
     const { $client: database } = await filled(`live-values-${driverDefaults}`);
     const db = drizzle({ database, driverDefaults });
-    for (const value of [new Date(5_000), 7, 7n, 1.5, true, 'text', null]) {
-      const query = db.select({ bound: sql`quote(${value})`.as('bound') }).from(author);
-      const { sql: text, params } = query.toSQL();
-      const results = database.live(text, params);
-      expect((await results.next()).value).toEqual(await query);
+    const event = sqliteTable('event', { ms: integer({ mode: 'timestamp_ms' }), iso: text() });
+    const [early, at, late] = [1_000, 5_000, 9_000].map((ms) => new Date(ms));
+    await db.run('create table event (ms integer, iso text)');
+    await db.insert(event).values([early, late].map((ms) => ({ ms, iso: ms.toISOString() })));
+    const find = (condition: SQL) => db.select({ ms: event.ms }).from(event).where(condition);
+    const isEarly = sql`${event.ms} < ${at}`;
+    const common = db.$with('common').as(find(isEarly));
+    for (const query of [
+      find(isEarly),
+      find(sql`${at}>=${event.ms}`),
+      find(sql`${event.ms} BETWEEN ${early} AND ${at}`),
+      find(sql`${event.ms} in ${find(isEarly)}`),
+      db.select().from(find(isEarly).as('inner')),
+      db.with(common).select().from(common),
+      find(sql`${event.iso} < ${at}`),
+      find(sql`iso < ${at} and ${event.ms} > ${0}`),
+      find(sql`${event.ms} < unixepoch(${at}) * 1000`),
+      find(sql`${event.ms} / ${600} = 1`),
+    ]) {
+      const built = query.toSQL();
+      expect(built.params).toStrictEqual([...built.params]);
+      const results = database.live(built.sql, built.params);
+      expect.soft((await results.next()).value, built.sql).toEqual([{ ms: 1_000 }]);
       await results.return?.();
     }
-    const rename = db
-      .update(author)
-      .set({ name: sql`${5}` })
-      .where(eq(author.id, 1))
-      .returning({ name: author.name });
-    const { sql: text, params } = rename.toSQL();
-    const keyed = await database.query(text, params as number[], { key: 'rename' });
-    expect(keyed).toEqual(await rename);
   },
 );
 

@@ -5,7 +5,7 @@ import type { SQLiteTransactionConfig } from 'drizzle-orm/sqlite-core';
 import type { AnyDatabase } from '../../client/public.ts';
 import type { Client } from '../libsql/index.ts';
 import { openClient } from '../libsql/libsql-client.ts';
-import { adaptParameters, type Dialect, refuseDates } from './parameters.ts';
+import { adaptDates, type Dialect, refuseDates } from './parameters.ts';
 import { correctBatches, correctRawRows } from './raw-rows.ts';
 import { adaptTransactions, type DrizzleInternals } from './transactions.ts';
 import type { DrizzleDatabase, Tables } from './versions.ts';
@@ -89,7 +89,7 @@ export function drizzle<T extends Tables = Record<string, never>>({
     { reportsFailedRollback: true, checkArguments: strictDates ? refuseDates : undefined },
   );
   const db = construct<T>(client, config);
-  adaptParameters(db.dialect, { strictDates, driverDefaults });
+  adaptDates(db.dialect, strictDates);
   correctRawRows(db.session);
   correctBatches(db.session);
   adaptTransactions(db, client);

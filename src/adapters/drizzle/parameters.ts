@@ -1,41 +1,60 @@
 // Drizzle converts each `Date` whose column it knows, so one that is left among the parameters has no known format.
-import { ExactValues } from '../../client/index.ts';
+import { Column, is, isSQLWrapper, type SQL, StringChunk, Subquery } from 'drizzle-orm';
 import { isDate } from '../../common/base/index.ts';
-import { inOwnTimeZone } from '../connection/index.ts';
+import { foldCase } from '../../common/sql/index.ts';
 
 /** The internal of Drizzle that builds every query's SQL and parameters. Each database has its own. */
 export interface Dialect {
-  sqlToQuery(...args: unknown[]): { params: readonly unknown[] };
-}
-
-interface BindingRules {
-  readonly strictDates: boolean | undefined;
-  readonly driverDefaults: boolean | undefined;
+  sqlToQuery(source: SQL, ...rest: unknown[]): { params: readonly unknown[] };
 }
 
 /** A parameter that no call accepts. */
 class DateWithoutColumn {}
 
+const COMPARISONS: ReadonlySet<string> = new Set(
+  '<,<=,>,>=,=,==,!=,<>,between,not between'.split(','),
+);
+
 /**
- * The result of `toSQL()` can bypass the adapter, as in a live query. This gives its parameters a form that Quorate's
- * client binds as the adapter would.
+ * The result of `toSQL()` can bypass the adapter, as in a live query. The adapter binds a `Date` as milliseconds, but
+ * Quorate's client binds it as a string, and live queries of TEXT columns rely on that. So dates become milliseconds
+ * only in a query that compares one with an integer column, for which a string cannot be right.
  */
-export function adaptParameters(
-  dialect: Dialect,
-  { strictDates, driverDefaults }: BindingRules,
-): void {
+export function adaptDates(dialect: Dialect, strictDates = false): void {
   const converted = (value: unknown): unknown => {
     if (!isDate(value)) return value;
     return strictDates ? new DateWithoutColumn() : value.getTime();
   };
   const sqlToQuery = dialect.sqlToQuery.bind(dialect);
-  dialect.sqlToQuery = (...args) => {
-    const query = sqlToQuery(...args);
-    query.params = driverDefaults
-      ? inOwnTimeZone(ExactValues.from(query.params, converted))
-      : query.params.map(converted);
+  dialect.sqlToQuery = (source, ...rest) => {
+    const query = sqlToQuery(source, ...rest);
+    if (query.params.some(isDate) && (strictDates || comparesDateWithInteger(source)))
+      query.params = query.params.map(converted);
     return query;
   };
+}
+
+/**
+ * Whether a part of a query has a template such as sql`${invoice.due} < ${date}`, where `due` is an integer column. Among
+ * the selected fields of a single table, Drizzle has already replaced columns by their names, so those are not found.
+ */
+function comparesDateWithInteger(part: unknown): boolean {
+  return chunksOf(part).some((chunk, at, chunks) => {
+    if (!is(chunk, StringChunk)) return comparesDateWithInteger(chunk);
+    const operands = [chunks[at - 1], chunks[at + 1]];
+    return (
+      operands.some(isDate) &&
+      operands.some((operand) => is(operand, Column) && operand.getSQLType() === 'integer') &&
+      COMPARISONS.has(foldCase(chunk.value.join('').trim()))
+    );
+  });
+}
+
+function chunksOf(part: unknown): readonly unknown[] {
+  if (is(part, Subquery)) return [part._.sql];
+  if (!isSQLWrapper(part)) return [];
+  // A table, column or parameter returns itself.
+  return part.getSQL().queryChunks.filter((chunk) => chunk !== part);
 }
 
 /** A placeholder gets its value after the query was built, so that value is not marked. */

@@ -5,9 +5,7 @@ import { NO_RESULT, type StatementResult } from '../../common/wire/index.ts';
 import type { Call } from '../call.ts';
 import { errorOfAllAttempts, invalidArgument, notExecuted } from '../call-errors.ts';
 import type { StatementText } from '../links/link.ts';
-import { withContext } from '../links/statement-context.ts';
 import { rowFactory, StatementResultSet } from '../rows/results.ts';
-import { ExactValues } from '../rows/values.ts';
 import type {
   Args,
   CallOptions,
@@ -176,9 +174,8 @@ async function runAndStoreResults(
 }
 
 function statementOf({ sql, parameters }: StatementText): { sql: string; args: Args } {
-  if (parameters.kind === 'named') return { sql, args: Object.fromEntries(parameters.values) };
-  const { values, exact, context } = parameters;
-  return { sql, args: withContext(exact ? ExactValues.from(values) : [...values], context) };
+  const { kind, values } = parameters;
+  return { sql, args: kind === 'positional' ? values : Object.fromEntries(values) };
 }
 
 /** Normalises a statement for hashing, ignoring the order of named parameters and whether an integer is a bigint. */
