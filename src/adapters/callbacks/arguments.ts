@@ -1,4 +1,5 @@
 import { copyOfBytes, isArrayBuffer, isDate, isRegExp } from '../../common/base/index.ts';
+import { placeholdersOf } from '../../common/sql/index.ts';
 import { mapParameters, type Parameters } from '../connection/index.ts';
 
 /** A callback in the style of the package `sqlite3`. Its `this` is the statement or database that was called. */
@@ -13,16 +14,20 @@ export interface CallArguments {
 
 export interface ArgumentRules {
   /**
-   * Whether values that follow an array or object are ignored, as in the package. Otherwise that array or object counts as
-   * one of the values, and is refused.
+   * Whether values that follow an array or object are always ignored, as in the package. Otherwise, if they may be meant
+   * for placeholders, that array or object counts as one of the values, and is refused.
    */
   readonly ignoresLaterArguments?: boolean;
 }
 
 /** Reads parameters (one by one, or in one array or object), followed by an optional callback. */
-export function callArguments(rest: readonly unknown[], rules: ArgumentRules): CallArguments {
+export function callArguments(
+  sql: string,
+  rest: readonly unknown[],
+  rules: ArgumentRules,
+): CallArguments {
   const callback = callbackOf(rest);
-  const parameters = parametersOf(callback === undefined ? rest : rest.slice(0, -1), rules);
+  const parameters = parametersOf(sql, callback === undefined ? rest : rest.slice(0, -1), rules);
   return { parameters, callback };
 }
 
@@ -44,13 +49,32 @@ export function notify(
   }
 }
 
-function parametersOf(given: readonly unknown[], rules: ArgumentRules): Parameters | undefined {
-  const [first, ...later] = given;
-  const isAlone = rules.ignoresLaterArguments || later.every((value) => value === undefined);
-  const all = isAlone && isOtherObject(first) ? listed(first) : given;
+function parametersOf(
+  sql: string,
+  given: readonly unknown[],
+  rules: ArgumentRules,
+): Parameters | undefined {
+  const [first] = given;
+  const hasAll =
+    isOtherObject(first) && (rules.ignoresLaterArguments || !mayHaveLaterValues(sql, first, given));
+  const all = hasAll ? listed(first) : given;
   if (Object.keys(all).length === 0) return undefined;
   // Libraries pass undefined for "no parameters". It still clears those of a prepared statement.
   return given.every((value) => value === undefined) ? [] : mapParameters(all, converted);
+}
+
+/** Whether the arguments after the first may be meant for placeholders, as in `run(sql, tags, title)`. */
+function mayHaveLaterValues(sql: string, first: object, given: readonly unknown[]): boolean {
+  // A trailing null or undefined stands for the callback.
+  const used = given.findLastIndex((value) => value !== undefined && value !== null) + 1;
+  if (used === 1) return false;
+  // `rows.forEach(statement.run, statement)` also passes the index and all rows.
+  const [, index, rows] = given;
+  if (typeof index === 'number' && Array.isArray(rows) && rows[index] === first) return false;
+  const { count } = placeholdersOf(sql);
+  const lacksValues = Object.keys(listed(first)).length < count;
+  const fitOneByOne = used <= count && count <= given.length;
+  return lacksValues || (Array.isArray(first) && fitOneByOne);
 }
 
 /** Whether a value is an object or a function, and no date, regular expression or blob. */

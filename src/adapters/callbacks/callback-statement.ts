@@ -119,7 +119,11 @@ export class Statement<Owner> {
   each(...rest: unknown[]): this {
     const hasTwo = callbackOf(rest) !== undefined && callbackOf(rest.slice(0, -1)) !== undefined;
     const complete = hasTwo ? callbackOf(rest) : undefined;
-    const { parameters, callback } = callArguments(hasTwo ? rest.slice(0, -1) : rest, this.#host);
+    const { parameters, callback } = callArguments(
+      this.#sql,
+      hasTwo ? rest.slice(0, -1) : rest,
+      this.#host,
+    );
     this.#host.queue.enqueue(async () => {
       let count = 0;
       try {
@@ -149,7 +153,7 @@ export class Statement<Owner> {
   }
 
   #call(rest: readonly unknown[], answer: () => Promise<unknown>): this {
-    const { parameters, callback } = callArguments(rest, this.#host);
+    const { parameters, callback } = callArguments(this.#sql, rest, this.#host);
     this.#host.queue.enqueue(async () => {
       try {
         this.#begin(parameters);

@@ -67,6 +67,9 @@ test.each<[string, unknown[]]>([
   ['?, ?', [7, 'Ada']],
   ['?, ?', [[7, 'Ada']]],
   ['?, ?', [[7, 'Ada'], undefined]],
+  ['?, ?', [[7, 'Ada'], null]],
+  ['?, ?', [[7, 'Ada'], 'more than', 'would fit']],
+  ['$id, $name', [{ $id: 7, $name: 'Ada' }, false]],
   ['$id, $name', [{ $id: 7, $name: 'Ada' }]],
   ['$1, $2', [{ $1: 7, $2: 'Ada' }]],
 ])('parameters for %s may be %j', async (places, parameters) => {
@@ -97,11 +100,23 @@ test.each([[[7, 'Ada']], [[]], [{ 1: 7 }]])(
   '%j is refused as the first of several values',
   async (first) => {
     const db = await open();
-    const { error } = await call(db, 'run', 'insert into shop values (?, ?)', first, 'Bob');
-    expect(error).toMatchObject({ code: 'INVALID_ARGUMENT' });
+    for (const later of [['Bob'], ['Bob', undefined], [0]]) {
+      const { error } = await call(db, 'run', 'insert into shop values (?, ?)', first, ...later);
+      expect(error).toMatchObject({ code: 'INVALID_ARGUMENT' });
+    }
     expect(await database.query('select * from shop')).toEqual([]);
   },
 );
+
+test('forEach can pass rows straight to a statement', async () => {
+  const insert = (await open()).prepare('insert into shop values (?, ? || ?)');
+  [
+    [7, 'A', 'da'],
+    [8, 'B', 'ob'],
+  ].forEach(insert.run, insert);
+  await new Promise((resolve) => insert.finalize(resolve));
+  expect(await database.query('select name from shop')).toEqual([{ name: 'Ada' }, { name: 'Bob' }]);
+});
 
 test('a violated constraint has the code, the number and the message of the package', async () => {
   const db = await open();
