@@ -165,7 +165,13 @@ describe('an array for $N', () => {
     expect(toStatement(`select ${places}`, [1, 2]).parameters.values).toEqual([1, 2]);
   });
 
-  test('is not needed by EXPLAIN', () => {
-    expect(toStatement('explain select $2, $1').parameters.values).toEqual([]);
+  test.each<[string, number[]]>([
+    ['select $2, $1', [5, 5]],
+    ['select $1, $3, $2', [1, 5, 5]],
+    ['select $1, $2, $1::int', [1, 2, 1]],
+    ['explain select $2, $1', []],
+    ['explain query plan select $2, $1', [1, 2]],
+  ])('is accepted where the order makes no difference: %s with %j', (text, values) => {
+    expect(toStatement(text, values).parameters.values).toEqual(values);
   });
 });

@@ -9,6 +9,7 @@ import {
   type Value,
 } from '../../common/base/index.ts';
 import {
+  dollarNumber,
   firstKeyword,
   firstPlaceholder,
   placeholdersOf,
@@ -150,7 +151,7 @@ export function toStatement(
   const placeholders = placeholdersOf(text);
   const isShort = parameters.kind === 'named' || parameters.values.length < placeholders.count;
   if (isShort) refuseMissing(text, parameters, placeholders.names);
-  if (placeholders.hasDollarsOutOfOrder) refuseArray(parameters);
+  if (placeholders.hasDollarsOutOfOrder) refuseAmbiguous(text, parameters, placeholders.names);
   return { sql: text, parameters };
 }
 
@@ -206,9 +207,17 @@ function refuseMissing(
   }
 }
 
-/** Only the parameters of a driver have a context, and a driver binds as its original does. EXPLAIN may have no values. */
-function refuseArray({ kind, values, context }: ExtensionParameters): void {
-  if (kind === 'named' || context !== undefined || values.length === 0) return;
+/** Throws if a `$N` would get another value than the array's Nth. */
+function refuseAmbiguous(
+  sql: string,
+  { kind, values, context }: ExtensionParameters,
+  names: ReadonlyMap<number, string>,
+): void {
+  // Only the parameters of a driver have a context, and a driver binds as its original does.
+  if (kind === 'named' || context !== undefined || firstKeyword(sql) === 'EXPLAIN') return;
+  const getsOwnValue = ([position, name]: [number, string]): boolean =>
+    values[position - 1] === values[(dollarNumber(name) ?? position) - 1];
+  if ([...names].every(getsOwnValue)) return;
   const message =
     'the $N placeholders are out of order, and SQLite would bind the array in the order in which they appear, whatever their numbers. If the first value is meant for $1, write ?N instead, as in ?2 and ?1. If the array is already in the order of appearance, renumber the placeholders in that order';
   throw new QuorateError('PARAMETERS', message, { rawCode: SQLITE.RANGE });

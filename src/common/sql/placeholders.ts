@@ -75,12 +75,17 @@ function numbered(sql: string): Placeholders {
 function areOutOfOrder(names: Iterable<string>): boolean {
   let previous = 0;
   for (const name of names) {
-    const digits = DOLLAR_NUMBER.exec(name)?.[1];
-    if (digits === undefined) continue;
-    if (Number(digits) < previous) return true;
-    previous = Number(digits);
+    const number = dollarNumber(name) ?? previous;
+    if (number < previous) return true;
+    previous = number;
   }
   return false;
+}
+
+/** Returns 2 for the placeholder `$2`, and undefined for one that is not in PostgreSQL's style. */
+export function dollarNumber(name: string): number | undefined {
+  const digits = DOLLAR_NUMBER.exec(name)?.[1];
+  return digits === undefined ? undefined : Number(digits);
 }
 
 /** Returns the first placeholder in a text of any length; undefined if there is none. */
