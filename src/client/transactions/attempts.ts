@@ -10,6 +10,7 @@ const REPEATABLE_MAX = 10;
 
 interface BegunTransaction {
   readonly rolledBack: boolean;
+  readonly pausedMs?: number;
 }
 
 const current = new AsyncLocalStorage<Attempt | undefined>();
@@ -60,6 +61,10 @@ export class Attempt {
     const transactions = this.#transactions;
     return transactions.length > 0 && transactions.every(({ rolledBack }) => rolledBack);
   }
+
+  get pausedMs(): number | undefined {
+    return this.#transactions.at(-1)?.pausedMs;
+  }
 }
 
 /**
@@ -87,6 +92,15 @@ export async function withRetries<T>(
 export function kindOfAttempt(earlier = 0, retries = 0): AttemptKind {
   if (earlier < retries) return earlier < REPEATABLE_MAX ? 'repeatable' : 'ordinary';
   return earlier > 0 ? 'last' : (Attempt.current()?.kind ?? 'ordinary');
+}
+
+/**
+ * Adjusts an attempt to how long the application has paused in the one before. A transaction that pauses for a second
+ * cannot end within the second that it has shown. Waits for the database do not count, or a queue for the write lock
+ * would feed itself.
+ */
+export function kindAfterPause(planned: AttemptKind, pausedMs = 0): AttemptKind {
+  return planned === 'repeatable' && pausedMs >= 1_000 ? 'ordinary' : planned;
 }
 
 /** Whether a transaction that was rolled back for this reason may succeed if it runs again. */

@@ -1,7 +1,13 @@
 import { quorateErrorOf } from '../../common/base/index.ts';
 import { invalidArgument } from '../call-errors.ts';
 import { checkOptions } from '../options.ts';
-import { Attempt, type AttemptKind, mayRerunTransaction, withRetries } from './attempts.ts';
+import {
+  Attempt,
+  type AttemptKind,
+  kindAfterPause,
+  mayRerunTransaction,
+  withRetries,
+} from './attempts.ts';
 
 export interface RetryOptions {
   /** How many times the function may be run again. Conflicts are counted apart from other errors. Default 3. */
@@ -29,12 +35,12 @@ export async function retryTransaction<T>(
   }
   const { retries = 3 } = options;
   checkOptions({ retries });
-  let latest: Attempt;
+  let latest: Attempt | undefined;
   const attempt = (kind: AttemptKind): Promise<T> => {
-    latest = new Attempt(kind);
+    latest = new Attempt(kindAfterPause(kind, latest?.pausedMs));
     return latest.run(run);
   };
   const mayRepeat = (error: unknown): boolean =>
-    latest.isRolledBack && mayRerunTransaction(quorateErrorOf(error));
+    latest?.isRolledBack === true && mayRerunTransaction(quorateErrorOf(error));
   return await withRetries(retries, attempt, mayRepeat);
 }

@@ -80,11 +80,13 @@ test('wrong arguments are refused with an example', async () => {
   await expect(retryTransaction(failing, { retries: Number.NaN })).rejects.toThrow('a number');
 });
 
-const stamped = (waitMs: number) => async (tx: Transaction) => {
-  runs++;
-  await tx.query('insert into t values (unixepoch()) returning x');
-  await stack.sleep(waitMs);
-};
+const stamped =
+  (waitMs: number, time = 'unixepoch()') =>
+  async (tx: Transaction) => {
+    runs++;
+    await tx.query(`insert into t values (${time}) returning x`);
+    await stack.sleep(waitMs);
+  };
 
 test('transactions that all meet the end of a second do not take the lock for contention', async () => {
   const order = () => shop.transaction(stamped(400), { mode: 'concurrent', retries: 3 });
@@ -95,11 +97,41 @@ test('transactions that all meet the end of a second do not take the lock for co
   expect([runs, seconds.length]).toEqual([120, 1]);
 });
 
-test.for([2_500, 8_000])(
+test('a transaction that shows the time and pauses for over a second runs only twice', async () => {
+  const work = (tx: Transaction) =>
+    stamped(600)(tx)
+      .then(() => add(tx))
+      .then(() => stack.sleep(600));
+  const ways = [
+    () => retryTransaction(() => shop.transaction(work, { mode: 'concurrent' }), { retries: 10 }),
+    () => shop.transaction(work, { mode: 'concurrent', retries: 10 }),
+  ];
+  for (const run of ways) {
+    runs = 0;
+    await stack.run(run());
+    expect(runs).toBe(2);
+  }
+});
+
+test('waiting for the write lock is no reason to take it in the next run', async () => {
+  const holder = await stack.run(shop.transaction('write'));
+  await stack.run(add(holder));
+  const order = () => shop.transaction(stamped(100), { mode: 'concurrent', retries: 3 });
+  const orders = Promise.all(Array.from({ length: 30 }, order));
+  await stack.run(stack.sleep(2_000).then(() => holder.rollback()));
+  await stack.run(orders);
+  expect(await stack.run(shop.query('select distinct x from t'))).toHaveLength(1);
+});
+
+test.for([2_000, 6_000])(
   'retries that show the time leave one attempt under the lock within %i ms',
   async (timeoutMs) => {
     await stack.run(
-      shop.transaction(stamped(1_100), { mode: 'concurrent', retries: 10, timeoutMs }),
+      shop.transaction(stamped(800, "unixepoch('subsec')"), {
+        mode: 'concurrent',
+        retries: 10,
+        timeoutMs,
+      }),
     );
     expect(await stack.run(shop.query('select x from t'))).toHaveLength(1);
   },

@@ -332,9 +332,9 @@ describe('a callback', () => {
           runs++;
           const shown = await column(
             tx,
-            "insert into seat values ('a', unixepoch()) returning who",
+            "insert into seat values ('a', unixepoch('subsec')) returning who",
           );
-          await stack.sleep(1_100);
+          await stack.sleep(100);
           return shown;
         };
         const shown = await db.transaction(stamp, { ...CONCURRENT, retries });
