@@ -1,8 +1,8 @@
-import { failure, type Limits, limitNamed, SQLITE } from '../../../common/base/index.ts';
+import { failure, type Limits, SQLITE } from '../../../common/base/index.ts';
 import type { Draft } from '../fork/drafts.ts';
 import type { RequestFailure, SessionState, Submit } from '../messages.ts';
 import type { Expiry } from '../statement/expiry.ts';
-import { TOO_LONG } from '../statement/failure.ts';
+import { IDLE_LIMIT, TOO_LONG } from '../statement/failure.ts';
 import type { SqlJob } from '../statement/sql-job.ts';
 import { SqlSession } from '../statement/sql-session.ts';
 import type { PooledConnection } from './pool.ts';
@@ -33,7 +33,7 @@ export class ReaderSession extends SqlSession {
 
   /** The failure of a transaction whose connection was needed after it had reached its idle limit. */
   get idleFailure(): RequestFailure {
-    const why = `it was idle for ${this.idleMs} ms while other requests needed its connection (${limitNamed('transactionIdleMs')})`;
+    const why = `it was idle for ${this.idleMs} ms while other requests needed its connection (${IDLE_LIMIT})`;
     return rolledBack('TRANSACTION_IDLE', why, SQLITE.BUSY_SNAPSHOT);
   }
 

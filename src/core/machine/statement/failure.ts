@@ -61,6 +61,9 @@ export const TIMED_OUT: RequestFailure = failure('TIMEOUT', 'the request exceede
   rawCode: SQLITE.INTERRUPT,
 });
 
+/** Names the settings for how long a transaction may be idle. */
+export const IDLE_LIMIT: string = `the option idleMs, whose default is ${limitNamed('transactionIdleMs')}`;
+
 /**
  * The failure of an idle transaction. A common cause: the client runs statements outside the transaction by mistake,
  * and they wait for that transaction to end. Clients written for dqlite retry on BUSY_SNAPSHOT by themselves.
@@ -68,7 +71,7 @@ export const TIMED_OUT: RequestFailure = failure('TIMEOUT', 'the request exceede
 export const idleFor = (idleMs: number): RequestFailure =>
   failure(
     'TRANSACTION_IDLE',
-    `it was idle for ${idleMs} ms (${limitNamed('transactionIdleMs')}); check that its statements use tx.execute and not db.execute, whose writes wait until the transaction has ended`,
+    `it was idle for ${idleMs} ms (${IDLE_LIMIT}); check that its statements use tx.execute and not db.execute, whose writes wait until the transaction has ended`,
     { rawCode: SQLITE.BUSY_SNAPSHOT },
   );
 
