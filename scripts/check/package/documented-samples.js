@@ -388,7 +388,7 @@ const SURROUNDINGS = {
   'queries-rows': {
     before: `import { startNode } from 'quorate';
       const node = await startNode({ temporary: true });
-      await node.database('app').execute('CREATE TABLE item (id INTEGER PRIMARY KEY, name TEXT)');`,
+      await node.database('shop').execute('CREATE TABLE item (id INTEGER PRIMARY KEY, name TEXT)');`,
   },
   'testing-applications': {
     after:
