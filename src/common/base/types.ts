@@ -155,8 +155,8 @@ export const NO_ROWID: bigint = -(2n ** 63n);
  * - `size`: it exceeds `concurrentBytes`, or changes many pages while the node is short of memory, or begins while
  *   `concurrentTransactions` others are running statements;
  * - `clock`: it is about to see a result that would differ a second later. Storing the time takes no lock. Nor do the
- *   first ten attempts with `retries` or `retryTransaction`, except on a dedicated connection, or if `timeoutMs` leaves
- *   little time for another;
+ *   first ten attempts with `retries` or `retryTransaction`, except on a dedicated connection, after an attempt whose
+ *   callback has paused for a second, or if `timeoutMs` leaves little time for another;
  * - `last-retry`: it runs for the last time;
  * - `contention`: it begins with the same statement as others of which most have just conflicted. This lasts 1 to 4 s;
  * - `older-leader`: the leader runs an older release or C dqlite.
