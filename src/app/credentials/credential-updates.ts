@@ -13,8 +13,7 @@ import { checkCredentialOptions } from '../option-checks/option-rules.ts';
 import type { NodeCredentials } from '../options.ts';
 import { type CredentialSource, WatchedCredentials } from './watched-credentials.ts';
 
-/** A change counts at the second poll that sees it, and has to be in use within two seconds. */
-const POLL_MS = 900;
+const POLL_MS = 500;
 const NOT_RELOADED = 'a certificate or token file cannot be reloaded, so the old one stays in use';
 
 /** Everything in a running node that uses or shows its credentials. */
