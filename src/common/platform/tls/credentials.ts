@@ -104,6 +104,11 @@ export class Credentials {
     };
   }
 
+  /** Whether this very certificate is among the trusted ones, so that its names do not matter. */
+  lists({ fingerprint256 }: PeerCertificate): boolean {
+    return this.#trusted.has(fingerprint256);
+  }
+
   /** Whether every certificate and CA that `other` trusts is trusted here too. */
   trustsAllOf(other: Credentials): boolean {
     return [...other.#trusted].every((fingerprint) => this.#trusted.has(fingerprint));
@@ -141,7 +146,7 @@ export class Credentials {
     certificate: PeerCertificate,
     clientNames = this.#chain.at(0)?.subjectAltName,
   ): Error | undefined {
-    if (this.#trusted.has(certificate.fingerprint256)) return undefined;
+    if (this.lists(certificate)) return undefined;
     const { checkServerIdentity } = platformTls();
     const error = checkServerIdentity(host, certificate);
     const shared = clientNames?.match(DNS_NAME)?.[1];

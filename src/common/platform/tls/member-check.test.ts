@@ -15,9 +15,14 @@ function tls(names: string): TlsOptions {
   return { cert: file(`${own}.crt`), key: file(`${own}.key`), ca: ca.join('') };
 }
 
-function check(current: string, next: string, peers: readonly string[]): Promise<void> {
+function check(
+  current: string,
+  next: string,
+  peers: readonly string[],
+  host = '127.0.0.1',
+): Promise<void> {
   const [before, after] = [current, next].map((names) => new Credentials(tls(names)));
-  return checkAsMember(before, after, '127.0.0.1:1', peers);
+  return checkAsMember(before, after, `${host}:1`, peers);
 }
 
 async function peerWith(names: string): Promise<string> {
@@ -30,8 +35,6 @@ test.each([
   ['node', 'server-only', 'serverAuth and clientAuth'],
   ['node', 'client-only', 'serverAuth and clientAuth'],
   ['node', 'elsewhere', 'add 127.0.0.1 to its subject alternative names'],
-  ['member-1', 'elsewhere', "lacks this node's name"],
-  ['member-1', 'node', 'keep the first name'],
 ])('a member with %s refuses %s, but a lone node takes it', async (current, next, why) => {
   await expect(check(current, next, [await peerWith(current)])).rejects.toThrow(why);
   await check(current, next, []);
@@ -40,6 +43,9 @@ test.each([
 test.each([
   ['the same names', 'node', 'node'],
   ['the shared name', 'member-1', 'member-2'],
+  ['another shared name', 'member-1', 'elsewhere'],
+  ['its own name in place of the shared one', 'member-1', 'node'],
+  ['the move to a CA', 'shared shared authority', 'member-1 shared authority'],
   ['step 2 of a rotation', 'shared shared stranger', 'stranger shared stranger'],
   ['a replacement on all nodes at once', 'shared shared', 'stranger stranger'],
   ['a certificate that cannot sign', 'shared shared limited', 'limited shared limited'],
@@ -47,4 +53,24 @@ test.each([
   ['a fault that the current one has too', 'server-only', 'server-only'],
 ])('a member accepts %s', async (_what, current, next) => {
   await check(current, next, [await peerWith(current)]);
+});
+
+test('a member refuses a certificate whose only DNS name cannot be shared', async () => {
+  const peers = [await peerWith('member-1')];
+  await expect(check('member-1', 'node', peers, 'two.example')).rejects.toThrow('add two.example');
+});
+
+test('a member may drop its own name once its peers share the remaining one', async () => {
+  await check('member-2', 'member-1', [await peerWith('member-1')], 'two.example');
+});
+
+test('an ordinary renewal contacts no peer, so that a silent one cannot delay it', async () => {
+  let connections = 0;
+  const peer = await openNetwork(undefined).listen('127.0.0.1:0', (each) => {
+    connections++;
+    each.end();
+  });
+  onTestFinished(() => peer.close());
+  await check('node', 'node', [peer.address]);
+  expect(connections).toBe(0);
 });

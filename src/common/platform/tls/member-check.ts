@@ -12,8 +12,8 @@ const HANDSHAKE_MS = 2_000;
  * Throws BAD_CERTIFICATE if the member at `address` and its `peers` could not connect with the credentials `next`,
  * although they can with `current`. Open connections would hide that until the next election.
  *
- * Whether the peers trust the new issuer is not checked. Otherwise no node could be the first when all replace a
- * leaked certificate at once.
+ * It does not check whether the peers trust a new issuer, or have a new shared name yet. Otherwise no node could be the
+ * first when all replace a leaked certificate, or change that name.
  */
 export async function checkAsMember(
   current: Credentials,
@@ -30,21 +30,21 @@ export async function checkAsMember(
     );
   });
   const { host } = parseAddress(address);
-  const certificates = await Promise.all(peers.map((peer) => certificateAt(peer, current, next)));
-  for (const [i, certificate] of certificates.entries()) {
-    if (certificate === undefined) continue;
-    const names = certificate.subjectaltname ?? '';
-    if (next.refuse(host, after, names) && !current.refuse(host, before, names)) {
-      throw refusal(
-        `lacks this node's name, so the member at ${peers[i]} would refuse it: add ${host} to its subject alternative names`,
-      );
-    }
-    if (next.refuse(parseAddress(peers[i]).host, certificate)) {
-      throw refusal(
-        `has another first DNS name, so this node would refuse the member at ${peers[i]}: keep the first name of the old certificate`,
-      );
-    }
+  const remedy = `add ${host} to its subject alternative names`;
+  if (next.refuse(host, after) && !current.refuse(host, before)) {
+    throw refusal(`has neither this node's name nor one that the members could share: ${remedy}`);
   }
+  const losesOwnName =
+    !current.lists(before) && !current.refuse(host, before, '') && next.refuse(host, after, '');
+  if (!losesOwnName) return;
+  const certificates = await Promise.all(peers.map((peer) => certificateAt(peer, current, next)));
+  const refusing = certificates.findIndex(
+    (certificate) => certificate && next.refuse(host, after, certificate.subjectaltname ?? ''),
+  );
+  if (refusing === -1) return;
+  throw refusal(
+    `lacks this node's name, so the member at ${peers[refusing]} would refuse it: ${remedy}`,
+  );
 }
 
 function refusal(why: string): QuorateError {
