@@ -9,6 +9,8 @@ import {
 
 /** Longest delay that `setTimeout` supports. Longer delays use several timers in a row. */
 const DELAY_MS_MAX = 2 ** 31 - 1;
+/** From this delay on, a timer asks for 1 ms more, since one that fires early has to wake its thread a second time. */
+const COARSE_MS = 100;
 
 /** Starts a timer that never fires early. `setTimeout` may fire 1 ms early, and waits at most 2^31 ms. */
 function later(delayMs: number, run: () => void): Timer {
@@ -18,7 +20,8 @@ function later(delayMs: number, run: () => void): Timer {
   const fire = (): void => (performance.now() < dueMs ? arm() : run());
   const arm = (): void => {
     const leftMs = dueMs - performance.now();
-    handle = setTimeout(fire, Math.min(Math.max(Math.ceil(leftMs), 0), DELAY_MS_MAX));
+    const askedMs = Math.ceil(leftMs) + (leftMs < COARSE_MS ? 0 : 1);
+    handle = setTimeout(fire, Math.min(Math.max(askedMs, 0), DELAY_MS_MAX));
     if (!isKept) handle.unref();
   };
   arm();
