@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
 import { freePort } from '../../test/support/processes/processes.ts';
 import { directoryForFile } from '../../test/support/temporary-directory.ts';
@@ -82,7 +83,12 @@ test('a spare passes reads on, whether new or demoted, until it has a replica ag
   onTestFinished(() => tenant.close());
   expect(await tenant.cluster.status(spare.address)).toMatchObject({ memberRole: 'spare' });
 
+  const pinned = (timeoutMs: number): Promise<unknown> =>
+    second.database('shop').first(PRICE, [], { readFrom: spare.address, timeoutMs });
+  await expect.poll(() => pinned(500).catch(String), SOON).toContain('because it is a spare');
+  const waiting = pinned(SOON.timeout);
   await second.cluster.assign(spare.id, 'stand-by');
+  expect(await waiting).toMatchObject({ cents: 200 });
   await expect.poll(() => spare.database('shop').local?.get(PRICE)?.cents, SOON).toBe(200);
 });
 
@@ -104,7 +110,7 @@ test('the dashboard of a spare reads from another member', async () => {
   }
 });
 
-test('a member that has handed over its role reads its replica as soon as it is ready again', async () => {
+test('a member that has handed over its role reads its replica after a restart, and is current once ready', async () => {
   const nodes = await startPeers();
   const join = nodes.map(({ address }) => address);
   const fourth = await start({ join });
@@ -114,7 +120,10 @@ test('a member that has handed over its role reads its replica as soon as it is 
     await node.close();
     await fourth.database('shop').execute('update price set cents = ?', [cents]);
     const restarted = await start({ address: node.address, peers: join });
-    await restarted.ready();
+    const ready = restarted.ready().then(() => true);
+    const read = (): unknown => restarted.database('shop').local?.get('select 1');
+    do expect(read).not.toThrow('this node is a spare');
+    while (!(await Promise.race([ready, sleep(5)])));
     expect(restarted.database('shop').local?.get(PRICE)).toMatchObject({ cents });
   }
 });

@@ -41,7 +41,8 @@ export class NodePages implements LocalPages {
     // Read the replica's lag first, and only then take the database version to query. In this order, the data is at
     // least as recent as the lag that is reported with it.
     const freshness = this.#freshness.read();
-    if (freshness.isDetached) throw new QuorateError('DATABASE_NOT_FOUND', DETACHED);
+    // A member that restarts as a spare and gets a role again only lags, like any replica after a restart.
+    if (freshness.staysDetached) throw new QuorateError('DATABASE_NOT_FOUND', DETACHED);
     if (mode === 'snapshot') {
       requireStack();
       return new PinnedView(this.#forks.take(database, declaration), freshness, this.#freshness);

@@ -3,12 +3,15 @@ import { expect, test } from 'vitest';
 import { logIndex } from '../../common/base/index.ts';
 import { keepCurrent, nowMs, SharedFreshness } from './shared-freshness.ts';
 
+const ATTACHED = { isDetached: false, staysDetached: false };
+const DETACHED = { isDetached: true, staysDetached: true };
+
 test('the age is unknown until the freshness has been written', () => {
   expect(new SharedFreshness().read()).toEqual({
     applied: 0,
     commit: 0,
     freshAtMs: Number.NEGATIVE_INFINITY,
-    isDetached: false,
+    ...ATTACHED,
   });
 });
 
@@ -16,7 +19,7 @@ test('each thread reads what the other one writes', () => {
   const writer = new SharedFreshness();
   const reader = new SharedFreshness(writer.buffer);
   const before = nowMs();
-  writer.write({ applied: logIndex(2 ** 40), lag: 3, ageMs: 50, isDetached: false });
+  writer.write({ applied: logIndex(2 ** 40), lag: 3, ageMs: 50, ...ATTACHED });
   expect(reader.read()).toMatchObject({ applied: 2 ** 40, commit: 2 ** 40 + 3 });
   expect(reader.read().freshAtMs).toBeGreaterThan(before - 51);
   expect(reader.read().freshAtMs).toBeLessThanOrEqual(nowMs() - 50);
@@ -24,7 +27,7 @@ test('each thread reads what the other one writes', () => {
     applied: logIndex(5),
     lag: 0,
     ageMs: Number.POSITIVE_INFINITY,
-    isDetached: false,
+    ...ATTACHED,
   });
   expect(reader.read().freshAtMs).toBe(Number.NEGATIVE_INFINITY);
 });
@@ -41,7 +44,7 @@ test('threads agree on the time', async () => {
 
 test('the freshness is written at once and after every possible change', () => {
   const word = new SharedFreshness();
-  let state = { applied: logIndex(7), ageMs: Number.POSITIVE_INFINITY, lag: 2, isDetached: true };
+  let state = { applied: logIndex(7), ageMs: Number.POSITIVE_INFINITY, lag: 2, ...DETACHED };
   const listeners = new Set<(freshness: typeof state) => void>();
   keepCurrent(word, {
     freshness: () => state,
@@ -54,10 +57,10 @@ test('the freshness is written at once and after every possible change', () => {
     applied: 7,
     commit: 9,
     freshAtMs: Number.NEGATIVE_INFINITY,
-    isDetached: true,
+    ...DETACHED,
   });
-  state = { applied: logIndex(9), ageMs: 0, lag: 4, isDetached: false };
+  state = { applied: logIndex(9), ageMs: 0, lag: 4, ...ATTACHED };
   for (const listener of listeners) listener(state);
-  expect(word.read()).toMatchObject({ applied: 9, commit: 13, isDetached: false });
+  expect(word.read()).toMatchObject({ applied: 9, commit: 13, ...ATTACHED });
   expect(word.read().freshAtMs).toBeLessThanOrEqual(nowMs());
 });

@@ -6,9 +6,17 @@ import { pendingRoleProblem, wantedRolesOf } from '../../health/index.ts';
 const WAIT_MS = 10_000;
 const CALL = { timeoutMs: 1_000 };
 
+/** Whether the leader has made this node a voter or a stand-by, or has such a role vacant. */
+export function hasRoleFor(leader: StatusReport, own: StatusReport): boolean {
+  const listed = leader.members.find(({ id }) => id === own.id);
+  if (listed === undefined) return false;
+  if (listed.role !== 'spare') return true;
+  return pendingRoleProblem(listed, leader.members, wantedRolesOf(leader, [own])) !== undefined;
+}
+
 /**
  * Whether to go on waiting because this node is a spare that the leader is about to promote. A member that handed over
- * its role restarts in that state, in which `db.local` has nothing to read.
+ * its role restarts in that state, in which `db.local` reads old data.
  */
 export async function isReplicaDue(
   cluster: Pick<Cluster, 'leader' | 'status'>,
@@ -19,11 +27,7 @@ export async function isReplicaDue(
   try {
     const leader = await cluster.leader(CALL);
     if (leader === undefined) return true;
-    const state = await cluster.status(leader.address, CALL);
-    const listed = state.members.find(({ id }) => id === own.id);
-    if (listed === undefined) return false;
-    if (listed.role !== 'spare') return true;
-    return pendingRoleProblem(listed, state.members, wantedRolesOf(state, [own])) !== undefined;
+    return hasRoleFor(await cluster.status(leader.address, CALL), own);
   } catch (error) {
     // A C dqlite leader does not say whether it assigns roles.
     return codeOf(error) !== 'NOT_SUPPORTED';

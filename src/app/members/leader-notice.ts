@@ -10,6 +10,7 @@ import {
   type StatusReply,
   splitBrainWarning,
 } from '../../health/index.ts';
+import { hasRoleFor } from './due-replica.ts';
 
 /** The lack of a leader is logged only after this long, so that an ordinary election causes no warning. */
 const WARN_AFTER_MS = 5_000;
@@ -83,7 +84,10 @@ export class LeaderNotice {
     const leader = leaderOf(asked);
     // A C leader reports no index, but the next entry that reaches this node is due to a promotion.
     const index = leader?.state?.commit ?? status.commit + 1;
-    if (isSpare !== undefined) node.listedAsSpare(isSpare ? index : undefined);
+    // A vacant role counts only at first, since the leader may be unable to reach this node.
+    const isPromotionDue =
+      isEarly && leader?.state !== undefined && hasRoleFor(leader.state, status);
+    if (isSpare !== undefined) node.listedAsSpare(isSpare ? index : undefined, isPromotionDue);
     if (canRead) {
       this.#reachedLeader = leader?.id;
       node.spareReachedLeader(missedFollowers(asked));

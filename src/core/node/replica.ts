@@ -1,4 +1,4 @@
-import { type Entry, type LogIndex, logIndex } from '../../common/base/index.ts';
+import { type Entry, type LogIndex, logIndex, type Role } from '../../common/base/index.ts';
 import { ChangedDatabases } from '../../common/cluster/index.ts';
 import type { Work } from '../../common/metrics/index.ts';
 import type { SnapshotInfo } from '../raft/index.ts';
@@ -114,6 +114,8 @@ export interface Staleness {
   readonly lag: number;
   /** See `Replica.isDetached`. */
   readonly isDetached: boolean;
+  /** True if the node is detached, and no promotion is about to change that. */
+  readonly staysDetached: boolean;
 }
 
 export class Replica {
@@ -135,6 +137,8 @@ export class Replica {
   #leaderCommit = 0;
   /** The log index at which a leader has last listed this node as a spare. */
   #spareAt = 0;
+  /** True if that leader had no role to give to this node. */
+  #staysSpare = false;
   /** Progress of a replica that is far behind its cluster, after a start or an absence. */
   #catchUp: Work | undefined;
 
@@ -168,7 +172,8 @@ export class Replica {
   }
 
   /** Records that this node was a spare when the cluster had committed `index`. */
-  wasSpareAt(index: number): void {
+  wasSpareAt(index: number, isPromotionDue: boolean): void {
+    this.#staysSpare = !isPromotionDue;
     this.#spareAt = index;
     this.reportFreshness();
   }
@@ -178,10 +183,14 @@ export class Replica {
    * member never gets the entry that demotes it, so its own log counts only once it is as new as the leader's word.
    */
   isDetached(): boolean {
-    const { id, role, configurations } = this.#node.raft;
-    if (role === 'leader') return false;
-    const own = configurations.current.members.find((member) => member.id === id);
-    return own === undefined || own.role === 'spare' || this.applied.index < this.#spareAt;
+    if (this.#node.raft.role === 'leader') return false;
+    const role = this.#ownRole();
+    return role === undefined || role === 'spare' || this.applied.index < this.#spareAt;
+  }
+
+  #ownRole(): Role | undefined {
+    const { id, configurations } = this.#node.raft;
+    return configurations.current.members.find((member) => member.id === id)?.role;
   }
 
   advance(index: LogIndex): void {
@@ -223,7 +232,9 @@ export class Replica {
     const applied = this.applied.index;
     const committed = Math.max(this.#node.raft.commit, this.#leaderCommit);
     const ageMs = this.#node.options.clock.now() - this.#freshness.at(applied);
-    return { applied, ageMs, lag: Math.max(0, committed - applied), isDetached: this.isDetached() };
+    const isDetached = this.isDetached();
+    const staysDetached = isDetached && (this.#staysSpare || this.#ownRole() === undefined);
+    return { applied, ageMs, lag: Math.max(0, committed - applied), isDetached, staysDetached };
   }
 
   reportFreshness(): void {

@@ -118,6 +118,9 @@ export const DETACHED: RequestFailure = failure(
   { retryable: true },
 );
 
+/** Plain dqlite clients, whose reads need the leader's index, look for another node only after NOT_LEADER. */
+export const DETACHED_NOT_LEADER: RequestFailure = { ...NOT_LEADER, message: DETACHED.message };
+
 export function tooStale(ageMs: number, lag: number): RequestFailure {
   const age = Number.isFinite(ageMs) ? `${Math.round(ageMs)} ms old` : 'of unknown age';
   const message = `this node's replica is too stale for the read: it is ${age} and ${lag} log entries behind the leader`;

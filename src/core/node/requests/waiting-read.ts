@@ -43,8 +43,7 @@ export function awaitVersion(
 ): void {
   const { node } = context;
   if (condition !== 'none' && node.replica.isDetached()) {
-    // Plain dqlite clients, whose reads need the leader's index, look for another node only after NOT_LEADER.
-    read.fail(condition === 'leader-index' ? failures.NOT_LEADER : failures.DETACHED);
+    read.fail(condition === 'leader-index' ? failures.DETACHED_NOT_LEADER : failures.DETACHED);
     return;
   }
   const mayLease =
