@@ -26,6 +26,8 @@ const NOTHING: Definitions = new Map();
  */
 export interface BothOrders {
   readonly actual: Definitions;
+  /** Whether a rename could not be undone, so that whatever has followed it has really changed. */
+  readonly hasReusedName: boolean;
   /** Empty if the listed order fails, or the history lacks what is needed to run it. */
   listed(): Definitions;
 }
@@ -41,21 +43,24 @@ export function bothOrders(
   const host = sql.connection;
   // CREATE TABLE AS may run for long, so the migration's time limit applies here too.
   const progress = (mayNest: boolean): boolean => host.file.hooks.progress?.(mayNest) === true;
+  let hasReusedName = false;
   const runOn = (definitions: Definitions, all: readonly string[]): Definitions => {
     const run = (empty: InternalSql): Definitions => {
       if (!all.every((statement) => works(empty, statement))) return NOTHING;
-      // This fails if the old name is in use again. Then whatever has followed the rename has really changed.
-      for (const rename of renames) orSqlError(() => undoRenames(empty, [rename]));
+      for (const rename of renames)
+        if (orSqlError(() => undoRenames(empty, [rename])) !== undefined) hasReusedName = true;
       return readDefinitions(empty);
     };
     return new EmptyDatabase(host, definitions, []).use(host, run, { progress });
   };
   const current = readDefinitions(sql);
+  const actual = renames.length === 0 ? current : runOn(current, []);
   const start = schemaWithout(before, overtaking);
   const later = overtaking.flatMap((each) => splitStatements(each.sql ?? ''));
   let listed: Definitions | undefined;
   return {
-    actual: renames.length === 0 ? current : runOn(current, []),
+    actual,
+    hasReusedName,
     listed() {
       listed ??= start ? runOn(start, [...statements, ...later]) : NOTHING;
       return listed;

@@ -5,7 +5,7 @@ import { InternalSql } from '../../../engine/index.ts';
 const INIT = {
   name: '1_init',
   kind: 'expand',
-  sql: `create table team (id integer primary key);
+  sql: `create table team (id integer primary key, constraint positive check (id > 0));
     create table user (id integer primary key, email, legacy);
     create table old (team references team);
     create view emails as select email from user`,
@@ -13,6 +13,7 @@ const INIT = {
 const REBUILD = `drop view emails; create table fresh (id integer primary key, email);
   insert into fresh select id, email from user; drop table user; alter table fresh rename to user`;
 const ADD_PHONE = 'alter table user add phone';
+const ADD_CHECK = 'alter table user add check (email <> 0)';
 const ENSURE_USER = 'create table if not exists user (id integer primary key, email, phone)';
 const REQUIRE_LEGACY = 'alter table user alter legacy set not null';
 const SWAP_LEGACY = 'alter table user rename legacy to former; alter table user add legacy';
@@ -60,7 +61,7 @@ function contractAfter(
 
 const UNDOING = [
   [
-    'alter table user add check (email <> 0)',
+    ADD_CHECK,
     'drop view emails; create table person as select * from user; drop table user',
     'table user',
   ],
@@ -139,6 +140,12 @@ describe.each(HISTORIES)('after a migration of the kind %s', (kind) => {
   test.each([
     [ADD_PHONE, 'alter table user drop legacy'],
     [ADD_PHONE, SWAP_LEGACY],
+    [ADD_PHONE, ADD_CHECK],
+    ['alter table user add check (id > 0)', ADD_CHECK],
+    ['alter table team add name', 'alter table team drop constraint positive'],
+    [REBUILD_WITH_PHONE, REQUIRE_LEGACY],
+    [REBUILD_WITH_PHONE, 'alter table user add note'],
+    [REBUILD_WITH_PHONE.replace('phone)', 'phone, unique (email))'), ADD_CHECK],
     [
       'create index by_id on team (id)',
       'alter table user rename id to n; alter table user add id; alter table team rename id to n',

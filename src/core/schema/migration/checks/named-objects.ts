@@ -1,4 +1,4 @@
-import { changeOf, isAt, nameAt, wordsOf } from '../../../../common/sql/index.ts';
+import { changeOf, foldCase, isAt, nameAt, wordsOf } from '../../../../common/sql/index.ts';
 import { keyOf } from '../judgement/schema-steps.ts';
 
 /**
@@ -12,6 +12,8 @@ export interface NamedObjects {
   readonly removed: ReadonlySet<string>;
   /** All of these, and what they alter. */
   readonly all: ReadonlySet<string>;
+  /** The names of the constraints that they add or drop with ALTER TABLE. */
+  readonly constraints: readonly string[];
 }
 
 export function columnKey(table: string, column: string): string {
@@ -20,12 +22,17 @@ export function columnKey(table: string, column: string): string {
 
 export function namedObjects(statements: readonly string[]): NamedObjects {
   const [created, removed, altered] = [new Set<string>(), new Set<string>(), new Set<string>()];
+  const constraints: string[] = [];
   const create = (type: string, name: string): unknown => created.add(keyOf({ type, name }));
   for (const words of statements.map(wordsOf)) {
     const change = changeOf(words);
     const subject = keyOf({ type: words[1]?.text, name: nameAt(words, 2).name });
     if (isAt(words, 0, 'drop') || change.kind === 'rename-table') removed.add(subject);
-    if (isAt(words, 0, 'alter')) altered.add(subject);
+    if (isAt(words, 0, 'alter')) {
+      altered.add(subject);
+      const names = words.filter((_, at) => isAt(words, at - 1, 'constraint'));
+      constraints.push(...names.map(({ written }) => foldCase(written)));
+    }
     if ('column' in change) altered.add(columnKey(change.table, change.column));
     if (change.kind === 'rename-column') removed.add(columnKey(change.table, change.column));
     if (change.kind === 'create-table') create('table', change.table);
@@ -36,5 +43,5 @@ export function namedObjects(statements: readonly string[]): NamedObjects {
     else if (change.kind === 'add-column') created.add(columnKey(change.table, change.column));
     else if (change.kind === 'rename-column') created.add(columnKey(change.table, change.to));
   }
-  return { created, removed, all: new Set([...created, ...removed, ...altered]) };
+  return { created, removed, all: new Set([...created, ...removed, ...altered]), constraints };
 }

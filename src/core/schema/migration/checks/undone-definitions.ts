@@ -29,15 +29,9 @@ export function undoesDefinition(
   if (found === left && !own.all.has(key)) return false;
   const [old, now] = [partsOf(object, found), partsOf(object, left)];
   const changed = [...old.keys(), ...now.keys()].filter((part) => old.get(part) !== now.get(part));
+  const isRebuilt = found !== undefined && own.created.has(key) && own.removed.has(key);
   // Without a record, it may have changed anything that is replaced now.
-  if (!isRecorded(later))
-    return (
-      !later.keptSchema &&
-      changed.length > 0 &&
-      own.created.has(key) &&
-      own.removed.has(key) &&
-      found !== undefined
-    );
+  if (!isRecorded(later)) return !later.keptSchema && changed.length > 0 && isRebuilt;
   const change = later.changes?.[key];
   if (change === undefined && !later.all.has(key)) return false;
   const [from, to] = [partsOf(object, change?.[0]), partsOf(object, change?.[1])];
@@ -56,11 +50,14 @@ export function undoesDefinition(
     return own.removed.has(part) && later.created.has(part);
   };
   if ([...old.keys()].some(isLost)) return true;
-  if (changed.length === 0) return false;
-  const listed = partsOf(object, orders.listed().get(key));
-  return changed.some(
-    (part) => listed.get(part) !== now.get(part) && (isTouched(part) || !now.has(part)),
-  );
+  // ALTER TABLE changes only what it names, so it can undo only what `later` names too.
+  const isAltered = found !== undefined && !isRebuilt && !orders.hasReusedName;
+  const isNamed = (part: string): boolean =>
+    (part !== key && later.all.has(part)) ||
+    own.constraints.some((name) => later.constraints.includes(name));
+  return changed
+    .filter((part) => !now.has(part) || (isTouched(part) && (!isAltered || isNamed(part))))
+    .some((part) => partsOf(object, orders.listed().get(key)).get(part) !== now.get(part));
 }
 
 /** Returns the spelling of each column by its `columnKey`, and of the rest of the definition by `keyOf`. */
