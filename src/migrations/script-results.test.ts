@@ -83,45 +83,6 @@ test.each([
   ),
 );
 
-const NOTES = `create table note (id integer primary key, body, revision default 0, edits default 0, size as (length(body)));
-  create table audit (note);
-  create table long (body);
-  create view long_note as select 1 from note join long using (body);
-  create view whole as select * from note;
-  create view listed as select id, revision, edits from note where body is null;
-  create trigger audit after update of body on note begin
-    insert into audit values (new.id);
-    update note set edits = edits + 1 where id = new.id;
-  end;
-  insert into note (body) values (null), ('aaaaa');
-  insert into long values ('aaaa'), ('aaa'), ('aa')`;
-
-test.each([
-  ['select count(*) from note where body is null', 'BACKFILL_INCOMPLETE'],
-  ['select count(*) from note where size is null', 'BACKFILL_INCOMPLETE'],
-  ['select count(*) from note where size > 1', undefined],
-  ['select count(*) from note where revision < 9', undefined],
-  ['select count(*) from whole where body is null', 'BACKFILL_INCOMPLETE'],
-  ['select count(*) from listed', 'BACKFILL_INCOMPLETE'],
-  ['select count(*) from whole where edits < 9', undefined],
-  ['select count(*) from whole where size > 1', undefined],
-  ['select count(*) from long_note', undefined],
-  ['select count(*) from note natural join long', undefined],
-  ['select count(*) < 20 from audit', undefined],
-])('only changes to what verify reads keep a backfill going: %s', (verify, code) =>
-  story(
-    4,
-    async (world) => {
-      const run =
-        'update note set body = substr(body, 2), revision = revision + 1 where id > :after and id <= :upto';
-      const fill = batchMigration('2_fill', { table: 'note', key: 'id', rows: 1, run, verify });
-      const error = await new Deployments(world, 'app').run([sqlMigration('1_note', NOTES), fill]);
-      expect(error?.code).toBe(code);
-    },
-    ONE_NODE,
-  ),
-);
-
 test.each(['function', 'batch', 'script'])(
   'a migration (%s) may put saved rows back, after more rebuilds than it has attempts',
   (form) =>

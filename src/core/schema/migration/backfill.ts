@@ -29,7 +29,7 @@ export interface BatchReport {
 
 /**
  * Changes the rows whose keys are above `after` and at most `upto`, and returns how many it has changed. If it `compares`,
- * that is 0 unless it has changed something that `verify` reads.
+ * that is 0 unless it has changed something that can affect `verify`.
  */
 export type RangeChange = (after: Value, upto: Value, compares: boolean) => number;
 

@@ -1,15 +1,16 @@
-import { type BatchSpecification, namesOf } from '../../../../common/migration-rules/index.ts';
-import { foldCase, quoteIdentifier } from '../../../../common/sql/index.ts';
-import { ACTION, bytecodeOf, type InternalSql, orSqlError } from '../../../engine/index.ts';
-import { type Catalog, withGenerated } from '../catalog.ts';
-import { type Compiled, compile, whileCompiling } from '../judgement/compile.ts';
+import type { BatchSpecification } from '../../../../common/migration-rules/index.ts';
+import { quoteIdentifier } from '../../../../common/sql/index.ts';
+import type { InternalSql } from '../../../engine/index.ts';
+import type { Catalog } from '../catalog.ts';
+import { type Compiled, compile } from '../judgement/compile.ts';
+import { progressColumns } from './progress-columns.ts';
 
 /** Names a temporary table and its triggers. The user's statement could not write to one with an internal name. */
 const SEEN = 'quorate_changed_values';
 
 /**
  * Call this before a backfill's statement. The returned function says whether that, with its triggers, has changed anything
- * that `verify` reads. Undefined if that cannot be watched, as in a virtual table.
+ * that can affect `verify`. Undefined if that cannot be watched, as in a virtual table.
  */
 export function watchChangedValues(
   sql: InternalSql,
@@ -20,21 +21,9 @@ export function watchChangedValues(
   const { connection } = sql;
   const [writing, reading] = [compile(connection, step), compile(connection, verify)];
   if (typeof writing === 'string' || typeof reading === 'string') return undefined;
-  // The authorizer misses what USING and NATURAL compare, so look for these in the query and its views.
-  const names = new Set(namesOf(verify));
-  // The iteration also visits the names that it adds.
-  for (const name of names)
-    for (const word of catalog.find({ type: 'view', name })?.words ?? []) names.add(word);
-  const tables = catalog.objects.filter(({ type, name }) => type === 'table' && names.has(name));
-  if (tables.some(({ storage }) => storage !== 'table')) return undefined;
-  const events = tables.flatMap(({ name }) => {
-    const isRead = (column: string): boolean =>
-      names.has('natural') ||
-      (names.has('using') && names.has(column)) ||
-      dependsOn(sql, verify, name, column);
-    const updated = withGenerated(catalog.tables.get(name), writing.updates.get(name) ?? []);
-    return eventsOf(writing, name, [...updated].filter(isRead));
-  });
+  const watched = progressColumns(connection, catalog, { step, verify }, writing);
+  if (watched === undefined) return undefined;
+  const events = [...watched].flatMap(([table, columns]) => eventsOf(writing, table, columns));
   connection.execute(`create temp table ${SEEN} (row)`);
   for (const [i, event] of events.entries())
     connection.execute(
@@ -46,32 +35,6 @@ export function watchChangedValues(
     connection.execute(`drop table temp.${SEEN}`);
     return hasChanged;
   };
-}
-
-/**
- * Whether a query's program changes if NULL takes the place of a column. The authorizer alone reports all columns of a
- * view as read, even those that the query does not use.
- */
-function dependsOn(
-  { connection }: InternalSql,
-  query: string,
-  table: string,
-  column: string,
-): boolean {
-  const program = (): unknown =>
-    orSqlError(() =>
-      whileCompiling(connection, () => bytecodeOf(connection, query, 'names-and-texts').join('\n')),
-    );
-  const original = program();
-  connection.onAccess = ({ action, first = '', second = '' }) =>
-    action === ACTION.READ && foldCase(first) === table && foldCase(second) === column
-      ? 'ignore'
-      : undefined;
-  try {
-    return program() !== original;
-  } finally {
-    connection.onAccess = undefined;
-  }
 }
 
 /** Returns the events of triggers that fire if a table gets or loses a row, or one of its `columns` gets another value. */
