@@ -386,14 +386,17 @@ test.each([
   ['alter table doc rename body to text', 'text, content=doc'],
   ['alter table doc rename to page', 'body, content=page'],
 ])('V1 reports a full-text index that no migration repairs after: %s', (rename, definition) => {
-  const errors = (...more: Step[]): LintFinding[] =>
-    check(auto('1', FIRST), auto('2', rename), ...more).filter(({ level }) => level === 'error');
-  expect(errors(auto('3', 'create table tag (name)'))).toMatchObject([
-    { code: 'V1', migration: '2' },
-  ]);
+  const broken = (last: string, only?: ReadonlySet<string>): LintFinding[] => {
+    const entries = [auto('1', FIRST), auto('2', rename), auto('3', last)];
+    const findings = checkWithoutCluster([defineMigrations({ entries })], [only]);
+    return findings.filter(({ code, level }) => code === 'V1' || level === 'error');
+  };
+  const [other, fresh] = ['create table tag (name)', new Set(['2', '3'])];
+  expect(broken(other, fresh)).toMatchObject([{ code: 'V1', level: 'error', migration: '2' }]);
+  expect(broken(other)).toMatchObject([{ code: 'V1', level: 'warn', migration: '2' }]);
   const repair = `drop table search; create virtual table search using fts5 (${definition});
     insert into search (search) values ('rebuild')`;
-  expect(errors(auto('3', repair))).toEqual([]);
+  expect(broken(repair, fresh)).toEqual([]);
 });
 
 test.each([

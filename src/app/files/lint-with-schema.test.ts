@@ -44,7 +44,7 @@ it('D4: what disappears with a dropped table', () => {
   expect(of(`${rebuild} pragma foreign_keys = off; ${purge}`)).toEqual([]);
   expect(of(`drop table if exists n; create table n(a); ${purge}`)).toEqual([]);
   expect(of(`-- quorate: recreate="p"\n${rebuild}`)).toEqual([]);
-  expect(of(`-- quorate: recreate=p,q\n${rebuild}`)).toEqual(['D4error']);
+  expect(of(`-- quorate: recreate=p,q\n${rebuild}`)).toEqual(['D4warn']);
 });
 
 it('a backfill misses rows that older code inserts, unless a trigger fills them', () => {

@@ -171,17 +171,20 @@ test('modules can be lenient, and say which tables may lose rows', async () => {
 });
 
 test.each([
-  ['-- quorate: recreate=a\n-- +goose Up', 1],
-  ['-- +goose Up\n-- quorate: recreate=a', 0],
+  ['-- quorate: recreate=a\n-- +goose Up', '', ['warn']],
+  ['-- quorate: recreate=a\n-- +goose Up', 'create index i on a (x);', ['error', 'warn']],
+  ['-- +goose Up\n-- quorate: recreate=c', '', ['warn']],
+  ['-- +goose Up\n-- quorate: recreate=c', 'create index i on a (x);', ['warn', 'error']],
+  ['-- +goose Up\n-- quorate: recreate=a', 'create index i on a (x);', []],
 ])(
-  'the check reports an option recreate that is cut off with the header: %s',
-  async (header, errors) => {
+  'an option recreate without effect fails the check only if an index is lost: %s %s',
+  async (header, index, levels) => {
     const directory = folder({
-      '1_a.sql': '-- +goose Up\ncreate table a (x);',
+      '1_a.sql': `-- +goose Up\ncreate table a (x); ${index}`,
       '2_b.sql': `${header}\ncreate table b (x); insert into b select x from a; drop table a; alter table b rename to a;`,
     });
     const findings = checkWithoutCluster([await migrationsFromFolder(directory)]);
-    expect(findings.filter(({ code }) => code === 'D4')).toHaveLength(errors);
+    expect(findings.map(({ level }) => level)).toEqual(levels);
   },
 );
 

@@ -65,8 +65,12 @@ function orderFindings(list: Migrations, { migrations, late = [] }: DryRunReport
 const ACCEPT =
   'no action is needed if you accept downtime between the releases, or if the older instances have already stopped';
 
-/** Reports what a migration that was tried does to the schema and to older instances. */
-export function verdictFindings(migrations: Migrations, tried: MigrationDryRun): LintFinding[] {
+/** Reports what a migration that was tried does to the schema and to older instances. Unless it `isNew`, it may be long applied. */
+export function verdictFindings(
+  migrations: Migrations,
+  tried: MigrationDryRun,
+  isNew = true,
+): LintFinding[] {
   const { name, omittedRules = [], unreadable = [] } = tried;
   const omitted = omittedRules.map((rule) => {
     const text = `the column change drops "${rule}", which a new column does not inherit`;
@@ -81,7 +85,8 @@ export function verdictFindings(migrations: Migrations, tried: MigrationDryRun):
   const broken = unreadable.map((table) => {
     const text = `the virtual table ${table} can no longer be read, because a table or column that it uses is renamed or dropped`;
     const fix = `in this or a later migration, drop ${table}, create it again with the new names, and fill it; a full-text index has the command 'rebuild' for that`;
-    return finding('V1', 'error', name, text, fix);
+    // A search that selects only rowids still works, so an application may have lived with this.
+    return finding('V1', isNew ? 'error' : 'warn', name, text, fix);
   });
   return [...compatibilityFindings(migrations, tried), ...omitted, ...broken];
 }
@@ -118,7 +123,8 @@ export function findingsFromScratch(
     linted.some(({ migration, level }) => migration === name && level === 'error');
   const found = tried.flatMap((each) => {
     const isWanted = only?.has(each.name) !== false || !names.includes(each.name);
-    if (each.outcome !== 'failed') return isWanted ? verdictFindings(migrations, each) : [];
+    if (each.outcome !== 'failed')
+      return isWanted ? verdictFindings(migrations, each, only !== undefined) : [];
     return isExplained(each.name)
       ? []
       : failureFinding(migrations, each, isWanted ? 'error' : 'warn');
