@@ -164,6 +164,14 @@ test.each(PER_FILE)('times after a clock was far ahead are refused (%i)', async 
   }
 });
 
+test('a file that was archived late does not pass for a clock that was set back', async () => {
+  // A member wakes up at 60 with a write from 20. Another member has archived the following ones in time.
+  const stopAt = archive([...inTime(10), [YEAR, 60, 20], ...stuckAt(YEAR, 30, 50, 70)], 1);
+  await expect(stopAt(60)).rejects.toThrow(/clock was wrong.*--at-index 4,/);
+  expect(await stopAt({ index: 4 })).toEqual([4]);
+  expect(await stopAt(50)).toEqual([4]);
+});
+
 test.each(PER_FILE)('a leader whose clock is behind adds no later writes (%i)', async (n) => {
   const stopAt = archive([...inTime(10, 20), ...stuckAt(20, 30, 40, 50, 60)], n);
   await expect(stopAt(45)).rejects.toThrow('--at-index 4,');

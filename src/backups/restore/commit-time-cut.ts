@@ -78,7 +78,8 @@ export async function cutByCommitTime(
       included = { last: Math.max(included.last, index), time };
       last = write;
     } else if (index > manifest.index || isWriteTo(run.entries[index - run.first], isWanted)) {
-      note = await confirmExcluded(backup, at, included, { ...write, commitMs });
+      const reached = { ...included, time: timeReached(included, last, manifest) };
+      note = await confirmExcluded(backup, at, reached, { ...write, commitMs });
       limit = index - 1;
       break;
     }
@@ -109,6 +110,15 @@ function hasStoodStill(write: Write, first: Write, manifest: Manifest): boolean 
   // The write that the time belongs to may be from before the backup.
   const isAsBackup = index > manifest.index && commitMs === manifest.commitMs;
   return isAsBackup && Math.abs(manifest.time - commitMs) > CLOCK_SKEW_MS;
+}
+
+/**
+ * Returns the time that the clocks are known to have reached at `included`, whose last write is `last`. A write that is
+ * included only because the target names its file may be much older than that file.
+ */
+function timeReached(included: LogPoint, last: Write | undefined, manifest: Manifest): number {
+  if (last?.commitMs === undefined || last.index <= manifest.index) return included.time;
+  return last.commitMs > included.time ? earliestTime(last.run) : included.time;
 }
 
 /** Messages recommend the times of backups and log files. Such a time includes that file, even if clocks differ. */
