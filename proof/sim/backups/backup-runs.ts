@@ -136,6 +136,7 @@ class BackupRun {
   readonly #random: Random;
   readonly #cluster: BackupCluster;
   readonly #everyMs: number;
+  readonly #keep: number;
   readonly #abandoned: readonly AbandonedHistory[];
 
   constructor(
@@ -148,10 +149,11 @@ class BackupRun {
     this.#random = streamOf(seed, 'backup faults');
     this.#world = worldOf(options, seed, given?.nodes ?? this.#pick([1, 3, 3]));
     this.#everyMs = given?.everyMs ?? this.#pick([30_000, 60_000, DAY_MS]);
+    this.#keep = this.#pick([1, 1, 2, 4]);
     const schedule = {
       everyMs: this.#everyMs,
       to: 's3://bucket',
-      keep: this.#pick([1, 1, 2, 4]),
+      keep: this.#keep,
       encryptionKey: this.#pick([undefined, undefined, KEY]),
     };
     this.#cluster = new BackupCluster(this.#world, {
@@ -187,7 +189,13 @@ class BackupRun {
     const endedAt = this.#world.scheduler.wallMs();
     await this.#heal();
     const moments = await this.#restoreMomentsBefore(endedAt);
-    await cluster.expectTidy(HEAL_MS + Math.min(this.#everyMs, HEAL_MS), this.#everyMs < DAY_MS);
+    const isFrequent = this.#everyMs < DAY_MS;
+    // An abandoned line stays until the new one has `keep` scheduled backups.
+    const periods = cluster.lines.size > 1 ? this.#keep : 1;
+    await cluster.expectTidy(
+      HEAL_MS + (isFrequent ? periods * this.#everyMs : HEAL_MS),
+      isFrequent,
+    );
     if (await cluster.until(() => cluster.problems.length > 0, CALM_MS))
       throw new Violation('LAG', `a false alarm: ${cluster.problems[0]}`);
     const { writes, restores } = cluster.promises;

@@ -137,6 +137,17 @@ test.each([
   },
 );
 
+test.each([
+  ['a file is archived late after clocks were far ahead (WHEN)', 9_700_326],
+  ['two abandoned lines give way to four scheduled backups (TIDY)', 9_700_343],
+])(
+  'a recorded seed: %s',
+  async (_, seed) => {
+    expect((await runBackupSeed(options, seed)).restores).toBeGreaterThan(5);
+  },
+  LIMIT_MS,
+);
+
 test('a seed with backups gives the same run each time', async () => {
   expect(await runBackupSeed(options, 2)).toEqual(await runBackupSeed(options, 2));
 });

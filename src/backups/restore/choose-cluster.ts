@@ -11,7 +11,7 @@ import { MANIFEST, parseBackupName } from '../storage/manifest.ts';
 import { type BackupFolder, readManifest } from '../storage/storage.ts';
 
 const REVERTED =
-  'the backups have several lines, because the cluster was reverted to an earlier state';
+  'the backups have several lines, because the cluster was reverted to an earlier state or could not rule that out';
 
 /** Which cluster's backups a restore takes, if the destination has those of several. */
 export interface ClusterChoice {

@@ -9,6 +9,7 @@ import { linesOf, nextLine, selectorOf } from '../storage/lines.ts';
 import { followGrowth, type LogFile, logFilesIn } from '../storage/log-files.ts';
 import { MANIFEST, parseBackupName } from '../storage/manifest.ts';
 import type { BackupFolder } from '../storage/storage.ts';
+import { AccessRefused, ignoreUnreadable } from '../storage/unreadable.ts';
 import type { ClaimResult, Claims } from './claims.ts';
 import { bytesOf } from './file-content.ts';
 import type { HistoryVerdict } from './log-supervisor.ts';
@@ -89,14 +90,15 @@ export class HistoryCheck {
   async chooseLine({ cluster, last }: ClaimResult, signal: AbortSignal): Promise<ChosenLine> {
     const { storage, schedule, platform, node, log } = this.#context;
     const { clock } = platform;
-    const folders = await this.#folders(signal).catch(async (error: unknown) => {
-      // Backups without a log cannot be joined, so they may go to a destination that is only writable.
-      if (schedule.log === false) return [];
+    const listed = await this.#folders(signal).catch(async (error: unknown) => {
+      // Backups without a log cannot be joined. A bucket that is only writable would never get a backup otherwise.
+      if (schedule.log === false || error instanceof AccessRefused) return undefined;
       // If a directory cannot be created either, that error has the better remedy.
       await storage.stage(stagingKey(cluster, node));
       await storage.removeStaged(stagingKey(cluster, node));
       throw error;
     });
+    const folders = listed ?? [];
     const deadline = clock.now() + BEHIND_MS;
     let verdict = await this.#judge(folders, cluster, last?.name, signal);
     while (verdict === 'pending') {
@@ -110,7 +112,8 @@ export class HistoryCheck {
     }
     if (this.#foreign !== cluster) {
       const isNew = last !== undefined && parseBackupName(last.name)?.cluster !== cluster;
-      return { cluster, folders, isNew, isContinued: verdict === 'own' && !isNew };
+      const isContinued = listed !== undefined && verdict === 'own' && !isNew;
+      return { cluster, folders, isNew, isContinued };
     }
     const name = await this.#claims.beginLine(
       cluster,
@@ -255,12 +258,13 @@ export class HistoryCheck {
     return equal;
   }
 
-  /** A file that is damaged, or whose key this member lacks, proves nothing. */
+  /** A file that is damaged or unreadable, or whose key this member lacks, proves nothing. */
   async #runsIn(file: LogFile, signal: AbortSignal): Promise<readonly LogRun[]> {
     const { storage, platform } = this.#context;
     const stored = await followGrowth(storage, file, signal, (name) =>
       bytesOf(storage.read(file.folder, name, signal)),
-    );
+    ).catch(ignoreUnreadable);
+    if (stored === undefined) return [];
     try {
       const packed = decryptedBytes(stored, storage.encryptionKey);
       return packed === undefined ? [] : [...readRuns(await platform.gunzip(packed))];

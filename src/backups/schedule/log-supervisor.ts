@@ -1,10 +1,12 @@
 import { messageOf, must } from '../../common/base/index.ts';
 import { unlessAborted } from '../../common/platform/index.ts';
 import type { ArchivedFile, LogPiece } from '../../core/node/index.ts';
+import { foldersOfCluster } from '../storage/catalogue.ts';
 import { encryptedBytes, keyWithId } from '../storage/encrypted-files.ts';
-import { logFilesIn, parseLogFileName } from '../storage/log-files.ts';
+import { logFilesIn, logOf, parseLogFileName } from '../storage/log-files.ts';
 import { backupName, type Manifest } from '../storage/manifest.ts';
 import type { BackupStorage } from '../storage/storage.ts';
+import { ignoreUnreadable } from '../storage/unreadable.ts';
 import {
   type Archive,
   endOf,
@@ -269,11 +271,11 @@ export class LogSupervisor {
     const isElsewhere = makersTime !== undefined;
     const isFirstTurn = !wasListed && (newest.isOurs || isAlone);
     const applied = this.#applied.index;
+    const restorable = typeof found === 'string' ? 0 : await this.#restorable(found, signal);
     const isProven = typeof found !== 'string' && (await this.#judge(found, isFirstTurn, signal));
     if (this.#newest !== newest || signal.aborted) return;
     const verdict = this.#judged?.verdict;
     if (typeof found !== 'string') {
-      const restorable = restorableIndex(found.manifest, endOf(found).last);
       this.#confirmedAt = this.#now;
       if (verdict === 'own') this.#confirmed = restorable;
       else if (verdict === 'pending') this.#confirmed = Math.min(restorable, applied);
@@ -292,6 +294,21 @@ export class LogSupervisor {
     const isFallingBehind = (this.lagMs ?? 0) > USUAL_LAG_MS && this.problem === '';
     if (isDeciding || isFallingBehind) this.#checkAt = this.#now + RECHECK_MS;
     await stopping;
+  }
+
+  /**
+   * Returns the last entry that a restore is known to have. If the maker of a backup was held up while publishing it, the
+   * log in the previous folder reaches further for a while, and a restore reads that too.
+   */
+  async #restorable(found: Archive, signal: AbortSignal): Promise<number> {
+    const { manifest } = found;
+    const inFolder = restorableIndex(manifest, endOf(found).last);
+    if (inFolder >= this.#confirmed) return inFolder;
+    const folders = await this.#options.storage.folders(signal).catch(() => []);
+    const { chain, hasGap } = logOf(foldersOfCluster(folders, manifest.cluster), manifest);
+    const end = chain.at(-1);
+    if (end === undefined || hasGap) return inFolder;
+    return Math.min(this.#confirmed, restorableIndex(manifest, end.last));
   }
 
   /**
@@ -405,10 +422,12 @@ export class LogSupervisor {
   ): Promise<void> {
     const { storage, judgeLineOf } = this.#options;
     const { first, folder } = must(parseLogFileName(archiver.folder, file));
-    const listed = await storage.folder(folder, signal, `log-${first}-`);
-    // The other history may also have removed this backup.
-    if (listed && !logFilesIn(listed).some((each) => archiver.isOvertakenBy(each))) return;
-    if ((await judgeLineOf(folder, signal)) !== 'own') throw new Error(OVERTAKEN);
+    const isInDoubt = await storage.folder(folder, signal, `log-${first}-`).then(
+      // The other history may also have removed this backup.
+      (listed) => !listed || logFilesIn(listed).some((each) => archiver.isOvertakenBy(each)),
+      ignoreUnreadable,
+    );
+    if (isInDoubt && (await judgeLineOf(folder, signal)) !== 'own') throw new Error(OVERTAKEN);
   }
 
   #lacksKey({ manifest: { keyId } }: Archive): boolean {

@@ -1,0 +1,12 @@
+import { ignore, QuorateError } from '../../common/base/index.ts';
+
+/** S3_FAILED because the credentials lack a permission, or the object is in cold storage. */
+export class AccessRefused extends QuorateError {}
+
+/**
+ * For `catch`: ignores the error of a read that waiting would not fix, and throws that of an outage. A destination
+ * that can still be written must get its backups, even if the earlier ones cannot be read.
+ */
+export function ignoreUnreadable(error: unknown): undefined {
+  return error instanceof AccessRefused ? undefined : ignore('EACCES', 'EPERM', 'EIO')(error);
+}
