@@ -262,13 +262,13 @@ const REQUESTS = {
   batch: { ...CLAIM, ...OPTIONS, ...WITH_REPEATABLE, ...DRY_RUN_STATE, batch: BATCH },
   /**
    * Begins the write transaction of a migration that is a function rather than SQL. The instance then sends the
-   * function's statements in this session. `checksum` is '' if the instance sends none.
+   * function's statements in this session. `checksum` is '' if the instance sends none. `mayRerun`: the client sends
+   * 'abandon', and understands the outcome 'rerun', after which it begins the migration again.
    */
-  begin: { ...CLAIM, ...OPTIONS, ...WITH_REPEATABLE, checksum: REMARK },
-  /** `mayRerun`: the client understands the outcome 'rerun', after which it begins the migration again. */
-  end: { run: WORD, mayRerun: optional(flag) },
+  begin: { ...CLAIM, ...OPTIONS, ...WITH_REPEATABLE, checksum: REMARK, mayRerun: optional(flag) },
+  end: { run: WORD },
   /** Rolls back a function that has thrown, and may also answer 'rerun'. An older leader refuses it. */
-  abandon: { run: WORD, mayRerun: optional(flag) },
+  abandon: { run: WORD },
   /**
    * Reports why a migration that is a function failed. The function runs in the instance, so only the instance knows
    * the reason. `isLate` means that the migration exceeded its time limit.

@@ -197,7 +197,7 @@ async function runCodeOnce(
   const { client, onEvent } = applier;
   const { namespace, name, run } = claim;
   const options = optionsOf(migrations, step);
-  const begin = { op: 'begin', checksum: checksumOf(step), ...claim, ...options };
+  const begin = { op: 'begin', checksum: checksumOf(step), mayRerun: true, ...claim, ...options };
   const call = { ...callFor(step), idleMs: step.idleMs };
   const open = await client.access.openMigration(JSON.stringify(begin), call);
   const begun = parseApplyResult(open.begun);
@@ -206,23 +206,22 @@ async function runCodeOnce(
     return begun;
   }
   onEvent({ kind: 'started', namespace, name });
-  const end = async (
-    op: 'end' | 'abandon',
-    limit: { readonly timeoutMs: number },
-  ): Promise<ApplyResult> =>
-    parseApplyResult(await open.schemaRequest(JSON.stringify({ op, run, mayRerun: true }), limit));
+  const end = async (op: 'end' | 'abandon'): Promise<ApplyResult> =>
+    parseApplyResult(await open.schemaRequest(JSON.stringify({ op, run }), callFor(step)));
   try {
     await withinLimit(applier, step, step.run(open));
-    return await end('end', callFor(step));
+    return await end('end');
   } catch (error) {
     const failure = codeFailure(name, error);
     // An ORM may have replaced the error of a statement, so only the leader can tell whether another run would help.
     const isAsked = failure.code === 'MIGRATION_FAILED' && !open.closed;
     const answer = isAsked
-      ? await end('abandon', { timeoutMs: REPORT_FAILURE_MS }).catch(() => undefined)
+      ? await end('abandon').catch((thrown: unknown) => codeFailure(name, thrown))
       : undefined;
     open.close();
     if (answer?.outcome === 'rerun') return answer;
+    // Without the leader's answer, the function may have failed only because this was its first run.
+    if (answer instanceof QuorateError && isUnrelatedToMigration(answer)) throw answer;
     // Tell the leader that the migration failed. It sees only the SQL, and not an exception in the migration function.
     if (!isUnrelatedToMigration(failure) && !applier.isClosed()) {
       const reason = failure.message.slice(0, REASON_MAX);

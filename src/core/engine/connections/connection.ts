@@ -52,6 +52,8 @@ import { type SqlFunction, type SqliteLibrary, sqliteError } from '../wasm/sqlit
 import { KeptMemory } from './kept-memory.ts';
 import { TemporaryTables } from './temporary-tables.ts';
 
+const DBSTATUS_DEFERRED_FKS = 10;
+
 const NO_FUNCTIONS: readonly SqlFunction[] = [];
 /** Functions whose results depend on earlier statements, which must be those of the same session (M11). */
 const COUNTER_FUNCTIONS = new Set(['last_insert_rowid', 'changes', 'total_changes']);
@@ -208,6 +210,13 @@ export class Connection extends Execution {
     } finally {
       if (areOn && !this.closed) this.setForeignKeys(1);
     }
+  }
+
+  /** Whether SQLite has counted violations of deferred foreign keys, which would fail a COMMIT. */
+  hasDeferredViolations(): boolean {
+    const { exports, out } = this.library;
+    exports.sqlite3_db_status(this.db, DBSTATUS_DEFERRED_FKS, out, out + 4, 0);
+    return this.library.words[out >> 2] !== 0;
   }
 
   /** Passes the bytes of random() and randomblob() through `record`. Call this only between statements. */

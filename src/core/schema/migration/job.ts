@@ -43,7 +43,7 @@ interface Details {
   readonly filled?: Filled;
   readonly anew?: boolean;
   /** The DROPs that need their ON DELETE actions, in the function with this checksum. */
-  readonly acting?: { readonly checksum: string; readonly drops: readonly string[] } | undefined;
+  readonly acting?: { readonly checksum: string; readonly drops: readonly number[] } | undefined;
   /** Results of dry runs of this migration, keyed by the hash of the instance's migration list, newest last. */
   readonly trials?: Readonly<Record<string, Trial>>;
   readonly online?: OnlineProgress | undefined;
@@ -100,13 +100,13 @@ export class MigrationJob {
   }
 
   /** The DROPs of a function whose ON DELETE actions an earlier run has turned out to need. */
-  get actingDrops(): readonly string[] {
+  get actingDrops(): readonly number[] {
     const { acting } = this.#read().details;
     return acting?.checksum === this.#checksum ? acting.drops : [];
   }
 
   /** Records that the function must run again with the actions of these DROPs too. Counts as no attempt. */
-  needsActions(drops: readonly string[]): void {
+  needsActions(drops: readonly number[]): void {
     this.cancelled();
     this.#putActing({ checksum: this.#checksum, drops: [...this.actingDrops, ...drops] });
   }

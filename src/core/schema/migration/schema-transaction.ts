@@ -61,7 +61,11 @@ export type MigrationReport = ReturnType<SchemaTransaction['finish']>;
 /** A migration that is being applied. */
 export interface MigrationContext extends CompatibilityContext {
   /** `change` is the line of a column change, if the migration is its first step. */
-  readonly request: MigrationClaim & MigrationOptions & { readonly change?: string | undefined };
+  readonly request: MigrationClaim &
+    MigrationOptions & {
+      readonly change?: string | undefined;
+      readonly mayRerun?: boolean | undefined;
+    };
   readonly clock: Pick<Clock, 'wallMs'>;
   readonly startedMs: number;
   /** Statements that older releases may still send during the migration; undefined = there are none. */
@@ -269,7 +273,7 @@ export class SchemaTransaction {
   }
 
   /** The DROPs with whose ON DELETE actions the function may succeed, now that it has failed. */
-  get obstacles(): readonly string[] {
+  get obstacles(): readonly number[] {
     return this.#keys.obstacles;
   }
 
@@ -290,7 +294,7 @@ export class SchemaTransaction {
     if (this.#script === undefined) this.#tracker.prepareFor();
     const { tableNames } = this.#tracker;
     const after = isDefining ? readCatalog(store.sql, this.#script?.names) : this.#before;
-    if (this.#script === undefined) this.#keys.checkDrops(after, tableNames);
+    if (this.#script === undefined) this.#keys.checkDrops(after);
     compatibility.judge(after, request.change !== undefined);
     const { entry, renames, cautions, step } = compatibility;
     refuseUndoingLater(

@@ -133,7 +133,7 @@ export class MigrationExecutor {
   }
 
   /** Ends the session's migration that is written in code: checks, records and commits it. */
-  #end(job: WriterJob, database: MachineDatabase, { op, run, mayRerun }: Ending): boolean {
+  #end(job: WriterJob, database: MachineDatabase, { op, run }: Ending): boolean {
     const state = this.#state;
     const { session } = job;
     const { ownConnection: connection, migration } = session;
@@ -165,7 +165,7 @@ export class MigrationExecutor {
     session.leaveSessionConnection();
     const obstacles = op === 'abandon' ? migration.obstacles : [];
     const drops = failed instanceof NeedsActions ? failed.drops : obstacles;
-    if (drops.length > 0) return this.#askToRerun(work, request, drops, mayRerun);
+    if (drops.length > 0) return this.#askToRerun(work, request, drops, request.mayRerun);
     if (reason !== undefined) {
       noteFailure(work, request, failed, reason);
       return state.fail(job, reason);
@@ -178,7 +178,7 @@ export class MigrationExecutor {
   #askToRerun(
     work: SchemaWork,
     claim: MigrationClaim,
-    drops: readonly string[],
+    drops: readonly number[],
     mayRerun = false,
   ): boolean {
     note(work, claim, (store, entry) => {

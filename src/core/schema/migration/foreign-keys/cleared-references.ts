@@ -12,7 +12,7 @@ import { InterimCount } from './interim-count.ts';
 export class ClearedReferences {
   readonly #sql: InternalSql;
   readonly #isGuarded: (key: ForeignKey) => boolean;
-  /** By the query that counts the references. `isAssigned`: the migration has since set the columns itself. */
+  /** By the query that counts the references. `isAssigned`: the migration has since set the columns, or emptied their table. */
   readonly #counted = new Map<string, { loss: Loss; before: number; isAssigned: boolean }>();
   readonly #seen = new WeakSet<Loss>();
   /** Version 0.4.0 took no interim counts. */
@@ -43,7 +43,11 @@ export class ClearedReferences {
       if (!this.#isLenient && !inserts.includes(loss.key.child))
         this.#interim.push(new InterimCount(sql, loss, before));
     }
-    for (const each of this.#counted.values()) each.isAssigned ||= assigns(own, each.loss.key);
+    const change = own.length > 0 ? changeOf(wordsOf(statement)) : undefined;
+    const emptied = change?.kind === 'delete' && !change.where ? change.table : undefined;
+    for (const each of this.#counted.values()) {
+      each.isAssigned ||= each.loss.key.child === emptied || assigns(own, each.loss.key);
+    }
     this.#interim = this.#interim.filter((each) => each.followWrite(statement, { own, inserts }));
   }
 

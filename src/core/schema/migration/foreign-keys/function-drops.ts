@@ -1,20 +1,25 @@
 import { QuorateError } from '../../../../common/base/index.ts';
 import { RESERVED_PREFIX } from '../../../../common/migration-rules/index.ts';
-import { foldCase, quoteIdentifier } from '../../../../common/sql/index.ts';
+import { quoteIdentifier } from '../../../../common/sql/index.ts';
 import { type InternalSql, orSqlError } from '../../../engine/index.ts';
 import type { Catalog, ForeignKey } from '../catalog.ts';
-import type { NewNames } from '../table-tracker.ts';
-import { executePrivileged, type Loss } from './actions.ts';
+import { executePrivileged, isClearedSql, type Loss } from './actions.ts';
+import type { Lineage, Rows } from './lineage.ts';
 
-/** One DROP TABLE. `id` names it in each run of a function: `role:2` is the second DROP of a table called role. */
+/** One DROP TABLE. */
 export interface Drop {
   readonly table: string;
-  readonly id: string;
+  /** Its position among the migration's DROPs. A name would not do, since each run of a function may make up another. */
+  readonly id: number;
+  /** Whether it runs with its ON DELETE actions, although the function has saved the table's rows. */
+  readonly acts: boolean;
+  /** If it acts: the saved referring tables into which the function has inserted since, and from where. */
+  readonly refills: Map<string, 'copy' | 'variables'>;
 }
 
 /** Thrown if a migration turns out to rely on the ON DELETE actions of `drops`. A function then runs again. */
 export class NeedsActions extends QuorateError {
-  readonly drops: readonly string[];
+  readonly drops: readonly number[];
 
   constructor(why: string, drops: readonly Drop[]) {
     super('MIGRATION_FAILED', why);
@@ -23,24 +28,30 @@ export class NeedsActions extends QuorateError {
 }
 
 interface OpenDrop extends Drop {
-  /** The actions of the keys that referred to rows of the table. */
-  readonly losses: readonly Loss[];
-  /** If the DROP has acted: queries for the referring rows that are no longer as they were before it. */
-  readonly missing?: ReadonlyMap<string, string>;
+  readonly rows: Rows;
+  /** What its actions have hit, if it acts. */
+  readonly hits: readonly Hit[];
 }
 
-/** Follows the DROPs that look like part of a rebuild. Only the end of a function shows whether they were. */
+interface Hit {
+  readonly loss: Loss;
+  readonly referring: Rows;
+  /** A query that returns a row unless the function has undone the action. */
+  readonly missing: string;
+}
+
+/** Follows the DROPs that may be part of a rebuild. Only the end of a function shows whether they were. */
 export class FunctionDrops {
   readonly #sql: InternalSql;
-  readonly #before: Catalog;
-  readonly #acting: readonly string[];
-  readonly #counts = new Map<string, number>();
+  readonly #lineage: Lineage;
+  readonly #acting: readonly number[];
   readonly #open: OpenDrop[] = [];
+  #count = 0;
 
   /** `acting` has the DROPs whose actions an earlier run has turned out to need. */
-  constructor(sql: InternalSql, before: Catalog, acting: readonly string[] = []) {
+  constructor(sql: InternalSql, lineage: Lineage, acting: readonly number[] = []) {
     this.#sql = sql;
-    this.#before = before;
+    this.#lineage = lineage;
     this.#acting = acting;
   }
 
@@ -48,78 +59,82 @@ export class FunctionDrops {
   identify(table: string): Drop | undefined {
     if (!this.#sql.has`select 1 from main.sqlite_schema where name = ${table} collate nocase`)
       return undefined;
-    this.#counts.set(table, (this.#counts.get(table) ?? 0) + 1);
-    return { table, id: this.#latest(table) };
+    const id = this.#count++;
+    return { table, id, acts: this.#acting.includes(id), refills: new Map() };
   }
 
-  /** Notes a DROP that has the actions `possible`. Returns whether it must run with them. */
-  decide(drop: Drop, possible: readonly Loss[]): boolean {
-    const hit = possible.filter(
+  /** Call this before a DROP that has the actions `possible`. */
+  watch(drop: Drop, possible: readonly Loss[]): void {
+    const losses = possible.filter(
       ({ key, event }) =>
         event === 'DELETE' &&
         key.child !== drop.table &&
         this.#sql.has(`${referringRows(key)} limit 1`),
     );
-    const losses = hit.filter(({ key }) => key.parent === drop.table);
-    const acts = this.#acting.includes(drop.id);
-    this.#open.push({ ...drop, losses, ...(acts && { missing: this.#copyRows(hit) }) });
-    return acts;
+    if (!losses.some(({ key }) => key.parent === drop.table)) return;
+    const hits = (drop.acts ? losses : []).map((loss, i) => ({
+      loss,
+      referring: this.#lineage.of(loss.key.child),
+      missing: this.#missingQuery(loss, `temp.${RESERVED_PREFIX}referring_${drop.id}_${i}`),
+    }));
+    this.#open.push({ ...drop, rows: this.#lineage.of(drop.table), hits });
   }
 
-  /** Returns the DROPs that have left out actions, although they were no part of a rebuild. */
-  wronglySpared(after: Catalog, tableNames: NewNames): Drop[] {
-    return this.#open.filter(
-      (drop) => !drop.missing && drop.losses.length > 0 && this.#isForGood(drop, after, tableNames),
-    );
+  /** The DROPs that have left out actions, although no copy has taken their table's name. */
+  get wronglySpared(): Drop[] {
+    return this.#open.filter(({ acts, rows }) => !acts && !rows.isRebuilt);
   }
 
-  /** Finds a table that a rebuild's DROP has acted on, and whose rows the function has not all put back. */
-  findLoss(after: Catalog, tableNames: NewNames): { table: string; drop: Drop } | undefined {
+  /** Finds what a DROP has lost although it was, or may have been, part of a rebuild. */
+  findLoss(
+    after: Catalog,
+    isAccepted: (table: string) => boolean,
+  ): { loss: Loss; drop: Drop } | undefined {
     for (const drop of this.#open) {
-      if (!drop.missing || this.#isForGood(drop, after, tableNames)) continue;
-      for (const [query, table] of drop.missing) {
+      if (!drop.acts || !this.#mayBeRebuild(drop, after)) continue;
+      // Such a DROP should not have acted, so no option accepts its losses.
+      const isPlainRebuild = drop.rows.isRebuilt && drop.refills.size === 0;
+      for (const { loss, referring, missing } of drop.hits) {
+        const { child } = loss.key;
+        // The function has decided on these rows itself, and the usual row counts judge that.
+        if (drop.refills.get(child) === 'copy') continue;
+        if (referring.isRemoved && !referring.isRebuilt) continue;
+        if (!isPlainRebuild && isAccepted(child)) continue;
         // The query fails if the function has dropped a column, and then nothing proves that the rows are back.
-        if (orSqlError(() => this.#sql.has(query)) !== false) return { table, drop };
+        if (orSqlError(() => this.#sql.has(missing)) !== false) return { loss, drop };
       }
     }
     return undefined;
   }
 
-  #latest(table: string): string {
-    return `${table}:${this.#counts.get(table)}`;
+  /** Whether the dropped rows may live on: under the table's name, or in a copy that the same columns now refer to. */
+  #mayBeRebuild({ table, rows, hits }: OpenDrop, { tables, foreignKeys }: Catalog): boolean {
+    if (rows.isRebuilt) return true;
+    const anyRow = `select 1 from main.${quoteIdentifier(table)} limit 1`;
+    if (rows.isQueried && tables.has(table) && this.#sql.has(anyRow)) return true;
+    return foreignKeys.some(
+      ({ child, from, parent }) =>
+        this.#lineage.of(parent).sources.has(rows) &&
+        hits.some(
+          ({ loss: { key } }) =>
+            key.parent === table && key.child === child && key.from.join() === from.join(),
+        ),
+    );
   }
 
-  #isForGood({ table, id, losses }: OpenDrop, after: Catalog, tableNames: NewNames): boolean {
-    if (after.tables.has(table) || id !== this.#latest(table)) return false;
-    if ([...tableNames.keys()].some((name) => foldCase(name) === table)) return false;
-    return !losses.some(({ key }) => this.#isRedirected(key, after));
-  }
-
-  /** Whether a new key has taken the place of this one, as after a rebuild under another name. */
-  #isRedirected({ child, from }: ForeignKey, { tables, foreignKeys }: Catalog): boolean {
-    const columns = tables.get(child)?.columns;
-    const { userTables } = this.#before;
-    return foreignKeys.some((key) => {
-      if (!tables.has(key.parent)) return false;
-      if (columns === undefined) return !userTables.has(key.child) && !userTables.has(key.parent);
-      if (key.child !== child) return false;
-      if (!from.every((column) => columns.has(column))) return !userTables.has(key.parent);
-      return key.from.join() === from.join();
-    });
-  }
-
-  /** Returns `OpenDrop.missing`. The copies go away with the migration's connection. */
-  #copyRows(losses: readonly Loss[]): Map<string, string> {
-    const queries = losses.map(({ key }, i) => {
-      const copy = `temp.${RESERVED_PREFIX}referring_${this.#open.length}_${i}`;
-      executePrivileged(this.#sql, `create table ${copy} as ${referringRows(key)}`);
-      const names = this.#sql.texts`select name from pragma_table_info(${key.child}, 'main')`;
-      const columns = names.map(([name]) => `child.${quoteIdentifier(name)}`).join(', ');
-      const query = `select ${columns} from ${copy} as child
-        except select ${columns} from main.${quoteIdentifier(key.child)} as child limit 1`;
-      return [query, key.child] as const;
-    });
-    return new Map(queries);
+  /** Returns `Hit.missing`. It may create the table `copy`, which goes away with the migration's connection. */
+  #missingQuery(loss: Loss, copy: string): string {
+    const sql = this.#sql;
+    const { key, action } = loss;
+    const table = `main.${quoteIdentifier(key.child)} as child`;
+    if (action !== 'CASCADE') {
+      const cleared = `select count(*) from ${table} where ${isClearedSql(sql, loss, 'child')}`;
+      return `select 1 where (${cleared}) > ${sql.count(cleared)}`;
+    }
+    executePrivileged(sql, `create table ${copy} as ${referringRows(key)}`);
+    const names = sql.texts`select name from pragma_table_info(${key.child}, 'main')`;
+    const columns = names.map(([name]) => `child.${quoteIdentifier(name)}`).join(', ');
+    return `select ${columns} from ${copy} as child except select ${columns} from ${table} limit 1`;
   }
 }
 

@@ -19,6 +19,10 @@ const REPLACE = "replace into role values (2, 'visitor');";
 const RENUMBER = 'update role set id = 3 where id = 2';
 const SAVE = 'create table saved as select * from member;';
 const PUT_BACK = 'insert into member select * from saved; drop table saved;';
+const ARCHIVE = `create table archive ${ROLE}; insert into archive select * from role; drop table role;`;
+const NEW_ROLES = `create table role ${ROLE}; insert into role values (1, 'a'), (2, 'b');`;
+const rebuildMember = (key = ''): string => `create table fresh (name, role ${key});
+  insert into fresh select * from member; drop table member; alter table fresh rename to member;`;
 const MEMBERS = "select ifnull(group_concat(ifnull(role, '-'), ''), '') from member";
 const LENIENT = { lenient: true };
 const losing = (...mayLoseRows: string[]): object => ({ mayLoseRows });
@@ -47,13 +51,12 @@ function outcome(
   const before = cluster.look(query);
   const asFunction = (): { code: string } => {
     const session = { session: 7 };
-    cluster.begin(release, '0002', session, options);
+    cluster.begin(release, '0002', session, { mayRerun: true, ...options });
     for (const each of splitStatements(sql)) {
       cluster.world.run(each, [], session);
     }
     const ended = cluster.ask({ op: 'end', run: 'run-1' }, session);
-    // This is how a client of version 0.4.0 gets to the second run.
-    return ended.code === 'MIGRATION_BLOCKED' ? asFunction() : ended;
+    return ended.answer.outcome === 'rerun' ? asFunction() : ended;
   };
   const { code } = form === 'file' ? cluster.migrate(release, '0002', options) : asFunction();
   if (code === 'done') return cluster.look(query);
@@ -90,6 +93,16 @@ describe.each(['file', 'function'])('a %s', (form) => {
     ['cascade', `${SAVE + REBUILD} delete from member; ${PUT_BACK}`, {}, '12'],
     ['cascade', `${SAVE + REBUILD} insert into member values ('Cy', 1)`, {}, '121'],
     ['cascade', 'alter table role rename to rank', {}, '12'],
+    ['cascade', `${REFILL} alter table role rename to rank`, losing('*'), '12'],
+    ['cascade', REBUILD + REFILL, losing('role', 'member'), '12'],
+    ['cascade', `${ARCHIVE} create table role ${ROLE}`, losing('*'), ''],
+    ['set null', ARCHIVE + NEW_ROLES, losing('role'), '--'],
+    [
+      'cascade',
+      SAVE + REBUILD + rebuildMember() + PUT_BACK,
+      {},
+      form === 'file' ? 'MIGRATION_FAILED' : '12',
+    ],
   ])('on delete %s: %s %o', (action, sql, options, expected) => {
     expect(outcome(form, firstStep(action), sql, options)).toBe(expected);
   });
@@ -134,6 +147,7 @@ describe.each(['file', 'function'])('a %s', (form) => {
     `${REPLACE + HIDING[1]} update person set role = 2 where role is null`,
     `${REPLACE + HIDING[2]} update member set rank = 2 where rank is null`,
     `${REPLACE + JOIN} alter table member drop role`,
+    `${REPLACE} delete from member; insert into member values ('Ada', 1), ('Bob', null)`,
   ])('is applied if it leaves no reference cleared: %s', (sql) => {
     expect(outcome(form, firstStep('set null'), sql, {}, "select 'applied'")).toBe('applied');
   });
@@ -227,10 +241,7 @@ it.each([
 });
 
 describe.each([{}, LENIENT])('a function that archives and drops a table %o', (more) => {
-  const ARCHIVE =
-    'create table archive (id integer primary key, name); insert into archive select * from role; drop table role;';
-  const rebuildMember = (key = ''): string => `create table fresh (name, role ${key});
-    insert into fresh select * from member; drop table member; alter table fresh rename to member;`;
+  const OTHER = `create table other ${ROLE}; insert into other values (1, 'a'), (2, 'b');`;
   const options = { ...more, ...losing('*') };
 
   it.each([
@@ -238,7 +249,7 @@ describe.each([{}, LENIENT])('a function that archives and drops a table %o', (m
     ['set null', `${ARCHIVE} drop table if exists role; ${rebuildMember()}`, '--'],
     ['set null', REBUILD + ARCHIVE + rebuildMember(), '--'],
     ['set null', REBUILD + rebuildMember() + ARCHIVE, '12'],
-    ['set null', ARCHIVE + rebuildMember('references archive'), '12'],
+    ['set null', ARCHIVE + OTHER + rebuildMember('references other'), '--'],
   ])('on delete %s: %s', (action, sql, expected) => {
     expect(outcome('function', firstStep(action), sql, options)).toBe(expected);
   });
@@ -272,10 +283,66 @@ it.each(['name primary key', 'name unique'])(
   },
 );
 
-it('a function that reads, drops, recreates and reseeds a table keeps the references', () => {
-  const sql = `select max(id) from role; drop table role; create table role ${ROLE};
-    insert into role values (1, 'a'), (2, 'b')`;
-  expect(outcome('function', firstStep('set null'), sql)).toBe('12');
+it.each([
+  ['insert into member select * from saved where role = 1', losing('*'), '1'],
+  ['insert into member select * from saved where role = 1', {}, 'ROWCOUNT_TRIPWIRE'],
+  ['insert into member select upper(name), 3 - role from saved', {}, '21'],
+  [`${PUT_BACK} alter table member drop name`, {}, '12'],
+])('a function chooses what it puts back after a rebuild: %s %o', (sql, options, expected) => {
+  expect(outcome('function', firstStep('cascade'), SAVE + REBUILD + sql, options)).toBe(expected);
+});
+
+it.each([
+  ['set null', `select max(id) from role; drop table role; ${NEW_ROLES}`, '--', '12'],
+  ['cascade', `select * from role; drop table role; ${NEW_ROLES}`, '', '12'],
+  ['set null', `${ARCHIVE} select * from archive; ${NEW_ROLES}`, '--', '12'],
+  ['set null', ARCHIVE + rebuildMember('references archive'), '--', '12'],
+  ['cascade', `select * from member; ${REBUILD} insert into member values ('Ada', 1)`, '1', '121'],
+])('a function with two readings must choose one: on delete %s: %s', (action, sql, lost, kept) => {
+  const first = firstStep(action);
+  expect(outcome('function', first, sql, losing('*'))).toBe('MIGRATION_FAILED');
+  expect(outcome('function', first, sql, losing('role', 'member'))).toBe(lost);
+  expect(outcome('function', first, sql, { ...LENIENT, ...losing('*') })).toBe(lost);
+  expect(outcome('function', first, OFF + sql, losing('role'))).toBe(kept);
+});
+
+it.each([
+  ['set null', 'update member set role = 3 - rowid, name = upper(name)', '21'],
+  ['cascade', "delete from member; insert into member values ('Cy', 2)", '2'],
+  ['cascade', 'drop table member; create table member (role)', ''],
+])(
+  'a function reseeds a table and sets the references itself: on delete %s: %s',
+  (action, sql, expected) => {
+    const reseed = `select * from role; drop table role; ${NEW_ROLES}`;
+    expect(outcome('function', firstStep(action), reseed + sql, losing('*'))).toBe(expected);
+  },
+);
+
+it('a function puts some rows back with OR IGNORE', () => {
+  const first = firstStep('cascade', 'create unique index one on member (name)');
+  const sql = `${SAVE + REBUILD} insert or ignore into member select * from saved where role = 1`;
+  expect(outcome('function', first, sql, losing('member'))).toBe('1');
+});
+
+it('the rebuild of a client of version 0.4.0 loses no rows that it has only read', () => {
+  const options = { mayRerun: false, ...losing('member') };
+  const sql = `select * from member; ${REBUILD}`;
+  expect(outcome('function', firstStep('cascade'), REBUILD, options)).toBe('12');
+  expect(outcome('function', firstStep('cascade'), sql, options)).toBe('MIGRATION_FAILED');
+  expect(outcome('function', firstStep('cascade'), OFF + sql, options)).toBe('12');
+});
+
+it('a function may resolve a deferred violation while foreign keys are off', () => {
+  const first = firstStep('no action deferrable initially deferred');
+  const run = (sql: string): unknown =>
+    outcome('function', first, PURGE + OFF + sql, losing('role'));
+  expect(run('update member set role = 1')).toBe('11');
+  expect(run("update member set name = 'x'")).toBe('MIGRATION_FAILED');
+});
+
+it('a function may export a table, drop it and create it empty', () => {
+  const sql = `select * from role; drop table role; create table role ${ROLE}`;
+  expect(outcome('function', firstStep('set null'), sql, losing('role'))).toBe('--');
 });
 
 it('a backfill clears no reference unasked', () => {

@@ -20,9 +20,17 @@ import { writingWords } from '../checks/affected-tables.ts';
 import { namesRemoval } from '../checks/row-counts.ts';
 import { LENIENT_REMEDY } from '../query.ts';
 import type { NewNames } from '../table-tracker.ts';
-import { type Loss, LossTriggers, possibleLosses, type Writes, writesOf } from './actions.ts';
+import {
+  type Loss,
+  LossTriggers,
+  lossText,
+  possibleLosses,
+  type Writes,
+  writesOf,
+} from './actions.ts';
 import { ClearedReferences } from './cleared-references.ts';
 import { type Drop, FunctionDrops, NeedsActions } from './function-drops.ts';
+import { Lineage } from './lineage.ts';
 import { SavedRows } from './saved-rows.ts';
 import { Violations } from './violations.ts';
 
@@ -36,7 +44,9 @@ export interface KeyOptions {
   /** Whether to read the migration as version 0.4.0 did (`lenientUntil`). */
   readonly lenient?: boolean | undefined;
   /** The DROPs of a function whose actions an earlier run has turned out to need. */
-  readonly actingDrops?: readonly string[] | undefined;
+  readonly actingDrops?: readonly number[] | undefined;
+  /** Whether the client runs a function again that has thrown. One of version 0.4.0 does not. */
+  readonly mayRerun?: boolean | undefined;
   /** Whether a key was added by a migration that this one was written without. */
   readonly isAddedLater?: (key: ForeignKey) => boolean;
 }
@@ -84,9 +94,10 @@ export class ForeignKeyRule {
       !script?.rebuilds.some(({ table, isOwn }) => isOwn || before.userTables.has(table));
     this.#violations = new Violations(sql, before);
     this.#references = new ClearedReferences(sql, (key) => this.#isGuarded(key), options.lenient);
-    this.#saved = new SavedRows(sql, script === undefined);
+    const lineage = new Lineage();
+    this.#saved = new SavedRows(sql, lineage, script === undefined);
     this.#triggers = new LossTriggers(sql);
-    this.#drops = new FunctionDrops(sql, before, options.actingDrops);
+    this.#drops = new FunctionDrops(sql, lineage, options.actingDrops);
     if (script && !this.#beginsOn) this.#violations.watch(writingWords(script));
   }
 
@@ -99,7 +110,11 @@ export class ForeignKeyRule {
   /** Runs the statement at this position of the script with `execute`. */
   readonly follow = (statement: string, execute: () => void, position: number): void => {
     const { keyPragmas = [], rebuilds = [], statements = [] } = this.#script ?? {};
-    const isRebuild = rebuilds.some(({ dropped }) => dropped === position);
+    const isRebuild = rebuilds.some(
+      ({ table, vacated, dropped }) =>
+        dropped === position &&
+        (!this.#beginsOn || statements.slice(vacated).some((each) => movesRowsTo(table, each))),
+    );
     const pragmas = keyPragmas[position];
     if (this.#decide(statement, pragmas.areOn === false, isRebuild && !this.#options.lenient)) {
       execute();
@@ -127,29 +142,33 @@ export class ForeignKeyRule {
   }
 
   /** The DROPs with whose actions a function that has failed may succeed. */
-  get obstacles(): string[] {
-    const drop = this.#saved.obstacle;
-    return drop === undefined ? [] : [drop.id];
+  get obstacles(): number[] {
+    return [...this.#drops.wronglySpared, this.#saved.obstacle].flatMap((drop) => drop?.id ?? []);
   }
 
   /** Call this at the end of a function, before any other check judges its rows. Throws NeedsActions or MIGRATION_FAILED. */
-  checkDrops(after: Catalog, tableNames: NewNames): void {
-    const spared = this.#drops.wronglySpared(after, tableNames);
+  checkDrops(after: Catalog): void {
+    const spared = this.#drops.wronglySpared;
     if (spared.length > 0) {
-      throw new NeedsActions(`the function drops ${spared[0].table} for good`, spared);
+      throw new NeedsActions(`the function does not rebuild ${spared[0].table}`, spared);
     }
     this.#saved.check();
-    const lost = this.#drops.findLoss(after, tableNames);
+    const { mayLoseRows, lenient = false } = this.#options;
+    // `mayLoseRows: true` does not say which of the two readings is meant.
+    const named = mayLoseRows.map(foldCase);
+    const lost = this.#drops.findLoss(after, (table) => lenient || named.includes(table));
     if (lost === undefined) return;
+    const { drop, loss } = lost;
     const why =
-      `the function rebuilds ${lost.drop.table} and then inserts referring rows, but does not put all rows of ${lost.table} back ` +
-      'as they were. A rebuild keeps the rows that refer to its table: remove the INSERT that puts them back, or, if it adds ' +
-      `other rows, put PRAGMA foreign_keys = OFF before the rebuild. ${LENIENT_REMEDY}`;
+      `the function drops and replaces ${drop.table}. ${lossText(loss)}, and the function does not restore them all. ` +
+      'To keep them, put PRAGMA foreign_keys = OFF before the DROP, and remove any INSERT that puts them back. ' +
+      `To lose all that it does not restore, list ${loss.key.child} in mayLoseRows by name. ${LENIENT_REMEDY}`;
     throw new QuorateError('MIGRATION_FAILED', why);
   }
 
   /** Call this after the last statement. Throws ROWCOUNT_TRIPWIRE, FK_VIOLATION or MIGRATION_FAILED. */
   check(after: Catalog, tableNames: NewNames): void {
+    this.#violations.forgetResolved();
     const isFunction = this.#script === undefined;
     if (isFunction && this.#options.lenient) return;
     const orLenient = this.mayCascade && !this.#options.lenient ? `. ${LENIENT_REMEDY}` : '';
@@ -187,19 +206,23 @@ export class ForeignKeyRule {
   }
 
   /** Whether a DROP TABLE must leave the referring rows alone. A table whose rows are not saved is dropped for good. */
-  #spares(statement: string, drop: Drop): boolean {
-    const { table } = drop;
+  #spares(statement: string, found: Drop): boolean {
+    const { table } = found;
     if (this.#beginsOn && !this.#saved.has(table)) return false;
     const keys = readForeignKeys(this.#sql).filter(({ parent }) => parent === table);
     const { losses } = writesOf(this.#sql, statement);
     const emptied = losses.flatMap(({ key, action }) =>
       action === 'CASCADE' && key.child !== table ? key.child : [],
     );
-    // In version 0.4.0 a function's DROP cascaded, and one that saves the referring rows relies on that.
-    if (this.#options.lenient && emptied.some((child) => this.#saved.has(child))) return false;
-    if (this.#script === undefined && this.#drops.decide(drop, losses)) return false;
+    // In version 0.4.0 a function's DROP cascaded, and one that saves the referring rows may rely on that.
+    const mayPutBack = emptied.some((child) => this.#saved.has(child));
+    if (mayPutBack && this.#options.lenient) return false;
+    const isFunction = this.#script === undefined;
+    const drop =
+      isFunction && mayPutBack && !this.#options.mayRerun ? { ...found, acts: true } : found;
+    if (isFunction) this.#drops.watch(drop, losses);
     for (const child of emptied) this.#saved.keep(child, drop);
-    return keys.length > 0;
+    return !drop.acts && keys.length > 0;
   }
 
   /**
@@ -285,6 +308,15 @@ export function keepingReferences<T>(
   const result = triggers.run(ifIntended, execute);
   triggers.watch([]);
   return result;
+}
+
+/** Whether a statement gives `table` the rows of another table, unlike a seed with VALUES. */
+function movesRowsTo(table: string, statement: string): boolean {
+  const words = wordsOf(statement);
+  const change = changeOf(words);
+  if (change.kind === 'rename-table') return change.to === table;
+  if (change.kind !== 'insert' && change.kind !== 'create-table') return false;
+  return change.table === table && find(words, ['from']) >= 0;
 }
 
 function ifIntended({ key }: Loss): string {

@@ -12,6 +12,7 @@ import { ACTION, type InternalSql } from '../../../engine/index.ts';
 import { accessRequests } from '../judgement/compile.ts';
 import { LENIENT_REMEDY } from '../query.ts';
 import { type Drop, NeedsActions } from './function-drops.ts';
+import type { Lineage } from './lineage.ts';
 
 /** Stands for the variables of a function, among the tables that hold saved rows. */
 const VARIABLES = Symbol('variables');
@@ -31,9 +32,10 @@ const DUPLICATE = new Set(['SQLITE_CONSTRAINT_PRIMARYKEY', 'SQLITE_CONSTRAINT_UN
  */
 export class SavedRows {
   readonly #sql: InternalSql;
+  readonly #lineage: Lineage;
   readonly #isFunction: boolean;
   readonly #holders = new Map<string, Set<Holder>>();
-  /** The saved tables whose rows a DROP has kept. */
+  /** The saved tables whose rows a DROP has kept, or has deleted if it `acts`. */
   readonly #kept = new Map<string, { drop: Drop; holders: ReadonlySet<Holder> }>();
   /** The table into which the latest statements have put saved rows, and its number of rows before them. */
   #refilled: { table: string; drop: Drop; rows: number } | undefined;
@@ -41,8 +43,9 @@ export class SavedRows {
   /** The DROP that has kept the rows with which a statement has collided. */
   #collided: Drop | undefined;
 
-  constructor(sql: InternalSql, isFunction: boolean) {
+  constructor(sql: InternalSql, lineage: Lineage, isFunction: boolean) {
     this.#sql = sql;
+    this.#lineage = lineage;
     this.#isFunction = isFunction;
   }
 
@@ -50,7 +53,7 @@ export class SavedRows {
     return this.#holders.has(table);
   }
 
-  /** Notes that a DROP does not cascade to `table`, although the migration may expect that. */
+  /** Notes that the migration may expect a DROP to cascade to `table`. */
   keep(table: string, drop: Drop): void {
     const holders = this.#holders.get(table);
     if (holders !== undefined) this.#kept.set(table, { drop, holders: new Set(holders) });
@@ -62,6 +65,7 @@ export class SavedRows {
     const change = changeOf(words);
     const sources = this.#sourcesOf(statement, words);
     this.#watchRefill(change.kind === 'insert' ? change.table : undefined, sources);
+    this.#lineage.follow(change, sources);
     switch (change.kind) {
       case 'insert':
       case 'create-table':
@@ -78,7 +82,9 @@ export class SavedRows {
         const holders = this.#holders.get(change.table);
         if (holders && change.kind === 'rename-table') this.#holders.set(change.to, holders);
         this.#holders.delete(change.table);
-        this.#kept.delete(change.table);
+        // If the kept rows were copied since, they return with a rebuild of their own table.
+        const earlier = this.#kept.get(change.table)?.holders;
+        if (holders?.size === earlier?.size) this.#kept.delete(change.table);
       }
     }
   }
@@ -112,12 +118,22 @@ export class SavedRows {
   /** Counts a table before and after the statements that put rows back. With OR IGNORE, for example, they add none. */
   #watchRefill(table: string | undefined, sources: readonly string[]): void {
     const kept = table === undefined ? undefined : this.#kept.get(table);
-    const refills = kept?.holders.has(VARIABLES) || sources.some((each) => kept?.holders.has(each));
+    const isCopy = sources.some((each) => kept?.holders.has(each));
+    const refills = isCopy || kept?.holders.has(VARIABLES);
     const last = this.#refilled;
     if (refills && last?.table === table) return;
     if (last && last.rows > 0 && this.#count(last.table) > last.rows) this.#doubled ??= last;
-    this.#refilled =
-      refills && table && kept ? { table, drop: kept.drop, rows: this.#count(table) } : undefined;
+    this.#refilled = undefined;
+    if (!refills || table === undefined || kept === undefined) return;
+    const { drop } = kept;
+    if (drop.acts) {
+      if (isCopy || !drop.refills.has(table))
+        drop.refills.set(table, isCopy ? 'copy' : 'variables');
+      return;
+    }
+    this.#refilled = { table, drop, rows: this.#count(table) };
+    // With OR IGNORE nothing is doubled, but the kept rows would hide what the function has left out or changed.
+    if (this.#isFunction && isCopy && this.#refilled.rows > 0) this.#doubled ??= this.#refilled;
   }
 
   #count(table: string): number {
@@ -132,7 +148,7 @@ export class SavedRows {
     );
     // The authorizer misses what `INSERT … SELECT * FROM` copies as a whole.
     const all = find(words, ['*', 'from']);
-    return all < 0 ? read : [...read, nameAt(words, all + 2).name];
+    return [...new Set(all < 0 ? read : [...read, nameAt(words, all + 2).name])];
   }
 }
 

@@ -57,6 +57,14 @@ export class Violations {
     throw new QuorateError('FK_VIOLATION', why);
   }
 
+  /** SQLite does not notice if an unenforced statement resolves a deferred violation, and would refuse the COMMIT. */
+  forgetResolved(): void {
+    const { connection } = this.#sql;
+    if (this.#changed === undefined || !connection.hasDeferredViolations()) return;
+    if (this.#sql.has`select 1 from pragma_foreign_key_check limit 1`) return;
+    connection.execute('PRAGMA defer_foreign_keys = OFF');
+  }
+
   /** Returns the tables that are changed or new, or refer to a changed one. */
   #concerned({ userTables, foreignKeys }: Catalog, changed: ReadonlySet<string>): string[] {
     const referring = new Set(
