@@ -1,7 +1,7 @@
 /** A pending call of `Clock.after`. */
 export interface Timer {
   cancel(): void;
-  /** Lets the process exit even though this timer is pending. Missing if time is simulated. */
+  /** Lets the process exit even though this timer is pending. Missing if it has no delay, or time is simulated. */
   unref?(): void;
 }
 

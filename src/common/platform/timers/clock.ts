@@ -34,10 +34,13 @@ function later(delayMs: number, run: () => void): Timer {
   };
 }
 
-/** Calls `run` right after the pending events. `setTimeout` would wait at least a millisecond. */
+/**
+ * Calls `run` right after the pending events. `setTimeout` would wait at least a millisecond. This timer has no `unref`,
+ * because the event loop would then sleep until some other event wakes it.
+ */
 function soon(run: () => void): Timer {
   const handle = setImmediate(run);
-  return { cancel: () => clearImmediate(handle), unref: () => void handle.unref() };
+  return { cancel: () => clearImmediate(handle) };
 }
 
 /** The clock of this host. */
