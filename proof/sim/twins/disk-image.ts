@@ -3,7 +3,7 @@ import { assert, DiskError, type Random, randomBelow } from '../../../src/common
 /** Unit that a disk writes as a whole. Any subset of the sectors of an interrupted write reaches the medium. */
 export const SECTOR_BYTES = 512;
 
-/** Durable content of a sector whose newest content is not durable: bytes, or nothing beyond the durable end. */
+/** Durable content of a sector whose newest content is not durable: bytes, or undefined for zeroes. */
 type Saved = Uint8Array | undefined;
 
 /**
@@ -14,6 +14,8 @@ export class FileImage {
   #content = new Uint8Array(0);
   #size = 0;
   #durableSize = 0;
+  /** From here on there have only ever been zeroes, which need no copy. Most of a preallocated segment is such. */
+  #usedEnd = 0;
   /** Sectors that were changed since the last sync, with their durable content. */
   readonly #unsynced = new Map<number, Saved>();
   /** Pages that a failed sync marked as clean without writing them. No later sync writes them. */
@@ -23,7 +25,7 @@ export class FileImage {
     return this.#size;
   }
 
-  /** Content as programs see it, shared memory. */
+  /** Content as programs see it. The memory is shared, so do not change it. */
   get content(): Uint8Array {
     return this.#content.subarray(0, this.#size);
   }
@@ -39,6 +41,7 @@ export class FileImage {
     this.#content = bytes;
     this.#size = bytes.length;
     this.#durableSize = bytes.length;
+    this.#usedEnd = bytes.length;
   }
 
   /** Changes the content in memory only. */
@@ -47,13 +50,14 @@ export class FileImage {
     this.#saveRange(Math.min(offset, this.#size), offset + bytes.length);
     this.#reserve(offset + bytes.length);
     this.#content.set(bytes, offset);
+    this.#usedEnd = Math.max(this.#usedEnd, offset + bytes.length);
     this.#size = Math.max(this.#size, offset + bytes.length);
   }
 
   truncate(sizeBytes: number): void {
     this.#saveRange(Math.min(sizeBytes, this.#size), Math.max(sizeBytes, this.#size));
     this.#reserve(sizeBytes);
-    this.#content.fill(0, Math.min(sizeBytes, this.#size));
+    this.#content.fill(0, Math.min(sizeBytes, this.#size), this.#usedEnd);
     this.#size = sizeBytes;
   }
 
@@ -123,6 +127,7 @@ export class FileImage {
   flipBit(offset: number, bit: number): void {
     assert(offset < this.#size, () => `no byte ${offset} to damage`);
     this.#content[offset] ^= 1 << bit;
+    this.#usedEnd = Math.max(this.#usedEnd, offset + 1);
   }
 
   /** Remembers the durable content of all sectors between two offsets. */
@@ -130,6 +135,7 @@ export class FileImage {
     const first = Math.floor(from / SECTOR_BYTES);
     const last = Math.ceil(to / SECTOR_BYTES);
     const base = first * SECTOR_BYTES;
+    const end = Math.min(last * SECTOR_BYTES, this.#durableSize, this.#usedEnd);
     // One copy for all sectors of a write.
     let durable: Uint8Array | undefined;
     for (let sector = first; sector < last; sector++) {
@@ -140,8 +146,8 @@ export class FileImage {
       if (lost) {
         saved = this.#lost.get(sector);
         this.#lost.delete(sector);
-      } else if (start < this.#durableSize) {
-        durable ??= this.#content.slice(base, Math.min(last * SECTOR_BYTES, this.#durableSize));
+      } else if (start < end) {
+        durable ??= this.#content.slice(base, end);
         saved = durable.subarray(start - base, start - base + SECTOR_BYTES);
       }
       this.#unsynced.set(sector, saved);
