@@ -13,6 +13,7 @@ const ORACLES = [
   'src/migrations/judged-oracle.test.ts',
   'test/apis/apis.test.ts',
   'test/paths/concurrent/oracle.test.ts',
+  'test/paths/paths.test.ts',
   'test/paths/stray-writes.test.ts',
 ];
 

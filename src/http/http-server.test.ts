@@ -1,6 +1,6 @@
 import { request } from 'node:http';
 import { connect } from 'node:net';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { TestPort, TestSocket } from '../../test/support/http/port.ts';
 
 const TOKENS = ['first-token', 'second-token'];
@@ -178,7 +178,11 @@ describe('bad input', () => {
   });
 
   test('a connection without a request ends with the status that load balancers know', async () => {
-    expect(await exchange(open, '')).toContain('HTTP/1.1 408 ');
+    // Node's own timer enforces this limit, so the test's clock cannot shorten the wait.
+    const impatient = await TestPort.open('127.0.0.1:9744', {}, { handshakeMs: 100 });
+    onTestFinished(() => impatient.close());
+    expect(await exchange(impatient, '')).toContain('HTTP/1.1 408 ');
+    expect(impatient.logged).toEqual([]);
   });
 
   test('none of this was reported as a defect', () => {

@@ -4,7 +4,7 @@
 //   QUORATE_SEED=123 QUORATE_RUNS=50 npx vitest run test/paths/paths    every fault, values up to 5 MB
 import { expect, test } from 'vitest';
 import type { FaultPoint } from '../../src/core/engine/index.ts';
-import { IS_SEARCH, seedsOr } from '../support/seeds.ts';
+import { IS_SEARCH, IS_SHORT_TIER, seedsOr } from '../support/seeds.ts';
 import { Comparison } from './comparison.ts';
 import { type Call, CHECKS, Generator, type Program } from './generator.ts';
 import { Fault, Stack, TARGET } from './stack.ts';
@@ -18,7 +18,8 @@ interface Effort {
   readonly hugeShare: number;
 }
 
-const SHORT: Effort = { programs: 10, next: (n) => n * 3 + 1, hugeShare: 0 };
+const SHORT: Effort = { programs: 4, next: (n) => n * 1_000, hugeShare: 0 };
+const USUAL: Effort = { programs: 10, next: (n) => n * 3 + 1, hugeShare: 0 };
 /** Only a statement on a huge value has thousands of positions. There it is enough to try some of them. */
 const FULL: Effort = { programs: 60, next: (n) => (n < 400 ? n + 1 : n * 2), hugeShare: 0 };
 const HUGE: Effort = { programs: 8, next: (n) => n * 5, hugeShare: 0.03 };
@@ -107,6 +108,15 @@ async function trySeed(seed: number, effort: Effort): Promise<void> {
   count('seeds');
 }
 
+function expectFaultsOnEveryThread(): void {
+  for (const thread of ['application', 'consensus', 'reader', 'sql']) {
+    for (const point of POINTS) {
+      const what = `${point} faults on the ${thread} thread`;
+      expect(counts.get(what), what).toBeGreaterThan(0);
+    }
+  }
+}
+
 const effortOf = (seed: number): Effort => (seed % 8 < 2 ? HUGE : FULL);
 
 if (IS_SEARCH) {
@@ -114,17 +124,15 @@ if (IS_SEARCH) {
     for (const seed of seedsOr(0)) await trySeed(seed, effortOf(seed));
     console.log(Object.fromEntries([...counts].sort()));
   });
+} else if (IS_SHORT_TIER) {
+  test('a statement takes effect once, on whichever thread it is ended', async () => {
+    await trySeed(1, SHORT);
+    expectFaultsOnEveryThread();
+  });
 } else {
-  test('a statement takes effect once, on every path and wherever it is ended (M21, M22, M23)', {
-    timeout: 600_000,
-  }, async () => {
-    for (const seed of [1, 2]) await trySeed(seed, SHORT);
+  test('a statement takes effect once, on every path and wherever it is ended (M21, M22, M23)', async () => {
+    for (const seed of [1, 2]) await trySeed(seed, USUAL);
     for (const { name } of WAYS) expect(counts.get(name), name).toBeGreaterThan(5);
-    for (const thread of ['application', 'consensus', 'reader', 'sql']) {
-      for (const point of POINTS) {
-        const what = `${point} faults on the ${thread} thread`;
-        expect(counts.get(what), what).toBeGreaterThan(0);
-      }
-    }
+    expectFaultsOnEveryThread();
   });
 }

@@ -11,7 +11,7 @@ import {
   withResolvers,
 } from '../../src/common/base/index.ts';
 import { picker } from '../support/picker.ts';
-import { runsOr } from '../support/seeds.ts';
+import { IS_SHORT_TIER, runsOr } from '../support/seeds.ts';
 import { Stack } from './stack.ts';
 
 const SEEDS = runsOr(40, 2);
@@ -185,7 +185,7 @@ test.each(Array.from({ length: SEEDS }, (_, seed) => seed))('program %i', async 
   if (mustFail || !isIdle) expect(hasCommitted, program).toBe(!mustFail);
 });
 
-test.each(Object.keys(HELPERS))(
+test.each(IS_SHORT_TIER ? ['chain'] : Object.keys(HELPERS))(
   'neither a write that waits for a feed nor its retry commits, with helper %s',
   async (helper) => {
     const db = stack.clients[0].database('d');

@@ -100,7 +100,7 @@ test('the first request of a new connection is answered, although it comes late'
   await drained;
 });
 
-test('an event stream is ended, and a late write to it does no harm', async () => {
+test.concurrent('an event stream is ended, and a late write to it does no harm', async () => {
   const { drain, ask } = await served();
   const { response, answer } = await ask();
   response.writeHead(200, { 'Content-Type': 'text/event-stream' }).write('data: 1\n\n');
@@ -110,7 +110,7 @@ test('an event stream is ended, and a late write to it does no harm', async () =
   await drained;
 });
 
-test('a download that has begun is finished', async () => {
+test.concurrent('a download that has begun is finished', async () => {
   const { drain, ask } = await served();
   const { response, answer } = await ask();
   response.writeHead(200, { 'Content-Type': 'text/csv' }).write('a');
@@ -120,7 +120,7 @@ test('a download that has begun is finished', async () => {
   await drained;
 });
 
-test('a response that has ended is sent whole to a slow client, and the server closes once', async () => {
+test.concurrent('a response that has ended is sent whole to a slow client, and the server closes once', async () => {
   const server = createServer(() => undefined);
   const drain = drainable(server);
   let closes = 0;
@@ -135,7 +135,7 @@ test('a response that has ended is sent whole to a slow client, and the server c
   expect(closes).toBe(1);
 });
 
-test.each(['before', 'after'])(
+test.concurrent.each(['before', 'after'])(
   'a WebSocket is ended, if its server was attached %s',
   async (when) => {
     const server = createServer(() => undefined);
@@ -154,7 +154,7 @@ test.each(['before', 'after'])(
   },
 );
 
-test('a server without WebSockets still answers a request for one', async () => {
+test.concurrent('a server without WebSockets still answers a request for one', async () => {
   const server = createServer((_, response) => response.end());
   const drain = drainable(server);
   const [message] = await once(get(await urlOf(server), { headers: UPGRADE }), 'response');
