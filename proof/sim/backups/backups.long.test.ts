@@ -15,7 +15,7 @@ import { RealTools } from './real-tools.ts';
 
 /*
  * More seeds: QUORATE_SEED=FIRST QUORATE_RUNS=COUNT npx vitest run proof/sim/backups -t seeds; add BACKUP_TRACE=1 to see what happens.
- * Every fault at every call, and not one fault at every seventh: BACKUP_CALLS=all npx vitest run proof/sim/backups -t call
+ * Every fault at every call, and not one fault at every seventh: QUORATE_RUNS=1 npx vitest run proof/sim/backups -t call
  */
 const [first, count] = [FIRST_SEED, runsOr(IS_FULL_RUN ? 6 : 2)];
 const CALL_STEP = IS_FULL_RUN ? 7 : 21;
@@ -61,10 +61,9 @@ test(
 test(
   'backups keep their promises whichever call of the destination fails',
   async () => {
-    const isAll = process.env.BACKUP_CALLS === 'all';
     let n = 1;
-    for (let isReached = true; isReached; n += isAll ? 1 : CALL_STEP) {
-      const faults = isAll ? CALL_FAULTS : [CALL_FAULTS[n % CALL_FAULTS.length]];
+    for (let isReached = true; isReached; n += IS_SEARCH ? 1 : CALL_STEP) {
+      const faults = IS_SEARCH ? CALL_FAULTS : [CALL_FAULTS[n % CALL_FAULTS.length]];
       for (const fault of faults)
         isReached = await runWithFaultAtCall(options, n, fault).catch(failure(`${fault} at ${n}`));
     }
