@@ -7,8 +7,8 @@ import { fileURLToPath } from 'node:url';
 import { DamagedPage, DiskError } from '../../../src/common/base/index.ts';
 import type { NodeCode } from '../world/node-code.ts';
 
-/** The last release that cannot serve old names. */
-export const OLDER_RELEASE = '1076d65c';
+/** Build 4 of 0.1.0, the last release that cannot serve old names. */
+const OLDER_RELEASE = '1076d65c';
 
 const ENTRY = `
 export { DamagedPage, DiskError, LIMITS } from './src/common/base/index.ts';
