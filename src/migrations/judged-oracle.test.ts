@@ -8,14 +8,14 @@ import {
   ordinaryMigration,
 } from '../../test/support/migrations/ordinary-migrations.ts';
 import { TwoReleases } from '../../test/support/migrations/two-releases.ts';
-import { FIRST_SEED, IS_SEARCH, IS_SHORT_TIER, runsOr } from '../../test/support/seeds.ts';
+import { FIRST_SEED, IS_SEARCH, runsOr } from '../../test/support/seeds.ts';
 import { ignoreFailure, QuorateError } from '../common/base/index.ts';
 import { schemaScript } from '../common/migration-rules/index.ts';
 import { quoteIdentifier } from '../common/sql/index.ts';
 import { defineMigrations, operate, type SqlStep, sqlMigration } from './index.ts';
 
 /** `QUORATE_RUNS=1000` runs the full search. */
-const RELEASES = runsOr(60, 15);
+const RELEASES = runsOr(60);
 const ON_A_CLUSTER = runsOr(12, 4);
 const STATEMENTS = 40;
 const TABLES = `select name from sqlite_schema where type = 'table' and name not glob '__quorate_*' and name not glob 'sqlite_*' order by 1`;
@@ -119,9 +119,8 @@ test(
     }
     if (IS_SEARCH) console.log(counts);
     expect(faults.join('\n')).toBe('');
-    const floor = IS_SHORT_TIER ? 0 : RELEASES / 5;
-    expect(counts.served).toBeGreaterThan(floor);
-    expect(counts.paused).toBeGreaterThan(floor);
+    expect(counts.served).toBeGreaterThan(RELEASES / 5);
+    expect(counts.paused).toBeGreaterThan(RELEASES / 5);
     expect(counts.fenced).toBeGreaterThan(0);
     expect(counts.fenced).toBeLessThan(counts.statements / 10);
   },
