@@ -45,7 +45,8 @@ function comparesDateWithInteger(part: unknown): boolean {
     return (
       operands.some(isDate) &&
       operands.some((operand) => is(operand, Column) && operand.getSQLType() === 'integer') &&
-      COMPARISONS.has(foldCase(chunk.value.join('').trim()))
+      // The value is a string in Drizzle 1.0, and an array of one in 0.45.
+      COMPARISONS.has(foldCase(String(chunk.value).trim()))
     );
   });
 }
